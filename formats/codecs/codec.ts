@@ -16,6 +16,8 @@ export interface DecodeOptions {
    * A file that declares more is FORMAT_OUT_OF_BOUNDS with both figures, before anything is allocated.
    */
   readonly memoryLimit: number;
+  /** The most threads that decode at once (blocks of xz), each with a whole block in memory. Default: one for each core. */
+  readonly threads?: number;
 }
 
 /** The default of `DecodeOptions.memoryLimit`. */

@@ -26,6 +26,7 @@ export async function info(run: Run): Promise<Outcome<"Info">> {
   const unwrapping: UnwrapOptions = {
     decoders: options.decoders,
     memoryLimit: options.memoryLimit,
+    threads: options.threads,
     format: isTree ? undefined : options.format,
     member: options.member,
     archives: options.archives && !isTree,

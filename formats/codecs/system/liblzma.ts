@@ -67,7 +67,8 @@ interface Functions {
 
 export interface Liblzma {
   readonly version: string;
-  streamDecoder(memoryLimit: number): Decoder;
+  /** Both as in `DecodeOptions`. */
+  streamDecoder(memoryLimit: number, threads?: number): Decoder;
 }
 
 /** Undefined where the library or koffi is not installed. */
@@ -88,7 +89,7 @@ export function openLiblzma(): Liblzma | undefined {
   if (functions === undefined) return undefined;
   return {
     version: functions.version(),
-    streamDecoder: (memoryLimit) => new LiblzmaStream(library, functions, memoryLimit),
+    streamDecoder: (memoryLimit, threads = MAX_THREADS) => new LiblzmaStream(library, functions, memoryLimit, threads),
   };
 }
 
@@ -102,6 +103,7 @@ class LiblzmaStream implements Decoder {
   readonly #library: SystemLibrary;
   readonly #functions: Functions;
   readonly #memoryLimit: number;
+  readonly #threads: number;
   readonly #stream = new Uint8Array(new ArrayBuffer(STREAM_LENGTH));
   readonly #fields = viewOf(this.#stream);
   // Walks over what liblzma has taken, for the figure that its multi-threaded decoder does not give (5.4.1 says 32 KiB).
@@ -112,10 +114,11 @@ class LiblzmaStream implements Decoder {
   #isOpen = false;
   #isClosed = false;
 
-  constructor(library: SystemLibrary, functions: Functions, memoryLimit: number) {
+  constructor(library: SystemLibrary, functions: Functions, memoryLimit: number, threads: number) {
     this.#library = library;
     this.#functions = functions;
     this.#memoryLimit = memoryLimit;
+    this.#threads = threads;
   }
 
   run(window: InputWindow, into: Uint8Array): number {
@@ -161,7 +164,7 @@ class LiblzmaStream implements Decoder {
 
   #openThreaded(): number | undefined {
     const { decoderMt, threads } = this.#functions;
-    const count = Math.min(threads?.() ?? 1, MAX_THREADS);
+    const count = Math.min(threads?.() ?? 1, this.#threads, MAX_THREADS);
     if (decoderMt === undefined || count < 2) return undefined;
     const options = new Uint8Array(new ArrayBuffer(MT_LENGTH));
     const fields = viewOf(options);
