@@ -20,7 +20,7 @@ const SETTINGS = {
 const START_UP = { seconds: { value: 0.07, atMost: 0.08, held: true }, starts: 20 };
 
 describe("Results", () => {
-  it("keeps each work as soon as it is there, in one file", async () => {
+  it("keeps each work as soon as it is there, in one file, without progress over time", async () => {
     await withTemporaryFolder((folder) => {
       const results = new Results(path.join(folder, "results"), SETTINGS, START_UP);
       const report = sampleReport();
@@ -32,7 +32,11 @@ describe("Results", () => {
         assert.match(file, /^\d{4}-\d\d-\d\dT\d{6}-quick\.json$/);
         const kept = JSON.parse(fs.readFileSync(path.join(folder, "results", file), "utf8"));
         assert.equal(kept.works.length, results.verdicts.length);
-        assert.deepEqual(kept.works.at(-1), JSON.parse(JSON.stringify(work)));
+        const entries = work.entries.map((entry) => ({
+          ...entry,
+          runs: entry.runs.map(({ samples: _, ...run }) => run),
+        }));
+        assert.deepEqual(kept.works.at(-1), { ...work, entries });
         assert.deepEqual(kept.machine, report.machine);
         assert.deepEqual(kept.startUp, START_UP);
         assert.deepEqual([kept.sink, kept.runs, kept.corpus.virtualSize], ["/dev/shm", 2, 2 ** 30]);
