@@ -16,7 +16,8 @@ export const xz: Codec = {
   name: "xz",
   probe: (head) => hasMagic(head, "\u00fd7zXZ\0"),
   decode(input: ByteStream, options: DecodeOptions): ByteStream {
-    const native = options.decoders === "auto" ? openLiblzma()?.streamDecoder(options.memoryLimit, options.threads) : undefined;
+    const native =
+      options.decoders === "auto" ? openLiblzma()?.streamDecoder(options.memoryLimit, options.threads) : undefined;
     return new DecodingStream(input, native ?? new PortableXz(options.memoryLimit));
   },
 };
