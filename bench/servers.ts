@@ -12,8 +12,12 @@ import type { Place } from "./goals.ts";
 /** In each direction: 20 ms for question and answer. */
 const LATENCY_MS = 10;
 
-/** Nothing of this keeps nginx from what it can do; its log would be written to the disk that is measured. */
-const DIRECTIVES = "sendfile on; tcp_nopush on; keepalive_requests 1000000; access_log off;";
+/**
+ * Nothing of this keeps nginx from what it can do; its log would be written to the disk that is measured. No `tcp_nopush`,
+ * though Debian sets it: it holds up whoever asks for small ranges one by one. nbdkit and qemu-img took 24 s for a zlib qcow2
+ * with it and 9 s without, in the same CPU time.
+ */
+const DIRECTIVES = "sendfile on; keepalive_requests 1000000; access_log off;";
 
 export interface Servers {
   /** The URL of a file in the folder. @throws Error for a server that was not asked for */
