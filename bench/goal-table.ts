@@ -9,10 +9,11 @@ import type { Verdict } from "./verdict.ts";
 /** A benchmark by itself makes the load of two cores. */
 const BUSY = 3;
 
-const TITLES = ["", "decant s", "ratio", "goal", "", "CPU", "goal", "", "MB", "goal", "", "portable"];
+const TITLES = ["", "decant s", "ratio", "best", "goal", "", "CPU", "goal", "", "MB", "goal", "", "portable"];
 
-const LEGEND = `ratio: the seconds of the line it is compared with by decant's; portable: the same without the system's
-libraries. CPU: decant's CPU seconds by the line's. MB: decant's highest peak.`.replaceAll("\n", " ");
+const LEGEND = `ratio: the seconds of the line it is compared with by decant's, medians; best: the same of each one's
+quickest run; portable: the ratio without the system's libraries.
+CPU: decant's CPU seconds by the line's. MB: decant's highest peak.`.replaceAll("\n", " ");
 
 /** @param columns of the terminal: for what is no table */
 export function goalTable(verdicts: readonly Verdict[], startUp: StartUp, columns: number): string {
@@ -52,11 +53,12 @@ export function limitTable(verdicts: readonly Verdict[]): string {
   return `${alignColumns([["limits by themselves", "seconds", "decant s", "of decant's"], ...rows]).join("\n")}\n`;
 }
 
-function goalRow({ row, seconds, ratio, goal, held, cpu, memory, portableRatio }: Verdict): string[] {
+function goalRow({ row, seconds, ratio, bestRatio, goal, held, cpu, memory, portableRatio }: Verdict): string[] {
   return [
     row,
     seconds?.toFixed(2) ?? "-",
     times(ratio),
+    times(bestRatio),
     goalText(goal),
     heldText(held),
     times(cpu.value),

@@ -16,6 +16,8 @@ export interface Verdict {
   readonly seconds: number | null;
   /** The line's seconds by decant's. */
   readonly ratio: number | null;
+  /** The same of each one's quickest run. Far from `ratio`: the machine held up one of them more often than the other. */
+  readonly bestRatio: number | null;
   /** Null: it cannot be told, for the line failed. */
   readonly held: boolean | null;
   readonly cpu: Checked;
@@ -64,6 +66,7 @@ export function judge(row: Row, work: Pick<Work, "entries">, { threads, load }: 
     goal,
     seconds,
     ratio,
+    bestRatio: ratioOf(peer, own, (entry) => soundFigures(entry)?.seconds.min ?? null),
     held: isWrong ? false : isHeld(goal, seconds, ratio),
     cpu: checked(
       ratioOf(own, peer, (entry) => soundFigures(entry)?.cpuSeconds.median ?? null),

@@ -30,6 +30,13 @@ describe("judge", () => {
     assert.deepEqual(verdict.troubles, []);
   });
 
+  it("shows by the quickest runs where the line was held up in most of its own", () => {
+    const runs = B.runs.flatMap((run) => [run, { ...run, seconds: 2 }, run]);
+    const uneven = { ...B, runs, figures: figuresOf(runs, runs, { storedBytes: null, virtualSize: null }) };
+    const { ratio, bestRatio } = judge(ROW, { entries: [DECANT, uneven] }, HERE);
+    assert.deepEqual([ratio, bestRatio], [2.5, 1]);
+  });
+
   it("misses what is not reached", () => {
     const slow = racedEntry("decant, 2 threads", "decant", { seconds: 2.6, cpuSeconds: 4.1, peak: 150_000_001 });
     const verdict = judge(ROW, { entries: [slow, B] }, HERE);
