@@ -22,8 +22,11 @@ import type { ContextFunctions, Size } from "./libzstd-context.ts";
 /** ZSTD_FRAMEHEADERSIZE_PREFIX: a frame's header is taken in two parts, this first. */
 const HEADER_PREFIX_LENGTH = 5;
 
-/** As ZSTD_decodingBufferSize_min has it: a block more than the window, and room on both sides for copies in words. */
-const RING_MARGIN = MAX_BLOCK_LENGTH + 2 * 32;
+/**
+ * Beyond the window, as ZSTD_decodingBufferSize_min has it: a block that may not fit at the ring's end, another one at its
+ * start, where libzstd keeps literals ahead of what it has decoded, and room on both sides for copies in words.
+ */
+const RING_MARGIN = 2 * MAX_BLOCK_LENGTH + 2 * 32;
 
 interface BlockFunctions {
   readonly begin: (context: bigint) => Size;

@@ -22,6 +22,20 @@ function mixed(): Buffer {
   return Buffer.concat([part, Buffer.alloc(900 * KIB + 5), part.subarray(1000), sevens, part, Buffer.alloc(300 * KIB)]);
 }
 
+/** A window of 128 KiB that is just full, then a block with many literals and a match in it. @see RFC 8878, 3.1.1.3 */
+function literalsBehindWindow(): Buffer {
+  const header = [0x28, 0xb5, 0x2f, 0xfd, 0, (17 - 10) << 3];
+  const raw = [128 * KIB, 512].flatMap((length) => [...threeBytes(length << 3), ...samplePlain(length)]);
+  const repeatedLiteral = [...threeBytes(((100 * KIB) << 4) | 0b1101), 0xee];
+  const matchFrom8KibBack = [1, 0b0101_0100, 0, 13, 31, 0x00, 0x20];
+  const last = [...repeatedLiteral, ...matchFrom8KibBack];
+  return Buffer.from([...header, ...raw, ...threeBytes((last.length << 3) | 0b101), ...last]);
+}
+
+function threeBytes(value: number): number[] {
+  return [value & 0xff, (value >> 8) & 0xff, value >> 16];
+}
+
 /** @returns what came, zeros that were told of among it, and how many these are */
 async function decodeSparsely(frames: Uint8Array, length: number) {
   const input = streamOf(frames, (i) => 1 + ((i * 7919) % 50_000));
@@ -55,6 +69,11 @@ describe("frames through libzstd", { skip: requireLibraries("libzstd1") }, () =>
       }
     });
   }
+
+  it("keep their window where libzstd puts a block's literals in the ring", async () => {
+    const frame = literalsBehindWindow();
+    assert.ok((await decodeAll(zstd, frame, "auto")).equals(zlib.zstdDecompressSync(frame)));
+  });
 
   it("follow each other, small and large, empty ones too", async () => {
     const parts = [plain, Buffer.alloc(0), Buffer.from("x"), Buffer.alloc(500 * KIB), plain.subarray(0, 77)];
