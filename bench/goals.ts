@@ -109,9 +109,11 @@ export function memoryBound({ window }: Pick<Row, "window">, threads: number): n
   return MEMORY + Math.max(0, threads - 2) * MEMORY_PER_THREAD + window;
 }
 
-/** @param only parts of names; a row is chosen if one of them is in its own */
+/** @param only parts of names; a row is chosen if one of them is in its own. A whole name is that row's alone. */
 export function chooseRows(rows: readonly Row[], isQuick: boolean, only: readonly string[]): Row[] {
-  const chosen = rows.filter((one) => only.some((part) => nameOf(one).includes(part)));
+  const names = new Set(rows.map(nameOf));
+  const means = (part: string, name: string): boolean => (names.has(part) ? name === part : name.includes(part));
+  const chosen = rows.filter((one) => only.some((part) => means(part, nameOf(one))));
   // Whoever names a row wants it.
   return only.every((part) => part === "") ? chosen.filter((one) => one.isQuick || !isQuick) : chosen;
 }

@@ -34,7 +34,7 @@ Races decant with what else pours images, and says which goals hold.
 
   (no option)           a disk of 10 GiB, and others; an hour and more
   --quick               a disk of 1 GiB, fewer works, two minutes
-  --only zlib,registry  works whose name contains one of these
+  --only zlib,registry  works of these names, or else whose name contains one of these
   --runs 5              so many rounds that count instead of 3 (quick: 2); save from far away one more comes first
   --limits              with --quick too: what disk, decoder and network take by themselves
   --to /dev/shm         write there, where no disk hides what decant costs; default: beside the corpus

@@ -55,6 +55,10 @@ describe("ROWS", () => {
 });
 
 describe("chooseRows", () => {
+  it("takes a whole name for its row alone, though it is a part of another", () => {
+    assert.deepEqual(chooseRows(ROWS, false, ["zlib.qcow2 http"]).map(nameOf), ["zlib.qcow2 http"]);
+  });
+
   it("takes all, or those that are quick", () => {
     assert.deepEqual(chooseRows(ROWS, false, [""]), ROWS);
     assert.deepEqual(

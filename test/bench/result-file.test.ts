@@ -34,7 +34,7 @@ describe("Results", () => {
         assert.equal(kept.works.length, results.verdicts.length);
         const entries = work.entries.map((entry) => ({
           ...entry,
-          runs: entry.runs.map(({ samples: _, ...run }) => run),
+          runs: entry.runs.map(({ samples: _samples, ...run }) => run),
         }));
         assert.deepEqual(kept.works.at(-1), { ...work, entries });
         assert.deepEqual(kept.machine, report.machine);
