@@ -43,6 +43,7 @@ interface ConvertOptions extends ConnectionOptions {
   readonly digest?: true;
   readonly threads: number;
   readonly direct?: true;
+  readonly reflink?: true;
   readonly assumeZero?: true;
   readonly strict?: true;
   readonly json?: true;
@@ -59,6 +60,8 @@ export interface ConvertResult {
   readonly virtualSize: number;
   readonly bytesRead: number;
   readonly bytesWritten: number;
+  /** Those of `bytesWritten` that the disk shares with the image, with `--reflink`; absent where there are none. */
+  readonly bytesShared?: number;
   readonly bytesZeroed: number;
   readonly spilled: boolean;
   /** How often a connection that broke off or fell silent was continued. */
@@ -109,6 +112,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .option("--digest", "print the SHA-256 of the disk")
     .addOption(threadsOption())
     .option("--direct", "write past the page cache (O_DIRECT)")
+    .option("--reflink", "share blocks with a local image instead of copying them, on XFS and Btrfs")
     .option("--assume-zero", "trust that a device already reads as zeros")
     .option("--strict", "treat warnings as errors")
     .option(
@@ -183,6 +187,9 @@ async function convert(
 }
 
 function toRunOptions(targetName: string, options: ConvertOptions, io: CommandIo): RunOptions {
+  if (options.reflink === true && options.preallocate !== "off") {
+    throw new UsageError("--reflink and --preallocate exclude each other: a shared block has no space of its own");
+  }
   return {
     finalSize: (virtualSize) => grownSize(virtualSize, options.size),
     format: options.format,
@@ -191,6 +198,7 @@ function toRunOptions(targetName: string, options: ConvertOptions, io: CommandIo
     checksum: options.checksum === undefined ? undefined : parseChecksum(options.checksum),
     verify: options.verify === true,
     digest: options.digest === true,
+    reflink: options.reflink === true,
     threads: options.threads,
     decoders: decoderChoice(io),
     strict: options.strict === true,
@@ -220,6 +228,7 @@ function toResult(
     virtualSize: report.virtualSize,
     bytesRead: report.bytesRead,
     bytesWritten: report.bytesWritten,
+    ...(report.totals.bytesShared === 0 ? {} : { bytesShared: report.totals.bytesShared }),
     bytesZeroed: report.bytesZeroed,
     spilled: report.spilledBytes > 0,
     resumes: report.resumes,

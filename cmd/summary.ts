@@ -16,6 +16,8 @@ export function summaryText(report: Report, result: ConvertResult): string {
   ];
   const stages = stagesText(result.stages);
   if (stages !== "") lines.push(`  threads ${stages}`);
+  if (result.bytesShared !== undefined)
+    lines.push(`  ${showBytes(result.bytesShared)} of the data is shared with the image`);
   if (report.spilledBytes > 0) {
     lines.push(
       `  ${showBytes(report.spilledBytes)} waited in a spill file: the image's tables lie far behind its data`,

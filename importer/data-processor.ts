@@ -202,6 +202,7 @@ export class DataProcessor {
         slab: run.stream?.slab,
         writer: run.target.writer,
         startsZeroed: run.target.startsZeroed || zeroedFirst,
+        reflink: run.options.reflink === true,
         decoders: run.options.decoders,
       },
       file !== undefined && file.size < SMALL_IMAGE ? 1 : run.options.threads,
@@ -235,8 +236,11 @@ export class DataProcessor {
 
   #report(): Report {
     const { source, unwrapped, image, target, virtualSize, pool, zeros, stream, counted, digest, unpacked } = this.#run;
-    const notes = target.notes.map((message) => ({ code: "TARGET_NOTE", message }));
     const totals = unpacked === undefined ? must(pool, "the pool").totals() : unpackingTotals(unpacked);
+    const notes = [...target.notes, ...reflinkNotes(this.#run.options, totals)].map((message) => ({
+      code: "TARGET_NOTE",
+      message,
+    }));
     const size = unpacked?.contentLength ?? must(virtualSize, "the virtual size");
     const bytesWritten = totals.bytesWritten + (zeros?.writtenZeros ?? 0);
     return {
@@ -257,6 +261,11 @@ export class DataProcessor {
       digest,
     };
   }
+}
+
+function reflinkNotes({ reflink }: RunOptions, { bytesWritten, bytesShared }: Totals): string[] {
+  if (reflink !== true || bytesShared > 0 || bytesWritten === 0) return [];
+  return ["no block is shared: that takes an uncompressed image with aligned data, on the disk's own XFS or Btrfs"];
 }
 
 function unpackingTotals({ bytesWritten }: Unpacked): Totals {

@@ -34,6 +34,8 @@ export interface Kernel {
   /** Tells a device that a range is not needed. What it reads as afterwards is the device's choice. */
   blockDiscard(fd: number, offset: number, length: number): Errno | undefined;
   deviceGeometry(fd: number): DeviceGeometry | Errno;
+  /** Lets a range of one file share the blocks of another's. Whole blocks; a length of 0 means up to the end of `fromFd`. */
+  cloneRange(fromFd: number, fromOffset: number, fd: number, offset: number, length: number): Errno | undefined;
   /** Waits for pages that are on their way to the disk, then starts to write all dirty ones, and does not wait for those. */
   waitAndStartWriteback(fd: number): Errno | undefined;
   /** Drops the file's clean pages from the cache. */
@@ -73,6 +75,7 @@ const BLKDISCARD = 0x1277;
 const BLKPBSZGET = 0x127b;
 const BLKZEROOUT = 0x127f;
 const BLKGETSIZE64 = 0x80081272;
+const FICLONERANGE = 0x4020940d;
 
 // linux/fs.h, sync_file_range
 const SYNC_FILE_RANGE_WAIT_BEFORE = 1;
@@ -192,8 +195,8 @@ function bindCalls(koffi: Koffi): Kernel {
     const answer = retried(call);
     return typeof answer === "string" ? answer : undefined;
   }
-  function rangeIoctl(fd: number, request: number, offset: number, length: number): Errno | undefined {
-    const range = new BigUint64Array([BigInt(offset), BigInt(length)]);
+  function rangeIoctl(fd: number, request: number, ...fields: number[]): Errno | undefined {
+    const range = BigUint64Array.from(fields, BigInt);
     return failure(() => ioctl(fd, request, new Uint8Array(range.buffer)));
   }
   function askIoctl(fd: number, request: number): number | Errno {
@@ -205,6 +208,8 @@ function bindCalls(koffi: Koffi): Kernel {
     fallocate: (fd, mode, offset, length) => failure(() => fallocate(fd, FALLOCATE_MODES[mode], offset, length)),
     blockZeroOut: (fd, offset, length) => rangeIoctl(fd, BLKZEROOUT, offset, length),
     blockDiscard: (fd, offset, length) => rangeIoctl(fd, BLKDISCARD, offset, length),
+    cloneRange: (fromFd, fromOffset, fd, offset, length) =>
+      rangeIoctl(fd, FICLONERANGE, fromFd, fromOffset, length, offset),
     deviceGeometry(fd) {
       const size = askIoctl(fd, BLKGETSIZE64);
       const logicalSectorSize = askIoctl(fd, BLKSSZGET);

@@ -35,6 +35,8 @@ export interface RunOptions {
   readonly verify: boolean;
   /** SHA-256 of the disk. */
   readonly digest: boolean;
+  /** The disk shares blocks with a local image where its filesystem can; else they are written. */
+  readonly reflink?: boolean;
   /** Ranges have failed. */
   readonly asOneStream?: boolean;
   readonly threads: number;

@@ -49,6 +49,7 @@ export async function copyDisk(
   await runBatch(planner, outlet);
   await outlet.pool.drain();
 }
+
 function plan(extent: Extent, planner: JobPlanner, outlet: DiskOutlet): void {
   if (extent.kind !== "data") outlet.zero(extent.offset, extent.length);
   else if (extent.stored.encoding === "inline") outlet.inline(extent.stored.bytes, extent.offset);

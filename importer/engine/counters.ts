@@ -9,6 +9,8 @@ const COUNTERS = [
   "retries",
   "bytesDecoded",
   "bytesWritten",
+  /** Those of `bytesWritten` that are blocks of the image file too. */
+  "bytesShared",
   "writes",
   "bytesZeroed",
   /** Reading local files. */

@@ -8,6 +8,7 @@ import { createBlockDecoder } from "../../formats/codecs/block-decoder.ts";
 import type { BlockDecoder } from "../../formats/codecs/block-decoder.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { alignUp, hex } from "../../formats/bytes.ts";
+import { loadKernel } from "../kernel.ts";
 import { openRandomAccess } from "../random-access.ts";
 import { pageAligned } from "../page-aligned.ts";
 import type { RandomAccess, ReadSpec } from "../random-access.ts";
@@ -17,6 +18,8 @@ import { Counters } from "./counters.ts";
 import { ITEM, ITEM_FIELDS, itemEncoding, itemField, PLAIN } from "./job.ts";
 import type { Job, JobInput, JobResult } from "./job.ts";
 import { REMOTE_RUN_LENGTH } from "./planner.ts";
+import { openReflink } from "./reflink.ts";
+import type { Reflink } from "./reflink.ts";
 import { splitZeros } from "./zero-search.ts";
 
 /** Plain data: what an executor is made from, in whichever thread. */
@@ -28,6 +31,8 @@ export interface ExecutorSpec {
   readonly writer: WriterSpec | undefined;
   /** What is not written reads as zeros, so zeros need no more. */
   readonly startsZeroed: boolean;
+  /** Plain data is shared with the image file where that is possible. */
+  readonly reflink?: boolean;
   readonly decoders: DecoderChoice;
   readonly counters: SharedArrayBuffer;
   /** One word, shared by all threads; once it is not 0, whatever is left of a job is given up. Undefined: nobody stops it. */
@@ -54,6 +59,7 @@ export class JobExecutor {
   readonly #file: RandomAccess | undefined;
   readonly #slab: Uint8Array | undefined;
   readonly #writer: PositionedWriter | undefined;
+  readonly #reflink: Reflink | undefined;
   readonly #decoder: BlockDecoder;
   readonly #stopped: Int32Array | undefined;
   /** Those that no job uses: one for a local file, one more for every job that is fetched ahead. */
@@ -70,6 +76,7 @@ export class JobExecutor {
     this.#file = spec.read === undefined ? undefined : openRandomAccess(spec.read);
     this.#slab = spec.slab === undefined ? undefined : new Uint8Array(spec.slab);
     this.#writer = spec.writer === undefined ? undefined : new PositionedWriter(spec.writer);
+    this.#reflink = spec.reflink === true ? openReflink(spec.read, spec.writer, loadKernel()) : undefined;
     this.#decoder = createBlockDecoder(spec.decoders);
     this.#stopped = spec.stopped === undefined ? undefined : new Int32Array(spec.stopped);
   }
@@ -111,12 +118,14 @@ export class JobExecutor {
   run(job: Job, input: LoadedInput): JobResult {
     this.#zeroRanges = [];
     const { bytes, base } = input;
+    const isInFile = job.input.kind === "file";
     const rows = job.items.length / ITEM_FIELDS;
     for (let row = 0; row < rows; row++) {
       if (this.#stopped !== undefined && Atomics.load(this.#stopped, 0) !== 0) break;
       const at = itemField(job.items, row, ITEM.storedAt) - base;
       const stored = bytes.subarray(at, at + itemField(job.items, row, ITEM.storedLength));
-      if (itemField(job.items, row, ITEM.encoding) === PLAIN) this.#plain(job.items, row, stored);
+      if (itemField(job.items, row, ITEM.encoding) === PLAIN)
+        this.#plain(job.items, row, stored, isInFile ? base + at : undefined);
       else this.#encoded(job.items, row, stored);
     }
     this.#flush();
@@ -140,7 +149,7 @@ export class JobExecutor {
     return pageAligned(alignUp(length, REMOTE_RUN_LENGTH));
   }
 
-  #plain(items: Float64Array, row: number, stored: Uint8Array): void {
+  #plain(items: Float64Array, row: number, stored: Uint8Array, hostOffset: number | undefined): void {
     this.#flush();
     const offset = itemField(items, row, ITEM.offset);
     const length = itemField(items, row, ITEM.length);
@@ -149,7 +158,7 @@ export class JobExecutor {
         context: { offset },
       });
     }
-    this.#put(stored.subarray(0, length), offset);
+    this.#put(stored.subarray(0, length), offset, hostOffset);
   }
 
   #encoded(items: Float64Array, row: number, stored: Uint8Array): void {
@@ -191,7 +200,8 @@ export class JobExecutor {
     this.#put(this.#gathered.subarray(0, length), this.#gatheredOffset);
   }
 
-  #put(bytes: Uint8Array, offset: number): void {
+  /** @param hostOffset where the image file has these very bytes, if it does */
+  #put(bytes: Uint8Array, offset: number, hostOffset?: number): void {
     const started = performance.now();
     let writeMs = 0;
     splitZeros(bytes, offset, (start, end, zero) => {
@@ -201,7 +211,9 @@ export class JobExecutor {
         return;
       }
       const before = performance.now();
-      this.#writer?.write(bytes.subarray(start, end), offset + start);
+      const isShared = hostOffset !== undefined && this.#reflink?.(hostOffset + start, offset + start, end - start);
+      if (isShared === true) this.counters.add("bytesShared", end - start);
+      else this.#writer?.write(bytes.subarray(start, end), offset + start);
       writeMs += performance.now() - before;
       this.counters.add("bytesWritten", end - start);
       this.counters.add("writes", 1);

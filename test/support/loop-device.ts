@@ -1,6 +1,6 @@
 /**
- * Real devices and filesystems for a test: a loop device with sectors of 512 or 4096 bytes, a small tmpfs, a small ext4 or
- * ext2. Needs root. Whatever the test does, the device is detached by its exact name and the mount is taken away.
+ * Real devices and filesystems for a test: a loop device with sectors of 512 or 4096 bytes, a small tmpfs, a small ext4, ext2
+ * or XFS. Needs root. Whatever the test does, the device is detached by its exact name and the mount is taken away.
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import { randomFillSync } from "node:crypto";
@@ -82,21 +82,26 @@ const MAX_UNMOUNTS = 200;
 
 /** Calls `body` with the folder that an ext4 on a loop device of `size` bytes is mounted on. */
 export async function withExt4<T>(size: number, body: (folder: string, device: string) => T | Promise<T>): Promise<T> {
-  return await withFilesystem(size, ["-t", "ext4", "-b", "4096"], body);
+  return await withFilesystem(size, ["mke2fs", "-F", "-t", "ext4", "-b", "4096"], body);
 }
 
 /** As `withExt4`, without what ext4 adds: files cannot be preallocated, and holes cannot be punched. */
 export async function withExt2<T>(size: number, body: (folder: string, device: string) => T | Promise<T>): Promise<T> {
-  return await withFilesystem(size, ["-t", "ext2", "-b", "4096"], body);
+  return await withFilesystem(size, ["mke2fs", "-F", "-t", "ext2", "-b", "4096"], body);
+}
+
+/** As `withExt4`, the smallest XFS that mkfs.xfs makes: files can share blocks. */
+export async function withXfs<T>(body: (folder: string, device: string) => T | Promise<T>): Promise<T> {
+  return await withFilesystem(300 * 2 ** 20, ["mkfs.xfs", "-m", "reflink=1"], body);
 }
 
 async function withFilesystem<T>(
   size: number,
-  format: readonly string[],
+  [program, ...options]: readonly [string, ...string[]],
   body: (folder: string, device: string) => T | Promise<T>,
 ): Promise<T> {
   return await withLoopDevice({ size, fill: "zeros" }, async (device) => {
-    execFileSync("mke2fs", ["-q", "-F", ...format, device]);
+    execFileSync(program, ["-q", ...options, device]);
     return await withMount([device], (folder) => body(folder, device));
   });
 }

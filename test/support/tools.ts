@@ -4,7 +4,7 @@
  * Each function answers false, or the reason to skip, for `describe(name, { skip }, …)`. With CI=true nothing may be
  * skipped: there a missing tool throws, so the run fails. `npm test` as root on Debian installs `missingPackages()` itself.
  */
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { isExecutable } from "../../importer/executable-file.ts";
 
@@ -28,6 +28,7 @@ const PACKAGES: Readonly<Record<string, string>> = {
   ip: "iproute2",
   losetup: "mount",
   mke2fs: "e2fsprogs",
+  "mkfs.xfs": "xfsprogs",
   mount: "mount",
   nbdcopy: "libnbd-bin",
   nbdfuse: "libnbd-bin",
@@ -97,6 +98,12 @@ export function requireLoopDevices(): false | string {
   const reason = requireRoot() || requireTools("losetup");
   if (reason !== false) return reason;
   return hasLoopDevices() ? false : skipped("needs loop devices: there is no /dev/loop-control here");
+}
+
+/** False if the kernel has this filesystem, else the reason; with CI=true too, because no package brings one. */
+export function requireFilesystem(type: string): false | string {
+  const known = readFileSync("/proc/filesystems", "latin1").split(/\s+/);
+  return known.includes(type) ? false : `needs ${type} in the kernel: modprobe ${type}`;
 }
 
 /** In a container they may be missing, whatever is installed. */
