@@ -17,13 +17,19 @@ export interface SystemLibrary {
   address(bytes: Uint8Array): bigint;
 }
 
+/**
+ * RTLD_DEEPBIND. Node.js exports a zstd of its own, which libzstd's calls to itself would else reach: a context that 1.5.4 had
+ * made was used by 1.5.7.
+ */
+const OWN_SYMBOLS_FIRST = { deep: true } as const;
+
 /** @returns the first of `sonames` that opens */
 export function openLibrary(sonames: readonly string[]): SystemLibrary | undefined {
   const koffi = loadKoffi();
   if (koffi === undefined) return undefined;
   for (const soname of sonames) {
     try {
-      return { soname, handle: koffi.load(soname), address: (bytes) => koffi.address(bytes) };
+      return { soname, handle: koffi.load(soname, OWN_SYMBOLS_FIRST), address: (bytes) => koffi.address(bytes) };
     } catch {
       // not on this machine, or not for its architecture
     }

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { it } from "node:test";
 import zlib from "node:zlib";
 import { openLibzstd } from "../../../../formats/codecs/system/libzstd.ts";
@@ -21,4 +22,13 @@ it("libzstd decodes one frame or says no", { skip: requireLibraries("libzstd1") 
   context.close();
   context.close();
   assert.throws(() => context.decode(frame, output), /freed/);
+});
+
+it("libzstd calls its own functions, not those of the zstd in Node.js", { skip: requireLibraries("libzstd1") }, () => {
+  const module = import.meta.resolve("../../../../formats/codecs/system/libzstd.ts");
+  const program = `(await import(${JSON.stringify(module)})).openLibzstd()`;
+  const options = { env: { LD_DEBUG: "bindings" }, encoding: "utf8", maxBuffer: 2 ** 26 } as const;
+  const { stderr } = spawnSync(process.execPath, ["--input-type=module", "-e", program], options);
+  const bindings = stderr.matchAll(/binding file \S+\/libzstd\.so\.1 .* to .*\/(\S+) .* `ZSTD_/g);
+  assert.deepEqual([...new Set(Array.from(bindings, ([, owner]) => owner))], ["libzstd.so.1"]);
 });
