@@ -8,11 +8,14 @@ import { PieceQueue } from "./piece-queue.ts";
 import type { PieceRange } from "./piece-queue.ts";
 import type { RandomAccess } from "./random-access.ts";
 
-/** The length of one range. */
-const PIECE_LENGTH = 1024 * 1024;
+/**
+ * The length of one range. A request costs a registry 6 ms of CPU: a layer of 303 MiB with a zlib qcow2 took 4.2 s in six
+ * ranges of 1 MiB at a time, 3.7 s in three of 2 MiB, and 3.4 s in two of 16 MiB, which are 30 MB more.
+ */
+const PIECE_LENGTH = 2 * 1024 * 1024;
 
 /** Ranges on their way or being taken: 6 MiB. With 20 ms of round trip that is 300 MB/s. */
-const PIECES = 6;
+const PIECES = 3;
 
 export class ReadAheadStream implements ByteStream {
   readonly #file: RandomAccess;

@@ -42,14 +42,14 @@ function late(failsAt?: number): Watched {
 }
 
 describe("ReadAheadStream", () => {
-  it("gives all bytes in order, each asked for once, six ranges at a time", async () => {
+  it("gives all bytes in order, each asked for once, three ranges at a time", async () => {
     const { file, asked, most } = late();
     assert.ok((await readAll(new ReadAheadStream(file))).equals(BYTES));
     assert.deepEqual(
       asked,
-      Array.from({ length: 21 }, (_, i) => i * MIB),
+      Array.from({ length: 11 }, (_, i) => i * 2 * MIB),
     );
-    assert.equal(most(), 6);
+    assert.equal(most(), 3);
   });
 
   it("ends, and stays at its end", async () => {
@@ -67,10 +67,10 @@ describe("ReadAheadStream", () => {
   });
 
   it("gives what came before a range that failed, and then why", async () => {
-    const { file } = late(3 * MIB);
+    const { file } = late(4 * MIB);
     const stream = new ReadAheadStream(file);
     const into = Buffer.alloc(MIB);
-    for (let at = 0; at < 3 * MIB;) {
+    for (let at = 0; at < 4 * MIB;) {
       const count = await stream.read(into);
       assert.ok(into.subarray(0, count).equals(BYTES.subarray(at, at + count)));
       at += count;
