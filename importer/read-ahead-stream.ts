@@ -3,6 +3,7 @@
  * over a connection of its own. For what is compressed as a whole, and passes once.
  */
 import type { ByteStream } from "../formats/byte-stream.ts";
+import { Interrupted } from "./errors.ts";
 import { pageAligned } from "./page-aligned.ts";
 import { PieceQueue } from "./piece-queue.ts";
 import type { PieceRange } from "./piece-queue.ts";
@@ -23,6 +24,7 @@ export class ReadAheadStream implements ByteStream {
   readonly #spare: Uint8Array[] = [];
   #asked = 0;
   #at = 0;
+  #isClosed = false;
 
   constructor(file: RandomAccess) {
     this.#file = file;
@@ -35,12 +37,15 @@ export class ReadAheadStream implements ByteStream {
   /** @throws SourceError as the file does; Interrupted once it is closed */
   read(into: Uint8Array): number | Promise<number> {
     if (this.#at === this.#file.size) return 0;
+    if (this.#isClosed) throw new Interrupted();
     this.#ask();
     const answer = this.#pieces.take(into, this.#at);
     return typeof answer === "number" ? this.#passed(answer) : answer.then((count) => this.#passed(count));
   }
 
   close(): void {
+    this.#isClosed = true;
+    this.#pieces.close();
     this.#file.close();
   }
 

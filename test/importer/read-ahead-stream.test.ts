@@ -85,6 +85,6 @@ describe("ReadAheadStream", () => {
     stream.close();
     const ahead = asked.length;
     await assert.rejects(async () => await readAll(stream), Interrupted);
-    assert.ok(asked.length <= ahead + 1);
+    assert.equal(asked.length, ahead);
   });
 });
