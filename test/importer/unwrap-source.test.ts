@@ -182,10 +182,10 @@ describe("unwrapSource", () => {
         assert.ok((await readAll(unwrapped.stream)).equals(DISK));
         const [first, ...others] = server.requests.map(({ headers }) => headers.range !== undefined);
         assert.equal(first, false);
-        // One for the end, which proved them, and has the last piece in it.
+        // One for the end, which proved them, and one for each piece.
         assert.deepEqual(
           others,
-          Array.from({ length: 1 + Math.floor(bytes.length / MIB) }, () => true),
+          Array.from({ length: 1 + Math.ceil(bytes.length / (2 * MIB)) }, () => true),
         );
         assert.ok(remote !== undefined);
         remote.close();
@@ -213,7 +213,7 @@ describe("unwrapSource", () => {
       assert.ok(hasPassed && unwrapped.file === undefined && unwrapped.stream !== undefined);
       assert.ok((await readAll(unwrapped.stream)).equals(DISK));
       assert.equal(server.requests.filter(({ headers }) => headers.range === undefined).length, 1);
-      assert.ok(server.requests.length > 5);
+      assert.ok(server.requests.length > 3);
       await unwrapped.stream.close();
     });
   });

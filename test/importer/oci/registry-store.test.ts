@@ -222,7 +222,7 @@ describe("RegistryStore", () => {
     const artifact = buildArtifact([{ bytes: large, diffId: "", mediaType: "application/x-disk" }]);
     await withStubRegistry({ images: { "a/b:v1": artifact } }, async ({ host, requests }) => {
       for (const [asOneStream, ranges] of [
-        [false, 6],
+        [false, 4],
         [true, 0],
       ] as const) {
         const before = requests.length;
