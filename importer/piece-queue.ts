@@ -38,6 +38,10 @@ export class PieceQueue {
     return this.#pieces[0];
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
   get isFull(): boolean {
     return this.#pieces.length >= this.#atOnce;
   }

@@ -24,7 +24,6 @@ export class ReadAheadStream implements ByteStream {
   readonly #spare: Uint8Array[] = [];
   #asked = 0;
   #at = 0;
-  #isClosed = false;
 
   constructor(file: RandomAccess) {
     this.#file = file;
@@ -37,14 +36,13 @@ export class ReadAheadStream implements ByteStream {
   /** @throws SourceError as the file does; Interrupted once it is closed */
   read(into: Uint8Array): number | Promise<number> {
     if (this.#at === this.#file.size) return 0;
-    if (this.#isClosed) throw new Interrupted();
+    if (this.#pieces.isClosed) throw new Interrupted();
     this.#ask();
     const answer = this.#pieces.take(into, this.#at);
     return typeof answer === "number" ? this.#passed(answer) : answer.then((count) => this.#passed(count));
   }
 
   close(): void {
-    this.#isClosed = true;
     this.#pieces.close();
     this.#file.close();
   }

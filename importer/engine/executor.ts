@@ -122,10 +122,11 @@ export class JobExecutor {
     const rows = job.items.length / ITEM_FIELDS;
     for (let row = 0; row < rows; row++) {
       if (this.#stopped !== undefined && Atomics.load(this.#stopped, 0) !== 0) break;
-      const at = itemField(job.items, row, ITEM.storedAt) - base;
+      const storedAt = itemField(job.items, row, ITEM.storedAt);
+      const at = storedAt - base;
       const stored = bytes.subarray(at, at + itemField(job.items, row, ITEM.storedLength));
       if (itemField(job.items, row, ITEM.encoding) === PLAIN)
-        this.#plain(job.items, row, stored, isInFile ? base + at : undefined);
+        this.#plain(job.items, row, stored, isInFile ? storedAt : undefined);
       else this.#encoded(job.items, row, stored);
     }
     this.#flush();

@@ -29,7 +29,6 @@ export class NbdStream implements ByteStream {
   readonly #pieces: PieceQueue;
   #at = 0;
   #asked = 0;
-  #isClosed = false;
 
   constructor(client: NbdClient) {
     this.#client = client;
@@ -42,10 +41,10 @@ export class NbdStream implements ByteStream {
   }
 
   async readSparse(into: Uint8Array): Promise<number> {
-    if (this.#isClosed || into.length === 0 || this.#at === this.#client.size) return 0;
+    if (this.#pieces.isClosed || into.length === 0 || this.#at === this.#client.size) return 0;
     if (this.#runs.length === 0) await this.#learn();
     const [run] = this.#runs;
-    if (this.#isClosed || run === undefined) throw new Interrupted();
+    if (this.#pieces.isClosed || run === undefined) throw new Interrupted();
     const count = run.isZero ? Math.min(into.length, run.end - this.#at) : await this.#takeData(into, run);
     this.#at += count;
     if (this.#at === run.end) this.#runs.shift();
@@ -54,7 +53,6 @@ export class NbdStream implements ByteStream {
 
   /** The client is its opener's. */
   close(): void {
-    this.#isClosed = true;
     this.#runs.length = 0;
     this.#pieces.close();
   }

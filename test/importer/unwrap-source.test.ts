@@ -213,7 +213,7 @@ describe("unwrapSource", () => {
       assert.ok(hasPassed && unwrapped.file === undefined && unwrapped.stream !== undefined);
       assert.ok((await readAll(unwrapped.stream)).equals(DISK));
       assert.equal(server.requests.filter(({ headers }) => headers.range === undefined).length, 1);
-      assert.ok(server.requests.length > 3);
+      assert.equal(server.requests.length, 2 + Math.ceil(DISK.length / (2 * MIB)));
       await unwrapped.stream.close();
     });
   });

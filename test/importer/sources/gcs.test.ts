@@ -134,7 +134,7 @@ describe("source: GCS", () => {
           await assert.rejects(readAll(stream), (error) => {
             return error instanceof SourceError && error.code === "SOURCE_CHANGED";
           });
-        assert.ok(server.requests.filter(({ headers }) => headers.range !== undefined).length > 2);
+        assert.equal(server.requests.filter(({ headers }) => headers.range !== undefined).length, 4);
         await stream.close();
         source.close();
       });
