@@ -13,6 +13,7 @@ import type { CommandIo } from "../cmd/command-io.ts";
 import { defaultThreads } from "../cmd/image-options.ts";
 import { Interrupted } from "../importer/errors.ts";
 import { consequences } from "../importer/outcome.ts";
+import { NO_CLOUD_METADATA } from "../test/support/isolation.ts";
 import { cacheFolder, Corpus, FULL, QUICK } from "./corpus.ts";
 import { goalTable, limitTable } from "./goal-table.ts";
 import { chooseRows, DATA_ALONE, nameOf, ROWS } from "./goals.ts";
@@ -47,6 +48,7 @@ interface Settings extends RunSettings {
 }
 
 // Debian keeps nginx and mkfs.ext4 where a user's PATH does not look.
+Object.assign(process.env, NO_CLOUD_METADATA);
 process.env["PATH"] = [process.env["PATH"], "/usr/local/sbin", "/usr/sbin", "/sbin"].join(path.delimiter);
 const settings = settingsOrHelp(process.argv.slice(2));
 if (settings !== undefined) await main(settings);

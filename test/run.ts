@@ -12,7 +12,10 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { globSync, readFileSync } from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { CLUSTER_RANGE } from "./cluster/addresses.ts";
+import { readState } from "./cluster/state.ts";
 import { goProgram, goProgramsNamedIn } from "./support/go-programs.ts";
+import { LOOPBACK, withNetworkGuard } from "./support/isolation.ts";
 import { missingPackages, toolsNamedIn } from "./support/tools.ts";
 
 // Debian keeps mkfs, losetup and others here, where a user's PATH does not look.
@@ -37,16 +40,19 @@ async function main(args: readonly string[]): Promise<number> {
     return 2;
   }
   if (!bringTools(files) || !(await buildPrograms(files))) return 1;
-  const { status, signal, error } = spawnSync(
-    process.execPath,
-    [
-      "--test",
-      `--test-concurrency=${os.availableParallelism()}`,
-      `--test-timeout=${TEST_TIMEOUT_MS}`,
-      ...options,
-      ...files,
-    ],
-    { stdio: "inherit" },
+  const subnets = readState()?.running === undefined ? LOOPBACK : [...LOOPBACK, CLUSTER_RANGE];
+  const { status, signal, error } = withNetworkGuard(subnets, (env) =>
+    spawnSync(
+      process.execPath,
+      [
+        "--test",
+        `--test-concurrency=${os.availableParallelism()}`,
+        `--test-timeout=${TEST_TIMEOUT_MS}`,
+        ...options,
+        ...files,
+      ],
+      { stdio: "inherit", env },
+    ),
   );
   if (error !== undefined) throw error;
   if (signal !== null) console.error(`node --test was ended by ${signal}`);

@@ -34,6 +34,8 @@ export interface ControlPlaneOptions {
   readonly folder?: string;
   /** Where the API server listens; default: a free port of the loopback interface. */
   readonly address?: { readonly ip: string; readonly port: number };
+  /** Must be routed locally; default: a part of the loopback range. */
+  readonly serviceRange?: string;
   /** More users by name, with their groups. */
   readonly users?: Readonly<Record<string, readonly string[]>>;
   /** More arguments of the API server. */
@@ -43,7 +45,7 @@ export interface ControlPlaneOptions {
   readonly onStart?: (program: StartedProcess) => void;
 }
 
-export const SERVICE_RANGE = "10.87.0.0/24";
+const LOOPBACK_SERVICE_RANGE = "127.87.0.0/24";
 const ADMIN = "admin";
 const READY_MS = 90_000;
 
@@ -81,9 +83,10 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
     const etcd = `http://127.0.0.1:${await freePort()}`;
     await start("etcd", "etcd", etcdArgs(folder, etcd, await freePort()));
     const { ip, port } = options.address ?? { ip: "127.0.0.1", port: await freePort() };
+    const { serviceRange = LOOPBACK_SERVICE_RANGE } = options;
     const tokens = writeTokens(folder, { [ADMIN]: ["system:masters"], ...options.users });
     const { path: command } = await clusterProgram("kube-apiserver");
-    const args = [...apiServerArgs(folder, { etcd, ip, port }), ...(options.apiServerArgs ?? [])];
+    const args = [...apiServerArgs(folder, { etcd, ip, port, serviceRange }), ...(options.apiServerArgs ?? [])];
     const apiServer = await start("kube-apiserver", command, args);
     const server = `https://${ip}:${port}`;
     const certificateFile = path.join(folder, "certificates", "apiserver.crt");
@@ -131,11 +134,12 @@ function etcdArgs(folder: string, client: string, peerPort: number): string[] {
 
 interface Addresses {
   readonly etcd: string;
+  readonly serviceRange: string;
   readonly ip: string;
   readonly port: number;
 }
 
-function apiServerArgs(folder: string, { etcd, ip, port }: Addresses): string[] {
+function apiServerArgs(folder: string, { etcd, ip, port, serviceRange }: Addresses): string[] {
   const { publicKey, privateKey } = generateKeyPairSync("ec", {
     namedCurve: "P-256",
     publicKeyEncoding: { type: "spki", format: "pem" },
@@ -148,7 +152,7 @@ function apiServerArgs(folder: string, { etcd, ip, port }: Addresses): string[] 
     `--secure-port=${port}`,
     // It signs its own certificate, and leaves it here with the authority's.
     `--cert-dir=${path.join(folder, "certificates")}`,
-    `--service-cluster-ip-range=${SERVICE_RANGE}`,
+    `--service-cluster-ip-range=${serviceRange}`,
     // Endpoints may not be on the loopback interface, and with one server there is nothing to reconcile.
     `--endpoint-reconciler-type=none`,
     `--token-auth-file=${path.join(folder, "tokens.csv")}`,

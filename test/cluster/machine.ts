@@ -9,6 +9,7 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { requireLibraries, requireLoopDevices, requireTools } from "../support/tools.ts";
+import { API_ADDRESS, CLUSTER_RANGE, DNS_ADDRESS, HOST_ADDRESS } from "./addresses.ts";
 import { cgroupFolders, makeCgroup, requireCgroups } from "./cgroups.ts";
 import { requireStaticBusybox } from "./images.ts";
 import type { NodePlan } from "./node.ts";
@@ -16,11 +17,6 @@ import type { ProcessFacts } from "./processes.ts";
 import { CLUSTER_PROGRAMS, clusterProgram } from "./programs.ts";
 import type { ClusterState } from "./state.ts";
 
-export const API_ADDRESS = { ip: "10.87.0.1", port: 443 };
-export const DNS_ADDRESS = "10.87.0.10";
-/** Where pods reach this machine. */
-export const HOST_ADDRESS = "10.87.1.10";
-export const HOST_NAME = "host.test";
 const NODE_NAMES = ["node-1", "node-2"] as const;
 const INTERFACE = "decant-hosts";
 /** A kubelet sets the first three, the CNI plugin the last. */
@@ -92,6 +88,8 @@ export function takeOfMachine(state: ClusterState, nodes: readonly NodePlan[]): 
     ip("address", "add", `${address}/32`, "dev", INTERFACE);
   }
   ip("link", "set", INTERFACE, "up");
+  // Otherwise unassigned Service and pod addresses would follow the default route. It is deleted with the interface.
+  ip("route", "add", CLUSTER_RANGE, "dev", INTERFACE);
   for (const folder of state.cgroups) makeCgroup(folder);
   for (const node of nodes) fs.mkdirSync(node.folder);
 }

@@ -7,6 +7,7 @@ import { execFile } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { promisify } from "node:util";
+import { CLUSTER_RANGE } from "./addresses.ts";
 import { BUSYBOX_IMAGE } from "./images.ts";
 import { startProgram, untilReady } from "./processes.ts";
 import type { StartedProcess } from "./processes.ts";
@@ -141,7 +142,8 @@ function cniConfiguration({ folder, bridge, podRange }: NodePlan): object {
   const ipam = {
     type: "host-local",
     ranges: [[{ subnet: podRange }]],
-    routes: [{ dst: "0.0.0.0/0" }],
+    // No default route: pods cannot reach anything outside the cluster.
+    routes: [{ dst: CLUSTER_RANGE }],
     dataDir: path.join(folder, "addresses"),
   };
   // Results are kept by this name, in a folder that all networks of the machine share.

@@ -7,6 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errnoName } from "../../importer/errors.ts";
+import { isolatedEnv } from "../support/isolation.ts";
 
 export interface ProcessFacts {
   readonly name: string;
@@ -48,7 +49,7 @@ export async function startProgram(name: string, options: StartOptions): Promise
     ? [options.command, options.args]
     : ["setpriv", ["--pdeathsig", "KILL", options.command, ...options.args]];
   // Nothing else: proxies and the like are meant for other programs.
-  const env = { PATH: process.env["PATH"], HOME: options.folder, ...GO_SETTINGS };
+  const env = { ...isolatedEnv(), PATH: process.env["PATH"], HOME: options.folder, ...GO_SETTINGS };
   try {
     const child = spawn(command, args, {
       cwd: options.folder,

@@ -9,22 +9,14 @@ import os from "node:os";
 import path from "node:path";
 import { makeAuthority } from "../support/certificates.ts";
 import { freePort } from "../support/server-process.ts";
+import { API_ADDRESS, DNS_ADDRESS, HOST_ADDRESS, HOST_NAME, SERVICE_RANGE } from "./addresses.ts";
 import { openApi } from "./api.ts";
 import type { Api } from "./api.ts";
-import { SERVICE_RANGE, startControlPlane } from "./control-plane.ts";
+import { startControlPlane } from "./control-plane.ts";
 import type { ControlPlane } from "./control-plane.ts";
 import { giveBack } from "./give-back.ts";
 import { importImage, writeBusyboxImage } from "./images.ts";
-import {
-  API_ADDRESS,
-  DNS_ADDRESS,
-  HOST_ADDRESS,
-  HOST_NAME,
-  planNodes,
-  planState,
-  requireCluster,
-  takeOfMachine,
-} from "./machine.ts";
+import { planNodes, planState, requireCluster, takeOfMachine } from "./machine.ts";
 import { CSI_DRIVER, startContainerd, startKubelet } from "./node.ts";
 import type { NodePlan } from "./node.ts";
 import { expectRunning, isRunning, processFacts, startProgram } from "./processes.ts";
@@ -106,6 +98,7 @@ async function startAll(folder: string, nodes: readonly NodePlan[], onStart: OnS
   const controlPlaneStarts = startControlPlane({
     folder,
     address: API_ADDRESS,
+    serviceRange: SERVICE_RANGE,
     users: {
       [CONTROLLER_MANAGER]: [],
       [SCHEDULER]: [],

@@ -21,6 +21,15 @@ export interface PageSettings {
   readonly height: number;
 }
 
+/** Chromium contacts its vendor at every start unless told not to. */
+const OFFLINE = [
+  "--disable-background-networking",
+  "--disable-component-update",
+  "--disable-sync",
+  "--disable-quic",
+  "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+];
+
 /** Shows the file with each of the settings in turn. */
 export async function withPages(
   file: string,
@@ -28,7 +37,8 @@ export async function withPages(
   use: (page: Page, settings: PageSettings) => Promise<void>,
 ): Promise<void> {
   await withTemporaryFolder(async (profile) => {
-    const args = ["--headless", "--no-sandbox", "--disable-gpu", "--no-first-run", `--user-data-dir=${profile}`];
+    const args = ["--headless", "--disable-gpu", "--no-first-run", ...OFFLINE, `--user-data-dir=${profile}`];
+    if (process.getuid?.() === 0) args.push("--no-sandbox");
     const chromium = spawn("chromium", [...args, "--hide-scrollbars", "--remote-debugging-pipe"], {
       stdio: ["ignore", "ignore", "ignore", "pipe", "pipe"],
       env: { ...process.env, HOME: profile },

@@ -8,6 +8,10 @@ import assert from "node:assert/strict";
 import { closeSync, openSync } from "node:fs";
 import type { CommandIo, TextOutput } from "../../cmd/command-io.ts";
 import { report } from "../../cmd/report-error.ts";
+import { isolatedEnv, NO_CLOUD_METADATA } from "./isolation.ts";
+
+// The cloud libraries read the environment of the process, not the command's.
+Object.assign(process.env, NO_CLOUD_METADATA);
 
 /** A module of cmd/. */
 export interface Command {
@@ -44,7 +48,7 @@ async function runHere(command: Command, args: readonly string[], options: Comma
   const io: CommandIo = {
     stdout,
     stderr,
-    env: options.env ?? {},
+    env: { ...isolatedEnv(), ...options.env },
     signal: options.signal ?? new AbortController().signal,
     maxRss: () => process.resourceUsage().maxRSS * 1024,
     exit(status) {

@@ -7,6 +7,7 @@ import { execFileSync, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
+import { NO_CLOUD_METADATA } from "./isolation.ts";
 import { withFolder } from "./loop-device.ts";
 
 /** qemu's, which importers run as. */
@@ -79,7 +80,10 @@ function specification(container: Container, bundle: string, terminationLog: str
       cwd: "/",
       user: { uid: CONTAINER_USER, gid: CONTAINER_USER },
       args: container.command,
-      env: [SEARCH_PATH, ...Object.entries(container.env ?? {}).map(([name, value]) => `${name}=${value}`)],
+      env: [
+        SEARCH_PATH,
+        ...Object.entries({ ...NO_CLOUD_METADATA, ...container.env }).map(([name, value]) => `${name}=${value}`),
+      ],
       capabilities: {},
       noNewPrivileges: true,
     },

@@ -10,6 +10,7 @@ import { execFile } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { NO_CLOUD_METADATA } from "./isolation.ts";
 import { ROOT } from "./run-decant.ts";
 import { withTemporaryFolder } from "./temporary-folder.ts";
 import { requireRoot, requireTools } from "./tools.ts";
@@ -17,7 +18,7 @@ import { requireRoot, requireTools } from "./tools.ts";
 const SUITE = "bookworm";
 const DEFAULT_MIRROR = "http://deb.debian.org/debian";
 /** Named after what it holds; another recipe needs another name. */
-export const BASE = `localhost/decant-base:${SUITE}-minbase-1`;
+export const BASE = `localhost/decant-base:${SUITE}-minbase-2`;
 const IMAGE = "localhost/decant";
 /** Their layers have a name, so that they outlive a clean-up. */
 const STAGES = ["tools", "packages", "image-server", "build"];
@@ -127,6 +128,9 @@ async function makeBase(buildah: Buildah): Promise<void> {
     for (const left of ["etc/resolv.conf", "etc/hostname"]) rmSync(path.join(root, left), { force: true });
     const container = await buildah("from", "scratch");
     await buildah("add", "-q", container, root, "/");
+    // Inherited by the image, and so by every pod that the controller starts from it.
+    const env = Object.entries(NO_CLOUD_METADATA).map(([name, value]) => `--env=${name}=${value}`);
+    await buildah("config", ...env, container);
     await buildah("commit", "-q", "--rm", container, BASE);
   } finally {
     rmSync(root, { recursive: true, force: true });

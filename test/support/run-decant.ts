@@ -5,6 +5,7 @@
  */
 import { spawn } from "node:child_process";
 import path from "node:path";
+import { NO_CLOUD_METADATA } from "./isolation.ts";
 
 export const ROOT = path.join(import.meta.dirname, "..", "..");
 
@@ -28,6 +29,7 @@ export interface RunResult {
 export function runDecant(args: readonly string[], options: RunOptions = {}): Promise<RunResult> {
   const env = {
     ...process.env,
+    ...NO_CLOUD_METADATA,
     NODE_COMPILE_CACHE: path.join(ROOT, "node_modules", ".cache", "decant"),
     ...options.env,
   };

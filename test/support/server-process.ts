@@ -5,6 +5,7 @@ import { spawn } from "node:child_process";
 import net from "node:net";
 import type { AddressInfo } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
+import { NO_CLOUD_METADATA } from "./isolation.ts";
 
 export interface ServerProcess {
   readonly port: number;
@@ -24,7 +25,7 @@ export async function withServerProcess<T>(
 ): Promise<T> {
   const port = await freePort();
   const child = spawn(program, command(port), {
-    env: { ...process.env, ...env },
+    env: { ...process.env, ...NO_CLOUD_METADATA, ...env },
     stdio: ["ignore", "pipe", "pipe"],
   });
   let output = "";

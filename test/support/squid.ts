@@ -63,6 +63,9 @@ function configuration(folder: string, port: number, { auth, tls }: SquidSetting
     `coredump_dir ${folder}`,
     "pid_filename none",
     `hosts_file ${path.join(folder, "hosts")}`,
+    // No query may reach the machine's resolver.
+    "dns_nameservers 127.0.0.1",
+    "visible_hostname localhost",
     "cache deny all",
     "memory_cache_shared off",
     "pinger_enable off",

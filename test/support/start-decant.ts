@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { NO_CLOUD_METADATA } from "./isolation.ts";
 import { withFolder } from "./loop-device.ts";
 import { ROOT } from "./run-decant.ts";
 import type { RunResult } from "./run-decant.ts";
@@ -49,6 +50,7 @@ export function startDecant(args: readonly string[], options: StartOptions = {})
     cwd: options.cwd ?? root,
     env: {
       ...process.env,
+      ...NO_CLOUD_METADATA,
       NODE_COMPILE_CACHE: path.join(root, "node_modules", ".cache", "decant"),
       ...options.env,
     },

@@ -5,6 +5,7 @@ import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
+import { isolatedEnv } from "./isolation.ts";
 import { ROOT } from "./run-decant.ts";
 
 export interface WorkerPlace {
@@ -68,6 +69,7 @@ export function startWorker(place: WorkerPlace, start: WorkerStart = {}): Starte
   const child = spawn(program, [...args, "-alsologtostderr", ...(start.args ?? ["-v=3"])], {
     cwd: root,
     env: {
+      ...isolatedEnv(),
       PATH: process.env["PATH"],
       NODE_COMPILE_CACHE: path.join(root, "node_modules", ".cache", "decant"),
       IMPORTER_CONTENTTYPE: "kubevirt",

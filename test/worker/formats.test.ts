@@ -86,6 +86,7 @@ describe("Google Cloud Storage", { skip: requireTools("openssl") }, () => {
               IMPORTER_ENDPOINT: "gs://bucket/folder/disk",
               IMPORTER_CERT_DIR: certs,
               https_proxy: `http://${proxy.host}`,
+              METADATA_SERVER_DETECTION: "assume-present",
               GCE_METADATA_HOST: new URL(metadata.origin).host,
             };
             await gives(env, patterned);
