@@ -8,7 +8,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { parseArgs } from "node:util";
 import { describeMachine } from "../cmd/bench/machine.ts";
-import { consequences } from "../importer/outcome.ts";
+import { consequences } from "../importer/contract/outcome.ts";
 import { requireControlPlane } from "../test/cluster/control-plane.ts";
 import { importMany } from "../test/cluster/many-imports.ts";
 import { memoryFolder } from "../test/support/temporary-folder.ts";

@@ -1,16 +1,16 @@
 /**
  * decant compare: do two images, of whatever formats, hold the same disk?
  */
-import { readPieces } from "../importer/disk-reader.ts";
-import type { DiskPiece } from "../importer/disk-reader.ts";
-import { isZero } from "../importer/engine/zero-search.ts";
-import type { CommandIo } from "./command-io.ts";
-import { HELP_SHOWN, newCommand, parseCommand } from "./command-line.ts";
-import { addConnectionOptions } from "./connection-options.ts";
-import type { ConnectionOptions } from "./connection-options.ts";
-import { decoderChoice } from "./image-options.ts";
-import { openImage } from "./open-image.ts";
-import { report } from "./report-error.ts";
+import { readPieces } from "../importer/engine/disk-reader.ts";
+import type { DiskPiece } from "../importer/engine/disk-reader.ts";
+import { isZero } from "../importer/io/zero-search.ts";
+import type { CommandIo } from "./output/command-io.ts";
+import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
+import { addConnectionOptions } from "./options/connection-options.ts";
+import type { ConnectionOptions } from "./options/connection-options.ts";
+import { decoderChoice } from "./options/image-options.ts";
+import { openImage } from "../importer/api/open-image.ts";
+import { report } from "./output/report-error.ts";
 
 const SAME = 0;
 const DIFFERENT = 1;

@@ -4,19 +4,19 @@
  */
 import { randomBytes } from "node:crypto";
 import os from "node:os";
-import { ApiClient } from "../controller/api-client.ts";
-import { connect } from "../controller/cluster.ts";
-import type { Connection } from "../controller/cluster.ts";
-import { openLog } from "../controller/log.ts";
-import { ownImage } from "../controller/own-image.ts";
+import { ApiClient } from "../controller/kube/api-client.ts";
+import { connect } from "../controller/kube/cluster.ts";
+import type { Connection } from "../controller/kube/cluster.ts";
+import { openLog } from "../controller/kube/log.ts";
+import { ownImage } from "../controller/kube/own-image.ts";
 import type { ControllerSettings } from "../controller/plan/observed.ts";
-import { systemClock } from "../controller/queue.ts";
+import { systemClock } from "../controller/kube/queue.ts";
 import { runController } from "../controller/run.ts";
 import { UsageError } from "../importer/errors.ts";
-import { EXIT_OK } from "../importer/outcome.ts";
-import { HELP_SHOWN, newCommand, parseCommand } from "./command-line.ts";
-import type { CommandIo } from "./command-io.ts";
-import { report } from "./report-error.ts";
+import { EXIT_OK } from "../importer/contract/outcome.ts";
+import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
+import type { CommandIo } from "./output/command-io.ts";
+import { report } from "./output/report-error.ts";
 
 const HELP = `Several replicas may run: one works, the others wait for its Lease.
 

@@ -5,21 +5,21 @@ import os from "node:os";
 import path from "node:path";
 import { performance } from "node:perf_hooks";
 import { Option } from "commander";
-import { parseChecksum } from "../importer/checksum.ts";
-import { ImportAttempts } from "../importer/attempts.ts";
-import type { Report } from "../importer/data-processor.ts";
+import { parseChecksum } from "../importer/io/checksum.ts";
+import { ImportAttempts } from "../importer/processor/attempts.ts";
+import type { Report } from "../importer/processor/data-processor.ts";
 import { UsageError } from "../importer/errors.ts";
-import { orInterrupted } from "../importer/or-interrupted.ts";
-import { EXIT_OK } from "../importer/outcome.ts";
-import type { RunOptions } from "../importer/run.ts";
-import { openSource } from "../importer/sources/open-source.ts";
+import { orInterrupted } from "../importer/system/or-interrupted.ts";
+import { EXIT_OK } from "../importer/contract/outcome.ts";
+import type { RunOptions } from "../importer/processor/run.ts";
+import { openSource } from "../importer/sources/registry.ts";
 import { isSameStorage } from "../importer/targets/same-file.ts";
 import { openTarget } from "../importer/targets/open-target.ts";
 import type { Target } from "../importer/targets/target.ts";
-import type { CommandIo } from "./command-io.ts";
-import { addConnectionOptions, connect } from "./connection-options.ts";
-import type { Connection, ConnectionOptions } from "./connection-options.ts";
-import { HELP_SHOWN, newCommand, parseCommand } from "./command-line.ts";
+import type { CommandIo } from "./output/command-io.ts";
+import { addConnectionOptions, connect } from "./options/connection-options.ts";
+import type { Connection, ConnectionOptions } from "./options/connection-options.ts";
+import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import {
   decoderChoice,
   exitCodesHelp,
@@ -28,12 +28,12 @@ import {
   memoryLimit,
   quantityArgument,
   threadsOption,
-} from "./image-options.ts";
-import { stagesOf } from "./stages.ts";
-import type { Stages } from "./stages.ts";
-import { showProgress } from "./progress-display.ts";
-import type { ProgressStyle } from "./progress-display.ts";
-import { summaryText } from "./summary.ts";
+} from "./options/image-options.ts";
+import { stagesOf } from "./output/stages.ts";
+import type { Stages } from "./output/stages.ts";
+import { showProgress } from "./output/progress-display.ts";
+import type { ProgressStyle } from "./output/progress-display.ts";
+import { summaryText } from "./output/summary.ts";
 
 interface ConvertOptions extends ConnectionOptions {
   readonly size?: number;

@@ -4,18 +4,18 @@
 import fs from "node:fs";
 import path from "node:path";
 import { listDecoders } from "../formats/codecs/system/inventory.ts";
-import { canAlignBuffers } from "../importer/direct-io.ts";
+import { canAlignBuffers } from "../importer/system/direct-io.ts";
 import { UsageError } from "../importer/errors.ts";
 import { parseProxy, proxySettings } from "../importer/http/proxies.ts";
 import { systemBundle } from "../importer/http/tls-trust.ts";
-import { deviceGeometry, loadKernel } from "../importer/kernel.ts";
-import type { Kernel } from "../importer/kernel.ts";
-import { EXIT_OK } from "../importer/outcome.ts";
-import { openUnnamed } from "../importer/temporary-file.ts";
-import type { CommandIo } from "./command-io.ts";
-import { HELP_SHOWN, newCommand, parseCommand } from "./command-line.ts";
-import { decoderChoice, exitCodesHelp } from "./image-options.ts";
-import { showBytes } from "./quantity.ts";
+import { deviceGeometry, loadKernel } from "../importer/system/kernel.ts";
+import type { Kernel } from "../importer/system/kernel.ts";
+import { EXIT_OK } from "../importer/contract/outcome.ts";
+import { openUnnamed } from "../importer/io/temporary-file.ts";
+import type { CommandIo } from "./output/command-io.ts";
+import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
+import { decoderChoice, exitCodesHelp } from "./options/image-options.ts";
+import { showBytes } from "./output/units.ts";
 
 const HELP = `With a folder or a block device: also what can be done there. A folder is tried with a file without a name; a
 device is only asked.

@@ -5,11 +5,11 @@
 import { workerPaths } from "../importer/worker/paths.ts";
 import { openLog, writeToStandardError } from "../importer/worker/log.ts";
 import { runWorker } from "../importer/worker/run-worker.ts";
-import { EXIT_OK } from "../importer/outcome.ts";
+import { EXIT_OK } from "../importer/contract/outcome.ts";
 import { explainPhases } from "../importer/phases.ts";
-import type { CommandIo } from "./command-io.ts";
-import { parseGoFlags } from "./go-flags.ts";
-import { decoderChoice, defaultThreads, memoryLimit } from "./image-options.ts";
+import type { CommandIo } from "./output/command-io.ts";
+import { parseGoFlags } from "./options/go-flags.ts";
+import { decoderChoice, defaultThreads, memoryLimit } from "./options/image-options.ts";
 
 const HELP = `Usage: decant import [-v=N] [-alsologtostderr] [--explain]
 

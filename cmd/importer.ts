@@ -2,8 +2,8 @@
 /**
  * The worker as a program of its own, which is what an importer pod starts. The same as `decant import`.
  */
-import { processIo } from "./command-io.ts";
-import { report } from "./report-error.ts";
+import { processIo } from "./output/command-io.ts";
+import { report } from "./output/report-error.ts";
 
 const io = processIo();
 let status: number;

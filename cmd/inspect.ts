@@ -1,25 +1,25 @@
 /**
  * decant inspect: what an image is, and what would be refused and why. Reads no more than the headers.
  */
-import { driveParser } from "../importer/drive-parser.ts";
-import { StreamPour } from "../importer/engine/pour-stream.ts";
+import { driveParser } from "../importer/io/drive-parser.ts";
+import { StreamPour } from "../importer/engine/copy-stream.ts";
 import { Slab } from "../importer/engine/slab.ts";
-import { consequences, errorCode, errorText, EXIT_OK } from "../importer/outcome.ts";
+import { consequences, errorCode, errorText, EXIT_OK } from "../importer/contract/outcome.ts";
 import type { Source } from "../importer/sources/source.ts";
-import { openSource } from "../importer/sources/open-source.ts";
-import { spillInto } from "../importer/spill-file.ts";
-import type { Unwrapped } from "../importer/unwrap.ts";
-import type { RandomAccess } from "../importer/random-access.ts";
-import { unwrapSource } from "../importer/unwrap-source.ts";
+import { openSource } from "../importer/sources/registry.ts";
+import { spillInto } from "../importer/engine/spill-file.ts";
+import type { Unwrapped } from "../importer/unwrap/unwrap.ts";
+import type { RandomAccess } from "../importer/io/random-access.ts";
+import { unwrapSource } from "../importer/processor/unwrap-source.ts";
 import type { DiskImage, Warning } from "../formats/disk-format.ts";
 import { FormatError } from "../formats/errors.ts";
-import type { CommandIo } from "./command-io.ts";
-import { HELP_SHOWN, newCommand, parseCommand } from "./command-line.ts";
-import { addConnectionOptions, connect } from "./connection-options.ts";
-import type { ConnectionOptions } from "./connection-options.ts";
-import { exitCodesHelp, formatOption, memberOption } from "./image-options.ts";
-import { unwrapOptions } from "./open-image.ts";
-import { showBytes } from "./quantity.ts";
+import type { CommandIo } from "./output/command-io.ts";
+import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
+import { addConnectionOptions, connect } from "./options/connection-options.ts";
+import type { ConnectionOptions } from "./options/connection-options.ts";
+import { exitCodesHelp, formatOption, memberOption } from "./options/image-options.ts";
+import { unwrapOptions } from "../importer/api/open-image.ts";
+import { showBytes } from "./output/units.ts";
 
 /** What `--json` prints. Sizes in bytes; what is not known is null. */
 export interface Inspection {

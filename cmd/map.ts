@@ -3,19 +3,19 @@
  */
 import fs from "node:fs";
 import type { DiskImage, Extent } from "../formats/disk-format.ts";
-import { dataRanges } from "../importer/data-ranges.ts";
-import { extentsAhead } from "../importer/extents-ahead.ts";
+import { dataRanges } from "../importer/io/data-ranges.ts";
+import { extentsAhead } from "../importer/io/extents-ahead.ts";
 import { UsageError } from "../importer/errors.ts";
-import { EXIT_OK } from "../importer/outcome.ts";
-import type { RandomAccess } from "../importer/random-access.ts";
-import type { CommandIo } from "./command-io.ts";
-import { HELP_SHOWN, newCommand, parseCommand } from "./command-line.ts";
-import { addConnectionOptions } from "./connection-options.ts";
-import type { ConnectionOptions } from "./connection-options.ts";
-import { drawMap } from "./draw-map.ts";
-import { exitCodesHelp, formatOption, memberOption } from "./image-options.ts";
-import { openImage } from "./open-image.ts";
-import type { OpenedImage } from "./open-image.ts";
+import { EXIT_OK } from "../importer/contract/outcome.ts";
+import type { RandomAccess } from "../importer/io/random-access.ts";
+import type { CommandIo } from "./output/command-io.ts";
+import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
+import { addConnectionOptions } from "./options/connection-options.ts";
+import type { ConnectionOptions } from "./options/connection-options.ts";
+import { drawMap } from "./output/draw-map.ts";
+import { exitCodesHelp, formatOption, memberOption } from "./options/image-options.ts";
+import { openImage } from "../importer/api/open-image.ts";
+import type { OpenedImage } from "../importer/api/open-image.ts";
 
 /** A row of the map, in qemu-img's words. Bytes. */
 export interface MapRow {

@@ -9,14 +9,14 @@ import { parseArgs } from "node:util";
 import { HEAD_LENGTH, TAIL_LENGTH } from "../formats/disk-format.ts";
 import { FormatError } from "../formats/errors.ts";
 import { detectFormat } from "../formats/registry.ts";
-import { driveParser } from "../importer/drive-parser.ts";
+import { driveParser } from "../importer/io/drive-parser.ts";
 import { SourceError, UsageError } from "../importer/errors.ts";
 import { openFile } from "../importer/sources/file.ts";
 import { openLog, writeToStandardError } from "../importer/worker/log.ts";
 import { workerPaths } from "../importer/worker/paths.ts";
 import { writeTerminationLog } from "../importer/worker/termination-log.ts";
-import { processIo } from "./command-io.ts";
-import type { CommandIo } from "./command-io.ts";
+import { processIo } from "./output/command-io.ts";
+import type { CommandIo } from "./output/command-io.ts";
 
 /** The contract's. */
 const EXITS = { found: 0, wrongArguments: 1, wrongFile: 2, wrongPath: 3, messageNotWritten: 4, unknown: 5 } as const;

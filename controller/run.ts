@@ -2,30 +2,30 @@
  * The controller as a whole: waits for its turn (leader.ts), fills the cache, and plans what changes until it is told to stop
  * or loses its Lease. Everything that it remembers goes with it; the next replica starts from what is in the cluster.
  */
-import { ApiClient } from "./api-client.ts";
-import type { CallObserver } from "./api-client.ts";
+import { ApiClient } from "./kube/api-client.ts";
+import type { CallObserver } from "./kube/api-client.ts";
 import { CACHED_KINDS } from "./api/kinds.ts";
 import type { CachedKind } from "./api/kinds.ts";
-import { Backlog } from "./backlog.ts";
-import { ClusterCache } from "./cache.ts";
-import type { Connection } from "./cluster.ts";
-import { EventWriter } from "./event-writer.ts";
-import { serveHealth } from "./health.ts";
-import { installCrds } from "./install-crds.ts";
-import { becomeLeader, findOtherController, resign, stayLeader } from "./leader.ts";
-import type { LeaderOptions } from "./leader.ts";
-import type { Log } from "./log.ts";
-import { createMetrics } from "./metrics.ts";
-import type { Metrics } from "./metrics.ts";
+import { Backlog } from "./reconcile/backlog.ts";
+import { ClusterCache } from "./kube/cache.ts";
+import type { Connection } from "./kube/cluster.ts";
+import { EventWriter } from "./kube/event-writer.ts";
+import { serveHealth } from "./kube/health.ts";
+import { installCrds } from "./crds/install-crds.ts";
+import { becomeLeader, findOtherController, resign, stayLeader } from "./kube/leader.ts";
+import type { LeaderOptions } from "./kube/leader.ts";
+import type { Log } from "./kube/log.ts";
+import { createMetrics } from "./kube/metrics.ts";
+import type { Metrics } from "./kube/metrics.ts";
 import type { ControllerSettings } from "./plan/observed.ts";
-import { Progress, progressPageOf } from "./progress.ts";
-import type { ProgressPage } from "./progress.ts";
-import { WorkQueue } from "./queue.ts";
-import type { Clock } from "./queue.ts";
-import { Reconciler } from "./reconciler.ts";
-import { reflect } from "./reflector.ts";
-import { Refusal } from "./refusal.ts";
-import { CONFIG_KEY, concernedUnits, isNewUnit, unitOfKey } from "./units.ts";
+import { Progress, progressPageOf } from "./reconcile/progress.ts";
+import type { ProgressPage } from "./reconcile/progress.ts";
+import { WorkQueue } from "./kube/queue.ts";
+import type { Clock } from "./kube/queue.ts";
+import { Reconciler } from "./reconcile/reconciler.ts";
+import { reflect } from "./kube/reflector.ts";
+import { Refusal } from "./kube/refusal.ts";
+import { CONFIG_KEY, concernedUnits, isNewUnit, unitOfKey } from "./reconcile/units.ts";
 
 export interface RunOptions {
   readonly connection: Connection;

@@ -6,9 +6,9 @@ import { existsSync, globSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import * as controller from "../cmd/controller.ts";
-import { ClusterCache } from "../controller/cache.ts";
+import { ClusterCache } from "../controller/kube/cache.ts";
 import { cdiConfigDefinition } from "../controller/crds/cdi-config.ts";
-import { createMetrics } from "../controller/metrics.ts";
+import { createMetrics } from "../controller/kube/metrics.ts";
 import { runCommand } from "./support/command-io.ts";
 
 const ROOT = path.join(import.meta.dirname, "..");

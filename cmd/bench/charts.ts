@@ -2,7 +2,7 @@
  * The charts of the result page, as HTML: bars are boxes whose lengths are shares of their track, so that they fit a narrow
  * window and their words stay words; only lines over time are drawn.
  */
-import { STAGES } from "../stages.ts";
+import { STAGES } from "../output/stages.ts";
 import type { Entry, Figures, Run } from "./bench-report.ts";
 import { middleRun } from "./bench-report.ts";
 import type { Sample } from "./samples.ts";

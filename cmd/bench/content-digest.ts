@@ -5,9 +5,9 @@
 import { createHash } from "node:crypto";
 import type { Hash } from "node:crypto";
 import { raw } from "../../formats/raw.ts";
-import { readPieces } from "../../importer/disk-reader.ts";
-import { driveParser } from "../../importer/drive-parser.ts";
-import { isZero } from "../../importer/engine/zero-search.ts";
+import { readPieces } from "../../importer/engine/disk-reader.ts";
+import { driveParser } from "../../importer/io/drive-parser.ts";
+import { isZero } from "../../importer/io/zero-search.ts";
 import { openFile } from "../../importer/sources/file.ts";
 
 /** What is zero is left out in units of this: no filesystem has smaller holes. */

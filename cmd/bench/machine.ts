@@ -4,7 +4,7 @@
 import { execFileSync } from "node:child_process";
 import os from "node:os";
 import path from "node:path";
-import { isExecutable } from "../../importer/executable-file.ts";
+import { isExecutable } from "../../importer/system/executable-file.ts";
 import type { BenchReport } from "./bench-report.ts";
 
 /** @param place what is written to lies in it; undefined: nothing is written */

@@ -2,7 +2,7 @@
  * The result of a benchmark as one page that needs nothing else: no network, no script. Everything that came from outside is
  * escaped, and the page's own policy forbids the browser to load or run anything.
  */
-import { showBytes } from "../quantity.ts";
+import { showBytes } from "../output/units.ts";
 import type { BenchReport, Entry, Work } from "./bench-report.ts";
 import { drawable, escape, rateChart, ratioChart, stageChart, timeChart } from "./charts.ts";
 import { PAGE_STYLE } from "./page-style.ts";

@@ -2,10 +2,10 @@
  * The result of a benchmark for a terminal: for each source a table, where decant's time went, who was left out, and the
  * lines that were run. What does not fit beside each other stands below each other.
  */
-import { showBytes } from "../quantity.ts";
+import { showBytes } from "../output/units.ts";
 import type { BenchReport, Entry, Figures, LeftOut, Spread, Work } from "./bench-report.ts";
 import { middleRun } from "./bench-report.ts";
-import { stagesText } from "../stages.ts";
+import { stagesText } from "../output/stages.ts";
 
 interface Column {
   readonly title: string;

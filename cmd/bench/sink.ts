@@ -6,7 +6,7 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { UsageError } from "../../importer/errors.ts";
-import { deviceFolder } from "../../importer/kernel.ts";
+import { deviceFolder } from "../../importer/system/kernel.ts";
 import { NULL_TARGET } from "../../importer/targets/null.ts";
 import { openTarget } from "../../importer/targets/open-target.ts";
 import { partialPath } from "../../importer/targets/partial-file.ts";

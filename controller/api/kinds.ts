@@ -3,7 +3,7 @@
  */
 import type { Cdi, CdiConfig, DataImportCron, DataVolume, StorageProfile, VolumeImportSource } from "./cdi.ts";
 import type { Claim, CsiDriver, KubeObject, Pod, StorageClass, Volume } from "./kube.ts";
-import type { SnapshotClass } from "../plan/cluster/profile.ts";
+import type { SnapshotClass } from "../plan/storage-profile/plan-profile.ts";
 import { API_VERSION } from "./names.ts";
 
 /** Kinds of which the controller keeps every object in memory. */

@@ -2,11 +2,11 @@
  * Pours a random-access image into a target: extents in virtual order, batches in host order, jobs on all threads.
  */
 import type { DiskImage, Extent } from "../../formats/disk-format.ts";
-import { dataRanges } from "../data-ranges.ts";
+import { dataRanges } from "../io/data-ranges.ts";
 import { Interrupted } from "../errors.ts";
-import { extentsAhead } from "../extents-ahead.ts";
-import type { RandomAccess } from "../random-access.ts";
-import { Turns } from "../turns.ts";
+import { extentsAhead } from "../io/extents-ahead.ts";
+import type { RandomAccess } from "../io/random-access.ts";
+import { Turns } from "../system/event-loop-yielder.ts";
 import type { DiskOutlet } from "./disk-outlet.ts";
 import { JobPlanner, REMOTE_RUN_LENGTH, RUN_LENGTH } from "./planner.ts";
 

@@ -8,10 +8,10 @@ import { createBlockDecoder } from "../../formats/codecs/block-decoder.ts";
 import type { BlockDecoder } from "../../formats/codecs/block-decoder.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { alignUp, hex } from "../../formats/bytes.ts";
-import { loadKernel } from "../kernel.ts";
-import { openRandomAccess } from "../random-access.ts";
-import { pageAligned } from "../page-aligned.ts";
-import type { RandomAccess, ReadSpec } from "../random-access.ts";
+import { loadKernel } from "../system/kernel.ts";
+import { openRandomAccess } from "../io/random-access.ts";
+import { pageAligned } from "../system/page-aligned.ts";
+import type { RandomAccess, ReadSpec } from "../io/random-access.ts";
 import { PositionedWriter } from "../targets/positioned-writer.ts";
 import type { WriterSpec } from "../targets/positioned-writer.ts";
 import { Counters } from "./counters.ts";
@@ -20,7 +20,7 @@ import type { Job, JobInput, JobResult } from "./job.ts";
 import { REMOTE_RUN_LENGTH } from "./planner.ts";
 import { openReflink } from "./reflink.ts";
 import type { Reflink } from "./reflink.ts";
-import { splitZeros } from "./zero-search.ts";
+import { splitZeros } from "../io/zero-search.ts";
 
 /** Plain data: what an executor is made from, in whichever thread. */
 export interface ExecutorSpec {

@@ -2,7 +2,7 @@
  * A job pool without workers: jobs are done by whoever hands them in.
  */
 import { asError, Interrupted } from "../errors.ts";
-import { Turns } from "../turns.ts";
+import { Turns } from "../system/event-loop-yielder.ts";
 import { Counters } from "./counters.ts";
 import type { Totals } from "./counters.ts";
 import { JobExecutor } from "./executor.ts";

@@ -11,9 +11,9 @@
  */
 import fs from "node:fs";
 import { toTargetError } from "../errors.ts";
-import { isUnsupported, kernelError } from "../kernel.ts";
-import type { Errno, Kernel } from "../kernel.ts";
-import type { ReadSpec } from "../random-access.ts";
+import { isUnsupported, kernelError } from "../system/kernel.ts";
+import type { Errno, Kernel } from "../system/kernel.ts";
+import type { ReadSpec } from "../io/random-access.ts";
 import type { WriterSpec } from "../targets/positioned-writer.ts";
 
 /**

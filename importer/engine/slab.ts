@@ -3,7 +3,7 @@
  * out from, so that bytes are copied by nobody on their way.
  */
 
-import { PAGE, pageStart } from "../page-aligned.ts";
+import { PAGE, pageStart } from "../system/page-aligned.ts";
 
 /** Length of a slot; raw announces a stream in steps of the same length. */
 export const SLOT_LENGTH = 1024 * 1024;

@@ -6,9 +6,9 @@
  * themselves in each thread. What else has to be renewed while a transfer lasts is an Authorizer of its source's own, which
  * the main thread's client is given.
  */
-import type { AwsSigning } from "../cloud/aws-authorizer.ts";
-import type { GoogleToken } from "../cloud/google-token.ts";
-import type { RegistryAccess } from "../oci/token-auth.ts";
+import type { AwsSigning } from "../sources/s3/aws-authorizer.ts";
+import type { GoogleToken } from "../sources/gcs/google-token.ts";
+import type { RegistryAccess } from "../sources/oci/token-auth.ts";
 import type { AgentSettings } from "./agents.ts";
 import { basicHeader } from "./basic-auth.ts";
 import type { BasicAuth } from "./basic-auth.ts";
@@ -67,14 +67,14 @@ type Renewed = Exclude<Credentials, { readonly kind: "basic" | "bearer" }>;
 /** What it takes to sign or to renew is loaded for those who need it. */
 async function load(credentials: Renewed, network: AgentSettings, now: () => number): Promise<Authorizer> {
   if (credentials.kind === "aws") {
-    const { AwsAuthorizer } = await import("../cloud/aws-authorizer.ts");
+    const { AwsAuthorizer } = await import("../sources/s3/aws-authorizer.ts");
     return new AwsAuthorizer(credentials, network, now);
   }
   if (credentials.kind === "google") {
-    const { GoogleAuthorizer } = await import("../cloud/google-token.ts");
+    const { GoogleAuthorizer } = await import("../sources/gcs/google-token.ts");
     return new GoogleAuthorizer(credentials, network, now);
   }
-  const { TokenAuth } = await import("../oci/token-auth.ts");
+  const { TokenAuth } = await import("../sources/oci/token-auth.ts");
   return new TokenAuth(credentials, network);
 }
 

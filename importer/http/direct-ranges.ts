@@ -7,7 +7,7 @@ import { authorizerFor } from "./authorization.ts";
 import type { Authorizer } from "./authorization.ts";
 import { checkRangeAnswer, rangeHeaders } from "./continuation.ts";
 import type { HttpOptions } from "./http-options.ts";
-import { isRefusal } from "./lanes.ts";
+import { isRefusal } from "./concurrency-limit.ts";
 import { Place } from "./place.ts";
 import { proxyFor } from "./proxies.ts";
 import type { RangeSpec } from "./range-reader.ts";

@@ -2,9 +2,9 @@
  * A disk without an image: zeros of a size, none of which is read or written where the target starts zeroed.
  */
 import { UsageError } from "../errors.ts";
-import { FileStream } from "../file-stream.ts";
-import { quantityInBytes } from "../quantity.ts";
-import { openRandomAccess } from "../random-access.ts";
+import { FileStream } from "../io/file-stream.ts";
+import { quantityInBytes } from "../contract/quantity.ts";
+import { openRandomAccess } from "../io/random-access.ts";
 import type { Source } from "./source.ts";
 
 /** How such a source is named; a file of that name is written `./blank:…`. */

@@ -3,9 +3,9 @@
  */
 import fs from "node:fs";
 import { SourceError } from "../errors.ts";
-import { FileStream } from "../file-stream.ts";
-import { deviceSize } from "../kernel.ts";
-import { openRandomAccess } from "../random-access.ts";
+import { FileStream } from "../io/file-stream.ts";
+import { deviceSize } from "../system/kernel.ts";
+import { openRandomAccess } from "../io/random-access.ts";
 import { DescriptorStream } from "./descriptor-stream.ts";
 import type { Source } from "./source.ts";
 

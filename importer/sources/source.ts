@@ -5,7 +5,7 @@ import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import type { HttpOptions } from "../http/http-options.ts";
 import type { RangeSpec } from "../http/range-reader.ts";
-import type { RandomAccess } from "../random-access.ts";
+import type { RandomAccess } from "../io/random-access.ts";
 
 /** An image that can be read in ranges over the network. Plain data for worker threads. It holds secrets. */
 export interface RemoteRanges {

@@ -7,10 +7,10 @@
  */
 import fs from "node:fs";
 import { alignUp, MIB } from "../../formats/bytes.ts";
-import { canAlignBuffers } from "../direct-io.ts";
+import { canAlignBuffers } from "../system/direct-io.ts";
 import { errnoName, TargetError, toTargetError } from "../errors.ts";
-import { deviceGeometry } from "../kernel.ts";
-import type { Kernel } from "../kernel.ts";
+import { deviceGeometry } from "../system/kernel.ts";
+import type { Kernel } from "../system/kernel.ts";
 import { deviceUse } from "./device-use.ts";
 import { DeviceZeroing } from "./device-zeroing.ts";
 import { PositionedWriter, readFully } from "./positioned-writer.ts";

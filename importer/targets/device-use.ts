@@ -4,7 +4,7 @@
  * The kernel has the last word (an exclusive open); this names what it found.
  */
 import fs from "node:fs";
-import { deviceFolder, deviceNumber } from "../kernel.ts";
+import { deviceFolder, deviceNumber } from "../system/kernel.ts";
 
 /**
  * A phrase such as `mounted at /data`; undefined if nothing is known to use it.

@@ -8,8 +8,8 @@
  */
 import fs from "node:fs";
 import { alignDown, alignUp, MIB } from "../../formats/bytes.ts";
-import { deviceFolder, isUnsupported, kernelError } from "../kernel.ts";
-import type { Errno, Kernel } from "../kernel.ts";
+import { deviceFolder, isUnsupported, kernelError } from "../system/kernel.ts";
+import type { Errno, Kernel } from "../system/kernel.ts";
 
 type Method = "zero-range" | "punch-hole" | "discard" | "zero-out";
 

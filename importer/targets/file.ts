@@ -7,10 +7,10 @@
  */
 import fs from "node:fs";
 import path from "node:path";
-import { canAlignBuffers } from "../direct-io.ts";
+import { canAlignBuffers } from "../system/direct-io.ts";
 import { errnoName, TargetError, toTargetError, UsageError } from "../errors.ts";
-import { isUnsupported, kernelError } from "../kernel.ts";
-import type { Kernel } from "../kernel.ts";
+import { isUnsupported, kernelError } from "../system/kernel.ts";
+import type { Kernel } from "../system/kernel.ts";
 import { createPartial, leadsTo, partialPath } from "./partial-file.ts";
 import { PositionedWriter, readFully } from "./positioned-writer.ts";
 import type { WriterSpec } from "./positioned-writer.ts";

@@ -7,7 +7,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { errnoName, toTargetError, UsageError } from "../errors.ts";
-import { loadKernel } from "../kernel.ts";
+import { loadKernel } from "../system/kernel.ts";
 import { openBlockDevice } from "./block-device.ts";
 import { openFileTarget, targetExists } from "./file.ts";
 import { NULL_TARGET, openNullTarget } from "./null.ts";

@@ -9,8 +9,8 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { errnoName, TargetError, toTargetError } from "../errors.ts";
-import { isUnsupported } from "../kernel.ts";
-import type { Kernel } from "../kernel.ts";
+import { isUnsupported } from "../system/kernel.ts";
+import type { Kernel } from "../system/kernel.ts";
 
 const { O_CREAT, O_EXCL, O_NOFOLLOW, O_RDWR } = fs.constants;
 

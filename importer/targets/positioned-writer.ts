@@ -8,7 +8,7 @@
  */
 import fs from "node:fs";
 import { alignDown, alignUp, MIB } from "../../formats/bytes.ts";
-import { alignedBuffer } from "../direct-io.ts";
+import { alignedBuffer } from "../system/direct-io.ts";
 import { TargetError, toTargetError } from "../errors.ts";
 import { withLock } from "./shared-locks.ts";
 import { WriteBehind } from "./write-behind.ts";

@@ -7,7 +7,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
-import { deviceFolder, deviceNumber } from "../kernel.ts";
+import { deviceFolder, deviceNumber } from "../system/kernel.ts";
 
 /** Devices on devices on devices: no set-up is deeper. */
 const MAX_DEPTH = 16;

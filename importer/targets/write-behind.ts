@@ -12,8 +12,8 @@
  */
 import fs from "node:fs";
 import { MIB } from "../../formats/bytes.ts";
-import { isUnsupported, kernelError, loadKernel } from "../kernel.ts";
-import type { Kernel } from "../kernel.ts";
+import { isUnsupported, kernelError, loadKernel } from "../system/kernel.ts";
+import type { Kernel } from "../system/kernel.ts";
 import { allocateLocks, withLock } from "./shared-locks.ts";
 
 /** Plain data that can be sent to a thread. */

@@ -4,9 +4,9 @@
 import fs from "node:fs";
 import type { Member } from "../../formats/archives/archive.ts";
 import { MIB } from "../../formats/bytes.ts";
-import { splitZeros } from "../engine/zero-search.ts";
-import { truncated } from "../member-content.ts";
-import type { StreamWindow } from "../stream-window.ts";
+import { splitZeros } from "../io/zero-search.ts";
+import { truncated } from "../unwrap/member-content.ts";
+import type { StreamWindow } from "../io/stream-window.ts";
 import { WRITE_BEHIND_WINDOW, WriteBehind, writeBehindSpec } from "../targets/write-behind.ts";
 
 const PIECE_LENGTH = MIB;

@@ -7,8 +7,8 @@
  */
 import fs from "node:fs";
 import { errnoName } from "../errors.ts";
-import { kernelError } from "../kernel.ts";
-import type { Kernel } from "../kernel.ts";
+import { kernelError } from "../system/kernel.ts";
+import type { Kernel } from "../system/kernel.ts";
 
 // asm-generic/fcntl.h, the same on x86-64 and arm64: a place in the tree, for which no permission to read is needed
 const O_PATH = 0o10000000;

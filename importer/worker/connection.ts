@@ -3,7 +3,7 @@
  * folders of certificates are there.
  */
 import fs from "node:fs";
-import type { WorkerConfig } from "../config.ts";
+import type { WorkerConfig } from "../contract/config.ts";
 import { UsageError } from "../errors.ts";
 import type { Credentials } from "../http/authorization.ts";
 import { defaultHttpOptions } from "../http/http-options.ts";

@@ -5,8 +5,8 @@
 import { readDocument } from "../http/document.ts";
 import type { HttpClient } from "../http/http-client.ts";
 import { Place } from "../http/place.ts";
-import { labelsFromEnvironment } from "../labels.ts";
-import type { ImageLabels } from "../labels.ts";
+import { labelsFromEnvironment } from "../contract/labels.ts";
+import type { ImageLabels } from "../contract/labels.ts";
 
 /** Linux allows a process an environment of 2 MiB by default, and JSON may double it. */
 const MAX_ANSWER_LENGTH = 4 * 1024 * 1024;

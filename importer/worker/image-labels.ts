@@ -2,8 +2,8 @@
  * Labels for the claim from the container image that the disk came in. They are a convenience: an image whose environment
  * cannot be had is imported without them.
  */
-import type { ImageLabels } from "../labels.ts";
-import { orInterrupted } from "../or-interrupted.ts";
+import type { ImageLabels } from "../contract/labels.ts";
+import { orInterrupted } from "../system/or-interrupted.ts";
 import type { Log } from "./log.ts";
 
 /**

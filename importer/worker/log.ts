@@ -7,8 +7,8 @@
  */
 import { writeSync } from "node:fs";
 import { pino } from "pino";
-import { errorCode, errorText } from "../outcome.ts";
-import { withoutSecrets } from "../without-secrets.ts";
+import { errorCode, errorText } from "../contract/outcome.ts";
+import { withoutSecrets } from "../contract/without-secrets.ts";
 
 /** What a line says besides its message. Plain data. */
 export type LogFields = Readonly<Record<string, unknown>>;

@@ -11,7 +11,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import { Worker } from "node:worker_threads";
 import type { Registry } from "prom-client";
-import { PROGRESS_METRIC, ProgressScale } from "../progress-metric.ts";
+import { PROGRESS_METRIC, ProgressScale } from "../contract/progress-metric.ts";
 import type { Certificate } from "./certificate-thread.ts";
 
 export interface MetricsServerOptions {

@@ -2,13 +2,13 @@
  * Which source the configuration means, opened. Each loads with its libraries when it is asked for.
  */
 import type { DecodeOptions } from "../../formats/codecs/codec.ts";
-import { requireChecksum, requireEndpoint } from "../config.ts";
-import type { Environment, SourceKind, WorkerConfig } from "../config.ts";
+import { requireChecksum, requireEndpoint } from "../contract/config.ts";
+import type { Environment, SourceKind, WorkerConfig } from "../contract/config.ts";
 import type { HttpOptions } from "../http/http-options.ts";
 import { plainText } from "../http/redact.ts";
-import { labelsFromEnvironment } from "../labels.ts";
-import type { ImageLabels } from "../labels.ts";
-import type { OpenS3Options } from "../sources/s3.ts";
+import { labelsFromEnvironment } from "../contract/labels.ts";
+import type { ImageLabels } from "../contract/labels.ts";
+import type { OpenS3Options } from "../sources/s3/s3.ts";
 import type { Source } from "../sources/source.ts";
 import { connectionOf } from "./connection.ts";
 import { readImageLabels } from "./image-info.ts";
@@ -89,7 +89,7 @@ async function openWeb(named: string, http: HttpOptions, options: OpenWorkerSour
 }
 
 async function openBucket(name: string, http: HttpOptions, options: OpenWorkerSourceOptions): Promise<WorkerSource> {
-  const { openS3 } = await import("../sources/s3.ts");
+  const { openS3 } = await import("../sources/s3/s3.ts");
   const { env, config } = options;
   return { source: await openS3(name, { http, credentials: awsKeys(config), env }) };
 }
@@ -105,7 +105,7 @@ async function openGoogleBucket(
   http: HttpOptions,
   { env, config }: OpenWorkerSourceOptions,
 ): Promise<WorkerSource> {
-  const { openGcs } = await import("../sources/gcs.ts");
+  const { openGcs } = await import("../sources/gcs/gcs.ts");
   const { googleCredentials: credentialsFile } = config;
   // What the node may read is not for everybody who may make a claim.
   const options = { http, credentialsFile, usesMachine: false, env };
@@ -113,7 +113,7 @@ async function openGoogleBucket(
 }
 
 async function openImage(name: string, bare: HttpOptions, options: OpenWorkerSourceOptions): Promise<WorkerSource> {
-  const { openContainerImage } = await import("../sources/container-image.ts");
+  const { openContainerImage } = await import("../sources/oci/container-image.ts");
   const { config, env, decoding } = options;
   const http = { ...bare, tunnelUserAgent: REGISTRY_TUNNEL_USER_AGENT };
   const { architecture, insecureTls: insecure, secretKey: pullSecret } = config;
@@ -122,7 +122,7 @@ async function openImage(name: string, bare: HttpOptions, options: OpenWorkerSou
 }
 
 async function openOvirt(endpoint: string, http: HttpOptions, options: OpenWorkerSourceOptions): Promise<WorkerSource> {
-  const { openImageio } = await import("../sources/imageio.ts");
+  const { openImageio } = await import("../sources/imageio/imageio.ts");
   const { signal, config } = options;
   const { accessKey: user = "", secretKey: password = "", diskId = "", checkpoint } = config;
   return { source: await openImageio({ http, endpoint, user, password, diskId, checkpoint, signal }) };
@@ -130,7 +130,7 @@ async function openOvirt(endpoint: string, http: HttpOptions, options: OpenWorke
 
 async function openVmware(_: string, __: HttpOptions, options: OpenWorkerSourceOptions): Promise<WorkerSource> {
   const { config, env, signal } = options;
-  const { openVddk } = await import("../sources/vddk.ts");
+  const { openVddk } = await import("../sources/vddk/vddk.ts");
   const { uuid = "", backingFile = "", checkpoint, nbdkitSocket: socket, stallMs } = config;
   const machine = { arch: process.arch, searchPath: env["PATH"] };
   return { source: await openVddk({ uuid, backingFile, checkpoint, socket, stallMs, signal, ...machine }) };

@@ -2,9 +2,9 @@
  * Where the worker finds and leaves things in its container: CDI's paths, which controllers mount volumes at. Another runtime,
  * and every test, may name others; nobody else should.
  */
-import type { Environment } from "../config.ts";
-import type { SettingName } from "../settings.ts";
-import { settings } from "../settings.ts";
+import type { Environment } from "../contract/config.ts";
+import type { SettingName } from "../contract/settings.ts";
+import { settings } from "../contract/settings.ts";
 
 export interface WorkerPaths {
   /** Folder of a filesystem volume. */

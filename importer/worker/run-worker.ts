@@ -12,20 +12,20 @@ import {
   requireSource,
   secretsOf,
   unpacksArchive,
-} from "../config.ts";
-import type { Environment, WorkerConfig } from "../config.ts";
-import type { ImportAttempts } from "../attempts.ts";
-import type { FailureSite, Stage } from "../failure-text.ts";
+} from "../contract/config.ts";
+import type { Environment, WorkerConfig } from "../contract/config.ts";
+import type { ImportAttempts } from "../processor/attempts.ts";
+import type { FailureSite, Stage } from "../contract/failure-text.ts";
 import { systemPace } from "../http/pace.ts";
-import { orInterrupted } from "../or-interrupted.ts";
-import { errorCode, EXIT_OK } from "../outcome.ts";
+import { orInterrupted } from "../system/or-interrupted.ts";
+import { errorCode, EXIT_OK } from "../contract/outcome.ts";
 import type { PhaseRecord } from "../phases.ts";
 import type { Source } from "../sources/source.ts";
-import { ScratchNeeded } from "../spill-file.ts";
-import { blankDiskSize, sizeWarning } from "../target-size.ts";
-import type { Volume } from "../target-size.ts";
-import { blankEnding, failureEnding, scratchEnding, successEnding } from "../termination.ts";
-import type { Ending } from "../termination.ts";
+import { ScratchNeeded } from "../engine/spill-file.ts";
+import { blankDiskSize, sizeWarning } from "../contract/target-size.ts";
+import type { Volume } from "../contract/target-size.ts";
+import { blankEnding, failureEnding, scratchEnding, successEnding } from "../contract/termination.ts";
+import type { Ending } from "../contract/termination.ts";
 import { makeBlankDisk } from "./blank-disk.ts";
 import { askLabels } from "./image-labels.ts";
 import type { Log } from "./log.ts";
@@ -34,8 +34,8 @@ import type { MetricsServer } from "./metrics-server.ts";
 import { openWorkerSource } from "./open-worker-source.ts";
 import type { ImageSourceKind } from "./open-worker-source.ts";
 import type { WorkerPaths } from "./paths.ts";
-import { importInto, logReport } from "./pour-image.ts";
-import type { EngineChoice } from "./pour-image.ts";
+import { importInto, logReport } from "./import-image.ts";
+import type { EngineChoice } from "./import-image.ts";
 import { makeDoneFile, waitForReadyFile } from "./ready-file.ts";
 import { readSecretHeaders } from "./secret-headers.ts";
 import { syncDisk } from "./sync-disk.ts";

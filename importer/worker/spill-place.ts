@@ -5,8 +5,8 @@
 import fs from "node:fs";
 import type { Spill } from "../engine/hold.ts";
 import { TargetError } from "../errors.ts";
-import { ScratchNeeded, spillInto } from "../spill-file.ts";
-import type { Volume } from "../target-size.ts";
+import { ScratchNeeded, spillInto } from "../engine/spill-file.ts";
+import type { Volume } from "../contract/target-size.ts";
 import type { Log } from "./log.ts";
 import type { WorkerPaths } from "./paths.ts";
 import { freeSpace } from "./volume.ts";

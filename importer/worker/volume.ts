@@ -6,12 +6,12 @@
  */
 import fs from "node:fs";
 import path from "node:path";
-import type { WorkerConfig } from "../config.ts";
+import type { WorkerConfig } from "../contract/config.ts";
 import { errnoName, TargetError, toTargetError } from "../errors.ts";
-import { deviceSize, loadKernel } from "../kernel.ts";
-import type { Volume } from "../target-size.ts";
+import { deviceSize, loadKernel } from "../system/kernel.ts";
+import type { Volume } from "../contract/target-size.ts";
 import { partialPath, removeLeftover } from "../targets/partial-file.ts";
-import { TEMPORARY_NAME } from "../temporary-file.ts";
+import { TEMPORARY_NAME } from "../io/temporary-file.ts";
 import { DISK_NAME } from "./paths.ts";
 import type { WorkerPaths } from "./paths.ts";
 

@@ -2,11 +2,11 @@
  * The worker's target: disk.img on a filesystem volume, or the block volume as a whole. An archive needs none.
  */
 import path from "node:path";
-import { unpacksArchive } from "../config.ts";
-import type { WorkerConfig } from "../config.ts";
+import { unpacksArchive } from "../contract/config.ts";
+import type { WorkerConfig } from "../contract/config.ts";
 import { UsageError } from "../errors.ts";
-import { loadKernel } from "../kernel.ts";
-import type { Volume } from "../target-size.ts";
+import { loadKernel } from "../system/kernel.ts";
+import type { Volume } from "../contract/target-size.ts";
 import { openBlockDevice } from "../targets/block-device.ts";
 import { openFileTarget } from "../targets/file.ts";
 import { openNullTarget } from "../targets/null.ts";

@@ -4,15 +4,15 @@
  * bound. So a test sees what the controller costs, and nothing else.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { ApiClient } from "../../controller/api-client.ts";
+import { ApiClient } from "../../controller/kube/api-client.ts";
 import type { CachedKind } from "../../controller/api/kinds.ts";
 import type { Claim, KubeObject, Pod } from "../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../controller/api/names.ts";
 import { mountedClaims } from "../../controller/api/pods.ts";
-import { ClusterCache } from "../../controller/cache.ts";
-import { connect } from "../../controller/cluster.ts";
+import { ClusterCache } from "../../controller/kube/cache.ts";
+import { connect } from "../../controller/kube/cluster.ts";
 import { keyOf } from "../../controller/plan/action.ts";
-import { reflect } from "../../controller/reflector.ts";
+import { reflect } from "../../controller/kube/reflector.ts";
 import { provisionedVolume } from "../support/provisioned-volume.ts";
 import { silentLog } from "../support/silent-log.ts";
 import type { ControlPlane } from "./control-plane.ts";

@@ -6,7 +6,7 @@ import zlib from "node:zlib";
 import fc from "fast-check";
 import * as compare from "../../cmd/compare.ts";
 import { firstDifference } from "../../cmd/compare.ts";
-import type { DiskPiece } from "../../importer/disk-reader.ts";
+import type { DiskPiece } from "../../importer/engine/disk-reader.ts";
 import { runCommand } from "../support/command-io.ts";
 import { sampleBytes, samples } from "../support/images.ts";
 import { withFolder } from "../support/loop-device.ts";

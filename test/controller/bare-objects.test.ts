@@ -4,12 +4,12 @@
 import { describe, it } from "node:test";
 import { CACHED_KINDS } from "../../controller/api/kinds.ts";
 import type { KubeObject } from "../../controller/api/kube.ts";
-import { ClusterCache } from "../../controller/cache.ts";
-import { clusterFacts, observe } from "../../controller/observe.ts";
-import { planConfig } from "../../controller/plan/cluster/config.ts";
-import { planProfile } from "../../controller/plan/cluster/profile.ts";
-import { planImport } from "../../controller/plan/plan.ts";
-import { concernedUnits, unitOfKey } from "../../controller/units.ts";
+import { ClusterCache } from "../../controller/kube/cache.ts";
+import { clusterFacts, observe } from "../../controller/reconcile/observe.ts";
+import { planConfig } from "../../controller/plan/cdi-config/plan-config.ts";
+import { planProfile } from "../../controller/plan/storage-profile/plan-profile.ts";
+import { planImport } from "../../controller/plan/import/plan-import.ts";
+import { concernedUnits, unitOfKey } from "../../controller/reconcile/units.ts";
 import { NO_ASIDES } from "../support/observe-among.ts";
 import { NAME, NAMESPACE, settings } from "../support/observed-import.ts";
 

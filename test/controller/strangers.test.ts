@@ -4,11 +4,11 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ApiClient } from "../../controller/api-client.ts";
+import { ApiClient } from "../../controller/kube/api-client.ts";
 import type { Pod } from "../../controller/api/kube.ts";
-import { ClusterCache } from "../../controller/cache.ts";
-import { execute } from "../../controller/executor.ts";
-import type { Execution } from "../../controller/executor.ts";
+import { ClusterCache } from "../../controller/kube/cache.ts";
+import { execute } from "../../controller/reconcile/executor.ts";
+import type { Execution } from "../../controller/reconcile/executor.ts";
 import { FakeApiServer } from "../support/fake-api-server.ts";
 import type { Stored } from "../support/fake-api-server.ts";
 import { IMMEDIATE, storageDataVolume, untilSucceeded, withFakeCluster } from "../support/fake-cluster.ts";

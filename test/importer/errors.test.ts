@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Interrupted, SourceError, TargetError, toTargetError, UsageError } from "../../importer/errors.ts";
-import { kernelError } from "../../importer/kernel.ts";
+import { kernelError } from "../../importer/system/kernel.ts";
 
 describe("toTargetError", () => {
   const rows: readonly [errno: string, code: string, message: RegExp][] = [

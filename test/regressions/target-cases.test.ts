@@ -8,7 +8,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
-import { canAlignBuffers } from "../../importer/direct-io.ts";
+import { canAlignBuffers } from "../../importer/system/direct-io.ts";
 import { baseDisk } from "../support/base-disk.ts";
 import { withExt4, withFolder, withLoopDevice, withRamfs, withTmpfs } from "../support/loop-device.ts";
 import { imageOf, inTemporaryFolder } from "../support/qemu-images.ts";

@@ -6,8 +6,8 @@
  */
 import assert from "node:assert/strict";
 import { closeSync, openSync } from "node:fs";
-import type { CommandIo, TextOutput } from "../../cmd/command-io.ts";
-import { report } from "../../cmd/report-error.ts";
+import type { CommandIo, TextOutput } from "../../cmd/output/command-io.ts";
+import { report } from "../../cmd/output/report-error.ts";
 import { isolatedEnv, NO_CLOUD_METADATA } from "./isolation.ts";
 
 // The cloud libraries read the environment of the process, not the command's.

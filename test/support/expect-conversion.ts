@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import type { ErrorCode } from "../../importer/outcome.ts";
-import { consequences } from "../../importer/outcome.ts";
+import type { ErrorCode } from "../../importer/contract/outcome.ts";
+import { consequences } from "../../importer/contract/outcome.ts";
 import { convertImage } from "./convert-image.ts";
 import type { ConvertedImage, ConvertImageOptions } from "./convert-image.ts";
 

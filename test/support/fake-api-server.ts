@@ -8,7 +8,7 @@
 import { randomUUID } from "node:crypto";
 import http from "node:http";
 import type { AddressInfo } from "node:net";
-import type { Connection } from "../../controller/cluster.ts";
+import type { Connection } from "../../controller/kube/cluster.ts";
 import type { KubeObject, ObjectMeta } from "../../controller/api/kube.ts";
 import {
   CACHED_KINDS,

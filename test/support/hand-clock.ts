@@ -1,7 +1,7 @@
 /**
  * A clock that a test moves by hand: what waits for a time runs when the test gets there, however slow the machine is.
  */
-import type { Clock } from "../../controller/queue.ts";
+import type { Clock } from "../../controller/kube/queue.ts";
 
 export interface HandClock extends Clock {
   /** What is due by then runs, in its order. */

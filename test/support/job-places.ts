@@ -7,11 +7,11 @@ import { ITEM_FIELDS, setItem } from "../../importer/engine/job.ts";
 import type { Job, JobInput } from "../../importer/engine/job.ts";
 import type { PoolSpec } from "../../importer/engine/job-pool.ts";
 import type { DataExtent } from "../../importer/engine/planner.ts";
-import { openRandomAccess } from "../../importer/random-access.ts";
-import type { LocalAccess, RandomAccess } from "../../importer/random-access.ts";
+import { openRandomAccess } from "../../importer/io/random-access.ts";
+import type { LocalAccess, RandomAccess } from "../../importer/io/random-access.ts";
 import type { WriterSpec } from "../../importer/targets/positioned-writer.ts";
 import { allocateLocks } from "../../importer/targets/shared-locks.ts";
-import { openUnnamed } from "../../importer/temporary-file.ts";
+import { openUnnamed } from "../../importer/io/temporary-file.ts";
 import { memoryFolder } from "./temporary-folder.ts";
 
 /** Calls `body` with a file that holds `bytes`. */

@@ -3,7 +3,7 @@
  */
 import { SourceError } from "../../importer/errors.ts";
 import { defaultHttpOptions } from "../../importer/http/http-options.ts";
-import type { RandomAccess, ReadSpec } from "../../importer/random-access.ts";
+import type { RandomAccess, ReadSpec } from "../../importer/io/random-access.ts";
 
 export interface LateAccess extends RandomAccess {
   /** What was asked for so far. */

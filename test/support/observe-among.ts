@@ -2,9 +2,9 @@
  * What the controller sees of the import of the tests among objects, when it knows nothing of it besides.
  */
 import type { KubeObject } from "../../controller/api/kube.ts";
-import { ClusterCache } from "../../controller/cache.ts";
-import { clusterFacts, observe } from "../../controller/observe.ts";
-import type { Asides } from "../../controller/observe.ts";
+import { ClusterCache } from "../../controller/kube/cache.ts";
+import { clusterFacts, observe } from "../../controller/reconcile/observe.ts";
+import type { Asides } from "../../controller/reconcile/observe.ts";
 import type { ObservedImport } from "../../controller/plan/observed.ts";
 import { NAME, NAMESPACE, settings } from "./observed-import.ts";
 

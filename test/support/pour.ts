@@ -5,10 +5,10 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
-import { DataProcessor } from "../../importer/data-processor.ts";
-import type { Report } from "../../importer/data-processor.ts";
-import { errorCode } from "../../importer/outcome.ts";
-import type { ErrorCode } from "../../importer/outcome.ts";
+import { DataProcessor } from "../../importer/processor/data-processor.ts";
+import type { Report } from "../../importer/processor/data-processor.ts";
+import { errorCode } from "../../importer/contract/outcome.ts";
+import type { ErrorCode } from "../../importer/contract/outcome.ts";
 import { openFile } from "../../importer/sources/file.ts";
 import type { Source } from "../../importer/sources/source.ts";
 import { openTarget } from "../../importer/targets/open-target.ts";

@@ -1,6 +1,6 @@
 /** A process of its own whose standard input is a source: `print-source.ts NAME` prints its facts as JSON. */
 import { defaultHttpOptions } from "../../importer/http/http-options.ts";
-import { openSource } from "../../importer/sources/open-source.ts";
+import { openSource } from "../../importer/sources/registry.ts";
 import { sourceFacts } from "./source-facts.ts";
 
 console.log(

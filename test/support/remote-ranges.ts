@@ -4,7 +4,7 @@
 import { defaultHttpOptions } from "../../importer/http/http-options.ts";
 import type { HttpOptions } from "../../importer/http/http-options.ts";
 import { Place } from "../../importer/http/place.ts";
-import type { ReadSpec } from "../../importer/random-access.ts";
+import type { ReadSpec } from "../../importer/io/random-access.ts";
 import type { RemoteRanges } from "../../importer/sources/source.ts";
 
 /** Of a server that says `etag: "one"`. */

@@ -2,12 +2,12 @@
  * The whole controller against a FakeApiServer, as a test starts, kills and starts it again.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { CallObserver } from "../../controller/api-client.ts";
-import type { Connection } from "../../controller/cluster.ts";
-import { openLog } from "../../controller/log.ts";
+import type { CallObserver } from "../../controller/kube/api-client.ts";
+import type { Connection } from "../../controller/kube/cluster.ts";
+import { openLog } from "../../controller/kube/log.ts";
 import type { ControllerSettings } from "../../controller/plan/observed.ts";
-import { systemClock } from "../../controller/queue.ts";
-import type { Clock } from "../../controller/queue.ts";
+import { systemClock } from "../../controller/kube/queue.ts";
+import type { Clock } from "../../controller/kube/queue.ts";
 import { runController } from "../../controller/run.ts";
 import type { RunEnd } from "../../controller/run.ts";
 import { settings } from "./observed-import.ts";

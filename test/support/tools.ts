@@ -6,7 +6,7 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import path from "node:path";
-import { isExecutable } from "../../importer/executable-file.ts";
+import { isExecutable } from "../../importer/system/executable-file.ts";
 
 /** Debian's package for every tool that a test starts. */
 const PACKAGES: Readonly<Record<string, string>> = {

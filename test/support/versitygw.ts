@@ -5,7 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { Sha256 } from "@aws-crypto/sha256-js";
 import { SignatureV4 } from "@smithy/signature-v4";
-import { encodeKey } from "../../importer/cloud/object-path.ts";
+import { encodeKey } from "../../importer/sources/object-path.ts";
 import { withServerProcess } from "./server-process.ts";
 import { withTemporaryFolder } from "./temporary-folder.ts";
 

@@ -14,9 +14,9 @@ import type { MergePatch } from "../action.ts";
 import { claimToFill, fillPath, isFilled } from "../claim-to-fill.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft } from "../draft.ts";
-import { warnOnce } from "../telling.ts";
+import { warnOnce } from "../claim-events.ts";
 import { mirrorPrime } from "./mirror.ts";
-import { endPromise, isMeantFor, makePromise, promisedVolume } from "./promise.ts";
+import { endPromise, isMeantFor, makePromise, promisedVolume } from "./volume-reservation.ts";
 
 export function planHandover(draft: ImportDraft): void {
   const { target, promised } = draft.now;

@@ -4,14 +4,14 @@
  *
  * All of it is one patch, so that the labels are there when `pod.phase` says Succeeded.
  */
-import { MAX_MESSAGE_LENGTH } from "../../../importer/termination.ts";
+import { MAX_MESSAGE_LENGTH } from "../../../importer/contract/termination.ts";
 import type { Claim, StringMap } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
-import { cutText } from "../cut-text.ts";
+import { cutText } from "../../api/cut-text.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft, MapChange } from "../draft.ts";
 import type { ObservedImport } from "../observed.ts";
-import { tell } from "../telling.ts";
+import { tell } from "../claim-events.ts";
 
 const MIRRORED = [
   ANNOTATIONS.podPhase,

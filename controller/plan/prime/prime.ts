@@ -13,10 +13,10 @@ import { fillPath } from "../claim-to-fill.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft } from "../draft.ts";
 import type { ObservedImport } from "../observed.ts";
-import { promisedVolume } from "../handover/promise.ts";
+import { promisedVolume } from "../handover/volume-reservation.ts";
 import { bindsImmediately } from "../storage-class.ts";
 import { SOURCE_NOT_SUPPORTED, tellProfileNotApplied, unsupportedSource } from "../target/unsupported.ts";
-import { refusedCreation, rejectionReason, tell, warnOnce } from "../telling.ts";
+import { refusedCreation, rejectionReason, tell, warnOnce } from "../claim-events.ts";
 import { primeClaim } from "./prime-claim.ts";
 import { primeReadiness } from "./readiness.ts";
 

@@ -3,7 +3,7 @@
  */
 import type { Condition } from "../../api/cdi.ts";
 import type { Finding } from "../condition-times.ts";
-import { cutText } from "../cut-text.ts";
+import { cutText } from "../../api/cut-text.ts";
 import type { ImportView } from "./import-view.ts";
 import type { DataVolumePhase } from "./phase.ts";
 

@@ -6,7 +6,7 @@ import type { DataVolumeStatus } from "../../api/cdi.ts";
 import type { ImportDraft } from "../draft.ts";
 import { newsDueInMs } from "./bound-condition.ts";
 import { conditionsOf } from "./conditions.ts";
-import { restOfCrowdMs } from "./crowd.ts";
+import { restOfCrowdMs } from "./status-throttle.ts";
 import { eventsOf } from "./events.ts";
 import { restOfMomentMs } from "./handing-over.ts";
 import { viewImport } from "./import-view.ts";

@@ -1,9 +1,9 @@
 /**
  * How much a claim asks for, so that a disk of the wanted size is usable on it (contract 3.4). The arithmetic is that of
- * importer/target-size.ts, which the worker does backwards; both must agree to the byte.
+ * importer/contract/target-size.ts, which the worker does backwards; both must agree to the byte.
  */
-import { quantityInBytes } from "../../../importer/quantity.ts";
-import { requiredSpace } from "../../../importer/target-size.ts";
+import { quantityInBytes } from "../../../importer/contract/quantity.ts";
+import { requiredSpace } from "../../../importer/contract/target-size.ts";
 import type { ClaimSpec, Resources } from "../../api/kube.ts";
 import { overheadOf } from "../config-values.ts";
 import type { ClusterFacts } from "../observed.ts";

@@ -6,7 +6,7 @@ import type { DataVolume } from "../../api/cdi.ts";
 import type { Claim } from "../../api/kube.ts";
 import { ANNOTATIONS, importSourceName, INSTANCETYPE_LABELS } from "../../api/names.ts";
 import { controllerOf, controllerReference, isControlledBy } from "../../api/ownership.ts";
-import { defined } from "../defined.ts";
+import { defined } from "../../api/defined.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft } from "../draft.ts";
 import { isPopulatedFor, requiresWork } from "./adoption.ts";

@@ -6,7 +6,7 @@ import type { DataVolume, ImportSource, VolumeImportSource } from "../../api/cdi
 import { API_VERSION, importSourceName, VOLUME_IMPORT_SOURCE } from "../../api/names.ts";
 import { controllerReference } from "../../api/ownership.ts";
 import { preallocationFor } from "../config-values.ts";
-import { defined } from "../defined.ts";
+import { defined } from "../../api/defined.ts";
 import type { ClusterFacts } from "../observed.ts";
 import { contentTypeOf } from "./render-claim.ts";
 

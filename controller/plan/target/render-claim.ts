@@ -5,7 +5,7 @@
 import type { ContentType, DataVolume, StorageSpec } from "../../api/cdi.ts";
 import type { ClaimSpec, StorageClass } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
-import { defined } from "../defined.ts";
+import { defined } from "../../api/defined.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ClusterFacts } from "../observed.ts";
 import { defaultClass, findClass } from "../storage-class.ts";

@@ -2,7 +2,7 @@
  * Volumes that are there already (contract 2.7, 3.2): an administrator, or a backup tool, made them for a claim that does not
  * exist yet. What they hold is kept, so nothing is ever imported into them.
  */
-import { quantityInBytes } from "../../../importer/quantity.ts";
+import { quantityInBytes } from "../../../importer/contract/quantity.ts";
 import type { Claim, ClaimSpec, Volume } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import { annotationsOf } from "../draft.ts";

@@ -16,7 +16,7 @@ import {
 } from "../../api/names.ts";
 import { controllerReference } from "../../api/ownership.ts";
 import { preallocationFor } from "../config-values.ts";
-import { defined } from "../defined.ts";
+import { defined } from "../../api/defined.ts";
 import { annotationsOf } from "../draft.ts";
 import { importAnnotations } from "../import-annotations.ts";
 import type { ClusterFacts } from "../observed.ts";

@@ -9,7 +9,7 @@ import { ANNOTATIONS, VOLUME_IMPORT_SOURCE } from "../../api/names.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft } from "../draft.ts";
 import { importAnnotations } from "../import-annotations.ts";
-import { rejectionReason } from "../telling.ts";
+import { rejectionReason } from "../claim-events.ts";
 import { requiresWork } from "./adoption.ts";
 import { planExistingTarget } from "./existing-target.ts";
 import { importSourceOf } from "./import-source.ts";

@@ -8,7 +8,7 @@ import { ANNOTATIONS, GROUP, LABELS, VOLUME_IMPORT_SOURCE } from "../../api/name
 import { fillPath } from "../claim-to-fill.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft } from "../draft.ts";
-import { tell, warnOnce } from "../telling.ts";
+import { tell, warnOnce } from "../claim-events.ts";
 
 export const SOURCE_NOT_SUPPORTED = "SourceNotSupported";
 const PROFILE_NOT_APPLIED = "StorageProfileNotApplied";

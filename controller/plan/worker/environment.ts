@@ -1,5 +1,5 @@
 /**
- * The environment of a worker (contract 5.6), which importer/config.ts reads: every variable that is not about a mounted file
+ * The environment of a worker (contract 5.6), which importer/contract/config.ts reads: every variable that is not about a mounted file
  * is there, empty where there is nothing to say.
  *
  * Kubernetes replaces `$(NAME)` in values by other variables, secrets among them; what a user wrote is to arrive as written,

@@ -9,7 +9,7 @@ import { claimToFill } from "../claim-to-fill.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft } from "../draft.ts";
 import type { ObservedImport } from "../observed.ts";
-import { refusedCreation, rejectionReason } from "../telling.ts";
+import { refusedCreation, rejectionReason } from "../claim-events.ts";
 import { endingOf, hasScratch } from "./ending.ts";
 import { scratchName, workerName } from "./object-name.ts";
 import { refreshProxyCopy } from "./proxy-config-map.ts";

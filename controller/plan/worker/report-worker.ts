@@ -9,7 +9,7 @@ import type { Claim, Pod } from "../../api/kube.ts";
 import { ANNOTATIONS, APP, LABELS } from "../../api/names.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft, MapChange } from "../draft.ts";
-import { tell } from "../telling.ts";
+import { tell } from "../claim-events.ts";
 import { endingOf } from "./ending.ts";
 import type { Ending } from "./ending.ts";
 import { noteState } from "./running-note.ts";

@@ -3,7 +3,7 @@
  */
 import type { Claim } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
-import { cutText } from "../cut-text.ts";
+import { cutText } from "../../api/cut-text.ts";
 import { annotationsOf } from "../draft.ts";
 import type { MapChange } from "../draft.ts";
 import type { ObservedImport } from "../observed.ts";

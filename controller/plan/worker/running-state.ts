@@ -2,10 +2,10 @@
  * What the containers of a worker pod are doing, as the three annotations that become a DataVolume's condition Running
  * (contract 5.8). KubeVirt reads the reasons, people the messages.
  */
-import { MAX_MESSAGE_LENGTH } from "../../../importer/termination.ts";
+import { MAX_MESSAGE_LENGTH } from "../../../importer/contract/termination.ts";
 import type { ContainerStatus, ContainerTermination, Pod } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
-import { cutText } from "../cut-text.ts";
+import { cutText } from "../../api/cut-text.ts";
 import type { MapChange } from "../draft.ts";
 import { parseTermination } from "./termination-message.ts";
 import { WORKER_CONTAINER } from "./worker-pod.ts";

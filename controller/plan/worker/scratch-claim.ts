@@ -2,13 +2,13 @@
  * Scratch space (contract 5.9): a claim for one worker pod that asked for it. The pod owns it, so that it goes with the pod.
  * It holds the image as it is stored, which is taken to be no larger than the disk.
  */
-import { quantityInBytes } from "../../../importer/quantity.ts";
-import { requiredSpace, usableSpace } from "../../../importer/target-size.ts";
+import { quantityInBytes } from "../../../importer/contract/quantity.ts";
+import { requiredSpace, usableSpace } from "../../../importer/contract/target-size.ts";
 import type { Claim, Pod, StringMap } from "../../api/kube.ts";
 import { ANNOTATIONS, GROUP } from "../../api/names.ts";
 import { controllerReference } from "../../api/ownership.ts";
 import { overheadOf } from "../config-values.ts";
-import { defined } from "../defined.ts";
+import { defined } from "../../api/defined.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ClusterFacts } from "../observed.ts";
 import { passingLabels } from "../own-labels.ts";

@@ -8,7 +8,7 @@ import { annotationsOf } from "../draft.ts";
 import type { ImportDraft } from "../draft.ts";
 import type { ClusterFacts, Rejection } from "../observed.ts";
 import { bindsImmediately, findClass, honorsWaitForFirstConsumer, waitsForFirstConsumer } from "../storage-class.ts";
-import { refusedCreation, rejectionReason } from "../telling.ts";
+import { refusedCreation, rejectionReason } from "../claim-events.ts";
 import { workerName } from "./object-name.ts";
 import { readPlacement } from "./placement.ts";
 import { provideProxyCopy, proxyCertificatesFor, proxyConfigMapName } from "./proxy-config-map.ts";

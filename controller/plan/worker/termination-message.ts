@@ -1,11 +1,11 @@
 /**
- * What a worker said when it ended, as far as it can be believed (contract 5.8, importer/termination.ts). The text passed
+ * What a worker said when it ended, as far as it can be believed (contract 5.8, importer/contract/termination.ts). The text passed
  * through an image that a user may have chosen: each field is taken by its type, and whatever else is there is left out.
  */
-import { consequences } from "../../../importer/outcome.ts";
-import type { ErrorCode } from "../../../importer/outcome.ts";
-import { MAX_MESSAGE_LENGTH } from "../../../importer/termination.ts";
-import type { TerminationMessage } from "../../../importer/termination.ts";
+import { consequences } from "../../../importer/contract/outcome.ts";
+import type { ErrorCode } from "../../../importer/contract/outcome.ts";
+import { MAX_MESSAGE_LENGTH } from "../../../importer/contract/termination.ts";
+import type { TerminationMessage } from "../../../importer/contract/termination.ts";
 import { GROUP } from "../../api/names.ts";
 import { isMap } from "../draft.ts";
 

@@ -8,7 +8,7 @@ import { ANNOTATIONS, LABELS } from "../../api/names.ts";
 import { controllerReference } from "../../api/ownership.ts";
 import { IMPORTER } from "../../api/pods.ts";
 import { USUAL_RESOURCES } from "../config-values.ts";
-import { defined } from "../defined.ts";
+import { defined } from "../../api/defined.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ClusterFacts, ControllerSettings } from "../observed.ts";
 import { ownLabels } from "../own-labels.ts";

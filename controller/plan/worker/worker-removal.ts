@@ -10,7 +10,7 @@ import type { Claim, KubeObject, Pod } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft } from "../draft.ts";
-import { promisedVolume } from "../handover/promise.ts";
+import { promisedVolume } from "../handover/volume-reservation.ts";
 import { claimToFill, isFilled } from "../claim-to-fill.ts";
 import type { ObservedImport } from "../observed.ts";
 

@@ -6,8 +6,8 @@
  * fifteen seconds.
  */
 import { before } from "node:test";
-import type { CallSubject } from "../../../controller/api-client.ts";
-import { connect } from "../../../controller/cluster.ts";
+import type { CallSubject } from "../../../controller/kube/api-client.ts";
+import { connect } from "../../../controller/kube/cluster.ts";
 import { isMap } from "../../../controller/plan/draft.ts";
 import { DECANT_IMAGE } from "../../support/decant-tarball.ts";
 import { settings } from "../../support/observed-import.ts";

@@ -11,7 +11,7 @@ import type { DataVolume } from "../../../controller/api/cdi.ts";
 import { ANNOTATIONS } from "../../../controller/api/names.ts";
 import { isWorker } from "../../../controller/api/pods.ts";
 import type { Action } from "../../../controller/plan/action.ts";
-import { planImport } from "../../../controller/plan/plan.ts";
+import { planImport } from "../../../controller/plan/import/plan-import.ts";
 import { ClusterModel, Conflict } from "../../support/cluster-model.ts";
 import type { Change } from "../../support/cluster-model.ts";
 import { observeAmong } from "../../support/observe-among.ts";

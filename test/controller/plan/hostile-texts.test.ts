@@ -8,7 +8,7 @@ import type { KubeObject } from "../../../controller/api/kube.ts";
 import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
 import { applyPatch } from "../../../controller/plan/draft.ts";
 import type { ObservedImport } from "../../../controller/plan/observed.ts";
-import { planImport } from "../../../controller/plan/plan.ts";
+import { planImport } from "../../../controller/plan/import/plan-import.ts";
 import {
   cdiConfig,
   claim,

@@ -6,7 +6,7 @@ import { SourceError, UsageError } from "../../../importer/errors.ts";
 import type { HttpOptions } from "../../../importer/http/http-options.ts";
 import { Place } from "../../../importer/http/place.ts";
 import { noProxies } from "../../../importer/http/proxies.ts";
-import { errorText } from "../../../importer/outcome.ts";
+import { errorText } from "../../../importer/contract/outcome.ts";
 import { makeAuthority } from "../../support/certificates.ts";
 import type { Authority } from "../../support/certificates.ts";
 import { readAll, withClient } from "../../support/http-client.ts";

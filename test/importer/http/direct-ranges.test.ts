@@ -3,7 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { AwsAuthorizer } from "../../../importer/cloud/aws-authorizer.ts";
+import { AwsAuthorizer } from "../../../importer/sources/s3/aws-authorizer.ts";
 import { UsageError } from "../../../importer/errors.ts";
 import { DirectRanges } from "../../../importer/http/direct-ranges.ts";
 import { defaultHttpOptions } from "../../../importer/http/http-options.ts";

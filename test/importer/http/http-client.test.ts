@@ -3,7 +3,7 @@ import type { IncomingMessage } from "node:http";
 import net from "node:net";
 import type { AddressInfo } from "node:net";
 import { describe, it } from "node:test";
-import { errorText } from "../../../importer/outcome.ts";
+import { errorText } from "../../../importer/contract/outcome.ts";
 import { Interrupted, SourceError, UsageError } from "../../../importer/errors.ts";
 import { HttpClient } from "../../../importer/http/http-client.ts";
 import { defaultHttpOptions } from "../../../importer/http/http-options.ts";

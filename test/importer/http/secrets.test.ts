@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import { inspect } from "node:util";
 import type { HttpOptions } from "../../../importer/http/http-options.ts";
 import { RangeReader } from "../../../importer/http/range-reader.ts";
-import { errorText } from "../../../importer/outcome.ts";
+import { errorText } from "../../../importer/contract/outcome.ts";
 import { openHttp } from "../../../importer/sources/http.ts";
 import { baseDisk } from "../../support/base-disk.ts";
 import { readAll, withClient } from "../../support/http-client.ts";

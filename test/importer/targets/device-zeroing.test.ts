@@ -5,8 +5,8 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, it } from "node:test";
-import { loadKernel } from "../../../importer/kernel.ts";
-import type { Kernel } from "../../../importer/kernel.ts";
+import { loadKernel } from "../../../importer/system/kernel.ts";
+import type { Kernel } from "../../../importer/system/kernel.ts";
 import { DeviceZeroing } from "../../../importer/targets/device-zeroing.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
 import { readFully, writeFully } from "../../../importer/targets/positioned-writer.ts";

@@ -6,7 +6,7 @@ import type { TargetError } from "../../../importer/errors.ts";
 import { EarlyFlush } from "../../../importer/targets/early-flush.ts";
 import type { WriterSpec } from "../../../importer/targets/positioned-writer.ts";
 import { WriteBehind, writeBehindSpec } from "../../../importer/targets/write-behind.ts";
-import { openUnnamed } from "../../../importer/temporary-file.ts";
+import { openUnnamed } from "../../../importer/io/temporary-file.ts";
 import { fileWriter } from "../../support/job-places.ts";
 import { memoryFolder } from "../../support/temporary-folder.ts";
 

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { loadKernel } from "../../../importer/kernel.ts";
+import { loadKernel } from "../../../importer/system/kernel.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
 import { createPartial, leadsTo, partialPath } from "../../../importer/targets/partial-file.ts";
 import { withFolder } from "../../support/loop-device.ts";

@@ -3,7 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { canAlignBuffers } from "../../../importer/direct-io.ts";
+import { canAlignBuffers } from "../../../importer/system/direct-io.ts";
 import { PositionedWriter } from "../../../importer/targets/positioned-writer.ts";
 import type { WriterSpec } from "../../../importer/targets/positioned-writer.ts";
 import { allocateLocks } from "../../../importer/targets/shared-locks.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { loadKernel } from "../../../importer/kernel.ts";
+import { loadKernel } from "../../../importer/system/kernel.ts";
 import { WRITE_BEHIND_WINDOW, WriteBehind, writeBehindSpec } from "../../../importer/targets/write-behind.ts";
 import { withFolder } from "../../support/loop-device.ts";
 

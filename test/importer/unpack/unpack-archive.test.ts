@@ -8,7 +8,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { FormatError } from "../../../formats/errors.ts";
 import { Interrupted, TargetError } from "../../../importer/errors.ts";
-import { loadKernel } from "../../../importer/kernel.ts";
+import { loadKernel } from "../../../importer/system/kernel.ts";
 import { unpackArchive } from "../../../importer/unpack/unpack-archive.ts";
 import type { Unpacked } from "../../../importer/unpack/unpack-archive.ts";
 import { buildTar, longName, oldGnuSparse, paxEntry } from "../../support/build-tar.ts";

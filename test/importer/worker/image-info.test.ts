@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { SourceError } from "../../../importer/errors.ts";
-import type { ImageLabels } from "../../../importer/labels.ts";
+import type { ImageLabels } from "../../../importer/contract/labels.ts";
 import { readImageLabels } from "../../../importer/worker/image-info.ts";
 import { withServer } from "../../support/misbehaving-server.ts";
 import { withClient } from "../../support/http-client.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { SourceError } from "../../../importer/errors.ts";
-import { labelsFromEnvironment } from "../../../importer/labels.ts";
+import { labelsFromEnvironment } from "../../../importer/contract/labels.ts";
 import { askLabels } from "../../../importer/worker/image-labels.ts";
 import { openLog } from "../../../importer/worker/log.ts";
 

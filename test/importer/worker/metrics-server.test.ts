@@ -7,7 +7,7 @@ import { describe, it } from "node:test";
 import tls from "node:tls";
 import { MAX_CONNECTIONS, METRICS_PORT, startMetricsServer } from "../../../importer/worker/metrics-server.ts";
 import type { MetricsServerOptions } from "../../../importer/worker/metrics-server.ts";
-import { progressLine } from "../../../importer/progress-metric.ts";
+import { progressLine } from "../../../importer/contract/progress-metric.ts";
 
 const OWNER = "1b0c3a1e-3b1f-4f1e-9d6e-000000000001";
 

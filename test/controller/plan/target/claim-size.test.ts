@@ -6,8 +6,8 @@ import { describe, it } from "node:test";
 import type { ClaimSpec } from "../../../../controller/api/kube.ts";
 import { overheadOf } from "../../../../controller/plan/config-values.ts";
 import { askedStorage, claimSize } from "../../../../controller/plan/target/claim-size.ts";
-import { quantityInBytes } from "../../../../importer/quantity.ts";
-import { usableSpace } from "../../../../importer/target-size.ts";
+import { quantityInBytes } from "../../../../importer/contract/quantity.ts";
+import { usableSpace } from "../../../../importer/contract/target-size.ts";
 import { cdiConfig, CSI_CLASS, facts } from "../../../support/observed-import.ts";
 
 /** Asked, overhead, request, usable on the request, usable if a `pvc` had asked for the first. */

@@ -8,8 +8,8 @@ import { ANNOTATIONS } from "../../../../controller/api/names.ts";
 import type { ClusterFacts } from "../../../../controller/plan/observed.ts";
 import { workerEnvironment } from "../../../../controller/plan/worker/environment.ts";
 import { readRequest } from "../../../../controller/plan/worker/worker-request.ts";
-import { readConfig } from "../../../../importer/config.ts";
-import type { WorkerConfig } from "../../../../importer/config.ts";
+import { readConfig } from "../../../../importer/contract/config.ts";
+import type { WorkerConfig } from "../../../../importer/contract/config.ts";
 import { cdiConfig, claim, dataVolume, facts, populatedClaim, primeOf } from "../../../support/observed-import.ts";
 
 /** The variables in the contract's section 13, which are there even when empty. */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { isCutOff, parseTermination } from "../../../../controller/plan/worker/termination-message.ts";
 import { SourceError, TargetError } from "../../../../importer/errors.ts";
-import { failureEnding, scratchEnding, successEnding } from "../../../../importer/termination.ts";
+import { failureEnding, scratchEnding, successEnding } from "../../../../importer/contract/termination.ts";
 
 const NOTHING = {
   scratchSpaceRequired: false,

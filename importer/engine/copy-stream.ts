@@ -1,0 +1,318 @@
+/**
+ * Pours a stream that passes once into a target: runs the format's scan, places each byte as soon as its place is known,
+ * and holds what is not known yet.
+ *
+ * Extents that a scan announces ahead of their bytes wait in a heap by host offset; those announced late are served from
+ * the slots still in memory and from the hold. After the scan has ended nothing unknown can matter and is dropped, but the
+ * stream is read to its end: a decoder upstream has yet to see its trailer.
+ */
+import type { ByteStream } from "../../formats/byte-stream.ts";
+import { hex } from "../../formats/bytes.ts";
+import type { DiskImage, Extent, Need, Parsing } from "../../formats/disk-format.ts";
+import { FormatError } from "../../formats/errors.ts";
+import { Interrupted } from "../errors.ts";
+import { Turns } from "../system/event-loop-yielder.ts";
+import { checkAnswer, checkNeed } from "../io/drive-parser.ts";
+import type { DiskOutlet } from "./disk-outlet.ts";
+import { FutureExtents } from "./future-extents.ts";
+import { Hold } from "./hold.ts";
+import type { Spill } from "./hold.ts";
+import { MIN_ZERO_RANGE } from "./executor.ts";
+import { ITEM_FIELDS, setItem } from "./job.ts";
+import { Passage, UNSURE_TAIL } from "./stream-buffer.ts";
+import type { LiveSlot } from "./stream-buffer.ts";
+import type { DataExtent } from "./planner.ts";
+import type { Slab } from "./slab.ts";
+import { isZero } from "../io/zero-search.ts";
+
+/** A job is sent once it has so many bytes or rows. */
+const JOB_BYTES = 1024 * 1024;
+const JOB_ROWS = 4096;
+
+/** The longest stored cluster or grain that may wait for its last bytes: a 2 MiB qcow2 cluster that did not shrink. */
+const MAX_ENCODED_LENGTH = 2 * 1024 * 1024 + 64 * 1024;
+
+export class StreamPour {
+  readonly #passage: Passage;
+  readonly #slab: Slab;
+  readonly #hold: Hold;
+  #outlet: DiskOutlet | undefined;
+  #scan: ReturnType<DiskImage["scan"]> | undefined;
+  #step: ReturnType<ReturnType<DiskImage["scan"]>["next"]> | undefined;
+  readonly #future = new FutureExtents();
+  /** Encoded extents of which a part has come. */
+  #incomplete: DataExtent[] = [];
+  #rows = new Float64Array(JOB_ROWS * ITEM_FIELDS);
+  #rowCount = 0;
+  #rowBytes = 0;
+  #rowSlots: LiveSlot[] = [];
+  readonly #turns = new Turns();
+  #closed = false;
+
+  constructor(stream: ByteStream, slab: Slab, openSpill: () => Spill) {
+    this.#slab = slab;
+    this.#hold = new Hold(openSpill);
+    this.#passage = new Passage(stream, slab, this.#hold);
+  }
+
+  /** The memory that jobs of this stream refer to. */
+  get slab(): SharedArrayBuffer {
+    return this.#slab.memory;
+  }
+
+  get spilledBytes(): number {
+    return this.#hold.spilledBytes;
+  }
+
+  /** Bytes of the stream that came by so far. */
+  get position(): number {
+    return this.#passage.position;
+  }
+
+  /** Whatever is under way ends at its next step. */
+  close(): void {
+    this.#closed = true;
+    this.#hold.close();
+  }
+
+  /** Runs a parsing (a format's `open`) on the stream; all that it sees stays available to the scan. */
+  async drive<T>(parsing: Parsing<T>): Promise<T> {
+    let step = parsing.next();
+    while (step.done !== true) step = parsing.next(await this.#answer(step.value));
+    return step.value;
+  }
+
+  /**
+   * Places what can be placed while the stream passes, and reads it to its end.
+   * @returns `spilled` if the scan has yet to look at bytes in the spill file (`finish` does), else `placed`
+   */
+  async pour(image: DiskImage, outlet: DiskOutlet): Promise<"placed" | "spilled"> {
+    this.#outlet = outlet;
+    this.#scan = image.scan();
+    this.#step = this.#scan.next();
+    while (!(await this.#scanned()) && !(this.#passage.ended && this.spilledBytes > 0));
+    if (this.#step.done !== true) return "spilled";
+    await this.finish();
+    return "placed";
+  }
+
+  /** Runs the scan to its end. Returns the virtual size once every byte of the stream was seen and every job has succeeded. */
+  async finish(): Promise<number> {
+    while (!(await this.#scanned()));
+    this.#passage.holding = false;
+    while (await this.#advance());
+    await this.#placeIncomplete();
+    await this.#send();
+    this.#checkNothingWaits();
+    await this.#out.pool.drain();
+    if (this.#step?.done !== true) throw new Error("finish() before pour()");
+    return this.#step.value.virtualSize;
+  }
+
+  /** One step of the scan; true once it has ended. */
+  async #scanned(): Promise<boolean> {
+    if (this.#step === undefined || this.#scan === undefined) throw new Error("no scan");
+    if (this.#step.done === true) return true;
+    const { value } = this.#step;
+    if (isNeed(value)) {
+      const bytes = await this.#answer(value);
+      if (value.peek !== true) this.#passage.know(value.offset, value.offset + value.length, false);
+      this.#step = this.#scan.next(bytes);
+    } else {
+      for (const extent of value) await this.#place(extent);
+      await this.#send();
+      await this.#out.settle();
+      await this.#turn();
+      this.#step = this.#scan.next();
+    }
+    return false;
+  }
+
+  async #answer(need: Need): Promise<Uint8Array> {
+    checkNeed(need);
+    const end = need.offset + need.length;
+    // Before the pour no more than the headers: what is refused by them is refused without its first megabyte.
+    const enough = (): number | undefined => (this.#outlet === undefined ? end - this.#passage.position : undefined);
+    while (this.#passage.position < end && (await this.#advance(enough())));
+    const available = Math.max(0, Math.min(need.length, this.#passage.position - need.offset));
+    const bytes = available === 0 ? new Uint8Array(0) : this.#passage.gather(need.offset, available);
+    if (bytes.length < available) throw goneBy(need.offset + bytes.length);
+    checkAnswer(need, bytes.length);
+    return bytes;
+  }
+
+  /** Takes in the next slot and places what was announced of it. */
+  async #advance(enough?: number): Promise<boolean> {
+    const came = await this.#passage.advance(async () => {
+      await this.#send();
+      if (this.#slab.hasFree) return;
+      if (!(await this.#out.pool.oneDone())) throw new Error("every slot is in use and no job is under way");
+    }, enough);
+    if (!came) return false;
+    await this.#turn();
+    const { position } = this.#passage;
+    await this.#placeIncomplete();
+    while (this.#future.nextOffset < position) await this.#placeData(this.#future.take());
+    await this.#send();
+    return true;
+  }
+
+  async #turn(): Promise<void> {
+    await this.#turns.due();
+    if (this.#closed) throw new Interrupted();
+  }
+
+  async #place(extent: Extent): Promise<void> {
+    this.#out.checkFits(extent.offset + extent.length);
+    if (extent.kind !== "data") this.#out.zero(extent.offset, extent.length);
+    else if (extent.stored.encoding === "inline") this.#out.inline(extent.stored.bytes, extent.offset);
+    else await this.#placeData({ offset: extent.offset, length: extent.length, stored: extent.stored });
+  }
+
+  async #placeData(extent: DataExtent): Promise<void> {
+    if (extent.stored.offset >= this.#passage.position) this.#future.add(extent);
+    else if (extent.stored.encoding === "plain") await this.#placePlain(extent);
+    else await this.#placeEncoded(extent);
+  }
+
+  async #placePlain(extent: DataExtent): Promise<void> {
+    const start = extent.stored.offset;
+    const end = Math.min(start + extent.length, this.#passage.position);
+    let at = start;
+    while (at < end) {
+      const offset = extent.offset + at - start;
+      const slot = this.#passage.slotAt(at);
+      const length = slot === undefined ? 0 : Math.min(end, slot.end) - at;
+      if (slot === undefined) {
+        const held = this.#hold.read(at, Math.min(end - at, JOB_BYTES));
+        if (held === undefined) throw goneBy(at);
+        await this.#sendBytes(
+          { offset, length: held.length, stored: { encoding: "plain", offset: at, length: held.length } },
+          // The hold's own memory is not ours to give.
+          Uint8Array.from(held),
+        );
+        at += held.length;
+        continue;
+      }
+      if (this.#isZero(slot, at, length)) this.#out.zero(offset, length);
+      else await this.#addRow({ offset, length, stored: { encoding: "plain", offset: at, length } }, slot);
+      at += length;
+    }
+    this.#passage.know(start, end, false);
+    const rest = start + extent.length - end;
+    if (rest === 0) return;
+    this.#future.add({
+      offset: extent.offset + extent.length - rest,
+      length: rest,
+      stored: { encoding: "plain", offset: end, length: rest },
+    });
+  }
+
+  /**
+   * Found here, while the bytes are in the processor's cache, and not by a job: a sparse disk is mostly this, and to wake a
+   * thread for each megabyte takes longer. A gzip of 10 GiB, nine tenths of them zeros, on a busy machine: 1.65 s for messages
+   * before, 0.25 s now and 0.65 s for looking.
+   */
+  #isZero(slot: LiveSlot, hostOffset: number, length: number): boolean {
+    const start = slot.slabAt + hostOffset - slot.start;
+    return length >= MIN_ZERO_RANGE && (slot.isUnwritten || isZero(this.#slab.bytes, start, start + length));
+  }
+
+  async #placeEncoded(extent: DataExtent): Promise<void> {
+    const { stored } = extent;
+    const storedEnd = stored.offset + stored.length;
+    const end = Math.min(storedEnd, this.#passage.position);
+    if (end < storedEnd && !this.#passage.ended) {
+      checkEncodedLength(stored);
+      this.#incomplete.push(extent);
+      return;
+    }
+    const slot = this.#passage.slotAt(stored.offset);
+    if (slot !== undefined && slot.end >= end) {
+      await this.#addRow(extent, slot);
+    } else {
+      const bytes = this.#passage.gather(stored.offset, end - stored.offset);
+      if (bytes.length === 0) throw goneBy(stored.offset);
+      await this.#sendBytes(extent, bytes);
+    }
+    this.#passage.know(stored.offset, Math.max(stored.offset + 1, storedEnd - UNSURE_TAIL), true);
+  }
+
+  async #placeIncomplete(): Promise<void> {
+    const incomplete = this.#incomplete;
+    this.#incomplete = [];
+    for (const extent of incomplete) await this.#placeEncoded(extent);
+  }
+
+  async #addRow(extent: DataExtent, slot: LiveSlot): Promise<void> {
+    this.#passage.materialize(slot);
+    const storedAt = slot.slabAt + extent.stored.offset - slot.start;
+    const storedLength = Math.min(extent.stored.length, slot.end - extent.stored.offset);
+    setItem(this.#rows, this.#rowCount, { ...extent, stored: { ...extent.stored, length: storedLength } }, storedAt);
+    this.#rowCount += 1;
+    this.#rowBytes += extent.length;
+    if (!this.#rowSlots.includes(slot)) {
+      this.#passage.use(slot);
+      this.#rowSlots.push(slot);
+    }
+    if (this.#rowCount === JOB_ROWS || this.#rowBytes >= JOB_BYTES) await this.#send();
+  }
+
+  async #send(): Promise<void> {
+    if (this.#rowCount === 0) return;
+    const items = this.#rows.slice(0, this.#rowCount * ITEM_FIELDS);
+    const slots = this.#rowSlots;
+    this.#rowCount = 0;
+    this.#rowBytes = 0;
+    this.#rowSlots = [];
+    await this.#out.pool.submit({ input: { kind: "slab" }, items }, (result) => {
+      for (const slot of slots) this.#passage.release(slot);
+      this.#out.jobDone(result);
+    });
+  }
+
+  /** @param bytes handed over to the job's thread, all of their memory */
+  async #sendBytes(extent: DataExtent, bytes: Uint8Array): Promise<void> {
+    const items = new Float64Array(ITEM_FIELDS);
+    setItem(items, 0, { ...extent, stored: { ...extent.stored, length: bytes.length } }, 0);
+    await this.#out.pool.submit({ input: { kind: "bytes", bytes }, items }, (result) => this.#out.jobDone(result));
+  }
+
+  /** At the end of the stream compressed data may have been cut short by it, plain data must not. */
+  #checkNothingWaits(): void {
+    if (this.#future.isEmpty) return;
+    const extent = this.#future.take();
+    throw new FormatError(
+      "FORMAT_CORRUPT",
+      `the image ends at ${hex(this.#passage.position)}, and its tables refer to data at ${hex(extent.stored.offset)}`,
+      { remedy: "It is probably truncated; fetch it again." },
+    );
+  }
+
+  get #out(): DiskOutlet {
+    if (this.#outlet === undefined) throw new Error("extents before pour()");
+    return this.#outlet;
+  }
+}
+
+function isNeed(value: Need | readonly Extent[]): value is Need {
+  return !Array.isArray(value);
+}
+
+/** @throws FormatError FORMAT_OUT_OF_BOUNDS, so that what waits for its last bytes is bounded */
+function checkEncodedLength(stored: DataExtent["stored"]): void {
+  if (stored.length <= MAX_ENCODED_LENGTH) return;
+  throw new FormatError(
+    "FORMAT_OUT_OF_BOUNDS",
+    `compressed data at ${hex(stored.offset)} takes ${stored.length} bytes`,
+    {
+      context: { limit: MAX_ENCODED_LENGTH },
+    },
+  );
+}
+
+function goneBy(offset: number): FormatError {
+  return new FormatError("FORMAT_UNSUPPORTED", `the image refers back to bytes at ${hex(offset)} that have gone by`, {
+    remedy: "A stream passes once; give the image as a file.",
+  });
+}

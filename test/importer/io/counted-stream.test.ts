@@ -1,0 +1,44 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { CountedStream } from "../../../importer/io/counted-stream.ts";
+import { CountedInput, readAll } from "../../suites/codec.ts";
+import { sparseStreamOf } from "../../support/streams.ts";
+
+const bytes = Buffer.from("what is counted");
+
+describe("CountedStream", () => {
+  it("counts what came, at once or later", async () => {
+    for (const later of [false, true]) {
+      const input = new CountedInput(bytes, 4, later);
+      const stream = new CountedStream(input);
+      assert.equal(typeof stream.read(new Uint8Array(3)), later ? "object" : "number");
+      assert.ok((await readAll(stream)).equals(bytes.subarray(3)));
+      assert.equal(stream.bytes, bytes.length);
+      assert.ok(input.closes > 0);
+    }
+  });
+
+  it("passes on what a stream tells of zeros, and counts them", async () => {
+    const stream = new CountedStream(sparseStreamOf(Buffer.concat([Buffer.alloc(10), bytes]), () => 10));
+    const into = Buffer.alloc(10, 0xaa);
+    assert.equal(await stream.readSparse(into), -10);
+    assert.equal(await stream.readSparse(into), 10);
+    assert.equal(stream.bytes, 20);
+    const dense = new CountedStream(new CountedInput(bytes, 4, true));
+    assert.equal(await dense.readSparse(into), 4);
+  });
+
+  it("measures how long it waited", async () => {
+    const slow = {
+      async read(): Promise<number> {
+        await sleep(30);
+        return 1;
+      },
+      close: () => undefined,
+    };
+    const stream = new CountedStream(slow);
+    await stream.read(new Uint8Array(1));
+    assert.ok(stream.waitedMs >= 25, `${stream.waitedMs} ms`);
+  });
+});
