@@ -10,7 +10,7 @@ import { parseArgs } from "node:util";
 import { benchmark } from "../cmd/bench/benchmark.ts";
 import { processIo } from "../cmd/output/command-io.ts";
 import type { CommandIo } from "../cmd/output/command-io.ts";
-import { defaultThreads } from "../cmd/options/image-options.ts";
+import { defaultThreads } from "../importer/api/defaults.ts";
 import { Interrupted } from "../importer/errors.ts";
 import { consequences } from "../importer/contract/outcome.ts";
 import { NO_CLOUD_METADATA } from "../test/support/isolation.ts";

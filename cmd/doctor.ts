@@ -4,6 +4,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { listDecoders } from "../formats/codecs/system/inventory.ts";
+import { decoderChoice } from "../importer/api/defaults.ts";
 import { canAlignBuffers } from "../importer/system/direct-io.ts";
 import { UsageError } from "../importer/errors.ts";
 import { parseProxy, proxySettings } from "../importer/http/proxies.ts";
@@ -14,7 +15,7 @@ import { EXIT_OK } from "../importer/contract/outcome.ts";
 import { openUnnamed } from "../importer/io/temporary-file.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
-import { decoderChoice, exitCodesHelp } from "./options/image-options.ts";
+import { exitCodesHelp } from "./options/image-options.ts";
 import { showBytes } from "./output/units.ts";
 
 const HELP = `With a folder or a block device: also what can be done there. A folder is tried with a file without a name; a
@@ -55,7 +56,7 @@ function programRows(kernel: Kernel | undefined): Row[] {
 }
 
 function decoderRows(io: CommandIo): Row[] {
-  const portable = decoderChoice(io) === "portable";
+  const portable = decoderChoice(io.env) === "portable";
   return listDecoders().map(({ job, library, version, fallback, gain }) => {
     if (portable) return [job, `${fallback} (DECANT_DECODERS=portable)`];
     if (version !== undefined) return [job, `${library} (${version})`];

@@ -2,6 +2,7 @@
  * decant import: the worker. It is the program of an importer pod: everything comes in through the environment, everything
  * goes out through the volume, the termination message, the exit status, a metrics page and the log.
  */
+import { decoderChoice, defaultThreads, memoryLimit } from "../importer/api/defaults.ts";
 import { workerPaths } from "../importer/worker/paths.ts";
 import { openLog, writeToStandardError } from "../importer/worker/log.ts";
 import { runWorker } from "../importer/worker/run-worker.ts";
@@ -9,7 +10,6 @@ import { EXIT_OK } from "../importer/contract/outcome.ts";
 import { explainPhases } from "../importer/phases.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { parseGoFlags } from "./options/go-flags.ts";
-import { decoderChoice, defaultThreads, memoryLimit } from "./options/image-options.ts";
 
 const HELP = `Usage: decant import [-v=N] [-alsologtostderr] [--explain]
 
@@ -54,7 +54,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     paths: workerPaths(io.env),
     log,
     signal: io.signal,
-    engine: { threads: defaultThreads(), decoders: decoderChoice(io), memoryLimit: memoryLimit() },
+    engine: { threads: defaultThreads(), decoders: decoderChoice(io.env), memoryLimit: memoryLimit() },
   });
   process.off("uncaughtException", onUncaught);
   if (flags.explain) io.stdout.write(`${explainPhases(phases)}\n`);

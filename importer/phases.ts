@@ -37,6 +37,15 @@ export interface PhaseRecord {
   readonly seconds: number;
 }
 
+/** How far a run is. */
+export interface Progress {
+  readonly phase: Phase;
+  /** Bytes of `total`: of the disk if the image has random access, else of the source. */
+  readonly done: number;
+  /** Undefined if unknown. Shrinks as holes are found, since they take no time. */
+  readonly total: number | undefined;
+}
+
 /** The table as text, the path that a run took marked with its outcomes. */
 export function explainPhases(path: readonly PhaseRecord[] = []): string {
   const lines: string[] = [];

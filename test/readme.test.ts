@@ -65,7 +65,7 @@ describe("README", () => {
   }
 
   it("has a row for every kind of source", async () => {
-    const options = { env: {}, http: defaultHttpOptions };
+    const options = { env: {}, http: defaultHttpOptions, signal: new AbortController().signal };
     const words: unknown = await openSource("ftp://host/disk", options).catch((error: unknown) => error);
     assert.ok(words instanceof UsageError);
     const [, known = ""] = words.message.split(";");

@@ -2,7 +2,7 @@
  * What a benchmark gave: what `--json` writes, and what the table and the page are made of. Sizes in bytes, times in seconds
  * where the name says nothing else.
  */
-import type { ConvertResult } from "../convert.ts";
+import type { ConvertJson } from "../convert.ts";
 import type { Measurement } from "./measure.ts";
 import type { Sample } from "./samples.ts";
 
@@ -68,7 +68,7 @@ export interface Run extends Pick<Measurement, "seconds" | "cpuSeconds" | "peakR
   /** How `bytesWritten` grew; where nothing is kept, how much of the disk decant had done. */
   readonly samples: readonly Sample[];
   /** What decant says of itself; null of a peer. */
-  readonly own: Pick<ConvertResult, "virtualSize" | "bytesRead" | "bytesWritten" | "stages"> | null;
+  readonly own: Pick<ConvertJson, "virtualSize" | "bytesRead" | "bytesWritten" | "stages"> | null;
 }
 
 /** Over all runs of an entry. */

@@ -4,6 +4,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { InvalidArgumentError, Option } from "commander";
+import { defaultThreads, MAX_THREADS_ASKED } from "../../importer/api/defaults.ts";
 import { toTargetError, UsageError } from "../../importer/errors.ts";
 import { EXIT_OK } from "../../importer/contract/outcome.ts";
 import type { BenchReport } from "./bench-report.ts";
@@ -13,7 +14,7 @@ import { resultTable } from "./result-table.ts";
 import type { CommandIo } from "../output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "../options/command-line.ts";
 import { report } from "../output/report-error.ts";
-import { defaultThreads, exitCodesHelp, MAX_THREADS_ASKED } from "../options/image-options.ts";
+import { exitCodesHelp } from "../options/image-options.ts";
 
 interface BenchOptions {
   readonly runs: number;

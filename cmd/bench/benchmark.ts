@@ -5,12 +5,11 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { FormatError } from "../../formats/errors.ts";
-import type { FormatErrorCode } from "../../formats/errors.ts";
+import type { Inspection } from "../../importer/api/types.ts";
 import { UsageError } from "../../importer/errors.ts";
-import { isHttpUrl } from "../../importer/sources/registry.ts";
+import { inspect } from "../../importer/index.ts";
+import { sourceTypeOf } from "../../importer/sources/registry.ts";
 import type { CommandIo } from "../output/command-io.ts";
-import { inspect } from "../inspect.ts";
-import type { Inspection } from "../inspect.ts";
 import type { BenchReport } from "./bench-report.ts";
 import { describeMachine, describeVersions, isOnPath } from "./machine.ts";
 import { choosePeers, PEER_TOOLS } from "./peers.ts";
@@ -89,10 +88,10 @@ async function findRacer(
   io: CommandIo,
 ): Promise<Racer> {
   if (name === "-") throw new UsageError("standard input passes once, and cannot be raced over");
-  const inspection = await inspect(name, {}, io);
+  const inspection = await inspect(name, { env: io.env });
   if (inspection.refused !== null) {
     const { code, message } = inspection.refused;
-    throw new FormatError(code as FormatErrorCode, `decant refuses ${inspection.source}: ${message}`);
+    throw new FormatError(code, `decant refuses ${inspection.source}: ${message}`);
   }
   const { source, wrappers, format, storedSize, virtualSize } = inspection;
   const subject = toSubject(name, inspection);
@@ -114,7 +113,7 @@ function toSubject(name: string, { wrappers, format, virtualSize }: Inspection):
 }
 
 function placeOf(name: string): Subject["place"] {
-  if (isHttpUrl(name)) return "http";
+  if (sourceTypeOf(name) === "http") return "http";
   if (/^docker:\/\//i.test(name)) return "registry";
   if (/^oci-archive:/i.test(name)) return "oci-archive";
   return /^[a-z][a-z0-9+.-]+:\/\//i.test(name) ? "elsewhere" : "file";

@@ -2,7 +2,7 @@
  * decant as one of those that race, and what it says of itself: its own figures, how far it is, why it failed.
  */
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
-import type { ConvertResult } from "../convert.ts";
+import type { ConvertJson } from "../convert.ts";
 import type { Run } from "./bench-report.ts";
 import type { Contender } from "./peers.ts";
 import type { Samples } from "./samples.ts";
@@ -23,7 +23,7 @@ export function decantWith(threads: number, sink: SinkKind, decoders: DecoderCho
 
 /** @param stdout of a run that succeeded */
 export function ownFigures(stdout: string): NonNullable<Run["own"]> {
-  const { virtualSize, bytesRead, bytesWritten, stages } = JSON.parse(stdout) as ConvertResult;
+  const { virtualSize, bytesRead, bytesWritten, stages } = JSON.parse(stdout) as ConvertJson;
   return { virtualSize, bytesRead, bytesWritten, stages };
 }
 

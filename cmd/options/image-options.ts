@@ -1,20 +1,11 @@
 /**
  * Options that every command which opens an image has.
  */
-import os from "node:os";
 import { InvalidArgumentError, Option } from "commander";
-import { DEFAULT_MEMORY_LIMIT } from "../../formats/codecs/codec.ts";
-import type { DecoderChoice } from "../../formats/codecs/codec.ts";
-import type { DiskFormat } from "../../formats/disk-format.ts";
 import { diskFormats } from "../../formats/registry.ts";
+import { defaultThreads, MAX_THREADS_ASKED } from "../../importer/api/defaults.ts";
+import { parseQuantity } from "../../importer/api/size.ts";
 import { exitMeanings } from "../../importer/contract/outcome.ts";
-import type { CommandIo } from "../output/command-io.ts";
-import { parseQuantity } from "../output/units.ts";
-
-const MAX_THREADS = 8;
-
-/** Whoever asks for more has mistyped. */
-export const MAX_THREADS_ASKED = 64;
 
 export function formatOption(): Option {
   return new Option("--format <name>", "the disk's format; by default its content decides").choices(
@@ -32,10 +23,6 @@ export function threadsOption(): Option {
     .argParser(parseThreads);
 }
 
-export function defaultThreads(): number {
-  return Math.min(MAX_THREADS, os.availableParallelism());
-}
-
 function parseThreads(text: string): number {
   const threads = Number(text);
   if (Number.isInteger(threads) && threads >= 1 && threads <= MAX_THREADS_ASKED) return threads;
@@ -49,23 +36,6 @@ export function quantityArgument(text: string): number {
   } catch (error) {
     throw new InvalidArgumentError(error instanceof Error ? error.message : String(error));
   }
-}
-
-export interface ImageOptions {
-  readonly format?: DiskFormat["name"];
-  readonly member?: string;
-}
-
-/** `DECANT_DECODERS=portable` leaves the system's libraries alone. */
-export function decoderChoice(io: CommandIo): DecoderChoice {
-  return io.env["DECANT_DECODERS"] === "portable" ? "portable" : "auto";
-}
-
-/** The most memory for a declared window or dictionary: never above 40 % of the machine's, or the container's. */
-export function memoryLimit(): number {
-  const constrained = process.constrainedMemory();
-  const available = constrained > 0 && constrained < os.totalmem() ? constrained : os.totalmem();
-  return Math.min(DEFAULT_MEMORY_LIMIT, Math.floor(available * 0.4));
 }
 
 /** The last paragraph of a command's help. */

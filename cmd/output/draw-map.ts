@@ -1,8 +1,7 @@
 /**
  * Draws a disk as a picture: a grid of cells from the first byte to the last, each coloured by what lies there.
  */
-import type { DiskImage } from "../../formats/disk-format.ts";
-import type { MapRow } from "../map.ts";
+import type { MapRow } from "../../importer/api/types.ts";
 import { showBytes } from "./units.ts";
 
 const COLUMNS = 64;
@@ -25,7 +24,7 @@ const LABELS: Readonly<Record<Kind, string>> = {
 /** A self-contained SVG, light or dark as the viewer prefers. */
 export async function drawMap(
   name: string,
-  image: DiskImage,
+  image: { readonly format: string; readonly virtualSize: number | undefined },
   rows: Iterable<MapRow> | AsyncIterable<MapRow>,
 ): Promise<string> {
   const size = image.virtualSize ?? 0;

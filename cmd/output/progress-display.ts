@@ -1,30 +1,32 @@
 /**
  * Shows how far a run is: a bar on a terminal, a line every five seconds elsewhere, ten lines of JSON a second for programs.
- * Samples on a timer; the run knows nothing of it.
  */
 import { createRequire } from "node:module";
 import { performance } from "node:perf_hooks";
-import type { Progress } from "../../importer/processor/data-processor.ts";
+import type { Progress } from "../../importer/phases.ts";
 import type { CommandIo } from "./command-io.ts";
 import { showBytes, showSeconds } from "./units.ts";
 
 export type ProgressStyle = "auto" | "bar" | "plain" | "json" | "none";
 
-const BAR_MS = 100;
 const LINE_MS = 5000;
 
 /** Rates are over the last so many samples. */
 const WINDOW = 50;
 
-/** Starts showing; returns what stops it and clears the line. */
-export function showProgress(style: ProgressStyle, io: CommandIo, sample: () => Progress): () => void {
-  if (style === "none") return () => undefined;
-  if (style === "json") return showJson(io, sample);
-  const bar = style === "bar" || (style === "auto" && io.stderr.isTTY);
-  return bar ? showBar(sample) : showLines(io, sample);
+export interface ProgressDisplay {
+  readonly update: (progress: Progress) => void;
+  /** Clears the line. */
+  readonly stop?: () => void;
 }
 
-function showBar(sample: () => Progress): () => void {
+export function progressDisplay(style: ProgressStyle, io: CommandIo): ProgressDisplay | undefined {
+  if (style === "none") return undefined;
+  if (style === "json") return { update: (progress) => io.stderr.write(`${JSON.stringify(progress)}\n`) };
+  return style === "bar" || (style === "auto" && io.stderr.isTTY) ? barDisplay() : lineDisplay(io);
+}
+
+function barDisplay(): ProgressDisplay {
   const rate = new Rate();
   // Loaded for a terminal only: it takes 2 MB and 13 ms.
   const { SingleBar } = createRequire(import.meta.url)("cli-progress") as typeof import("cli-progress");
@@ -36,36 +38,27 @@ function showBar(sample: () => Progress): () => void {
     linewrap: false,
     stream: process.stderr,
   });
-  const payload = (): { phase: string; percent: string; done: string; rate: string; eta: string } =>
-    describe(sample(), rate);
-  bar.start(1000, 0, payload());
-  const timer = setInterval(() => {
-    const { done, total } = sample();
-    bar.update(total === undefined || total === 0 ? 0 : Math.floor((1000 * done) / total), payload());
-  }, BAR_MS);
-  return () => {
-    clearInterval(timer);
-    bar.stop();
+  let isStarted = false;
+  return {
+    update(progress) {
+      const { done, total = 0 } = progress;
+      if (isStarted) bar.update(total === 0 ? 0 : Math.floor((1000 * done) / total), describe(progress, rate));
+      else bar.start(1000, 0, describe(progress, rate));
+      isStarted = true;
+    },
+    stop: () => bar.stop(),
   };
 }
 
-function showLines(io: CommandIo, sample: () => Progress): () => void {
+function lineDisplay(io: CommandIo): ProgressDisplay {
   const rate = new Rate();
+  let latest: Progress | undefined;
   const timer = setInterval(() => {
-    const { phase, percent, done, rate: speed, eta } = describe(sample(), rate);
+    if (latest === undefined) return;
+    const { phase, percent, done, rate: speed, eta } = describe(latest, rate);
     io.stderr.write(`${[phase, percent, done, speed, eta].filter((part) => part !== "").join("  ")}\n`);
   }, LINE_MS);
-  return () => clearInterval(timer);
-}
-
-/** For programs. */
-function showJson(io: CommandIo, sample: () => Progress): () => void {
-  const show = (): void => io.stderr.write(`${JSON.stringify(sample())}\n`);
-  const timer = setInterval(show, BAR_MS);
-  return () => {
-    clearInterval(timer);
-    show();
-  };
+  return { update: (progress) => void (latest = progress), stop: () => clearInterval(timer) };
 }
 
 function describe(

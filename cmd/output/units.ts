@@ -1,24 +1,6 @@
 /**
- * Quantities of bytes as Kubernetes writes them (`10Gi`, `10G`, `1.5Ti`, plain bytes), and as people read them.
+ * Formats sizes and durations for people.
  */
-import { UsageError } from "../../importer/errors.ts";
-import { quantityInBytes } from "../../importer/contract/quantity.ts";
-
-/** What people write; Kubernetes' signs, exponents and fractions of a unit would be slips of the finger here. */
-const SIZE = /^\d+(?:\.\d+)?(?:[kMGTP]|[KMGTP]i)?$/;
-
-/**
- * Whole bytes; a fraction of a byte is rounded up, as Kubernetes does.
- * @throws UsageError naming the text
- */
-export function parseQuantity(text: string): number {
-  const trimmed = text.trim();
-  const bytes = SIZE.test(trimmed) ? quantityInBytes(trimmed) : undefined;
-  if (bytes === undefined || !Number.isSafeInteger(bytes)) {
-    throw new UsageError(`"${text.slice(0, 100)}" is not a quantity of bytes such as 10Gi, 10G or 10737418240`);
-  }
-  return bytes;
-}
 
 /** `1.5 GiB`; exact bytes below 1 KiB. */
 export function showBytes(bytes: number): string {

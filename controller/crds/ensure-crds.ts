@@ -8,8 +8,8 @@
 import type { KubeObject } from "../api/kube.ts";
 import { OWNER, OWNER_LABEL, SCHEMA_ANNOTATION } from "./definition.ts";
 import type { CustomResourceDefinition } from "./definition.ts";
-import { keyOf } from "../plan/action.ts";
-import type { Action } from "../plan/action.ts";
+import { keyOf } from "../api/action.ts";
+import type { Action } from "../api/action.ts";
 
 /** As the API server has it; it may be anybody's. */
 export interface ObservedCrd extends KubeObject {

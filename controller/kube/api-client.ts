@@ -5,6 +5,8 @@
  * carries the UID (and resourceVersion) that it was made for, a deletion the UID. What the server says no with is an
  * ApiError. Answers have limits; a page of a list that is too large is asked for again in smaller pages.
  */
+import type { MergePatch } from "../api/merge-patch.ts";
+import { isMap } from "../api/merge-patch.ts";
 import { ApiError, apiErrorOf, apiErrorOfStatus } from "./api-error.ts";
 import { addressOf, kindOf } from "../api/kinds.ts";
 import type { Kind } from "../api/kinds.ts";
@@ -13,8 +15,7 @@ import type { Connection } from "./cluster.ts";
 import { AnswerTooLarge, ask, readText } from "./http-exchange.ts";
 import type { Answer } from "./http-exchange.ts";
 import { jsonLines } from "./json-lines.ts";
-import type { MergePatch, ObjectKey } from "../plan/action.ts";
-import { isMap } from "../plan/draft.ts";
+import type { ObjectKey } from "../api/action.ts";
 
 export type Verb = "get" | "list" | "watch" | "create" | "patch" | "delete";
 

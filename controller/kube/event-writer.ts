@@ -9,8 +9,8 @@ import { EVENT } from "../api/kinds.ts";
 import { timeText } from "../api/time.ts";
 import { keepNewest } from "./keep-newest.ts";
 import type { Log } from "./log.ts";
-import { keyOf } from "../plan/action.ts";
-import type { Action, ObjectKey } from "../plan/action.ts";
+import { keyOf } from "../api/action.ts";
+import type { Action, ObjectKey } from "../api/action.ts";
 import { cutText } from "../api/cut-text.ts";
 
 export type EventAction = Extract<Action, { do: "event" }>;

@@ -1,8 +1,8 @@
 /**
  * A merge patch that makes one map equal to another. A patch that names only what is wanted would leave behind what is not.
  */
-import type { MergePatch } from "./action.ts";
-import { isMap, onlyChanges } from "./draft.ts";
+import type { MergePatch } from "../api/merge-patch.ts";
+import { isMap, onlyChanges } from "../api/merge-patch.ts";
 
 /** @returns undefined where they are equal already */
 export function replacingPatch(current: object | undefined, wanted: object): MergePatch | undefined {

@@ -8,7 +8,7 @@ import { kindOf } from "../api/kinds.ts";
 import type { KubeObject } from "../api/kube.ts";
 import type { ClusterCache } from "../kube/cache.ts";
 import type { EventWriter } from "../kube/event-writer.ts";
-import type { Action } from "../plan/action.ts";
+import type { Action } from "../api/action.ts";
 import type { Rejection } from "../plan/observed.ts";
 
 export interface ExecutorOptions {

@@ -4,13 +4,13 @@
  * for one of them would be a right too many.
  */
 import { isDeepStrictEqual } from "node:util";
+import { isMap } from "../api/merge-patch.ts";
 import type { ApiClient } from "../kube/api-client.ts";
 import { ApiError } from "../kube/api-error.ts";
 import type { CdiConfig } from "../api/cdi.ts";
 import { CONFIG_MAP } from "../api/kinds.ts";
 import type { ConfigMap, StringMap } from "../api/kube.ts";
 import type { Log } from "../kube/log.ts";
-import { isMap } from "../plan/draft.ts";
 import type { FoundCertificates } from "../plan/observed.ts";
 
 export interface ProxyCertificatesOptions {

@@ -9,7 +9,7 @@ import type { Execution, ExecutorOptions } from "./executor.ts";
 import type { Log } from "../kube/log.ts";
 import { clusterFacts, observe } from "./observe.ts";
 import { PendingEvents } from "./pending-events.ts";
-import type { Action } from "../plan/action.ts";
+import type { Action } from "../api/action.ts";
 import type { ClusterFacts, ControllerSettings, ObservedImport, Rejection } from "../plan/observed.ts";
 import { planConfig } from "../plan/cdi-config/plan-config.ts";
 import { planCron } from "../plan/data-import-cron/plan-cron.ts";

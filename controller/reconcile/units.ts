@@ -6,11 +6,10 @@ import type { DataVolume, VolumeImportSource } from "../api/cdi.ts";
 import type { CachedKind } from "../api/kinds.ts";
 import type { Claim, KubeObject, Pod, Volume } from "../api/kube.ts";
 import { CONFIG_NAME, DATA_VOLUME, NO_PROVISIONER, primeName } from "../api/names.ts";
-import { controllerOf } from "../api/ownership.ts";
+import { controllerOf, nameMeantFor } from "../api/ownership.ts";
 import { mountedClaims } from "../api/pods.ts";
 import type { ClusterCache } from "../kube/cache.ts";
 import { fillPath } from "../plan/claim-to-fill.ts";
-import { nameMeantFor } from "../plan/handover/volume-reservation.ts";
 import { nameKey } from "../kube/store.ts";
 
 export type Unit =

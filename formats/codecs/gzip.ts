@@ -8,6 +8,7 @@
 import { crc32 } from "node:zlib";
 import type { ByteStream } from "../byte-stream.ts";
 import { FormatError } from "../errors.ts";
+import type { Inflater } from "./backends.ts";
 import type { Codec, DecodeOptions } from "./codec.ts";
 import { DecodingStream } from "./decoding-stream.ts";
 import type { Decoder } from "./decoding-stream.ts";
@@ -15,19 +16,6 @@ import { checkGzipTrailer, GZIP_TRAILER_LENGTH, gzipHeaderLength, isGzipMagic } 
 import type { InputWindow } from "./input-window.ts";
 import { NodeInflater } from "./node-zlib.ts";
 import { openIsalInflater } from "./system/isal.ts";
-
-/** Decodes raw deflate streams, one after the other. */
-export interface Inflater {
-  /** Begins a new deflate stream at the window's start. */
-  begin(): void;
-  /** As Decoder.run; consumes up to the stream's end exactly. Throws FormatError FORMAT_CORRUPT. */
-  run(window: InputWindow, into: Uint8Array): number | Promise<number>;
-  /** True once the stream has ended and all of it was handed out. */
-  readonly done: boolean;
-  /** CRC-32 of what this stream gave so far, if the decoder reckons it; else the caller does. */
-  readonly crc: number | undefined;
-  close(): void;
-}
 
 export const gzip: Codec = {
   name: "gzip",

@@ -6,7 +6,7 @@
  */
 import zlib from "node:zlib";
 import { FormatError } from "../errors.ts";
-import type { Inflater } from "./gzip.ts";
+import type { Inflater } from "./backends.ts";
 import type { InputWindow } from "./input-window.ts";
 
 const CHUNK_LENGTH = 128 * 1024; // of output; larger ones measured no faster

@@ -1,9 +1,9 @@
 /** zstd frames through node:zlib, which is shown one frame at a time. */
 import { FormatError } from "../errors.ts";
+import type { FrameDecoder } from "./backends.ts";
 import type { InputWindow } from "./input-window.ts";
 import { createZstdPump } from "./node-zlib.ts";
 import type { NodePump } from "./node-zlib.ts";
-import type { FrameDecoder } from "./zstd.ts";
 import { FrameWalker } from "./zstd-frame.ts";
 import type { ZstdFrame } from "./zstd-frame.ts";
 

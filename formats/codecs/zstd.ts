@@ -8,6 +8,7 @@
  */
 import type { ByteStream } from "../byte-stream.ts";
 import { FormatError } from "../errors.ts";
+import type { FrameDecoder } from "./backends.ts";
 import type { Codec, DecodeOptions } from "./codec.ts";
 import { DecodingStream } from "./decoding-stream.ts";
 import type { Decoder } from "./decoding-stream.ts";
@@ -16,17 +17,6 @@ import { NodeZstd } from "./node-zstd.ts";
 import { openLibzstd } from "./system/libzstd.ts";
 import { checkWindow, isZstdMagic, readFrameHeader } from "./zstd-frame.ts";
 import type { ZstdFrame } from "./zstd-frame.ts";
-
-/** Decodes zstd frames, one after the other. */
-export interface FrameDecoder {
-  /** Begins a frame, whose header is at the window's start and not consumed. */
-  begin(frame: ZstdFrame): void;
-  /** As Decoder.run; consumes up to the frame's end exactly. Throws FormatError FORMAT_CORRUPT. */
-  run(window: InputWindow, into: Uint8Array): number | Promise<number>;
-  /** True once the frame has ended and all of it was handed out. */
-  readonly done: boolean;
-  close(): void;
-}
 
 export const zstd: Codec = {
   name: "zstd",

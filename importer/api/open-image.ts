@@ -1,67 +1,70 @@
 /**
- * Opens an image for commands that look at all of it, in any order: a wrapped one is unwrapped into a temporary file first.
+ * Opens an image for the functions that only read it.
  */
 import fs from "node:fs";
 import os from "node:os";
+import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { Warning } from "../../formats/disk-format.ts";
 import { driveParser } from "../io/drive-parser.ts";
-import type { LocalAccess, RandomAccess } from "../io/random-access.ts";
-import { openSource } from "../sources/registry.ts";
+import type { RandomAccess } from "../io/random-access.ts";
 import { copyToTemporary } from "../io/temporary-file.ts";
+import type { ImageFile } from "../processor/state.ts";
 import { unwrapSource } from "../processor/unwrap-source.ts";
-import type { UnwrapSourceOptions } from "../processor/unwrap-source.ts";
-import type { DiskImage } from "../../formats/disk-format.ts";
-import type { CommandIo } from "../../cmd/output/command-io.ts";
-import { connect, tellWarnings } from "../../cmd/options/connection-options.ts";
-import type { ConnectionOptions } from "../../cmd/options/connection-options.ts";
-import { decoderChoice, memoryLimit } from "../../cmd/options/image-options.ts";
-import type { ImageOptions } from "../../cmd/options/image-options.ts";
+import type { Source } from "../sources/source.ts";
+import { EventLoopYielder } from "../system/event-loop-yielder.ts";
+import { throwIfInterrupted } from "../system/or-interrupted.ts";
+import type { Unwrapped } from "../unwrap/unwrap.ts";
+import type { PendingSource } from "./call.ts";
+import { Call } from "./call.ts";
 
-export interface OpenedImage {
+export interface OpenedImage extends ImageFile {
   readonly name: string;
-  readonly image: DiskImage;
-  readonly file: RandomAccess;
-  close(): void;
+  readonly virtualSize: number;
+  readonly warnings: readonly Warning[];
 }
 
-export function unwrapOptions(options: ImageOptions, io: CommandIo): UnwrapSourceOptions {
-  return {
-    decoders: decoderChoice(io),
-    memoryLimit: memoryLimit(),
+/** @throws FormatError, SourceError */
+export async function unwrapImage({ options, decoding, resources }: Call, source: Source): Promise<Unwrapped> {
+  const unwrapped = await unwrapSource(source, {
+    ...decoding,
     format: options.format,
     member: options.member,
     archives: true,
     inOrder: false,
     asOneStream: false,
-    opened: () => undefined,
-    passing: (stream) => stream,
-  };
+    opened: (remote) => void resources.use(remote),
+    passing: (stream) => resources.use(stream),
+  });
+  resources.use(unwrapped.stream);
+  return unwrapped;
 }
 
-/** @throws FormatError, SourceError */
-export async function openImage(name: string, options: ConnectionOptions, io: CommandIo): Promise<OpenedImage> {
-  const connection = connect(name, options, io);
-  const source = await openSource(name, connection.source);
-  tellWarnings([...connection.warnings, ...(source.warnings?.() ?? [])], io);
-  let remote: RandomAccess | undefined;
-  let temporary: LocalAccess | undefined;
-  const close = (): void => {
-    remote?.close();
-    source.close();
-    if (temporary !== undefined) fs.closeSync(temporary.spec.fd);
-  };
-  try {
-    const unwrapped = await unwrapSource(source, { ...unwrapOptions(options, io), opened: (file) => (remote = file) });
-    let { file } = unwrapped;
-    if (file === undefined) {
-      if (unwrapped.stream === undefined) throw new Error("neither a file nor a stream");
-      temporary = await copyToTemporary(unwrapped.stream, os.tmpdir());
-      file = temporary;
-      await unwrapped.stream.close();
-    }
-    const image = await driveParser(unwrapped.format.open(file.size), file);
-    return { name: source.name, image, file, close };
-  } catch (error) {
-    close();
-    throw error;
+/**
+ * Opens it with random access: a stream is first unwrapped into a temporary file.
+ * @throws FormatError, SourceError
+ */
+export async function openImage(call: Call, pending: PendingSource): Promise<OpenedImage> {
+  const source = await call.open(pending);
+  const unwrapped = await unwrapImage(call, source);
+  const file = unwrapped.file === undefined ? await temporaryCopy(call, unwrapped.stream) : unwrapped.file;
+  const image = await driveParser(unwrapped.format.open(file.size), file);
+  const { virtualSize = file.size } = image;
+  return { name: source.name, image, file, virtualSize, warnings: source.warnings?.() ?? [] };
+}
+
+async function temporaryCopy({ resources }: Call, stream: ByteStream): Promise<RandomAccess> {
+  const file = await copyToTemporary(stream, os.tmpdir());
+  resources.use({ close: () => fs.closeSync(file.spec.fd) });
+  return file;
+}
+
+/** Lets a long synchronous iteration be cancelled and share the event loop. @throws Interrupted */
+export async function* interruptible<T>(items: AsyncIterable<T>, signal: AbortSignal): AsyncGenerator<T> {
+  const yielder = new EventLoopYielder();
+  throwIfInterrupted(signal);
+  for await (const item of items) {
+    yield item;
+    await yielder.due();
+    throwIfInterrupted(signal);
   }
 }

@@ -18,7 +18,7 @@ export function progressLine(ownerUid: string, percent: number): string {
   return `${PROGRESS_METRIC.name}{${PROGRESS_METRIC.label}="${ownerUid}"} ${percent}`;
 }
 
-/** Turns samples of a run into a percentage that never falls, whatever phase or second attempt the samples are of. */
+/** EventLoopYielder samples of a run into a percentage that never falls, whatever phase or second attempt the samples are of. */
 export class ProgressScale {
   #percent = 0;
 

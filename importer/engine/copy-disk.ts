@@ -6,7 +6,7 @@ import { dataRanges } from "../io/data-ranges.ts";
 import { Interrupted } from "../errors.ts";
 import { extentsAhead } from "../io/extents-ahead.ts";
 import type { RandomAccess } from "../io/random-access.ts";
-import { Turns } from "../system/event-loop-yielder.ts";
+import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 import type { DiskOutlet } from "./disk-outlet.ts";
 import { JobPlanner, REMOTE_RUN_LENGTH, RUN_LENGTH } from "./planner.ts";
 
@@ -22,7 +22,7 @@ export async function copyDisk(
   outlet: DiskOutlet,
   signal?: AbortSignal,
 ): Promise<void> {
-  const turns = new Turns();
+  const turns = new EventLoopYielder();
   const isRemote = file.spec.remote !== undefined;
   const planner = new JobPlanner(file.size, isRemote ? REMOTE_RUN_LENGTH : RUN_LENGTH);
   // Over the network data is fetched as soon as some is known: the rest of the tables is round trips away.

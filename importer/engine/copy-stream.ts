@@ -1,5 +1,5 @@
 /**
- * Pours a stream that passes once into a target: runs the format's scan, places each byte as soon as its place is known,
+ * Copies a stream that passes once to a target: runs the format's scan, places each byte as soon as its place is known,
  * and holds what is not known yet.
  *
  * Extents that a scan announces ahead of their bytes wait in a heap by host offset; those announced late are served from
@@ -11,7 +11,7 @@ import { hex } from "../../formats/bytes.ts";
 import type { DiskImage, Extent, Need, Parsing } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { Interrupted } from "../errors.ts";
-import { Turns } from "../system/event-loop-yielder.ts";
+import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 import { checkAnswer, checkNeed } from "../io/drive-parser.ts";
 import type { DiskOutlet } from "./disk-outlet.ts";
 import { FutureExtents } from "./future-extents.ts";
@@ -19,7 +19,7 @@ import { Hold } from "./hold.ts";
 import type { Spill } from "./hold.ts";
 import { MIN_ZERO_RANGE } from "./executor.ts";
 import { ITEM_FIELDS, setItem } from "./job.ts";
-import { Passage, UNSURE_TAIL } from "./stream-buffer.ts";
+import { StreamBuffer, UNSURE_TAIL } from "./stream-buffer.ts";
 import type { LiveSlot } from "./stream-buffer.ts";
 import type { DataExtent } from "./planner.ts";
 import type { Slab } from "./slab.ts";
@@ -32,8 +32,8 @@ const JOB_ROWS = 4096;
 /** The longest stored cluster or grain that may wait for its last bytes: a 2 MiB qcow2 cluster that did not shrink. */
 const MAX_ENCODED_LENGTH = 2 * 1024 * 1024 + 64 * 1024;
 
-export class StreamPour {
-  readonly #passage: Passage;
+export class StreamCopier {
+  readonly #buffer: StreamBuffer;
   readonly #slab: Slab;
   readonly #hold: Hold;
   #outlet: DiskOutlet | undefined;
@@ -46,13 +46,13 @@ export class StreamPour {
   #rowCount = 0;
   #rowBytes = 0;
   #rowSlots: LiveSlot[] = [];
-  readonly #turns = new Turns();
+  readonly #yielder = new EventLoopYielder();
   #closed = false;
 
   constructor(stream: ByteStream, slab: Slab, openSpill: () => Spill) {
     this.#slab = slab;
     this.#hold = new Hold(openSpill);
-    this.#passage = new Passage(stream, slab, this.#hold);
+    this.#buffer = new StreamBuffer(stream, slab, this.#hold);
   }
 
   /** The memory that jobs of this stream refer to. */
@@ -66,7 +66,7 @@ export class StreamPour {
 
   /** Bytes of the stream that came by so far. */
   get position(): number {
-    return this.#passage.position;
+    return this.#buffer.position;
   }
 
   /** Whatever is under way ends at its next step. */
@@ -86,11 +86,11 @@ export class StreamPour {
    * Places what can be placed while the stream passes, and reads it to its end.
    * @returns `spilled` if the scan has yet to look at bytes in the spill file (`finish` does), else `placed`
    */
-  async pour(image: DiskImage, outlet: DiskOutlet): Promise<"placed" | "spilled"> {
+  async copy(image: DiskImage, outlet: DiskOutlet): Promise<"placed" | "spilled"> {
     this.#outlet = outlet;
     this.#scan = image.scan();
     this.#step = this.#scan.next();
-    while (!(await this.#scanned()) && !(this.#passage.ended && this.spilledBytes > 0));
+    while (!(await this.#scanned()) && !(this.#buffer.ended && this.spilledBytes > 0));
     if (this.#step.done !== true) return "spilled";
     await this.finish();
     return "placed";
@@ -99,13 +99,13 @@ export class StreamPour {
   /** Runs the scan to its end. Returns the virtual size once every byte of the stream was seen and every job has succeeded. */
   async finish(): Promise<number> {
     while (!(await this.#scanned()));
-    this.#passage.holding = false;
+    this.#buffer.holding = false;
     while (await this.#advance());
     await this.#placeIncomplete();
     await this.#send();
     this.#checkNothingWaits();
     await this.#out.pool.drain();
-    if (this.#step?.done !== true) throw new Error("finish() before pour()");
+    if (this.#step?.done !== true) throw new Error("finish() before copy()");
     return this.#step.value.virtualSize;
   }
 
@@ -116,7 +116,7 @@ export class StreamPour {
     const { value } = this.#step;
     if (isNeed(value)) {
       const bytes = await this.#answer(value);
-      if (value.peek !== true) this.#passage.know(value.offset, value.offset + value.length, false);
+      if (value.peek !== true) this.#buffer.know(value.offset, value.offset + value.length, false);
       this.#step = this.#scan.next(bytes);
     } else {
       for (const extent of value) await this.#place(extent);
@@ -131,11 +131,11 @@ export class StreamPour {
   async #answer(need: Need): Promise<Uint8Array> {
     checkNeed(need);
     const end = need.offset + need.length;
-    // Before the pour no more than the headers: what is refused by them is refused without its first megabyte.
-    const enough = (): number | undefined => (this.#outlet === undefined ? end - this.#passage.position : undefined);
-    while (this.#passage.position < end && (await this.#advance(enough())));
-    const available = Math.max(0, Math.min(need.length, this.#passage.position - need.offset));
-    const bytes = available === 0 ? new Uint8Array(0) : this.#passage.gather(need.offset, available);
+    // Before the copy no more than the headers: what is refused by them is refused without its first megabyte.
+    const enough = (): number | undefined => (this.#outlet === undefined ? end - this.#buffer.position : undefined);
+    while (this.#buffer.position < end && (await this.#advance(enough())));
+    const available = Math.max(0, Math.min(need.length, this.#buffer.position - need.offset));
+    const bytes = available === 0 ? new Uint8Array(0) : this.#buffer.gather(need.offset, available);
     if (bytes.length < available) throw goneBy(need.offset + bytes.length);
     checkAnswer(need, bytes.length);
     return bytes;
@@ -143,14 +143,14 @@ export class StreamPour {
 
   /** Takes in the next slot and places what was announced of it. */
   async #advance(enough?: number): Promise<boolean> {
-    const came = await this.#passage.advance(async () => {
+    const came = await this.#buffer.advance(async () => {
       await this.#send();
       if (this.#slab.hasFree) return;
       if (!(await this.#out.pool.oneDone())) throw new Error("every slot is in use and no job is under way");
     }, enough);
     if (!came) return false;
     await this.#turn();
-    const { position } = this.#passage;
+    const { position } = this.#buffer;
     await this.#placeIncomplete();
     while (this.#future.nextOffset < position) await this.#placeData(this.#future.take());
     await this.#send();
@@ -158,7 +158,7 @@ export class StreamPour {
   }
 
   async #turn(): Promise<void> {
-    await this.#turns.due();
+    await this.#yielder.due();
     if (this.#closed) throw new Interrupted();
   }
 
@@ -170,18 +170,18 @@ export class StreamPour {
   }
 
   async #placeData(extent: DataExtent): Promise<void> {
-    if (extent.stored.offset >= this.#passage.position) this.#future.add(extent);
+    if (extent.stored.offset >= this.#buffer.position) this.#future.add(extent);
     else if (extent.stored.encoding === "plain") await this.#placePlain(extent);
     else await this.#placeEncoded(extent);
   }
 
   async #placePlain(extent: DataExtent): Promise<void> {
     const start = extent.stored.offset;
-    const end = Math.min(start + extent.length, this.#passage.position);
+    const end = Math.min(start + extent.length, this.#buffer.position);
     let at = start;
     while (at < end) {
       const offset = extent.offset + at - start;
-      const slot = this.#passage.slotAt(at);
+      const slot = this.#buffer.slotAt(at);
       const length = slot === undefined ? 0 : Math.min(end, slot.end) - at;
       if (slot === undefined) {
         const held = this.#hold.read(at, Math.min(end - at, JOB_BYTES));
@@ -198,7 +198,7 @@ export class StreamPour {
       else await this.#addRow({ offset, length, stored: { encoding: "plain", offset: at, length } }, slot);
       at += length;
     }
-    this.#passage.know(start, end, false);
+    this.#buffer.know(start, end, false);
     const rest = start + extent.length - end;
     if (rest === 0) return;
     this.#future.add({
@@ -221,21 +221,21 @@ export class StreamPour {
   async #placeEncoded(extent: DataExtent): Promise<void> {
     const { stored } = extent;
     const storedEnd = stored.offset + stored.length;
-    const end = Math.min(storedEnd, this.#passage.position);
-    if (end < storedEnd && !this.#passage.ended) {
+    const end = Math.min(storedEnd, this.#buffer.position);
+    if (end < storedEnd && !this.#buffer.ended) {
       checkEncodedLength(stored);
       this.#incomplete.push(extent);
       return;
     }
-    const slot = this.#passage.slotAt(stored.offset);
+    const slot = this.#buffer.slotAt(stored.offset);
     if (slot !== undefined && slot.end >= end) {
       await this.#addRow(extent, slot);
     } else {
-      const bytes = this.#passage.gather(stored.offset, end - stored.offset);
+      const bytes = this.#buffer.gather(stored.offset, end - stored.offset);
       if (bytes.length === 0) throw goneBy(stored.offset);
       await this.#sendBytes(extent, bytes);
     }
-    this.#passage.know(stored.offset, Math.max(stored.offset + 1, storedEnd - UNSURE_TAIL), true);
+    this.#buffer.know(stored.offset, Math.max(stored.offset + 1, storedEnd - UNSURE_TAIL), true);
   }
 
   async #placeIncomplete(): Promise<void> {
@@ -245,14 +245,14 @@ export class StreamPour {
   }
 
   async #addRow(extent: DataExtent, slot: LiveSlot): Promise<void> {
-    this.#passage.materialize(slot);
+    this.#buffer.materialize(slot);
     const storedAt = slot.slabAt + extent.stored.offset - slot.start;
     const storedLength = Math.min(extent.stored.length, slot.end - extent.stored.offset);
     setItem(this.#rows, this.#rowCount, { ...extent, stored: { ...extent.stored, length: storedLength } }, storedAt);
     this.#rowCount += 1;
     this.#rowBytes += extent.length;
     if (!this.#rowSlots.includes(slot)) {
-      this.#passage.use(slot);
+      this.#buffer.use(slot);
       this.#rowSlots.push(slot);
     }
     if (this.#rowCount === JOB_ROWS || this.#rowBytes >= JOB_BYTES) await this.#send();
@@ -266,7 +266,7 @@ export class StreamPour {
     this.#rowBytes = 0;
     this.#rowSlots = [];
     await this.#out.pool.submit({ input: { kind: "slab" }, items }, (result) => {
-      for (const slot of slots) this.#passage.release(slot);
+      for (const slot of slots) this.#buffer.release(slot);
       this.#out.jobDone(result);
     });
   }
@@ -284,13 +284,13 @@ export class StreamPour {
     const extent = this.#future.take();
     throw new FormatError(
       "FORMAT_CORRUPT",
-      `the image ends at ${hex(this.#passage.position)}, and its tables refer to data at ${hex(extent.stored.offset)}`,
+      `the image ends at ${hex(this.#buffer.position)}, and its tables refer to data at ${hex(extent.stored.offset)}`,
       { remedy: "It is probably truncated; fetch it again." },
     );
   }
 
   get #out(): DiskOutlet {
-    if (this.#outlet === undefined) throw new Error("extents before pour()");
+    if (this.#outlet === undefined) throw new Error("extents before copy()");
     return this.#outlet;
   }
 }

@@ -2,7 +2,7 @@
  * A job pool without workers: jobs are done by whoever hands them in.
  */
 import { asError, Interrupted } from "../errors.ts";
-import { Turns } from "../system/event-loop-yielder.ts";
+import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 import { Counters } from "./counters.ts";
 import type { Totals } from "./counters.ts";
 import { JobExecutor } from "./executor.ts";
@@ -14,7 +14,7 @@ import type { Job, JobResult } from "./job.ts";
 export class OwnThread implements JobPool {
   readonly #executor: JobExecutor;
   readonly #line: JobLine;
-  readonly #turns = new Turns();
+  readonly #yielder = new EventLoopYielder();
   /** Jobs that are fetched ahead; of a local file never more than one. */
   readonly #pending = new Set<Promise<void>>();
   #error: Error | undefined;
@@ -36,7 +36,7 @@ export class OwnThread implements JobPool {
     ended.catch((error: unknown) => (this.#error ??= asError(error)));
     this.#pending.add(ended);
     if (this.#pending.size >= (this.#executor.loadsEarly ? REMOTE_JOBS_PER_THREAD : 1)) await this.oneDone();
-    await this.#turns.due();
+    await this.#yielder.due();
   }
 
   async #run(job: Job, done: ((result: JobResult) => void) | undefined): Promise<void> {

@@ -33,7 +33,7 @@ export interface LiveSlot {
   retired: boolean;
 }
 
-export class Passage {
+export class StreamBuffer {
   /** Bytes of the stream so far. */
   position = 0;
   ended = false;

@@ -18,6 +18,9 @@ import type { WorkerAnswer } from "./worker-thread.ts";
 // The heap of a worker holds messages of a few kilobytes; V8's defaults would let each grow by tens of megabytes.
 const WORKER_HEAP = { maxYoungGenerationSizeMb: 2, maxOldGenerationSizeMb: 64 } as const;
 
+/** Google's library warns when it finds no metadata service. */
+const THREAD_FLAGS = ["--disable-warning=MetadataLookupWarning"];
+
 /** How long a thread may take to end by itself. */
 const END_GRACE_MS = 10_000;
 
@@ -63,7 +66,12 @@ export class WorkerPool implements JobPool {
   #startWorker(): void {
     const counters = new Counters();
     const workerData: ExecutorSpec = { ...this.#spec, counters: counters.shared, stopped: this.#stopped };
-    const worker = new Worker(new URL(workerFile(), import.meta.url), { workerData, resourceLimits: WORKER_HEAP });
+    // The flags of a host program (--input-type, --import, --inspect) are not meant for these threads.
+    const worker = new Worker(new URL(workerFile(), import.meta.url), {
+      workerData,
+      execArgv: THREAD_FLAGS,
+      resourceLimits: WORKER_HEAP,
+    });
     const slot: Slot = { worker, pending: new Map() };
     worker.on("message", (answer: WorkerAnswer) => this.#answered(slot, answer));
     worker.on("error", (error: Error) => this.#fail(error));

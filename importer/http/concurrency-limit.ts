@@ -8,7 +8,7 @@ export function isRefusal(status: number): boolean {
   return status === 429 || status === 503;
 }
 
-export class Lanes {
+export class ConcurrencyLimit {
   #most = Infinity;
   #busy = 0;
   readonly #waiting: (() => void)[] = [];

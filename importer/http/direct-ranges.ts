@@ -31,11 +31,11 @@ export class DirectRanges {
   #misfits = 0;
   #isClosed = false;
 
-  private constructor(options: HttpOptions, spec: RangeSpec) {
+  private constructor(options: HttpOptions, spec: RangeSpec, authorizer: Authorizer) {
     this.#options = options;
     this.#place = Place.fromSpec(spec.place);
     this.#whole = spec.representation;
-    this.#authorizer = authorizerFor(options.auth, options, () => Date.now());
+    this.#authorizer = authorizer;
     const url = this.#place.current;
     const security = url.protocol === "https:" ? trustedConnection(options.trust).options : undefined;
     this.#target = { url, stallMs: options.stallMs, tls: security };
@@ -47,8 +47,12 @@ export class DirectRanges {
   }
 
   /** Undefined where something stands between. @throws as `reaches` */
-  static open(options: HttpOptions, spec: RangeSpec): DirectRanges | undefined {
-    return DirectRanges.reaches(options, spec) ? new DirectRanges(options, spec) : undefined;
+  static open(
+    options: HttpOptions,
+    spec: RangeSpec,
+    authorizer: Authorizer = authorizerFor(options.auth),
+  ): DirectRanges | undefined {
+    return DirectRanges.reaches(options, spec) ? new DirectRanges(options, spec, authorizer) : undefined;
   }
 
   /**

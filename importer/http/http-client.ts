@@ -66,11 +66,7 @@ export class HttpClient {
    * @param authorizer in the place of `options.auth`, for credentials that are renewed
    * @throws UsageError for a header that HTTP does not allow
    */
-  constructor(
-    options: HttpOptions,
-    pace: Pace = systemPace,
-    authorizer: Authorizer = authorizerFor(options.auth, options, () => pace.now()),
-  ) {
+  constructor(options: HttpOptions, pace: Pace = systemPace, authorizer: Authorizer = authorizerFor(options.auth)) {
     this.options = options;
     this.pace = pace;
     this.#authorizer = authorizer;

@@ -3,26 +3,36 @@
  * local conversion never pays for it.
  */
 import { Interrupted, SourceError } from "../errors.ts";
+import type { Authorizer } from "./authorization.ts";
 import type { DirectRanges } from "./direct-ranges.ts";
 import type { HttpClient } from "./http-client.ts";
-import { isRefusal, Lanes } from "./concurrency-limit.ts";
-import type { RangeReader } from "./range-reader.ts";
+import { isRefusal, ConcurrencyLimit } from "./concurrency-limit.ts";
+import type { HttpOptions } from "./http-options.ts";
+import type { RangeReader, RangeSpec } from "./range-reader.ts";
 import type { RandomAccess, ReadSpec } from "../io/random-access.ts";
-import type { RemoteRanges } from "../sources/source.ts";
+
+/** Plain data for worker threads. Holds secrets. */
+export interface HttpRanges {
+  readonly http: HttpOptions;
+  readonly spec: RangeSpec;
+}
 
 export class RemoteFile implements RandomAccess {
   readonly spec: ReadSpec;
   readonly size: number;
-  readonly #ranges: RemoteRanges;
+  readonly #ranges: HttpRanges;
+  readonly #authorizer: Authorizer | undefined;
   readonly #closing = new AbortController();
   #reader: Promise<RangeReader> | undefined;
-  readonly #lanes = new Lanes();
+  readonly #limit = new ConcurrencyLimit();
   #direct: Promise<DirectRanges | undefined> | undefined;
   #cuts = 0;
   #client: HttpClient | undefined;
   #opened: RangeReader | undefined;
 
-  constructor(spec: ReadSpec, ranges: RemoteRanges) {
+  /** @param authorizer replaces `ranges.http.auth` */
+  constructor(spec: ReadSpec, ranges: HttpRanges, authorizer?: Authorizer) {
+    this.#authorizer = authorizer;
     this.spec = spec;
     this.size = spec.size;
     this.#ranges = ranges;
@@ -51,11 +61,11 @@ export class RemoteFile implements RandomAccess {
 
   async #readDirectly(direct: DirectRanges | undefined, into: Uint8Array, offset: number): Promise<number> {
     if (direct === undefined) return 0;
-    return await this.#lanes.run(async () => await direct.read(into, offset, () => void this.#lanes.narrow()));
+    return await this.#limit.run(async () => await direct.read(into, offset, () => void this.#limit.narrow()));
   }
 
   async #readRest(into: Uint8Array, offset: number): Promise<void> {
-    while (!(await this.#lanes.run(() => this.#readPatiently(into, offset))));
+    while (!(await this.#limit.run(() => this.#readPatiently(into, offset))));
   }
 
   /**
@@ -71,7 +81,7 @@ export class RemoteFile implements RandomAccess {
       return true;
     } catch (error) {
       if (!isRefused(error)) throw error;
-      if (this.#lanes.narrow()) return false;
+      if (this.#limit.narrow()) return false;
       const { code, message, remedy, context, cause } = error;
       throw new SourceError(code, message, {
         ...(remedy === undefined ? {} : { remedy }),
@@ -83,13 +93,13 @@ export class RemoteFile implements RandomAccess {
 
   async #openDirect(): Promise<DirectRanges | undefined> {
     const { DirectRanges } = await import("./direct-ranges.ts");
-    return DirectRanges.open(this.#ranges.http, this.#ranges.spec);
+    return DirectRanges.open(this.#ranges.http, this.#ranges.spec, this.#authorizer);
   }
 
   async #open(): Promise<RangeReader> {
     const { HttpClient } = await import("./http-client.ts");
     const { RangeReader } = await import("./range-reader.ts");
-    this.#client = new HttpClient(this.#ranges.http);
+    this.#client = new HttpClient(this.#ranges.http, undefined, this.#authorizer);
     this.#opened = new RangeReader(this.#client, this.#ranges.spec);
     return this.#opened;
   }

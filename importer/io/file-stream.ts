@@ -3,28 +3,32 @@
  * answers later, so that whoever reads to the end does not keep signals waiting for it.
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
+import { Interrupted } from "../errors.ts";
 import type { RandomAccess } from "./random-access.ts";
-import { Turns } from "../system/event-loop-yielder.ts";
+import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 
 export class FileStream implements ByteStream {
   readonly #file: RandomAccess;
-  readonly #turns = new Turns();
+  readonly #yielder = new EventLoopYielder();
   #position = 0;
+  #isClosed = false;
 
   constructor(file: RandomAccess) {
     this.#file = file;
   }
 
   read(into: Uint8Array): number | Promise<number> {
-    const turn = this.#turns.due();
+    const turn = this.#yielder.due();
     return turn === undefined ? this.#read(into) : turn.then(() => this.#read(into));
   }
 
   close(): void {
-    // Whoever opened the file closes it.
+    // The file itself belongs to the caller.
+    this.#isClosed = true;
   }
 
   #read(into: Uint8Array): number | Promise<number> {
+    if (this.#isClosed) throw new Interrupted();
     const answer = this.#file.readAt(into, this.#position);
     return typeof answer === "number" ? this.#passed(answer) : answer.then((count) => this.#passed(count));
   }

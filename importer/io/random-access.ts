@@ -8,8 +8,6 @@
  */
 import fs from "node:fs";
 import { SourceError } from "../errors.ts";
-import { RemoteFile } from "../http/remote-file.ts";
-import type { RemoteRanges } from "../sources/source.ts";
 
 export interface RandomAccess {
   readonly size: number;
@@ -40,7 +38,8 @@ export type ReadSpec = ReadPlace & {
 
 type ReadPlace =
   | { readonly fd: number; readonly remote?: undefined }
-  | { readonly fd?: undefined; readonly remote: RemoteRanges };
+  /** `remote` is opaque in this layer: sources/read-spec.ts opens it. */
+  | { readonly fd?: undefined; readonly remote: object };
 
 export type LocalSpec = Extract<ReadSpec, { readonly fd: number }>;
 
@@ -50,22 +49,22 @@ export interface LocalAccess extends RandomAccess {
   readonly spec: LocalSpec;
 }
 
-export function openRandomAccess(spec: LocalSpec): LocalAccess;
-export function openRandomAccess(spec: ReadSpec): RandomAccess;
-export function openRandomAccess(spec: ReadSpec): RandomAccess {
-  if (spec.segments !== undefined) return new FileSegments(spec, spec.segments);
-  return spec.remote === undefined ? new LocalFile(spec, spec.fd) : new RemoteFile(spec, spec.remote);
+export function openLocalAccess(spec: LocalSpec): LocalAccess {
+  if (spec.segments === undefined) return new LocalFile(spec);
+  const whole = new LocalFile({ fd: spec.fd, name: spec.name, size: Number.MAX_SAFE_INTEGER });
+  // A view of a synchronous file is synchronous.
+  return new FileSegments(spec, whole, spec.segments) as LocalAccess;
 }
 
-class LocalFile implements RandomAccess {
-  readonly spec: ReadSpec;
+class LocalFile implements LocalAccess {
+  readonly spec: LocalSpec;
   readonly size: number;
   readonly #fd: number;
 
-  constructor(spec: ReadSpec, fd: number) {
+  constructor(spec: LocalSpec) {
     this.spec = spec;
     this.size = spec.size;
-    this.#fd = fd;
+    this.#fd = spec.fd;
   }
 
   readAt(into: Uint8Array, offset: number): number {
@@ -94,18 +93,19 @@ class LocalFile implements RandomAccess {
   }
 }
 
-class FileSegments implements RandomAccess {
+/** A view of parts of another file. */
+export class FileSegments implements RandomAccess {
   readonly spec: ReadSpec;
   readonly size: number;
   readonly #segments: Float64Array;
   readonly #file: RandomAccess;
 
-  constructor(spec: ReadSpec, segments: Float64Array) {
+  /** @param segments as in ReadSpec, with host offsets in `file` */
+  constructor(spec: ReadSpec, file: RandomAccess, segments: Float64Array) {
     this.spec = spec;
     this.size = spec.size;
     this.#segments = segments;
-    const { segments: _, ...whole } = spec;
-    this.#file = openRandomAccess({ ...whole, size: spec.remote?.spec.representation.size ?? Number.MAX_SAFE_INTEGER });
+    this.#file = file;
   }
 
   readAt(into: Uint8Array, offset: number): number | Promise<number> {

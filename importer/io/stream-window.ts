@@ -2,7 +2,7 @@
  * A stream with positions: looks ahead, skips, and reads on, always forward. What was looked at still comes.
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
-import { Turns } from "../system/event-loop-yielder.ts";
+import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 
 const SKIP_LENGTH = 256 * 1024;
 
@@ -10,7 +10,7 @@ export class StreamWindow {
   /** Position of the next byte that `read` gives. */
   position = 0;
   readonly #stream: ByteStream;
-  readonly #turns = new Turns();
+  readonly #yielder = new EventLoopYielder();
   #ahead: Uint8Array = new Uint8Array(0);
   #ended = false;
 
@@ -67,7 +67,7 @@ export class StreamWindow {
   }
 
   async #pull(into: Uint8Array): Promise<number> {
-    await this.#turns.due();
+    await this.#yielder.due();
     const count = await this.#stream.read(into);
     if (count === 0) this.#ended = true;
     return count;

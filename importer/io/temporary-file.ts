@@ -9,7 +9,7 @@ import { readFully } from "../../formats/byte-stream.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { isZero } from "./zero-search.ts";
 import { toTargetError } from "../errors.ts";
-import { openRandomAccess } from "./random-access.ts";
+import { openLocalAccess } from "./random-access.ts";
 import type { LocalAccess } from "./random-access.ts";
 
 const BLOCK = 1024 * 1024;
@@ -34,7 +34,7 @@ export async function copyToTemporary(stream: ByteStream, folder: string): Promi
       size += count;
     }
     fs.ftruncateSync(fd, size);
-    return openRandomAccess({ fd, name: "the unwrapped image", size });
+    return openLocalAccess({ fd, name: "the unwrapped image", size });
   } catch (error) {
     fs.closeSync(fd);
     throw error;

@@ -4,12 +4,12 @@
  * its own with a new source and a new target, so nothing of a failed one stays.
  */
 import { DataProcessor } from "./data-processor.ts";
-import type { Progress, Report } from "./data-processor.ts";
+import type { Report } from "./report.ts";
 import { lacksRanges, mayRestart } from "./retry-hints.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { errorText } from "../contract/outcome.ts";
-import type { PhaseRecord } from "../phases.ts";
-import type { RunOptions } from "./run.ts";
+import type { PhaseRecord, Progress } from "../phases.ts";
+import type { RunOptions } from "./run-options.ts";
 import type { Source } from "../sources/source.ts";
 import type { Target } from "../targets/target.ts";
 

@@ -5,9 +5,9 @@ import { createHash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { readPieces } from "../engine/disk-reader.ts";
 import type { DiskPiece } from "../engine/disk-reader.ts";
-import { must, stopIfInterrupted } from "./run.ts";
-import type { Run } from "./run.ts";
+import { throwIfInterrupted } from "../system/or-interrupted.ts";
 import { readTarget } from "../targets/target-reader.ts";
+import type { Context, ImageFile } from "./state.ts";
 
 const zeros = Buffer.alloc(1024 * 1024);
 
@@ -15,11 +15,18 @@ const zeros = Buffer.alloc(1024 * 1024);
  * Of what is on the target, read again; of the source's contents where the target is `null:`.
  * @param size bytes of the disk
  */
-export async function digestTarget(run: Run, size: number): Promise<string> {
-  const pieces = run.target.kind === "null" ? sourcePieces(run) : readTarget(run.target, size);
+export async function digestTarget(
+  { target, options, signal }: Context,
+  size: number,
+  source: ImageFile | undefined,
+): Promise<string> {
+  const pieces =
+    target.kind === "null" && source !== undefined
+      ? readPieces(source.image, source.file, options.decoders)
+      : readTarget(target, size);
   return await sha256Of(pieces, size, async () => {
     await nextTurn();
-    stopIfInterrupted(run);
+    throwIfInterrupted(signal);
   });
 }
 
@@ -46,9 +53,4 @@ async function sha256Of(
       await pause();
     }
   }
-}
-
-function sourcePieces(run: Run): AsyncIterable<DiskPiece> {
-  const { image, file } = must(run.secondReading, "the second reading");
-  return readPieces(image, file, run.options.decoders);
 }

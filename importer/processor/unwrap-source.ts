@@ -31,6 +31,7 @@ export interface UnwrapSourceOptions extends UnwrapOptions {
 export async function unwrapSource(source: Source, options: UnwrapSourceOptions): Promise<Unwrapped> {
   const unwrapped = await unwrapByBestWay(source, options);
   if (options.format === undefined && isHtmlPage(unwrapped.head)) {
+    await unwrapped.stream?.close();
     throw new FormatError("FORMAT_UNRECOGNISED", `${source.name} is a web page, not a disk image`, {
       remedy: "Give the address of the image itself; a page may ask for a login, or lead to the download.",
     });

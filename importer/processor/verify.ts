@@ -6,27 +6,26 @@ import { hex } from "../../formats/bytes.ts";
 import { TargetError } from "../errors.ts";
 import { readPieces } from "../engine/disk-reader.ts";
 import { isZero } from "../io/zero-search.ts";
-import { must, stopIfInterrupted } from "./run.ts";
-import type { Run } from "./run.ts";
+import { throwIfInterrupted } from "../system/or-interrupted.ts";
 import type { Target } from "../targets/target.ts";
+import type { Context, ImageFile } from "./state.ts";
 
 const COMPARE_LENGTH = 1024 * 1024;
 
 /** @throws TargetError TARGET_IO at the first byte that differs */
-export async function verifyTarget(run: Run): Promise<void> {
-  const { image, file } = must(run.secondReading, "the second reading");
+export async function verifyTarget({ target, options, signal }: Context, { image, file }: ImageFile): Promise<void> {
   const buffer = Buffer.alloc(COMPARE_LENGTH);
-  for await (const piece of readPieces(image, file, run.options.decoders)) {
+  for await (const piece of readPieces(image, file, options.decoders)) {
     let at = 0;
     while (at < piece.length) {
       // Zeros that are a hole of the target need no reading: a disk of many TiB is mostly that.
-      if (piece.bytes === undefined) at = Math.max(at, run.target.nextData(piece.offset + at) - piece.offset);
+      if (piece.bytes === undefined) at = Math.max(at, target.nextData(piece.offset + at) - piece.offset);
       const length = Math.min(COMPARE_LENGTH, piece.length - at);
       const expected = piece.bytes?.subarray(at, at + length);
-      if (length > 0) compare(run.target, piece.offset + at, buffer.subarray(0, length), expected);
+      if (length > 0) compare(target, piece.offset + at, buffer.subarray(0, length), expected);
       at += COMPARE_LENGTH;
       await nextTurn();
-      stopIfInterrupted(run);
+      throwIfInterrupted(signal);
     }
   }
 }

@@ -4,7 +4,7 @@
 import { UsageError } from "../errors.ts";
 import { FileStream } from "../io/file-stream.ts";
 import { quantityInBytes } from "../contract/quantity.ts";
-import { openRandomAccess } from "../io/random-access.ts";
+import { openLocalAccess } from "../io/random-access.ts";
 import type { Source } from "./source.ts";
 
 /** How such a source is named; a file of that name is written `./blank:…`. */
@@ -20,6 +20,6 @@ export function openBlank(name: string): Source {
     throw new UsageError(`${name.slice(0, 100)} has no size`, { remedy: "Write it behind the colon: blank:10Gi" });
   }
   // A file of which no part is stored anywhere, so its descriptor is never used.
-  const file = openRandomAccess({ fd: -1, name, size, segments: new Float64Array(0) });
+  const file = openLocalAccess({ fd: -1, name, size, segments: new Float64Array(0) });
   return { name, path: undefined, size, file, stream: () => new FileStream(file), close: () => undefined };
 }

@@ -9,10 +9,14 @@ import { Interrupted, SourceError } from "../errors.ts";
 export class DescriptorStream implements ByteStream {
   readonly #fd: number;
   readonly #name: string;
+  readonly #release: (() => void) | undefined;
   #ended = false;
+  #isClosed = false;
   #giveUp: (() => void) | undefined;
 
-  constructor(fd: number, name: string) {
+  /** @param release closes the descriptor; called after `close`, once no read is pending */
+  constructor(fd: number, name: string, release?: () => void) {
+    this.#release = release;
     this.#fd = fd;
     this.#name = name;
   }
@@ -22,12 +26,13 @@ export class DescriptorStream implements ByteStream {
     return new Promise((resolve, reject) => {
       this.#giveUp = () => reject(new Interrupted());
       fs.read(this.#fd, into, 0, into.length, null, (error, count) => {
+        this.#giveUp = undefined;
+        if (this.#isClosed) this.#release?.();
         if (error !== null) {
           reject(new SourceError("SOURCE_UNAVAILABLE", `cannot read ${this.#name}`, { cause: error }));
           return;
         }
         if (count === 0) this.#ended = true;
-        this.#giveUp = undefined;
         resolve(count);
       });
     });
@@ -36,6 +41,8 @@ export class DescriptorStream implements ByteStream {
   /** A read that waits for bytes is given up: nobody can tell whether they ever come. */
   close(): void {
     this.#ended = true;
-    this.#giveUp?.();
+    this.#isClosed = true;
+    if (this.#giveUp === undefined) this.#release?.();
+    else this.#giveUp();
   }
 }

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import { SourceError } from "../errors.ts";
 import { FileStream } from "../io/file-stream.ts";
 import { deviceSize } from "../system/kernel.ts";
-import { openRandomAccess } from "../io/random-access.ts";
+import { openLocalAccess } from "../io/random-access.ts";
 import { DescriptorStream } from "./descriptor-stream.ts";
 import type { Source } from "./source.ts";
 
@@ -43,12 +43,21 @@ function describe(path: string, fd: number): Source {
   if (stat.isDirectory()) throw new SourceError("SOURCE_UNAVAILABLE", `${path} is a directory, not an image`);
   if (!stat.isFile() && !stat.isBlockDevice()) return passingSource(path, fd);
   const size = stat.isFile() ? stat.size : deviceSize(fd, stat.rdev);
-  const file = openRandomAccess({ fd, name: path, size });
-  return { name: path, path, size, file, stream: () => new FileStream(file), close: () => fs.closeSync(fd) };
+  const file = openLocalAccess({ fd, name: path, size });
+  return { name: path, path, size, file, stream: () => new FileStream(file), close: closeOnce(fd) };
+}
+
+/** A second close could hit a descriptor that has been reused. */
+function closeOnce(fd: number): () => void {
+  let isOpen = true;
+  return () => {
+    if (isOpen) fs.closeSync(fd);
+    isOpen = false;
+  };
 }
 
 function passingSource(path: string, fd: number): Source {
-  const stream = new DescriptorStream(fd, path);
+  const stream = new DescriptorStream(fd, path, closeOnce(fd));
   return {
     name: path,
     path: undefined,

@@ -1,16 +1,20 @@
 /**
  * A URL of http or https. One GET decides what there is; it is also the stream, until ranges are asked for.
  */
-import type { HttpClient } from "../http/http-client.ts";
+import { HttpClient } from "../http/http-client.ts";
+import type { HttpOptions } from "../http/http-options.ts";
+import { systemPace } from "../http/pace.ts";
+import type { Pace } from "../http/pace.ts";
 import { Place } from "../http/place.ts";
 import type { AnswerHeaders } from "../http/representation.ts";
 import { rangeSpecOf } from "../http/range-reader.ts";
 import { ResumingStream } from "../http/resuming-stream.ts";
+import { closeOnFailure } from "../system/or-interrupted.ts";
+import type { ServiceCredentials } from "./service-credentials.ts";
+import { serviceAuthorizer } from "./service-credentials.ts";
 import type { Source } from "./source.ts";
 
 export interface HttpSource extends Source {
-  /** The server's word for what it serves. */
-  readonly contentType: string | undefined;
   /** Of its first answer. */
   readonly headers: AnswerHeaders;
 }
@@ -33,5 +37,33 @@ export async function openHttp(url: string, client: HttpClient): Promise<HttpSou
     warnings: () => client.warnings.map((message) => ({ code: "CERTIFICATES_LEFT_OUT", message })),
     reopen: () => openHttp(url, client),
     close: () => resuming.close(),
+  };
+}
+
+export interface UrlOptions {
+  readonly http: HttpOptions;
+  /** Replace `http.auth`. */
+  readonly service?: ServiceCredentials | undefined;
+  /** Cancels the first request. */
+  readonly signal?: AbortSignal | undefined;
+  readonly pace?: Pace | undefined;
+}
+
+export function clientFor({ http, service, pace = systemPace }: UrlOptions): HttpClient {
+  return new HttpClient(http, pace, service && serviceAuthorizer(service, http, () => pace.now()));
+}
+
+/** Like openHttp, with a client that belongs to the source and is closed with it. */
+export async function openUrl(url: string, options: UrlOptions): Promise<HttpSource> {
+  const client = clientFor(options);
+  const source = await closeOnFailure(client, options.signal, () => openHttp(url, client));
+  return {
+    ...source,
+    ranges: source.ranges && { ...source.ranges, credentials: options.service },
+    reopen: () => openUrl(url, options),
+    close() {
+      source.close();
+      client.close();
+    },
   };
 }

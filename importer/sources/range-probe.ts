@@ -7,9 +7,9 @@ import { HEAD_LENGTH, TAIL_LENGTH } from "../../formats/disk-format.ts";
 import { CachedAccess } from "../io/cached-access.ts";
 import { SourceError } from "../errors.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
-import { openRandomAccess } from "../io/random-access.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { ReadAheadStream } from "../io/read-ahead-stream.ts";
+import { openRandomAccess } from "./read-spec.ts";
 import type { RemoteRanges, Source } from "./source.ts";
 
 /** A shorter file has come by its first GET before ranges of it would. */

@@ -1,77 +1,106 @@
 /**
- * Which source a name on the command line means.
+ * Every kind of source. The library and the command line choose one by name, the worker by its configuration.
+ *
+ * Network sources are imported on demand: the HTTP client alone would cost a local conversion 40 ms and 15 MB.
  */
 import { UsageError } from "../errors.ts";
 import type { HttpOptions } from "../http/http-options.ts";
 import { BLANK, openBlank } from "./blank.ts";
 import { openFile } from "./file.ts";
+import type { OpenGcsOptions } from "./gcs/gcs.ts";
+import type { ImageioOptions } from "./imageio/imageio.ts";
+import type { ContainerImageOptions } from "./oci/container-image.ts";
+import type { OpenS3Options } from "./s3/s3.ts";
 import type { Source } from "./source.ts";
 import { openStandardInput } from "./standard-input.ts";
+import type { VddkOptions } from "./vddk/vddk.ts";
 
 /** `scheme://`, of two letters at least; a file name with a colon is written `./name`. */
 const SCHEME = /^([a-z][a-z0-9+.-]+):\/\//i;
-
-/** Of container images; a file of such a name is written `./oci-archive:…`. */
-const IMAGE = /^(?:docker:\/\/|oci-archive:)/i;
 
 /** What an http(s) URL may lead to: a file, or an object or image behind a service's own protocol. */
 export const URL_KINDS = ["http", "s3", "gcs", "registry"] as const;
 
 export type UrlKind = (typeof URL_KINDS)[number];
 
-export interface SourceOptions {
-  /** For the credentials of clouds. */
+interface CommonOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** How the network is reached. */
   readonly http: HttpOptions;
-  /** Of an http(s) URL; undefined: `http`. */
-  readonly kind?: UrlKind | undefined;
-  /** Of an S3 bucket. */
-  readonly region?: string | undefined;
-  /** Which of a container image's to take, as its index names it. */
-  readonly architecture?: string | undefined;
-  /** Which file of a container image, which blob of an artifact. */
-  readonly member?: string | undefined;
+  /** Cancels opening. */
+  readonly signal: AbortSignal;
 }
 
-export function isHttpUrl(name: string): boolean {
-  return /^https?:\/\//i.test(name);
+type Own<Options> = Omit<Options, keyof CommonOptions | "endpoint">;
+
+/** Each source reads the common options and its own section. */
+export interface SourceOptions extends CommonOptions {
+  readonly s3?: Own<OpenS3Options>;
+  readonly gcs?: Own<OpenGcsOptions>;
+  readonly registry?: Own<ContainerImageOptions>;
+  readonly imageio?: Own<ImageioOptions>;
+  readonly vddk?: Own<VddkOptions>;
 }
 
-/** @throws UsageError for a scheme nobody knows; SourceError, FormatError as the source says */
-export async function openSource(name: string, options: SourceOptions): Promise<Source> {
-  if (name === "-") return openStandardInput();
-  if (name.startsWith(BLANK)) return openBlank(name);
-  const kind = options.kind ?? "http";
-  if (IMAGE.test(name) || (isHttpUrl(name) && kind === "registry")) return await openImage(name, options);
+interface SourceType {
+  /** The names that select it. */
+  readonly pattern?: RegExp;
+  open(name: string, options: SourceOptions): Source | Promise<Source>;
+}
+
+const sourceTypes = {
+  file: { open: (name) => openFile(name) },
+  stdin: { pattern: /^-$/, open: () => openStandardInput() },
+  blank: { pattern: new RegExp(`^${BLANK}`), open: (name) => openBlank(name) },
+  http: {
+    pattern: /^https?:\/\//i,
+    open: async (name, options) => await (await import("./http.ts")).openUrl(name, options),
+  },
+  s3: {
+    pattern: /^s3:\/\//i,
+    open: async (name, options) => await (await import("./s3/s3.ts")).openS3(name, { ...options, ...options.s3 }),
+  },
+  gcs: {
+    pattern: /^gs:\/\//i,
+    open: async (name, options) => await (await import("./gcs/gcs.ts")).openGcs(name, { ...options, ...options.gcs }),
+  },
+  registry: {
+    pattern: /^(?:docker:\/\/|oci-archive:)/i,
+    async open(name, options) {
+      const { openContainerImage } = await import("./oci/container-image.ts");
+      return await openContainerImage(name, { ...options, ...options.registry });
+    },
+  },
+  imageio: {
+    async open(endpoint, { imageio, http, signal }) {
+      if (imageio === undefined) throw new UsageError("an oVirt source needs a disk ID and credentials");
+      return await (await import("./imageio/imageio.ts")).openImageio({ ...imageio, endpoint, http, signal });
+    },
+  },
+  vddk: {
+    async open(_, { vddk, signal }) {
+      if (vddk === undefined) throw new UsageError("a VMware source needs a VM UUID and a backing file");
+      return await (await import("./vddk/vddk.ts")).openVddk({ ...vddk, signal });
+    },
+  },
+} satisfies Record<string, SourceType>;
+
+export type SourceTypeName = keyof typeof sourceTypes;
+
+/**
+ * @param urlKind the service behind an http(s) URL
+ * @throws UsageError for an unknown scheme
+ */
+export function sourceTypeOf(name: string, urlKind: UrlKind = "http"): SourceTypeName {
+  const [type] = Object.entries<SourceType>(sourceTypes).find(([, { pattern }]) => pattern?.test(name)) ?? [];
+  if (type !== undefined) return type === "http" ? urlKind : (type as SourceTypeName);
   const scheme = SCHEME.exec(name)?.[1]?.toLowerCase();
-  if (scheme === undefined) return openFile(name);
-  if (scheme === "s3" || (isHttpUrl(name) && kind === "s3")) return await openS3Object(name, options);
-  if (scheme === "gs" || (isHttpUrl(name) && kind === "gcs")) return await openGcsObject(name, options);
-  if (isHttpUrl(name)) return await openUrl(name, options);
+  if (scheme === undefined) return "file";
   throw new UsageError(
     `sources of the kind ${scheme}:// are not supported; a path, -, http(s)://, s3://, gs:// and docker:// are`,
   );
 }
 
-/** The HTTP client is loaded for URLs only: it costs a local conversion 40 ms and 15 MB. */
-async function openUrl(url: string, options: SourceOptions): Promise<Source> {
-  const { HttpClient } = await import("../http/http-client.ts");
-  const { openHttp } = await import("./http.ts");
-  return await openHttp(url, new HttpClient(options.http));
-}
-
-async function openS3Object(name: string, options: SourceOptions): Promise<Source> {
-  const { openS3 } = await import("./s3/s3.ts");
-  return await openS3(name, options);
-}
-
-async function openGcsObject(name: string, options: SourceOptions): Promise<Source> {
-  const { openGcs } = await import("./gcs/gcs.ts");
-  return await openGcs(name, options);
-}
-
-async function openImage(name: string, options: SourceOptions): Promise<Source> {
-  const { openContainerImage } = await import("./oci/container-image.ts");
-  return await openContainerImage(name, options);
+/** @throws UsageError, SourceError, FormatError, Interrupted */
+export async function openSource(name: string, options: SourceOptions, type?: SourceTypeName): Promise<Source> {
+  return await sourceTypes[type ?? sourceTypeOf(name)].open(name, options);
 }

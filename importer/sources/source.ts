@@ -3,14 +3,14 @@
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { Warning } from "../../formats/disk-format.ts";
-import type { HttpOptions } from "../http/http-options.ts";
-import type { RangeSpec } from "../http/range-reader.ts";
+import type { HttpRanges } from "../http/remote-file.ts";
 import type { RandomAccess } from "../io/random-access.ts";
+import type { ServiceCredentials } from "./service-credentials.ts";
 
 /** An image that can be read in ranges over the network. Plain data for worker threads. It holds secrets. */
-export interface RemoteRanges {
-  readonly http: HttpOptions;
-  readonly spec: RangeSpec;
+export interface RemoteRanges extends HttpRanges {
+  /** Replace `http.auth`. */
+  readonly credentials?: ServiceCredentials | undefined;
 }
 
 export interface Source {
@@ -24,6 +24,10 @@ export interface Source {
   readonly file: RandomAccess | undefined;
   /** Of a source without `file`: how its bytes are had in any order. Not yet tried; where it fails the stream is left. */
   readonly ranges?: RemoteRanges | undefined;
+  /** The Content-Type of an HTTP response. */
+  readonly contentType?: string | undefined;
+  /** `NAME=value` entries from the configuration of a container image. */
+  readonly environment?: readonly string[];
   /** How often the stream was continued after a cut so far. */
   resumes?(): number;
   /**
@@ -47,5 +51,6 @@ export interface Source {
    * Never fails; a warning says what was left behind. Closing what was not finished gives it up.
    */
   finish?(succeeded: boolean): Promise<void>;
+  /** May be called more than once. */
   close(): void;
 }

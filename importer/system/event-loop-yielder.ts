@@ -7,7 +7,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 /** How long others may be kept waiting. */
 const TURN_MS = 50;
 
-export class Turns {
+export class EventLoopYielder {
   #last = performance.now();
 
   /** A promise to wait for when it is time for a turn; undefined until then. */

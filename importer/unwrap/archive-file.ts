@@ -12,9 +12,9 @@ import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { checkAnswer, checkNeed } from "../io/drive-parser.ts";
 import { FileStream } from "../io/file-stream.ts";
+import { FileSegments } from "../io/random-access.ts";
 import { hashBytes, MemberDigests } from "./member-digests.ts";
-import { openRandomAccess } from "../io/random-access.ts";
-import type { RandomAccess, ReadSpec } from "../io/random-access.ts";
+import type { RandomAccess } from "../io/random-access.ts";
 
 export interface OpenedMember {
   readonly name: string;
@@ -79,13 +79,12 @@ async function memberAt(index: number, archive: Archive, outer: RandomAccess): P
 }
 
 function memberFile(member: Member, outer: RandomAccess): RandomAccess {
-  const segments = flatSegments(member.extents, outer.spec);
-  return openRandomAccess({ ...outer.spec, size: member.size, segments });
+  const segments = flatSegments(member.extents, outer.spec.segments);
+  return new FileSegments({ ...outer.spec, size: member.size, segments }, outer, flatSegments(member.extents));
 }
 
 /** A member of a member: its extents as parts of the file itself. */
-function flatSegments(extents: readonly MemberExtent[], outer: ReadSpec): Float64Array {
-  const { segments } = outer;
+function flatSegments(extents: readonly MemberExtent[], segments?: Float64Array): Float64Array {
   if (segments === undefined) {
     return Float64Array.from(extents.flatMap(({ offset, length, hostOffset }) => [offset, length, hostOffset]));
   }

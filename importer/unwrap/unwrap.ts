@@ -33,7 +33,13 @@ export interface UnwrapOptions extends DecodeOptions {
 }
 
 /** A disk image without its wrappers: either a file, or a stream that passes once. */
-export interface Unwrapped {
+export type Unwrapped = Detected &
+  (
+    | { readonly file: RandomAccess; readonly stream: undefined }
+    | { readonly file: undefined; readonly stream: ByteStream }
+  );
+
+interface Detected {
   /** From the outside in: `gzip`, `tar`. */
   readonly wrappers: readonly string[];
   /** Of the wrappers. Grows until a stream's end: an archive's manifest may come last. */
@@ -41,8 +47,6 @@ export interface Unwrapped {
   readonly format: DiskFormat;
   /** The first bytes of the image itself. */
   readonly head: Uint8Array;
-  readonly file: RandomAccess | undefined;
-  readonly stream: ByteStream | undefined;
 }
 
 /**
@@ -92,16 +96,22 @@ export async function unwrapStream(
 ): Promise<Unwrapped> {
   const { wrappers, warnings } = so;
   let bytes = outer;
-  for (;;) {
-    const { head, stream } = await PeekedStream.peek(bytes, HEAD_LENGTH);
-    const wrapper = detectWrapper(head, options);
-    if (wrapper === undefined) {
-      const format = chooseFormat(options, head, undefined);
-      return { wrappers, warnings, format, head, file: undefined, stream };
+  try {
+    for (;;) {
+      const { head, stream } = await PeekedStream.peek(bytes, HEAD_LENGTH);
+      const wrapper = detectWrapper(head, options);
+      if (wrapper === undefined) {
+        const format = chooseFormat(options, head, undefined);
+        return { wrappers, warnings, format, head, file: undefined, stream };
+      }
+      addWrapper(wrappers, wrapper);
+      if (wrapper.kind === "codec") bytes = wrapper.codec.decode(stream, options);
+      else bytes = await openMemberStream(wrapper.archive, stream, options.member, warnings);
     }
-    addWrapper(wrappers, wrapper);
-    if (wrapper.kind === "codec") bytes = wrapper.codec.decode(stream, options);
-    else bytes = await openMemberStream(wrapper.archive, stream, options.member, warnings);
+  } catch (error) {
+    // Decoders hold native memory and threads.
+    await bytes.close();
+    throw error;
   }
 }
 

@@ -6,8 +6,8 @@ import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import { requireChecksum, unpacksArchive } from "../contract/config.ts";
 import type { WorkerConfig } from "../contract/config.ts";
 import { ImportAttempts } from "../processor/attempts.ts";
-import type { Report } from "../processor/data-processor.ts";
-import type { RunOptions } from "../processor/run.ts";
+import type { Report } from "../processor/report.ts";
+import type { RunOptions } from "../processor/run-options.ts";
 import type { Source } from "../sources/source.ts";
 import { finalDiskSize, requireRoom } from "../contract/target-size.ts";
 import type { Volume } from "../contract/target-size.ts";
@@ -25,7 +25,7 @@ export interface EngineChoice {
   readonly memoryLimit: number;
 }
 
-export interface PourSettings {
+export interface ImportSettings {
   readonly config: WorkerConfig;
   readonly volume: Volume;
   readonly paths: WorkerPaths;
@@ -37,7 +37,7 @@ export interface PourSettings {
 export function importInto(
   openTarget: () => Target,
   source: Source,
-  settings: PourSettings,
+  settings: ImportSettings,
   signal: AbortSignal,
 ): ImportAttempts {
   const target = openTargetOrClose(openTarget, source);
@@ -53,7 +53,7 @@ function openTargetOrClose(openTarget: () => Target, source: Source): Target {
   }
 }
 
-function runOptions(source: Source, { config, volume, paths, engine, log }: PourSettings): RunOptions {
+function runOptions(source: Source, { config, volume, paths, engine, log }: ImportSettings): RunOptions {
   let diskSize: number | undefined;
   return {
     ...engine,

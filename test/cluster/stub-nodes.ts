@@ -11,7 +11,7 @@ import { ANNOTATIONS } from "../../controller/api/names.ts";
 import { mountedClaims } from "../../controller/api/pods.ts";
 import { ClusterCache } from "../../controller/kube/cache.ts";
 import { connect } from "../../controller/kube/cluster.ts";
-import { keyOf } from "../../controller/plan/action.ts";
+import { keyOf } from "../../controller/api/action.ts";
 import { reflect } from "../../controller/kube/reflector.ts";
 import { provisionedVolume } from "../support/provisioned-volume.ts";
 import { silentLog } from "../support/silent-log.ts";

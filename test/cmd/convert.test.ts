@@ -4,7 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import * as convert from "../../cmd/convert.ts";
-import type { ConvertResult } from "../../cmd/convert.ts";
+import type { ConvertJson } from "../../cmd/convert.ts";
 import { runCommand } from "../support/command-io.ts";
 import type { CommandResult } from "../support/command-io.ts";
 import { convertImage } from "../support/convert-image.ts";
@@ -54,7 +54,7 @@ describe("decant convert --json", () => {
       ];
       const { stdout, stderr } = await inFolder(sample, args);
       assert.equal(stderr, "");
-      const printed = JSON.parse(stdout) as Partial<ConvertResult>;
+      const printed = JSON.parse(stdout) as Partial<ConvertJson>;
       if (printed.seconds !== undefined) {
         assert.ok(printed.seconds > 0 && (printed.maxRssBytes ?? 0) > 2 ** 20);
         // Not the same twice.

@@ -3,7 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import * as inspect from "../../cmd/inspect.ts";
-import type { Inspection } from "../../cmd/inspect.ts";
+import type { Inspection } from "../../importer/api/types.ts";
 import { runCommand } from "../support/command-io.ts";
 import { golden } from "../support/golden.ts";
 import { sampleBytes, samples } from "../support/images.ts";

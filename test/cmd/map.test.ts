@@ -4,7 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import * as map from "../../cmd/map.ts";
-import type { MapRow } from "../../cmd/map.ts";
+import type { MapRow } from "../../importer/api/types.ts";
 import { runCommand } from "../support/command-io.ts";
 import { golden } from "../support/golden.ts";
 import { sampleBytes, samples } from "../support/images.ts";

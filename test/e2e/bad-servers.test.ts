@@ -10,7 +10,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
 import * as convert from "../../cmd/convert.ts";
-import type { ConvertResult } from "../../cmd/convert.ts";
+import type { ConvertJson } from "../../cmd/convert.ts";
 import { baseDisk } from "../support/base-disk.ts";
 import { runCommand } from "../support/command-io.ts";
 import { withServer } from "../support/misbehaving-server.ts";
@@ -30,7 +30,7 @@ interface Row {
   readonly args?: readonly string[];
   /** Undefined: it succeeds, and the disk is right. */
   readonly fails?: { readonly exit: number; readonly code: string; readonly words: RegExp };
-  readonly check?: (server: MisbehavingServer, result: ConvertResult | undefined, way: Way) => void;
+  readonly check?: (server: MisbehavingServer, result: ConvertJson | undefined, way: Way) => void;
 }
 
 const LENGTH = BODIES.stream.length;
@@ -208,7 +208,7 @@ async function run(row: Row, way: Way): Promise<void> {
         assert.equal(status, 0, stdout);
         assert.ok(fs.readFileSync(target).equals(disk), "the same disk");
         assert.deepEqual(fs.readdirSync(folder), ["disk.raw"]);
-        row.check?.(server, JSON.parse(stdout) as ConvertResult, way);
+        row.check?.(server, JSON.parse(stdout) as ConvertJson, way);
         return;
       }
       const { error } = JSON.parse(stdout) as { error: { code: string; message: string } };

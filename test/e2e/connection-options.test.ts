@@ -8,10 +8,10 @@ import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
 import * as compare from "../../cmd/compare.ts";
 import * as convert from "../../cmd/convert.ts";
-import type { ConvertResult } from "../../cmd/convert.ts";
+import type { ConvertJson } from "../../cmd/convert.ts";
 import * as inspect from "../../cmd/inspect.ts";
-import type { Inspection } from "../../cmd/inspect.ts";
 import * as map from "../../cmd/map.ts";
+import type { Inspection } from "../../importer/api/types.ts";
 import { baseDisk } from "../support/base-disk.ts";
 import { runCommand } from "../support/command-io.ts";
 import { withServer } from "../support/misbehaving-server.ts";
@@ -108,7 +108,7 @@ describe("options for sources in the network", () => {
           const args = ["--json", `${origin}/disk`, "null:"];
           const { status, stdout } = await runCommand(convert, args, { env: { NETRC: netrc } });
           assert.equal(status, 0);
-          return (JSON.parse(stdout) as ConvertResult).warnings.map(({ code }) => code);
+          return (JSON.parse(stdout) as ConvertJson).warnings.map(({ code }) => code);
         };
         assert.deepEqual(await warningsOf("machine 127.0.0.1 login a password b", 0o644), ["NETRC_OPEN"]);
         assert.deepEqual(await warningsOf("machine 127.0.0.1 login a password b", 0o600), []);
@@ -127,7 +127,7 @@ describe("options for sources in the network", () => {
       const args = ["--json", "--limit-rate", "10M", `${origin}/disk`, "null:"];
       const { status, stdout } = await runCommand(convert, args);
       assert.equal(status, 0);
-      assert.ok((JSON.parse(stdout) as ConvertResult).seconds >= 0.2);
+      assert.ok((JSON.parse(stdout) as ConvertJson).seconds >= 0.2);
     });
   });
 

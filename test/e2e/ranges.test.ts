@@ -9,7 +9,7 @@ import type { IncomingMessage } from "node:http";
 import path from "node:path";
 import { before, describe, it } from "node:test";
 import zlib from "node:zlib";
-import type { ConvertResult } from "../../cmd/convert.ts";
+import type { ConvertJson } from "../../cmd/convert.ts";
 import { OVERLAP_LENGTH } from "../../importer/http/overlap.ts";
 import { baseDisk } from "../support/base-disk.ts";
 import { convertAlone } from "../support/convert-alone.ts";
@@ -67,7 +67,7 @@ function cutting(size: number, seed: number, resets: boolean, applies: (request:
 }
 
 interface Converted {
-  readonly result: ConvertResult;
+  readonly result: ConvertJson;
   readonly server: MisbehavingServer;
 }
 
@@ -85,13 +85,13 @@ async function converting(
       const { status, stdout, stderr } = await runDecant(command, { env: STRICT });
       assert.equal(status, 0, stderr + stdout);
       assert.equal(sha256(fs.readFileSync(target)), digest, "the disk");
-      use({ result: JSON.parse(stdout) as ConvertResult, server });
+      use({ result: JSON.parse(stdout) as ConvertJson, server });
     });
   });
 }
 
 /** Of what is reset its first bytes may be lost as well, and then the request is made again and nothing is continued. */
-function assertResumes({ resumes }: ConvertResult, resets: boolean): void {
+function assertResumes({ resumes }: ConvertJson, resets: boolean): void {
   assert.ok(resets ? resumes > CUTS / 2 && resumes <= CUTS : resumes === CUTS, `${resumes} resumes`);
 }
 
@@ -327,7 +327,7 @@ describe("--assume-zero", { skip: requireLoopDevices() }, () => {
           device,
         ]);
         assert.equal(status, 0, stdout);
-        const { warnings } = JSON.parse(stdout) as ConvertResult;
+        const { warnings } = JSON.parse(stdout) as ConvertJson;
         assert.deepEqual(
           warnings.map(({ code }) => code),
           ["SOURCE_RESTARTED"],

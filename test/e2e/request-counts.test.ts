@@ -9,7 +9,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { after, describe, it } from "node:test";
-import type { ConvertResult } from "../../cmd/convert.ts";
+import type { ConvertJson } from "../../cmd/convert.ts";
 import { COUNTED_IMAGES, countLines, EMPTY_15_TIB } from "../support/counted-images.ts";
 import { golden } from "../support/golden.ts";
 import { withFolder } from "../support/loop-device.ts";
@@ -49,7 +49,7 @@ async function countRequests(image: Uint8Array): Promise<Counts> {
       const url = `http://127.0.0.1:${port}/image`;
       const { status, stdout, stderr } = await runDecant(["convert", "--json", "--threads", "1", url, "null:"]);
       assert.equal(status, 0, stderr + stdout);
-      const { bytesRead } = JSON.parse(stdout) as ConvertResult;
+      const { bytesRead } = JSON.parse(stdout) as ConvertJson;
       const ranges = log().flatMap((line) => /bytes=(\d+)-(\d+)/.exec(line)?.slice(1).map(Number) ?? []);
       const lengths = ranges.map((at, index) => (index % 2 === 0 ? -at : at + 1));
       return {

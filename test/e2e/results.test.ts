@@ -8,7 +8,7 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { before, describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
-import type { Stages } from "../../cmd/output/stages.ts";
+import type { Stages } from "../../importer/api/types.ts";
 import { baseDisk } from "../support/base-disk.ts";
 import { withFolder, withLoopDevice } from "../support/loop-device.ts";
 import { imageOf } from "../support/qemu-images.ts";

@@ -10,7 +10,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import * as inspect from "../../cmd/inspect.ts";
 import * as map from "../../cmd/map.ts";
-import type { ConvertResult } from "../../cmd/convert.ts";
+import type { ConvertJson } from "../../cmd/convert.ts";
 import { baseDisk } from "../support/base-disk.ts";
 import { buildArtifact, buildImage, buildLayer, file, ociArchive } from "../support/build-image.ts";
 import type { BuiltImage, Compression } from "../support/build-image.ts";
@@ -119,7 +119,7 @@ function imageOfDisk(row: ImageFormat): ReturnType<typeof imageIn> {
   return made;
 }
 
-async function pours({ source, env = {} }: Named, expected: Buffer, row: ImageFormat): Promise<ConvertResult> {
+async function pours({ source, env = {} }: Named, expected: Buffer, row: ImageFormat): Promise<ConvertJson> {
   const result = await convertAlone(["--threads", "2", source], expected, env);
   assert.equal(result.format, row.format);
   assert.deepEqual(result.warnings, []);

@@ -8,8 +8,8 @@ import type { IncomingMessage } from "node:http";
 import path from "node:path";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
-import type { ConvertResult } from "../../cmd/convert.ts";
-import type { Inspection } from "../../cmd/inspect.ts";
+import type { ConvertJson } from "../../cmd/convert.ts";
+import type { Inspection } from "../../importer/api/types.ts";
 import { baseDisk } from "../support/base-disk.ts";
 import { sampleBytes } from "../support/images.ts";
 import { withFolder } from "../support/loop-device.ts";
@@ -57,7 +57,7 @@ describe("a URL as a source", () => {
           const { status, stdout, stderr } = await runDecant(["convert", "--json", url, target]);
           assert.equal(status, 0, stderr);
           assert.ok(readFileSync(target).equals(disk));
-          assert.equal((JSON.parse(stdout) as ConvertResult).resumes, cuts);
+          assert.equal((JSON.parse(stdout) as ConvertJson).resumes, cuts);
         });
       });
     }

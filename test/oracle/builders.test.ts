@@ -11,7 +11,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, before, describe, it } from "node:test";
 import zlib from "node:zlib";
-import type { ConvertResult } from "../../cmd/convert.ts";
+import type { ConvertJson } from "../../cmd/convert.ts";
 import { baseDisk } from "../support/base-disk.ts";
 import { buildOva } from "../support/build-ova.ts";
 import { buildQcow2 } from "../support/build-qcow2.ts";
@@ -177,7 +177,7 @@ describe("what the builders build is read by others and by decant", { skip }, ()
           const args = ["convert", "--json", "--force", fromInput ? "-" : file, target];
           const { status, stdout } = await runDecant(args, fromInput ? { input: image } : {});
           assert.equal(status, 0, stdout);
-          const result = JSON.parse(stdout) as ConvertResult;
+          const result = JSON.parse(stdout) as ConvertJson;
           assert.deepEqual([result.format, result.wrappers, result.spilled], [format, wrappers, false]);
           assert.ok(readFileSync(target).equals(disk));
           assert.ok(readFileSync(file).equals(image), "the source is as it was");

@@ -9,7 +9,7 @@ import { readFileSync, rmSync } from "node:fs";
 import path from "node:path";
 import { after, before, describe, it } from "node:test";
 import * as convert from "../../cmd/convert.ts";
-import type { ConvertResult } from "../../cmd/convert.ts";
+import type { ConvertJson } from "../../cmd/convert.ts";
 import { runCommand } from "../support/command-io.ts";
 import { runDecant } from "../support/run-decant.ts";
 import { requireTools } from "../support/tools.ts";
@@ -37,7 +37,7 @@ function imageFor(format: string, choice: Choice): { image: string; content: Buf
   return made;
 }
 
-async function convertRow(choice: Choice, file: string, target: string, asProcess: boolean): Promise<ConvertResult> {
+async function convertRow(choice: Choice, file: string, target: string, asProcess: boolean): Promise<ConvertJson> {
   const fromInput = choice["source"] === "standard input";
   const threads = choice["threads"] === "1" ? ["--threads", "1"] : [];
   const args = ["--json", ...threads, fromInput ? "-" : file, target];
@@ -46,7 +46,7 @@ async function convertRow(choice: Choice, file: string, target: string, asProces
     ? await runDecant(["convert", ...args], { env, ...(fromInput ? { input: readFileSync(file) } : {}) })
     : await runCommand(convert, args, { env, ...(fromInput ? { standardInput: file } : {}) });
   assert.equal(result.status, 0, `${result.stdout}${result.stderr}`);
-  return JSON.parse(result.stdout) as ConvertResult;
+  return JSON.parse(result.stdout) as ConvertJson;
 }
 
 describe("convert writes what qemu-img convert writes", { skip }, () => {

@@ -10,7 +10,7 @@ import { closeSync, openSync, readSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { after, before, describe, it } from "node:test";
 import * as map from "../../cmd/map.ts";
-import type { MapRow } from "../../cmd/map.ts";
+import type { MapRow } from "../../importer/api/types.ts";
 import { baseDisk } from "../support/base-disk.ts";
 import { runCommand } from "../support/command-io.ts";
 import { requireTools } from "../support/tools.ts";

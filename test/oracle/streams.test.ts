@@ -10,7 +10,7 @@ import { closeSync, openSync, readFileSync, readSync, rmSync, statSync, writeSyn
 import path from "node:path";
 import { after, before, describe, it } from "node:test";
 import * as convert from "../../cmd/convert.ts";
-import type { ConvertResult } from "../../cmd/convert.ts";
+import type { ConvertJson } from "../../cmd/convert.ts";
 import { MAX_HELD_BYTES } from "../../importer/engine/hold.ts";
 import { runCommand } from "../support/command-io.ts";
 import { runDecant } from "../support/run-decant.ts";
@@ -83,7 +83,7 @@ describe("standard input", { skip }, () => {
   });
 });
 
-async function convertStream(images: ImageFolder, image: string, asProcess: boolean): Promise<ConvertResult> {
+async function convertStream(images: ImageFolder, image: string, asProcess: boolean): Promise<ConvertJson> {
   const target = path.join(images.path, "target.raw");
   rmSync(target, { force: true });
   const args = ["--json", "-", target];
@@ -91,7 +91,7 @@ async function convertStream(images: ImageFolder, image: string, asProcess: bool
     ? await runDecant(["convert", ...args], { input: readFileSync(image) })
     : await runCommand(convert, args, { standardInput: image });
   assert.equal(status, 0, stdout);
-  return JSON.parse(stdout) as ConvertResult;
+  return JSON.parse(stdout) as ConvertJson;
 }
 
 function assertTarget(images: ImageFolder, content: Buffer): void {

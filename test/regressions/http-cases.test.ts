@@ -8,7 +8,7 @@ import type { IncomingMessage } from "node:http";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
-import type { ConvertResult } from "../../cmd/convert.ts";
+import type { ConvertJson } from "../../cmd/convert.ts";
 import { baseDisk } from "../support/base-disk.ts";
 import { makeAuthority } from "../support/certificates.ts";
 import { withServer } from "../support/misbehaving-server.ts";
@@ -24,7 +24,7 @@ const MIB = 1024 * 1024;
 const disk = baseDisk(4 * MIB);
 
 interface Poured extends RunResult {
-  readonly result: ConvertResult | undefined;
+  readonly result: ConvertJson | undefined;
   readonly disk: Buffer | undefined;
 }
 
@@ -39,7 +39,7 @@ async function pour(
     const run = await runDecant(["convert", "--json", ...args, url, target], { env: { HOME: folder, ...env } });
     assert.deepEqual(fs.readdirSync(folder), run.status === 0 ? ["disk.raw"] : []);
     if (run.status !== 0) return { ...run, result: undefined, disk: undefined };
-    return { ...run, result: JSON.parse(run.stdout) as ConvertResult, disk: fs.readFileSync(target) };
+    return { ...run, result: JSON.parse(run.stdout) as ConvertJson, disk: fs.readFileSync(target) };
   });
 }
 

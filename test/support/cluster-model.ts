@@ -6,10 +6,10 @@
  * It knows what is on each disk, and what became of disks that are gone: that is what its tests are about.
  */
 import type { Claim, KubeObject, Pod, StorageClass, Volume } from "../../controller/api/kube.ts";
+import { applyPatch, onlyChanges } from "../../controller/api/merge-patch.ts";
 import { ANNOTATIONS } from "../../controller/api/names.ts";
 import { hasEnded, isWorker, mountedClaims } from "../../controller/api/pods.ts";
-import type { Action, ObjectKey } from "../../controller/plan/action.ts";
-import { applyPatch, onlyChanges } from "../../controller/plan/draft.ts";
+import type { Action, ObjectKey } from "../../controller/api/action.ts";
 import { workerStatus } from "../../controller/plan/worker/running-state.ts";
 import { CSI_PROVISIONER } from "./observed-import.ts";
 

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import * as convert from "../../cmd/convert.ts";
-import type { ConvertResult } from "../../cmd/convert.ts";
+import type { ConvertJson } from "../../cmd/convert.ts";
 import { runCommand } from "./command-io.ts";
 import { withFolder } from "./loop-device.ts";
 import { until } from "./start-decant.ts";
@@ -15,7 +15,7 @@ export async function convertAlone(
   args: readonly string[],
   expected: Buffer,
   env: Readonly<Record<string, string>> = {},
-): Promise<ConvertResult> {
+): Promise<ConvertJson> {
   return await withFolder(async (folder) => {
     const [disks, temporary] = ["disks", "tmp"].map((name) => path.join(folder, name)) as [string, string];
     for (const place of [disks, temporary]) fs.mkdirSync(place);
@@ -30,7 +30,7 @@ export async function convertAlone(
       assert.ok(fs.readFileSync(target).equals(expected), "the disk");
       await until(() => seen.has("disk.raw"));
       assert.deepEqual([...seen].sort(), [".disk.raw.decant-partial", "disk.raw"], "what was there meanwhile");
-      const result = JSON.parse(stdout) as ConvertResult;
+      const result = JSON.parse(stdout) as ConvertJson;
       assert.equal(result.spilled, false);
       return result;
     } finally {

@@ -5,7 +5,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import * as convert from "../../cmd/convert.ts";
-import type { ConvertResult } from "../../cmd/convert.ts";
+import type { ConvertJson } from "../../cmd/convert.ts";
 import { runCommand } from "./command-io.ts";
 import { memoryFolder, withTemporaryFolder } from "./temporary-folder.ts";
 
@@ -28,7 +28,7 @@ export interface ConvertedImage {
   /** The error's code and sentence, as `--json` prints them; without one the run succeeded. */
   readonly code: string | undefined;
   readonly message: string;
-  readonly result: ConvertResult | undefined;
+  readonly result: ConvertJson | undefined;
   /** The disk, if it is no longer than MOST_LOADED. */
   readonly disk: Buffer | undefined;
   /** Length of the disk's file; undefined: there is none. */
@@ -65,7 +65,7 @@ export async function convertFile(
     [...fixed, ...(options.args ?? []), source, target],
     options,
   );
-  const printed = JSON.parse(stdout) as ConvertResult | { readonly error: { code: string; message: string } };
+  const printed = JSON.parse(stdout) as ConvertJson | { readonly error: { code: string; message: string } };
   const stat = fs.statSync(target, { throwIfNoEntry: false });
   const isFile = stat?.isFile() === true;
   return {

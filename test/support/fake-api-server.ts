@@ -8,6 +8,7 @@
 import { randomUUID } from "node:crypto";
 import http from "node:http";
 import type { AddressInfo } from "node:net";
+import { applyPatch } from "../../controller/api/merge-patch.ts";
 import type { Connection } from "../../controller/kube/cluster.ts";
 import type { KubeObject, ObjectMeta } from "../../controller/api/kube.ts";
 import {
@@ -19,7 +20,6 @@ import {
   LEASE,
 } from "../../controller/api/kinds.ts";
 import type { Kind } from "../../controller/api/kinds.ts";
-import { applyPatch } from "../../controller/plan/draft.ts";
 
 /** Anything: tests look into objects of all kinds. */
 export type Stored = KubeObject & Record<string, any>;

@@ -7,7 +7,7 @@ import { ITEM_FIELDS, setItem } from "../../importer/engine/job.ts";
 import type { Job, JobInput } from "../../importer/engine/job.ts";
 import type { PoolSpec } from "../../importer/engine/job-pool.ts";
 import type { DataExtent } from "../../importer/engine/planner.ts";
-import { openRandomAccess } from "../../importer/io/random-access.ts";
+import { openLocalAccess } from "../../importer/io/random-access.ts";
 import type { LocalAccess, RandomAccess } from "../../importer/io/random-access.ts";
 import type { WriterSpec } from "../../importer/targets/positioned-writer.ts";
 import { allocateLocks } from "../../importer/targets/shared-locks.ts";
@@ -19,7 +19,7 @@ export async function withStored<T>(bytes: Uint8Array, body: (file: LocalAccess)
   const fd = openUnnamed(memoryFolder());
   try {
     fs.writeSync(fd, bytes, 0, bytes.length, 0);
-    return await body(openRandomAccess({ fd, name: "the stored image", size: bytes.length }));
+    return await body(openLocalAccess({ fd, name: "the stored image", size: bytes.length }));
   } finally {
     fs.closeSync(fd);
   }

@@ -6,7 +6,7 @@ import type { CdiConfig, DataVolume, StorageProfile, VolumeImportSource } from "
 import type { Claim, CsiDriver, KubeObject, ObjectMeta, Pod, StorageClass, Volume } from "../../controller/api/kube.ts";
 import { API_VERSION, GROUP, importSourceName, primeName, VOLUME_IMPORT_SOURCE } from "../../controller/api/names.ts";
 import { controllerReference } from "../../controller/api/ownership.ts";
-import type { Action } from "../../controller/plan/action.ts";
+import type { Action } from "../../controller/api/action.ts";
 import type { ClusterFacts, ControllerSettings, ObservedImport } from "../../controller/plan/observed.ts";
 
 export const NAMESPACE = "images";

@@ -4,6 +4,14 @@ import { openSource } from "../../importer/sources/registry.ts";
 import { sourceFacts } from "./source-facts.ts";
 
 console.log(
-  JSON.stringify(await sourceFacts(await openSource(process.argv[2] ?? "-", { env: {}, http: defaultHttpOptions }))),
+  JSON.stringify(
+    await sourceFacts(
+      await openSource(process.argv[2] ?? "-", {
+        env: {},
+        http: defaultHttpOptions,
+        signal: new AbortController().signal,
+      }),
+    ),
+  ),
 );
 process.exit(0); // a read that waits on standard input would keep it alive

@@ -4,7 +4,7 @@
 import type { DataVolume, DataVolumeStatus } from "../../controller/api/cdi.ts";
 import type { Claim } from "../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../controller/api/names.ts";
-import type { Action } from "../../controller/plan/action.ts";
+import type { Action } from "../../controller/api/action.ts";
 import { ImportDraft } from "../../controller/plan/draft.ts";
 import type { Problem } from "../../controller/plan/draft.ts";
 import { viewImport } from "../../controller/plan/status/import-view.ts";

@@ -4,7 +4,7 @@
  */
 import type { Claim, ContainerStatus, Pod } from "../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../controller/api/names.ts";
-import type { Action } from "../../controller/plan/action.ts";
+import type { Action } from "../../controller/api/action.ts";
 import { claimToFill } from "../../controller/plan/claim-to-fill.ts";
 import { annotationsOf, ImportDraft } from "../../controller/plan/draft.ts";
 import type { Problem } from "../../controller/plan/draft.ts";

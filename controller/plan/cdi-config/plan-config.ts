@@ -4,6 +4,7 @@
  */
 import type { Cdi, CdiConfig, CdiConfigSpec, FilesystemOverhead } from "../../api/cdi.ts";
 import type { Resources, StringMap } from "../../api/kube.ts";
+import { onlyChanges } from "../../api/merge-patch.ts";
 import {
   ANNOTATIONS,
   API_VERSION,
@@ -13,10 +14,10 @@ import {
   GATE_HONOR_WAIT_FOR_FIRST_CONSUMER,
   LABELS,
 } from "../../api/names.ts";
-import { keyOf } from "../action.ts";
-import type { Action } from "../action.ts";
+import { keyOf } from "../../api/action.ts";
+import type { Action } from "../../api/action.ts";
 import { OVERHEAD_PATTERN, USUAL_RESOURCES } from "../config-values.ts";
-import { annotationsOf, onlyChanges } from "../draft.ts";
+import { annotationsOf } from "../draft.ts";
 import type { ClusterFacts } from "../observed.ts";
 import { replacingPatch } from "../replacing-patch.ts";
 

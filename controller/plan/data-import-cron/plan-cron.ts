@@ -3,10 +3,10 @@
  * KubeVirt's CDI has managed before has such objects, with conditions that are out of date by now.
  */
 import type { DataImportCron } from "../../api/cdi.ts";
-import { keyOf } from "../action.ts";
-import type { Action } from "../action.ts";
+import { onlyChanges } from "../../api/merge-patch.ts";
+import { keyOf } from "../../api/action.ts";
+import type { Action } from "../../api/action.ts";
 import { conditionsWith } from "../condition-times.ts";
-import { onlyChanges } from "../draft.ts";
 
 const REASON = "NotSupported";
 const MESSAGE =

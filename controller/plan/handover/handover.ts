@@ -9,19 +9,19 @@
  * A promise whose target is gone is ended, so that the volume goes the way of its policy.
  */
 import type { Claim, ObjectMeta, ObjectReference, Volume } from "../../api/kube.ts";
+import type { MergePatch } from "../../api/merge-patch.ts";
 import { ANNOTATIONS, primeName } from "../../api/names.ts";
-import type { MergePatch } from "../action.ts";
 import { claimToFill, fillPath, isFilled } from "../claim-to-fill.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft } from "../draft.ts";
 import { warnOnce } from "../claim-events.ts";
 import { mirrorPrime } from "./mirror.ts";
-import { endPromise, isMeantFor, makePromise, promisedVolume } from "./volume-reservation.ts";
+import { endReservation, isMeantFor, reserveVolume, reservedVolume } from "./volume-reservation.ts";
 
 export function planHandover(draft: ImportDraft): void {
   const { target, promised } = draft.now;
   for (const volume of promised) {
-    if (target === undefined || !isMeantFor(volume, target.metadata)) change(draft, volume, endPromise(volume));
+    if (target === undefined || !isMeantFor(volume, target.metadata)) change(draft, volume, endReservation(volume));
   }
   if (target?.metadata.uid === undefined || target.metadata.deletionTimestamp !== undefined) return;
   if (fillPath(target) !== "populator" || target.status?.phase === "Lost") return;
@@ -39,7 +39,7 @@ export function planHandover(draft: ImportDraft): void {
 
 /** Takes the next step of the unbound target's volume towards it. */
 function handOver(draft: ImportDraft, target: Claim, prime: Claim | undefined): void {
-  const promised = promisedVolume(target.metadata, draft.now.promised);
+  const promised = reservedVolume(target.metadata, draft.now.promised);
   if (promised !== undefined) {
     const { claimRef } = promised.spec;
     // Also where the prime is gone: its name belongs to this target alone.
@@ -57,7 +57,7 @@ function handOver(draft: ImportDraft, target: Claim, prime: Claim | undefined): 
     return;
   }
   const { claimRef } = volume.spec;
-  if (refersTo(claimRef, prime.metadata)) change(draft, volume, makePromise(volume, target.metadata));
+  if (refersTo(claimRef, prime.metadata)) change(draft, volume, reserveVolume(volume, target.metadata));
   else if (!refersTo(claimRef, target.metadata)) warnOfForeign(draft, target, volume);
 }
 
@@ -65,9 +65,9 @@ function handOver(draft: ImportDraft, target: Claim, prime: Claim | undefined): 
 function arrive(draft: ImportDraft, target: Claim, prime: Claim | undefined): void {
   if (prime?.metadata.uid !== undefined) mirrorPrime(draft, target, prime);
   const isRetained = annotationsOf(prime)[ANNOTATIONS.podRetain] === "true";
-  const promised = promisedVolume(target.metadata, draft.now.promised);
+  const promised = reservedVolume(target.metadata, draft.now.promised);
   if (promised !== undefined) {
-    change(draft, promised, endPromise(promised));
+    change(draft, promised, endReservation(promised));
     if (prime !== undefined && isRetained) {
       draft.event(
         prime,
@@ -85,8 +85,8 @@ function arrive(draft: ImportDraft, target: Claim, prime: Claim | undefined): vo
 
 /** Somebody bound the target to another volume meanwhile: the filled one is kept with its prime, and not called the target's. */
 function warnOfOtherVolume(draft: ImportDraft, target: Claim, prime: Claim): void {
-  const promised = promisedVolume(target.metadata, draft.now.promised);
-  if (promised !== undefined) change(draft, promised, endPromise(promised));
+  const promised = reservedVolume(target.metadata, draft.now.promised);
+  if (promised !== undefined) change(draft, promised, endReservation(promised));
   const { volumeName = "" } = target.spec;
   const message = `The claim has been bound to volume ${volumeName}, which is not the one that claim ${prime.metadata.name} fills`;
   warnOnce(draft, target, "ErrClaimNotFilled", message);

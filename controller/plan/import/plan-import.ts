@@ -2,7 +2,7 @@
  * The plan of one import: a pure function from what was observed to what to do about it. Nothing is remembered between two
  * plans; a controller that was killed after any action starts from what it finds.
  */
-import type { Action } from "../action.ts";
+import type { Action } from "../../api/action.ts";
 import { ImportDraft } from "../draft.ts";
 import { planHandover } from "../handover/handover.ts";
 import type { ObservedImport } from "../observed.ts";

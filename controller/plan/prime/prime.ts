@@ -13,7 +13,7 @@ import { fillPath } from "../claim-to-fill.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft } from "../draft.ts";
 import type { ObservedImport } from "../observed.ts";
-import { promisedVolume } from "../handover/volume-reservation.ts";
+import { reservedVolume } from "../handover/volume-reservation.ts";
 import { bindsImmediately } from "../storage-class.ts";
 import { SOURCE_NOT_SUPPORTED, tellProfileNotApplied, unsupportedSource } from "../target/unsupported.ts";
 import { refusedCreation, rejectionReason, tell, warnOnce } from "../claim-events.ts";
@@ -104,7 +104,7 @@ function wantsPrime({ metadata, spec, status }: Claim, { promised }: ObservedImp
   // The binder sets the name before the phase; a user, to say which volume it is to be.
   if (spec.volumeName !== undefined && spec.volumeName !== "") return false;
   if (status?.phase === "Bound" || status?.phase === "Lost") return false;
-  return promisedVolume(metadata, promised) === undefined;
+  return reservedVolume(metadata, promised) === undefined;
 }
 
 /** Bound, though nothing was ever done to fill it. */

@@ -4,12 +4,13 @@
  */
 import type { ClaimPropertySet, CloneStrategy, StorageProfile } from "../../api/cdi.ts";
 import type { AccessMode, KubeObject, StorageClass, StringMap, Volume } from "../../api/kube.ts";
+import { onlyChanges } from "../../api/merge-patch.ts";
 import { ANNOTATIONS, API_VERSION, APP, GROUP, LABELS, NO_PROVISIONER } from "../../api/names.ts";
-import { keyOf } from "../action.ts";
-import type { Action } from "../action.ts";
+import { keyOf } from "../../api/action.ts";
+import type { Action } from "../../api/action.ts";
 import { withTimes } from "../condition-times.ts";
 import type { Finding } from "../condition-times.ts";
-import { annotationsOf, onlyChanges } from "../draft.ts";
+import { annotationsOf } from "../draft.ts";
 import { capabilitiesOf } from "./capabilities.ts";
 import type { Capabilities } from "./capabilities.ts";
 import { provisionerKey, UNKNOWN_KEY } from "./provisioner-key.ts";

@@ -6,8 +6,8 @@
  */
 import type { Cdi, Placement } from "../../api/cdi.ts";
 import type { StringMap, Toleration } from "../../api/kube.ts";
+import { isMap } from "../../api/merge-patch.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
-import { isMap } from "../draft.ts";
 
 /** `refused`: a sentence for the user. */
 export type PlacementReading = { readonly placement: Placement } | { readonly refused: string };

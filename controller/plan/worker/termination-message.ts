@@ -6,8 +6,8 @@ import { consequences } from "../../../importer/contract/outcome.ts";
 import type { ErrorCode } from "../../../importer/contract/outcome.ts";
 import { MAX_MESSAGE_LENGTH } from "../../../importer/contract/termination.ts";
 import type { TerminationMessage } from "../../../importer/contract/termination.ts";
+import { isMap } from "../../api/merge-patch.ts";
 import { GROUP } from "../../api/names.ts";
-import { isMap } from "../draft.ts";
 
 /** Labels that describe what is on a disk. */
 const DISK_LABEL = /^(?:[\w.-]{1,200}\.)?kubevirt\.io\/[A-Za-z0-9](?:[\w.-]{0,61}[A-Za-z0-9])?$/;

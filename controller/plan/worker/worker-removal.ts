@@ -10,7 +10,7 @@ import type { Claim, KubeObject, Pod } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft } from "../draft.ts";
-import { promisedVolume } from "../handover/volume-reservation.ts";
+import { reservedVolume } from "../handover/volume-reservation.ts";
 import { claimToFill, isFilled } from "../claim-to-fill.ts";
 import type { ObservedImport } from "../observed.ts";
 
@@ -44,5 +44,5 @@ function isHandingOver(now: ObservedImport): boolean {
   const { target, promised } = now;
   const claim = claimToFill(now);
   if (target === undefined || claim === undefined || claim === target || !isFilled(claim)) return false;
-  return target.status?.phase !== "Bound" || promisedVolume(target.metadata, promised) !== undefined;
+  return target.status?.phase !== "Bound" || reservedVolume(target.metadata, promised) !== undefined;
 }

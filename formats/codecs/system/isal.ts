@@ -11,7 +11,7 @@
  */
 import { viewOf } from "../../bytes.ts";
 import { FormatError } from "../../errors.ts";
-import type { Inflater } from "../gzip.ts";
+import type { Inflater } from "../backends.ts";
 import type { InputWindow } from "../input-window.ts";
 import { bindOr, openLibrary } from "./koffi.ts";
 import type { SystemLibrary } from "./koffi.ts";

@@ -10,8 +10,8 @@
  * @see zstd.h of libzstd, "Buffer-less streaming decompression"; RFC 8878, 3.1.1.2
  */
 import { FormatError } from "../../errors.ts";
+import type { FrameDecoder } from "../backends.ts";
 import type { InputWindow } from "../input-window.ts";
-import type { FrameDecoder } from "../zstd.ts";
 import { BLOCK_HEADER_LENGTH, BLOCK_RLE, CHECKSUM_LENGTH, MAX_BLOCK_LENGTH, readBlockHeader } from "../zstd-frame.ts";
 import type { ZstdFrame } from "../zstd-frame.ts";
 import { bindOr } from "./koffi.ts";

@@ -2,7 +2,7 @@
  * zstd through libzstd: frames of a stream (libzstd-frames.ts), and single frames for clusters.
  * @see zstd.h of libzstd
  */
-import type { FrameDecoder } from "../zstd.ts";
+import type { FrameDecoder } from "../backends.ts";
 import { bindOr, openLibrary } from "./koffi.ts";
 import { createContext, isError } from "./libzstd-context.ts";
 import type { ContextFunctions, Size } from "./libzstd-context.ts";

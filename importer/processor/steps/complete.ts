@@ -3,27 +3,58 @@
  * asked for, then the flush and the commit.
  */
 import { performance } from "node:perf_hooks";
+import { Counters } from "../../engine/counters.ts";
+import { throwIfInterrupted } from "../../system/or-interrupted.ts";
 import { digestTarget } from "../digest.ts";
-import { must, refuseWarnings, stopIfInterrupted } from "../run.ts";
-import type { Run } from "../run.ts";
+import type { Completion } from "../report.ts";
+import type { Before, Context, StateOf } from "../state.ts";
 import { verifyTarget } from "../verify.ts";
+import { checkWarnings } from "../warnings.ts";
 
-export async function complete(run: Run): Promise<void> {
-  // An archive's checksum was compared, and its tree synced, when it was unpacked.
-  if (run.unpacked !== undefined) return;
-  await run.checksummed?.verify();
-  // Those of an archive that passed as a stream were not known before.
-  refuseWarnings(run);
+export async function complete(context: Context, state: Before<"Complete">): Promise<Completion> {
+  if (state.outcome === "unpacked") return unpackedCompletion(state);
+  const { options, target, signal } = context;
+  const { input, output, virtualSize, finalSize, spilledBytes } = state;
+  await input.checksummed?.verify();
+  // A streamed archive reveals its warnings only at its end.
+  const warnings = checkWarnings(input, options);
   let started = performance.now();
-  await run.earlyFlush?.close();
-  run.target.flush();
-  run.flushMs = performance.now() - started;
-  const size = run.options.finalSize(must(run.virtualSize, "the virtual size"));
-  if (run.options.verify) await verifyTarget(run);
-  if (run.options.digest) run.digest = await digestTarget(run, size);
-  // From here on the disk is in its place; whoever pressed Ctrl-C before is not told that it is not.
-  stopIfInterrupted(run);
+  await output.earlyFlush?.close();
+  throwIfInterrupted(signal);
+  target.flush();
+  const flushMs = performance.now() - started;
+  if (options.verify && input.secondReading !== undefined) await verifyTarget(context, input.secondReading);
+  const digest = options.digest ? await digestTarget(context, finalSize, input.secondReading) : undefined;
+  // The last point at which an interrupt leaves no disk.
+  throwIfInterrupted(signal);
   started = performance.now();
-  run.target.commit();
-  run.flushMs += performance.now() - started;
+  target.commit();
+  const totals = output.outlet.pool.totals();
+  return {
+    wrappers: input.unwrapped.wrappers,
+    format: input.image.format,
+    virtualSize,
+    bytesWritten: totals.bytesWritten + output.zeros.writtenZeros,
+    spilledBytes,
+    warnings,
+    totals,
+    flushMs: flushMs + performance.now() - started,
+    digest,
+  };
+}
+
+/** Transfer has already verified the checksum and synced the tree. */
+function unpackedCompletion({ input, unpacked }: StateOf<"unpacked">): Completion {
+  const { bytesWritten } = unpacked;
+  return {
+    wrappers: input.unwrapped.wrappers,
+    format: "tar",
+    virtualSize: unpacked.contentLength,
+    bytesWritten,
+    spilledBytes: 0,
+    warnings: [...input.unwrapped.warnings, ...unpacked.warnings],
+    totals: { ...new Counters().totals(), bytesWritten },
+    flushMs: 0,
+    digest: undefined,
+  };
 }

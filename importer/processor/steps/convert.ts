@@ -1,23 +1,19 @@
 /**
- * Convert: pours an image with random access into the target, or what a stream had to leave in its spill file.
+ * Convert: copies an image with random access to the target, or what a stream had to leave in its spill file.
  */
 import { copyDisk } from "../../engine/copy-disk.ts";
-import { diskOutlet } from "../../engine/disk-outlet.ts";
-import type { Outcome } from "../../phases.ts";
-import { must } from "../run.ts";
-import type { Run } from "../run.ts";
+import { startOutput } from "../start-output.ts";
+import type { After, Before, Context } from "../state.ts";
 
-export async function convert(run: Run): Promise<Outcome<"Convert">> {
-  if (run.stream !== undefined) {
-    run.virtualSize = await run.stream.finish();
-    return "converted";
+export async function convert(context: Context, state: Before<"Convert">): Promise<After<"Convert">> {
+  const { input } = state;
+  if (state.outcome === "spilled") {
+    const { output, copier } = state;
+    const virtualSize = await copier.finish();
+    return { outcome: "converted", input, output, virtualSize, spilledBytes: copier.spilledBytes };
   }
-  const file = must(run.unwrapped?.file, "the image file");
-  const outlet = diskOutlet(run.target, must(run.pool, "the pool"), must(run.zeros, "the zeros"));
-  const zero = (offset: number, length: number): void => {
-    run.holes = (run.holes ?? 0) + length;
-    outlet.zero(offset, length);
-  };
-  await copyDisk(must(run.image, "the image"), file, { ...outlet, zero }, run.signal);
-  return "converted";
+  const { virtualSize = state.file.size } = input.image;
+  const output = await startOutput(context, state);
+  await copyDisk(input.image, state.file, context.meter.countDisk(output.outlet, virtualSize), context.signal);
+  return { outcome: "converted", input, output, virtualSize, spilledBytes: 0 };
 }

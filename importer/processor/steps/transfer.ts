@@ -1,24 +1,19 @@
 /**
- * Transfer: pours a stream that passes once into the target, or unpacks an archive.
+ * Transfer: copies a stream to the target, or unpacks an archive.
  */
-import { diskOutlet } from "../../engine/disk-outlet.ts";
-import type { Outcome } from "../../phases.ts";
-import { must } from "../run.ts";
-import type { Run } from "../run.ts";
+import { startOutput } from "../start-output.ts";
+import type { After, Before, Context } from "../state.ts";
 import { unpack } from "./unpack.ts";
 
-export async function transfer(run: Run): Promise<Outcome<"Transfer">> {
-  if (run.options.unpackInto !== undefined) return await unpack(run, run.options.unpackInto);
-  const stream = must(run.stream, "the stream");
-  const outlet = diskOutlet(run.target, must(run.pool, "the pool"), must(run.zeros, "the zeros"));
-  const { checkRoom } = run.options;
-  const checksRoom = checkRoom !== undefined && run.virtualSize === undefined;
+export async function transfer(context: Context, state: Before<"Transfer">): Promise<After<"Transfer">> {
+  if (state.outcome === "archive") return await unpack(context, state);
+  const { input, copier } = state;
+  const output = await startOutput(context, state);
   const checkFits = (end: number): void => {
-    outlet.checkFits(end);
-    checkRoom?.(end);
+    output.outlet.checkFits(end);
+    if (input.image.virtualSize === undefined) context.options.checkRoom?.(end);
   };
-  const outcome = await stream.pour(must(run.image, "the image"), checksRoom ? { ...outlet, checkFits } : outlet);
-  if (outcome === "spilled") return "spilled";
-  run.virtualSize = await stream.finish();
-  return "on-target";
+  const result = await copier.copy(input.image, { ...output.outlet, checkFits });
+  if (result === "spilled") return { outcome: "spilled", input, output, copier };
+  return { outcome: "on-target", input, output, virtualSize: await copier.finish(), spilledBytes: copier.spilledBytes };
 }

@@ -6,19 +6,20 @@
  */
 import { SourceError } from "../../errors.ts";
 import { loadKernel } from "../../system/kernel.ts";
-import { must } from "../run.ts";
-import type { Run } from "../run.ts";
 import { clearFolder } from "../../unpack/clear-folder.ts";
 import { unpackArchive } from "../../unpack/unpack-archive.ts";
+import type { Context, StateOf } from "../state.ts";
 
-export async function unpack(run: Run, folder: string): Promise<"unpacked"> {
-  const stream = must(run.unwrapped?.stream, "the stream");
-  run.unpacked = await unpackArchive(stream, { folder, kernel: loadKernel(), signal: run.signal });
+export async function unpack(
+  { signal }: Context,
+  { input, stream, folder }: StateOf<"archive">,
+): Promise<StateOf<"unpacked">> {
+  const unpacked = await unpackArchive(stream, { folder, kernel: loadKernel(), signal });
   try {
-    await run.checksummed?.verify();
+    await input.checksummed?.verify();
   } catch (error) {
     if (error instanceof SourceError && error.code === "SOURCE_CHECKSUM") clearFolder(folder);
     throw error;
   }
-  return "unpacked";
+  return { outcome: "unpacked", input, unpacked };
 }

@@ -6,16 +6,15 @@
  * offers of its own goes to Google only.
  */
 import type { ByteStream } from "../../../formats/byte-stream.ts";
+import { openUrl } from "../http.ts";
 import { parseGcsObject } from "./gcs-object.ts";
 import type { GcsObject } from "./gcs-object.ts";
 import { findGoogleToken } from "./google-token.ts";
 import type { GoogleToken } from "./google-token.ts";
 import { Crc32cStream } from "../../io/crc32c-stream.ts";
 import { SourceError } from "../../errors.ts";
-import { HttpClient } from "../../http/http-client.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
 import type { AnswerHeaders } from "../../http/representation.ts";
-import { openHttp } from "../http.ts";
 import type { HttpSource } from "../http.ts";
 
 export interface OpenGcsOptions {
@@ -25,6 +24,8 @@ export interface OpenGcsOptions {
   readonly credentialsFile?: string | undefined;
   /** Whether what this machine offers counts. Default: yes. */
   readonly usesMachine?: boolean;
+  /** Cancels opening. */
+  readonly signal?: AbortSignal | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
@@ -50,24 +51,18 @@ export async function openGcs(name: string, options: OpenGcsOptions): Promise<Ht
 }
 
 async function openAs(token: GoogleToken | undefined, object: GcsObject, options: OpenGcsOptions): Promise<HttpSource> {
-  const { http } = options;
-  const client = new HttpClient({
-    ...http,
-    headers: [...http.headers, ["Accept-Encoding", "gzip"]],
-    auth: token === undefined ? undefined : { kind: "google", ...token },
+  const { http, signal } = options;
+  const source = await openUrl(object.url, {
+    http: { ...http, headers: [...http.headers, ["Accept-Encoding", "gzip"]], auth: undefined },
+    service: token && { kind: "google", ...token },
+    signal,
   });
-  try {
-    const source = await openHttp(object.url, client);
-    const named = { ...source, name: object.name, reopen: () => openAs(token, object, options) };
-    const expected = storedCrc32c(source.headers);
-    if (expected === undefined) return named;
-    const checked = (bytes: ByteStream): ByteStream => new Crc32cStream(bytes, expected, object.name);
-    const stream = checked(source.stream());
-    return { ...named, checked, stream: () => stream };
-  } catch (error) {
-    client.close();
-    throw error;
-  }
+  const named = { ...source, name: object.name, reopen: () => openAs(token, object, options) };
+  const expected = storedCrc32c(source.headers);
+  if (expected === undefined) return named;
+  const checked = (bytes: ByteStream): ByteStream => new Crc32cStream(bytes, expected, object.name);
+  const stream = checked(source.stream());
+  return { ...named, checked, stream: () => stream };
 }
 
 /**

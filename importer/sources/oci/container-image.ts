@@ -13,6 +13,7 @@ import { quoted } from "../../../formats/archives/shown-names.ts";
 import { CountedStream } from "../../io/counted-stream.ts";
 import { SourceError } from "../../errors.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
+import { closeOnFailure } from "../../system/or-interrupted.ts";
 import { chooseBlob, isArtifact } from "./artifact.ts";
 import { checkArchitecture, choosePlatform, goArchitecture } from "./choose-platform.ts";
 import { findLogin, isDockerConfig } from "./docker-config.ts";
@@ -44,6 +45,8 @@ export interface ContainerImageOptions {
   readonly insecure?: boolean;
   /** Of several files the one to take: name or path in an image, digest or annotation of a blob. */
   readonly member?: string | undefined;
+  /** Cancels opening. */
+  readonly signal?: AbortSignal | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Ranges have failed before. */
   readonly asOneStream?: boolean;
@@ -66,22 +69,19 @@ const MAX_INDEXES = 4;
 export async function openContainerImage(text: string, options: ContainerImageOptions): Promise<ContainerImage> {
   const reference = parseImageReference(text);
   const store = await openStore(reference, options);
-  try {
+  return await closeOnFailure(store, options.signal, async () => {
     const manifest = await chooseManifest(store, options);
     const open = isArtifact(manifest) ? openArtifact : openImage;
     const source = await open(store, manifest, reference, options);
     return { ...source, reopen: () => openContainerImage(text, { ...options, asOneStream: true }) };
-  } catch (error) {
-    store.close();
-    throw error;
-  }
+  });
 }
 
 async function openStore(reference: ImageReference, options: ContainerImageOptions): Promise<ImageStore> {
   if (reference.kind === "archive") return OciArchive.open(reference);
-  const { http, env, insecure = http.trust.insecure, asOneStream } = options;
+  const { http, env, insecure = http.trust.insecure, asOneStream, signal } = options;
   const login = givenLogin(reference, options) ?? (await storedLogin(reference, env));
-  return await RegistryStore.open(reference, { http, login, insecure, asOneStream });
+  return await RegistryStore.open(reference, { http, login, insecure, asOneStream, signal });
 }
 
 function givenLogin(reference: RegistryReference, options: ContainerImageOptions): RegistryLogin | undefined {

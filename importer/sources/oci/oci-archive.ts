@@ -15,7 +15,7 @@ import { FormatError } from "../../../formats/errors.ts";
 import { checkAnswer, checkNeed } from "../../io/drive-parser.ts";
 import { SourceError } from "../../errors.ts";
 import { FileStream } from "../../io/file-stream.ts";
-import { openRandomAccess } from "../../io/random-access.ts";
+import { openLocalAccess } from "../../io/random-access.ts";
 import type { LocalAccess } from "../../io/random-access.ts";
 import { openFile } from "../file.ts";
 import type { Source } from "../source.ts";
@@ -134,7 +134,7 @@ export class OciArchive implements ImageStore {
       throw new SourceError("SOURCE_NOT_FOUND", `${name} is not in the archive ${this.#reference.path}`);
     }
     const segments = member.extents.flatMap(({ offset, length, hostOffset }) => [offset, length, hostOffset]);
-    return openRandomAccess({ ...this.#file.spec, size: member.size, segments: Float64Array.from(segments) });
+    return openLocalAccess({ ...this.#file.spec, size: member.size, segments: Float64Array.from(segments) });
   }
 }
 
@@ -156,7 +156,7 @@ function severalImages(manifests: readonly Descriptor[]): FormatError {
 function localFile({ path, file }: Source): LocalAccess {
   const { fd } = file?.spec ?? {};
   if (path !== undefined && file !== undefined && fd !== undefined) {
-    return openRandomAccess({ fd, name: file.spec.name, size: file.size });
+    return openLocalAccess({ fd, name: file.spec.name, size: file.size });
   }
   throw new SourceError(
     "SOURCE_UNAVAILABLE",

@@ -12,6 +12,7 @@ import type { HttpOptions } from "../../http/http-options.ts";
 import { Place } from "../../http/place.ts";
 import { rangeSpecOf } from "../../http/range-reader.ts";
 import { ResumingStream } from "../../http/resuming-stream.ts";
+import { closeOnFailure } from "../../system/or-interrupted.ts";
 import { inOrder } from "../range-probe.ts";
 import type { RandomAccess } from "../../io/random-access.ts";
 import type { RemoteRanges } from "../source.ts";
@@ -32,6 +33,8 @@ export interface RegistryOptions {
   readonly insecure: boolean;
   /** Ranges have failed before. */
   readonly asOneStream?: boolean | undefined;
+  /** Cancels opening. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** Answers of the API that are read: errors have a document of their own. */
@@ -71,13 +74,10 @@ export class RegistryStore implements ImageStore {
     const access = { repository: reference.repository, login, allowsPlain, header: undefined };
     const auth = new TokenAuth(access, http);
     const client = new HttpClient({ ...http, asRegistry: true }, undefined, auth);
-    try {
+    return await closeOnFailure(client, options.signal, async () => {
       const scheme = allowsPlain && !(await speaksTls(client, reference.host)) ? "http" : "https";
       return new RegistryStore(reference, { client, auth, origin: `${scheme}://${reference.host}`, asOneStream });
-    } catch (error) {
-      client.close();
-      throw error;
-    }
+    });
   }
 
   async root(): Promise<ImageIndex | ImageManifest> {
@@ -129,7 +129,7 @@ export class RegistryStore implements ImageStore {
   #ranges(stream: ResumingStream, place: Place): RemoteRanges | undefined {
     const spec = rangeSpecOf(place, stream.representation);
     if (spec === undefined) return undefined;
-    return { http: { ...this.#client.options, auth: { kind: "registry", ...this.#auth.access } }, spec };
+    return { http: this.#client.options, spec, credentials: { kind: "registry", ...this.#auth.access } };
   }
 
   #blobPlace(digest: ContentDigest): Place {

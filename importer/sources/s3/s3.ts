@@ -4,6 +4,8 @@
  * A refusal is asked for once more, to be read: it may name the bucket's region, or show that the clocks differ. Either is
  * corrected once. Without credentials the object is asked for as anybody.
  */
+import { closeOnFailure } from "../../system/or-interrupted.ts";
+import { clientFor, openUrl } from "../http.ts";
 import { findAwsCredentials } from "./aws-credentials.ts";
 import type { AwsSigning } from "./aws-authorizer.ts";
 import { MAX_ANSWER_LENGTH, readS3Answer, s3Failure } from "./s3-answer.ts";
@@ -12,11 +14,10 @@ import { inRegion, parseS3Object, urlOf } from "./s3-object.ts";
 import type { S3Object } from "./s3-object.ts";
 import { SourceError } from "../../errors.ts";
 import { readDocument } from "../../http/document.ts";
-import { HttpClient } from "../../http/http-client.ts";
+import type { HttpClient } from "../../http/http-client.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
 import type { Pace } from "../../http/pace.ts";
 import { Place } from "../../http/place.ts";
-import { openHttp } from "../http.ts";
 import type { HttpSource } from "../http.ts";
 
 export interface S3Keys {
@@ -32,6 +33,8 @@ export interface OpenS3Options {
   readonly credentials?: S3Keys | undefined;
   /** Over the one that the address or the environment names. */
   readonly region?: string | undefined;
+  /** Cancels opening. */
+  readonly signal?: AbortSignal | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly pace?: Pace;
 }
@@ -60,13 +63,14 @@ export async function openS3(name: string, options: OpenS3Options): Promise<Http
   for (const done: Correction["kind"][] = []; ;) {
     const { signing } = asking;
     const url = urlOf(asking.object);
-    const auth = signing === undefined ? undefined : ({ kind: "aws", ...signing } as const);
-    const client = new HttpClient({ ...options.http, auth }, options.pace);
+    const service = signing === undefined ? undefined : ({ kind: "aws", ...signing } as const);
+    const access = { ...options, http: { ...options.http, auth: undefined }, service };
     try {
-      const source = await openHttp(url, client);
+      const source = await openUrl(url, access);
       return { ...source, name: object.name, reopen: () => openS3(name, options) };
     } catch (error) {
-      const answer = await askWhy(client, url, error);
+      const client = clientFor(access);
+      const answer = await closeOnFailure(client, options.signal, () => askWhy(client, url, error));
       const correction = answer === undefined ? undefined : correct(asking, answer, client.pace.now());
       client.close();
       if (answer === undefined) throw error;

@@ -6,9 +6,9 @@
  * fifteen seconds.
  */
 import { before } from "node:test";
+import { isMap } from "../../../controller/api/merge-patch.ts";
 import type { CallSubject } from "../../../controller/kube/api-client.ts";
 import { connect } from "../../../controller/kube/cluster.ts";
-import { isMap } from "../../../controller/plan/draft.ts";
 import { DECANT_IMAGE } from "../../support/decant-tarball.ts";
 import { settings } from "../../support/observed-import.ts";
 import { startController } from "../../support/run-controller.ts";

@@ -2,16 +2,16 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { showProgress } from "../../../cmd/output/progress-display.ts";
+import { progressDisplay } from "../../../cmd/output/progress-display.ts";
 import type { ProgressStyle } from "../../../cmd/output/progress-display.ts";
 import type { CommandIo } from "../../../cmd/output/command-io.ts";
-import type { Progress } from "../../../importer/processor/data-processor.ts";
+import type { Progress } from "../../../importer/phases.ts";
 import { ROOT } from "../../support/run-decant.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const MIB = 1024 * 1024;
 
-/** What is written in `seconds`, while `sample` is asked. */
+/** What is written in `seconds`, with one update a second. */
 function linesOf(
   context: {
     mock: { timers: { enable(options: { apis: ["setInterval"] }): void; tick(ms: number): void; reset(): void } };
@@ -25,9 +25,12 @@ function linesOf(
   const io = { stdout: output, stderr: output } as unknown as CommandIo;
   context.mock.timers.enable({ apis: ["setInterval"] });
   try {
-    const stop = showProgress(style, io, sample);
-    for (let at = 0; at < seconds; at++) context.mock.timers.tick(1000);
-    stop();
+    const display = progressDisplay(style, io);
+    for (let at = 0; at < seconds; at++) {
+      display?.update(sample());
+      context.mock.timers.tick(1000);
+    }
+    display?.stop?.();
     context.mock.timers.tick(60_000);
     return lines;
   } finally {
@@ -35,21 +38,21 @@ function linesOf(
   }
 }
 
-describe("showProgress", () => {
+describe("progressDisplay", () => {
   it("writes a line every five seconds where there is no terminal, until it is stopped", (context) => {
     let done = 0;
     for (const style of ["auto", "plain"] as const) {
       done = 0;
-      const lines = linesOf(context, style, 16, () => ({ phase: "Transfer", done: (done += MIB), total: 4 * MIB }));
+      const lines = linesOf(context, style, 16, () => ({ phase: "Transfer", done: (done += MIB), total: 20 * MIB }));
       assert.equal(lines.length, 3);
-      assert.match(lines[0] ?? "", /^Transfer {2}25\.0 % {2}1 MiB of 4 MiB\n$/);
-      assert.match(lines[2] ?? "", /^Transfer {2}75\.0 % {2}3 MiB of 4 MiB {2}.* [KMGTP]iB\/s {2}.* left\n$/);
+      assert.match(lines[0] ?? "", /^Transfer {2}25\.0 % {2}5 MiB of 20 MiB\n$/);
+      assert.match(lines[2] ?? "", /^Transfer {2}75\.0 % {2}15 MiB of 20 MiB {2}.* [KMGTP]iB\/s {2}.* left\n$/);
     }
   });
 
-  it("writes JSON for programs, ten times a second and once at the end", (context) => {
+  it("writes JSON for programs, a line for each update", (context) => {
     let done = 0;
-    const lines = linesOf(context, "json", 2, () => ({ phase: "Convert", done: (done += 1), total: undefined }));
+    const lines = linesOf(context, "json", 21, () => ({ phase: "Convert", done: (done += 1), total: undefined }));
     assert.equal(lines.length, 21);
     assert.deepEqual(JSON.parse(lines[20] ?? ""), { phase: "Convert", done: 21 });
   });

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { STAGES, stagesOf, stagesText } from "../../../cmd/output/stages.ts";
+import { STAGES, stagesText } from "../../../cmd/output/stages.ts";
+import { stagesOf } from "../../../importer/api/stages.ts";
 import { Counters } from "../../../importer/engine/counters.ts";
 
 const counters = new Counters();

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { summaryText } from "../../../cmd/output/summary.ts";
-import { stagesOf } from "../../../cmd/output/stages.ts";
+import { stagesOf } from "../../../importer/api/stages.ts";
 import { Counters } from "../../../importer/engine/counters.ts";
-import type { Report } from "../../../importer/processor/data-processor.ts";
+import type { Report } from "../../../importer/processor/report.ts";
 import { golden } from "../../support/golden.ts";
 
 function summary(report: Partial<Report>, target = "disk.raw"): string {
@@ -34,11 +34,9 @@ function summary(report: Partial<Report>, target = "disk.raw"): string {
     stages,
     source: "image.xz",
     target,
-    spilled: false,
     seconds: 3.004,
-    maxRssBytes: 99 << 20,
   };
-  return summaryText(whole, { ...result, digest: "" });
+  return summaryText({ ...result, digest: "" }, 99 << 20);
 }
 
 describe("summaryText", () => {

@@ -10,7 +10,7 @@ import type { Claim, KubeObject, Pod, Volume } from "../../../controller/api/kub
 import type { DataVolume } from "../../../controller/api/cdi.ts";
 import { ANNOTATIONS } from "../../../controller/api/names.ts";
 import { isWorker } from "../../../controller/api/pods.ts";
-import type { Action } from "../../../controller/plan/action.ts";
+import type { Action } from "../../../controller/api/action.ts";
 import { planImport } from "../../../controller/plan/import/plan-import.ts";
 import { ClusterModel, Conflict } from "../../support/cluster-model.ts";
 import type { Change } from "../../support/cluster-model.ts";

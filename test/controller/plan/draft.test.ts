@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { applyPatch, ImportDraft, onlyChanges } from "../../../controller/plan/draft.ts";
-import type { MergePatch } from "../../../controller/plan/action.ts";
+import type { MergePatch } from "../../../controller/api/merge-patch.ts";
+import { applyPatch, onlyChanges } from "../../../controller/api/merge-patch.ts";
+import { ImportDraft } from "../../../controller/plan/draft.ts";
 import {
   claim,
   observed,

@@ -5,8 +5,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { KubeObject } from "../../../controller/api/kube.ts";
+import { applyPatch } from "../../../controller/api/merge-patch.ts";
 import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
-import { applyPatch } from "../../../controller/plan/draft.ts";
 import type { ObservedImport } from "../../../controller/plan/observed.ts";
 import { planImport } from "../../../controller/plan/import/plan-import.ts";
 import {

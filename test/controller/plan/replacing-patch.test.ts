@@ -3,8 +3,8 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { applyPatch } from "../../../controller/api/merge-patch.ts";
 import { replacingPatch } from "../../../controller/plan/replacing-patch.ts";
-import { applyPatch } from "../../../controller/plan/draft.ts";
 
 const CASES: readonly [string, object | undefined, object, object | undefined][] = [
   ["from nothing", undefined, { a: 1 }, { a: 1 }],

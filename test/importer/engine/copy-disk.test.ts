@@ -10,7 +10,7 @@ import { openJobPool } from "../../../importer/engine/open-job-pool.ts";
 import { MAX_BATCH } from "../../../importer/engine/planner.ts";
 import { ZeroRanges } from "../../../importer/engine/zero-ranges.ts";
 import { openUnnamed } from "../../../importer/io/temporary-file.ts";
-import { openRandomAccess } from "../../../importer/io/random-access.ts";
+import { openLocalAccess } from "../../../importer/io/random-access.ts";
 import { baseDisk } from "../../support/base-disk.ts";
 import { lateAccess } from "../../support/late-access.ts";
 import { withJobPlaces } from "../../support/job-places.ts";
@@ -116,7 +116,7 @@ describe("copyDisk", () => {
       fs.ftruncateSync(fd, size);
       fs.writeSync(fd, Buffer.alloc(4096, 1), 0, 4096, 0);
       fs.writeSync(fd, Buffer.alloc(4096, 2), 0, 4096, size / 2);
-      const file = openRandomAccess({ fd, name: "sparse", size });
+      const file = openLocalAccess({ fd, name: "sparse", size });
       const image = fakeImage(size, () => [plainExtent(0, size, 0)]);
       await withJobPlaces(new Uint8Array(0), {}, async ({ spec }) => {
         const pool = openJobPool({ ...spec, read: file.spec }, 1);

@@ -7,7 +7,7 @@ import { raw } from "../../../formats/raw.ts";
 import { qcow2 } from "../../../formats/qcow2/qcow2.ts";
 import { MAX_HELD_BYTES } from "../../../importer/engine/hold.ts";
 import type { Spill } from "../../../importer/engine/hold.ts";
-import { StreamPour } from "../../../importer/engine/copy-stream.ts";
+import { StreamCopier } from "../../../importer/engine/copy-stream.ts";
 import { Slab, SLOT_LENGTH } from "../../../importer/engine/slab.ts";
 import { memoryDisk } from "../../support/memory-pool.ts";
 import { sparseStreamOf, streamOf } from "../../support/streams.ts";
@@ -38,13 +38,13 @@ async function pour(
 ): Promise<Poured> {
   const slab = new Slab(6);
   slab.bytes.fill(0xaa);
-  const stream = new StreamPour(open(file, pieces), slab, () => {
+  const stream = new StreamCopier(open(file, pieces), slab, () => {
     if (spill === undefined) throw new Error("no place to spill");
     return spill;
   });
   const image = await stream.drive(format.open(undefined));
   const target = memoryDisk(slab.memory, delay);
-  const outcome = await stream.pour(image, target.outlet);
+  const outcome = await stream.copy(image, target.outlet);
   const size = await stream.finish();
   return { disk: target.bytes(size), outcome, spilled: stream.spilledBytes };
 }
@@ -65,7 +65,7 @@ class MemorySpill implements Spill {
   }
 }
 
-describe("StreamPour", () => {
+describe("StreamCopier", () => {
   for (const length of [0, 1, SLOT_LENGTH, SLOT_LENGTH + 1, 9 * SLOT_LENGTH + 777, 40 * SLOT_LENGTH]) {
     it(`pours a raw stream of ${length} bytes and holds nothing`, async () => {
       const file = numbered(Math.ceil(length / 4096) * 4096).subarray(0, length);
@@ -84,10 +84,10 @@ describe("StreamPour", () => {
     for (const bytes of [streamOf(file), sparseStreamOf(file, () => 128 * 1024)]) {
       const slab = new Slab(6);
       slab.bytes.fill(0xaa);
-      const stream = new StreamPour(bytes, slab, () => assert.fail("nothing is to be spilled"));
+      const stream = new StreamCopier(bytes, slab, () => assert.fail("nothing is to be spilled"));
       const image = await stream.drive(raw.open(undefined));
       const target = memoryDisk(slab.memory);
-      await stream.pour(image, target.outlet);
+      await stream.copy(image, target.outlet);
       assert.ok(target.bytes(file.length).equals(file));
       assert.equal(target.jobs.length, 2);
       assert.deepEqual(

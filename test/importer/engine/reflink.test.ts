@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import type { ConvertResult } from "../../../cmd/convert.ts";
+import type { ConvertJson } from "../../../cmd/convert.ts";
 import { MIB } from "../../../formats/bytes.ts";
 import { openReflink } from "../../../importer/engine/reflink.ts";
 import type { Reflink } from "../../../importer/engine/reflink.ts";
@@ -80,11 +80,11 @@ describe("a filesystem", () => {
 });
 
 /** To disk.raw, which is compared with the disk. */
-async function convert(cwd: string, ...args: string[]): Promise<ConvertResult> {
+async function convert(cwd: string, ...args: string[]): Promise<ConvertJson> {
   const { status, stdout } = await runDecant(["convert", "--json", ...args, "disk.raw"], { cwd });
   assert.equal(status, 0, stdout);
   assert.ok(fs.readFileSync(path.join(cwd, "disk.raw")).equals(disk));
-  return JSON.parse(stdout) as ConvertResult;
+  return JSON.parse(stdout) as ConvertJson;
 }
 
 function freeBytes(folder: string): number {

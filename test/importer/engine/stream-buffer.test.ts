@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Hold } from "../../../importer/engine/hold.ts";
-import { Passage } from "../../../importer/engine/stream-buffer.ts";
+import { StreamBuffer } from "../../../importer/engine/stream-buffer.ts";
 import type { LiveSlot } from "../../../importer/engine/stream-buffer.ts";
 import { Slab, SLOT_LENGTH } from "../../../importer/engine/slab.ts";
 import { sparseStreamOf, streamOf } from "../../support/streams.ts";
@@ -10,13 +10,13 @@ const SLOTS = 6;
 const file = Buffer.alloc(10 * SLOT_LENGTH + 777);
 for (let at = 0; at + 4 <= file.length; at += 4096) file.writeUInt32LE(at / 4096 + 1, at);
 
-function open(): { passage: Passage; hold: Hold; slab: Slab } {
+function open(): { passage: StreamBuffer; hold: Hold; slab: Slab } {
   const slab = new Slab(SLOTS);
   const hold = new Hold(() => {
     throw new Error("no place to spill");
   });
   return {
-    passage: new Passage(
+    passage: new StreamBuffer(
       streamOf(file, (i) => 1 + ((i * 7919) % 200_000)),
       slab,
       hold,
@@ -28,7 +28,7 @@ function open(): { passage: Passage; hold: Hold; slab: Slab } {
 
 const noWait = (): Promise<void> => Promise.reject(new Error("no slot is free"));
 
-async function advance(passage: Passage, times: number): Promise<void> {
+async function advance(passage: StreamBuffer, times: number): Promise<void> {
   for (let i = 0; i < times; i++) assert.equal(await passage.advance(noWait), true);
 }
 
@@ -37,7 +37,7 @@ function must(slot: LiveSlot | undefined): LiveSlot {
   return slot;
 }
 
-describe("Passage", () => {
+describe("StreamBuffer", () => {
   it("fills slot after slot, to the stream's end", async () => {
     const { passage, slab } = open();
     for (let i = 0; i < 11; i++) {
@@ -60,7 +60,7 @@ describe("Passage", () => {
     const sparse = Buffer.from(file);
     sparse.fill(0, SLOT_LENGTH + SLOT_LENGTH / 2, 4 * SLOT_LENGTH);
     slab.bytes.fill(0xaa);
-    const passage = new Passage(
+    const passage = new StreamBuffer(
       sparseStreamOf(sparse, () => SLOT_LENGTH / 4),
       slab,
       hold,
@@ -150,7 +150,7 @@ describe("Passage", () => {
   });
 
   it("is at its end at once where there is nothing", async () => {
-    const passage = new Passage(streamOf(new Uint8Array(0)), new Slab(1), open().hold);
+    const passage = new StreamBuffer(streamOf(new Uint8Array(0)), new Slab(1), open().hold);
     assert.equal(await passage.advance(noWait), false);
     assert.deepEqual([passage.position, passage.ended], [0, true]);
   });

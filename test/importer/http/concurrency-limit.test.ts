@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { isRefusal, Lanes } from "../../../importer/http/concurrency-limit.ts";
+import { isRefusal, ConcurrencyLimit } from "../../../importer/http/concurrency-limit.ts";
 
 /** Work that is under way until it is told to end. */
 interface Works {
@@ -11,7 +11,7 @@ interface Works {
   readonly end: (count: number) => Promise<void>;
 }
 
-function worksOn(lanes: Lanes): Works {
+function worksOn(lanes: ConcurrencyLimit): Works {
   const ends: (() => void)[] = [];
   return {
     underWay: () => ends.length,
@@ -25,9 +25,9 @@ function worksOn(lanes: Lanes): Works {
   };
 }
 
-describe("Lanes", () => {
+describe("ConcurrencyLimit", () => {
   it("let everything run until somebody is refused, and then half of it", async () => {
-    const lanes = new Lanes();
+    const lanes = new ConcurrencyLimit();
     const { underWay, start, end } = worksOn(lanes);
     start(8);
     assert.equal(underWay(), 8);
@@ -43,7 +43,7 @@ describe("Lanes", () => {
   });
 
   it("take what is refused for old news until there are no more in use than there may be", async () => {
-    const lanes = new Lanes();
+    const lanes = new ConcurrencyLimit();
     const { underWay, start, end } = worksOn(lanes);
     start(8);
     for (let i = 0; i < 8; i++) assert.equal(lanes.narrow(), true);
@@ -61,7 +61,7 @@ describe("Lanes", () => {
   });
 
   it("hand on what work gives or throws, and its lane", async () => {
-    const lanes = new Lanes();
+    const lanes = new ConcurrencyLimit();
     assert.equal(await lanes.run(() => Promise.resolve(7)), 7);
     await assert.rejects(
       lanes.run(() => Promise.reject(new RangeError("no"))),

@@ -3,6 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import type { Authorizer } from "../../../importer/http/authorization.ts";
 import { AwsAuthorizer } from "../../../importer/sources/s3/aws-authorizer.ts";
 import { UsageError } from "../../../importer/errors.ts";
 import { DirectRanges } from "../../../importer/http/direct-ranges.ts";
@@ -11,6 +12,7 @@ import type { HttpOptions } from "../../../importer/http/http-options.ts";
 import { Place } from "../../../importer/http/place.ts";
 import type { RangeSpec } from "../../../importer/http/range-reader.ts";
 import { newRateLimit } from "../../../importer/http/rate-limit.ts";
+import { serviceAuthorizer } from "../../../importer/sources/service-credentials.ts";
 import { baseDisk } from "../../support/base-disk.ts";
 import { remoteRanges } from "../../support/remote-ranges.ts";
 import { withServer } from "../../support/misbehaving-server.ts";
@@ -19,16 +21,20 @@ import { until } from "../../support/start-decant.ts";
 
 const BYTES = baseDisk(1_000_003);
 
-type Settings = Partial<ServerSettings> & { readonly options?: Partial<HttpOptions>; readonly path?: string };
+type Settings = Partial<ServerSettings> & {
+  readonly options?: Partial<HttpOptions>;
+  readonly path?: string;
+  readonly authorizer?: Authorizer;
+};
 
 /** Runs `use` with ranges of what a server says it has. */
 async function withRanges<T>(
   settings: Settings,
   use: (ranges: DirectRanges, server: MisbehavingServer) => Promise<T>,
 ): Promise<T> {
-  const { options, path = "/disk", ...others } = settings;
+  const { options, authorizer, path = "/disk", ...others } = settings;
   return await withServer({ bytes: BYTES, etag: '"one"', ...others }, async (server) => {
-    const ranges = open(Place.parse(server.origin + path), options);
+    const ranges = open(Place.parse(server.origin + path), options, authorizer);
     assert.ok(ranges !== undefined);
     try {
       return await use(ranges, server);
@@ -38,10 +44,10 @@ async function withRanges<T>(
   });
 }
 
-function open(place: Place, options: Partial<HttpOptions> = {}): DirectRanges | undefined {
+function open(place: Place, options: Partial<HttpOptions> = {}, authorizer?: Authorizer): DirectRanges | undefined {
   const { representation } = remoteRanges(place.first.href, BYTES.length).spec;
   const spec: RangeSpec = { place: place.spec, representation };
-  return DirectRanges.open(structuredClone({ ...defaultHttpOptions, ...options }), structuredClone(spec));
+  return DirectRanges.open(structuredClone({ ...defaultHttpOptions, ...options }), structuredClone(spec), authorizer);
 }
 
 async function read(ranges: DirectRanges, offset = 0, length = 1000): Promise<number> {
@@ -253,8 +259,8 @@ describe("DirectRanges", () => {
   it("signs each request as it is sent", async () => {
     const credentials = { accessKeyId: "KEY", secretAccessKey: "secret", sessionToken: "lent", expiresAtMs: undefined };
     const signing = { credentials, region: "eu-west-1", profile: undefined, clockOffsetMs: 0 };
-    const options: Partial<HttpOptions> = { auth: { kind: "aws", ...signing } };
-    await withRanges({ options, path: "/bucket/a%20disk" }, async (ranges, server) => {
+    const signer = serviceAuthorizer({ kind: "aws", ...signing }, defaultHttpOptions);
+    await withRanges({ authorizer: signer, path: "/bucket/a%20disk" }, async (ranges, server) => {
       assert.equal(await read(ranges, 0, 10), 10);
       assert.equal(await read(ranges, 10, 20), 20);
       assert.equal(server.connections(), 1);

@@ -7,8 +7,8 @@ import { describe, it } from "node:test";
 import { Interrupted, SourceError, UsageError } from "../../../importer/errors.ts";
 import type { HttpOptions } from "../../../importer/http/http-options.ts";
 import { newRateLimit } from "../../../importer/http/rate-limit.ts";
-import { openRandomAccess } from "../../../importer/io/random-access.ts";
 import type { RandomAccess } from "../../../importer/io/random-access.ts";
+import { openRandomAccess } from "../../../importer/sources/read-spec.ts";
 import { baseDisk } from "../../support/base-disk.ts";
 import { withServer } from "../../support/misbehaving-server.ts";
 import type { MisbehavingServer, Misdeed, ServerSettings } from "../../support/misbehaving-server.ts";
@@ -199,7 +199,7 @@ describe("RemoteFile", () => {
       async (server) => {
         const spec = remoteSpec(`${server.origin}/disk`, BYTES.length);
         const program = `
-        import { openRandomAccess } from ${JSON.stringify(new URL("../../../importer/io/random-access.ts", import.meta.url).href)};
+        import { openRandomAccess } from ${JSON.stringify(new URL("../../../importer/sources/read-spec.ts", import.meta.url).href)};
         const file = openRandomAccess(${JSON.stringify(spec)});
         const counts = await Promise.all([0, 1, 2].map((i) => file.readAt(new Uint8Array(50_000), i)));
         console.log(counts.join(), file.retries);

@@ -23,7 +23,7 @@ async function headers(setting: Setting): Promise<[string, string][]> {
   const options = { ...defaultHttpOptions, ...others };
   const place = Place.parse(url);
   return await requestHeaders(
-    { options, authorizer: authorizer ?? authorizerFor(options.auth, options, () => 0) },
+    { options, authorizer: authorizer ?? authorizerFor(options.auth) },
     place,
     { url: place.current, isTrusted },
     { method: "GET", ...(asked === undefined ? {} : { headers: asked }) },

@@ -3,7 +3,7 @@ import fs from "node:fs";
 import { describe, it } from "node:test";
 import type { Extent } from "../../../formats/disk-format.ts";
 import { dataRanges } from "../../../importer/io/data-ranges.ts";
-import { openRandomAccess } from "../../../importer/io/random-access.ts";
+import { openLocalAccess } from "../../../importer/io/random-access.ts";
 import { openUnnamed } from "../../../importer/io/temporary-file.ts";
 import { memoryFolder } from "../../support/temporary-folder.ts";
 
@@ -43,7 +43,7 @@ describe("dataRanges", () => {
         [512 * KIB, 4 * KIB],
       ],
       (fd) => {
-        const ranges = dataRanges(openRandomAccess({ fd, name: "x", size: 1024 * KIB }));
+        const ranges = dataRanges(openLocalAccess({ fd, name: "x", size: 1024 * KIB }));
         assert.deepEqual(shown(ranges.split(plainExtent(8192 * KIB, 1024 * KIB, 0))), [
           ["zero", 8192 * KIB, 64 * KIB, 0],
           ["data", 8256 * KIB, 64 * KIB, 64 * KIB],
@@ -64,7 +64,7 @@ describe("dataRanges", () => {
 
   it("leaves what lies past the end of the file for the reader to refuse", () => {
     withSparse(128 * KIB, [[64 * KIB, 64 * KIB]], (fd) => {
-      const ranges = dataRanges(openRandomAccess({ fd, name: "x", size: 128 * KIB }));
+      const ranges = dataRanges(openLocalAccess({ fd, name: "x", size: 128 * KIB }));
       assert.deepEqual(shown(ranges.split(plainExtent(0, 128 * KIB, 96 * KIB))), [["data", 0, 128 * KIB, 96 * KIB]]);
       assert.deepEqual(shown(ranges.split(plainExtent(0, 512, 4096 * KIB))), [["data", 0, 512, 4096 * KIB]]);
     });
@@ -74,7 +74,7 @@ describe("dataRanges", () => {
         { fd, name: "x", size: 128 * KIB },
         { fd, name: "x", size: 128 * KIB, segments },
       ]) {
-        const ranges = dataRanges(openRandomAccess(spec));
+        const ranges = dataRanges(openLocalAccess(spec));
         assert.deepEqual(shown(ranges.split(plainExtent(0, 256 * KIB, 0))), [
           ["data", 0, 4 * KIB, 0],
           ["zero", 4 * KIB, 124 * KIB, 4 * KIB],
@@ -87,7 +87,7 @@ describe("dataRanges", () => {
   it("knows the holes of a sparse member from its segments", () => {
     withSparse(1024 * KIB, [[0, 1024 * KIB]], (fd) => {
       const segments = Float64Array.of(4 * KIB, 8 * KIB, 512 * KIB);
-      const ranges = dataRanges(openRandomAccess({ fd, name: "x", size: 64 * KIB, segments }));
+      const ranges = dataRanges(openLocalAccess({ fd, name: "x", size: 64 * KIB, segments }));
       assert.deepEqual(shown(ranges.split(plainExtent(0, 64 * KIB, 0))), [
         ["zero", 0, 4 * KIB, 0],
         ["data", 4 * KIB, 8 * KIB, 4 * KIB],
@@ -98,7 +98,7 @@ describe("dataRanges", () => {
 
   it("leaves everything but plain data alone", () => {
     withSparse(1024 * KIB, [], (fd) => {
-      const ranges = dataRanges(openRandomAccess({ fd, name: "x", size: 1024 * KIB }));
+      const ranges = dataRanges(openLocalAccess({ fd, name: "x", size: 1024 * KIB }));
       const stored = { encoding: "zlib", offset: 0, length: 100, decodedLength: 64 * KIB, skip: 0 } as const;
       const extents: Extent[] = [
         { kind: "data", offset: 0, length: 64 * KIB, stored },

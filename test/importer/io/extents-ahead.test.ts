@@ -9,7 +9,6 @@ import { diskFormats } from "../../../formats/registry.ts";
 import { SourceError } from "../../../importer/errors.ts";
 import { extentsAhead } from "../../../importer/io/extents-ahead.ts";
 import type { RandomAccess } from "../../../importer/io/random-access.ts";
-import { must } from "../../../importer/processor/run.ts";
 import { buildQcow2 } from "../../support/build-qcow2.ts";
 import { sampleBytes, samples } from "../../support/images.ts";
 import { withStored } from "../../support/job-places.ts";
@@ -114,7 +113,7 @@ describe("extentsAhead", () => {
       })();
       await assert.rejects(work, SourceError);
       const end = seen.reduce((sum, { length }) => sum + length, 0);
-      assert.ok(end < must(image.virtualSize, "the size"), "not all of it");
+      assert.ok(end < (image.virtualSize ?? assert.fail()), "not all of it");
       assert.ok(failing < 150 || seen.length > 0);
       assert.deepEqual(merged(seen), merged(cut(all, end)));
       while (file.inFlight() > 0) await new Promise((resolve) => setImmediate(resolve));

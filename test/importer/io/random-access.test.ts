@@ -3,7 +3,7 @@ import fs from "node:fs";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { SourceError } from "../../../importer/errors.ts";
-import { firstSegmentEndingAfter, openRandomAccess } from "../../../importer/io/random-access.ts";
+import { firstSegmentEndingAfter, openLocalAccess } from "../../../importer/io/random-access.ts";
 import type { LocalAccess } from "../../../importer/io/random-access.ts";
 import { withStored } from "../../support/job-places.ts";
 
@@ -38,19 +38,19 @@ describe("a file, read at random", () => {
 
   it("is made again from its spec, for another thread", async () => {
     await withStored(bytes, (file) => {
-      assert.ok(read(openRandomAccess(structuredClone(file.spec)), 5, 50).equals(bytes.subarray(5, 55)));
+      assert.ok(read(openLocalAccess(structuredClone(file.spec)), 5, 50).equals(bytes.subarray(5, 55)));
     });
   });
 
   it("says that a file became shorter, and which could not be read", async () => {
     await withStored(bytes, ({ spec }) => {
       fs.ftruncateSync(spec.fd, 500);
-      const file = openRandomAccess(spec);
+      const file = openLocalAccess(spec);
       assert.throws(
         () => read(file, 400, 200),
         (error) => error instanceof SourceError && error.code === "SOURCE_CHANGED",
       );
-      const gone = openRandomAccess({ fd: 1_000_000, name: "the image", size: 10 });
+      const gone = openLocalAccess({ fd: 1_000_000, name: "the image", size: 10 });
       assert.throws(
         () => read(gone, 3, 2),
         (error) =>
@@ -85,7 +85,7 @@ describe("a member of a file, read at random", () => {
               host += each.length;
             }
             for (let i = 0; i < rest; i++) expected.push(0);
-            const member = openRandomAccess({ ...spec, size: expected.length, segments: Float64Array.from(segments) });
+            const member = openLocalAccess({ ...spec, size: expected.length, segments: Float64Array.from(segments) });
             assert.deepEqual([...read(member, offset, length)], expected.slice(offset, offset + length));
           },
         ),
@@ -96,7 +96,7 @@ describe("a member of a file, read at random", () => {
 
   it("says that the archive became shorter", async () => {
     await withStored(bytes, ({ spec }) => {
-      const member = openRandomAccess({ ...spec, size: 100, segments: Float64Array.of(0, 100, 950) });
+      const member = openLocalAccess({ ...spec, size: 100, segments: Float64Array.of(0, 100, 950) });
       assert.throws(
         () => read(member, 0, 100),
         (error) => error instanceof SourceError && error.code === "SOURCE_CHANGED",

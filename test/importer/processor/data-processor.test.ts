@@ -10,10 +10,9 @@ import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import { FormatError } from "../../../formats/errors.ts";
 import { DataProcessor } from "../../../importer/processor/data-processor.ts";
-import type { Report } from "../../../importer/processor/data-processor.ts";
 import { Interrupted, SourceError, TargetError, UsageError } from "../../../importer/errors.ts";
-import { must } from "../../../importer/processor/run.ts";
-import type { RunOptions } from "../../../importer/processor/run.ts";
+import type { Report } from "../../../importer/processor/report.ts";
+import type { RunOptions } from "../../../importer/processor/run-options.ts";
 import { openFile } from "../../../importer/sources/file.ts";
 import type { Source } from "../../../importer/sources/source.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
@@ -307,12 +306,5 @@ describe("DataProcessor", () => {
         `${total} of ${disk.length}: holes do not count`,
       );
     });
-  });
-});
-
-describe("must", () => {
-  it("gives what is there, and takes what is not for a bug", () => {
-    assert.equal(must(0, "it"), 0);
-    assert.throws(() => must(undefined, "the pool"), /the pool is not there yet/);
   });
 });

@@ -7,7 +7,7 @@ import { defaultHttpOptions } from "../../../importer/http/http-options.ts";
 import { openSource } from "../../../importer/sources/registry.ts";
 import { withFolder } from "../../support/loop-device.ts";
 
-const options = { env: {}, http: defaultHttpOptions };
+const options = { env: {}, http: defaultHttpOptions, signal: new AbortController().signal };
 
 describe("openSource", () => {
   it("takes - for standard input, and any other name for a path", async () => {

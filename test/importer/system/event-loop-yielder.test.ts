@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Turns } from "../../../importer/system/event-loop-yielder.ts";
+import { EventLoopYielder } from "../../../importer/system/event-loop-yielder.ts";
 
-describe("Turns", () => {
+describe("EventLoopYielder", () => {
   it("gives none while others were waiting for a moment only", () => {
-    assert.equal(new Turns().due(), undefined);
+    assert.equal(new EventLoopYielder().due(), undefined);
   });
 
   it("lets a timer run in a loop that waits for nothing else", async () => {
-    const turns = new Turns();
+    const turns = new EventLoopYielder();
     const timer = { ran: false };
     setTimeout(() => {
       timer.ran = true;
@@ -19,7 +19,7 @@ describe("Turns", () => {
   });
 
   it("starts to count again after a turn", async () => {
-    const turns = new Turns();
+    const turns = new EventLoopYielder();
     let turn: Promise<void> | undefined;
     for (const deadline = performance.now() + 10_000; turn === undefined && performance.now() < deadline;)
       turn = turns.due();

@@ -4,9 +4,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Cdi, CdiConfig, CdiConfigSpec } from "../../../../controller/api/cdi.ts";
+import { applyPatch } from "../../../../controller/api/merge-patch.ts";
 import { planConfig } from "../../../../controller/plan/cdi-config/plan-config.ts";
 import type { ObservedConfig } from "../../../../controller/plan/cdi-config/plan-config.ts";
-import { applyPatch } from "../../../../controller/plan/draft.ts";
 import { cdiConfig, storageClass } from "../../../support/observed-import.ts";
 
 const storageClasses = [storageClass({ name: "slow" }), storageClass({ name: "fast" })];

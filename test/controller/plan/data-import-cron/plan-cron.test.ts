@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { DataImportCron } from "../../../../controller/api/cdi.ts";
+import { applyPatch } from "../../../../controller/api/merge-patch.ts";
 import { planCron } from "../../../../controller/plan/data-import-cron/plan-cron.ts";
-import { applyPatch } from "../../../../controller/plan/draft.ts";
 import { outline } from "../../../support/observed-import.ts";
 
 const NOW = new Date("2026-09-01T12:00:00Z");

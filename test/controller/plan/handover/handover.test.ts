@@ -2,9 +2,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import type { Claim, ObjectReference, Volume } from "../../../../controller/api/kube.ts";
+import { applyPatch } from "../../../../controller/api/merge-patch.ts";
 import { ANNOTATIONS } from "../../../../controller/api/names.ts";
-import type { Action } from "../../../../controller/plan/action.ts";
-import { applyPatch, ImportDraft } from "../../../../controller/plan/draft.ts";
+import type { Action } from "../../../../controller/api/action.ts";
+import { ImportDraft } from "../../../../controller/plan/draft.ts";
 import { planHandover } from "../../../../controller/plan/handover/handover.ts";
 import {
   claim,

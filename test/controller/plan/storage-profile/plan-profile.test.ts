@@ -5,9 +5,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { StorageProfile, StorageProfileSpec } from "../../../../controller/api/cdi.ts";
 import type { AccessMode, StorageClass, Volume } from "../../../../controller/api/kube.ts";
+import { applyPatch } from "../../../../controller/api/merge-patch.ts";
 import { planProfile } from "../../../../controller/plan/storage-profile/plan-profile.ts";
 import type { ObservedProfile, SnapshotClass } from "../../../../controller/plan/storage-profile/plan-profile.ts";
-import { applyPatch } from "../../../../controller/plan/draft.ts";
 import { claim, outline, storageClass, storageProfile, volumeOf } from "../../../support/observed-import.ts";
 
 const NAME = "fast";

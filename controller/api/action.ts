@@ -4,10 +4,8 @@
  *
  * The executor runs them in order and stops at the first that fails; the next plan starts from what is then there.
  */
-import type { KubeObject } from "../api/kube.ts";
-
-/** A JSON merge patch (RFC 7386): null removes. */
-export type MergePatch = Readonly<Record<string, unknown>>;
+import type { KubeObject } from "./kube.ts";
+import type { MergePatch } from "./merge-patch.ts";
 
 export interface ObjectKey {
   readonly apiVersion: string;

@@ -1,0 +1,53 @@
+/**
+ * JSON merge patches (RFC 7386).
+ */
+
+/** A JSON merge patch (RFC 7386): null removes. */
+export type MergePatch = Readonly<Record<string, unknown>>;
+
+/** The leaves of a patch that would change something; undefined if none would. Lists are compared whole. */
+export function onlyChanges(current: unknown, patch: MergePatch): MergePatch | undefined {
+  const changes: Record<string, unknown> = {};
+  const from = isMap(current) ? current : {};
+  for (const [key, wanted] of Object.entries(patch)) {
+    const found = from[key];
+    if (isMap(wanted)) {
+      const inner = onlyChanges(found, wanted);
+      if (inner !== undefined) changes[key] = inner;
+    } else if (wanted === null ? found !== undefined : !isEqual(found, wanted)) changes[key] = wanted;
+  }
+  return Object.keys(changes).length === 0 ? undefined : changes;
+}
+
+/** RFC 7386. */
+export function applyPatch<T>(current: T, patch: MergePatch): T {
+  const result: Record<string, unknown> = isMap(current) ? { ...current } : {};
+  for (const [key, wanted] of Object.entries(patch)) {
+    if (wanted === null) delete result[key];
+    else result[key] = isMap(wanted) ? applyPatch(result[key], wanted) : wanted;
+  }
+  return result as T;
+}
+
+export function joinPatches(first: MergePatch, second: MergePatch): MergePatch {
+  const joined: Record<string, unknown> = { ...first };
+  for (const [key, value] of Object.entries(second)) {
+    const before = joined[key];
+    joined[key] = isMap(value) && isMap(before) ? joinPatches(before, value) : value;
+  }
+  return joined;
+}
+
+/** A JSON object. */
+export function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+function isEqual(a: unknown, b: unknown): boolean {
+  if (Array.isArray(a) && Array.isArray(b)) return a.length === b.length && a.every((one, at) => isEqual(one, b[at]));
+  if (isMap(a) && isMap(b)) {
+    const keys = Object.keys(a);
+    return keys.length === Object.keys(b).length && keys.every((key) => isEqual(a[key], b[key]));
+  }
+  return a === b;
+}

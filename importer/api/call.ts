@@ -1,0 +1,86 @@
+/**
+ * What all API functions share: validated options, cancellation, and the opening and cleanup of sources.
+ */
+import { fileURLToPath } from "node:url";
+import type { DecodeOptions } from "../../formats/codecs/codec.ts";
+import type { Warning } from "../../formats/disk-format.ts";
+import type { Environment } from "../contract/config.ts";
+import { UsageError } from "../errors.ts";
+import type { HttpOptions } from "../http/http-options.ts";
+import { openReadable } from "../sources/readable.ts";
+import { openSource, sourceTypeOf } from "../sources/registry.ts";
+import type { Source } from "../sources/source.ts";
+import { orInterrupted, throwIfInterrupted } from "../system/or-interrupted.ts";
+import { Resources } from "../system/resources.ts";
+import type { Rules } from "./check-options.ts";
+import { checkOptions } from "./check-options.ts";
+import { httpOptionsOf, netrcCredentials } from "./connection.ts";
+import { decoderChoice, memoryLimit } from "./defaults.ts";
+import type { CommonOptions, ImageOptions, ImageSource } from "./types.ts";
+
+/** A name still to be opened, or a caller's stream. */
+export type PendingSource = string | Source;
+
+/**
+ * Takes ownership of a stream. Comes first in every call, so that the stream is closed whatever fails later.
+ * @throws UsageError
+ */
+export function adoptSource(source: ImageSource, resources: Resources): PendingSource {
+  if (typeof source === "string" || source instanceof URL) return nameOf(source);
+  if (Symbol.asyncIterator in Object(source)) return resources.use(openReadable(source));
+  throw new UsageError("the source must be a path, a URL or a stream");
+}
+
+/** A path for a file URL; other names stay as they are. @throws UsageError */
+export function nameOf(name: string | URL): string {
+  const text = String(name);
+  if (!/^file:\/\//i.test(text)) return text;
+  try {
+    return fileURLToPath(text);
+  } catch {
+    throw new UsageError("the file URL does not name a local path", { remedy: "Write file:///absolute/path." });
+  }
+}
+
+export class Call {
+  readonly options: ImageOptions;
+  readonly resources: Resources;
+  readonly signal: AbortSignal;
+  readonly decoding: DecodeOptions;
+  /** About the settings, such as a world-readable netrc file. */
+  readonly warnings: Warning[] = [];
+  readonly #env: Environment;
+  readonly #http: HttpOptions;
+  readonly #cancel = new AbortController();
+
+  /** @throws UsageError, Interrupted */
+  constructor(options: ImageOptions, rules: Rules<CommonOptions>, resources: Resources) {
+    checkOptions(options, rules);
+    throwIfInterrupted(options.signal);
+    this.options = options;
+    this.resources = resources;
+    // A dependent signal adds no listener to the caller's, which many calls may share.
+    this.signal = AbortSignal.any([this.#cancel.signal, ...(options.signal === undefined ? [] : [options.signal])]);
+    // oxlint-disable-next-line node/no-process-env -- the documented default of the option
+    this.#env = options.env ?? process.env;
+    this.#http = httpOptionsOf(options, this.#env);
+    this.decoding = { decoders: decoderChoice(this.#env), memoryLimit: memoryLimit() };
+  }
+
+  cancel(): void {
+    this.#cancel.abort();
+  }
+
+  /** The source is closed with the call's resources. */
+  async open(pending: PendingSource, overrides: Partial<HttpOptions> = {}): Promise<Source> {
+    if (typeof pending !== "string") return pending;
+    const { service, netrcFile, region, architecture, member } = this.options;
+    const { signal, decoding } = this;
+    const env = this.#env;
+    const type = sourceTypeOf(pending, service);
+    const auth = type === "http" ? netrcCredentials(pending, netrcFile, env, this.warnings) : undefined;
+    const http = { ...this.#http, auth, ...overrides };
+    const options = { env, http, signal, s3: { region }, registry: { architecture, member, decoding } };
+    return this.resources.use(await orInterrupted(openSource(pending, options, type), signal, (late) => late.close()));
+  }
+}

@@ -1,0 +1,41 @@
+/**
+ * compare(): whether two images of any format hold the same disk.
+ */
+import { readPieces } from "../engine/disk-reader.ts";
+import { firstDifference } from "../engine/first-difference.ts";
+import { orInterrupted } from "../system/or-interrupted.ts";
+import { Resources } from "../system/resources.ts";
+import type { PendingSource } from "./call.ts";
+import { adoptSource, Call } from "./call.ts";
+import { COMPARE_RULES } from "./check-options.ts";
+import { interruptible, openImage } from "./open-image.ts";
+import type { CompareOptions, Comparison, ImageSource } from "./types.ts";
+
+/**
+ * Compares the decoded contents. Without `strict`, the shorter disk counts as padded with zeros.
+ * @throws FormatError, SourceError, UsageError, Interrupted
+ */
+export async function compare(a: ImageSource, b: ImageSource, options: CompareOptions = {}): Promise<Comparison> {
+  await using resources = new Resources();
+  const [first, second] = [adoptSource(a, resources), adoptSource(b, resources)];
+  const call = new Call(options, COMPARE_RULES, resources);
+  return await orInterrupted(compareImages(call, first, second, options.strict === true), call.signal);
+}
+
+async function compareImages(
+  call: Call,
+  first: PendingSource,
+  second: PendingSource,
+  strict: boolean,
+): Promise<Comparison> {
+  const a = await openImage(call, first);
+  const b = await openImage(call, second);
+  const sizes = [a.virtualSize, b.virtualSize] as const;
+  const warnings = [...call.warnings, ...a.warnings, ...b.warnings];
+  if (strict && a.virtualSize !== b.virtualSize) return { equal: false, firstDifference: null, sizes, warnings };
+  // Disposal frees the decoders when a difference ends the reading early.
+  await using left = interruptible(readPieces(a.image, a.file, call.decoding.decoders), call.signal);
+  await using right = interruptible(readPieces(b.image, b.file, call.decoding.decoders), call.signal);
+  const offset = await firstDifference(left, right);
+  return { equal: offset === undefined, firstDifference: offset ?? null, sizes, warnings };
+}

@@ -1,0 +1,66 @@
+/**
+ * HTTP settings from the options of a call and the environment.
+ */
+import fs from "node:fs";
+import type { Warning } from "../../formats/disk-format.ts";
+import type { Environment } from "../contract/config.ts";
+import { UsageError } from "../errors.ts";
+import type { Credentials } from "../http/authorization.ts";
+import { defaultHttpOptions } from "../http/http-options.ts";
+import type { HttpOptions } from "../http/http-options.ts";
+import { proxySettings } from "../http/proxies.ts";
+import { newRateLimit } from "../http/rate-limit.ts";
+import type { TrustSettings } from "../http/tls-trust.ts";
+import { findNetrc, netrcAuth } from "./netrc.ts";
+import type { CommonOptions } from "./types.ts";
+
+/** @throws UsageError for a certificate path that does not exist */
+export function httpOptionsOf(options: CommonOptions, env: Environment): HttpOptions {
+  const { headers = [], stallTimeout, limitRate } = options;
+  return {
+    ...defaultHttpOptions,
+    trust: trustSettings(options),
+    proxies: proxySettings(env),
+    headers: Symbol.iterator in headers ? headers : Object.entries(headers),
+    stallMs: stallTimeout === undefined ? defaultHttpOptions.stallMs : stallTimeout * 1000,
+    rateLimit: limitRate === undefined ? undefined : newRateLimit(limitRate),
+  };
+}
+
+function trustSettings({ cacert = [], insecure }: CommonOptions): TrustSettings {
+  const files: string[] = [];
+  const folders: string[] = [];
+  for (const place of [cacert].flat()) {
+    const stat = fs.statSync(place, { throwIfNoEntry: false });
+    if (stat === undefined) throw new UsageError(`there is no file or folder ${place} with certificates`);
+    (stat.isDirectory() ? folders : files).push(place);
+  }
+  return { files, folders, insecure: insecure === true };
+}
+
+/** Credentials for an http(s) URL; registries and clouds have their own files. */
+export function netrcCredentials(
+  name: string,
+  netrcFile: string | undefined,
+  env: Environment,
+  warnings: Warning[],
+): Credentials | undefined {
+  const url = URL.parse(name);
+  const netrc = url === null ? undefined : findNetrc(netrcFile, env);
+  if (url === null || netrc === undefined) return undefined;
+  try {
+    const auth = netrcAuth(netrc.text, url.hostname);
+    if (auth === undefined) return undefined;
+    if (netrc.isOpenToOthers) warnings.push(openToOthers(netrc.file));
+    return { kind: "basic", ...auth };
+  } catch (error) {
+    const message = `${netrc.file} is no netrc file: ${error instanceof Error ? error.message : String(error)}`;
+    if (netrcFile !== undefined) throw new UsageError(message);
+    warnings.push({ code: "NETRC_DAMAGED", message });
+    return undefined;
+  }
+}
+
+function openToOthers(file: string): Warning {
+  return { code: "NETRC_OPEN", message: `the passwords in ${file} can be read by others; chmod 600 changes that` };
+}

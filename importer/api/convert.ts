@@ -1,0 +1,134 @@
+/**
+ * convert(): writes the disk in an image to a raw file or block device.
+ */
+import os from "node:os";
+import path from "node:path";
+import { performance } from "node:perf_hooks";
+import { asError, UsageError } from "../errors.ts";
+import { parseChecksum } from "../io/checksum.ts";
+import type { Progress } from "../phases.ts";
+import type { ImportPlaces } from "../processor/attempts.ts";
+import { ImportAttempts } from "../processor/attempts.ts";
+import type { Report } from "../processor/report.ts";
+import type { RunOptions } from "../processor/run-options.ts";
+import type { Source } from "../sources/source.ts";
+import { Resources } from "../system/resources.ts";
+import { openTarget } from "../targets/open-target.ts";
+import { isSameStorage } from "../targets/same-file.ts";
+import { adoptSource, Call, nameOf } from "./call.ts";
+import { CONVERT_RULES } from "./check-options.ts";
+import { defaultThreads } from "./defaults.ts";
+import { parseQuantity } from "./size.ts";
+import { stagesOf } from "./stages.ts";
+import type { ConvertOptions, ConvertResult, ImageSource } from "./types.ts";
+
+const PROGRESS_INTERVAL_MS = 100;
+
+/**
+ * Converts an image to a raw disk. After a failure or an abort the target holds nothing bootable.
+ * @param target a file, a block device, or `null:`
+ * @throws FormatError, SourceError, TargetError, UsageError, Interrupted
+ */
+export async function convert(
+  source: ImageSource,
+  target: string | URL,
+  options: ConvertOptions = {},
+): Promise<ConvertResult> {
+  const started = performance.now();
+  await using resources = new Resources();
+  const pending = adoptSource(source, resources);
+  const call = new Call(options, CONVERT_RULES, resources);
+  if (typeof target !== "string" && !(target instanceof URL)) throw new UsageError("the target must be a path");
+  const targetName = nameOf(target);
+  const runOptions = toRunOptions(targetName, options, call);
+  // With a checksum it matters less who serves the bytes.
+  const opened = await call.open(pending, { allowsDowngrade: options.checksum !== undefined });
+  const places = openPlaces(opened, targetName, options);
+  const attempts = new ImportAttempts(places, runOptions, call.signal);
+  const { onProgress } = options;
+  const report = await (onProgress === undefined ? attempts.run() : runWithProgress(attempts, call, onProgress));
+  return {
+    source: opened.name,
+    wrappers: report.wrappers,
+    format: report.format,
+    virtualSize: report.virtualSize,
+    bytesRead: report.bytesRead,
+    bytesWritten: report.bytesWritten,
+    ...(report.totals.bytesShared === 0 ? {} : { bytesShared: report.totals.bytesShared }),
+    bytesZeroed: report.bytesZeroed,
+    spilledBytes: report.spilledBytes,
+    resumes: report.resumes,
+    seconds: Math.round(performance.now() - started) / 1000,
+    phases: report.phases,
+    stages: stagesOf(report, opened.path !== undefined),
+    warnings: [...call.warnings, ...report.warnings],
+    target: places.target.name,
+    ...(report.digest === undefined ? {} : { digest: report.digest }),
+  };
+}
+
+function openPlaces(source: Source, targetName: string, options: ConvertOptions): ImportPlaces {
+  if (source.path !== undefined && isSameStorage(source.path, targetName)) {
+    throw new UsageError(`${targetName} is the source itself`);
+  }
+  const { force = false, preallocate = "off", direct = false, assumeZero = false } = options;
+  return {
+    source,
+    target: openTarget(targetName, { force, preallocate, direct, assumeZero }),
+    // After a failed attempt the device no longer reads as zeros.
+    reopenTarget: () => openTarget(targetName, { force, preallocate, direct }),
+  };
+}
+
+async function runWithProgress(
+  attempts: ImportAttempts,
+  call: Call,
+  onProgress: (progress: Progress) => void,
+): Promise<Report> {
+  let failure: Error | undefined;
+  const tick = (): void => {
+    try {
+      if (!call.signal.aborted) onProgress(attempts.progress);
+    } catch (error) {
+      // Thrown from a timer, it would end the process.
+      failure = asError(error);
+      call.cancel();
+    }
+  };
+  using _ = setInterval(tick, PROGRESS_INTERVAL_MS);
+  tick();
+  const report = await attempts.run().catch((error: unknown) => {
+    throw failure ?? error;
+  });
+  onProgress(attempts.progress);
+  return report;
+}
+
+function toRunOptions(targetName: string, options: ConvertOptions, { decoding }: Call): RunOptions {
+  if (options.reflink === true && (options.preallocate ?? "off") !== "off") {
+    throw new UsageError("--reflink and --preallocate exclude each other: a shared block has no space of its own");
+  }
+  const size = typeof options.size === "string" ? parseQuantity(options.size) : options.size;
+  return {
+    ...decoding,
+    finalSize: (virtualSize) => grownSize(virtualSize, size),
+    format: options.format,
+    member: options.member,
+    archives: true,
+    checksum: options.checksum === undefined ? undefined : parseChecksum(options.checksum),
+    verify: options.verify === true,
+    digest: options.digest === true,
+    reflink: options.reflink === true,
+    threads: options.threads ?? defaultThreads(),
+    strict: options.strict === true,
+    spillFolder:
+      options.scratch ??
+      (targetName === "null:" || targetName.startsWith("/dev/") ? os.tmpdir() : path.dirname(targetName)),
+  };
+}
+
+/** @throws UsageError where --size would cut the disk */
+function grownSize(virtualSize: number, size: number | undefined): number {
+  if (size === undefined || size >= virtualSize) return size ?? virtualSize;
+  throw new UsageError(`--size ${size} is smaller than the disk, which has ${virtualSize} bytes; it can only grow`);
+}

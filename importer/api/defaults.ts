@@ -1,0 +1,28 @@
+/**
+ * Engine settings that follow from the machine and the environment.
+ */
+import os from "node:os";
+import { DEFAULT_MEMORY_LIMIT } from "../../formats/codecs/codec.ts";
+import type { DecoderChoice } from "../../formats/codecs/codec.ts";
+import type { Environment } from "../contract/config.ts";
+
+const MAX_THREADS = 8;
+
+/** Whoever asks for more has mistyped. */
+export const MAX_THREADS_ASKED = 64;
+
+export function defaultThreads(): number {
+  return Math.min(MAX_THREADS, os.availableParallelism());
+}
+
+/** `DECANT_DECODERS=portable` leaves the system's libraries alone. */
+export function decoderChoice(env: Environment): DecoderChoice {
+  return env["DECANT_DECODERS"] === "portable" ? "portable" : "auto";
+}
+
+/** The most memory for a declared window or dictionary: never above 40 % of the machine's, or the container's. */
+export function memoryLimit(): number {
+  const constrained = process.constrainedMemory();
+  const available = constrained > 0 && constrained < os.totalmem() ? constrained : os.totalmem();
+  return Math.min(DEFAULT_MEMORY_LIMIT, Math.floor(available * 0.4));
+}

@@ -1,0 +1,71 @@
+/**
+ * inspect(): describes an image from its headers.
+ */
+import type { DiskImage, Warning } from "../../formats/disk-format.ts";
+import { FormatError } from "../../formats/errors.ts";
+import { errorText } from "../contract/outcome.ts";
+import { StreamCopier } from "../engine/copy-stream.ts";
+import { Slab } from "../engine/slab.ts";
+import { spillInto } from "../engine/spill-file.ts";
+import { driveParser } from "../io/drive-parser.ts";
+import type { Source } from "../sources/source.ts";
+import { orInterrupted } from "../system/or-interrupted.ts";
+import { Resources } from "../system/resources.ts";
+import type { Unwrapped } from "../unwrap/unwrap.ts";
+import { adoptSource, Call } from "./call.ts";
+import { IMAGE_RULES } from "./check-options.ts";
+import { unwrapImage } from "./open-image.ts";
+import type { ImageOptions, ImageSource, Inspection } from "./types.ts";
+
+/** Length of the first request: the headers and first tables of most formats. */
+const START_LENGTH = 256 * 1024;
+
+// The headers of a stream fit in a few slots, even a region table behind a megabyte of log.
+const SLOTS = 12;
+
+/**
+ * Describes an image. One that `convert` would refuse is no error: the result gives the reason.
+ * @throws SourceError, UsageError, Interrupted
+ */
+export async function inspect(source: ImageSource, options: ImageOptions = {}): Promise<Inspection> {
+  await using resources = new Resources();
+  const pending = adoptSource(source, resources);
+  const call = new Call(options, IMAGE_RULES, resources);
+  const opened = await call.open(pending, { firstLength: START_LENGTH });
+  return await orInterrupted(inspectSource(call, opened), call.signal);
+}
+
+async function inspectSource(call: Call, source: Source): Promise<Inspection> {
+  let unwrapped: Unwrapped | undefined;
+  try {
+    unwrapped = await unwrapImage(call, source);
+    return describe(source, unwrapped, await readHeaders(unwrapped), null, call.warnings);
+  } catch (error) {
+    if (!(error instanceof FormatError)) throw error;
+    return describe(source, unwrapped, undefined, { code: error.code, message: errorText(error) }, call.warnings);
+  }
+}
+
+async function readHeaders({ file, stream, format }: Unwrapped): Promise<DiskImage> {
+  if (file !== undefined) return await driveParser(format.open(file.size), file);
+  return await new StreamCopier(stream, new Slab(SLOTS), () => spillInto(undefined)).drive(format.open(undefined));
+}
+
+function describe(
+  source: Source,
+  unwrapped: Unwrapped | undefined,
+  image: DiskImage | undefined,
+  refused: Inspection["refused"],
+  connectionWarnings: readonly Warning[],
+): Inspection {
+  return {
+    source: source.name,
+    wrappers: unwrapped?.wrappers ?? [],
+    format: unwrapped?.format.name ?? null,
+    virtualSize: image?.virtualSize ?? null,
+    storedSize: source.size ?? null,
+    features: image?.features ?? [],
+    warnings: [...connectionWarnings, ...(source.warnings?.() ?? []), ...(image?.warnings ?? [])],
+    refused,
+  };
+}

@@ -1,0 +1,81 @@
+/**
+ * The extents of an image as the rows that `qemu-img map` prints.
+ */
+import fs from "node:fs";
+import type { DiskImage, Extent } from "../../formats/disk-format.ts";
+import { dataRanges } from "../io/data-ranges.ts";
+import { extentsAhead } from "../io/extents-ahead.ts";
+import type { RandomAccess } from "../io/random-access.ts";
+import type { ImageFile } from "../processor/state.ts";
+import type { MapRow } from "./types.ts";
+
+/** Formats without backing files: qemu-img calls their holes present. */
+const ALWAYS_PRESENT: readonly string[] = ["vdi", "vpc"];
+
+/** What stat counts space in, bytes. */
+const STAT_BLOCK = 512;
+
+/** Where a qcow2 header says how long a cluster is: a power of two, big-endian. */
+const QCOW2_CLUSTER_BITS = 20;
+
+/** Rows in virtual order, neighbours of one kind merged. Lazy: a map of a large disk is never held. */
+export async function* mapRows({ image, file }: ImageFile): AsyncGenerator<MapRow> {
+  const ranges = dataRanges(file);
+  const hostHoles = await showsHostHoles(image, file);
+  let last: MapRow | undefined;
+  for await (const extents of extentsAhead(image, file)) {
+    for (const extent of extents) {
+      const parts = hostHoles ? ranges.split(extent) : [extent];
+      for (const part of parts) {
+        const row = toRow(part, extent, image);
+        if (last !== undefined && continues(last, row)) {
+          last = { ...last, length: last.length + row.length };
+          continue;
+        }
+        if (last !== undefined) yield last;
+        last = row;
+      }
+    }
+  }
+  if (last !== undefined) yield last;
+}
+
+/** Whether qemu-img looks for the image file's own holes under the format's plain data. */
+async function showsHostHoles(image: DiskImage, file: RandomAccess): Promise<boolean> {
+  if (image.format === "raw") return true;
+  if (image.format === "qcow2") return await isMostlyUnwritten(file);
+  return (
+    (image.format === "vpc" || image.format === "vdi") && image.features.some((f) => f === "fixed" || f === "static")
+  );
+}
+
+/**
+ * A qcow2 with preallocated metadata: its file takes less space than its clusters would, by a tenth and by two clusters at
+ * least. qemu-img counts the clusters by their refcounts; here the file's length stands for them, and freed ones count too.
+ */
+async function isMostlyUnwritten(file: RandomAccess): Promise<boolean> {
+  if (file.spec.segments !== undefined) return true;
+  if (file.spec.fd === undefined) return false;
+  const allocated = fs.fstatSync(file.spec.fd).blocks * STAT_BLOCK;
+  const clusterBits = Buffer.alloc(4);
+  await file.readAt(clusterBits, QCOW2_CLUSTER_BITS);
+  return file.size >= Math.max((allocated * 10) / 9, allocated + 2 * 2 ** clusterBits.readUInt32BE());
+}
+
+function toRow(part: Extent, whole: Extent, image: DiskImage): MapRow {
+  const base = { start: part.offset, length: part.length, depth: 0 } as const;
+  if (part.kind === "data") {
+    const plain = part.stored.encoding === "plain";
+    return { ...base, present: true, zero: false, data: true, ...(plain ? { offset: part.stored.offset } : {}) };
+  }
+  const offset = part.hostOffset === undefined ? {} : { offset: part.hostOffset };
+  // A hole of the file under an allocated cluster still counts as data there; a raw disk's is just a hole.
+  const data = whole.kind === "data" && image.format !== "raw";
+  const present = part.kind === "zero" || ALWAYS_PRESENT.includes(image.format);
+  return { ...base, present, zero: true, data, ...offset };
+}
+
+function continues(a: MapRow, b: MapRow): boolean {
+  if (a.present !== b.present || a.zero !== b.zero || a.data !== b.data) return false;
+  return a.offset === undefined ? b.offset === undefined : b.offset === a.offset + a.length;
+}

@@ -1,0 +1,49 @@
+/**
+ * map() and openMap(): where the data of a disk lies.
+ */
+import { orInterrupted } from "../system/or-interrupted.ts";
+import { Resources } from "../system/resources.ts";
+import { adoptSource, Call } from "./call.ts";
+import { IMAGE_RULES } from "./check-options.ts";
+import { mapRows } from "./map-rows.ts";
+import { interruptible, openImage } from "./open-image.ts";
+import type { DiskMap, ImageOptions, ImageSource, OpenMap } from "./types.ts";
+
+/**
+ * Returns the allocation map, with the rows of `qemu-img map`.
+ * @throws FormatError, SourceError, UsageError, Interrupted
+ */
+export async function map(source: ImageSource, options: ImageOptions = {}): Promise<DiskMap> {
+  const { close, rows, ...image } = await openMap(source, options);
+  try {
+    return {
+      ...image,
+      rows: await orInterrupted(Array.fromAsync(rows), AbortSignal.any(options.signal ? [options.signal] : [])),
+    };
+  } finally {
+    await close();
+  }
+}
+
+/** Like `map`, in constant memory however fragmented the disk is. The caller closes the result. */
+export async function openMap(source: ImageSource, options: ImageOptions = {}): Promise<OpenMap> {
+  const resources = new Resources();
+  try {
+    const pending = adoptSource(source, resources);
+    const call = new Call(options, IMAGE_RULES, resources);
+    const opened = await orInterrupted(openImage(call, pending), call.signal);
+    // Rows must not be read from a closed descriptor.
+    resources.use({ close: () => call.cancel() });
+    return {
+      source: opened.name,
+      format: opened.image.format,
+      virtualSize: opened.virtualSize,
+      warnings: [...call.warnings, ...opened.warnings],
+      rows: interruptible(mapRows(opened), call.signal),
+      close: () => resources.close(),
+    };
+  } catch (error) {
+    await resources.close();
+    throw error;
+  }
+}

@@ -1,0 +1,182 @@
+/**
+ * Options and results of the public API. Sizes and offsets are in bytes. Consumers do not need Node.js's typings for them.
+ */
+import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
+import type { FormatErrorCode } from "../../formats/errors.ts";
+import type { Phase, PhaseRecord, Progress } from "../phases.ts";
+
+export type { Phase, PhaseRecord, Progress, Warning };
+
+/** A path or URL as on the command line, or a Node.js or web stream, which the call consumes and closes. */
+export type ImageSource = string | URL | AsyncIterable<Uint8Array>;
+
+/** Every property may be absent or undefined. */
+type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined };
+
+export type CommonOptions = Optional<{
+  /** Cancels the call, which cleans up and rejects with `Interrupted`. */
+  signal: AbortSignal;
+  /** Proxies, credentials and `DECANT_DECODERS`. Default: `process.env`. */
+  env: Readonly<Record<string, string | undefined>>;
+  /** The service behind an http(s) URL. Default: `http`. */
+  service: "http" | "s3" | "gcs" | "registry";
+  /** The region of an S3 bucket. */
+  region: string;
+  /** The architecture to take from a container image, such as `arm64`. */
+  architecture: string;
+  /** Files or directories of CA certificates to trust in addition to the system's. */
+  cacert: string | readonly string[];
+  /** Skips TLS certificate verification. */
+  insecure: boolean;
+  /** Extra HTTP headers, sent only to the named server. */
+  headers: Readonly<Record<string, string>> | readonly (readonly [name: string, value: string])[];
+  /** Default: `$NETRC`, else `~/.netrc`. */
+  netrcFile: string;
+  /** Download limit in bytes per second, over all connections of the call. */
+  limitRate: number;
+  /** Seconds without data before reconnecting. Default: 60. */
+  stallTimeout: number;
+}>;
+
+export type ImageOptions = CommonOptions &
+  Optional<{
+    /** Default: detected from the content. */
+    format: DiskFormat["name"];
+    /** The archive member that holds the disk. */
+    member: string;
+  }>;
+
+export type ConvertOptions = ImageOptions &
+  Optional<{
+    /** Grows the disk to this size: bytes, or a quantity such as `"10Gi"`. */
+    size: number | string;
+    /** Default: `off`. */
+    preallocate: "off" | "falloc" | "full";
+    /** Expected checksum of the source as stored, such as `"sha256:9f86…"`. */
+    checksum: string;
+    /** Reads the target back and compares it with the source. */
+    verify: boolean;
+    /** Computes the SHA-256 of the disk. */
+    digest: boolean;
+    /** Default: the usable cores, at most 8. */
+    threads: number;
+    /** Writes with O_DIRECT. */
+    direct: boolean;
+    /** Shares blocks with a local image on XFS and Btrfs. */
+    reflink: boolean;
+    /** Trusts that a target device already reads as zeros. */
+    assumeZero: boolean;
+    /** Treats warnings as errors. */
+    strict: boolean;
+    /** Replaces an existing file once the new one is complete. */
+    force: boolean;
+    /** Directory for the spill file of a badly ordered stream. Default: the target's. */
+    scratch: string;
+    /** Called at the start, every 100 ms, and after success. An exception from it rejects the call. */
+    onProgress: (progress: Progress) => void;
+  }>;
+
+export type CompareOptions = CommonOptions &
+  Optional<{
+    /** Different sizes are a difference even if the excess is zeros. */
+    strict: boolean;
+  }>;
+
+export interface ConvertResult {
+  /** Without credentials or query string. */
+  readonly source: string;
+  readonly target: string;
+  /** Compression and archive layers, outermost first. */
+  readonly wrappers: readonly string[];
+  readonly format: string;
+  /** Size of the disk in the image, before growing. */
+  readonly virtualSize: number;
+  readonly bytesRead: number;
+  readonly bytesWritten: number;
+  /** The part of `bytesWritten` that was reflinked; absent if none was. */
+  readonly bytesShared?: number;
+  readonly bytesZeroed: number;
+  /** Bytes that went through a spill file. */
+  readonly spilledBytes: number;
+  /** How often a broken or stalled connection was resumed. */
+  readonly resumes: number;
+  readonly seconds: number;
+  readonly phases: readonly PhaseRecord[];
+  readonly stages: Stages;
+  readonly warnings: readonly Warning[];
+  /** SHA-256 of the disk in hex, with the `digest` option. */
+  readonly digest?: string;
+}
+
+/** Milliseconds; what several threads spend at once is summed. In the order of the bytes. */
+export interface Stages {
+  /** There was nothing to do, for bytes were still on their way over the network or through a pipe. */
+  readonly sourceWaitMs: number;
+  /** Local files. */
+  readonly readMs: number;
+  /** Of wrappers: gzip, xz, tar. */
+  readonly unwrapMs: number;
+  /** Clusters, grains. */
+  readonly decodeMs: number;
+  readonly zeroSearchMs: number;
+  readonly writeMs: number;
+  /** At the end, until all is safely on the disk. */
+  readonly flushMs: number;
+}
+
+/** Unknown values are null. */
+export interface Inspection {
+  readonly source: string;
+  readonly wrappers: readonly string[];
+  readonly format: string | null;
+  readonly virtualSize: number | null;
+  /** Length of the source as it is stored. */
+  readonly storedSize: number | null;
+  readonly features: readonly string[];
+  readonly warnings: readonly Warning[];
+  /** Why `convert` would refuse the image, judging by its headers. */
+  readonly refused: { readonly code: FormatErrorCode; readonly message: string } | null;
+}
+
+/** A row of the map, in qemu-img's words. Bytes. */
+export interface MapRow {
+  readonly start: number;
+  readonly length: number;
+  /** 0: decant reads no backing chains. */
+  readonly depth: 0;
+  /** Allocated in the image. */
+  readonly present: boolean;
+  /** Reads as zeros. */
+  readonly zero: boolean;
+  /** Takes space in the image file. */
+  readonly data: boolean;
+  /** Where the bytes lie in the image file, if they lie there as they are. */
+  readonly offset?: number;
+}
+
+interface MappedImage {
+  readonly source: string;
+  readonly format: string;
+  readonly virtualSize: number;
+  readonly warnings: readonly Warning[];
+}
+
+export interface DiskMap extends MappedImage {
+  /** Ascending and contiguous. */
+  readonly rows: readonly MapRow[];
+}
+
+export interface OpenMap extends MappedImage {
+  /** Read on demand, once. */
+  readonly rows: AsyncIterable<MapRow>;
+  /** Releases the source. */
+  readonly close: () => Promise<void>;
+}
+
+export interface Comparison {
+  readonly equal: boolean;
+  /** Offset of the first differing byte; null if equal, or if `strict` found different sizes. */
+  readonly firstDifference: number | null;
+  readonly sizes: readonly [number, number];
+  readonly warnings: readonly Warning[];
+}

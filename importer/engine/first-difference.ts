@@ -1,0 +1,62 @@
+/**
+ * Compares two disks piece by piece.
+ */
+import { isZero } from "../io/zero-search.ts";
+import type { DiskPiece } from "./disk-reader.ts";
+
+/** Offset of the first byte that differs; a disk that ends counts on as zeros. */
+export async function firstDifference(
+  a: AsyncIterable<DiskPiece>,
+  b: AsyncIterable<DiskPiece>,
+): Promise<number | undefined> {
+  const left = new PieceCursor(a);
+  const right = new PieceCursor(b);
+  let offset = 0;
+  for (;;) {
+    const length = Math.min(await left.available(), await right.available());
+    if (length === Infinity) return undefined;
+    const at = differenceIn(left.take(length), right.take(length), length);
+    if (at !== undefined) return offset + at;
+    offset += length;
+  }
+}
+
+function differenceIn(a: Uint8Array | undefined, b: Uint8Array | undefined, length: number): number | undefined {
+  if (a === undefined && b === undefined) return undefined;
+  if (a === undefined || b === undefined) {
+    const data = a ?? b ?? new Uint8Array(0);
+    return isZero(data) ? undefined : data.findIndex((byte) => byte !== 0);
+  }
+  if (Buffer.compare(a, b) === 0) return undefined;
+  for (let i = 0; i < length; i++) if (a[i] !== b[i]) return i;
+  return undefined;
+}
+
+/** Pieces taken in whatever lengths the other side has. After the end: zeros without end. */
+class PieceCursor {
+  readonly #pieces: AsyncIterator<DiskPiece>;
+  #piece: DiskPiece | undefined;
+  #used = 0;
+  #hasEnded = false;
+
+  constructor(pieces: AsyncIterable<DiskPiece>) {
+    this.#pieces = pieces[Symbol.asyncIterator]();
+  }
+
+  /** Bytes of the piece that are left; Infinity after the end. Its memory is the iterator's until this is asked again. */
+  async available(): Promise<number> {
+    while (!this.#hasEnded && (this.#piece === undefined || this.#used === this.#piece.length)) {
+      const step = await this.#pieces.next();
+      this.#hasEnded = step.done === true;
+      this.#piece = step.done === true ? undefined : step.value;
+      this.#used = 0;
+    }
+    return this.#piece === undefined ? Infinity : this.#piece.length - this.#used;
+  }
+
+  take(length: number): Uint8Array | undefined {
+    const bytes = this.#piece?.bytes?.subarray(this.#used, this.#used + length);
+    this.#used += length;
+    return bytes;
+  }
+}

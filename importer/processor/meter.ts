@@ -1,0 +1,81 @@
+/**
+ * Live measurements of a run. Steps attach their counters; progress displays and the report sample them.
+ */
+import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { DiskOutlet } from "../engine/disk-outlet.ts";
+import type { JobPool } from "../engine/job-pool.ts";
+import { CountedStream } from "../io/counted-stream.ts";
+import type { RandomAccess } from "../io/random-access.ts";
+import type { Phase, Progress } from "../phases.ts";
+import type { Source } from "../sources/source.ts";
+
+export class Meter {
+  readonly #source: Source;
+  #counted: CountedStream | undefined;
+  #remote: RandomAccess | undefined;
+  #image: { readonly timed: CountedStream; readonly waitedBeforeMs: number } | undefined;
+  #disk: { readonly pool: JobPool; dataBytes: number } | undefined;
+
+  constructor(source: Source) {
+    this.#source = source;
+  }
+
+  /** Counts the source's bytes as they are stored. */
+  countSource(stream: ByteStream): ByteStream {
+    return (this.#counted = new CountedStream(stream));
+  }
+
+  /** Times the unwrapped bytes: what they take beyond the source's own is the cost of the wrappers. */
+  timeImage(stream: ByteStream): ByteStream {
+    this.#image = { timed: new CountedStream(stream), waitedBeforeMs: this.sourceWaitMs };
+    return this.#image.timed;
+  }
+
+  watchRanges(remote: RandomAccess | undefined): void {
+    this.#remote = remote;
+  }
+
+  /** From now on progress counts bytes of the disk, less the holes that go through the returned outlet. */
+  countDisk(outlet: DiskOutlet, virtualSize: number): DiskOutlet {
+    const disk = (this.#disk = { pool: outlet.pool, dataBytes: virtualSize });
+    return {
+      ...outlet,
+      zero(offset, length) {
+        disk.dataBytes -= length;
+        outlet.zero(offset, length);
+      },
+    };
+  }
+
+  progress(phase: Phase): Progress {
+    if (this.#disk === undefined) {
+      return { phase, done: this.streamedBytes ?? 0, total: this.#source.transferred?.().total ?? this.#source.size };
+    }
+    const { bytesWritten, bytesZeroed } = this.#disk.pool.totals();
+    const total = Math.max(0, this.#disk.dataBytes);
+    return { phase, done: Math.min(total, bytesWritten + bytesZeroed), total };
+  }
+
+  get readsRanges(): boolean {
+    return this.#remote !== undefined;
+  }
+
+  /** Undefined if the source is not read as a stream. */
+  get streamedBytes(): number | undefined {
+    return this.#source.transferred?.().bytes ?? this.#counted?.bytes;
+  }
+
+  /** In the main thread. */
+  get resumes(): number {
+    return (this.#source.resumes?.() ?? 0) + (this.#remote?.retries ?? 0);
+  }
+
+  get sourceWaitMs(): number {
+    return this.#source.transferred?.().waitedMs ?? this.#counted?.waitedMs ?? 0;
+  }
+
+  get unwrapMs(): number {
+    if (this.#image === undefined) return 0;
+    return Math.max(0, this.#image.timed.waitedMs - (this.sourceWaitMs - this.#image.waitedBeforeMs));
+  }
+}

@@ -1,0 +1,70 @@
+/**
+ * The report of a finished run.
+ */
+import type { Warning } from "../../formats/disk-format.ts";
+import type { Totals } from "../engine/counters.ts";
+import type { PhaseRecord } from "../phases.ts";
+import type { RunOptions } from "./run-options.ts";
+import type { Context } from "./state.ts";
+
+/** What a run did. Sizes in bytes. */
+export interface Report {
+  readonly wrappers: readonly string[];
+  /** The image's; `tar` where an archive was unpacked. */
+  readonly format: string;
+  /** Of an archive the contents of its files. */
+  readonly virtualSize: number;
+  /** Bytes taken from the source. */
+  readonly bytesRead: number;
+  readonly bytesWritten: number;
+  /** Bytes of the disk that read as zeros and were not written. */
+  readonly bytesZeroed: number;
+  /** Bytes that had to wait in a spill file. */
+  readonly spilledBytes: number;
+  /** How often the source was continued after a cut. */
+  readonly resumes: number;
+  readonly warnings: readonly Warning[];
+  readonly phases: readonly PhaseRecord[];
+  /** Where the time went, summed over threads. */
+  readonly totals: Totals;
+  readonly waitedForSourceMs: number;
+  /** Taking off wrappers, where a stream passes. */
+  readonly unwrapMs: number;
+  /** At the end, until all is safely in its place. */
+  readonly flushMs: number;
+  readonly digest: string | undefined;
+}
+
+/** The part of the report that the Complete step produces. */
+export type Completion = Pick<
+  Report,
+  "wrappers" | "format" | "virtualSize" | "bytesWritten" | "spilledBytes" | "warnings" | "totals" | "flushMs" | "digest"
+>;
+
+export function reportOf(
+  { source, target, options, meter }: Context,
+  completion: Completion,
+  phases: readonly PhaseRecord[],
+): Report {
+  const { totals, virtualSize, bytesWritten, warnings } = completion;
+  const targetNotes = [...target.notes, ...reflinkNotes(options, totals)];
+  return {
+    ...completion,
+    bytesRead: meter.streamedBytes ?? totals.bytesRead,
+    bytesZeroed: Math.max(0, virtualSize - bytesWritten),
+    resumes: meter.resumes + totals.retries,
+    warnings: [
+      ...(source.warnings?.() ?? []),
+      ...warnings,
+      ...targetNotes.map((message) => ({ code: "TARGET_NOTE", message })),
+    ],
+    phases,
+    waitedForSourceMs: meter.sourceWaitMs,
+    unwrapMs: meter.unwrapMs,
+  };
+}
+
+function reflinkNotes({ reflink }: RunOptions, { bytesWritten, bytesShared }: Totals): string[] {
+  if (reflink !== true || bytesShared > 0 || bytesWritten === 0) return [];
+  return ["no block is shared: that takes an uncompressed image with aligned data, on the disk's own XFS or Btrfs"];
+}

@@ -1,0 +1,52 @@
+/**
+ * Prepares the target and starts the engine, once the image is known and before anything is written.
+ */
+import { GIB, MIB } from "../../formats/bytes.ts";
+import { TAIL_LENGTH } from "../../formats/disk-format.ts";
+import { diskOutlet } from "../engine/disk-outlet.ts";
+import { openJobPool } from "../engine/open-job-pool.ts";
+import { ZeroRanges } from "../engine/zero-ranges.ts";
+import { throwIfInterrupted } from "../system/or-interrupted.ts";
+import { EarlyFlush } from "../targets/early-flush.ts";
+import type { Context, Input, Output, StateOf } from "./state.ts";
+
+/** Smaller image files are converted on the main thread: starting workers takes 50 ms. */
+const SMALL_IMAGE = 8 * MIB;
+
+/** Smaller local files stay on the main thread until something needs decoding: 5 % slower, for a third less CPU. */
+const SMALL_PLAIN_IMAGE = GIB;
+
+export async function startOutput(context: Context, state: StateOf<"stream" | "random-access">): Promise<Output> {
+  const { target, options, signal, activities } = context;
+  const { virtualSize } = state.input.image;
+  if (virtualSize === undefined) checkMinimumSize(context, state.input);
+  target.begin(virtualSize === undefined ? undefined : options.finalSize(virtualSize));
+  const earlyFlush = target.writer && new EarlyFlush(target.writer, context.fail);
+  // Its errors reach the run through `fail`, and an interrupt must not wait for a slow flush.
+  activities.use({ close: () => void earlyFlush?.close().catch(() => undefined) });
+  const zeros = new ZeroRanges(target, signal);
+  // A scan does not report holes, so a device is zeroed first. Raw streams have neither holes nor a known size.
+  const zeroesFirst = state.outcome === "stream" && virtualSize !== undefined && !target.startsZeroed;
+  if (zeroesFirst) await zeros.zeroFirst(virtualSize);
+  throwIfInterrupted(signal);
+  const file = state.outcome === "random-access" ? state.file : undefined;
+  const pool = openJobPool(
+    {
+      read: file?.spec,
+      slab: state.outcome === "stream" ? state.copier.slab : undefined,
+      writer: target.writer,
+      startsZeroed: target.startsZeroed || zeroesFirst,
+      reflink: options.reflink === true,
+      decoders: options.decoders,
+    },
+    file !== undefined && file.size < SMALL_IMAGE ? 1 : options.threads,
+    file !== undefined && file.spec.remote === undefined && file.size < SMALL_PLAIN_IMAGE,
+  );
+  return { outlet: diskOutlet(target, activities.use(pool), zeros), zeros, earlyFlush };
+}
+
+/** An unwrapped raw stream is as long as the server says, less a possible VHD footer. */
+function checkMinimumSize({ source, options }: Context, { unwrapped }: Input): void {
+  if (unwrapped.wrappers.length > 0 || source.size === undefined) return;
+  options.checkRoom?.(Math.max(0, source.size - TAIL_LENGTH));
+}

@@ -1,0 +1,86 @@
+/**
+ * The states of the phase machine. A step returns its outcome together with exactly what the next phase needs.
+ */
+import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { DiskImage } from "../../formats/disk-format.ts";
+import { StreamCopier } from "../engine/copy-stream.ts";
+import type { DiskOutlet } from "../engine/disk-outlet.ts";
+import { ZeroRanges } from "../engine/zero-ranges.ts";
+import { ChecksummedStream } from "../io/checksum.ts";
+import type { RandomAccess } from "../io/random-access.ts";
+import type { Outcome, Phase, transitions } from "../phases.ts";
+import type { Source } from "../sources/source.ts";
+import { Resources } from "../system/resources.ts";
+import { EarlyFlush } from "../targets/early-flush.ts";
+import type { Target } from "../targets/target.ts";
+import type { Unpacked } from "../unpack/unpack-archive.ts";
+import type { Unwrapped } from "../unwrap/unwrap.ts";
+import { Meter } from "./meter.ts";
+import type { RunOptions } from "./run-options.ts";
+
+/** What is fixed for a whole run. */
+export interface Context {
+  readonly options: RunOptions;
+  readonly source: Source;
+  readonly target: Target;
+  readonly signal: AbortSignal;
+  readonly meter: Meter;
+  /** Threads, timers and requests. Stopped first, before the target is aborted. */
+  readonly activities: Resources;
+  /** What a step may still be reading from. Closed last. */
+  readonly inputs: Resources;
+  /** Fails the run from outside a step. */
+  readonly fail: (error: Error) => void;
+}
+
+export interface Input {
+  readonly unwrapped: Unwrapped;
+  /** Undefined without a checksum. */
+  readonly checksummed: ChecksummedStream | undefined;
+}
+
+export interface ImageFile {
+  readonly image: DiskImage;
+  readonly file: RandomAccess;
+}
+
+export interface ImageInput extends Input {
+  readonly image: DiskImage;
+  /** Undefined unless verification, or a digest without a target, reads the image again. */
+  readonly secondReading: ImageFile | undefined;
+}
+
+/** The running engine in front of the target. */
+export interface Output {
+  readonly outlet: DiskOutlet;
+  readonly zeros: ZeroRanges;
+  readonly earlyFlush: EarlyFlush | undefined;
+}
+
+/** All guest data is on the target. */
+interface Written {
+  readonly input: ImageInput;
+  readonly output: Output;
+  readonly virtualSize: number;
+  readonly spilledBytes: number;
+}
+
+export type State =
+  | { readonly outcome: "stream"; readonly input: ImageInput; readonly copier: StreamCopier }
+  | { readonly outcome: "random-access"; readonly input: ImageInput; readonly file: RandomAccess }
+  | { readonly outcome: "archive"; readonly input: Input; readonly stream: ByteStream; readonly folder: string }
+  | { readonly outcome: "spilled"; readonly input: ImageInput; readonly output: Output; readonly copier: StreamCopier }
+  | ({ readonly outcome: "on-target" } & Written)
+  | ({ readonly outcome: "converted" } & Written)
+  | ({ readonly outcome: "resized"; readonly finalSize: number } & Written)
+  | { readonly outcome: "unpacked"; readonly input: Input; readonly unpacked: Unpacked };
+
+export type StateOf<O> = Extract<State, { readonly outcome: O }>;
+
+/** The states that the transition table lets phase P produce. */
+export type After<P extends Phase> = StateOf<Outcome<P>>;
+
+/** The states that the transition table leads into phase P. */
+export type Before<P extends Phase> = StateOf<{ [From in Phase]: OutcomesTo<(typeof transitions)[From], P> }[Phase]>;
+
+type OutcomesTo<Row, P> = { [O in keyof Row]: Row[O] extends P ? O : never }[keyof Row];

@@ -1,0 +1,45 @@
+/**
+ * Credentials of S3, GCS and registries as plain data, from which each thread builds an Authorizer that renews them.
+ */
+import type { AgentSettings } from "../http/agents.ts";
+import type { Authorizer } from "../http/authorization.ts";
+import type { GoogleToken } from "./gcs/google-token.ts";
+import type { RegistryAccess } from "./oci/token-auth.ts";
+import type { AwsSigning } from "./s3/aws-authorizer.ts";
+
+/** Holds secrets. */
+export type ServiceCredentials =
+  | ({ readonly kind: "aws" } & AwsSigning)
+  | ({ readonly kind: "google" } & GoogleToken)
+  | ({ readonly kind: "registry" } & RegistryAccess);
+
+/**
+ * The service's library is loaded with the first request.
+ * @param network used to renew the credentials
+ * @param now     milliseconds since the epoch
+ */
+export function serviceAuthorizer(
+  credentials: ServiceCredentials,
+  network: AgentSettings,
+  now: () => number = Date.now,
+): Authorizer {
+  let loading: Promise<Authorizer> | undefined;
+  const loaded = (): Promise<Authorizer> => (loading ??= load(credentials, network, now));
+  return {
+    headers: async (request) => await (await loaded()).headers(request),
+    refused: async (challenge) => (await (await loaded()).refused?.(challenge)) ?? false,
+  };
+}
+
+async function load(credentials: ServiceCredentials, network: AgentSettings, now: () => number): Promise<Authorizer> {
+  if (credentials.kind === "aws") {
+    const { AwsAuthorizer } = await import("./s3/aws-authorizer.ts");
+    return new AwsAuthorizer(credentials, network, now);
+  }
+  if (credentials.kind === "google") {
+    const { GoogleAuthorizer } = await import("./gcs/google-token.ts");
+    return new GoogleAuthorizer(credentials, network, now);
+  }
+  const { TokenAuth } = await import("./oci/token-auth.ts");
+  return new TokenAuth(credentials, network);
+}
