@@ -42,7 +42,7 @@ RUN npm run -s build && \
     node -e 'for (const [folder, { dev }] of Object.entries(require("./package-lock.json").packages)) \
       if (dev) fs.rmSync(folder, { recursive: true, force: true });' && \
     find node_modules -type f -regex '.*\.\(map\|d\.[cm]?ts\)' -delete && \
-    rm -rf bin/*.ts cmd controller formats importer companions tsconfig.json package-lock.json node_modules/.bin node_modules/.cache && \
+    rm -rf bin/*.ts cmd controller formats importer companions dist/types tsconfig*.json package-lock.json node_modules/.bin node_modules/.cache && \
     cd node_modules/node-linux-* && rm -rf include share && \
     if [ "$(node -p 'process.versions.node.split(".")[0]')" = 24 ]; then ln -sf "$(command -v node)" bin/node; fi && \
     chmod -R a+rX /usr/lib/decant

@@ -1,15 +1,14 @@
 /**
- * Builds dist/ from the sources: a file for each program and each thread, and what they share. `npm run build`; `npm ci` does
- * it, and so does the image.
+ * Builds dist/: the programs, their threads, the library and its declarations. `npm ci` and `npm pack` run it.
  *
- * Node.js takes about a millisecond for each file that it loads, and `decant convert` consists of 190. An empty qcow2, CPU
- * time of ten runs each on a busy machine: 0.27 to 0.38 s from the sources (their compile cache filled), 0.17 to 0.25 s
- * bundled.
+ * The code is bundled because Node.js takes about a millisecond for each file that it loads.
  */
+import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
+import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
-import type { Plugin } from "esbuild";
+import type { BuildOptions, Plugin } from "esbuild";
 import { usedExports } from "./used-exports.ts";
 
 const HOME = path.dirname(import.meta.dirname);
@@ -37,6 +36,10 @@ const dist = path.join(HOME, "dist");
 try {
   await bundle(PROGRAMS);
   await bundle(THREADS);
+  // Older versions must be able to parse all of the library, or they would never reach the check.
+  await bundle(["bin/check-node-version.ts"], { target: "node18" });
+  await bundle(["importer/index.ts"], { target: "node18", banner: { js: 'import "./check-node-version.js";' } });
+  emitDeclarations();
   fs.rmSync(dist, { recursive: true, force: true });
   fs.renameSync(made, dist);
 } finally {
@@ -44,7 +47,7 @@ try {
 }
 
 /** Split: in one file, what is imported late would be loaded at once, node:http for instance, which takes 200 ms of CPU. */
-async function bundle(entryPoints: string[]): Promise<void> {
+async function bundle(entryPoints: string[], overrides: BuildOptions = {}): Promise<void> {
   await build({
     absWorkingDir: HOME,
     entryPoints,
@@ -57,7 +60,14 @@ async function bundle(entryPoints: string[]): Promise<void> {
     target: "node24",
     plugins: [usedExports, others],
     logLevel: "warning",
+    ...overrides,
   });
+}
+
+function emitDeclarations(): void {
+  const tsc = fileURLToPath(new URL("bin/tsc", import.meta.resolve("typescript/package.json")));
+  const args = [tsc, "--project", "tsconfig.build.json", "--outDir", path.join(made, "types")];
+  execFileSync(process.execPath, args, { cwd: HOME, stdio: "inherit" });
 }
 
 /** Not a package's, wherever npm has put that. */

@@ -7,6 +7,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import type { Extent } from "../../formats/disk-format.ts";
+import { noise } from "./noise.ts";
 
 /** Runs `use` with the name of a folder that is removed afterwards. */
 export function inTemporaryFolder<T>(use: (folder: string) => T): T {
@@ -26,6 +27,15 @@ export function imageOf(disk: Uint8Array, format: string, options: readonly stri
     execFileSync("qemu-img", args, { cwd: folder });
     return readFileSync(path.join(folder, "image"));
   });
+}
+
+/** A compressed qcow2 that is large enough for worker threads to start. */
+export function threadedImage(): { image: Buffer; disk: Buffer } {
+  const disk = Buffer.concat([
+    Buffer.from(noise(0, 9 << 20).toString("base64")).fill(0, 0, 4096),
+    Buffer.alloc(4 << 20),
+  ]);
+  return { image: imageOf(disk, "qcow2", ["-c"]), disk };
 }
 
 /** What qemu-img reads from `image`. */
