@@ -36,8 +36,23 @@ const LINES: readonly (readonly [file: string, line: string, rule: string | unde
   ["controller/formats.ts", 'import { raw } from "../formats/raw.ts";', IMPORT_RULE],
   ["controller/engine.ts", 'import { run } from "../importer/processor/run-options.ts";', IMPORT_RULE],
   ["controller/contract.ts", 'import { outcomeOf } from "../importer/contract/outcome.ts";', undefined],
+  ["importer/errors.ts", 'import { a } from "./io/a.ts";', IMPORT_RULE],
+  ["importer/system/up.ts", 'import { a } from "../io/a.ts";', IMPORT_RULE],
+  ["importer/io/up.ts", 'import type { A } from "../http/a.ts";', IMPORT_RULE],
+  ["importer/io/down.ts", 'import { a } from "../system/a.ts";', undefined],
+  ["importer/http/service.ts", 'await import("../sources/s3/s3.ts");', IMPORT_RULE],
+  ["importer/sources/s3/up.ts", 'import { a } from "../../engine/a.ts";', IMPORT_RULE],
+  ["importer/engine/up.ts", 'import { a } from "../processor/a.ts";', IMPORT_RULE],
+  ["importer/api/sibling.ts", 'import { a } from "../worker/a.ts";', IMPORT_RULE],
+  ["importer/api/print.ts", 'console.log("a");', "eslint(no-console)"],
+  ["importer/io/hen.ts", 'import type { Egg } from "./egg.ts"; export type Hen = Egg[];', "import(no-cycle)"],
+  ["importer/io/egg.ts", 'import type { Hen } from "./hen.ts"; export type Egg = Hen[];', "import(no-cycle)"],
+  ["controller/plan/worker/impure.ts", 'import { a } from "../../kube/a.ts";', IMPORT_RULE],
+  ["controller/kube/up.ts", 'import { a } from "../plan/a.ts";', IMPORT_RULE],
+  ["controller/reconcile/down.ts", 'import { a } from "../plan/a.ts";', undefined],
+  ["cmd/convert.ts", 'import { a } from "../importer/engine/a.ts";', IMPORT_RULE],
   ["cmd/native.ts", 'import koffi from "koffi";', IMPORT_RULE],
-  ["cmd/tests.ts", 'import { answer } from "./support/parse.ts";', IMPORT_RULE],
+  ["cmd/tests.ts", 'import { answer } from "../test/support/parse.ts";', IMPORT_RULE],
   ["cmd/camelCase.ts", "export const a = 1;", "unicorn(filename-case)"],
   ["cmd/default.ts", "export default 1;", "import(no-default-export)"],
   ["cmd/promise.ts", "export function f(p: Promise<void>): void { p; }", "typescript(no-floating-promises)"],
@@ -48,7 +63,7 @@ describe("lint rules", () => {
   let report = "";
   before(() => {
     folder = mkdtempSync(path.join(os.tmpdir(), "decant-lint-"));
-    for (const name of [".oxlintrc.json", "tsconfig.json"])
+    for (const name of ["oxlint.config.ts", "package.json", "tsconfig.json"])
       copyFileSync(path.join(ROOT, name), path.join(folder, name));
     symlinkSync(path.join(ROOT, "node_modules"), path.join(folder, "node_modules"));
     for (const [file, line] of LINES) {

@@ -2,8 +2,7 @@
  * The kinds of objects that the controller speaks of to the API server: where each has its address, and its type here.
  */
 import type { Cdi, CdiConfig, DataImportCron, DataVolume, StorageProfile, VolumeImportSource } from "./cdi.ts";
-import type { Claim, CsiDriver, KubeObject, Pod, StorageClass, Volume } from "./kube.ts";
-import type { SnapshotClass } from "../plan/storage-profile/plan-profile.ts";
+import type { Claim, CsiDriver, KubeObject, Pod, SnapshotClass, StorageClass, Volume } from "./kube.ts";
 import { API_VERSION } from "./names.ts";
 
 /** Kinds of which the controller keeps every object in memory. */

@@ -215,3 +215,10 @@ export interface Pod extends KubeObject {
     readonly initContainerStatuses?: readonly ContainerStatus[];
   };
 }
+
+/** `snapshot.storage.k8s.io/v1`. */
+export interface SnapshotClass extends KubeObject {
+  readonly kind: "VolumeSnapshotClass";
+  readonly driver: string;
+  readonly parameters?: StringMap;
+}

@@ -11,7 +11,7 @@ import { openReadable } from "../sources/readable.ts";
 import { openSource, sourceTypeOf } from "../sources/registry.ts";
 import type { Source } from "../sources/source.ts";
 import { orInterrupted, throwIfInterrupted } from "../system/or-interrupted.ts";
-import { Resources } from "../system/resources.ts";
+import type { Resources } from "../system/resources.ts";
 import type { Rules } from "./check-options.ts";
 import { checkOptions } from "./check-options.ts";
 import { httpOptionsOf, netrcCredentials } from "./connection.ts";

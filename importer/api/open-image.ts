@@ -15,7 +15,7 @@ import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 import { throwIfInterrupted } from "../system/or-interrupted.ts";
 import type { Unwrapped } from "../unwrap/unwrap.ts";
 import type { PendingSource } from "./call.ts";
-import { Call } from "./call.ts";
+import type { Call } from "./call.ts";
 
 export interface OpenedImage extends ImageFile {
   readonly name: string;

@@ -3,19 +3,19 @@
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { DiskImage } from "../../formats/disk-format.ts";
-import { StreamCopier } from "../engine/copy-stream.ts";
+import type { StreamCopier } from "../engine/copy-stream.ts";
 import type { DiskOutlet } from "../engine/disk-outlet.ts";
-import { ZeroRanges } from "../engine/zero-ranges.ts";
-import { ChecksummedStream } from "../io/checksum.ts";
+import type { ZeroRanges } from "../engine/zero-ranges.ts";
+import type { ChecksummedStream } from "../io/checksum.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { Outcome, Phase, transitions } from "../phases.ts";
 import type { Source } from "../sources/source.ts";
-import { Resources } from "../system/resources.ts";
-import { EarlyFlush } from "../targets/early-flush.ts";
+import type { Resources } from "../system/resources.ts";
+import type { EarlyFlush } from "../targets/early-flush.ts";
 import type { Target } from "../targets/target.ts";
 import type { Unpacked } from "../unpack/unpack-archive.ts";
 import type { Unwrapped } from "../unwrap/unwrap.ts";
-import { Meter } from "./meter.ts";
+import type { Meter } from "./meter.ts";
 import type { RunOptions } from "./run-options.ts";
 
 /** What is fixed for a whole run. */

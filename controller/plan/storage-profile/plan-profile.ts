@@ -3,7 +3,7 @@
  * is what a person knows better; its status is computed here, and alone is read.
  */
 import type { ClaimPropertySet, CloneStrategy, StorageProfile } from "../../api/cdi.ts";
-import type { AccessMode, KubeObject, StorageClass, StringMap, Volume } from "../../api/kube.ts";
+import type { AccessMode, SnapshotClass, StorageClass, StringMap, Volume } from "../../api/kube.ts";
 import { onlyChanges } from "../../api/merge-patch.ts";
 import { ANNOTATIONS, API_VERSION, APP, GROUP, LABELS, NO_PROVISIONER } from "../../api/names.ts";
 import { keyOf } from "../../api/action.ts";
@@ -15,13 +15,6 @@ import { capabilitiesOf } from "./capabilities.ts";
 import type { Capabilities } from "./capabilities.ts";
 import { provisionerKey, UNKNOWN_KEY } from "./provisioner-key.ts";
 import { replacingPatch } from "../replacing-patch.ts";
-
-/** `snapshot.storage.k8s.io/v1`. */
-export interface SnapshotClass extends KubeObject {
-  readonly kind: "VolumeSnapshotClass";
-  readonly driver: string;
-  readonly parameters?: StringMap;
-}
 
 export interface ObservedProfile {
   readonly now: Date;

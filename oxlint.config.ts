@@ -1,0 +1,156 @@
+/**
+ * Lint rules, among them the layering. test/lint-rules.test.ts breaks each kind of rule once.
+ */
+import { defineConfig } from "oxlint";
+import type { OxlintOverride } from "oxlint";
+
+interface Ban {
+  readonly regex?: string;
+  readonly group?: string[];
+  readonly message: string;
+}
+
+/** Lowest first. A layer imports only from earlier rows; layers in one row are independent of each other. */
+const IMPORTER_LAYERS = [
+  ["errors.ts", "phases.ts"],
+  ["system"],
+  ["io"],
+  ["contract", "unwrap", "http", "targets"],
+  ["sources", "unpack"],
+  ["engine"],
+  ["processor"],
+  ["api", "worker"],
+  ["index.ts"],
+];
+const CONTROLLER_LAYERS = [["api"], ["kube", "plan"], ["reconcile"], ["crds"], ["run.ts"]];
+
+const NATIVE: Ban = {
+  group: ["koffi", "@ronomon/*"],
+  message: "Native calls belong in importer/system and formats/codecs/system.",
+};
+const TERMINAL: Ban = { group: ["commander", "cli-progress"], message: "The command line belongs in cmd/." };
+const KUBERNETES: Ban = {
+  group: ["@kubernetes/*"],
+  message: "Only controller/kube/cluster.ts loads the Kubernetes client.",
+};
+
+const FORMATS: Ban[] = [
+  TERMINAL,
+  KUBERNETES,
+  folders("cmd|controller|importer|images|test|bench", "formats/ imports no other layer."),
+  { group: ["node:*", "!node:zlib", "!node:buffer", "!node:module"], message: "Parsers do no I/O: they yield a Need." },
+];
+const IMPORTER: Ban[] = [
+  TERMINAL,
+  KUBERNETES,
+  folders("cmd|controller|images|test|bench", "importer/ imports only formats/."),
+  { regex: "formats/(?:vdi\\.ts|(?:qcow2|vmdk|vpc|vhdx|vdi)/)", message: "Get disk formats from formats/registry.ts." },
+];
+const CONTROLLER: Ban[] = [
+  NATIVE,
+  TERMINAL,
+  KUBERNETES,
+  folders("cmd|formats|images|test|bench", "controller/ imports only importer/contract."),
+  { group: ["**/importer/**", "!**/importer/contract/*"], message: "controller/ imports only importer/contract." },
+];
+const CMD: Ban[] = [NATIVE, KUBERNETES, folders("images|test", "Commands do not import tests.")];
+
+function folders(names: string, message: string): Ban {
+  return { regex: `^(\\.\\./)+(${names})/`, message };
+}
+
+/** A later override replaces an earlier one's list, so each must be complete. */
+function restrict(files: string, patterns: Ban[]): OxlintOverride {
+  return { files: [files], rules: { "eslint/no-restricted-imports": ["error", { patterns }] } };
+}
+
+function layers(top: string, rows: string[][], bans: (layer: string) => Ban[]): OxlintOverride[] {
+  return rows.flatMap((row, level) =>
+    row.map((layer) => {
+      const isFile = layer.endsWith(".ts");
+      const forbidden = rows
+        .slice(level)
+        .flat()
+        .filter((other) => other !== layer);
+      const regex = `^${isFile ? "\\./" : `(\\.\\./)+(${top}/)?`}(${forbidden.join("|")})(/|$)`;
+      const message = `${top}/${layer} imports only lower layers: see ARCHITECTURE.md.`;
+      return restrict(`${top}/${layer}${isFile ? "" : "/**"}`, [...bans(layer), { regex, message }]);
+    }),
+  );
+}
+
+export default defineConfig({
+  plugins: ["typescript", "unicorn", "oxc", "import", "promise", "node"],
+  categories: { correctness: "error", suspicious: "error" },
+  options: { typeAware: true, denyWarnings: true, reportUnusedDisableDirectives: "error" },
+  env: { node: true, es2024: true },
+  ignorePatterns: ["dist", "node_modules", "test/golden"],
+  rules: {
+    "typescript/no-floating-promises": [
+      "error",
+      {
+        // node:test waits for them itself.
+        allowForKnownSafeCalls: [
+          { from: "package", package: "node:test", name: ["describe", "it", "test", "suite", "before", "after"] },
+        ],
+      },
+    ],
+    "typescript/no-misused-promises": "error",
+    "typescript/switch-exhaustiveness-check": "error",
+    // What was caught in one place (unknown) may be kept and thrown to whoever waits in another.
+    "typescript/only-throw-error": ["error", { allowThrowingUnknown: true, allowRethrowing: true }],
+    "typescript/return-await": ["error", "always"],
+    "typescript/consistent-type-imports": ["error", { disallowTypeAnnotations: false }],
+    "eslint/preserve-caught-error": "error",
+    "eslint/max-lines": ["error", { max: 500, skipBlankLines: true, skipComments: true }],
+    "eslint/max-depth": ["error", 4],
+    "unicorn/prefer-node-protocol": "error",
+    "unicorn/filename-case": ["error", { case: "kebabCase" }],
+    "import/no-cycle": ["error", { ignoreTypes: false }],
+    "import/no-default-export": "error",
+
+    // JSON.parse, messages of worker threads and native calls answer any; bytes of images are checked by hand.
+    "typescript/no-unsafe-type-assertion": "off",
+    // A list that was just made is sorted in place; a copy of 65,536 extents would cost something.
+    "unicorn/no-array-sort": "off",
+    "unicorn/no-array-reverse": "off",
+    // "\0" + "7" says NUL and seven; "\07" would be read as octal.
+    "eslint/no-useless-concat": "off",
+    // Fields of other packages have the names that they have.
+    "eslint/no-underscore-dangle": "off",
+    // fast-check is read as fc.integer(), in its own documentation too.
+    "import/no-named-as-default-member": "off",
+    // A helper stands beside its only user.
+    "unicorn/consistent-function-scoping": "off",
+    // A field that shadows nothing but a function's own name elsewhere in the file is not confusing.
+    "eslint/no-shadow": "off",
+    // Files that only export are imported for their effect nowhere, but the worker thread's entry is.
+    "import/no-unassigned-import": "off",
+  },
+  overrides: [
+    restrict("formats/**", [...FORMATS, NATIVE]),
+    restrict("formats/codecs/system/**", FORMATS),
+    restrict("importer/**", [...IMPORTER, NATIVE]),
+    ...layers("importer", IMPORTER_LAYERS, (layer) => (layer === "system" ? IMPORTER : [...IMPORTER, NATIVE])),
+    restrict("controller/**", CONTROLLER),
+    ...layers("controller", CONTROLLER_LAYERS, () => CONTROLLER),
+    restrict("cmd/**", CMD),
+    restrict("cmd/{convert,inspect,map,compare}.ts", [
+      ...CMD,
+      { group: ["**/importer/*/**", "!**/importer/contract/*"], message: "Use the public API, importer/index.ts." },
+    ]),
+    {
+      files: ["formats/**"],
+      rules: { "eslint/no-restricted-globals": ["error", "process", "fetch", "setTimeout", "setInterval"] },
+    },
+    {
+      files: ["formats/codecs/system/**"],
+      rules: { "eslint/no-restricted-globals": ["error", "fetch", "setTimeout", "setInterval"] },
+    },
+    {
+      files: ["importer/**", "controller/**"],
+      rules: { "node/no-process-env": "error", "eslint/no-console": "error", "unicorn/no-process-exit": "error" },
+    },
+    { files: ["oxlint.config.ts"], rules: { "import/no-default-export": "off" } },
+  ],
+});
