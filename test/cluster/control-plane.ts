@@ -50,7 +50,7 @@ const ADMIN = "admin";
 const READY_MS = 90_000;
 
 /**
- * False if a control plane can be started here, else the reason. Builds the programs, which takes minutes the first time.
+ * False if a control plane can be started here, else the reason. Installs the programs the first time.
  * @throws Error instead of a reason to skip with CI=true
  */
 export async function requireControlPlane(): Promise<false | string> {

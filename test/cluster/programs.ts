@@ -1,80 +1,72 @@
 /**
- * The programs of a Kubernetes, built from Go modules and kept in the cache of test/support/go-programs.ts.
- *
- * Kubernetes' own module can only be built from a module that repeats its `replace` lines (test/cluster/kubernetes/go.mod).
- * Others have `replace` lines of their own, which count only in a main module, so they are copied out of the module cache and
- * built in the copy. All of them take about ten minutes the first time.
+ * The programs of the test cluster. Kubernetes comes from PATH or from conda-forge; the storage sidecars (pinned in
+ * sidecars/go.mod) and the tests' CSI driver are built with Go. Everything is cached outside the checkout.
  */
+import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
-import { buildOnce } from "../support/go-programs.ts";
-import type { Program, Recipe } from "../support/go-programs.ts";
+import { promisify } from "node:util";
+import { buildOnce, orSkip } from "../support/go-programs.ts";
+import type { Program } from "../support/go-programs.ts";
+import { findOnPath, TEST_CACHE } from "../support/tools.ts";
 
-const KUBERNETES_VERSION = "v1.34.4";
+const KUBERNETES_VERSION = "1.34.3";
+const CONDA_PACKAGES = ["kubernetes-server", "kubernetes-node", "kubernetes-client"];
 const KUBERNETES = ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl", "kubelet"] as const;
 
-const FLAGS = `-trimpath -buildvcs=false`;
-/** Else they say that they are version 0.0.0, which their clients take for very old. */
-const NAME_VERSION = `-s -w ${Object.entries({ gitVersion: KUBERNETES_VERSION, gitMajor: "1", gitMinor: "34" })
-  .map(([name, value]) => `-X k8s.io/component-base/version.${name}=${value}`)
-  .join(" ")}`;
-const BUILD_TOOL = `"$1" build ${FLAGS} -ldflags "$4" -o "$3" "$5"`;
-/**
- * `$4` is module@version, `$5` the package in it. Modules in the cache are read-only, and some come with the list of a vendor
- * folder of which nothing else is there.
- */
-const BUILD_COPY = `
-  cp -r "$("$1" mod download -json "$4" | sed -n 's/^\\t"Dir": "\\(.*\\)",$/\\1/p')" "$2/module" && chmod -R u+w "$2/module" &&
-  cd "$2/module" && rm -rf vendor && "$1" build ${FLAGS} -ldflags "-s -w" -o "$3" "$5"`;
-const BUILD_HERE = `"$1" build ${FLAGS} -ldflags "-s -w" -o "$3" .`;
+/** The module directory and the package of each. */
+const GO_PROGRAMS = {
+  "csi-provisioner": ["sidecars", "github.com/kubernetes-csi/external-provisioner/v6/cmd/csi-provisioner"],
+  "local-path-provisioner": ["sidecars", "github.com/rancher/local-path-provisioner"],
+  "csi-driver": ["csi-driver", "."],
+} as const;
 
-type ClusterProgram = (typeof KUBERNETES)[number] | "csi-provisioner" | "local-path-provisioner" | "csi-driver";
+const BUILD = `"$1" build -trimpath -buildvcs=false -ldflags "-s -w" -o "$3" "$4"`;
+/** The marker file tells a complete environment from an interrupted installation. */
+const INSTALL = `[ -e "$0/.installed" ] || {
+  rm -rf "$0" && micromamba create -q -y -p "$0" --override-channels -c conda-forge "$@" && touch "$0/.installed"; }`;
+const INSTALL_TIMEOUT_MS = 10 * 60 * 1000;
 
-/** Every program, those first that others wait for. */
+type GoProgram = keyof typeof GO_PROGRAMS;
+type ClusterProgram = (typeof KUBERNETES)[number] | GoProgram;
+
 export const CLUSTER_PROGRAMS: readonly ClusterProgram[] = [
   ...KUBERNETES,
-  "csi-provisioner",
-  "local-path-provisioner",
-  "csi-driver",
+  ...(Object.keys(GO_PROGRAMS) as GoProgram[]),
 ];
 
 /**
- * A program of CLUSTER_PROGRAMS, built if it is not there yet.
- * @param announce called before it is built
+ * Installs or builds the program if it is not there yet.
  * @throws Error instead of a reason to skip with CI=true
  */
-export async function clusterProgram(name: ClusterProgram, announce = sayIsBuilt(name)): Promise<Program> {
-  const { version, ...recipe } = recipeOf(name);
-  return await buildOnce(name, version, { ...recipe, announce });
+export async function clusterProgram(name: ClusterProgram): Promise<Program> {
+  if (!(name in GO_PROGRAMS)) return await orSkip(`needs ${name}`, () => kubernetesProgram(name));
+  const [module, goPackage] = GO_PROGRAMS[name as GoProgram];
+  const cwd = path.join(import.meta.dirname, module);
+  const announce = (): void => console.error(`building ${name}; the first time takes minutes`);
+  return await buildOnce(name, hashOf(cwd), { script: BUILD, args: [goPackage], cwd, announce });
 }
 
-function recipeOf(name: ClusterProgram): Recipe & { readonly version: string } {
-  if (name === "csi-provisioner")
-    return copied("github.com/kubernetes-csi/external-provisioner/v6@v6.4.0", `./cmd/${name}`);
-  if (name === "local-path-provisioner") return copied(`github.com/rancher/${name}@v0.0.30`, ".");
-  if (name === "csi-driver") {
-    const cwd = path.join(import.meta.dirname, name);
-    return { version: hashOf(cwd), script: BUILD_HERE, args: [], cwd };
+async function kubernetesProgram(name: string): Promise<string> {
+  // All or none: a lone kubectl may be of any version.
+  const onPath = KUBERNETES.every((one) => findOnPath(one) !== undefined) ? findOnPath(name) : undefined;
+  if (onPath !== undefined) return onPath;
+  const prefix = path.join(TEST_CACHE, `kubernetes-${KUBERNETES_VERSION}`);
+  if (!fs.existsSync(path.join(prefix, ".installed"))) {
+    if (findOnPath("micromamba") === undefined)
+      throw new Error(`install micromamba, or put ${KUBERNETES.join(", ")} on PATH`);
+    console.error(`installing Kubernetes ${KUBERNETES_VERSION} from conda-forge`);
+    fs.mkdirSync(TEST_CACHE, { recursive: true });
+    const packages = CONDA_PACKAGES.map((one) => `${one}=${KUBERNETES_VERSION}`);
+    const args = [`${prefix}.lock`, "sh", "-c", INSTALL, prefix, ...packages];
+    await promisify(execFile)("flock", args, { timeout: INSTALL_TIMEOUT_MS });
   }
-  return {
-    version: KUBERNETES_VERSION,
-    script: BUILD_TOOL,
-    args: [NAME_VERSION, `k8s.io/kubernetes/cmd/${name}`],
-    cwd: path.join(import.meta.dirname, "kubernetes"),
-  };
-}
-
-function copied(module: string, folder: string): Recipe & { readonly version: string } {
-  return { version: module.slice(module.lastIndexOf("@") + 1), script: BUILD_COPY, args: [module, folder] };
+  return path.join(prefix, "bin", name);
 }
 
 function hashOf(folder: string): string {
   const hash = createHash("sha256");
   for (const file of fs.readdirSync(folder).sort()) hash.update(fs.readFileSync(path.join(folder, file)));
   return hash.digest("hex").slice(0, 16);
-}
-
-function sayIsBuilt(name: string): () => void {
-  return () => console.error(`building ${name}; the first time takes minutes`);
 }

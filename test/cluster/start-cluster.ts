@@ -7,6 +7,7 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { installTools } from "../runner/prepare.ts";
 import { makeAuthority } from "../support/certificates.ts";
 import { freePort } from "../support/server-process.ts";
 import { API_ADDRESS, DNS_ADDRESS, HOST_ADDRESS, HOST_NAME, SERVICE_RANGE } from "./addresses.ts";
@@ -56,6 +57,7 @@ export async function startCluster(): Promise<boolean> {
     throw new Error("another process is starting the cluster");
   }
   if (before !== undefined) await giveBack(before);
+  installTools(["cluster"]);
   const reason = await requireCluster();
   if (reason !== false) throw new Error(`a cluster ${reason}`);
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "decant-cluster-"));

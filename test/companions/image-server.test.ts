@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import http from "node:http";
 import net from "node:net";
-import os from "node:os";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { buildImageServer, withImageServer } from "../support/image-server.ts";
@@ -137,10 +136,8 @@ describe("image server", { skip: program.skip }, () => {
   it("is there for this machine only", async () => {
     await serving("disk.img", async (server) => {
       const { port } = new URL(server.origin());
-      const addresses = Object.values(os.networkInterfaces()).flatMap((list) => list ?? []);
-      const outside = addresses.filter(({ internal, family }) => !internal && family === "IPv4");
-      const reached = await Promise.all(outside.map(async ({ address }) => await connects(Number(port), address)));
-      assert.ok(reached.every((isOpen) => !isOpen));
+      // A listener on all addresses would accept this one too.
+      assert.equal(await connects(Number(port), "127.0.0.2"), false);
       assert.equal(await connects(Number(port), "127.0.0.1"), true);
       // A listener on all addresses would be written as one of IPv6.
       assert.doesNotMatch(server.stderr(), /on \[::\]:|on 0\.0\.0\.0:/);

@@ -9,15 +9,14 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { fetchPackages, fetchSource } from "../support/debian-packages.ts";
+import { fetchRealImages } from "../support/debian-packages.ts";
 import { withFolder } from "../support/loop-device.ts";
 import { runDecant } from "../support/run-decant.ts";
 import type { RunResult } from "../support/run-decant.ts";
 import { startDecant } from "../support/start-decant.ts";
 import { requireTools } from "../support/tools.ts";
 
-const packages = fetchPackages("bximage", "forensics-samples-multiple", "grub-rescue-pc", "ipxe", "memtest86+", "ovmf");
-const qemuSource = fetchSource("qemu", "*/qemu-iotests/sample_images/*");
+const { packages, qemuSource } = fetchRealImages();
 
 /** The sample of QEMU's own tests, unpacked into `folder`. */
 function unpackSample(name: string, folder: string): string {

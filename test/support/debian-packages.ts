@@ -6,8 +6,8 @@
  */
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
-import os from "node:os";
 import path from "node:path";
+import { TEST_CACHE } from "./tools.ts";
 
 /** The release whose packages the tests know. */
 const SUITE = "bookworm";
@@ -15,7 +15,7 @@ const MIRROR = "http://deb.debian.org/debian";
 const KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg";
 const FETCH_TIMEOUT_MS = 3 * 60 * 1000;
 
-const FOLDER = path.join(process.env["XDG_CACHE_HOME"] ?? path.join(os.homedir(), ".cache"), "decant-tests", SUITE);
+const FOLDER = path.join(TEST_CACHE, SUITE);
 
 export interface Fetched {
   /** Why there is nothing to test with; for `describe(name, { skip }, …)`. */
@@ -24,11 +24,24 @@ export interface Fetched {
   path(file: string): string;
 }
 
+export function fetchRealImages(): { packages: Fetched; qemuSource: Fetched } {
+  const packages = fetchPackages(
+    "bximage",
+    "forensics-samples-multiple",
+    "grub-rescue-pc",
+    "ipxe",
+    "memtest86+",
+    "ovmf",
+  );
+  const qemuSource = fetchSource("qemu", "*/qemu-iotests/sample_images/*");
+  return { packages, qemuSource };
+}
+
 /**
  * The files of binary packages, unpacked beside each other.
  * @throws Error instead of a reason to skip with CI=true
  */
-export function fetchPackages(...names: readonly string[]): Fetched {
+function fetchPackages(...names: readonly string[]): Fetched {
   const folder = path.join(FOLDER, "packages");
   return fetched(folder, () => {
     const missing = names.filter((name) => !fs.existsSync(doneMark(folder, name)));
@@ -48,7 +61,7 @@ export function fetchPackages(...names: readonly string[]): Fetched {
  * Files out of the upstream archive of a source package, without their folders.
  * @param pattern of tar, for instance `sample_images` with a wildcard on either side
  */
-export function fetchSource(name: string, pattern: string): Fetched {
+function fetchSource(name: string, pattern: string): Fetched {
   const folder = path.join(FOLDER, `${name}-source`);
   return fetched(folder, () => {
     if (fs.existsSync(doneMark(folder, name))) return;

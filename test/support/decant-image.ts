@@ -13,7 +13,7 @@ import path from "node:path";
 import { NO_CLOUD_METADATA } from "./isolation.ts";
 import { ROOT } from "./run-decant.ts";
 import { withTemporaryFolder } from "./temporary-folder.ts";
-import { requireRoot, requireTools } from "./tools.ts";
+import { requireRoot, requireTools, TEST_CACHE } from "./tools.ts";
 
 const SUITE = "bookworm";
 const DEFAULT_MIRROR = "http://deb.debian.org/debian";
@@ -26,11 +26,7 @@ const STAGES = ["tools", "packages", "image-server", "build"];
 const SHOWN_LINES = 20;
 const BUILD_TIMEOUT_MS = 15 * 60 * 1000;
 
-export const CACHE = path.join(
-  process.env["XDG_CACHE_HOME"] ?? path.join(os.homedir(), ".cache"),
-  "decant-tests",
-  "containers",
-);
+export const CACHE = path.join(TEST_CACHE, "containers");
 /** Counts mounts, so it must not outlive a boot. */
 const RUN_FOLDER = "/run/decant-tests";
 

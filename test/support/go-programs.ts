@@ -2,7 +2,7 @@
  * A Go toolchain for the tests, and servers built with it that Debian does not package.
  *
  * The machine's `go` serves if it is new enough, else one is fetched from the Go module proxy (GOPROXY) and compared with a
- * checksum. Toolchain and programs are kept in a cache folder outside the checkout, each under its version. `npm test` builds
+ * checksum. Toolchain and programs are kept in a cache folder outside the checkout, each under its version. The runner builds
  * the programs before the tests start: that takes minutes the first time. Without a network the answer is a reason to skip.
  */
 import { execFile } from "node:child_process";
@@ -11,7 +11,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { promisify } from "node:util";
-import { requireTools } from "./tools.ts";
+import { requireTools, TEST_CACHE } from "./tools.ts";
 
 /** Where each program comes from. */
 const PROGRAMS: Readonly<Record<string, string>> = {
@@ -34,7 +34,7 @@ const BUILD_TIMEOUT_MS = 30 * 60 * 1000;
 
 /** As this file is loaded: a test may take its own away, and Go makes a folder wherever it is told that home is. */
 const HOME = os.homedir();
-const FOLDER = path.join(process.env["XDG_CACHE_HOME"] ?? path.join(HOME, ".cache"), "decant-tests", "go");
+const FOLDER = path.join(TEST_CACHE, "go");
 
 /** Something to run, or the reason why there is none. */
 export interface Program {
@@ -54,14 +54,13 @@ export async function goToolchain(): Promise<Program> {
 
 /**
  * A program of PROGRAMS, built if it is not there yet.
- * @param announce called before it is built
  * @throws Error instead of a reason to skip with CI=true, and always for a name that PROGRAMS does not list
  */
-export async function goProgram(name: string, announce: () => void = () => undefined): Promise<Program> {
+export async function goProgram(name: string): Promise<Program> {
   const source = PROGRAMS[name];
   if (source === undefined) throw new Error(`test/support/go-programs.ts does not list ${name}`);
   const version = source.slice(source.lastIndexOf("@") + 1);
-  return await buildOnce(name, version, { args: [source], script: INSTALL, announce });
+  return await buildOnce(name, version, { args: [source], script: INSTALL });
 }
 
 export interface Recipe {
@@ -101,7 +100,7 @@ export function listedPrograms(): string[] {
   return Object.keys(PROGRAMS);
 }
 
-async function orSkip(need: string, find: () => Promise<string>): Promise<Program> {
+export async function orSkip(need: string, find: () => Promise<string>): Promise<Program> {
   try {
     return { skip: false, path: await find() };
   } catch (cause) {

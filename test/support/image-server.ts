@@ -5,16 +5,16 @@ import { execFile, spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { createHash } from "node:crypto";
 import fs from "node:fs";
-import os from "node:os";
 import path from "node:path";
 import { promisify } from "node:util";
 import { goToolchain } from "./go-programs.ts";
 import type { Program } from "./go-programs.ts";
 import { ROOT } from "./run-decant.ts";
 import { until } from "./start-decant.ts";
+import { TEST_CACHE } from "./tools.ts";
 
 const SOURCES = path.join(ROOT, "companions", "image-server");
-const FOLDER = path.join(process.env["XDG_CACHE_HOME"] ?? path.join(os.homedir(), ".cache"), "decant-tests", "go");
+const FOLDER = path.join(TEST_CACHE, "go");
 const BUILD_TIMEOUT_MS = 5 * 60 * 1000;
 
 export interface ImageServerOptions {

@@ -8,7 +8,8 @@ import path from "node:path";
 /** Without keys, the AWS and Google libraries would ask the machine's metadata service for real credentials. */
 export const NO_CLOUD_METADATA = { AWS_EC2_METADATA_DISABLED: "true", METADATA_SERVER_DETECTION: "none" };
 
-export const LOOPBACK = ["127.0.0.0/8", "::1/128"];
+/** Linux delivers connections to 0.0.0.0 over loopback too. */
+export const LOOPBACK = ["127.0.0.0/8", "0.0.0.0/32", "::1/128"];
 
 const GUARD_VARIABLES = ["NODE_OPTIONS", "DECANT_TEST_SUBNETS", "DECANT_TEST_NETWORK_LOG"];
 

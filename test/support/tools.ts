@@ -5,8 +5,12 @@
  * skipped: there a missing tool throws, so the run fails. `npm test` as root on Debian installs `missingPackages()` itself.
  */
 import { existsSync, readFileSync } from "node:fs";
+import os from "node:os";
 import path from "node:path";
 import { isExecutable } from "../../importer/system/executable-file.ts";
+
+/** Downloads and builds that outlive a checkout. */
+export const TEST_CACHE = path.join(process.env["XDG_CACHE_HOME"] ?? path.join(os.homedir(), ".cache"), "decant-tests");
 
 /** Debian's package for every tool that a test starts. */
 const PACKAGES: Readonly<Record<string, string>> = {
@@ -23,6 +27,7 @@ const PACKAGES: Readonly<Record<string, string>> = {
   "docker-registry": "docker-registry",
   etcd: "etcd-server",
   fallocate: "util-linux",
+  git: "git",
   gzip: "gzip",
   igzip: "isal",
   ip: "iproute2",
@@ -123,13 +128,6 @@ export function missingPackages(): string[] {
   return [...new Set([...missing.map(packageOf), ...libraries])].sort();
 }
 
-/** The tools that a test's source asks for by name, for a list of what will be skipped. */
-export function toolsNamedIn(source: string): { readonly name: string; readonly packageName: string }[] {
-  const calls = [...source.matchAll(/requireTools\(([^)]*)\)/g)].map((call) => call[1] ?? "").join(" ");
-  const named = Object.entries(PACKAGES).filter(([name]) => calls.includes(`"${name}"`));
-  return named.map(([name, packageName]) => ({ name, packageName }));
-}
-
 function packageOf(name: string): string {
   const found = PACKAGES[name];
   if (found === undefined) throw new Error(`test/support/tools.ts does not say which package holds ${name}`);
@@ -143,8 +141,15 @@ function skipped(reason: string): string {
 
 function isInstalled(name: string): boolean {
   packageOf(name);
+  return findOnPath(name) !== undefined;
+}
+
+export function findOnPath(name: string): string | undefined {
   const folders = (process.env["PATH"] ?? "").split(path.delimiter);
-  return folders.some((folder) => folder !== "" && isExecutable(path.join(folder, name)));
+  return folders
+    .filter((folder) => folder !== "")
+    .map((folder) => path.join(folder, name))
+    .find(isExecutable);
 }
 
 function isLibraryInstalled(name: string): boolean {

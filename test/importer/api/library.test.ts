@@ -1,0 +1,154 @@
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { PassThrough, Readable } from "node:stream";
+import { describe, it } from "node:test";
+import { pathToFileURL } from "node:url";
+import zlib from "node:zlib";
+import { compare, convert, inspect, Interrupted, map, openMap } from "../../../importer/index.ts";
+import type { Progress } from "../../../importer/index.ts";
+import { sampleBytes } from "../../support/images.ts";
+import { withServer } from "../../support/misbehaving-server.ts";
+import { noise } from "../../support/noise.ts";
+import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+
+const DISK = Buffer.concat([noise(0, 300 * 512), Buffer.alloc(2 << 20), noise(7, 512)]);
+const IMAGE = zlib.gzipSync(DISK);
+
+function withImage(use: (source: string, target: string, left: () => string[]) => Promise<void>) {
+  return withTemporaryFolder(async (folder) => {
+    fs.writeFileSync(path.join(folder, "an image"), IMAGE);
+    const left = () => fs.readdirSync(folder).filter((name) => name !== "an image");
+    await use(path.join(folder, "an image"), path.join(folder, "disk.raw"), left);
+  });
+}
+
+/** Yields the start of a disk and then nothing. */
+function stalled(): PassThrough {
+  const stream = new PassThrough();
+  stream.write(noise(0, 3 << 20));
+  return stream;
+}
+
+describe("convert()", () => {
+  for (const [name, open] of Object.entries({
+    "a path": (file: string) => file,
+    "a file URL": (file: string) => pathToFileURL(file),
+    "a Node.js stream": (file: string) => fs.createReadStream(file),
+    "a web stream": () => new Blob([IMAGE]).stream(),
+    async *"a generator with empty chunks"() {
+      yield* [IMAGE.subarray(0, 1), new Uint8Array(0), IMAGE.subarray(1)];
+    },
+  })) {
+    it(`reads ${name}`, () =>
+      withImage(async (source, target) => {
+        const { wrappers, format, virtualSize } = await convert(open(source), target, { threads: 1 });
+        assert.deepEqual([wrappers, format, virtualSize], [["gzip"], "raw", DISK.length]);
+        assert.ok(fs.readFileSync(target).equals(DISK));
+      }));
+  }
+
+  for (const [name, code, open] of [
+    ["cannot be opened", "SOURCE_UNAVAILABLE", (file: string) => fs.createReadStream(`${file}.missing`)],
+    ["is destroyed before its end", "SOURCE_UNAVAILABLE", () => stalled().destroy()],
+    ["yields text", "USAGE", (file: string) => fs.createReadStream(file, "utf8")],
+    ["is empty", "SOURCE_TRUNCATED", () => Readable.from([])],
+    ["is truncated", "FORMAT_CORRUPT", () => Readable.from(IMAGE.subarray(0, -3))],
+  ] as const) {
+    it(`leaves nothing of a stream that ${name}`, () =>
+      withImage(async (source, target, left) => {
+        await assert.rejects(convert(open(source), target, { threads: 1 }), { code });
+        assert.deepEqual(left(), []);
+      }));
+  }
+
+  it("refuses bad arguments by name, and still closes the stream", async () => {
+    for (const [name, value] of Object.entries({
+      checkSum: "a",
+      threads: 0,
+      size: -1,
+      force: "no",
+      format: "iso",
+      headers: new Headers(),
+    })) {
+      const stream = stalled();
+      await assert.rejects(convert(stream, "null:", { [name]: value }), {
+        code: "USAGE",
+        message: new RegExp(`"${name}"`),
+      });
+      assert.ok(stream.destroyed);
+    }
+    await assert.rejects(convert(IMAGE as never, "null:"), { code: "USAGE" });
+    await assert.rejects(convert("blank:1Mi", undefined as never), { code: "USAGE" });
+  });
+
+  it("does not replace the file that its stream reads", () =>
+    withImage((source) =>
+      assert.rejects(convert(fs.createReadStream(source), source, { force: true }), /the source itself/),
+    ));
+
+  it("reports progress from Info to Complete", () =>
+    withImage(async (source) => {
+      const seen: Progress[] = [];
+      await convert(source, "null:", { onProgress: (progress) => seen.push(progress) });
+      assert.deepEqual(seen[0], { phase: "Info", done: 0, total: IMAGE.length });
+      assert.deepEqual(seen.at(-1), { phase: "Complete", done: IMAGE.length, total: IMAGE.length });
+    }));
+
+  it("leaves nothing after an abort or an exception from onProgress", () =>
+    withImage(async (_, target, left) => {
+      const controller = new AbortController();
+      const failure = new Error("from the callback");
+      for (const [stop, expected] of [
+        [() => assert.fail(failure), failure],
+        [() => controller.abort(), Interrupted],
+      ] as const) {
+        const stream = stalled();
+        const onProgress = ({ phase }: Progress) => phase === "Transfer" && stop();
+        await assert.rejects(convert(stream, target, { threads: 2, signal: controller.signal, onProgress }), expected);
+        assert.deepEqual([left(), stream.destroyed], [[], true]);
+      }
+    }));
+
+  it("lets only one of two calls write the same target", () =>
+    withImage(async (source, target) => {
+      await Promise.all([convert(source, target), assert.rejects(convert(source, target), { code: "TARGET_BUSY" })]);
+      assert.ok(fs.readFileSync(target).equals(DISK));
+    }));
+
+  it("sends headers, and keeps the query out of the result", () =>
+    withServer({ bytes: IMAGE }, async ({ origin, requests }) => {
+      const result = await convert(new URL("/disk?token=hunter2", origin), "null:", { headers: { "X-Key": "a" } });
+      assert.equal(requests[0]?.headers["x-key"], "a");
+      assert.doesNotMatch(JSON.stringify(result), /hunter2/);
+    }));
+});
+
+describe("inspect(), map() and compare()", () => {
+  it("read streams", async () => {
+    const qcow2 = sampleBytes("qcow2/zlib.qcow2");
+    const { format, virtualSize } = await inspect(Readable.from(qcow2));
+    const { rows } = await map(Readable.from(qcow2));
+    assert.deepEqual([format, rows.reduce((sum, { length }) => sum + length, 0)], ["qcow2", virtualSize]);
+    assert.equal((await compare(Readable.from(IMAGE), Readable.from(DISK))).equal, true);
+    const changed = Buffer.from(DISK).fill(1, 1_000_000, 1_000_001);
+    assert.equal((await compare(Readable.from(IMAGE), Readable.from(changed))).firstDifference, 1_000_000);
+  });
+
+  it("can be aborted while the source is silent", async () => {
+    const options = { signal: AbortSignal.timeout(50) };
+    const calls = [
+      inspect(new PassThrough(), options),
+      map(stalled(), options),
+      compare(stalled(), stalled(), options),
+    ];
+    await Promise.all(calls.map((call) => assert.rejects(call, Interrupted)));
+  });
+
+  it("read no rows from a closed map", () =>
+    withImage(async (source) => {
+      const { rows, close } = await openMap(source);
+      await close();
+      await assert.rejects(Array.fromAsync(rows), Interrupted);
+    }));
+});

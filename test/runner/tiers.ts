@@ -1,0 +1,26 @@
+/**
+ * The test tiers. Every test file is in exactly one; a file that no pattern names is in `fast`.
+ */
+import path from "node:path";
+
+export const TIERS = ["fast", "integration", "cluster", "slow"] as const;
+
+export type Tier = (typeof TIERS)[number];
+
+/** The first match decides. */
+const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
+  ["test/cluster/**", "cluster"],
+  ["test/slow/**", "slow"],
+  // A sample of whole processes, so that the fast tier covers the command line and the worker.
+  ["test/e2e/{urls,interrupted,killed,connection-options,io-counts,threads}.test.ts", "fast"],
+  ["test/worker/{formats,archive,progress,signals}.test.ts", "fast"],
+  ["test/{e2e,worker,image,package,companions}/**", "integration"],
+  // They need a Go program or a browser.
+  ["test/{importer/sources/s3/s3,importer/sources/gcs/gcs,bench/servers,cmd/bench/result-page}.test.ts", "integration"],
+  // Exhaustive, and slow for that.
+  ["test/{oracle/convert,hostile/bombs,hostile/prefixes,regressions/target-cases}.test.ts", "integration"],
+];
+
+export function tierOf(file: string): Tier {
+  return PATTERNS.find(([pattern]) => path.matchesGlob(file, pattern))?.[1] ?? "fast";
+}
