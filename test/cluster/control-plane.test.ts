@@ -12,10 +12,11 @@ import { isRunning } from "./processes.ts";
 const skip = await requireControlPlane();
 
 describe("control plane", { skip }, () => {
-  it("is a Kubernetes of the version that is asked for, with CEL rules in CRDs", async () => {
+  it("is a Kubernetes of kubectl's version, with CEL rules in CRDs", async () => {
     await withControlPlane(async (controlPlane) => {
       const run = (args: readonly string[], input = ""): string => askKubectl(controlPlane, args, input);
-      assert.match(run(["version"]), /^Server Version: v1\.34\.4$/m);
+      const { clientVersion, serverVersion } = JSON.parse(run(["version", "-o", "json"]));
+      assert.equal(serverVersion.gitVersion, clientVersion.gitVersion);
       run(["apply", "-f", "-"], JSON.stringify(definition()));
       run(["wait", "--for", "condition=Established", "crd/pours.test.decant", "--timeout=10s"]);
       const pour = (liters: number): string => {

@@ -16,6 +16,7 @@ import { errorText } from "../../../../importer/contract/outcome.ts";
 import { openGcs } from "../../../../importer/sources/gcs/gcs.ts";
 import type { OpenGcsOptions } from "../../../../importer/sources/gcs/gcs.ts";
 import { unwrapSource } from "../../../../importer/processor/unwrap-source.ts";
+import { clientFor } from "../../../../importer/sources/http.ts";
 import { baseDisk } from "../../../support/base-disk.ts";
 import { withFakeGcs } from "../../../support/fake-gcs.ts";
 import { goProgram } from "../../../support/go-programs.ts";
@@ -193,7 +194,7 @@ describe("source: GCS, as somebody", { skip: requireTools("openssl") }, () => {
       await withServer({ bytes: BYTES, etag: '"one"', misdeed }, async (server) => {
         const source = await openGcs(`${server.origin}/b/k`, options({ credentialsFile: file, http }));
         assert.ok(source.ranges !== undefined);
-        const client = new HttpClient(structuredClone(source.ranges.http));
+        const client = clientFor(structuredClone({ http: source.ranges.http, service: source.ranges.credentials }));
         await new RangeReader(client, source.ranges.spec).readRange(0, 100);
         client.close();
         source.close();
