@@ -4,6 +4,7 @@
 import { compare } from "../importer/index.ts";
 import type { CompareOptions, Comparison } from "../importer/index.ts";
 import type { ConnectionFlags } from "./options/connection-options.ts";
+import { followOption, memoryLimitOption } from "./options/image-options.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import { addConnectionOptions, libraryOptions, tellWarnings } from "./options/connection-options.ts";
@@ -27,6 +28,8 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     const command = newCommand("compare", "Compares the decoded contents of two images.", HELP, io)
       .argument("<a>", "an image, or - for standard input")
       .argument("<b>", "another")
+      .addOption(followOption())
+      .addOption(memoryLimitOption())
       .option("--strict", "different sizes are a difference, even where the rest is zeros");
     addConnectionOptions(command);
     if (parseCommand(command, args) === HELP_SHOWN) return SAME;

@@ -9,13 +9,22 @@ import type { ConnectionFlags } from "./options/connection-options.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { addConnectionOptions, libraryOptions } from "./options/connection-options.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
-import { exitCodesHelp, formatOption, memberOption, quantityArgument, threadsOption } from "./options/image-options.ts";
+import {
+  exitCodesHelp,
+  followOption,
+  formatOption,
+  memberOption,
+  memoryLimitOption,
+  threadsOption,
+} from "./options/image-options.ts";
 import type { ProgressStyle } from "./output/progress-display.ts";
 import { progressDisplay } from "./output/progress-display.ts";
 import { summaryText } from "./output/summary.ts";
 
 interface ConvertFlags extends ConvertOptions, ConnectionFlags {
   readonly json?: true;
+  readonly p?: true;
+  readonly O?: "raw";
   readonly progress: ProgressStyle;
 }
 
@@ -44,7 +53,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
   const command = newCommand("convert", "Pours an image into a raw disk.", EXAMPLES, io)
     .argument("<source>", "image to read")
     .argument("<target>", "raw disk to write")
-    .option("--size <size>", "grow the disk to this size, e.g. 10Gi, 10G or plain bytes", quantityArgument)
+    .option("--size <size>", "grow the disk to this size: 10Gi, 10GiB or bytes; 10G is decimal")
     .addOption(
       new Option("--preallocate <mode>", "reserve or write the space of zeros too")
         .choices(["off", "falloc", "full"])
@@ -52,8 +61,10 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     )
     .addOption(formatOption())
     .addOption(memberOption())
+    .addOption(followOption())
+    .addOption(memoryLimitOption())
     .option(
-      "--checksum <algorithm:hex>",
+      "--checksum <[algorithm:]hex>",
       "what the source's bytes must hash to as they are stored: md5, sha1, sha256 or sha512; of a container image the bytes " +
         "of its disk's file, of an artifact those of its blob",
     )
@@ -74,12 +85,14 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
         .choices(["auto", "bar", "plain", "json", "none"])
         .default("auto"),
     )
+    .option("-p", "show progress, as in qemu-img; it is on by default")
+    .addOption(new Option("-O <format>", "the output format, as in qemu-img").choices(["raw"]))
     .option("--force", "replace an existing file; it stays until the new one is complete");
   addConnectionOptions(command);
   if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
   const [source = "", target = ""] = command.args;
-  const { json = false, progress, ...flags } = command.opts<ConvertFlags>();
-  const display = progressDisplay(json && progress === "auto" ? "none" : progress, io);
+  const { json = false, progress, p = false, O: _, ...flags } = command.opts<ConvertFlags>();
+  const display = progressDisplay(json && !p && progress === "auto" ? "none" : progress, io);
   const options = { ...libraryOptions(flags, io), signal: io.signal, onProgress: display?.update };
   const result = await convert(source, target, options).finally(display?.stop);
   if (json) {

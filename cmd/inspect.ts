@@ -8,7 +8,14 @@ import type { ConnectionFlags } from "./options/connection-options.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import { addConnectionOptions, libraryOptions } from "./options/connection-options.ts";
-import { exitCodesHelp, formatOption, memberOption } from "./options/image-options.ts";
+import {
+  exitCodesHelp,
+  followOption,
+  formatOption,
+  memberOption,
+  memoryLimitOption,
+  outputOption,
+} from "./options/image-options.ts";
 import { showBytes } from "./output/units.ts";
 
 const HELP = `Example:
@@ -23,12 +30,20 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .argument("<source>", "image to look at, or - for standard input")
     .addOption(formatOption())
     .addOption(memberOption())
+    .addOption(followOption())
+    .addOption(memoryLimitOption())
+    .addOption(outputOption())
     .option("--json", "print one JSON object");
   addConnectionOptions(command);
   if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
-  const { json, ...flags } = command.opts<ImageOptions & ConnectionFlags & { json?: true }>();
+  const { json, output, ...flags } = command.opts<ImageOptions & ConnectionFlags & { json?: true; output?: string }>();
   const inspection = await inspect(command.args[0] ?? "", libraryOptions(flags, io));
-  io.stdout.write(json === true ? `${JSON.stringify(inspection, undefined, 2)}\n` : text(inspection));
+  const qemuKeys = output === "json" ? { filename: inspection.source, "virtual-size": inspection.virtualSize } : {};
+  io.stdout.write(
+    json === true || output === "json"
+      ? `${JSON.stringify({ ...inspection, ...qemuKeys }, undefined, 2)}\n`
+      : text(inspection),
+  );
   return inspection.refused === null ? EXIT_OK : consequences.FORMAT_UNSUPPORTED.exit;
 }
 

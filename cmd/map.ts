@@ -11,7 +11,14 @@ import type { CommandIo } from "./output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import { addConnectionOptions, libraryOptions, tellWarnings } from "./options/connection-options.ts";
 import { drawMap } from "./output/draw-map.ts";
-import { exitCodesHelp, formatOption, memberOption } from "./options/image-options.ts";
+import {
+  exitCodesHelp,
+  followOption,
+  formatOption,
+  memberOption,
+  memoryLimitOption,
+  outputOption,
+} from "./options/image-options.ts";
 
 const HELP = `Without --json or --svg a table of the ranges that hold data. A compressed image, or one in an archive behind a
 compression, is unwrapped into a temporary file first; offsets are then in the unwrapped image.
@@ -28,16 +35,24 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .option("--json", "print what `qemu-img map --output=json` prints")
     .option("--svg <file>", "draw the disk as a picture")
     .addOption(formatOption())
-    .addOption(memberOption());
+    .addOption(memberOption())
+    .addOption(followOption())
+    .addOption(memoryLimitOption())
+    .addOption(outputOption());
   addConnectionOptions(command);
   if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
-  const { json, svg, ...flags } = command.opts<ImageOptions & ConnectionFlags & { json?: true; svg?: string }>();
-  if (json === true && svg !== undefined) throw new UsageError("choose one of --json and --svg");
+  const {
+    output,
+    json = output === "json",
+    svg,
+    ...flags
+  } = command.opts<ImageOptions & ConnectionFlags & { json?: boolean; output?: string; svg?: string }>();
+  if (json && svg !== undefined) throw new UsageError("choose one of --json and --svg");
   const opened = await openMap(command.args[0] ?? "", libraryOptions(flags, io));
   try {
     tellWarnings(opened.warnings, io);
     if (svg !== undefined) fs.writeFileSync(svg, await drawMap(opened.source, opened, opened.rows));
-    else if (json === true) await writeJson(opened.rows, io);
+    else if (json) await writeJson(opened.rows, io);
     else await writeTable(opened.rows, io);
     return EXIT_OK;
   } finally {

@@ -37,6 +37,19 @@ export async function readFully(stream: ByteStream, into: Uint8Array, enough = i
   return filled;
 }
 
+export function bytesStream(bytes: Uint8Array): ByteStream {
+  let position = 0;
+  return {
+    read(into) {
+      const part = bytes.subarray(position, position + into.length);
+      into.set(part);
+      position += part.length;
+      return part.length;
+    },
+    close: () => undefined,
+  };
+}
+
 /** `stream.readSparse`, or `read` where the stream has nothing to tell. */
 export function readSparse(stream: ByteStream, into: Uint8Array): number | Promise<number> {
   return stream.readSparse?.(into) ?? stream.read(into);

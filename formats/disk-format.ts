@@ -58,9 +58,13 @@ export interface EncodedStored {
  * A range of the disk. `hole` is unallocated and reads as zeros, `zero` is allocated and reads as zeros, and keeps the
  * host offset of preallocated space (`qemu-img map` shows it). Extents in a list are ascending and disjoint.
  */
-export type Extent =
+export type Extent = {
+  /** Which image of a backing chain it comes from; default 0. */
+  readonly depth?: number;
+} & (
   | { readonly kind: "hole" | "zero"; readonly offset: number; readonly length: number; readonly hostOffset?: number }
-  | { readonly kind: "data"; readonly offset: number; readonly length: number; readonly stored: Stored };
+  | { readonly kind: "data"; readonly offset: number; readonly length: number; readonly stored: Stored }
+);
 
 /** An oddity that real images contain: reported, never silent, an error with --strict. */
 export interface Warning {
@@ -83,6 +87,22 @@ export interface DiskFormat {
    * @throws FormatError as the format's own file says
    */
   open(hostSize: number | undefined): Parsing<DiskImage>;
+  /** The other files that the image needs, for which `open` refuses it; undefined if it needs none. */
+  links?(hostSize: number): Parsing<Links | undefined>;
+}
+
+/** File names are untrusted. */
+export type Links =
+  | { readonly kind: "overlay"; readonly image: DiskImage; readonly name: string; readonly format: string | undefined }
+  | { readonly kind: "extents"; readonly extents: readonly ExtentLink[] };
+
+export interface ExtentLink {
+  /** Bytes of the disk. */
+  readonly size: number;
+  /** Undefined: zeros. `open` sees the file from `offset` on. */
+  readonly file:
+    | { readonly name: string; readonly offset: number; readonly open: (hostSize: number) => Parsing<DiskImage> }
+    | undefined;
 }
 
 export interface DiskImage {
@@ -92,6 +112,10 @@ export interface DiskImage {
   /** What `inspect` shows, a phrase each: `cluster size 64 KiB`, `compression zstd`. */
   readonly features: readonly string[];
   readonly warnings: readonly Warning[];
+  /** What is dropped or overruled. Unlike a warning, a note never fails a strict run. */
+  readonly notes?: readonly Warning[];
+  /** Of formats in which two blocks must not share their place in the file: the block size. See alias-check.ts. */
+  readonly exclusiveBlockSize?: number;
   /**
    * Random access, in virtual order: the extents of [offset, offset + length), ascending, contiguous, cut to the range;
    * may return fewer than asked (at least one, which starts at `offset`). Plain data that is contiguous in the host

@@ -69,6 +69,7 @@ class VdiImage implements DiskImage {
   readonly virtualSize: number;
   readonly features: readonly string[];
   readonly warnings = [];
+  readonly exclusiveBlockSize: number;
   readonly #header: VdiHeader;
   readonly #hostSize: number | undefined;
   readonly #blockMap: PagedTable;
@@ -76,6 +77,7 @@ class VdiImage implements DiskImage {
   constructor(header: VdiHeader, hostSize: number | undefined) {
     this.virtualSize = header.virtualSize;
     this.features = [header.type === TYPE_STATIC ? "static" : "dynamic", `block size ${sizeText(header.blockSize)}`];
+    this.exclusiveBlockSize = header.blockSize;
     this.#header = header;
     this.#hostSize = hostSize;
     this.#blockMap = new PagedTable({

@@ -52,7 +52,7 @@ const LINES: readonly (readonly [file: string, line: string, rule: string | unde
   ["controller/reconcile/down.ts", 'import { a } from "../plan/a.ts";', undefined],
   ["cmd/convert.ts", 'import { a } from "../importer/engine/a.ts";', IMPORT_RULE],
   ["cmd/native.ts", 'import koffi from "koffi";', IMPORT_RULE],
-  ["cmd/tests.ts", 'import { answer } from "../test/support/parse.ts";', IMPORT_RULE],
+  ["cmd/tests.ts", 'import { answer } from "../test/support/helper.ts";', IMPORT_RULE],
   ["cmd/camelCase.ts", "export const a = 1;", "unicorn(filename-case)"],
   ["cmd/default.ts", "export default 1;", "import(no-default-export)"],
   ["cmd/promise.ts", "export function f(p: Promise<void>): void { p; }", "typescript(no-floating-promises)"],

@@ -20,7 +20,7 @@ const VALUE = /^[\t\x20-\x7e\x80-\xff]*$/;
  */
 export function parseHeaders(text: string, name: string): [name: string, value: string][] {
   return text.split("\n").flatMap((raw, i): [string, string][] => {
-    const line = raw.replace(/\r$/, "");
+    const line = raw.replace(/^[ \t]+|\r$/g, "");
     if (line.trim() === "" || line.startsWith("#")) return [];
     const colon = line.indexOf(":");
     const header = line.slice(0, colon);

@@ -8,13 +8,28 @@ import { parseQuantity } from "../../importer/api/size.ts";
 import { exitMeanings } from "../../importer/contract/outcome.ts";
 
 export function formatOption(): Option {
-  return new Option("--format <name>", "the disk's format; by default its content decides").choices(
+  return new Option("-f, --format <name>", "the disk's format; by default its content decides").choices(
     diskFormats.map((format) => format.name),
   );
 }
 
 export function memberOption(): Option {
-  return new Option("--member <name>", "the file to take from a tar or OVA with several");
+  return new Option("--member <name>", "the archive member that holds the disk");
+}
+
+export function followOption(): Option {
+  return new Option("--follow", "read backing files and VMDK extents from the image's directory");
+}
+
+export function memoryLimitOption(): Option {
+  return new Option("--memory-limit <size>", "the largest dictionary a decoder may allocate; default: 512Mi").argParser(
+    quantityArgument,
+  );
+}
+
+/** qemu-img's spelling of --json. */
+export function outputOption(): Option {
+  return new Option("--output <format>", "as in qemu-img").choices(["human", "json"]);
 }
 
 export function threadsOption(): Option {

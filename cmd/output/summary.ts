@@ -9,7 +9,7 @@ import { stagesText } from "./stages.ts";
 export function summaryText(result: ConvertResult, maxRssBytes: number): string {
   const unwrapped = [...result.wrappers, result.format].join(" → ");
   const lines = [
-    `${result.target.replace(/:$/, "")}: ${showBytes(result.virtualSize)} disk from ${result.source} (${unwrapped}) in ${result.seconds.toFixed(2)} s`,
+    `${result.target.replace(/:$/, "")}: ${showBytes(result.size)} disk from ${result.source} (${unwrapped}) in ${result.seconds.toFixed(2)} s`,
     `  read ${showBytes(result.bytesRead)}, wrote ${showBytes(result.bytesWritten)}, zeros ${showBytes(result.bytesZeroed)}, peak memory ${showBytes(maxRssBytes)}`,
     `  ${result.phases.map(({ phase, seconds }) => `${phase} ${seconds.toFixed(2)} s`).join(" · ")}`,
   ];
@@ -27,6 +27,7 @@ export function summaryText(result: ConvertResult, maxRssBytes: number): string 
       `  the connection broke off ${result.resumes === 1 ? "once" : `${result.resumes} times`} and was continued`,
     );
   }
+  for (const { code, message } of result.notes) lines.push(`  note: ${message} [${code}]`);
   for (const { code, message } of result.warnings) lines.push(`  warning: ${message} [${code}]`);
   return `${lines.join("\n")}\n`;
 }

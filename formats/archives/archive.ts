@@ -24,7 +24,7 @@ export interface Member {
 }
 
 export interface Archive {
-  readonly name: "tar" | "zip";
+  readonly name: "tar";
   /** @param head the first 64 KiB of the file, or all of it */
   probe(head: Uint8Array): boolean;
   /**

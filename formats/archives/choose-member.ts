@@ -1,6 +1,6 @@
 /**
  * Which member of an archive is the disk: the one named; in an OVA the one disk of its descriptor; else the only regular
- * file; else the only one that starts as a disk or as a wrapper; else refused with the list of names.
+ * file; else the only one that may be a disk, unless member-doubts.ts objects; else refused with the list of names.
  *
  * A pure decision, for archives that are read at random and for such that pass once. In a stream a member must be taken
  * or left when it comes by, before what decides may be known, so the answer is provisional until `finish`.
@@ -8,8 +8,12 @@
  */
 import type { Warning } from "../disk-format.ts";
 import { FormatError } from "../errors.ts";
+import { mayBeDisk } from "./classify-member.ts";
+import type { MemberClass } from "./classify-member.ts";
+import type { ArchiveEntry } from "./compressed-archive.ts";
 import { MAX_MANIFEST_LENGTH, manifestTooLong } from "./manifest.ts";
 import type { DigestAlgorithm, ManifestDigest } from "./manifest.ts";
+import { doubtAbout, refuseXvaPiece } from "./member-doubts.ts";
 import { digestDiffers, OvaPackage } from "./ova-package.ts";
 import type { HashBytes } from "./ova-package.ts";
 import { MAX_OVF_LENGTH, tooLong } from "./ova.ts";
@@ -18,8 +22,6 @@ import { listed, quoted } from "./shown-names.ts";
 export interface MemberChoiceOptions {
   /** `--member`: a member's whole name, or its base name where that is unique. */
   readonly member: string | undefined;
-  /** `startsAsDisk` of `starts-as-disk.ts`. */
-  readonly startsAsDisk: (head: Uint8Array) => boolean;
   readonly hash: HashBytes;
 }
 
@@ -40,6 +42,8 @@ export interface ChosenMember {
   /** What the OVA's manifest says of the member's content as it is stored. */
   readonly digest: ManifestDigest | undefined;
   readonly warnings: readonly Warning[];
+  /** The size of the disk according to the OVF descriptor. */
+  readonly capacity?: number | undefined;
 }
 
 /** Names are kept until the archive's end, for a descriptor that comes last: 65,536 names of 128 characters. */
@@ -47,16 +51,19 @@ const MAX_NAMES_LENGTH = 8 * 1024 * 1024;
 
 const NAME_IT = "Name the one to take with --member NAME.";
 
-interface Remembered {
+/** What the archivers of macOS add beside each file. */
+const MACOS_METADATA = /(?:^|\/)(?:\._[^/]*|\.DS_Store)$/;
+
+interface Remembered extends MemberClass {
   readonly index: number;
-  readonly size: number;
-  readonly isDisk: boolean;
+  /** Read at the end, when a zip has told every size. */
+  readonly member: ArchiveEntry["member"];
 }
 
 /**
  * The protocol, for a driver:
  *
- * 1. For each Member in archive order call `consider` with the first 64 KiB of its content (less if it is shorter).
+ * 1. For each Member in archive order call `consider` with the class of its content.
  * 2. On `read`, read the whole content (`consider` has checked its length against a limit) and call `learn`.
  * 3. At the end of the archive call `finish`. It throws if no member, or more than one, may be the disk.
  *
@@ -86,15 +93,15 @@ export class MemberChoice {
   }
 
   /**
-   * @param head the first 64 KiB of the content, holes as zeros
    * @throws FormatError FORMAT_OUT_OF_BOUNDS for a descriptor or manifest beyond its limit, or too many names
    */
-  consider(member: { readonly name: string; readonly size: number }, head: Uint8Array): Verdict {
-    const { name, size } = member;
+  consider(member: ArchiveEntry["member"], content: MemberClass): Verdict {
+    const { name, size = 0 } = member;
     const index = this.#count++;
-    const isDisk = this.#options.startsAsDisk(head);
+    if (MACOS_METADATA.test(name) && content.kind === "document") return "skip";
+    const isDisk = mayBeDisk(content);
     this.#sawDescriptor ||= isDescriptor(name);
-    this.#remember(name, { index, size, isDisk });
+    this.#remember(name, { ...content, index, member });
     const verdict = this.#options.member === undefined ? this.#judge(name, size, isDisk) : this.#judgeNamed(name, size);
     if (verdict === "take" || verdict === "maybe") this.#taken = { name, index };
     return verdict;
@@ -114,6 +121,11 @@ export class MemberChoice {
     }
   }
 
+  /** The archive looks like an OVF package so far. */
+  get sawPackageFiles(): boolean {
+    return this.#sawDescriptor || this.#ova.hasManifest || /\.vmdk$/i.test(this.#taken?.name ?? "");
+  }
+
   /**
    * With what a stream's driver hashes the member that it takes now: what the manifest asks for, or nothing, if the
    * manifest has come by; else SHA-1 and SHA-256, which a manifest that comes later may name. SHA-512, rare there, is not
@@ -131,12 +143,19 @@ export class MemberChoice {
    */
   finish(): ChosenMember {
     const name = this.#options.member === undefined ? this.#decide() : this.#decideNamed(this.#options.member);
-    const { index, size } = this.#members.get(name) ?? { index: 0, size: 0 };
+    const { index = 0, member } = this.#members.get(name) ?? {};
     const stands = this.#taken?.index === index;
     if (!this.#sawDescriptor) return { name, index, stands, digest: undefined, warnings: [] };
     this.#ova.checkDescriptor(this.#options.hash);
     const digest = this.#ova.digestOf(name);
-    return { name, index, stands, digest, warnings: this.#warnings(name, size, digest) };
+    return {
+      name,
+      index,
+      stands,
+      digest,
+      warnings: this.#warnings(name, member?.size ?? 0, digest),
+      capacity: this.#ova.hasDescriptor ? this.#ova.onlyDisk().capacity : undefined,
+    };
   }
 
   /** What a stream's driver throws where the choice does not stand and the source cannot be read again. */
@@ -162,6 +181,7 @@ export class MemberChoice {
   }
 
   #judge(name: string, size: number, isDisk: boolean): Verdict {
+    refuseXvaPiece(name);
     if (isDescriptor(name)) {
       if (size > MAX_OVF_LENGTH) throw tooLong(size);
       return "read";
@@ -170,7 +190,7 @@ export class MemberChoice {
     if (this.#ova.hasDescriptor) return this.#ova.refersTo(this.#ova.onlyDisk().href, name) ? "take" : "skip";
     const taken = this.#taken;
     if (taken === undefined || taken.name === name) return isDisk ? "take" : "maybe";
-    return isDisk && this.#members.get(taken.name)?.isDisk !== true ? "take" : "skip";
+    return isDisk && !mayBeDisk(this.#members.get(taken.name) ?? { kind: "unknown" }) ? "take" : "skip";
   }
 
   #judgeNamed(name: string, size: number): Verdict {
@@ -194,11 +214,26 @@ export class MemberChoice {
     const [first, ...others] = names;
     if (first === undefined) throw new FormatError("FORMAT_INVALID", "the archive holds no regular file");
     if (others.length === 0) return first;
-    const disks = names.filter((name) => this.#members.get(name)?.isDisk === true);
-    if (disks.length > 1) throw ambiguous(`the archive holds ${disks.length} disks`, disks);
+    const members = [...this.#members].map(([name, { kind, minSize, member }]) => ({
+      name,
+      kind,
+      minSize,
+      size: member.size ?? 0,
+    }));
+    const disks = members.filter(mayBeDisk);
+    if (disks.length > 1)
+      throw ambiguous(
+        `the archive holds ${disks.length} disks`,
+        disks.map(({ name }) => name),
+      );
     const [disk] = disks;
     if (disk === undefined) throw ambiguous(`none of the ${names.length} files in the archive starts as a disk`, names);
-    return disk;
+    const doubt = doubtAbout(
+      disk,
+      members.filter((member) => member !== disk),
+    );
+    if (doubt !== undefined) throw ambiguous(`${doubt}; it holds`, names);
+    return disk.name;
   }
 
   #decideNamed(member: string): string {

@@ -2,6 +2,7 @@
  * The manifest of an OVA (DMTF DSP0243, "Manifest file"): a line with a digest for each file.
  */
 import { FormatError } from "../errors.ts";
+import { decodeText } from "../text.ts";
 import { quoted } from "./shown-names.ts";
 
 /** A line for each file of the archive. */
@@ -32,16 +33,18 @@ const ALGORITHMS: Readonly<Record<string, DigestAlgorithm>> = {
 const HEX_LENGTH: Readonly<Record<DigestAlgorithm, number>> = { sha1: 40, sha256: 64, sha512: 128 };
 
 /**
- * @param text the manifest, UTF-8
+ * @param text the manifest
  * @returns for each file that it names the digest
  * @throws FormatError FORMAT_INVALID, FORMAT_UNSUPPORTED (an algorithm), FORMAT_OUT_OF_BOUNDS (its length)
  */
 export function parseManifest(text: Uint8Array): Map<string, ManifestDigest> {
   if (text.length > MAX_MANIFEST_LENGTH) throw manifestTooLong(text.length);
   const digests = new Map<string, ManifestDigest>();
-  for (const [index, line] of new TextDecoder().decode(text).split(/\r?\n/).entries()) {
+  for (const [index, line] of decodeText(text)
+    .split(/\r\n|\r|\n/)
+    .entries()) {
     if (line.trim() === "") continue;
-    const [, word, name, hex] = MANIFEST_LINE.exec(line) ?? [];
+    const [word, name, hex] = parseLine(line.trim());
     if (word === undefined || name === undefined || hex === undefined) {
       throw new FormatError("FORMAT_INVALID", `line ${index + 1} of the OVA's manifest is no digest`);
     }
@@ -61,6 +64,14 @@ export function parseManifest(text: Uint8Array): Map<string, ManifestDigest> {
     digests.set(name, { algorithm, hex: hex.toLowerCase() });
   }
   return digests;
+}
+
+/** Algorithm, file name and digest. In the format of sha256sum the digest's length tells the algorithm. */
+function parseLine(line: string): (string | undefined)[] {
+  const [, sum, file] = /^([\da-f]{32,128})[ \t]+\*?(.+)$/i.exec(line) ?? [];
+  const [, word, name = file, hex = sum] = sum === undefined ? (MANIFEST_LINE.exec(line) ?? []) : [];
+  const byLength = Object.entries({ ...HEX_LENGTH, md5: 32 }).find(([, length]) => length === sum?.length)?.[0];
+  return [word ?? byLength, name?.replace(/^\.\//, ""), hex];
 }
 
 /** A file may be named twice, but not with two values. */

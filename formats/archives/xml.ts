@@ -6,6 +6,7 @@
  */
 import { createRequire } from "node:module";
 import { FormatError } from "../errors.ts";
+import { decodeText } from "../text.ts";
 import { quoted } from "./shown-names.ts";
 
 /** Envelope, section, item, property: real descriptors nest 6 deep. */
@@ -39,7 +40,7 @@ export function parseXml(xml: Uint8Array): XmlNode {
       `the OVF descriptor has more than ${MAX_MARKUP} elements or attributes`,
     );
   }
-  const text = new TextDecoder().decode(xml);
+  const text = decodeText(xml).trimStart();
   if (/<!(?:DOCTYPE|ENTITY)/i.test(text)) {
     throw new FormatError("FORMAT_UNSUPPORTED", "the OVF descriptor declares a document type");
   }

@@ -5,6 +5,7 @@
  * nothing but what the format allows after it. Truncation, a wrong check value and junk are FORMAT_CORRUPT.
  */
 import type { ByteStream } from "../byte-stream.ts";
+import type { Warning } from "../disk-format.ts";
 
 /** `auto`: the system's shared libraries where they are on the machine. `portable`: JavaScript and WebAssembly only. */
 export type DecoderChoice = "auto" | "portable";
@@ -18,13 +19,17 @@ export interface DecodeOptions {
   readonly memoryLimit: number;
   /** The most threads that decode at once (blocks of xz), each with a whole block in memory. Default: one for each core. */
   readonly threads?: number;
+  /** Told about data that is skipped. */
+  readonly onNote?: (note: Warning) => void;
 }
 
 /** The default of `DecodeOptions.memoryLimit`. */
 export const DEFAULT_MEMORY_LIMIT = 512 * 1024 * 1024;
 
+export const DEFAULT_DECODING: DecodeOptions = { decoders: "auto", memoryLimit: DEFAULT_MEMORY_LIMIT };
+
 export interface Codec {
-  readonly name: "gzip" | "zstd" | "xz" | "bzip2" | "lzma";
+  readonly name: "gzip" | "zstd" | "xz" | "bzip2" | "lzma" | "lz4";
   /** @param head the first bytes of the stream: up to 64 KiB, fewer only if it ends before */
   probe(head: Uint8Array): boolean;
   /**

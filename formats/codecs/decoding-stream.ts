@@ -19,6 +19,8 @@ export interface Decoder {
   readonly finished: boolean;
   /** It decodes in threads of its own: where its window is empty it is given more before it is asked for output. */
   readonly worksAhead?: boolean;
+  /** It calls `InputWindow.consumedCrc`. */
+  readonly needsInputCrc?: boolean;
   /** Frees what it holds, a second time too. Called when it has finished or failed, or when nobody reads on. */
   close(): void;
 }
@@ -33,7 +35,7 @@ export class DecodingStream implements ByteStream {
 
   /** @param decoder made without work; native state is allocated by its first `run` */
   constructor(input: ByteStream, decoder: Decoder) {
-    this.#window = new InputWindow(input);
+    this.#window = new InputWindow(input, decoder.needsInputCrc);
     this.#decoder = decoder;
   }
 

@@ -1,5 +1,5 @@
 /**
- * gzip: members one after the other, then zero padding.
+ * gzip: members one after the other, then zero padding or OpenWrt's signature.
  *
  * Members are framed here, by the letter of the format, so that both decoders accept the same files: node:zlib takes junk
  * behind a member for the end, and ISA-L knows single members only. The decoders see nothing but raw deflate.
@@ -12,10 +12,10 @@ import type { Inflater } from "./backends.ts";
 import type { Codec, DecodeOptions } from "./codec.ts";
 import { DecodingStream } from "./decoding-stream.ts";
 import type { Decoder } from "./decoding-stream.ts";
+import { openInflater } from "./deflate.ts";
 import { checkGzipTrailer, GZIP_TRAILER_LENGTH, gzipHeaderLength, isGzipMagic } from "./gzip-header.ts";
 import type { InputWindow } from "./input-window.ts";
-import { NodeInflater } from "./node-zlib.ts";
-import { openIsalInflater } from "./system/isal.ts";
+import { isOpenWrtTrailer, MAX_OPENWRT_LENGTH } from "./openwrt-trailer.ts";
 
 export const gzip: Codec = {
   name: "gzip",
@@ -27,10 +27,12 @@ export const gzip: Codec = {
 
 class GzipDecoder implements Decoder {
   finished = false;
+  readonly needsInputCrc = true;
   readonly #options: DecodeOptions;
   #inflater: Inflater | undefined;
   #state: "header" | "body" | "trailer" | "padding" = "header";
   #members = 0;
+  #paddingLength = 0;
   #crc = 0;
   #size = 0;
 
@@ -86,18 +88,17 @@ class GzipDecoder implements Decoder {
       this.#state = "padding";
       return true;
     }
-    if (bytes.length >= 3 && !isGzipMagic(bytes)) {
-      throw new FormatError("FORMAT_CORRUPT", "there are bytes after the last gzip member that are not another one");
-    }
+    if (bytes.length >= 3 && !isGzipMagic(bytes)) return this.#appended(window);
     const length = gzipHeaderLength(bytes);
     if (length === undefined) {
       if (window.ended) throw truncated();
       return false;
     }
     window.consume(length);
-    this.#inflater ??= this.#openInflater();
+    this.#inflater ??= openInflater(this.#options);
     this.#inflater.begin();
     this.#members++;
+    this.#paddingLength = 0;
     this.#crc = 0;
     this.#size = 0;
     this.#state = "body";
@@ -117,22 +118,30 @@ class GzipDecoder implements Decoder {
 
   /** Zeros up to the end, or another member: tapes and `dd` pad to a block. */
   #padding(window: InputWindow): boolean {
-    const bytes = window.bytes();
-    const next = bytes.findIndex((byte) => byte !== 0);
-    window.consume(next === -1 ? bytes.length : next);
-    if (next !== -1) {
+    this.#paddingLength += window.consumeZeros();
+    if (window.length > 0) {
+      if (window.bytes()[0] !== 0x1f) return this.#appended(window);
       this.#state = "header";
-      if (bytes[next] !== 0x1f) {
-        throw new FormatError("FORMAT_CORRUPT", "there are bytes after the last gzip member that are not padding");
-      }
       return true;
     }
     this.finished = window.ended;
     return false;
   }
 
-  #openInflater(): Inflater {
-    return (this.#options.decoders === "auto" ? openIsalInflater() : undefined) ?? new NodeInflater();
+  /** What follows the last member is judged once all of it is in the window. */
+  #appended(window: InputWindow): false {
+    if (!window.ended && window.length <= MAX_OPENWRT_LENGTH) return false;
+    if (!window.ended || !isOpenWrtTrailer(window.bytes(), window.consumedCrc(), this.#paddingLength)) {
+      throw new FormatError(
+        "FORMAT_CORRUPT",
+        "there are bytes after the last gzip member that are neither padding nor an intact OpenWrt signature",
+      );
+    }
+    const message =
+      "the OpenWrt metadata and signature after the gzip data were skipped; the signature is not verified";
+    this.#options.onNote?.({ code: "OPENWRT_SIGNATURE_SKIPPED", message });
+    this.finished = true;
+    return false;
   }
 }
 

@@ -4,6 +4,7 @@
  * A native decoder is given addresses in that buffer, which never moves. The last bytes that were consumed stay in front
  * of the window, because a decoder that reads ahead in words must be able to give back what it did not use.
  */
+import { crc32 } from "node:zlib";
 import type { ByteStream } from "../byte-stream.ts";
 
 /** How much the window holds at most, and so the longest header that can be asked for in one piece. */
@@ -20,8 +21,12 @@ export class InputWindow {
   #end = GIVE_BACK_LENGTH;
   #ended = false;
   readonly #input: ByteStream;
+  #crc: number | undefined;
+  #crcEnd = GIVE_BACK_LENGTH;
 
-  constructor(input: ByteStream) {
+  /** @param tracksCrc keep a CRC-32 of the consumed input */
+  constructor(input: ByteStream, tracksCrc = false) {
+    this.#crc = tracksCrc ? 0 : undefined;
     this.#input = input;
   }
 
@@ -50,6 +55,19 @@ export class InputWindow {
     this.#start = start;
   }
 
+  /** Consumes leading zeros; returns how many. */
+  consumeZeros(): number {
+    const next = this.bytes().findIndex((byte) => byte !== 0);
+    const count = next === -1 ? this.length : next;
+    this.consume(count);
+    return count;
+  }
+
+  /** CRC-32 of all input consumed so far; needs `tracksCrc`. */
+  consumedCrc(): number {
+    return crc32(this.buffer.subarray(this.#crcEnd, this.#start), this.#crc);
+  }
+
   /** Reads more input behind what is there; the answer is how many bytes, 0 at the end of the input. */
   refill(): number | Promise<number> {
     if (this.#ended) return 0;
@@ -66,6 +84,9 @@ export class InputWindow {
   #moveToFront(): void {
     const kept = this.#start - GIVE_BACK_LENGTH;
     if (kept <= 0) return;
+    // Only bytes that can no longer be given back.
+    if (this.#crc !== undefined) this.#crc = crc32(this.buffer.subarray(this.#crcEnd, kept), this.#crc);
+    this.#crcEnd = Math.max(0, this.#crcEnd - kept);
     this.buffer.copyWithin(0, kept, this.#end);
     this.#start -= kept;
     this.#end -= kept;

@@ -1,17 +1,19 @@
 /**
- * lzma, the format before xz ("lzma alone"): recognised, and refused by name.
+ * lzma, the format before xz ("lzma alone"). It has no checksum.
  *
  * It has no magic, only a header that few other files share, so every field of it is looked at: a raw disk must not be
  * taken for one.
  * @see lzma-file-format.txt of XZ Utils
  */
-import { viewOf } from "../bytes.ts";
-import { FormatError } from "../errors.ts";
+import { u64le, viewOf } from "../bytes.ts";
 import type { Codec } from "./codec.ts";
-import { refusingStream } from "./refusing-stream.ts";
+import { DecodingStream } from "./decoding-stream.ts";
+import { singleStream } from "./step-decoder.ts";
+import { openRawLzma } from "./system/liblzma-raw.ts";
 
 const HEADER_LENGTH = 13;
 const COMMON_PROPERTIES = 0x5d; // lc 3, lp 0, pb 2: what every encoder writes unless told otherwise
+const MAX_PROPERTIES = 224;
 const MIN_DICTIONARY = 4096;
 const MAX_DICTIONARY = 0xffff_ffff; // means "the largest"
 const MAX_SIZE_HIGH_HALF = 0x40; // of 256 GiB, where XZ Utils stops believing as well
@@ -20,28 +22,36 @@ const SIZE_UNKNOWN = 0xffff_ffff; // both halves
 export const lzma: Codec = {
   name: "lzma",
   probe(head) {
-    if (head.length <= HEADER_LENGTH || head[0] !== COMMON_PROPERTIES) return false;
+    if (head.length <= HEADER_LENGTH || (head[0] ?? 0) > MAX_PROPERTIES) return false;
     const view = viewOf(head);
     const low = view.getUint32(5, true);
     const high = view.getUint32(9, true);
-    const isSizePlausible = high === SIZE_UNKNOWN ? low === SIZE_UNKNOWN : high < MAX_SIZE_HIGH_HALF;
+    const dictionary = view.getUint32(1, true);
     // The range coder's first byte is always zero.
-    return isSizePlausible && isPlausibleDictionary(view.getUint32(1, true)) && head[HEADER_LENGTH] === 0;
+    if (head[HEADER_LENGTH] !== 0 || dictionary < MIN_DICTIONARY) return false;
+    const isCommon = head[0] === COMMON_PROPERTIES;
+    if (high === SIZE_UNKNOWN)
+      return low === SIZE_UNKNOWN && isPlausibleDictionary(dictionary) && (isCommon || dictionary < MAX_DICTIONARY);
+    // Unusual properties need more evidence: a size in whole sectors, and no run of zeros where the data starts.
+    const isLikely =
+      isCommon ||
+      (low % 512 === 0 && head.length > 64 && !Buffer.from(head.subarray(HEADER_LENGTH, 64)).includes("\0\0\0\0"));
+    return high < MAX_SIZE_HIGH_HALF && high + low > 0 && isPlausibleDictionary(dictionary) && isLikely;
   },
-  decode(input) {
-    return refusingStream(
-      input,
-      new FormatError("FORMAT_UNSUPPORTED", "the data is compressed with lzma (not xz), which is not supported", {
-        remedy: "Decompress it first with xz --format=lzma -d.",
-      }),
-    );
+  decode(input, options) {
+    const decoder = singleStream("lzma", (window) => {
+      if (window.length < HEADER_LENGTH) return undefined;
+      const header = window.bytes();
+      const size = viewOf(header).getBigInt64(5, true) === -1n ? undefined : u64le(viewOf(header), 5, "the lzma size");
+      window.consume(HEADER_LENGTH);
+      return openRawLzma([{ name: "lzma", properties: header.subarray(0, 5) }], size, options);
+    });
+    return new DecodingStream(input, decoder);
   },
 };
 
-/** A power of two, or one and a half of it: no encoder writes others. */
+/** XZ Utils writes a power of two or one and a half times one, the LZMA SDK also any number of MiB. */
 function isPlausibleDictionary(size: number): boolean {
-  if (size === MAX_DICTIONARY) return true;
-  if (size < MIN_DICTIONARY) return false;
-  const log = Math.floor(Math.log2(size));
-  return size === 2 ** log || size === 2 ** log * 1.5;
+  const power = 2 ** Math.floor(Math.log2(size));
+  return size === MAX_DICTIONARY || size === power || size === power * 1.5 || size % 2 ** 20 === 0;
 }

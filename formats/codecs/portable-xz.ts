@@ -9,6 +9,7 @@
 import { createRequire } from "node:module";
 import { FormatError } from "../errors.ts";
 import type { Decoder } from "./decoding-stream.ts";
+import { MEMORY_REMEDY } from "./errors.ts";
 import type { InputWindow } from "./input-window.ts";
 import { LZMA2_FILTER, XzWalker } from "./xz-walker.ts";
 import type { XzBlock } from "./xz-walker.ts";
@@ -148,7 +149,7 @@ function checkBlock(block: XzBlock, memoryLimit: number): void {
       "FORMAT_OUT_OF_BOUNDS",
       `the xz data needs ${required} bytes of memory to decode, and ${memoryLimit} are allowed`,
       {
-        remedy: "Raise the memory limit, or compress the image again with a smaller dictionary.",
+        remedy: MEMORY_REMEDY,
         context: { required, allowed: memoryLimit },
       },
     );

@@ -6,6 +6,7 @@
  */
 import { hex, u64le, viewOf } from "../bytes.ts";
 import { FormatError } from "../errors.ts";
+import { MEMORY_REMEDY } from "./errors.ts";
 
 /** The longest frame header; also more than a skippable frame's. */
 export const MAX_FRAME_HEADER_LENGTH = 18;
@@ -105,7 +106,7 @@ export function checkWindow(frame: ZstdFrame, limit: number): void {
     "FORMAT_OUT_OF_BOUNDS",
     `the zstd frame needs a window of ${frame.windowLength} bytes, and ${allowed} are allowed`,
     {
-      remedy: "Raise the memory limit, or compress the image again without --long or --ultra.",
+      remedy: MEMORY_REMEDY,
       context: { required: frame.windowLength, allowed },
     },
   );

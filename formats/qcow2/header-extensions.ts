@@ -1,7 +1,7 @@
 /**
  * Header extensions: type, length and data, each padded to 8 bytes, from the header's end to the first cluster's end.
  *
- * Nothing in them changes how the disk is read, because what would is flagged in the header as well. Two are looked at:
+ * Three are looked at: the backing file's format,
  * the feature name table, so that a refusal can name what it refuses, and the bitmaps, so that they can be mentioned.
  */
 import { viewOf } from "../bytes.ts";
@@ -13,10 +13,12 @@ export interface HeaderExtensions {
   readonly incompatibleNames: ReadonlyMap<number, string>;
   /** Persistent dirty bitmaps; they are not part of the disk. */
   readonly bitmapCount: number;
+  readonly backingFormat?: string;
 }
 
 const END_OF_EXTENSIONS = 0;
 const FEATURE_NAME_TABLE = 0x6803_f857;
+const BACKING_FORMAT = 0xe279_2aca;
 const BITMAPS = 0x2385_2875;
 
 const FEATURE_NAME_LENGTH = 48; // type, bit, 46 bytes of name
@@ -32,6 +34,7 @@ const NAME_SHOWN = 46;
 export function parseHeaderExtensions(head: Uint8Array, from: number, clusterSize: number): HeaderExtensions {
   const incompatibleNames = new Map<number, string>();
   let bitmapCount = 0;
+  let backing = {};
   const view = viewOf(head);
   let at = from;
   while (at + 8 <= head.length) {
@@ -44,10 +47,11 @@ export function parseHeaderExtensions(head: Uint8Array, from: number, clusterSiz
     }
     const content = head.subarray(start, start + length);
     if (type === FEATURE_NAME_TABLE) collectNames(content, incompatibleNames);
+    if (type === BACKING_FORMAT) backing = { backingFormat: printable(content, NAME_SHOWN) };
     if (type === BITMAPS && content.length >= 4) bitmapCount = view.getUint32(start);
     at = start + Math.ceil(length / 8) * 8;
   }
-  return { incompatibleNames, bitmapCount };
+  return { incompatibleNames, bitmapCount, ...backing };
 }
 
 function collectNames(table: Uint8Array, names: Map<number, string>): void {

@@ -29,6 +29,7 @@ export interface Header {
   readonly dirty: boolean;
   readonly corrupt: boolean;
   readonly lazyRefcounts: boolean;
+  readonly backingFile?: string;
   readonly extensions: HeaderExtensions;
   /** How many bytes from the file's start were asked for. */
   readonly lengthRead: number;
@@ -45,6 +46,7 @@ const MAX_CLUSTER_BITS = 21; // 2 MiB
 const MIN_EXTENDED_CLUSTER_BITS = 14; // 16 KiB: 32 subclusters of 512 bytes
 const MAX_L1_LENGTH = 32 * MIB; // enough for a 2 PiB disk of 64 KiB clusters
 const MAX_REFCOUNT_TABLE_LENGTH = 8 * MIB;
+const MAX_BACKING_NAME = 1023;
 // Our own: QEMU writes a header and extensions of some 500 bytes, and a cluster may be 2 MiB.
 const MAX_HEAD_LENGTH = 64 * KIB;
 
@@ -61,7 +63,7 @@ const LAZY_REFCOUNTS = 1;
  * Reads and checks the header and its extensions.
  * @throws FormatError FORMAT_UNRECOGNISED (magic), FORMAT_INVALID, FORMAT_OUT_OF_BOUNDS (a limit), FORMAT_UNSUPPORTED (named)
  */
-export function* readHeader(): Parsing<Header> {
+export function* readHeader(allowsBacking = false): Parsing<Header> {
   const first = new Uint8Array(yield { offset: 0, length: V2_LENGTH, shortAtEnd: true });
   if (!hasMagic(first, QCOW2_MAGIC)) {
     throw new FormatError("FORMAT_UNRECOGNISED", "the file does not begin as a qcow2 image");
@@ -77,10 +79,16 @@ export function* readHeader(): Parsing<Header> {
   const head = new Uint8Array(V2_LENGTH + rest.length);
   head.set(first);
   head.set(rest, V2_LENGTH);
-  return parseHeader(head, version, clusterBits, lengthRead);
+  return parseHeader(head, version, clusterBits, lengthRead, allowsBacking);
 }
 
-function parseHeader(head: Uint8Array, version: 2 | 3, clusterBits: number, lengthRead: number): Header {
+function parseHeader(
+  head: Uint8Array,
+  version: 2 | 3,
+  clusterBits: number,
+  lengthRead: number,
+  allowsBacking: boolean,
+): Header {
   requireLength(head, version === 2 ? V2_LENGTH : V3_LENGTH);
   const view = viewOf(head);
   const clusterSize = 2 ** clusterBits;
@@ -93,12 +101,18 @@ function parseHeader(head: Uint8Array, version: 2 | 3, clusterBits: number, leng
   requireLength(head, Math.min(headerLength, lengthRead));
 
   const backing = { offset: u64be(view, 8, "backing_file_offset"), length: view.getUint32(16) };
-  if (backing.offset !== 0 && backing.length !== 0) {
-    throw refuseBackingFile(head.subarray(backing.offset, backing.offset + backing.length));
-  }
+  const hasBacking = backing.offset !== 0 && backing.length !== 0;
+  const backingName = head.subarray(backing.offset, backing.offset + backing.length);
+  if (hasBacking && !allowsBacking) throw refuseBackingFile(backingName);
+  if (hasBacking) checkLimit("backing_file_size", backing.length, 1, Math.min(MAX_BACKING_NAME, backingName.length));
   const cryptMethod = view.getUint32(32);
   if (cryptMethod !== 0) throw refuseEncryption(cryptMethod);
-  const extensions = parseHeaderExtensions(head, headerLength, clusterSize);
+  // The name may follow the header directly, without an end-of-extensions mark.
+  const extensions = parseHeaderExtensions(
+    hasBacking ? head.subarray(0, backing.offset) : head,
+    headerLength,
+    clusterSize,
+  );
   const incompatible = version === 2 ? 0 : view.getUint32(76);
   const incompatibleHigh = version === 2 ? 0 : view.getUint32(72);
   if ((incompatible & ~READABLE) !== 0 || incompatibleHigh !== 0) {
@@ -122,6 +136,7 @@ function parseHeader(head: Uint8Array, version: 2 | 3, clusterBits: number, leng
     dirty: (incompatible & DIRTY) !== 0,
     corrupt: (incompatible & CORRUPT) !== 0,
     lazyRefcounts: version === 3 && (view.getUint32(84) & LAZY_REFCOUNTS) !== 0,
+    ...(hasBacking ? { backingFile: new TextDecoder().decode(backingName) } : {}),
     extensions,
     lengthRead,
   };

@@ -5,6 +5,7 @@
  * the cost of a walk follows what is allocated, not the virtual size. Refused: see refusals.ts. Internal snapshots and
  * bitmaps are mentioned, not read: the disk is the active layer. Refcounts are ignored.
  */
+import { HostBitmap } from "../alias-check.ts";
 import { hasMagic, KIB, MIB } from "../bytes.ts";
 import type { DiskFormat, DiskImage, Extent, Parsing, Warning } from "../disk-format.ts";
 import { ExtentList } from "../extent-list.ts";
@@ -25,6 +26,17 @@ export const qcow2: DiskFormat = {
     const header = yield* readHeader();
     return new Qcow2Image(header, geometryOf(header, hostSize));
   },
+  *links(hostSize) {
+    const header = yield* readHeader(true);
+    const { backingFile: name, extensions } = header;
+    if (name === undefined) return undefined;
+    return {
+      kind: "overlay",
+      image: new Qcow2Image(header, geometryOf(header, hostSize)),
+      name,
+      format: extensions.backingFormat,
+    };
+  },
 };
 
 // Held for walks in small steps: at least two of the largest tables.
@@ -40,20 +52,24 @@ class Qcow2Image implements DiskImage {
   readonly virtualSize: number;
   readonly features: readonly string[];
   readonly warnings: readonly Warning[];
+  readonly notes: readonly Warning[];
   readonly #header: Header;
   readonly #geometry: Geometry;
   readonly #l1Cache = new TableCache(L1_CACHE_LENGTH);
   readonly #l2Cache = new TableCache(L2_CACHE_LENGTH);
+  #isL1Checked = false;
 
   constructor(header: Header, geometry: Geometry) {
     this.virtualSize = geometry.virtualSize;
     this.features = featuresOf(header);
     this.warnings = warningsOf(header, geometry);
+    this.notes = notesOf(header);
     this.#header = header;
     this.#geometry = geometry;
   }
 
   *extents(offset: number, length: number): Parsing<readonly Extent[]> {
+    if (!this.#isL1Checked) yield* this.#checkL1();
     const geometry = this.#geometry;
     const { clusterSize, tableCoverage } = geometry;
     const end = offset + length;
@@ -83,6 +99,21 @@ class Qcow2Image implements DiskImage {
     return list.finish();
   }
 
+  /** Data clusters may be shared, with a refcount; the L2 tables of one L1 table may not. */
+  *#checkL1(): Parsing<void> {
+    const geometry = this.#geometry;
+    const bitmap = new HostBitmap();
+    for (let first = 0; first < geometry.l1Entries; first += L1_PIECE_ENTRIES) {
+      const { offset, length } = l1Piece(geometry, first);
+      const piece = yield* this.#l1Cache.read(offset, length);
+      for (let index = first; index < first + length / 8; index++) {
+        const tableAt = tableOffset(piece, first, index, geometry);
+        if (tableAt !== 0) bitmap.claim(tableAt, geometry.clusterSize);
+      }
+    }
+    this.#isL1Checked = true;
+  }
+
   scan(): ReturnType<DiskImage["scan"]> {
     const { refcountTableOffset: offset, refcountTableClusters, lengthRead } = this.#header;
     const table = { offset, length: refcountTableClusters * this.#geometry.clusterSize };
@@ -102,6 +133,19 @@ function featuresOf(header: Header): string[] {
   const { bitmapCount } = header.extensions;
   if (bitmapCount > 0) features.push(`${counted(bitmapCount, "persistent bitmap")} (not imported)`);
   return features;
+}
+
+function notesOf({ snapshotCount, extensions }: Header): Warning[] {
+  const dropped = [
+    ["QCOW2_SNAPSHOTS_DROPPED", snapshotCount, "internal snapshot"],
+    ["QCOW2_BITMAPS_DROPPED", extensions.bitmapCount, "persistent bitmap"],
+  ] as const;
+  return dropped
+    .filter(([, count]) => count > 0)
+    .map(([code, count, noun]) => ({
+      code,
+      message: `only the current disk is imported, without its ${counted(count, noun)}`,
+    }));
 }
 
 function warningsOf(header: Header, geometry: Geometry): Warning[] {

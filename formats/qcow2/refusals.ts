@@ -23,7 +23,7 @@ export function refuseVersion(version: number): FormatError {
 export function refuseBackingFile(name: Uint8Array): FormatError {
   return unsupported(
     `the image is only an overlay of the backing file ${describeBackingName(name)}, whose contents it lacks`,
-    "Merge the chain into one image with qemu-img convert -O qcow2, where the backing file is, and use the result.",
+    "Put the uncompressed files in one directory and run decant convert --follow, or merge the chain with qemu-img convert -O qcow2.",
   );
 }
 

@@ -4,6 +4,7 @@
  * In images written by QEMU, by whatever road, an L2 table is allocated before the clusters it maps, so in host order
  * nearly no cluster goes by before its place is known. Of the tables only the offsets are held, eight bytes each.
  */
+import { HostBitmap } from "../alias-check.ts";
 import { hex, viewOf } from "../bytes.ts";
 import type { Extent, Need } from "../disk-format.ts";
 import { FormatError } from "../errors.ts";
@@ -28,18 +29,13 @@ export function* scanInHostOrder(
   if (l1Entries > 0) yield* refcounts.passUpTo(geometry.l1Offset);
   const order = yield* readTableOrder(geometry);
   refcounts.position = Math.max(refcounts.position, geometry.l1Offset + l1Entries * 8);
-  let tableAt = 0;
-  let table: DataView = new DataView(new ArrayBuffer(0));
   for (const key of order) {
     const index = key % l1Entries;
     const offset = ((key - index) / l1Entries) * clusterSize;
-    if (offset !== tableAt) {
-      yield* refcounts.passUpTo(offset);
-      const need = { offset, length: tableLength(geometry, index) };
-      table = viewOf(new Uint8Array(answered(yield need))); // a copy: it is used after the next yield
-      refcounts.position = Math.max(refcounts.position, offset + clusterSize);
-      tableAt = offset;
-    }
+    yield* refcounts.passUpTo(offset);
+    const need = { offset, length: tableLength(geometry, index) };
+    const table = viewOf(new Uint8Array(answered(yield need))); // a copy: it is used after the next yield
+    refcounts.position = Math.max(refcounts.position, offset + clusterSize);
     const end = entriesOfTable(geometry, index);
     let first = 0;
     while (first < end) {
@@ -59,12 +55,14 @@ function* readTableOrder(geometry: Geometry): Scanning<Float64Array> {
   const { clusterSize, l1Entries } = geometry;
   let keys = new Float64Array(1024);
   let count = 0;
+  const bitmap = new HostBitmap();
   for (let first = 0; first < l1Entries; first += L1_PIECE_ENTRIES) {
     const piece = viewOf(answered(yield l1Piece(geometry, first)));
     const end = first + piece.byteLength / 8;
     for (let index = first; index < end; index++) {
       const offset = tableOffset(piece, first, index, geometry);
       if (offset === 0) continue;
+      bitmap.claim(offset, clusterSize);
       const key = (offset / clusterSize) * l1Entries + index;
       if (key > Number.MAX_SAFE_INTEGER) {
         throw new FormatError(

@@ -61,6 +61,7 @@ class VhdxImage implements DiskImage {
   readonly virtualSize: number;
   readonly features: readonly string[];
   readonly warnings: readonly Warning[];
+  readonly exclusiveBlockSize: number;
   readonly #file: HostFile;
   readonly #regions: RegionTable;
   readonly #blockSize: number;
@@ -70,6 +71,7 @@ class VhdxImage implements DiskImage {
     this.#file = file;
     this.#regions = regions;
     this.#blockSize = disk.blockSize;
+    this.exclusiveBlockSize = disk.blockSize;
     this.#bat = bat;
     this.virtualSize = disk.virtualSize;
     this.warnings = warnings;

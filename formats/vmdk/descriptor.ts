@@ -1,15 +1,14 @@
 /**
  * The descriptor of a VMDK: text that names the disk's type, its parent, and the extents that hold its data.
  *
- * VMware "Virtual Disk Format 5.0", "The Descriptor File". It is a file of its own, or embedded in a sparse extent. It is
- * read only to refuse what one file does not hold: no name in it is ever opened, and what is shown of it is bounded and
- * printable, because anyone may have written it.
+ * VMware "Virtual Disk Format 5.0", "The Descriptor File". It is a file of its own, or embedded in a sparse extent. What is
+ * shown of it is bounded and printable, because anyone may have written it.
  */
+import { isUtf8 } from "node:buffer";
 import { ascii } from "../bytes.ts";
 import { FormatError } from "../errors.ts";
+import { decodeText, toUtf8 } from "../text.ts";
 
-/** What a descriptor that is a file of its own begins with. */
-export const DESCRIPTOR_MAGIC = "# Disk DescriptorFile";
 export const MAX_DESCRIPTOR_LENGTH = 256 * 1024; // usual: 10 KiB
 
 const NO_PARENT = "ffffffff";
@@ -17,11 +16,12 @@ const READABLE_TYPES = ["monolithicSparse", "streamOptimized"];
 const MAX_NAMES_SHOWN = 8;
 const MAX_NAME_LENGTH = 100;
 
-const EXTENT_LINE = /^(?:RW|RDONLY|NOACCESS)[ \t]+(\d{1,15})[ \t]+([A-Za-z0-9]{1,20})(?:[ \t]+"([^"]*)")?/;
+const EXTENT_LINE =
+  /^(?:RW|RDONLY|NOACCESS)[ \t]+(\d{1,15})[ \t]+([A-Za-z0-9]{1,20})(?:[ \t]+"([^"]*)"(?:[ \t]+(\d+))?)?/;
 const VALUE_LINE = /^([A-Za-z]{1,40})[ \t]*=[ \t]*(.*)$/;
 
 const AS_ONE_FILE =
-  "Make one file of it first, where the others are and if you trust it: " +
+  "Run decant convert --follow on the descriptor, with the other files beside it, or make one file of it: " +
   "vmware-vdiskmanager -r <descriptor> -t 0 <new file>, or qemu-img convert -O qcow2 <descriptor> <new file>.";
 
 export interface DescribedExtent {
@@ -30,6 +30,8 @@ export interface DescribedExtent {
   readonly sizeInSectors: number;
   /** As the descriptor has it; empty for `ZERO`. */
   readonly fileName: string;
+  /** Where a flat extent starts in its file. */
+  readonly offsetInSectors?: number;
 }
 
 export interface Descriptor {
@@ -40,19 +42,37 @@ export interface Descriptor {
   readonly extents: readonly DescribedExtent[];
 }
 
-/** Reads a descriptor; lines that are nothing known are passed over. A NUL ends it. */
-export function parseDescriptor(bytes: Uint8Array): Descriptor {
+/** A descriptor file starts with its title, or with its version after comments. */
+export function isDescriptorFile(head: Uint8Array): boolean {
+  const text = decodeText(head.subarray(0, 512)).trimStart();
+  return (
+    /^# ?Disk Descriptor ?File/i.test(text) ||
+    (/^version ?= ?[123]\s*$/m.test(text) && /^(?:#|version)/.test(text) && /^CID ?=/m.test(text))
+  );
+}
+
+/**
+ * Reads a descriptor. A NUL ends it.
+ * @param isStrict an unknown line is an error, since it may be a mistyped extent; else it is skipped
+ */
+export function parseDescriptor(stored: Uint8Array, isStrict = false): Descriptor {
+  const bytes = toUtf8(stored);
   const nul = bytes.indexOf(0);
-  const text = ascii(bytes, 0, nul < 0 ? bytes.length : nul);
+  const content = bytes.subarray(0, nul < 0 ? bytes.length : nul);
+  const text = isUtf8(content) ? content.toString() : ascii(content);
   const values = new Map<string, string>();
   const extents: DescribedExtent[] = [];
   for (const line of text.split(/\r\n|\r|\n/).map((raw) => raw.trim())) {
     const extent = EXTENT_LINE.exec(line);
+    if (isStrict && !/^(?:$|\s*#|[\w.]+\s*=)/.test(line.slice(extent?.[0].length))) {
+      throw new FormatError("FORMAT_INVALID", `the VMDK descriptor has an invalid line: ${shown(line)}`);
+    }
     if (extent !== null) {
       extents.push({
         sizeInSectors: Number(extent[1]),
         type: (extent[2] ?? "").toUpperCase(),
         fileName: extent[3] ?? "",
+        ...(Number(extent[4]) > 0 ? { offsetInSectors: Number(extent[4]) } : {}),
       });
       continue;
     }
@@ -113,7 +133,7 @@ export function refuseLoneExtent(): never {
   );
 }
 
-function refuseParent({ parentCid, parentFileName }: Descriptor): void {
+export function refuseParent({ parentCid, parentFileName }: Descriptor): void {
   const named = parentFileName !== undefined && parentFileName !== "";
   if (!named && (parentCid === undefined || parentCid === NO_PARENT)) return;
   const parent = named ? shown(parentFileName) : `the disk with CID ${shown(parentCid ?? "")}`;
@@ -143,7 +163,7 @@ function shownNames({ extents }: Descriptor): string[] {
 }
 
 /** A name in quotes, cut to a bounded length, with nothing in it that a terminal would obey. */
-function shown(name: string): string {
+export function shown(name: string): string {
   const cut = name.length > MAX_NAME_LENGTH ? `${name.slice(0, MAX_NAME_LENGTH)}...` : name;
   return `"${cut.replace(/[^\x20-\x7e]/g, "?")}"`;
 }

@@ -5,11 +5,13 @@
  * table, an entry of a table the sector of a grain; 0 is neither. Tables that lie next to each other are read together:
  * one request for 1 GiB of a usual disk.
  */
+import { HostBitmap } from "../alias-check.ts";
 import { ask } from "../ask.ts";
 import type { Asking } from "../ask.ts";
 import { hex } from "../bytes.ts";
 import { FormatError } from "../errors.ts";
 import { decodeEntries, PagedTable } from "../paged-table.ts";
+import type { TablePage } from "../paged-table.ts";
 import { grainTableLength, SECTOR } from "./sparse-header.ts";
 import type { SparseHeader } from "./sparse-header.ts";
 
@@ -22,6 +24,7 @@ export class GrainTables {
   readonly #hostSize: number | undefined;
   readonly #tableLength: number;
   readonly #tables = new Map<number, Uint32Array>();
+  #isChecked = false;
 
   /**
    * @param directoryOffset host offset of the grain directory
@@ -45,8 +48,21 @@ export class GrainTables {
     this.#tableLength = grainTableLength(header);
   }
 
+  /** Reads the whole directory. @throws FormatError FORMAT_CORRUPT if two entries name one table */
+  *walkDirectory(visit?: (page: TablePage) => void): Asking<void> {
+    const bitmap = new HostBitmap();
+    for (let index = 0; index < this.#header.directoryEntries;) {
+      const page = yield* this.directory.pageOf(index);
+      for (const sector of page.entries) if (sector !== 0) bitmap.claim(sector * SECTOR, SECTOR);
+      visit?.(page);
+      index += page.entries.length;
+    }
+    this.#isChecked = true;
+  }
+
   /** Grain table `index`, or undefined where the directory has none. */
   *table(index: number): Asking<Uint32Array | undefined> {
+    if (!this.#isChecked) yield* this.walkDirectory();
     const cached = this.#tables.get(index);
     if (cached !== undefined) return cached;
     const { first, entries } = yield* this.directory.pageOf(index);

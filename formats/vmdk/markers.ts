@@ -10,6 +10,8 @@ import type { Asking } from "../ask.ts";
 import { alignUp, hasMagic, hex, isAligned, KIB, u64le, viewOf } from "../bytes.ts";
 import type { Extent, Need } from "../disk-format.ts";
 import { FormatError } from "../errors.ts";
+import { decodeEntries } from "../paged-table.ts";
+import { GrainLedger } from "./grain-ledger.ts";
 import { decodeSparseHeader, longestStoredGrain, SECTOR, SPARSE_HEADER_LENGTH, SPARSE_MAGIC } from "./sparse-header.ts";
 import type { SparseHeader } from "./sparse-header.ts";
 
@@ -20,6 +22,7 @@ const TYPE_END_OF_STREAM = 0;
 const TYPE_GRAIN_TABLE = 1;
 const TYPE_GRAIN_DIRECTORY = 2;
 const TYPE_FOOTER = 3;
+const TYPE_PROGRESS = 4; // VMware writes one now and then, to tell how far an export is
 
 const MAX_METADATA_SECTORS = 16 * KIB; // a directory of 8 MiB, the largest that is read
 const SKIP_LENGTH = 64 * KIB;
@@ -30,6 +33,7 @@ const MAX_TRACKED_GRAINS = 2 ** 28; // 16 TiB of usual grains; larger disks must
 
 /**
  * Walks the markers in file order and announces each grain when its marker is read, so that nothing needs to be held.
+ * At the end the tables must list exactly those grains, as a reader with random access would find them.
  * @param expectedGrains how many grains the tables have that came before them; without tables in front the walk ends at
  *        an end-of-stream marker only
  * @throws FormatError FORMAT_CORRUPT, FORMAT_INVALID (cut short), FORMAT_OUT_OF_BOUNDS
@@ -37,13 +41,15 @@ const MAX_TRACKED_GRAINS = 2 ** 28; // 16 TiB of usual grains; larger disks must
 export function* walkMarkers(
   header: SparseHeader,
   expectedGrains: number | undefined,
+  ledger: GrainLedger = new GrainLedger(header),
 ): Generator<Need | readonly Extent[], void, Uint8Array | undefined> {
   const seen = new SeenGrains(header);
+  let { directoryOffset } = header;
   let at = Math.max(header.overhead, SPARSE_HEADER_LENGTH, header.descriptorOffset + header.descriptorLength);
   for (;;) {
     const bytes = yield* ask({ offset: at, length: MARKER_READ, shortAtEnd: true, peek: true });
     if (bytes.length < MARKER_READ) {
-      if (bytes.length === 0 && seen.count === expectedGrains) return;
+      if (bytes.length === 0 && seen.count === expectedGrains) break;
       throw cutShort(at);
     }
     const view = viewOf(bytes);
@@ -52,14 +58,34 @@ export function* walkMarkers(
     const type = view.getUint32(12, true);
     if (size > 0) {
       seen.add(value);
+      ledger.addGrain(value * SECTOR, at);
       yield [grainExtent(header, value * SECTOR, at, checkedLength(header, size, at))];
       at += alignUp(GRAIN_MARKER_LENGTH + size, SECTOR);
     } else if (type === TYPE_END_OF_STREAM) {
       if (expectedGrains !== undefined && seen.count !== expectedGrains) throw cutShort(at);
-      return;
+      break;
+    } else if (type === TYPE_FOOTER) {
+      const named = decodeFooter((yield* ask({ offset: at, length: 2 * SECTOR })).subarray(SECTOR), header);
+      directoryOffset = header.directoryOffset ?? named;
+      at += 2 * SECTOR;
     } else {
-      at = yield* passMetadata(header, type, value, at);
+      at = yield* passMetadata(header, { type, sectors: type === TYPE_PROGRESS ? 0 : value, at }, ledger);
     }
+  }
+  if (directoryOffset === undefined) throw cutShort(at);
+  yield* ledger.verify(directoryOffset);
+  if (header.directoryOffset === undefined) yield* refuseSecondFooter(at);
+}
+
+/** A reader with random access would go by the last one. */
+function* refuseSecondFooter(from: number): Asking<void> {
+  for (let offset = from; ; offset += SKIP_LENGTH) {
+    const bytes = yield* ask({ offset, length: SKIP_LENGTH, shortAtEnd: true });
+    for (let at = 0; at < bytes.length; at += SECTOR) {
+      if (hasMagic(bytes, SPARSE_MAGIC, at))
+        throw new FormatError("FORMAT_CORRUPT", "the VMDK goes on after its end-of-stream marker");
+    }
+    if (bytes.length < SKIP_LENGTH) return;
   }
 }
 
@@ -113,9 +139,13 @@ export function grainExtent(header: SparseHeader, offset: number, hostOffset: nu
   };
 }
 
-/** Goes past a grain table, a directory or the footer; returns where the next marker is. */
-function* passMetadata(header: SparseHeader, type: number, sectors: number, at: number): Asking<number> {
-  if (type !== TYPE_GRAIN_TABLE && type !== TYPE_GRAIN_DIRECTORY && type !== TYPE_FOOTER) {
+/** Goes past a grain table, a directory or a progress marker; returns where the next marker is. */
+function* passMetadata(
+  header: SparseHeader,
+  { type, sectors, at }: { type: number; sectors: number; at: number },
+  ledger: GrainLedger,
+): Asking<number> {
+  if (type !== TYPE_GRAIN_TABLE && type !== TYPE_GRAIN_DIRECTORY && type !== TYPE_PROGRESS) {
     throw new FormatError("FORMAT_CORRUPT", `the VMDK has a marker of unknown type ${type} at ${hex(at)}`);
   }
   if (sectors > MAX_METADATA_SECTORS) {
@@ -125,15 +155,14 @@ function* passMetadata(header: SparseHeader, type: number, sectors: number, at: 
     );
   }
   const start = at + SECTOR;
-  if (type === TYPE_FOOTER) {
-    yield* ask({ offset: at, length: SECTOR });
-    decodeFooter(yield* ask({ offset: start, length: SPARSE_HEADER_LENGTH }), header);
-    return start + Math.max(1, sectors) * SECTOR;
-  }
   // Asked for rather than jumped over: a driver would keep what may still be announced.
   const end = start + sectors * SECTOR;
-  for (let from = at; from < end; from += SKIP_LENGTH) {
-    yield* ask({ offset: from, length: Math.min(SKIP_LENGTH, end - from) });
+  yield* ask({ offset: at, length: SECTOR });
+  for (let from = start; from < end; from += SKIP_LENGTH) {
+    const entries = decodeEntries(yield* ask({ offset: from, length: Math.min(SKIP_LENGTH, end - from) }), true);
+    if (type === TYPE_GRAIN_DIRECTORY) ledger.addDirectory(start, (from - start) / 4, entries);
+    else if (from === start && entries.length >= header.entriesPerTable)
+      ledger.addTable(start / SECTOR, entries.subarray(0, header.entriesPerTable));
   }
   return end;
 }

@@ -7,6 +7,7 @@ import { FormatError } from "../errors.ts";
 import { ExtentList, plainExtent } from "../extent-list.ts";
 import { announce, HostRuns, MAX_RUNS } from "../host-runs.ts";
 import { sizeText } from "../size-text.ts";
+import { GrainLedger } from "./grain-ledger.ts";
 import type { GrainTables } from "./grain-tables.ts";
 import { GRAIN_MARKER_LENGTH, grainExtent, walkMarkers } from "./markers.ts";
 import { grainTableLength, longestStoredGrain, SECTOR } from "./sparse-header.ts";
@@ -22,12 +23,21 @@ export class SparseImage implements DiskImage {
   readonly virtualSize: number;
   readonly features: readonly string[];
   readonly warnings: readonly Warning[];
+  readonly notes: readonly Warning[];
+  readonly exclusiveBlockSize: number;
   readonly #header: SparseHeader;
   readonly #tables: GrainTables | undefined;
   readonly #hostSize: number | undefined;
 
   /** @param tables undefined in a stream whose directory is at its end */
-  constructor(header: SparseHeader, tables: GrainTables | undefined, hostSize: number | undefined) {
+  constructor(
+    header: SparseHeader,
+    tables: GrainTables | undefined,
+    hostSize: number | undefined,
+    notes: readonly Warning[] = [],
+  ) {
+    this.notes = notes;
+    this.exclusiveBlockSize = header.grainSize;
     this.virtualSize = header.virtualSize;
     this.features = featuresOf(header);
     this.warnings = header.uncleanShutdown
@@ -94,30 +104,32 @@ export class SparseImage implements DiskImage {
 
   *scan(): Scan<{ readonly virtualSize: number }> {
     const tables = this.#tables;
-    const runs = tables === undefined ? undefined : yield* this.#tablesInHostOrder(tables);
-    if (tables === undefined || runs === undefined) yield* walkMarkers(this.#header, undefined);
-    else yield* this.#scanTables(tables, runs);
+    const ledger = new GrainLedger(this.#header);
+    const runs = tables === undefined ? undefined : yield* this.#tablesInHostOrder(tables, ledger);
+    if (tables === undefined || runs === undefined) yield* walkMarkers(this.#header, undefined, ledger);
+    else yield* this.#scanTables(tables, runs, ledger);
     return { virtualSize: this.virtualSize };
   }
 
   /** The grain tables of the directory; undefined if markers lead through the file better than they do. */
-  *#tablesInHostOrder(tables: GrainTables): Scan<HostRuns | undefined> {
-    const { directoryEntries, directoryOffset, markers, overhead } = this.#header;
-    if (markers && (directoryOffset === undefined || directoryOffset >= overhead)) return undefined;
+  *#tablesInHostOrder(tables: GrainTables, ledger: GrainLedger): Scan<HostRuns | undefined> {
+    const { directoryOffset, overhead, compressed } = this.#header;
+    const markers = this.#header.markers && compressed;
+    if (directoryOffset === undefined || (markers && directoryOffset >= overhead)) return undefined;
     const runs = new HostRuns(grainTableLength(this.#header) / SECTOR);
-    for (let index = 0; index < directoryEntries;) {
-      const { first, entries } = yield* tables.directory.pageOf(index);
-      for (; index < first + entries.length; index++) {
-        const sector = entries[index - first] ?? 0;
-        if (markers && sector * SECTOR >= overhead) return undefined;
-        if (sector !== 0) runs.add(index, sector);
+    let hasLateTables = false;
+    yield* tables.walkDirectory(({ first, entries }) => {
+      if (markers) ledger.addDirectory(directoryOffset, first, entries);
+      for (const [index, sector] of entries.entries()) {
+        hasLateTables ||= markers && sector * SECTOR >= overhead;
+        if (sector !== 0 && !hasLateTables) runs.add(first + index, sector);
       }
-    }
-    return runs;
+    });
+    return hasLateTables ? undefined : runs;
   }
 
   /** Reads the tables as they come, then announces the grains by their place in the file. */
-  *#scanTables(tables: GrainTables, tableRuns: HostRuns): Scan<void> {
+  *#scanTables(tables: GrainTables, tableRuns: HostRuns, ledger: GrainLedger): Scan<void> {
     const { compressed, entriesPerTable, markers } = this.#header;
     const stride = grainTableLength(this.#header) / SECTOR;
     let grains = this.#newGrainRuns();
@@ -133,6 +145,7 @@ export class SparseImage implements DiskImage {
           lowest = Infinity;
         }
         const [table] = yield* tables.read(sector, 1);
+        if (markers && table !== undefined) ledger.addTable(sector, table);
         const first = (block + i) * entriesPerTable;
         for (const [slot, grain] of this.#allocated(table ?? new Uint32Array(), first)) {
           counted++;
@@ -142,7 +155,7 @@ export class SparseImage implements DiskImage {
         }
       }
     }
-    if (compressed && markers && grains.size === MAX_RUNS) yield* walkMarkers(this.#header, counted);
+    if (compressed && markers && grains.size === MAX_RUNS) yield* walkMarkers(this.#header, counted, ledger);
     else yield* announce(this.#inHostOrder(grains));
   }
 

@@ -4,26 +4,30 @@
  * VMware "Virtual Disk Format 5.0", hosted sparse and stream-optimized extents, versions 1 to 3; checked against files
  * and readings of qemu-img 7.2, whose own stream-optimized files have their tables in front and no end-of-stream marker.
  * Stricter than qemu: an extent of a split disk is not taken for a disk, and a grain that the file ends before is an error.
- * Recognised and refused, each by its name: descriptors (flat, split and device-backed disks), which are never followed;
+ * Recognised and refused, each by its name: descriptors, unless their flat or split extents are followed (`links`);
  * parents (snapshots, linked clones); seSparse; COWD (vmfsSparse).
  */
 import { ask } from "../ask.ts";
 import type { Asking } from "../ask.ts";
 import { hasMagic, hex, MIB } from "../bytes.ts";
-import type { DiskFormat } from "../disk-format.ts";
+import type { DiskFormat, DiskImage, ExtentLink, Parsing, Warning } from "../disk-format.ts";
 import { FormatError } from "../errors.ts";
+import { namedRaw } from "../raw.ts";
 import {
   checkEmbeddedDescriptor,
-  DESCRIPTOR_MAGIC,
+  isDescriptorFile,
   MAX_DESCRIPTOR_LENGTH,
   parseDescriptor,
   refuseDescriptorFile,
   refuseLoneExtent,
+  refuseParent,
+  shown,
 } from "./descriptor.ts";
+import type { DescribedExtent } from "./descriptor.ts";
 import { GrainTables } from "./grain-tables.ts";
 import { readFooter } from "./markers.ts";
 import { SparseImage } from "./sparse-image.ts";
-import { decodeSparseHeader, SPARSE_HEADER_LENGTH, SPARSE_MAGIC } from "./sparse-header.ts";
+import { decodeSparseHeader, SECTOR, SPARSE_HEADER_LENGTH, SPARSE_MAGIC } from "./sparse-header.ts";
 import type { SparseHeader } from "./sparse-header.ts";
 
 const COWD_MAGIC = "COWD";
@@ -32,35 +36,84 @@ const MAX_DESCRIPTOR_OFFSET = 64 * MIB; // it is at 512 in every known file; a s
 
 export const vmdk: DiskFormat = {
   name: "vmdk",
-  probe: (head) => [SPARSE_MAGIC, COWD_MAGIC, SE_SPARSE_MAGIC, DESCRIPTOR_MAGIC].some((magic) => hasMagic(head, magic)),
+  probe: (head) =>
+    [SPARSE_MAGIC, COWD_MAGIC, SE_SPARSE_MAGIC].some((magic) => hasMagic(head, magic)) || isDescriptorFile(head),
   *open(hostSize) {
     const start = yield* ask({ offset: 0, length: SPARSE_HEADER_LENGTH, shortAtEnd: true });
-    if (hasMagic(start, DESCRIPTOR_MAGIC)) return refuseDescriptorFile(yield* readDescriptorFile());
-    refuseOtherExtents(start);
-    if (!hasMagic(start, SPARSE_MAGIC)) throw new FormatError("FORMAT_UNRECOGNISED", "the file is not a VMDK image");
-    if (start.length < SPARSE_HEADER_LENGTH) {
-      throw new FormatError("FORMAT_INVALID", `the VMDK ends inside its header, after ${start.length} bytes`);
+    if (isDescriptorFile(start)) return refuseDescriptorFile(yield* readDescriptorFile());
+    const header = sparseHeaderOf(start);
+    return yield* openSparse(header, hostSize, yield* checkDescriptor(header));
+  },
+  *links(hostSize) {
+    const bytes = yield { offset: 0, length: MAX_DESCRIPTOR_LENGTH, shortAtEnd: true };
+    if (!isDescriptorFile(bytes)) return undefined;
+    if (hostSize > MAX_DESCRIPTOR_LENGTH) {
+      throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the VMDK descriptor has more than ${MAX_DESCRIPTOR_LENGTH} bytes`);
     }
-    const header = decodeSparseHeader(start);
-    yield* checkDescriptor(header);
-    if (header.virtualSize === 0) throw new FormatError("FORMAT_INVALID", "the VMDK's capacity is 0");
-    if (hostSize !== undefined && header.overhead > hostSize) {
-      const message = `the VMDK ends at ${hex(hostSize)}, inside its metadata of ${header.overhead} bytes`;
-      throw new FormatError("FORMAT_INVALID", message, { remedy: "The file is cut short: fetch it again." });
-    }
-    let directoryOffset = header.directoryOffset;
-    if (directoryOffset === undefined && hostSize !== undefined) directoryOffset = yield* readFooter(header, hostSize);
-    const tables = directoryOffset === undefined ? undefined : new GrainTables(header, directoryOffset, hostSize);
-    return new SparseImage(header, tables, hostSize);
+    const descriptor = parseDescriptor(bytes, true);
+    refuseParent(descriptor);
+    const extents = descriptor.extents.filter(({ sizeInSectors }) => sizeInSectors > 0).map(linkTo);
+    if (extents.length === 0) throw new FormatError("FORMAT_INVALID", "the VMDK descriptor names no extent");
+    return { kind: "extents", extents };
   },
 };
+
+function linkTo({ type, fileName: name, sizeInSectors, offsetInSectors = 0 }: DescribedExtent): ExtentLink {
+  const size = sizeInSectors * SECTOR;
+  if (type === "ZERO") return { size, file: undefined };
+  if (!["FLAT", "VMFS", "SPARSE"].includes(type)) {
+    throw new FormatError("FORMAT_UNSUPPORTED", `the VMDK extent ${shown(name)} has the unsupported type ${type}`, {
+      remedy: "Clone the disk first: vmkfstools -i <disk> <new disk>.",
+    });
+  }
+  function* open(hostSize: number): Parsing<DiskImage> {
+    const header =
+      type === "SPARSE"
+        ? sparseHeaderOf(yield { offset: 0, length: SPARSE_HEADER_LENGTH, shortAtEnd: true })
+        : undefined;
+    const capacity = header?.virtualSize ?? hostSize;
+    if (capacity < size) {
+      throw new FormatError(
+        "FORMAT_CORRUPT",
+        `the VMDK extent ${shown(name)} holds ${capacity} bytes, but the descriptor says ${size}`,
+      );
+    }
+    return yield* header === undefined ? namedRaw.open(size) : openSparse(header, hostSize, []);
+  }
+  return { size, file: { name, offset: offsetInSectors * SECTOR, open } };
+}
+
+function sparseHeaderOf(start: Uint8Array): SparseHeader {
+  refuseOtherExtents(start);
+  if (!hasMagic(start, SPARSE_MAGIC)) throw new FormatError("FORMAT_UNRECOGNISED", "the file is not a VMDK image");
+  if (start.length < SPARSE_HEADER_LENGTH) {
+    throw new FormatError("FORMAT_INVALID", `the VMDK ends inside its header, after ${start.length} bytes`);
+  }
+  return decodeSparseHeader(start);
+}
+
+function* openSparse(
+  header: SparseHeader,
+  hostSize: number | undefined,
+  notes: readonly Warning[],
+): Parsing<DiskImage> {
+  if (header.virtualSize === 0) throw new FormatError("FORMAT_INVALID", "the VMDK's capacity is 0");
+  if (hostSize !== undefined && header.overhead > hostSize) {
+    const message = `the VMDK ends at ${hex(hostSize)}, inside its metadata of ${header.overhead} bytes`;
+    throw new FormatError("FORMAT_INVALID", message, { remedy: "The file is cut short: fetch it again." });
+  }
+  let directoryOffset = header.directoryOffset;
+  if (directoryOffset === undefined && hostSize !== undefined) directoryOffset = yield* readFooter(header, hostSize);
+  const tables = directoryOffset === undefined ? undefined : new GrainTables(header, directoryOffset, hostSize);
+  return new SparseImage(header, tables, hostSize, notes);
+}
 
 function* readDescriptorFile(): Asking<ReturnType<typeof parseDescriptor>> {
   return parseDescriptor(yield* ask({ offset: 0, length: MAX_DESCRIPTOR_LENGTH, shortAtEnd: true }));
 }
 
-/** Accepts an extent only if its descriptor says that it is the whole disk. */
-function* checkDescriptor({ descriptorOffset, descriptorLength }: SparseHeader): Asking<void> {
+/** Accepts an extent only if its descriptor says that it is the whole disk. @returns notes */
+function* checkDescriptor({ descriptorOffset, descriptorLength, virtualSize }: SparseHeader): Asking<Warning[]> {
   if (descriptorOffset === 0 || descriptorLength === 0) refuseLoneExtent();
   if (descriptorOffset > MAX_DESCRIPTOR_OFFSET || descriptorLength > MAX_DESCRIPTOR_LENGTH) {
     throw new FormatError(
@@ -69,7 +122,15 @@ function* checkDescriptor({ descriptorOffset, descriptorLength }: SparseHeader):
         `${MAX_DESCRIPTOR_LENGTH} bytes within ${MAX_DESCRIPTOR_OFFSET}`,
     );
   }
-  checkEmbeddedDescriptor(parseDescriptor(yield* ask({ offset: descriptorOffset, length: descriptorLength })));
+  const descriptor = parseDescriptor(yield* ask({ offset: descriptorOffset, length: descriptorLength }));
+  checkEmbeddedDescriptor(descriptor);
+  const described = descriptor.extents.map(({ sizeInSectors }) => sizeInSectors * SECTOR);
+  return described
+    .filter((size) => size !== virtualSize)
+    .map((size) => ({
+      code: "VMDK_SIZE_DIFFERS",
+      message: `the VMDK's descriptor says ${size} bytes; the header's ${virtualSize} was used`,
+    }));
 }
 
 function refuseOtherExtents(start: Uint8Array): void {

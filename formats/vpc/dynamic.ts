@@ -14,7 +14,7 @@ import { PagedTable } from "../paged-table.ts";
 import { sizeText } from "../size-text.ts";
 import type { DynamicHeader } from "./dynamic-header.ts";
 import { printable } from "./fixed.ts";
-import { diskSize } from "./footer.ts";
+import { diskSize, MAX_GEOMETRY } from "./footer.ts";
 import type { VhdFooter } from "./footer.ts";
 
 const SECTOR = 512;
@@ -25,6 +25,8 @@ export class DynamicImage implements DiskImage {
   readonly virtualSize: number;
   readonly features: readonly string[];
   readonly warnings: readonly Warning[];
+  readonly notes: readonly Warning[];
+  readonly exclusiveBlockSize: number;
   readonly #header: DynamicHeader;
   readonly #hostSize: number | undefined;
   readonly #table: PagedTable;
@@ -54,6 +56,8 @@ export class DynamicImage implements DiskImage {
     const creator = `creator ${printable(footer.creatorApplication)}`;
     this.features = ["dynamic", `block size ${sizeText(blockSize)}`, creator];
     this.warnings = [...warnings, ...sizeWarnings(footer, this.virtualSize)];
+    this.notes = sizeNotes(footer, this.virtualSize);
+    this.exclusiveBlockSize = blockSize;
     this.#header = header;
     this.#hostSize = hostSize;
     this.#bitmapSectors = Math.ceil(blockSize / SECTOR / 8 / SECTOR);
@@ -120,6 +124,12 @@ export class DynamicImage implements DiskImage {
     }
     return hostOffset;
   }
+}
+
+function sizeNotes({ currentSize, geometrySize }: VhdFooter, virtualSize: number): readonly Warning[] {
+  if (virtualSize < currentSize || [0, currentSize, MAX_GEOMETRY].includes(geometrySize)) return [];
+  const message = `the VHD's size field says ${currentSize} bytes and its geometry ${geometrySize}; ${virtualSize} was used`;
+  return [{ code: "VPC_SIZE_DIFFERS", message }];
 }
 
 function sizeWarnings(footer: VhdFooter, virtualSize: number): readonly Warning[] {

@@ -20,7 +20,7 @@ const DISK_TYPE_AT = 60;
 const CHECKSUM_AT = 64;
 
 const SECTOR = 512;
-const MAX_GEOMETRY = 65_535 * 16 * 255 * SECTOR; // larger disks cannot say their size in cylinders
+export const MAX_GEOMETRY = 65_535 * 16 * 255 * SECTOR; // larger disks cannot say their size in cylinders
 
 /** Creators whose guests see as many sectors as the geometry has: Virtual PC, Virtual Server, old qemu-img. */
 const SIZED_BY_GEOMETRY = ["vpc ", "vs  ", "qemu"];
@@ -95,16 +95,4 @@ export function vhdChecksum(structure: Uint8Array, checksumAt: number): number {
     if (i < checksumAt || i >= checksumAt + 4) sum += structure[i] ?? 0;
   }
   return ~sum >>> 0;
-}
-
-/**
- * True if `footer` ends a fixed VHD whose disk is the `diskLength` bytes before it: cookie, checksum and type 2 hold and
- * the current size is that length.
- * @param footer the last 512 bytes of the file
- */
-export function isFixedVhdFooter(footer: Uint8Array, diskLength: number): boolean {
-  if (!isIntactFooter(footer) || diskType(footer) !== TYPE_FIXED) return false;
-  const view = viewOf(footer);
-  const currentSize = view.getUint32(CURRENT_SIZE_AT) * 0x1_0000_0000 + view.getUint32(CURRENT_SIZE_AT + 4);
-  return currentSize === diskLength;
 }

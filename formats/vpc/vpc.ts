@@ -31,9 +31,9 @@ export const vpc: DiskFormat = {
   name: "vpc",
   probe(head, tail) {
     if (hasMagic(head, FOOTER_COOKIE)) return true;
-    if (tail === undefined || !isIntactFooter(tail)) return false;
     // A dynamic image whose first bytes are damaged still has its header.
-    return diskType(tail) === TYPE_FIXED || hasMagic(head, DYNAMIC_HEADER_COOKIE, FOOTER_LENGTH);
+    if (hasMagic(head, DYNAMIC_HEADER_COOKIE, FOOTER_LENGTH)) return true;
+    return tail !== undefined && isIntactFooter(tail) && diskType(tail) === TYPE_FIXED;
   },
   *open(hostSize) {
     const { footer, warnings } = yield* findFooter(hostSize);
@@ -75,7 +75,8 @@ function* findFooter(hostSize: number | undefined): Asking<FoundFooter> {
       return { footer: tail, warnings: damaged };
     }
   }
-  if (!hasMagic(head, FOOTER_COOKIE)) throw new FormatError("FORMAT_UNRECOGNISED", "the file is not a VHD image");
+  if (!hasMagic(head, FOOTER_COOKIE))
+    throw new FormatError("FORMAT_UNRECOGNISED", "the file is not a VHD image, or its footer is damaged");
   throw new FormatError("FORMAT_CORRUPT", "the checksum of the VHD's footer does not match", {
     remedy: "The file is cut short or damaged: fetch it again.",
   });

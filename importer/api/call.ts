@@ -14,7 +14,7 @@ import { orInterrupted, throwIfInterrupted } from "../system/or-interrupted.ts";
 import type { Resources } from "../system/resources.ts";
 import type { Rules } from "./check-options.ts";
 import { checkOptions } from "./check-options.ts";
-import { httpOptionsOf, netrcCredentials } from "./connection.ts";
+import { checkCertificates, httpOptionsOf, netrcCredentials } from "./connection.ts";
 import { decoderChoice, memoryLimit } from "./defaults.ts";
 import type { CommonOptions, ImageOptions, ImageSource } from "./types.ts";
 
@@ -34,6 +34,8 @@ export function adoptSource(source: ImageSource, resources: Resources): PendingS
 /** A path for a file URL; other names stay as they are. @throws UsageError */
 export function nameOf(name: string | URL): string {
   const text = String(name);
+  // A pasted URL often brings white space along; in a path it is part of the name.
+  if (/^\s*(?:https?|docker):\/\//i.test(text)) return text.trim();
   if (!/^file:\/\//i.test(text)) return text;
   try {
     return fileURLToPath(text);
@@ -64,7 +66,7 @@ export class Call {
     // oxlint-disable-next-line node/no-process-env -- the documented default of the option
     this.#env = options.env ?? process.env;
     this.#http = httpOptionsOf(options, this.#env);
-    this.decoding = { decoders: decoderChoice(this.#env), memoryLimit: memoryLimit() };
+    this.decoding = { decoders: decoderChoice(this.#env), memoryLimit: options.memoryLimit ?? memoryLimit() };
   }
 
   cancel(): void {
@@ -78,6 +80,7 @@ export class Call {
     const { signal, decoding } = this;
     const env = this.#env;
     const type = sourceTypeOf(pending, service);
+    await checkCertificates(this.#http.trust);
     const auth = type === "http" ? netrcCredentials(pending, netrcFile, env, this.warnings) : undefined;
     const http = { ...this.#http, auth, ...overrides };
     const options = { env, http, signal, s3: { region }, registry: { architecture, member, decoding } };

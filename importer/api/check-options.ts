@@ -30,6 +30,8 @@ const COMMON_RULES: Rules<CommonOptions> = {
   architecture: TEXT,
   cacert: ["a path or an array of paths", (value) => [value].flat().every(isText)],
   insecure: FLAG,
+  follow: FLAG,
+  memoryLimit: ["a positive number of bytes", (value) => Number.isSafeInteger(value) && Number(value) > 0],
   headers: ["an object of strings or an array of [name, value] pairs", areHeaders],
   netrcFile: TEXT,
   limitRate: ["at least 1 byte per second", (value) => isBetween(value, 1, Number.MAX_SAFE_INTEGER)],

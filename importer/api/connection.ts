@@ -27,6 +27,22 @@ export function httpOptionsOf(options: CommonOptions, env: Environment): HttpOpt
   };
 }
 
+/** @throws UsageError for a named file or directory that gives no certificate */
+export async function checkCertificates({ files = [], folders, insecure }: TrustSettings): Promise<void> {
+  if (insecure || files.length + folders.length === 0) return;
+  const { readOwnCertificates } = await import("../http/tls-trust.ts");
+  for (const place of [...files, ...folders]) {
+    const { certificates, warnings } = readOwnCertificates(
+      files.includes(place) ? { files: [place], folders: [] } : { folders: [place] },
+    );
+    if (certificates.length > 0) continue;
+    throw new UsageError(`--cacert ${place} has no usable certificate`, {
+      remedy: "It must hold certificates in PEM or DER format.",
+      context: { warnings },
+    });
+  }
+}
+
 function trustSettings({ cacert = [], insecure }: CommonOptions): TrustSettings {
   const files: string[] = [];
   const folders: string[] = [];

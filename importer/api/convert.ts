@@ -4,8 +4,9 @@
 import os from "node:os";
 import path from "node:path";
 import { performance } from "node:perf_hooks";
+import { alignUp } from "../../formats/bytes.ts";
 import { asError, UsageError } from "../errors.ts";
-import { parseChecksum } from "../io/checksum.ts";
+import { parseChecksum, withAlgorithm } from "../io/checksum.ts";
 import type { Progress } from "../phases.ts";
 import type { ImportPlaces } from "../processor/attempts.ts";
 import { ImportAttempts } from "../processor/attempts.ts";
@@ -23,6 +24,8 @@ import { stagesOf } from "./stages.ts";
 import type { ConvertOptions, ConvertResult, ImageSource } from "./types.ts";
 
 const PROGRESS_INTERVAL_MS = 100;
+const SECTOR = 512;
+const NOT_RAW_SUFFIX = /\.(?:qcow2?|qed|vmdk|vdi|vhdx?|vpc|ova|gz|xz|zst|bz2|lz4|lzma|zip|7z|tar)$/i;
 
 /**
  * Converts an image to a raw disk. After a failure or an abort the target holds nothing bootable.
@@ -52,6 +55,7 @@ export async function convert(
     wrappers: report.wrappers,
     format: report.format,
     virtualSize: report.virtualSize,
+    size: report.size,
     bytesRead: report.bytesRead,
     bytesWritten: report.bytesWritten,
     ...(report.totals.bytesShared === 0 ? {} : { bytesShared: report.totals.bytesShared }),
@@ -62,6 +66,7 @@ export async function convert(
     phases: report.phases,
     stages: stagesOf(report, opened.path !== undefined),
     warnings: [...call.warnings, ...report.warnings],
+    notes: report.notes,
     target: places.target.name,
     ...(report.digest === undefined ? {} : { digest: report.digest }),
   };
@@ -104,18 +109,28 @@ async function runWithProgress(
   return report;
 }
 
-function toRunOptions(targetName: string, options: ConvertOptions, { decoding }: Call): RunOptions {
+function toRunOptions(targetName: string, options: ConvertOptions, { decoding, warnings }: Call): RunOptions {
   if (options.reflink === true && (options.preallocate ?? "off") !== "off") {
     throw new UsageError("--reflink and --preallocate exclude each other: a shared block has no space of its own");
   }
-  const size = typeof options.size === "string" ? parseQuantity(options.size) : options.size;
+  if (options.follow === true && options.checksum !== undefined) {
+    throw new UsageError("--follow and --checksum exclude each other: one checksum cannot cover several files");
+  }
+  if (NOT_RAW_SUFFIX.test(targetName)) {
+    warnings.push({
+      code: "TARGET_IS_RAW",
+      message: `${targetName} is a raw disk despite its name: decant writes no other format`,
+    });
+  }
+  const size = typeof options.size === "string" ? parseQuantity(options.size, warnings) : options.size;
   return {
     ...decoding,
-    finalSize: (virtualSize) => grownSize(virtualSize, size),
+    finalSize: (virtualSize) => grownSize(virtualSize, size && alignUp(size, SECTOR)),
     format: options.format,
     member: options.member,
     archives: true,
-    checksum: options.checksum === undefined ? undefined : parseChecksum(options.checksum),
+    follow: options.follow === true,
+    checksum: options.checksum === undefined ? undefined : parseChecksum(withAlgorithm(options.checksum)),
     verify: options.verify === true,
     digest: options.digest === true,
     reflink: options.reflink === true,

@@ -5,6 +5,7 @@ import fs from "node:fs";
 import type { DiskImage, Extent } from "../../formats/disk-format.ts";
 import { dataRanges } from "../io/data-ranges.ts";
 import { extentsAhead } from "../io/extents-ahead.ts";
+import { partAt } from "../io/joined-files.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { ImageFile } from "../processor/state.ts";
 import type { MapRow } from "./types.ts";
@@ -27,7 +28,7 @@ export async function* mapRows({ image, file }: ImageFile): AsyncGenerator<MapRo
     for (const extent of extents) {
       const parts = hostHoles ? ranges.split(extent) : [extent];
       for (const part of parts) {
-        const row = toRow(part, extent, image);
+        const row = inOwnFile(toRow(part, extent, image), file);
         if (last !== undefined && continues(last, row)) {
           last = { ...last, length: last.length + row.length };
           continue;
@@ -63,7 +64,7 @@ async function isMostlyUnwritten(file: RandomAccess): Promise<boolean> {
 }
 
 function toRow(part: Extent, whole: Extent, image: DiskImage): MapRow {
-  const base = { start: part.offset, length: part.length, depth: 0 } as const;
+  const base = { start: part.offset, length: part.length, depth: whole.depth ?? 0 };
   if (part.kind === "data") {
     const plain = part.stored.encoding === "plain";
     return { ...base, present: true, zero: false, data: true, ...(plain ? { offset: part.stored.offset } : {}) };
@@ -75,7 +76,13 @@ function toRow(part: Extent, whole: Extent, image: DiskImage): MapRow {
   return { ...base, present, zero: true, data, ...offset };
 }
 
+function inOwnFile(row: MapRow, { spec: { parts } }: RandomAccess): MapRow {
+  return parts === undefined || row.offset === undefined
+    ? row
+    : { ...row, offset: row.offset - (partAt(parts, row.offset)?.start ?? 0) };
+}
+
 function continues(a: MapRow, b: MapRow): boolean {
-  if (a.present !== b.present || a.zero !== b.zero || a.data !== b.data) return false;
+  if (a.depth !== b.depth || a.present !== b.present || a.zero !== b.zero || a.data !== b.data) return false;
   return a.offset === undefined ? b.offset === undefined : b.offset === a.offset + a.length;
 }

@@ -13,6 +13,7 @@ import { unwrapSource } from "../processor/unwrap-source.ts";
 import type { Source } from "../sources/source.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 import { throwIfInterrupted } from "../system/or-interrupted.ts";
+import { detectInFile } from "../unwrap/detect-image.ts";
 import type { Unwrapped } from "../unwrap/unwrap.ts";
 import type { PendingSource } from "./call.ts";
 import type { Call } from "./call.ts";
@@ -30,6 +31,7 @@ export async function unwrapImage({ options, decoding, resources }: Call, source
     format: options.format,
     member: options.member,
     archives: true,
+    follow: options.follow === true ? { resources } : undefined,
     inOrder: false,
     asOneStream: false,
     opened: (remote) => void resources.use(remote),
@@ -47,7 +49,12 @@ export async function openImage(call: Call, pending: PendingSource): Promise<Ope
   const source = await call.open(pending);
   const unwrapped = await unwrapImage(call, source);
   const file = unwrapped.file === undefined ? await temporaryCopy(call, unwrapped.stream) : unwrapped.file;
-  const image = await driveParser(unwrapped.format.open(file.size), file);
+  // The end of a stream may show that it is a fixed VHD.
+  const format =
+    unwrapped.file === undefined
+      ? await detectInFile(file, unwrapped.head, { format: call.options.format })
+      : unwrapped.format;
+  const image = await driveParser(format.open(file.size), file);
   const { virtualSize = file.size } = image;
   return { name: source.name, image, file, virtualSize, warnings: source.warnings?.() ?? [] };
 }

@@ -1,21 +1,32 @@
 /**
- * Sizes as users type them.
+ * Sizes as users type them: Kubernetes quantities, and qemu-img's spellings where the two do not conflict.
  */
+import type { Warning } from "../../formats/disk-format.ts";
 import { quantityInBytes } from "../contract/quantity.ts";
 import { UsageError } from "../errors.ts";
 
-/** What people write; Kubernetes' signs, exponents and fractions of a unit would be slips of the finger here. */
-const SIZE = /^\d+(?:\.\d+)?(?:[kMGTP]|[KMGTP]i)?$/;
+const SIZE = /^(\d+(?:\.\d+)?) ?(?:([kmgtpe])(i)?)?(b)?$/i;
+/** Decimal in Kubernetes and here, binary in qemu-img. */
+const DECIMAL_UNITS = "kMGTP";
 
 /**
- * Whole bytes; a fraction of a byte is rounded up, as Kubernetes does.
+ * Whole bytes; a fraction of a byte is rounded up.
+ * @param warnings gets one for a decimal unit
  * @throws UsageError naming the text
  */
-export function parseQuantity(text: string): number {
+export function parseQuantity(text: string, warnings: Warning[] = []): number {
   const trimmed = text.trim();
-  const bytes = SIZE.test(trimmed) ? quantityInBytes(trimmed) : undefined;
+  const [, amount = "", unit = "", binaryMark, byteMark] = SIZE.exec(trimmed) ?? [];
+  const isDecimal = unit !== "" && binaryMark === undefined && (byteMark !== undefined || DECIMAL_UNITS.includes(unit));
+  const binary = unit === "" ? amount : `${amount}${unit.toUpperCase()}i`;
+  const quantity = isDecimal ? `${amount}${unit.toUpperCase().replace("K", "k")}` : binary;
+  const bytes = /^0x[\da-f]+$/i.test(trimmed) ? Number(trimmed) : quantityInBytes(quantity);
   if (bytes === undefined || !Number.isSafeInteger(bytes)) {
     throw new UsageError(`"${text.slice(0, 100)}" is not a quantity of bytes such as 10Gi, 10G or 10737418240`);
+  }
+  if (isDecimal) {
+    const message = `${trimmed} is decimal, ${bytes} bytes; write ${binary} for the binary unit that qemu-img uses`;
+    warnings.push({ code: "SIZE_IS_DECIMAL", message });
   }
   return bytes;
 }

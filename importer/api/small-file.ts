@@ -3,9 +3,11 @@
  * `--header-file <(pass show token)` leaves nothing on the disk.
  */
 import fs from "node:fs";
+import { toUtf8 } from "../../formats/text.ts";
 import { UsageError } from "../errors.ts";
 
 export interface SmallFile {
+  /** Without a byte order mark, and never UTF-16. */
   readonly bytes: Buffer;
   /** A regular file that its group or everybody may read. */
   readonly isOpenToOthers: boolean;
@@ -21,7 +23,7 @@ export function readSmallFile(file: string, limit: number): SmallFile {
   }
   try {
     const stat = fs.fstatSync(fd);
-    return { bytes: readUpTo(fd, file, limit), isOpenToOthers: stat.isFile() && (stat.mode & 0o044) !== 0 };
+    return { bytes: toUtf8(readUpTo(fd, file, limit)), isOpenToOthers: stat.isFile() && (stat.mode & 0o044) !== 0 };
   } finally {
     fs.closeSync(fd);
   }

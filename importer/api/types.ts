@@ -34,6 +34,10 @@ export type CommonOptions = Optional<{
   netrcFile: string;
   /** Download limit in bytes per second, over all connections of the call. */
   limitRate: number;
+  /** Reads the backing files or extents of a local image, from its own directory. */
+  follow: boolean;
+  /** The largest dictionary or window that a decoder may allocate. Default: 512 MiB, or 40 % of the memory if less. */
+  memoryLimit: number;
   /** Seconds without data before reconnecting. Default: 60. */
   stallTimeout: number;
 }>;
@@ -52,7 +56,7 @@ export type ConvertOptions = ImageOptions &
     size: number | string;
     /** Default: `off`. */
     preallocate: "off" | "falloc" | "full";
-    /** Expected checksum of the source as stored, such as `"sha256:9f86…"`. */
+    /** Expected checksum of the source as stored, such as `"sha256:9f86…"` or the digits alone. */
     checksum: string;
     /** Reads the target back and compares it with the source. */
     verify: boolean;
@@ -91,6 +95,8 @@ export interface ConvertResult {
   readonly format: string;
   /** Size of the disk in the image, before growing. */
   readonly virtualSize: number;
+  /** Size of the disk that was written. */
+  readonly size: number;
   readonly bytesRead: number;
   readonly bytesWritten: number;
   /** The part of `bytesWritten` that was reflinked; absent if none was. */
@@ -104,6 +110,8 @@ export interface ConvertResult {
   readonly phases: readonly PhaseRecord[];
   readonly stages: Stages;
   readonly warnings: readonly Warning[];
+  /** What was dropped or overruled; never an error with `strict`. */
+  readonly notes: readonly Warning[];
   /** SHA-256 of the disk in hex, with the `digest` option. */
   readonly digest?: string;
 }
@@ -142,8 +150,8 @@ export interface Inspection {
 export interface MapRow {
   readonly start: number;
   readonly length: number;
-  /** 0: decant reads no backing chains. */
-  readonly depth: 0;
+  /** Position in the backing chain of the file that has the data. */
+  readonly depth: number;
   /** Allocated in the image. */
   readonly present: boolean;
   /** Reads as zeros. */

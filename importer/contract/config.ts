@@ -55,6 +55,9 @@ export interface WorkerConfig {
   /** The environment's first, then those from files, each in the order it came. */
   readonly extraHeaders: readonly ExtraHeader[];
   readonly checksum: string | undefined;
+  /** As written; the import checks it. */
+  readonly format: string | undefined;
+  readonly member: string | undefined;
   readonly architecture: string | undefined;
   readonly nodePull: boolean;
   readonly readyFile: string | undefined;
@@ -107,6 +110,9 @@ const TRUTHS: Readonly<Record<string, boolean>> = {
 export function readConfig(env: Environment, secretHeaders: readonly string[] = []): WorkerConfig {
   const text = (name: SettingName): string => env[name] ?? "";
   const given = (name: SettingName): string | undefined => (text(name) === "" ? undefined : text(name));
+  // `echo` ends a Secret's value with a newline. Spaces may belong to a password, but never to an S3 key.
+  const credential = (name: SettingName): string | undefined =>
+    (text("IMPORTER_SOURCE") === "s3" ? text(name).trim() : text(name).replace(/^\ufeff|[\r\n]+$/g, "")) || undefined;
   const eitherCase = (name: SettingName): string | undefined => env[name.toUpperCase()] || given(name);
   const config: WorkerConfig = {
     source: text("IMPORTER_SOURCE"),
@@ -118,9 +124,9 @@ export function readConfig(env: Environment, secretHeaders: readonly string[] = 
     insecureTls: readTruth(text("INSECURE_TLS")) ?? false,
     preallocation: readPreallocation(env["PREALLOCATION" satisfies SettingName]),
     directIo: text("CACHE_MODE") === "TRYNONE",
-    accessKey: given("IMPORTER_ACCESS_KEY_ID"),
-    secretKey: given("IMPORTER_SECRET_KEY"),
-    sessionToken: given("IMPORTER_SESSION_TOKEN"),
+    accessKey: credential("IMPORTER_ACCESS_KEY_ID"),
+    secretKey: credential("IMPORTER_SECRET_KEY"),
+    sessionToken: credential("IMPORTER_SESSION_TOKEN"),
     googleCredentials: given("GOOGLE_APPLICATION_CREDENTIALS"),
     certDir: given("IMPORTER_CERT_DIR"),
     proxyCertDir: given("IMPORTER_PROXY_CERT_DIR") ?? settings.IMPORTER_PROXY_CERT_DIR.default,
@@ -131,6 +137,8 @@ export function readConfig(env: Environment, secretHeaders: readonly string[] = 
     }),
     extraHeaders: Object.freeze(readHeaders(env, secretHeaders)),
     checksum: given("IMPORTER_CHECKSUM"),
+    format: given("DECANT_FORMAT")?.trim().toLowerCase(),
+    member: given("DECANT_MEMBER"),
     architecture: given("IMPORTER_REGISTRY_IMAGE_ARCHITECTURE"),
     nodePull: text("IMPORTER_PULL_METHOD") === "node",
     readyFile: given("IMPORTER_READY_FILE"),

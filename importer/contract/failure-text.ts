@@ -124,7 +124,8 @@ export function failureText(error: unknown, site: FailureSite): string {
   const code = errorCode(error);
   const context = contextOf(error);
   const words = WORDS.find(({ codes, when }) => codes.includes(code) && (when?.(site, context) ?? true));
-  const own = errorText(error);
+  // A pod has no command line.
+  const own = errorText(error).replace(/--(format|member)\b(?: NAME)?/g, "the annotation decant.dev/$1");
   return PREFIXES[site.stage](code, site) + (words?.text(own, context, site) ?? own);
 }
 

@@ -6,6 +6,7 @@
  * the slots still in memory and from the hold. After the scan has ended nothing unknown can matter and is dropped, but the
  * stream is read to its end: a decoder upstream has yet to see its trailer.
  */
+import { aliasCheck } from "../../formats/alias-check.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { hex } from "../../formats/bytes.ts";
 import type { DiskImage, Extent, Need, Parsing } from "../../formats/disk-format.ts";
@@ -19,6 +20,7 @@ import { Hold } from "./hold.ts";
 import type { Spill } from "./hold.ts";
 import { MIN_ZERO_RANGE } from "./executor.ts";
 import { ITEM_FIELDS, setItem } from "./job.ts";
+import { SLOT_LENGTH } from "./slab.ts";
 import { StreamBuffer, UNSURE_TAIL } from "./stream-buffer.ts";
 import type { LiveSlot } from "./stream-buffer.ts";
 import type { DataExtent } from "./planner.ts";
@@ -32,6 +34,9 @@ const JOB_ROWS = 4096;
 /** The longest stored cluster or grain that may wait for its last bytes: a 2 MiB qcow2 cluster that did not shrink. */
 const MAX_ENCODED_LENGTH = 2 * 1024 * 1024 + 64 * 1024;
 
+/** Per-extent steps return a promise only when they must wait: with small clusters, promises are most of the garbage. */
+type Pending = Promise<void> | undefined;
+
 export class StreamCopier {
   readonly #buffer: StreamBuffer;
   readonly #slab: Slab;
@@ -39,6 +44,7 @@ export class StreamCopier {
   #outlet: DiskOutlet | undefined;
   #scan: ReturnType<DiskImage["scan"]> | undefined;
   #step: ReturnType<ReturnType<DiskImage["scan"]>["next"]> | undefined;
+  #checkAliases: ((extent: Extent) => void) | undefined;
   readonly #future = new FutureExtents();
   /** Encoded extents of which a part has come. */
   #incomplete: DataExtent[] = [];
@@ -46,6 +52,8 @@ export class StreamCopier {
   #rowCount = 0;
   #rowBytes = 0;
   #rowSlots: LiveSlot[] = [];
+  /** The slot that collects held bytes for the next job. */
+  #staging: { readonly number: number; filled: number } | undefined;
   readonly #yielder = new EventLoopYielder();
   #closed = false;
 
@@ -88,6 +96,7 @@ export class StreamCopier {
    */
   async copy(image: DiskImage, outlet: DiskOutlet): Promise<"placed" | "spilled"> {
     this.#outlet = outlet;
+    this.#checkAliases = aliasCheck(image);
     this.#scan = image.scan();
     this.#step = this.#scan.next();
     while (!(await this.#scanned()) && !(this.#buffer.ended && this.spilledBytes > 0));
@@ -143,11 +152,7 @@ export class StreamCopier {
 
   /** Takes in the next slot and places what was announced of it. */
   async #advance(enough?: number): Promise<boolean> {
-    const came = await this.#buffer.advance(async () => {
-      await this.#send();
-      if (this.#slab.hasFree) return;
-      if (!(await this.#out.pool.oneDone())) throw new Error("every slot is in use and no job is under way");
-    }, enough);
+    const came = await this.#buffer.advance(() => this.#waitForSlot(), enough);
     if (!came) return false;
     await this.#turn();
     const { position } = this.#buffer;
@@ -157,22 +162,30 @@ export class StreamCopier {
     return true;
   }
 
+  async #waitForSlot(): Promise<void> {
+    await this.#send();
+    if (this.#slab.hasFree) return;
+    if (!(await this.#out.pool.oneDone())) throw new Error("every slot is in use and no job is under way");
+  }
+
   async #turn(): Promise<void> {
     await this.#yielder.due();
     if (this.#closed) throw new Interrupted();
   }
 
-  async #place(extent: Extent): Promise<void> {
+  #place(extent: Extent): Pending {
+    this.#checkAliases?.(extent);
     this.#out.checkFits(extent.offset + extent.length);
     if (extent.kind !== "data") this.#out.zero(extent.offset, extent.length);
     else if (extent.stored.encoding === "inline") this.#out.inline(extent.stored.bytes, extent.offset);
-    else await this.#placeData({ offset: extent.offset, length: extent.length, stored: extent.stored });
+    else return this.#placeData({ offset: extent.offset, length: extent.length, stored: extent.stored });
+    return undefined;
   }
 
-  async #placeData(extent: DataExtent): Promise<void> {
+  #placeData(extent: DataExtent): Pending {
     if (extent.stored.offset >= this.#buffer.position) this.#future.add(extent);
-    else if (extent.stored.encoding === "plain") await this.#placePlain(extent);
-    else await this.#placeEncoded(extent);
+    else return extent.stored.encoding === "plain" ? this.#placePlain(extent) : this.#placeEncoded(extent);
+    return undefined;
   }
 
   async #placePlain(extent: DataExtent): Promise<void> {
@@ -184,13 +197,10 @@ export class StreamCopier {
       const slot = this.#buffer.slotAt(at);
       const length = slot === undefined ? 0 : Math.min(end, slot.end) - at;
       if (slot === undefined) {
-        const held = this.#hold.read(at, Math.min(end - at, JOB_BYTES));
+        const held = this.#hold.read(at, Math.min(end - at, SLOT_LENGTH));
         if (held === undefined) throw goneBy(at);
-        await this.#sendBytes(
-          { offset, length: held.length, stored: { encoding: "plain", offset: at, length: held.length } },
-          // The hold's own memory is not ours to give.
-          Uint8Array.from(held),
-        );
+        const stored = { encoding: "plain", offset: at, length: held.length } as const;
+        await this.#stage({ offset, length: held.length, stored }, held);
         at += held.length;
         continue;
       }
@@ -233,7 +243,8 @@ export class StreamCopier {
     } else {
       const bytes = this.#buffer.gather(stored.offset, end - stored.offset);
       if (bytes.length === 0) throw goneBy(stored.offset);
-      await this.#sendBytes(extent, bytes);
+      if (slot === undefined && bytes.length <= SLOT_LENGTH) await this.#stage(extent, bytes);
+      else await this.#sendBytes(extent, bytes);
     }
     this.#buffer.know(stored.offset, Math.max(stored.offset + 1, storedEnd - UNSURE_TAIL), true);
   }
@@ -244,29 +255,56 @@ export class StreamCopier {
     for (const extent of incomplete) await this.#placeEncoded(extent);
   }
 
-  async #addRow(extent: DataExtent, slot: LiveSlot): Promise<void> {
+  #addRow(extent: DataExtent, slot: LiveSlot): Pending {
     this.#buffer.materialize(slot);
     const storedAt = slot.slabAt + extent.stored.offset - slot.start;
     const storedLength = Math.min(extent.stored.length, slot.end - extent.stored.offset);
-    setItem(this.#rows, this.#rowCount, { ...extent, stored: { ...extent.stored, length: storedLength } }, storedAt);
-    this.#rowCount += 1;
-    this.#rowBytes += extent.length;
     if (!this.#rowSlots.includes(slot)) {
       this.#buffer.use(slot);
       this.#rowSlots.push(slot);
     }
-    if (this.#rowCount === JOB_ROWS || this.#rowBytes >= JOB_BYTES) await this.#send();
+    return this.#appendRow(extent, storedAt, storedLength);
+  }
+
+  /** Copies held bytes into a spare slot, so that many small clusters share one job and allocate nothing. */
+  #stage(extent: DataExtent, bytes: Uint8Array): Pending {
+    if (this.#staging === undefined || this.#staging.filled + bytes.length > SLOT_LENGTH) {
+      return this.#renewStaging().then(() => this.#stage(extent, bytes));
+    }
+    const storedAt = this.#slab.positionOf(this.#staging.number) + this.#staging.filled;
+    this.#slab.bytes.set(bytes, storedAt);
+    this.#staging.filled += bytes.length;
+    return this.#appendRow(extent, storedAt, bytes.length);
+  }
+
+  async #renewStaging(): Promise<void> {
+    if (this.#staging !== undefined) await this.#send();
+    while (this.#staging === undefined) {
+      const number = this.#slab.take();
+      if (number === undefined) await this.#waitForSlot();
+      else this.#staging = { number, filled: 0 };
+    }
+  }
+
+  #appendRow(extent: DataExtent, storedAt: number, storedLength: number): Pending {
+    setItem(this.#rows, this.#rowCount, extent, storedAt, storedLength);
+    this.#rowCount += 1;
+    this.#rowBytes += extent.length;
+    return this.#rowCount === JOB_ROWS || this.#rowBytes >= JOB_BYTES ? this.#send() : undefined;
   }
 
   async #send(): Promise<void> {
     if (this.#rowCount === 0) return;
     const items = this.#rows.slice(0, this.#rowCount * ITEM_FIELDS);
     const slots = this.#rowSlots;
+    const staging = this.#staging;
+    this.#staging = undefined;
     this.#rowCount = 0;
     this.#rowBytes = 0;
     this.#rowSlots = [];
     await this.#out.pool.submit({ input: { kind: "slab" }, items }, (result) => {
       for (const slot of slots) this.#buffer.release(slot);
+      if (staging !== undefined) this.#slab.release(staging.number);
       this.#out.jobDone(result);
     });
   }
@@ -274,7 +312,7 @@ export class StreamCopier {
   /** @param bytes handed over to the job's thread, all of their memory */
   async #sendBytes(extent: DataExtent, bytes: Uint8Array): Promise<void> {
     const items = new Float64Array(ITEM_FIELDS);
-    setItem(items, 0, { ...extent, stored: { ...extent.stored, length: bytes.length } }, 0);
+    setItem(items, 0, extent, 0, bytes.length);
     await this.#out.pool.submit({ input: { kind: "bytes", bytes }, items }, (result) => this.#out.jobDone(result));
   }
 

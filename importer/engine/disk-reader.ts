@@ -2,6 +2,7 @@
  * Reads the decoded contents of a disk in virtual order, in the caller's own thread: for comparing, verifying and digests,
  * where order matters more than speed.
  */
+import { aliasCheck } from "../../formats/alias-check.ts";
 import { createBlockDecoder } from "../../formats/codecs/block-decoder.ts";
 import type { BlockDecoder } from "../../formats/codecs/block-decoder.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
@@ -31,11 +32,13 @@ export async function* readPieces(
   const decoder = createBlockDecoder(decoders);
   const reader = new ExtentReader(file, decoder);
   const ranges = dataRanges(file);
+  const checkAliases = aliasCheck(image);
   const size = image.virtualSize ?? 0;
   try {
     let offset = 0;
     while (offset < size) {
       for (const extent of await driveParser(image.extents(offset, size - offset), file)) {
+        checkAliases(extent);
         for (const part of ranges.split(extent)) yield* reader.pieces(part);
         offset = extent.offset + extent.length;
       }

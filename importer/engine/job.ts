@@ -62,6 +62,7 @@ export function setItem(
   row: number,
   item: { readonly offset: number; readonly length: number; readonly stored: Exclude<Stored, { encoding: "inline" }> },
   storedAt: number,
+  storedLength: number = item.stored.length,
 ): void {
   const { stored } = item;
   const at = row * ITEM_FIELDS;
@@ -69,8 +70,8 @@ export function setItem(
   items[at + ITEM.offset] = item.offset;
   items[at + ITEM.length] = item.length;
   items[at + ITEM.storedAt] = storedAt;
-  items[at + ITEM.storedLength] = stored.length;
-  items[at + ITEM.decodedLength] = stored.encoding === "plain" ? stored.length : stored.decodedLength;
+  items[at + ITEM.storedLength] = storedLength;
+  items[at + ITEM.decodedLength] = stored.encoding === "plain" ? storedLength : stored.decodedLength;
   items[at + ITEM.skip] = stored.encoding === "plain" ? 0 : stored.skip;
 }
 

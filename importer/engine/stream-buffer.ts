@@ -24,8 +24,8 @@ export interface LiveSlot {
   readonly end: number;
   /** Position of its first byte in the slab. */
   readonly slabAt: number;
-  /** [start, end, is it encoded] of what somebody knows. */
-  readonly known: (readonly [number, number, boolean])[];
+  /** [start, end, is it encoded] of what somebody knows, by start: shared clusters may name it any number of times. */
+  readonly known: Map<number, readonly [number, number, boolean]>;
   /** The stream has told that nothing but zeros is in it, and nobody has written them to the slab yet. */
   isUnwritten: boolean;
   /** Jobs that still need its bytes. */
@@ -78,7 +78,7 @@ export class StreamBuffer {
       end: this.position + count,
       slabAt: this.#slab.positionOf(number),
       isUnwritten,
-      known: [],
+      known: new Map(),
       users: 0,
       retired: false,
     };
@@ -99,7 +99,7 @@ export class StreamBuffer {
     for (const slot of this.#recent) {
       const from = Math.max(start, slot.start);
       const to = Math.min(end, slot.end);
-      if (from < to) slot.known.push([from, to, encoded]);
+      if (from < to && to > (slot.known.get(from)?.[1] ?? 0)) slot.known.set(from, [from, to, encoded]);
     }
     this.#hold.forget(start, end);
   }
@@ -171,10 +171,10 @@ export class StreamBuffer {
   }
 
   #holdUnknown(slot: LiveSlot): void {
-    slot.known.sort((a, b) => a[0] - b[0]);
+    const known = [...slot.known.values()].sort((a, b) => a[0] - b[0]);
     let at = slot.start;
     let afterEncoded = false;
-    for (const [start, end, encoded] of [...slot.known, [slot.end, slot.end, false] as const]) {
+    for (const [start, end, encoded] of [...known, [slot.end, slot.end, false] as const]) {
       if (start > at) {
         this.materialize(slot);
         const from = slot.slabAt + at - slot.start;

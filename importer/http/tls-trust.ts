@@ -8,6 +8,7 @@ import { X509Certificate } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import tls from "node:tls";
+import { decodeText } from "../../formats/text.ts";
 
 /** Plain data, so that a worker thread can make its own client. */
 export interface TrustSettings {
@@ -135,7 +136,14 @@ const PEM_BLOCK = /-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----[\s\S]*?-----END 
 
 /** @throws Error if there is none, or one is damaged: left out in silence it would be missed much later */
 function parseCertificates(bytes: Buffer): string[] {
-  const blocks = bytes.toString("latin1").match(PEM_BLOCK);
+  // PEM that was copied out of YAML is indented.
+  const lines = decodeText(bytes)
+    .split(/[\r\n]/)
+    .map((line) => line.trim());
+  const blocks = lines
+    .filter((line) => line !== "")
+    .join("\n")
+    .match(PEM_BLOCK);
   if (blocks !== null) return blocks.map((block) => new X509Certificate(block).toString());
   if (bytes[0] === 0x30) return [new X509Certificate(bytes).toString()];
   throw new Error("there is no certificate in it");

@@ -32,6 +32,13 @@ export function parseChecksum(text: string): Checksum {
   return { algorithm, hex };
 }
 
+/** Prefixes bare digits, or a line of sha256sum's output, with the algorithm of their length. */
+export function withAlgorithm(text: string): string {
+  const [, digits = ""] = /^\s*([\da-f]+)(?:\s+[^\n]*)?$/i.exec(text.trim()) ?? [];
+  const [algorithm] = Object.entries(HEX_LENGTHS).find(([, length]) => length === digits.length) ?? [];
+  return algorithm === undefined ? text : `${algorithm}:${digits}`;
+}
+
 function isAlgorithm(name: string): name is Checksum["algorithm"] {
   return Object.hasOwn(HEX_LENGTHS, name);
 }

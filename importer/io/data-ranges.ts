@@ -6,6 +6,7 @@
  */
 import type { Extent } from "../../formats/disk-format.ts";
 import { loadKernel } from "../system/kernel.ts";
+import { partAt } from "./joined-files.ts";
 import { firstSegmentEndingAfter } from "./random-access.ts";
 import type { RandomAccess } from "./random-access.ts";
 
@@ -52,15 +53,18 @@ export function dataRanges(file: RandomAccess): DataRanges {
 
 function findInFile(file: RandomAccess): FindData {
   const kernel = loadKernel();
-  const { fd } = file.spec;
-  const all = { start: 0, end: Infinity };
+  const { fd, parts = fd === undefined ? [] : [{ fd, start: 0, size: file.size }] } = file.spec;
   return (offset) => {
-    if (kernel === undefined || fd === undefined) return all;
-    const start = kernel.seek(fd, "data", offset);
-    if (start === "ENXIO") return { start: file.size, end: Infinity }; // nothing but a hole follows
-    if (typeof start === "string") return all; // a pipe, or a filesystem that cannot
-    const end = kernel.seek(fd, "hole", start);
-    return { start, end: typeof end === "string" || end >= file.size ? Infinity : end };
+    const part = partAt(parts, offset);
+    if (kernel === undefined || part === undefined)
+      return { start: part === undefined && parts.length > 0 ? offset : 0, end: Infinity };
+    const partEnd = part.start + part.size;
+    const start = kernel.seek(part.fd, "data", offset - part.start);
+    if (start === "ENXIO") return { start: partEnd, end: partEnd }; // nothing but a hole follows
+    if (typeof start === "string") return { start: part.start, end: partEnd }; // a filesystem that cannot tell
+    const end = kernel.seek(part.fd, "hole", start);
+    const dataEnd = typeof end === "string" ? partEnd : part.start + end;
+    return { start: part.start + start, end: dataEnd >= file.size ? Infinity : dataEnd };
   };
 }
 

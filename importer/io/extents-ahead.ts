@@ -4,6 +4,7 @@
  * Over the network a table is a round trip away: 320 of them one after the other are six seconds at 20 ms. A local file
  * answers at once, and there is one window.
  */
+import { aliasCheck } from "../../formats/alias-check.ts";
 import type { DiskImage, Extent } from "../../formats/disk-format.ts";
 import { driveParser } from "./drive-parser.ts";
 import type { RandomAccess } from "./random-access.ts";
@@ -39,6 +40,7 @@ export async function* extentsAhead(
   const isRemote = file.spec.remote !== undefined;
   const parse = (offset: number, end: number): Promise<readonly Extent[]> =>
     driveParser(image.extents(offset, end - offset), file);
+  const checkAliases = aliasCheck(image);
   const windows: Window[] = [];
   let length = isRemote ? firstLength : size;
   let launched = 0;
@@ -54,6 +56,7 @@ export async function* extentsAhead(
     if (window === undefined) throw new Error(`no extents at ${offset}`);
     let count = 0;
     for (let answer = await window.extents; ; answer = await parse(offset, window.end)) {
+      for (const extent of answer) checkAliases(extent);
       yield answer;
       count += answer.length;
       offset = endOf(answer, offset);

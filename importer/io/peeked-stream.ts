@@ -13,11 +13,11 @@ export class PeekedStream implements ByteStream {
     this.#peeked = peeked;
   }
 
-  /** Reads up to `length` bytes ahead. `head` is a copy that the caller may keep. */
+  /** Reads up to `length` bytes ahead. `head` is for the caller to keep but not to change. */
   static async peek(stream: ByteStream, length: number): Promise<{ head: Uint8Array; stream: PeekedStream }> {
     const head = new Uint8Array(length);
     const count = await readFully(stream, head);
-    return { head: head.slice(0, count), stream: new PeekedStream(stream, head.slice(0, count)) };
+    return { head: head.subarray(0, count), stream: new PeekedStream(stream, head.subarray(0, count)) };
   }
 
   read(into: Uint8Array): number | Promise<number> {

@@ -7,6 +7,8 @@
  * connections of its own.
  */
 import fs from "node:fs";
+import type { FileSpan } from "../../formats/linked-image.ts";
+import { partitionPoint } from "../../formats/partition-point.ts";
 import { SourceError } from "../errors.ts";
 
 export interface RandomAccess {
@@ -37,9 +39,15 @@ export type ReadSpec = ReadPlace & {
 };
 
 type ReadPlace =
-  | { readonly fd: number; readonly remote?: undefined }
+  | { readonly fd: number; readonly remote?: undefined; readonly parts?: undefined }
+  | { readonly fd?: undefined; readonly remote?: undefined; readonly parts: readonly FilePart[] }
   /** `remote` is opaque in this layer: sources/read-spec.ts opens it. */
-  | { readonly fd?: undefined; readonly remote: object };
+  | { readonly fd?: undefined; readonly remote: object; readonly parts?: undefined };
+
+/** One of several files that lie end to end. */
+export interface FilePart extends FileSpan {
+  readonly fd: number;
+}
 
 export type LocalSpec = Extract<ReadSpec, { readonly fd: number }>;
 
@@ -135,13 +143,8 @@ export class FileSegments implements RandomAccess {
 
 /** Index of the first of `segments` that ends after `offset`; their count if none does. */
 export function firstSegmentEndingAfter(segments: Float64Array, offset: number): number {
-  let low = 0;
-  let high = segments.length / 3;
-  while (low < high) {
-    const middle = Math.floor((low + high) / 2);
-    const end = (segments[3 * middle] ?? 0) + (segments[3 * middle + 1] ?? 0);
-    if (end <= offset) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return partitionPoint(
+    segments.length / 3,
+    (index) => (segments[3 * index] ?? 0) + (segments[3 * index + 1] ?? 0) <= offset,
+  );
 }

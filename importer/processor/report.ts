@@ -14,6 +14,8 @@ export interface Report {
   readonly format: string;
   /** Of an archive the contents of its files. */
   readonly virtualSize: number;
+  /** After growing. */
+  readonly size: number;
   /** Bytes taken from the source. */
   readonly bytesRead: number;
   readonly bytesWritten: number;
@@ -24,6 +26,7 @@ export interface Report {
   /** How often the source was continued after a cut. */
   readonly resumes: number;
   readonly warnings: readonly Warning[];
+  readonly notes: readonly Warning[];
   readonly phases: readonly PhaseRecord[];
   /** Where the time went, summed over threads. */
   readonly totals: Totals;
@@ -38,7 +41,17 @@ export interface Report {
 /** The part of the report that the Complete step produces. */
 export type Completion = Pick<
   Report,
-  "wrappers" | "format" | "virtualSize" | "bytesWritten" | "spilledBytes" | "warnings" | "totals" | "flushMs" | "digest"
+  | "wrappers"
+  | "format"
+  | "virtualSize"
+  | "bytesWritten"
+  | "spilledBytes"
+  | "warnings"
+  | "notes"
+  | "size"
+  | "totals"
+  | "flushMs"
+  | "digest"
 >;
 
 export function reportOf(

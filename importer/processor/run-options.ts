@@ -24,6 +24,8 @@ export interface RunOptions {
   readonly digest: boolean;
   /** The disk shares blocks with a local image where its filesystem can; else they are written. */
   readonly reflink?: boolean;
+  /** Open the files that a local image names. Never set by the worker. */
+  readonly follow?: boolean;
   /** Ranges have failed. */
   readonly asOneStream?: boolean;
   readonly threads: number;

@@ -1,5 +1,5 @@
 /**
- * Warnings about an image and its wrappers, which strict mode turns into errors.
+ * Warnings about an image and its wrappers, which strict mode turns into errors, and notes, which it does not.
  */
 import type { Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
@@ -15,4 +15,22 @@ export function checkWarnings({ unwrapped, image }: ImageInput, { strict }: RunO
     remedy: "Without --strict this is a warning.",
     context: { warnings: warnings.map((warning) => warning.code) },
   });
+}
+
+/** What was dropped or overruled. */
+export function notesOf({ unwrapped, image }: ImageInput, virtualSize: number, finalSize: number): readonly Warning[] {
+  const notes = [...unwrapped.notes, ...(image.notes ?? [])];
+  for (const capacity of unwrapped.capacities.filter((size) => size !== virtualSize)) {
+    notes.push({
+      code: "OVF_CAPACITY_DIFFERS",
+      message: `the OVF descriptor says ${capacity} bytes; the image's own ${virtualSize} was used`,
+    });
+  }
+  if (finalSize > virtualSize) {
+    notes.push({
+      code: "DISK_GROWN",
+      message: `the disk was grown from ${virtualSize} to ${finalSize} bytes; its partitions are unchanged`,
+    });
+  }
+  return notes;
 }

@@ -19,7 +19,6 @@ type RangedSource = Pick<Source, "name" | "ranges" | "checked">;
 
 export interface ProvedFile {
   readonly file: RandomAccess;
-  readonly tail: Uint8Array;
 }
 
 export interface Trial {
@@ -45,7 +44,7 @@ export async function proveRanges(
   const tail = new Uint8Array(Math.min(TAIL_LENGTH, size));
   try {
     await file.readAt(tail, size - tail.length);
-    return { file, tail };
+    return { file };
   } catch (error) {
     file.close();
     trial.opened(undefined);

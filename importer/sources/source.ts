@@ -24,6 +24,8 @@ export interface Source {
   readonly file: RandomAccess | undefined;
   /** Of a source without `file`: how its bytes are had in any order. Not yet tried; where it fails the stream is left. */
   readonly ranges?: RemoteRanges | undefined;
+  /** A hypervisor serves the guest's own bytes, which may start like any image. */
+  readonly isGuestDisk?: boolean;
   /** The Content-Type of an HTTP response. */
   readonly contentType?: string | undefined;
   /** `NAME=value` entries from the configuration of a container image. */

@@ -5,9 +5,11 @@
 import type { Archive, Member, MemberExtent } from "../../formats/archives/archive.ts";
 import { checkDigest, MemberChoice } from "../../formats/archives/choose-member.ts";
 import type { ChosenMember } from "../../formats/archives/choose-member.ts";
+import { classifyMember } from "../../formats/archives/classify-member.ts";
 import { checkMemberEnd } from "../../formats/archives/member-end.ts";
-import { startsAsDisk } from "../../formats/archives/starts-as-disk.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
+import { DEFAULT_DECODING } from "../../formats/codecs/codec.ts";
+import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { checkAnswer, checkNeed } from "../io/drive-parser.ts";
@@ -20,6 +22,7 @@ export interface OpenedMember {
   readonly name: string;
   readonly file: RandomAccess;
   readonly warnings: readonly Warning[];
+  readonly capacity: number | undefined;
   /** Where a manifest says what the member's bytes must be: a stream of it that fails at its end if they are not. */
   readonly checkedStream: ByteStream | undefined;
 }
@@ -32,13 +35,14 @@ export async function openMember(
   archive: Archive,
   outer: RandomAccess,
   wanted: string | undefined,
+  decoding: DecodeOptions = DEFAULT_DECODING,
 ): Promise<OpenedMember> {
-  const choice = new MemberChoice({ member: wanted, startsAsDisk, hash: hashBytes });
+  const choice = new MemberChoice({ member: wanted, hash: hashBytes });
   for await (const member of walk(archive, outer)) {
     const content = memberFile(member, outer);
     const head = new Uint8Array(Math.min(HEAD_LENGTH, member.size));
     await content.readAt(head, 0);
-    if (choice.consider(member, head) !== "read") continue;
+    if (choice.consider(member, await classifyMember(head, decoding)) !== "read") continue;
     // `consider` has compared the length with its limit.
     const bytes = new Uint8Array(member.size);
     await content.readAt(bytes, 0);
@@ -47,7 +51,7 @@ export async function openMember(
   const chosen = choice.finish();
   const file = memberFile(await memberAt(chosen.index, archive, outer), outer);
   const checkedStream = chosen.digest === undefined ? undefined : new CheckedStream(file, chosen);
-  return { name: chosen.name, file, warnings: chosen.warnings, checkedStream };
+  return { name: chosen.name, file, warnings: chosen.warnings, capacity: chosen.capacity, checkedStream };
 }
 
 async function* walk(archive: Archive, outer: RandomAccess): AsyncGenerator<Member> {

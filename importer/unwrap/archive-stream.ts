@@ -5,174 +5,167 @@
  * end before the archive has: its last `read` walks the rest, checks the choice and the manifest, and throws if they do not
  * hold. A first file that does not look like a disk is kept in memory while it is small, in case nothing better comes.
  */
-import type { Archive, Member } from "../../formats/archives/archive.ts";
+import type { Archive } from "../../formats/archives/archive.ts";
 import { checkDigest, MemberChoice } from "../../formats/archives/choose-member.ts";
-import type { ChosenMember } from "../../formats/archives/choose-member.ts";
-import { checkMemberEnd } from "../../formats/archives/member-end.ts";
-import { startsAsDisk } from "../../formats/archives/starts-as-disk.ts";
+import type { ChosenMember, Verdict } from "../../formats/archives/choose-member.ts";
+import type { MemberClass } from "../../formats/archives/classify-member.ts";
+import { classifyMember } from "../../formats/archives/classify-member.ts";
+import type { ArchiveContext, ArchiveEntry, CompressedArchive } from "../../formats/archives/compressed-archive.ts";
+import { MAX_OVF_LENGTH } from "../../formats/archives/ova.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
+import { bytesStream, readFully } from "../../formats/byte-stream.ts";
+import { DEFAULT_DECODING } from "../../formats/codecs/codec.ts";
+import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import type { Warning } from "../../formats/disk-format.ts";
-import { checkAnswer, checkNeed } from "../io/drive-parser.ts";
-import { MemberContent, truncated } from "./member-content.ts";
+import { Interrupted } from "../errors.ts";
+import { PeekedStream } from "../io/peeked-stream.ts";
+import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 import { hashBytes, MemberDigests } from "./member-digests.ts";
-import { StreamWindow } from "../io/stream-window.ts";
+import { tarEntries } from "./tar-entries.ts";
 
 /** A file that is the disk only for want of a better one waits in memory up to this size; a larger one is taken at once. */
 const MAX_KEPT_MEMBER = 8 * 1024 * 1024;
 
-/**
- * @param warnings what is odd about the archive is added here, at the stream's end at the latest
- * @throws FormatError as MemberChoice and the archive do, here or from the stream's `read`
- */
+export interface MemberStreamOptions extends Partial<Omit<ArchiveContext, "pause">> {
+  /** Called at the end of the archive, with its warnings. */
+  readonly onChosen?: (chosen: ChosenMember) => void;
+}
+
+/** @throws FormatError as MemberChoice and the archive do, here or from the stream's `read` */
 export async function openMemberStream(
-  archive: Archive,
+  archive: Archive | CompressedArchive,
   outer: ByteStream,
   wanted: string | undefined,
-  warnings: Warning[] = [],
+  options: MemberStreamOptions = {},
 ): Promise<ByteStream> {
-  const walker = new ArchiveWalker(archive, new StreamWindow(outer), wanted);
-  const member = await walker.untilTaken();
-  return new MemberStream(walker, member, warnings);
+  const walker = new ArchiveWalker(archive, outer, wanted, options);
+  try {
+    const taken = await walker.untilTaken();
+    // Hashing for a manifest that may come later would double the time of an archive that has its own CRCs.
+    const hashes = archive.name === "tar" || walker.choice.sawPackageFiles;
+    const digests = new MemberDigests(hashes ? walker.choice.digestsWanted : []);
+    let isChecked = false;
+    return {
+      async read(into) {
+        if (isChecked) return 0;
+        const count = await taken.content.read(into);
+        digests.update(into.subarray(0, count));
+        if (count > 0) return count;
+        const chosen = await walker.rest(taken.index);
+        if (hashes) checkDigest(chosen, digests.finish());
+        options.onChosen?.(
+          hashes || chosen.digest === undefined
+            ? chosen
+            : { ...chosen, warnings: [...chosen.warnings, MANIFEST_UNCHECKED] },
+        );
+        isChecked = true;
+        return 0;
+      },
+      close: () => walker.close(),
+    };
+  } catch (error) {
+    await walker.close();
+    throw error;
+  }
+}
+
+const MANIFEST_UNCHECKED: Warning = {
+  code: "OVA_MANIFEST_UNCHECKED",
+  message: "the OVF manifest comes after the disk, so only the archive's CRC-32 was verified",
+};
+
+interface Taken {
+  readonly index: number;
+  readonly content: ByteStream;
 }
 
 class ArchiveWalker {
-  readonly window: StreamWindow;
-  readonly #choice: MemberChoice;
-  readonly #members: ReturnType<Archive["members"]>;
-  /** The small file that waits. */
-  #kept: { readonly index: number; readonly bytes: Uint8Array } | undefined;
-  /** Place in the archive of what `untilTaken` answered with last. */
-  #answered = -1;
+  readonly choice: MemberChoice;
+  readonly #outer: ByteStream;
+  readonly #entries: AsyncGenerator<ArchiveEntry>;
+  readonly #decoding: DecodeOptions;
+  readonly #isNamed: boolean;
+  readonly #yielder = new EventLoopYielder();
+  #current: ByteStream | undefined;
   #count = 0;
-  #last: Member | undefined;
-  #next: Uint8Array | undefined;
+  #isClosed = false;
 
-  constructor(archive: Archive, window: StreamWindow, wanted: string | undefined) {
-    this.window = window;
-    this.#members = archive.members();
-    this.#choice = new MemberChoice({ member: wanted, startsAsDisk, hash: hashBytes });
+  constructor(
+    archive: Archive | CompressedArchive,
+    outer: ByteStream,
+    wanted: string | undefined,
+    options: MemberStreamOptions,
+  ) {
+    const { decoding = DEFAULT_DECODING, randomAccess = () => Promise.resolve(undefined) } = options;
+    const context = { decoding, randomAccess, pause: () => this.#pause() };
+    this.choice = new MemberChoice({ member: wanted, hash: hashBytes });
+    this.#outer = outer;
+    this.#entries = archive.name === "tar" ? tarEntries(archive, outer) : archive.entries(outer, context);
+    this.#decoding = decoding;
+    this.#isNamed = wanted !== undefined;
   }
 
-  /** Walks until a member is to be read; undefined: the archive has ended, and the one that waited is it. */
-  async untilTaken(): Promise<Member | undefined> {
-    for (;;) {
-      const member = await this.#nextMember();
-      if (member === undefined) {
-        this.#answered = this.#kept?.index ?? -1;
-        return undefined;
-      }
-      const index = this.#count++;
-      const verdict = this.#choice.consider(member, await this.#head(member));
-      if (verdict === "read") this.#choice.learn(member.name, await this.readAll(member));
-      const keeps = verdict === "maybe" && member.size <= MAX_KEPT_MEMBER;
-      if (keeps) this.#kept = { index, bytes: await this.readAll(member) };
-      if (verdict === "take" || (verdict === "maybe" && !keeps)) {
-        this.#kept = undefined;
-        this.#answered = index;
-        return member;
-      }
+  /** Walks to the member that is the disk, as far as is known. */
+  async untilTaken(): Promise<Taken> {
+    let kept: Taken | undefined;
+    for (let next = await this.#next(); next !== undefined; next = await this.#next()) {
+      const { index, verdict, size = MAX_KEPT_MEMBER, open } = next;
+      if (verdict !== "take" && verdict !== "maybe") continue;
+      if (verdict === "take" || size > MAX_KEPT_MEMBER) return { index, content: open() };
+      const { head, stream } = await PeekedStream.peek(open(), size + 1);
+      if (head.length > size) return { index, content: stream };
+      kept = { index, content: bytesStream(head) };
     }
+    const chosen = this.choice.finish();
+    if (kept?.index !== chosen.index) throw this.choice.tooLate(chosen);
+    return kept;
   }
 
-  /** Walks to the end of the archive and of the stream. What was answered first has been delivered and must be the disk. */
-  async rest(): Promise<ChosenMember> {
-    const delivered = this.#answered;
-    while ((await this.untilTaken()) !== undefined);
-    const chosen = this.#choice.finish();
-    await this.window.drain();
-    if (this.#last !== undefined) checkMemberEnd(this.#last, this.window.position);
-    if (chosen.index !== delivered) throw this.#choice.tooLate(chosen);
+  /** Walks to the end of the archive, which must confirm the member that was delivered. */
+  async rest(delivered: number): Promise<ChosenMember> {
+    while ((await this.#next()) !== undefined);
+    const chosen = this.choice.finish();
+    if (chosen.index !== delivered) throw this.choice.tooLate(chosen);
     return chosen;
   }
 
-  get digestsWanted(): MemberChoice["digestsWanted"] {
-    return this.#choice.digestsWanted;
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    // Not awaited: it queues behind a step that may be waiting for the source.
+    this.#entries.return(undefined).catch(() => undefined);
+    await this.#current?.close();
+    await this.#outer.close();
   }
 
-  get keptBytes(): Uint8Array {
-    return this.#kept?.bytes ?? new Uint8Array(0);
-  }
-
-  /** All of a member's content; its size was compared with a limit. */
-  async readAll(member: Member): Promise<Uint8Array> {
-    const bytes = new Uint8Array(member.size);
-    for (const { offset, length, hostOffset } of member.extents) {
-      const part = await this.window.peek(hostOffset, length);
-      if (part.length < length) throw truncated(member);
-      bytes.set(part, offset);
+  async #next(): Promise<
+    { index: number; verdict: Verdict; size: number | undefined; open: () => ByteStream } | undefined
+  > {
+    await this.#current?.close();
+    this.#current = undefined;
+    const step = await this.#entries.next();
+    await this.#pause();
+    if (step.done === true) return undefined;
+    const { member } = step.value;
+    const open = (): ByteStream => (this.#current ??= step.value.open());
+    // With a name the other members stay closed: they may be encrypted, or use an unsupported method.
+    let content: MemberClass = { kind: "document" };
+    if (!this.#isNamed) {
+      const { head, stream } = await PeekedStream.peek(open(), Math.min(HEAD_LENGTH, (member.size ?? Infinity) + 1));
+      this.#current = stream;
+      content = await classifyMember(head, this.#decoding);
     }
-    return bytes;
-  }
-
-  async #nextMember(): Promise<Member | undefined> {
-    for (;;) {
-      const step = this.#next === undefined ? this.#members.next() : this.#members.next(this.#next);
-      this.#next = undefined;
-      if (step.done === true) return undefined;
-      if ("extents" in step.value) {
-        this.#last = step.value;
-        return step.value;
-      }
-      const need = step.value;
-      checkNeed(need);
-      this.#next = await this.window.peek(need.offset, need.length);
-      checkAnswer(need, this.#next.length);
+    const verdict = this.choice.consider(member, content);
+    if (verdict === "read") {
+      // `consider` has bounded a known size; the parsers refuse what exceeds their limit.
+      const bytes = new Uint8Array((member.size ?? MAX_OVF_LENGTH) + 1);
+      this.choice.learn(member.name, bytes.subarray(0, await readFully(open(), bytes)));
     }
+    return { index: this.#count++, verdict, size: member.size, open };
   }
 
-  /** The first bytes of the content, without passing them. */
-  async #head(member: Member): Promise<Uint8Array> {
-    const head = new Uint8Array(Math.min(HEAD_LENGTH, member.size));
-    const [first] = member.extents;
-    if (first === undefined) return head;
-    const stored = await this.window.peek(first.hostOffset, HEAD_LENGTH);
-    for (const { offset, length, hostOffset } of member.extents) {
-      const from = hostOffset - first.hostOffset;
-      if (offset >= head.length || from >= stored.length) break;
-      head.set(stored.subarray(from, Math.min(from + length, from + head.length - offset)), offset);
-    }
-    return head;
-  }
-}
-
-class MemberStream implements ByteStream {
-  readonly #walker: ArchiveWalker;
-  readonly #content: MemberContent | undefined;
-  readonly #digests: MemberDigests;
-  readonly #warnings: Warning[];
-  #keptPosition = 0;
-  #ended = false;
-
-  constructor(walker: ArchiveWalker, member: Member | undefined, warnings: Warning[]) {
-    this.#walker = walker;
-    this.#content = member === undefined ? undefined : new MemberContent(member, walker.window);
-    this.#warnings = warnings;
-    this.#digests = new MemberDigests(walker.digestsWanted);
-  }
-
-  async read(into: Uint8Array): Promise<number> {
-    const count = this.#content === undefined ? this.#readKept(into) : await this.#content.read(into);
-    if (count > 0) {
-      this.#digests.update(into.subarray(0, count));
-    } else if (!this.#ended) {
-      this.#ended = true;
-      const chosen = await this.#walker.rest();
-      this.#warnings.push(...chosen.warnings);
-      checkDigest(chosen, this.#digests.finish());
-    }
-    return count;
-  }
-
-  close(): void | Promise<void> {
-    return this.#walker.window.close();
-  }
-
-  #readKept(into: Uint8Array): number {
-    const bytes = this.#walker.keptBytes;
-    const count = Math.min(into.length, bytes.length - this.#keptPosition);
-    into.set(bytes.subarray(this.#keptPosition, this.#keptPosition + count));
-    this.#keptPosition += count;
-    return count;
+  async #pause(): Promise<void> {
+    await this.#yielder.due();
+    if (this.#isClosed) throw new Interrupted();
   }
 }

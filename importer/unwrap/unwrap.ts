@@ -1,35 +1,38 @@
 /**
  * Takes the wrappers off a source, in whatever order they nest, until a disk is left. Decided by content, never by name.
  *
- * A source with random access keeps it through archives (a member is a part of the file) and loses it at the first codec:
+ * A source with random access keeps it through tars (a member is a part of the file) and loses it at the first compression:
  * from there on the bytes pass once.
  */
-import type { Archive } from "../../formats/archives/archive.ts";
-import { detectArchive } from "../../formats/archives/registry.ts";
+import type { ChosenMember } from "../../formats/archives/choose-member.ts";
+import type { ArchiveContext } from "../../formats/archives/compressed-archive.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
-import { detectCodec } from "../../formats/codecs/registry.ts";
-import type { Codec, DecodeOptions } from "../../formats/codecs/codec.ts";
-import { HEAD_LENGTH, TAIL_LENGTH } from "../../formats/disk-format.ts";
+import type { DecodeOptions } from "../../formats/codecs/codec.ts";
+import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
-import { raw } from "../../formats/raw.ts";
-import { detectFormat, diskFormats } from "../../formats/registry.ts";
+import type { Wrapper } from "../../formats/wrappers.ts";
+import { detectWrapper } from "../../formats/wrappers.ts";
 import { openMember } from "./archive-file.ts";
 import { openMemberStream } from "./archive-stream.ts";
 import { FileStream } from "../io/file-stream.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
 import type { RandomAccess } from "../io/random-access.ts";
+import { detectInFile, detectInStream, readHead } from "./detect-image.ts";
+import type { DetectOptions } from "./detect-image.ts";
 
 /** Wrappers around a disk nest at most this deep. */
 export const MAX_WRAPPERS = 8;
 
-export interface UnwrapOptions extends DecodeOptions {
-  /** The disk format that was named; undefined: what the content says. Wrappers are taken off in any case. */
-  readonly format: DiskFormat["name"] | undefined;
+export interface UnwrapOptions extends DecodeOptions, DetectOptions {
   /** The archive member that was named. */
   readonly member: string | undefined;
   /** False: a tar is a raw disk like any other file, as CDI's importer has it. */
   readonly archives: boolean;
+  /** The bytes are a guest's own: nothing is unwrapped or detected. */
+  readonly verbatim?: boolean;
+  /** A tree of files is wanted: only compression is removed, and the tar reader judges the rest. */
+  readonly isTree?: boolean;
 }
 
 /** A disk image without its wrappers: either a file, or a stream that passes once. */
@@ -39,11 +42,17 @@ export type Unwrapped = Detected &
     | { readonly file: undefined; readonly stream: ByteStream }
   );
 
-interface Detected {
+/** What the wrappers tell. It grows until a stream's end, since an archive's manifest may come last. */
+interface Findings {
   /** From the outside in: `gzip`, `tar`. */
-  readonly wrappers: readonly string[];
-  /** Of the wrappers. Grows until a stream's end: an archive's manifest may come last. */
-  readonly warnings: readonly Warning[];
+  readonly wrappers: string[];
+  readonly warnings: Warning[];
+  readonly notes: Warning[];
+  /** Disk sizes that OVF descriptors state. */
+  readonly capacities: number[];
+}
+
+interface Detected extends Findings {
   readonly format: DiskFormat;
   /** The first bytes of the image itself. */
   readonly head: Uint8Array;
@@ -58,55 +67,59 @@ export async function unwrapFile(
   options: UnwrapOptions,
   counted: (stream: ByteStream) => ByteStream = (stream) => stream,
 ): Promise<Unwrapped> {
-  const wrappers: string[] = [];
-  const warnings: Warning[] = [];
+  const found = noFindings();
   let file = outer;
   for (;;) {
-    const head = new Uint8Array(Math.min(HEAD_LENGTH, file.size));
-    await file.readAt(head, 0);
-    const wrapper = detectWrapper(head, options);
+    const head = await readHead(file);
+    const wrapper = wrapperOf(head, options);
     if (wrapper === undefined) {
-      const tail = new Uint8Array(Math.min(TAIL_LENGTH, file.size));
-      await file.readAt(tail, file.size - tail.length);
-      const format = chooseFormat(options, head, tail);
-      return { wrappers, warnings, format, head, file, stream: undefined };
+      const format = await detectInFile(file, head, innermost(options, found), found.notes);
+      return { ...found, format, head, file, stream: undefined };
     }
-    addWrapper(wrappers, wrapper);
-    if (wrapper.kind === "codec") {
-      const stream = wrapper.codec.decode(counted(new FileStream(file)), options);
-      return await unwrapStream(stream, options, { wrappers, warnings });
-    }
-    const member = await openMember(wrapper.archive, file, options.member);
-    warnings.push(...member.warnings);
-    if (member.checkedStream !== undefined) {
-      return await unwrapStream(counted(member.checkedStream), options, { wrappers, warnings });
-    }
+    if (wrapper.name !== "tar")
+      return await unwrapStream(counted(new FileStream(file)), options, () => Promise.resolve(file), found);
+    addWrapper(found, wrapper);
+    const member = await openMember(wrapper, file, options.member, options);
+    addMember(found, member);
+    if (member.checkedStream !== undefined)
+      return await unwrapStream(counted(member.checkedStream), options, undefined, found);
     file = member.file;
   }
 }
 
 /**
- * @param so what was taken off already
+ * @param randomAccess the same bytes as `outer`, for an archive whose index is at the end
  * @throws FormatError, SourceError
  */
 export async function unwrapStream(
   outer: ByteStream,
   options: UnwrapOptions,
-  so: { readonly wrappers: string[]; readonly warnings: Warning[] } = { wrappers: [], warnings: [] },
+  randomAccess?: ArchiveContext["randomAccess"],
+  found: Findings = noFindings(),
 ): Promise<Unwrapped> {
-  const { wrappers, warnings } = so;
+  const decoding = { ...options, onNote: (note: Warning) => void found.notes.push(note) };
   let bytes = outer;
   try {
     for (;;) {
       const { head, stream } = await PeekedStream.peek(bytes, HEAD_LENGTH);
-      const wrapper = detectWrapper(head, options);
+      const wrapper = wrapperOf(head, options);
       if (wrapper === undefined) {
-        const format = chooseFormat(options, head, undefined);
-        return { wrappers, warnings, format, head, file: undefined, stream };
+        return {
+          ...found,
+          ...detectInStream(stream, head, innermost(options, found), found.notes),
+          head,
+          file: undefined,
+        };
       }
-      addWrapper(wrappers, wrapper);
-      if (wrapper.kind === "codec") bytes = wrapper.codec.decode(stream, options);
-      else bytes = await openMemberStream(wrapper.archive, stream, options.member, warnings);
+      addWrapper(found, wrapper);
+      const access = bytes === outer && randomAccess !== undefined ? { randomAccess } : {};
+      if ("decode" in wrapper) bytes = wrapper.decode(stream, decoding);
+      else
+        bytes = await openMemberStream(wrapper, stream, options.member, {
+          ...access,
+          decoding,
+          onChosen: (chosen) => addMember(found, chosen),
+        });
     }
   } catch (error) {
     // Decoders hold native memory and threads.
@@ -115,41 +128,37 @@ export async function unwrapStream(
   }
 }
 
-/** Whether there is something to take off. */
-export function isWrapped(head: Uint8Array, options: UnwrapOptions): boolean {
-  return detectWrapper(head, options) !== undefined;
+/** The outermost wrapper that is to be removed. */
+export function wrapperOf(head: Uint8Array, options: UnwrapOptions): Wrapper | undefined {
+  const wrapper = options.verbatim === true ? undefined : detectWrapper(head);
+  if (options.isTree === true && wrapper !== undefined && !("decode" in wrapper)) return undefined;
+  return wrapper?.name === "tar" && !options.archives ? undefined : wrapper;
 }
 
-type Wrapper =
-  | { readonly kind: "codec"; readonly codec: Codec }
-  | { readonly kind: "archive"; readonly archive: Archive };
-
-/** A disk format's magic comes first: nothing that is a disk is unwrapped. */
-function detectWrapper(head: Uint8Array, options: UnwrapOptions): Wrapper | undefined {
-  if (detectFormat(head, undefined) !== raw) return undefined;
-  const codec = detectCodec(head);
-  if (codec !== undefined) return { kind: "codec", codec };
-  const archive = options.archives ? detectArchive(head) : undefined;
-  return archive === undefined ? undefined : { kind: "archive", archive };
+function noFindings(): Findings {
+  return { wrappers: [], warnings: [], notes: [], capacities: [] };
 }
 
-function addWrapper(wrappers: string[], wrapper: Wrapper): void {
+function innermost(
+  { format, verbatim, isTree, name = "the source" }: UnwrapOptions,
+  { wrappers }: Findings,
+): DetectOptions {
+  return {
+    format: verbatim === true || isTree === true ? "raw" : format,
+    name: wrappers.length === 0 ? name : `the content of ${name}`,
+  };
+}
+
+function addWrapper({ wrappers }: Findings, wrapper: Wrapper): void {
   if (wrappers.length === MAX_WRAPPERS) {
     throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the image is wrapped more than ${MAX_WRAPPERS} times`, {
       context: { wrappers: [...wrappers] },
     });
   }
-  wrappers.push(wrapper.kind === "codec" ? wrapper.codec.name : wrapper.archive.name);
+  wrappers.push(wrapper.name);
 }
 
-/** @throws FormatError FORMAT_UNRECOGNISED where another format was named than the one that is there */
-export function chooseFormat(options: UnwrapOptions, head: Uint8Array, tail: Uint8Array | undefined): DiskFormat {
-  if (options.format === undefined) return detectFormat(head, tail);
-  const named = diskFormats.find((format) => format.name === options.format);
-  if (named === undefined) throw new Error(`no format ${options.format}`);
-  if (!named.probe(head, tail)) {
-    const found = detectFormat(head, tail).name;
-    throw new FormatError("FORMAT_UNRECOGNISED", `the image is not ${options.format}: it looks like ${found}`);
-  }
-  return named;
+function addMember(found: Findings, { warnings, capacity }: Pick<ChosenMember, "warnings" | "capacity">): void {
+  found.warnings.push(...warnings);
+  if (capacity !== undefined) found.capacities.push(capacity);
 }

@@ -2,9 +2,12 @@
  * An import with the worker's policy: how large the disk becomes on this volume, where a stream may wait, and what
  * the log tells of it.
  */
+import { quoted } from "../../formats/archives/shown-names.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
+import { diskFormats } from "../../formats/registry.ts";
 import { requireChecksum, unpacksArchive } from "../contract/config.ts";
 import type { WorkerConfig } from "../contract/config.ts";
+import { UsageError } from "../errors.ts";
 import { ImportAttempts } from "../processor/attempts.ts";
 import type { Report } from "../processor/report.ts";
 import type { RunOptions } from "../processor/run-options.ts";
@@ -63,9 +66,9 @@ function runOptions(source: Source, { config, volume, paths, engine, log }: Impo
       return diskSize;
     },
     checkRoom: (leastSize) => requireRoom(leastSize, volume, "at least"),
-    format: undefined,
-    member: undefined,
-    archives: config.ownController,
+    format: namedFormat(config),
+    member: config.member,
+    archives: config.ownController || config.member !== undefined,
     checksum: requireChecksum(config),
     verify: false,
     digest: false,
@@ -75,9 +78,20 @@ function runOptions(source: Source, { config, volume, paths, engine, log }: Impo
   };
 }
 
+/** @throws UsageError */
+export function namedFormat({ format }: WorkerConfig): RunOptions["format"] {
+  const names = diskFormats.map(({ name }) => name);
+  const known = names.find((name) => name === format);
+  if (format === undefined || known !== undefined) return known;
+  throw new UsageError(`unknown disk format ${quoted(format)}`, {
+    remedy: `Set --format to one of ${names.join(", ")}.`,
+  });
+}
+
 /** What was done, once it is done. */
 export function logReport(report: Report, source: Source, config: WorkerConfig, log: Log): void {
   for (const { code, message } of report.warnings) log.warn("odd, but no reason to stop", { code, text: message });
+  for (const { code, message } of report.notes) log.info("note", { code, text: message });
   if (report.resumes > 0) log.info("the connection broke off and was continued", { times: report.resumes });
   const checksum = requireChecksum(config);
   if (checksum !== undefined) log.info(contractLines.checksumPassed(checksum.algorithm, checksum.hex));
@@ -88,6 +102,7 @@ export function logReport(report: Report, source: Source, config: WorkerConfig, 
     wrappers,
     format,
     virtualSize,
+    size: report.size,
     bytesRead,
     bytesWritten,
     bytesZeroed,

@@ -14,6 +14,7 @@ import type { OpenS3Options } from "../sources/s3/s3.ts";
 import type { Source } from "../sources/source.ts";
 import { connectionOf } from "./connection.ts";
 import { readImageLabels } from "./image-info.ts";
+import { namedFormat } from "./import-image.ts";
 import { contractLines } from "./log.ts";
 import type { Log } from "./log.ts";
 import { endpointOfDisk } from "./ready-file.ts";
@@ -49,6 +50,7 @@ export async function openWorkerSource(kind: ImageSourceKind, options: OpenWorke
   const { config, servedName, log } = options;
   const named = requireEndpoint(config);
   requireChecksum(config);
+  namedFormat(config);
   const http = httpOptionsFor(kind, config);
   const endpoint = kind === "http" && servedName !== undefined ? endpointOfDisk(named, servedName) : named;
   // The kind is explicit, so an endpoint can never select a local file.
@@ -78,7 +80,13 @@ function sourceOptions(http: HttpOptions, { config, env, decoding, signal }: Ope
     s3: { credentials: awsKeys(config) },
     // Permission to create a PVC must not grant the node's cloud identity.
     gcs: { credentialsFile: config.googleCredentials, usesMachine: false },
-    registry: { pullSecret: secretKey, architecture: config.architecture, insecure: config.insecureTls, decoding },
+    registry: {
+      pullSecret: secretKey,
+      member: config.member,
+      architecture: config.architecture,
+      insecure: config.insecureTls,
+      decoding,
+    },
     imageio: { user: accessKey ?? "", password: secretKey ?? "", diskId, checkpoint },
     vddk: {
       uuid,

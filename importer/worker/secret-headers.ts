@@ -6,6 +6,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
+import { decodeText } from "../../formats/text.ts";
 import { errnoName, UsageError } from "../errors.ts";
 
 /** Each is mounted in a folder of its own, so a tree is two deep. */
@@ -64,7 +65,7 @@ function readHeader(file: string): string {
   try {
     const length = fs.readSync(fd, bytes);
     if (length > MAX_HEADER_BYTES) throw new UsageError(`${file} is no header: it is longer than ${MAX_HEADER_BYTES}`);
-    return Buffer.from(bytes.subarray(0, length)).toString("utf8");
+    return decodeText(bytes.subarray(0, length));
   } finally {
     fs.closeSync(fd);
   }

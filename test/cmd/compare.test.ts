@@ -32,9 +32,7 @@ describe("decant compare", () => {
     .filter((_, i) => i % 3 === 0)) {
     it(`finds the disk of ${name} the same as the raw one`, async () => {
       const result = await compared(sampleBytes(name), disk);
-      // bzip2, lzma and zip are known and not read.
-      if (result.status === 2) assert.match(result.stderr, /FORMAT_UNSUPPORTED/);
-      else assert.deepEqual([result.status, result.stdout], [0, "disks are the same\n"]);
+      assert.deepEqual([result.status, result.stdout], [0, "disks are the same\n"]);
     });
   }
 

@@ -42,7 +42,7 @@ describe("raw", () => {
     });
   }
 
-  it("keeps last bytes that only look like a footer", () => {
+  it("keeps last bytes that only look like a footer, and refuses a footer of another size as a file does", () => {
     const length = 2 * MIB;
     for (const spoil of ["size", "checksum", "type"]) {
       const footer = fixedFooter(spoil === "size" ? length + 512 : length);
@@ -50,7 +50,8 @@ describe("raw", () => {
       if (spoil === "type") footer[63] = 3;
       const file = patterned(length + FOOTER_LENGTH);
       file.set(footer, length);
-      assert.deepEqual(scanDisk(raw, file, undefined).disk, file);
+      if (spoil === "size") assert.throws(() => scanDisk(raw, file, undefined), { code: "FORMAT_INVALID" });
+      else assert.deepEqual(scanDisk(raw, file, undefined).disk, file);
     }
   });
 });

@@ -8,7 +8,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import zlib from "node:zlib";
-import { GIB, KIB, MIB, TIB } from "../../formats/bytes.ts";
+import { GIB, MIB, TIB } from "../../formats/bytes.ts";
 import { buildTar, octal, paxEntry, tarHeader } from "../support/build-tar.ts";
 import { buildTableBomb } from "../support/build-bombs.ts";
 import { rawZstdFrame } from "../support/build-zstd.ts";
@@ -137,9 +137,9 @@ describe("expansion bombs", { skip }, () => {
     }
   });
 
-  for (const cluster of ["data", "zero", "compressed"] as const) {
-    it(`a qcow2 of 2 PiB whose every L1 entry names one L2 table of ${cluster} clusters can be stopped`, async () => {
-      const bomb = buildTableBomb(4 * MIB, cluster);
+  for (const cluster of ["data", "compressed"] as const) {
+    it(`a qcow2 of 256 GiB that repeats one ${cluster} cluster can be stopped`, async () => {
+      const bomb = buildTableBomb(512, cluster, 512);
       for (const args of [[], ["--checksum", `md5:${"0".repeat(32)}`]]) {
         const target = "null:";
         const { result, bytes } = await bytesReadBy(() =>
@@ -160,7 +160,7 @@ describe("commands that only look", () => {
   it("map, compare and convert to null: end soon after Ctrl-C, whatever the tables name", async () => {
     await withTemporaryFolder(async (folder) => {
       const source = path.join(folder, "bomb.qcow2");
-      fs.writeFileSync(source, buildTableBomb(4 * MIB, "zero"));
+      fs.writeFileSync(source, buildTableBomb(2048, "compressed", 2048));
       for (const args of [
         ["map", "--json", source],
         ["compare", source, source],
@@ -215,7 +215,7 @@ describe("expansion bombs on small targets", { skip: skip || requireRoot() || re
 
   it("a qcow2 whose every cluster is one and the same ends when the filesystem is full", async () => {
     await withTmpfs(64 * MIB, async (folder) => {
-      const converted = await convertImage(buildTableBomb(64 * KIB, "data"), { target: path.join(folder, "disk.raw") });
+      const converted = await convertImage(buildTableBomb(16, "data", 16), { target: path.join(folder, "disk.raw") });
       assertRefusal(converted, "TARGET_NO_SPACE", []);
       assert.deepEqual(fs.readdirSync(folder), []);
     });

@@ -5,8 +5,8 @@ import crypto from "node:crypto";
 import type { Archive, Member } from "../../formats/archives/archive.ts";
 import { checkDigest, MemberChoice } from "../../formats/archives/choose-member.ts";
 import type { ChosenMember, Verdict } from "../../formats/archives/choose-member.ts";
+import { classifyHead } from "../../formats/archives/classify-member.ts";
 import type { DigestAlgorithm } from "../../formats/archives/manifest.ts";
-import { startsAsDisk } from "../../formats/archives/starts-as-disk.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import { memberBytes, walkArchive } from "./archive.ts";
 
@@ -24,7 +24,7 @@ export interface Poured {
 }
 
 function newChoice(member: string | undefined): MemberChoice {
-  return new MemberChoice({ member, startsAsDisk, hash });
+  return new MemberChoice({ member, hash });
 }
 
 /** Random access: the whole archive is looked at before anything is read. */
@@ -65,7 +65,7 @@ export function pourStream(archive: Archive, file: Uint8Array, member?: string):
 }
 
 function consider(choice: MemberChoice, member: Member, file: Uint8Array): Verdict {
-  const verdict = choice.consider(member, memberBytes(member, file, 0, HEAD_LENGTH));
+  const verdict = choice.consider(member, classifyHead(memberBytes(member, file, 0, HEAD_LENGTH)));
   if (verdict === "read") choice.learn(member.name, memberBytes(member, file));
   return verdict;
 }

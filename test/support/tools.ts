@@ -32,6 +32,8 @@ const PACKAGES: Readonly<Record<string, string>> = {
   igzip: "isal",
   ip: "iproute2",
   losetup: "mount",
+  lz4: "lz4",
+  lzop: "lzop",
   mke2fs: "e2fsprogs",
   "mkfs.xfs": "xfsprogs",
   mount: "mount",

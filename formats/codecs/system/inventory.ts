@@ -1,6 +1,8 @@
 /** What `decant doctor` says about decoders: which libraries are in use, and what installing the others would bring. */
 import { ISAL_SONAMES, openIsalInflater } from "./isal.ts";
+import { openLibbz2 } from "./libbz2.ts";
 import { LIBDEFLATE_SONAMES, openLibdeflate } from "./libdeflate.ts";
+import { openLiblz4 } from "./liblz4.ts";
 import { openLiblzma } from "./liblzma.ts";
 import { openLibzstd } from "./libzstd.ts";
 
@@ -46,8 +48,16 @@ export function listDecoders(): readonly DecoderEntry[] {
       library: "liblzma5",
       version: versionOf(openLiblzma(), (liblzma) => liblzma.version),
       fallback: "xz-decompress (WebAssembly)",
-      gain: "1.5 times as fast, more with several blocks; SHA-256, BCJ and delta filters, dictionaries above 64 MiB",
+      gain: "1.5 times as fast, more with several blocks; SHA-256, BCJ and delta filters, dictionaries above 64 MiB; lzma and 7z",
     },
+    {
+      job: "bzip2 streams",
+      library: "libbz2-1.0",
+      version: openLibbz2()?.version,
+      fallback: "none",
+      gain: "bzip2 support",
+    },
+    { job: "lz4 streams", library: "liblz4-1", version: openLiblz4()?.version, fallback: "none", gain: "lz4 support" },
   ];
 }
 

@@ -10,19 +10,28 @@
 import { viewOf } from "../../bytes.ts";
 import { FormatError } from "../../errors.ts";
 import type { Decoder } from "../decoding-stream.ts";
+import { MEMORY_REMEDY } from "../errors.ts";
 import type { InputWindow } from "../input-window.ts";
 import { XzWalker } from "../xz-walker.ts";
 import { bindOr, openLibrary } from "./koffi.ts";
 import type { SystemLibrary } from "./koffi.ts";
-
-const LIBLZMA_SONAMES = ["liblzma.so.5"] as const;
-
-// lzma_stream, offsets in bytes.
-const NEXT_IN = 0;
-const AVAIL_IN = 8;
-const NEXT_OUT = 24;
-const AVAIL_OUT = 32;
-const STREAM_LENGTH = 136;
+import {
+  AVAIL_IN,
+  AVAIL_OUT,
+  LIBLZMA_SONAMES,
+  LZMA_BUF_ERROR,
+  LZMA_FINISH,
+  LZMA_MEM_ERROR,
+  LZMA_MEMLIMIT_ERROR,
+  LZMA_OK,
+  LZMA_OPTIONS_ERROR,
+  LZMA_RUN,
+  LZMA_STREAM_END,
+  LZMA_UNSUPPORTED_CHECK,
+  NEXT_IN,
+  NEXT_OUT,
+  STREAM_LENGTH,
+} from "./lzma-stream.ts";
 
 // lzma_mt, offsets in bytes.
 const MT_FLAGS = 0;
@@ -33,17 +42,6 @@ const MT_LENGTH = 128;
 
 const LZMA_TELL_UNSUPPORTED_CHECK = 0x02;
 const LZMA_CONCATENATED = 0x08;
-
-const LZMA_RUN = 0;
-const LZMA_FINISH = 3;
-
-const LZMA_OK = 0;
-const LZMA_STREAM_END = 1;
-const LZMA_UNSUPPORTED_CHECK = 3;
-const LZMA_MEM_ERROR = 5;
-const LZMA_MEMLIMIT_ERROR = 6;
-const LZMA_OPTIONS_ERROR = 8;
-const LZMA_BUF_ERROR = 10;
 
 const OVERHEAD = 64 * 1024; // of the LZMA2 decoder, besides the dictionary
 
@@ -184,7 +182,7 @@ class LiblzmaStream implements Decoder {
         "FORMAT_OUT_OF_BOUNDS",
         `the xz data needs ${required} bytes of memory to decode, and ${allowed} are allowed`,
         {
-          remedy: "Raise the memory limit, or compress the image again with a smaller dictionary.",
+          remedy: MEMORY_REMEDY,
           context: { required, allowed },
         },
       );

@@ -9,7 +9,7 @@ import { digestTarget } from "../digest.ts";
 import type { Completion } from "../report.ts";
 import type { Before, Context, StateOf } from "../state.ts";
 import { verifyTarget } from "../verify.ts";
-import { checkWarnings } from "../warnings.ts";
+import { checkWarnings, notesOf } from "../warnings.ts";
 
 export async function complete(context: Context, state: Before<"Complete">): Promise<Completion> {
   if (state.outcome === "unpacked") return unpackedCompletion(state);
@@ -34,6 +34,8 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
     wrappers: input.unwrapped.wrappers,
     format: input.image.format,
     virtualSize,
+    size: finalSize,
+    notes: notesOf(input, virtualSize, finalSize),
     bytesWritten: totals.bytesWritten + output.zeros.writtenZeros,
     spilledBytes,
     warnings,
@@ -51,6 +53,8 @@ function unpackedCompletion({ input, unpacked }: StateOf<"unpacked">): Completio
     format: "tar",
     virtualSize: unpacked.contentLength,
     bytesWritten,
+    size: unpacked.contentLength,
+    notes: [],
     spilledBytes: 0,
     warnings: [...input.unwrapped.warnings, ...unpacked.warnings],
     totals: { ...new Counters().totals(), bytesWritten },

@@ -28,6 +28,7 @@ export async function info(context: Context): Promise<After<"Info">> {
     format: isTree ? undefined : options.format,
     member: options.member,
     archives: options.archives && !isTree,
+    isTree,
   };
   const opened = await openInput(context, unwrapping);
   const { unwrapped } = opened;
@@ -52,13 +53,14 @@ export async function info(context: Context): Promise<After<"Info">> {
 }
 
 async function openInput(context: Context, unwrapping: UnwrapOptions): Promise<Input> {
-  const { options, source, meter, activities, inputs } = context;
+  const { options, source, target, meter, activities, inputs } = context;
   let checksummed: ChecksummedStream | undefined;
   const unwrapped = await unwrapSource(source, {
     ...unwrapping,
     // A checksum is over the bytes as they are stored, so they pass in order.
     inOrder: options.checksum !== undefined || options.unpackInto !== undefined,
     asOneStream: options.asOneStream === true,
+    follow: options.follow === true ? { resources: inputs, target: target.name } : undefined,
     opened: (remote) => meter.watchRanges(activities.use(remote)),
     passing(stream) {
       const counted = meter.countSource(activities.use(stream));

@@ -7,6 +7,7 @@
 import fs from "node:fs";
 import type { Agent } from "node:http";
 import type { AuthClient, JWTInput } from "google-auth-library";
+import { decodeText } from "../../../formats/text.ts";
 import { SourceError } from "../../errors.ts";
 import { Agents } from "../../http/agents.ts";
 import type { AgentSettings } from "../../http/agents.ts";
@@ -88,7 +89,7 @@ function given(fields: Readonly<Record<string, unknown>>): Record<string, string
 
 function readJson(file: string): JWTInput {
   if (fs.statSync(file).size > MAX_FILE_LENGTH) throw new Error("too long");
-  const json: unknown = JSON.parse(fs.readFileSync(file, "utf8"));
+  const json: unknown = JSON.parse(decodeText(fs.readFileSync(file)));
   if (typeof json !== "object" || json === null) throw new Error("no object");
   return json;
 }

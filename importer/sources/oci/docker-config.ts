@@ -92,7 +92,9 @@ function plainKey(key: string): string {
 
 function readEntry(entry: JsonObject, what: string): RegistryLogin | undefined {
   const auth = textAt(entry, "auth") ?? "";
-  const decoded = Buffer.from(auth, "base64").toString("utf8").replace(/\0+$/, "");
+  const decoded = Buffer.from(auth, "base64")
+    .toString("utf8")
+    .replace(/[\0\r\n]+$/, "");
   const colon = decoded.indexOf(":");
   if (auth !== "" && colon === -1) {
     throw new FormatError("FORMAT_INVALID", `${what} has an entry whose "auth" is no user and password in base64`);

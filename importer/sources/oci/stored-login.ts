@@ -8,6 +8,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { FormatError } from "../../../formats/errors.ts";
+import { decodeText } from "../../../formats/text.ts";
 import { SourceError } from "../../errors.ts";
 import { findLogin, MAX_CONFIG_LENGTH, readHelperAnswer } from "./docker-config.ts";
 import type { RegistryReference } from "./reference.ts";
@@ -58,7 +59,7 @@ function readConfig(file: string): string | undefined {
   try {
     const { size } = fs.statSync(file);
     if (size > MAX_CONFIG_LENGTH) throw new Error("too long");
-    return fs.readFileSync(file, "utf8");
+    return decodeText(fs.readFileSync(file));
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code;
     if (code === "ENOENT" || code === "ENOTDIR") return undefined;

@@ -35,8 +35,8 @@ export async function findAwsCredentials(
   region: string,
   network: AgentSettings,
 ): Promise<AwsCredentials | undefined> {
-  const accessKeyId = env["AWS_ACCESS_KEY_ID"] || undefined;
-  const secretAccessKey = env["AWS_SECRET_ACCESS_KEY"] || undefined;
+  const accessKeyId = env["AWS_ACCESS_KEY_ID"]?.trim() || undefined;
+  const secretAccessKey = env["AWS_SECRET_ACCESS_KEY"]?.trim() || undefined;
   if (accessKeyId === undefined && secretAccessKey === undefined) {
     return await askChain(region, network, env["AWS_PROFILE"] || undefined);
   }
@@ -46,7 +46,7 @@ export async function findAwsCredentials(
   return {
     accessKeyId,
     secretAccessKey,
-    sessionToken: env["AWS_SESSION_TOKEN"] || undefined,
+    sessionToken: env["AWS_SESSION_TOKEN"]?.trim() || undefined,
     expiresAtMs: undefined,
   };
 }

@@ -56,6 +56,7 @@ export async function openVddk(options: VddkOptions): Promise<Source> {
     path: undefined,
     size: client.size,
     file: undefined,
+    isGuestDisk: true,
     stream: () => stream,
     close: () => {
       stream.close();

@@ -17,7 +17,7 @@ describe("parseHeaders", () => {
   });
 
   it("names the line of what is none, and no word of it", () => {
-    for (const line of ["hunter2", "hunter 2: x", ": hunter2", "X: hunter2\u0000", "X: hunter2\ry", " X: hunter2"]) {
+    for (const line of ["hunter2", "hunter 2: x", ": hunter2", "X: hunter2\u0000", "X: hunter2\ry"]) {
       assert.throws(
         () => parseHeaders(`A: b\n${line}\n`, "file"),
         (error) => error instanceof UsageError && error.message.startsWith("line 2 of file is no header"),

@@ -14,6 +14,8 @@ function summary(report: Partial<Report>, target = "disk.raw"): string {
     wrappers: [],
     format: "raw",
     virtualSize: 512,
+    size: report.virtualSize ?? 512,
+    notes: [],
     bytesRead: 0,
     bytesWritten: 0,
     bytesZeroed: 512,

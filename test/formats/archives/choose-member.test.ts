@@ -134,8 +134,8 @@ describe("the member that is the disk", () => {
   it("refuses more names than are kept", () => {
     const name = "n".repeat(1000);
     const considerMany = (member: string | undefined): void => {
-      const choice = new MemberChoice({ member, startsAsDisk: () => false, hash });
-      for (let i = 0; i < 10_000; i++) choice.consider({ name: `${name}${i}`, size: 0 }, new Uint8Array(0));
+      const choice = new MemberChoice({ member, hash });
+      for (let i = 0; i < 10_000; i++) choice.consider({ name: `${name}${i}`, size: 0 }, { kind: "unknown" });
     };
     assert.throws(() => considerMany(undefined), /more than 8388608 characters/);
     considerMany("a");

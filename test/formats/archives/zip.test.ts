@@ -5,8 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { detectArchive } from "../../../formats/archives/registry.ts";
-import { zip } from "../../../formats/archives/zip.ts";
-import { FormatError } from "../../../formats/errors.ts";
+import { zip } from "../../../formats/archives/zip/zip.ts";
 import { requireTools } from "../../support/tools.ts";
 
 /** An empty zip archive: nothing but the end record. */
@@ -14,7 +13,7 @@ const empty = Buffer.alloc(22);
 empty.write("PK\x05\x06", "latin1");
 
 describe("zip", () => {
-  it("is recognised as 7-Zip writes it, and refused with a remedy", { skip: requireTools("7zz") }, () => {
+  it("is recognised", { skip: requireTools("7zz") }, () => {
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), "decant-zip-"));
     try {
       fs.writeFileSync(path.join(folder, "disk.img"), "disk");
@@ -26,11 +25,6 @@ describe("zip", () => {
     } finally {
       fs.rmSync(folder, { recursive: true, force: true });
     }
-    assert.throws(
-      () => zip.members().next(),
-      (error) =>
-        error instanceof FormatError && error.code === "FORMAT_UNSUPPORTED" && error.remedy === "Unzip it first.",
-    );
   });
 
   it("is recognised when empty", () => assert.equal(detectArchive(empty), zip));

@@ -1,18 +1,17 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { lzma } from "../../../formats/codecs/lzma.ts";
-import { assertCode, CHOICES, decodeAll, samplePlain } from "../../suites/codec.ts";
+import { assertCode, decodeAll, samplePlain } from "../../suites/codec.ts";
 import { compressWith } from "../../support/compress.ts";
 import { requireTools } from "../../support/tools.ts";
 
 describe("lzma", { skip: requireTools("xz") }, () => {
-  it("is recognised at every preset and refused with what to do", async () => {
+  it("is recognised at every preset and decoded", async () => {
     for (const preset of ["-0", "-1", "-6", "-9"]) {
       const file = compressWith("xz", "--format=lzma", preset)(samplePlain(5000));
       assert.ok(lzma.probe(file), preset);
-      for (const decoders of CHOICES) {
-        await assertCode(decodeAll(lzma, file, decoders), "FORMAT_UNSUPPORTED", /xz --format=lzma -d/);
-      }
+      assert.ok((await decodeAll(lzma, file, "auto")).equals(samplePlain(5000)));
+      await assertCode(decodeAll(lzma, file, "portable"), "FORMAT_UNSUPPORTED", /liblzma/);
     }
     assert.ok(lzma.probe(Buffer.from("5d00008000001000000000000000", "hex")), "with a size of 1 MiB in the header");
   });

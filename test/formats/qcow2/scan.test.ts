@@ -5,7 +5,7 @@ import type { Extent, Need } from "../../../formats/disk-format.ts";
 import { qcow2 } from "../../../formats/qcow2/qcow2.ts";
 import { randomBytes } from "../../support/base-disk.ts";
 import { buildQcow2, guestImage } from "../../support/build-qcow2.ts";
-import { answer, parse, readDisk, scanDisk } from "../../support/parse.ts";
+import { answer, parse, scanDisk } from "../../support/parse.ts";
 import { imageOf, rawOf } from "../../support/qemu-images.ts";
 import { requireTools } from "../../support/tools.ts";
 
@@ -78,7 +78,7 @@ describe("qcow2 in one pass", { skip: requireTools("qemu-img", "qemu-io") }, () 
 describe("qcow2 in one pass, by hand", () => {
   const plain = (host: number): bigint => (1n << 63n) | BigInt(host);
 
-  it("reads an L2 table that two L1 entries share once, for both", () => {
+  it("refuses an L2 table that two L1 entries share", () => {
     const clusterSize = 512;
     const image = buildQcow2({
       clusterBits: 9,
@@ -91,13 +91,7 @@ describe("qcow2 in one pass, by hand", () => {
       content: Buffer.concat([Buffer.alloc(clusterSize, 1), Buffer.alloc(clusterSize, 2)]),
     });
     image.writeBigUInt64BE(image.readBigUInt64BE(clusterSize), clusterSize + 8);
-    const scanned = scanDisk(qcow2, image, undefined);
-    assert.equal(scanned.needs.filter((need) => need.offset === 2 * clusterSize).length, 1);
-    assert.deepEqual(
-      [512, 62 * 512, 65 * 512].map((at) => scanned.disk[at]),
-      [1, 2, 1],
-    );
-    assert.ok(Buffer.from(readDisk(qcow2, image)).equals(scanned.disk));
+    assert.throws(() => scanDisk(qcow2, image, undefined), { code: "FORMAT_CORRUPT", message: /same place/ });
   });
 
   it("announces no more extents at once than allowed", () => {

@@ -26,7 +26,7 @@ describe("a VMDK descriptor", () => {
       parentFileName: undefined,
       createType: "custom",
       extents: [
-        { type: "FLAT", sizeInSectors: 20, fileName: "a b.vmdk" },
+        { type: "FLAT", sizeInSectors: 20, fileName: "a b.vmdk", offsetInSectors: 7 },
         { type: "ZERO", sizeInSectors: 5, fileName: "" },
       ],
     });

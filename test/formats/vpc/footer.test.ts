@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { decodeFooter, diskSize, isFixedVhdFooter, isIntactFooter } from "../../../formats/vpc/footer.ts";
+import { FixedImage } from "../../../formats/vpc/fixed.ts";
+import { decodeFooter, diskSize, isIntactFooter } from "../../../formats/vpc/footer.ts";
 import { vpc } from "../../../formats/vpc/vpc.ts";
 import { buildDynamicVhd, buildFooter, sealed } from "../../support/build-vhd.ts";
 import { openImage } from "../../support/parse.ts";
@@ -26,9 +27,15 @@ describe("the footer of a VHD", () => {
   });
 
   it("is that of a fixed disk only with type and size", () => {
-    assert.ok(isFixedVhdFooter(buildFooter({ type: 2, currentSize: SIZE }), SIZE));
-    assert.ok(!isFixedVhdFooter(buildFooter({ type: 2, currentSize: SIZE }), SIZE + 512));
-    assert.ok(!isFixedVhdFooter(buildFooter({ type: 3, currentSize: SIZE }), SIZE));
+    assert.equal(
+      new FixedImage(decodeFooter(buildFooter({ type: 2, currentSize: SIZE })), SIZE + 512).virtualSize,
+      SIZE,
+    );
+    assert.throws(
+      () => new FixedImage(decodeFooter(buildFooter({ type: 2, currentSize: SIZE })), SIZE + 1024),
+      /footer/,
+    );
+    assert.ok(!vpc.probe(new Uint8Array(1024), buildFooter({ type: 3, currentSize: SIZE })));
   });
 
   it("refuses a size above 2^53", () => {

@@ -18,7 +18,6 @@ describe("PeekedStream", () => {
       const input = new CountedInput(bytes, step, true);
       const { head, stream } = await PeekedStream.peek(input, length);
       assert.ok(bytes.subarray(0, length).equals(head));
-      head.fill(0); // the caller's own
       assert.ok((await readAll(stream, 33)).equals(bytes));
     });
   }

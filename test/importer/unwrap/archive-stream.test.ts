@@ -70,7 +70,7 @@ describe("openMemberStream", () => {
   });
 
   it("says that a disk came too late, behind a large file that looked like none", async () => {
-    const large: TarEntry = { name: "large.bin", content: Buffer.alloc(9 * MIB, "x") };
+    const large: TarEntry = { name: "large.bin", content: Buffer.alloc(9 * MIB + 1, "x") };
     await assertRefused(
       buildTar([large, image]),
       "FORMAT_UNSUPPORTED",

@@ -146,7 +146,7 @@ describe("unwrap", () => {
 
   it("hands on the name of a member, and refuses one that is not there", async () => {
     const bytes = buildTar([
-      { name: "a", content: Buffer.from("words") },
+      { name: "a", content: Buffer.alloc(512, 1) },
       { name: "b", content: qcow2 },
     ]);
     for (const content of await both(bytes, { member: "a" })) assert.equal(content.format, "raw");

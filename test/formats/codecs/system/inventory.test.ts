@@ -3,7 +3,9 @@ import { describe, it } from "node:test";
 import { openIsalInflater } from "../../../../formats/codecs/system/isal.ts";
 import { listDecoders } from "../../../../formats/codecs/system/inventory.ts";
 import { openLibrary } from "../../../../formats/codecs/system/koffi.ts";
+import { openLibbz2 } from "../../../../formats/codecs/system/libbz2.ts";
 import { openLibdeflate } from "../../../../formats/codecs/system/libdeflate.ts";
+import { openLiblz4 } from "../../../../formats/codecs/system/liblz4.ts";
 import { openLiblzma } from "../../../../formats/codecs/system/liblzma.ts";
 import { openLibzstd } from "../../../../formats/codecs/system/libzstd.ts";
 
@@ -14,6 +16,8 @@ describe("system decoders", () => {
       libdeflate0: openLibdeflate(),
       libzstd1: openLibzstd(),
       liblzma5: openLiblzma(),
+      "libbz2-1.0": openLibbz2(),
+      "liblz4-1": openLiblz4(),
     };
     const listed = listDecoders();
     assert.deepEqual(listed.map((entry) => entry.library).sort(), Object.keys(opened).sort());

@@ -80,6 +80,19 @@ function fails(stub: OvirtStub, code: string, words: RegExp) {
 }
 
 describe("source: imageio", () => {
+  it("copies a disk as it is, whatever signature its guest wrote at the start", async () => {
+    for (const sample of ["QFI\xfb\0\0\0\x03", "\x1f\x8b\x08\0", "Rar!\x1a\x07\0"]) {
+      const disk = Buffer.from(DISK);
+      disk.write(sample, "latin1");
+      await withEngine({ disk }, ({ open }) =>
+        withTemporaryFolder(async (folder) => {
+          assert.equal((await pourSource(await open(), { folder })).error, undefined);
+          assert.ok(fs.readFileSync(path.join(folder, "disk.raw")).equals(disk));
+        }),
+      );
+    }
+  });
+
   it("gives the disk, fetches only its data, and unlocks it at the end", async () => {
     await withEngine({}, async ({ stub, open }) => {
       const source = await open();

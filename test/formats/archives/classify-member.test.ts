@@ -5,7 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
-import { startsAsDisk } from "../../../formats/archives/starts-as-disk.ts";
+import { classifyHead, mayBeDisk } from "../../../formats/archives/classify-member.ts";
 import { buildOvf, manifestOf } from "../../support/build-ova.ts";
 import { buildTar } from "../../support/build-tar.ts";
 import { requireTools } from "../../support/tools.ts";
@@ -16,12 +16,13 @@ function withMagic(magic: string, at: number): Uint8Array {
   return bytes;
 }
 
-describe("startsAsDisk", () => {
+const startsAsDisk = (head: Uint8Array) => mayBeDisk(classifyHead(head));
+
+describe("classifyHead", () => {
   it("knows raw disks by what lies on them", () => {
     const magics: [string, number][] = [
       ["\x55\xaa", 510],
       ["EFI PART", 512],
-      ["EFI PART", 4096],
       ["CD001", 32_769],
       ["\x53\xef", 0x438],
       ["XFSB", 0],

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { isHtmlPage } from "../../formats/html-page.ts";
+import { isHtmlPage } from "../../../formats/identify/html-page.ts";
 
 describe("isHtmlPage", () => {
   it("knows the starts of pages", () => {

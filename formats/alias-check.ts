@@ -1,0 +1,54 @@
+/**
+ * Refuses tables in which two blocks share their place in the file. In formats that forbid it, that is either corruption
+ * or a way for a small file to demand unbounded work.
+ */
+import { alignUp, hex } from "./bytes.ts";
+import type { DiskImage, Extent } from "./disk-format.ts";
+import { FormatError } from "./errors.ts";
+
+const PAGE_BITS = 32_768;
+/** 8 MiB, which covers 4 TiB of 64 KiB blocks. Beyond that the check starts afresh. */
+const MAX_PAGES = 2048;
+const SECTOR = 512;
+
+/** A sparse bitmap of the file. Blocks that do not overlap start in different cells of their size. */
+export class HostBitmap {
+  readonly #pages = new Map<number, Uint8Array>();
+
+  /** @throws FormatError FORMAT_CORRUPT if the cell is taken */
+  claim(hostOffset: number, cellSize: number): void {
+    const cell = Math.floor(hostOffset / cellSize);
+    const [number, bit] = [Math.floor(cell / PAGE_BITS), cell % PAGE_BITS];
+    let page = this.#pages.get(number);
+    if (page === undefined) {
+      if (this.#pages.size === MAX_PAGES) this.#pages.clear();
+      this.#pages.set(number, (page = new Uint8Array(PAGE_BITS / 8)));
+    }
+    const [byte, mask] = [page[bit >> 3] ?? 0, 1 << (bit & 7)];
+    if ((byte & mask) !== 0) throw aliased(hostOffset);
+    page[bit >> 3] = byte | mask;
+  }
+}
+
+/** Returns a check for one pass over the image, in which each range of the disk comes at most once. */
+export function aliasCheck({ exclusiveBlockSize: blockSize, virtualSize = 0 }: DiskImage): (extent: Extent) => void {
+  const bitmap = new HostBitmap();
+  return (extent) => {
+    if (blockSize === undefined || extent.kind !== "data" || extent.stored.encoding === "inline") return;
+    const { offset, length, stored } = extent;
+    // The disk's last block may be stored short, and so share a cell.
+    for (let at = alignUp(offset, blockSize); at < offset + length && at + blockSize <= virtualSize; at += blockSize) {
+      bitmap.claim(stored.offset + at - offset, stored.encoding === "plain" ? blockSize : SECTOR);
+    }
+  };
+}
+
+function aliased(hostOffset: number): FormatError {
+  return new FormatError(
+    "FORMAT_CORRUPT",
+    `several table entries of the image point to the same place, ${hex(hostOffset)}`,
+    {
+      remedy: "The image is damaged; get another copy.",
+    },
+  );
+}

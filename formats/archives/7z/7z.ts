@@ -1,0 +1,147 @@
+/**
+ * 7z. Its header is at the end, so that is fetched first by random access; the data then passes once. The header is
+ * compared with the stream's own copy, so that a checksum of the stream covers everything that was used.
+ * @see 7zFormat.txt of the LZMA SDK
+ */
+import { crc32 } from "node:zlib";
+import { bytesStream, readFully } from "../../byte-stream.ts";
+import type { ByteStream } from "../../byte-stream.ts";
+import { hasMagic, MIB, u64le, viewOf } from "../../bytes.ts";
+import { corruptData, truncatedData } from "../../codecs/errors.ts";
+import { FormatError } from "../../errors.ts";
+import { ArchiveReader } from "../archive-reader.ts";
+import { extractFirst } from "../compressed-archive.ts";
+import type { ArchiveContext, ArchiveEntry, CompressedArchive } from "../compressed-archive.ts";
+import type { MemberCheck } from "../crc-stream.ts";
+import { crcChecked } from "../crc-stream.ts";
+import { decodeFolder } from "./coders.ts";
+import { invalidHeader } from "./header-reader.ts";
+import { encodedHeaderFolder, parseHeader, START_HEADER_LENGTH } from "./header.ts";
+import type { Folder, SevenZipHeader } from "./header.ts";
+
+/** Packed or not: about 30,000 files. */
+const MAX_HEADER_LENGTH = 4 * MIB;
+
+/** An archive up to this size is held in memory and needs no random access. */
+const MAX_BUFFERED = 8 * MIB;
+
+type ReadRange = (start: number, end: number) => Promise<Uint8Array>;
+
+interface HeaderLocation {
+  readonly start: number;
+  readonly end: number;
+  readonly crc: number;
+}
+
+export const sevenZip: CompressedArchive = {
+  name: "7z",
+  probe: (head) => hasMagic(head, "7z\xbc\xaf\x27\x1c"),
+  async *entries(input, context) {
+    const outer = new ArchiveReader("7z", input, context);
+    const location = headerLocation(await outer.peek(START_HEADER_LENGTH));
+    const whole = location.end <= MAX_BUFFERED ? await outer.take(location.end) : undefined;
+    const reader = whole === undefined ? outer : new ArchiveReader("7z", bytesStream(whole), context);
+    const fetched: { readonly start: number; readonly bytes: Uint8Array }[] = [];
+    const readRange: ReadRange = async (start, end) => {
+      checkHeaderLength(end - start);
+      if (end > location.end) throw invalidHeader();
+      const bytes = whole?.subarray(start, end) ?? (await fetchRange(start, end, context));
+      fetched.unshift({ start, bytes });
+      return bytes;
+    };
+    const { folders, names } = await readHeader(location, readRange, context);
+    let next = 0;
+    for (const folder of folders)
+      yield* folderEntries(folder, names.slice(next, (next += folder.files.length)), reader, context);
+    for (const { start, bytes } of fetched) {
+      await reader.skipTo(start);
+      if (!(await reader.take(bytes.length)).equals(bytes)) throw corruptData("7z", "it changed while it was read");
+    }
+    await outer.expectEnd();
+  },
+};
+
+function headerLocation(bytes: Buffer): HeaderLocation {
+  if (bytes.length < START_HEADER_LENGTH) throw truncatedData("7z");
+  if (bytes[6] !== 0) throw extractFirst(`7z format version ${bytes[6]} is not supported`);
+  if (crc32(bytes.subarray(12, START_HEADER_LENGTH)) !== bytes.readUInt32LE(8)) throw invalidHeader();
+  const start = START_HEADER_LENGTH + u64le(viewOf(bytes), 12, "the 7z header offset");
+  return { start, end: start + u64le(viewOf(bytes), 20, "the 7z header length"), crc: bytes.readUInt32LE(28) };
+}
+
+async function fetchRange(start: number, end: number, context: ArchiveContext): Promise<Uint8Array> {
+  const file = await context.randomAccess();
+  if (file === undefined) {
+    throw new FormatError(
+      "FORMAT_UNSUPPORTED",
+      "a 7z archive has its index at the end and cannot be read as a stream",
+      {
+        remedy: "Use a local file or a server that supports range requests, or extract it first: 7z x FILE.",
+      },
+    );
+  }
+  if (end > file.size) {
+    throw new FormatError("FORMAT_CORRUPT", "the 7z archive is truncated, or is the first of several volumes", {
+      remedy: "Download it again, or join the volumes: cat FILE.7z.0* > FILE.7z.",
+    });
+  }
+  const bytes = new Uint8Array(end - start);
+  await file.readAt(bytes, start);
+  return bytes;
+}
+
+async function readHeader(
+  { start, end, crc }: HeaderLocation,
+  readRange: ReadRange,
+  { decoding }: ArchiveContext,
+): Promise<SevenZipHeader> {
+  const stored = await readRange(start, end);
+  if (crc32(stored) !== crc) throw invalidHeader();
+  const folder = encodedHeaderFolder(stored);
+  if (folder === undefined) return parseHeader(stored);
+  checkHeaderLength(folder.size);
+  const packed = bytesStream(await readRange(folder.start, folder.end));
+  const content = crcChecked("7z", decodeFolder(folder, packed, decoding), { ...folder, name: "header" });
+  try {
+    // One byte more, to reach the end and its check.
+    const bytes = new Uint8Array(folder.size + 1);
+    return parseHeader(bytes.subarray(0, await readFully(content, bytes)));
+  } finally {
+    await content.close();
+  }
+}
+
+function checkHeaderLength(length: number): void {
+  if (length <= MAX_HEADER_LENGTH) return;
+  throw new FormatError(
+    "FORMAT_OUT_OF_BOUNDS",
+    `the 7z header has ${length} bytes, above the limit of ${MAX_HEADER_LENGTH}`,
+  );
+}
+
+/** A folder is decoded only as far as its files are read. */
+async function* folderEntries(
+  folder: Folder,
+  names: readonly string[],
+  archive: ArchiveReader,
+  context: ArchiveContext,
+): AsyncGenerator<ArchiveEntry> {
+  let decoded: ByteStream | undefined;
+  let reader: ArchiveReader | undefined;
+  const open = (member: MemberCheck, start: number, end: number): ByteStream => {
+    decoded ??= decodeFolder(folder, archive.slice(folder.start, folder.end), context.decoding);
+    const solid = (reader ??= new ArchiveReader("7z", decoded, context));
+    return crcChecked("7z", solid.slice(start, end), member, end === folder.size ? () => solid.expectEnd() : undefined);
+  };
+  try {
+    let position = 0;
+    for (const [index, file] of folder.files.entries()) {
+      const member = { ...file, name: names[index] ?? "" };
+      const start = position;
+      position += file.size;
+      yield { member, open: () => open(member, start, start + file.size) };
+    }
+  } finally {
+    await decoded?.close();
+  }
+}

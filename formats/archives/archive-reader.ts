@@ -1,0 +1,81 @@
+/**
+ * Reads an archive forward, with a position and a bounded look-ahead.
+ */
+import type { ByteStream } from "../byte-stream.ts";
+import { corruptData, trailingData, truncatedData } from "../codecs/errors.ts";
+import { InputWindow } from "../codecs/input-window.ts";
+import type { ArchiveContext } from "./compressed-archive.ts";
+
+export class ArchiveReader {
+  position = 0;
+  /** The error for an input that ends too early. */
+  truncated = (): Error => truncatedData(this.#name);
+  readonly #name: string;
+  readonly #window: InputWindow;
+  readonly #pause: ArchiveContext["pause"];
+
+  /** @param name of the format, for errors */
+  constructor(name: string, input: ByteStream, { pause }: ArchiveContext) {
+    this.#name = name;
+    this.#window = new InputWindow(input);
+    this.#pause = pause;
+  }
+
+  /**
+   * All buffered bytes, valid until the next call: at least `length`, unless the input ends.
+   * @param length at most WINDOW_LENGTH
+   */
+  async peek(length: number): Promise<Buffer> {
+    while (this.#window.length < length && !this.#window.ended) {
+      await this.#pause();
+      await this.#window.refill();
+    }
+    const { buffer, byteOffset, byteLength } = this.#window.bytes();
+    return Buffer.from(buffer, byteOffset, byteLength);
+  }
+
+  /** Copies at least one byte. @throws FormatError FORMAT_CORRUPT at the end of the input */
+  async read(into: Uint8Array): Promise<number> {
+    const bytes = await this.#next(into.length);
+    into.set(bytes);
+    return bytes.length;
+  }
+
+  /** A copy of exactly `length` bytes; the caller has bounded it. */
+  async take(length: number): Promise<Buffer> {
+    const bytes = Buffer.alloc(length);
+    for (let at = 0; at < length;) at += await this.read(bytes.subarray(at));
+    return bytes;
+  }
+
+  async skipTo(position: number): Promise<void> {
+    if (position < this.position) throw corruptData(this.#name, "its parts overlap");
+    while (this.position < position) await this.#next(position - this.position);
+  }
+
+  /** The bytes [start, end) as a stream. Nothing is skipped until it is read, and closing it leaves the reader open. */
+  slice(start: number, end: number): ByteStream {
+    return {
+      read: async (into) => {
+        if (this.position < start) await this.skipTo(start);
+        return this.position >= end ? 0 : await this.read(into.subarray(0, end - this.position));
+      },
+      close: () => undefined,
+    };
+  }
+
+  /** Reads to the end, so that outer checksums are verified. Only zero padding may remain. */
+  async expectEnd(): Promise<void> {
+    while ((await this.peek(1)).length > 0) {
+      if ((await this.#next(Infinity)).some((byte) => byte !== 0)) throw trailingData(this.#name);
+    }
+  }
+
+  async #next(maxLength: number): Promise<Uint8Array> {
+    const bytes = (await this.peek(1)).subarray(0, maxLength);
+    if (bytes.length === 0) throw this.truncated();
+    this.#window.consume(bytes.length);
+    this.position += bytes.length;
+    return bytes;
+  }
+}

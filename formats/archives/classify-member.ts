@@ -1,0 +1,63 @@
+/**
+ * What an archive member is, judging by its first bytes.
+ */
+import { bytesStream, readFully } from "../byte-stream.ts";
+import { hasMagic } from "../bytes.ts";
+import type { DecodeOptions } from "../codecs/codec.ts";
+import { HEAD_LENGTH } from "../disk-format.ts";
+import { FormatError } from "../errors.ts";
+import { diskLayout } from "../identify/disk-layout.ts";
+import { identifyHead, isText } from "../identify/identify.ts";
+import { detectFormat } from "../registry.ts";
+import { detectWrapper } from "../wrappers.ts";
+
+export interface MemberClass {
+  /**
+   * - `image`: a disk format with a header
+   * - `raw`: starts with a boot sector, partition table or filesystem
+   * - `wrapped`: compressed or archived, and what is inside cannot be told
+   * - `document`: text, or a known type that is no disk
+   * - `unknown`: anything else, which may be a raw disk or a piece of one
+   */
+  readonly kind: "image" | "raw" | "wrapped" | "document" | "unknown";
+  /** Of an uncompressed raw disk: the size that its own layout requires. */
+  readonly minSize?: number | undefined;
+}
+
+/** @param head the first 64 KiB of the content, or all of it */
+export function classifyHead(head: Uint8Array): MemberClass {
+  if (detectWrapper(head) !== undefined) return { kind: "wrapped" };
+  if (detectFormat(head, undefined).name !== "raw") return { kind: "image" };
+  const type = identifyHead(head);
+  if (type !== undefined) return { kind: type.mayHoldDisk ? "wrapped" : "document" };
+  const layout = diskLayout(head);
+  if (layout !== undefined || hasMagic(head, "\x55\xaa", 510)) return { kind: "raw", minSize: layout?.minSize };
+  return { kind: isText(head) ? "document" : "unknown" };
+}
+
+/** Like classifyHead, but looks through one layer of compression: a gzipped changelog is a document. */
+export async function classifyMember(head: Uint8Array, options: DecodeOptions): Promise<MemberClass> {
+  const wrapper = detectWrapper(head);
+  if (wrapper === undefined || !("decode" in wrapper)) return classifyHead(head);
+  const stream = wrapper.decode(bytesStream(head), {
+    decoders: options.decoders,
+    memoryLimit: options.memoryLimit,
+    threads: 1,
+  });
+  const decoded = new Uint8Array(HEAD_LENGTH);
+  try {
+    const length = await readFully(stream, decoded);
+    const { kind } = classifyHead(decoded.subarray(0, length));
+    return { kind: kind === "unknown" && length === HEAD_LENGTH ? "wrapped" : kind };
+  } catch (error) {
+    // The head may end inside the first block. Real damage is reported if the member is chosen.
+    if (error instanceof FormatError) return { kind: "wrapped" };
+    throw error;
+  } finally {
+    await stream.close();
+  }
+}
+
+export function mayBeDisk({ kind }: MemberClass): boolean {
+  return kind !== "document" && kind !== "unknown";
+}

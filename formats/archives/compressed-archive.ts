@@ -1,0 +1,54 @@
+/**
+ * Archives whose members are compressed (zip, 7z). Unlike a tar's, a member is a stream and not a range of the file.
+ */
+import type { ByteStream } from "../byte-stream.ts";
+import type { DecodeOptions } from "../codecs/codec.ts";
+import { FormatError } from "../errors.ts";
+
+/** Files and directories in one archive. */
+const MAX_ENTRIES = 65_536;
+
+export interface ArchiveEntry {
+  /** A zip member's size may be undefined until the walk has passed it. */
+  readonly member: { readonly name: string; readonly size: number | undefined };
+  /** The content, verified at its end. To be called at most once, and closed before the walk goes on. */
+  open(): ByteStream;
+}
+
+export interface ArchiveFile {
+  readonly size: number;
+  readAt(into: Uint8Array, offset: number): number | Promise<number>;
+}
+
+export interface ArchiveContext {
+  readonly decoding: DecodeOptions;
+  /** The same archive with random access, if its source has it. */
+  readonly randomAccess: () => Promise<ArchiveFile | undefined>;
+  /** Awaited in long loops, to share the event loop; throws once the work is cancelled. */
+  readonly pause: () => Promise<void>;
+}
+
+export interface CompressedArchive {
+  readonly name: "zip" | "7z";
+  /** @param head the first 64 KiB of the file, or all of it */
+  probe(head: Uint8Array): boolean;
+  /**
+   * Yields the files in archive order, and ends after it has verified the end of `input`, which the caller closes.
+   * @throws FormatError
+   */
+  entries(input: ByteStream, context: ArchiveContext): AsyncGenerator<ArchiveEntry>;
+}
+
+/** With forward slashes and without a leading `./`. Only ever shown and compared. */
+export function memberName(stored: string): string {
+  return stored.replaceAll("\\", "/").replace(/^(?:\.?\/)+(?=.)/, "");
+}
+
+export function checkEntryCount(format: string, count: number): number {
+  if (count <= MAX_ENTRIES) return count;
+  throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the ${format} archive has more than ${MAX_ENTRIES} entries`);
+}
+
+export function extractFirst(message: string): FormatError {
+  return new FormatError("FORMAT_UNSUPPORTED", message, { remedy: "Extract the disk first: 7z x FILE." });
+}

@@ -1,0 +1,42 @@
+/**
+ * Verifies the length and CRC-32 of an archive member before reporting its end.
+ */
+import { crc32 } from "node:zlib";
+import type { ByteStream } from "../byte-stream.ts";
+import { corruptData } from "../codecs/errors.ts";
+import { quoted } from "./shown-names.ts";
+
+export interface MemberCheck {
+  readonly name: string;
+  /** Both may be filled in only at the end of the data. */
+  readonly size: number | undefined;
+  readonly crc: number | undefined;
+}
+
+/** @param atEnd runs before the comparison */
+export function crcChecked(
+  format: string,
+  content: ByteStream,
+  member: MemberCheck,
+  atEnd?: () => Promise<void>,
+): ByteStream {
+  let size = 0;
+  let crc = 0;
+  const mismatch = (what: string): Error => corruptData(format, `${quoted(member.name)} has the wrong ${what}`);
+  return {
+    async read(into) {
+      const count = await content.read(into);
+      size += count;
+      if (size > (member.size ?? Infinity)) throw mismatch("length");
+      if (count > 0) {
+        crc = crc32(into.subarray(0, count), crc);
+        return count;
+      }
+      await atEnd?.();
+      if (size !== member.size) throw mismatch("length");
+      if (crc !== (member.crc ?? crc)) throw mismatch("CRC-32");
+      return 0;
+    },
+    close: () => content.close(),
+  };
+}

@@ -1,0 +1,132 @@
+/**
+ * zip, read in one pass by its local headers. The central directory at the end must list exactly the same members, so a
+ * tool that reads only the directory sees the same content.
+ * @see PKWARE APPNOTE 6.3
+ */
+import type { ByteStream } from "../../byte-stream.ts";
+import { hasMagic, u64le, viewOf } from "../../bytes.ts";
+import { bzip2 } from "../../codecs/bzip2.ts";
+import type { DecodeOptions } from "../../codecs/codec.ts";
+import { DecodingStream } from "../../codecs/decoding-stream.ts";
+import { decodeDeflate } from "../../codecs/deflate.ts";
+import { decodeDeflate64 } from "../../codecs/deflate64.ts";
+import { corruptData } from "../../codecs/errors.ts";
+import { singleStream } from "../../codecs/step-decoder.ts";
+import { openRawLzma } from "../../codecs/system/liblzma-raw.ts";
+import { xz } from "../../codecs/xz.ts";
+import { zstd } from "../../codecs/zstd.ts";
+import { FormatError } from "../../errors.ts";
+import { ArchiveReader } from "../archive-reader.ts";
+import type { CompressedArchive } from "../compressed-archive.ts";
+import { checkEntryCount, extractFirst } from "../compressed-archive.ts";
+import { crcChecked } from "../crc-stream.ts";
+import { quoted } from "../shown-names.ts";
+import { isZip } from "./probe.ts";
+import {
+  CENTRAL_HEADER,
+  DESCRIPTOR,
+  END_OF_DIRECTORY,
+  END_OF_DIRECTORY_LENGTH,
+  LOCAL_HEADER,
+  readCentralHeader,
+  readLocalHeader,
+  SINGLE_SEGMENT,
+} from "./records.ts";
+import { crc32 } from "node:zlib";
+import type { ZipMember } from "./records.ts";
+import { StoredData } from "./stored-data.ts";
+
+const ZIP64_END = "PK\x06\x06";
+const ZIP64_LOCATOR_LENGTH = 20;
+/** A version, a length, and five bytes of properties. */
+const LZMA_HEADER_LENGTH = 9;
+
+type Method = (input: ByteStream, options: DecodeOptions, size: number | undefined) => ByteStream;
+
+const METHODS: Readonly<Record<number, Method>> = {
+  0: (input) => input,
+  8: decodeDeflate,
+  9: decodeDeflate64,
+  12: (input, options) => bzip2.decode(input, options),
+  14: decodeLzma,
+  93: (input, options) => zstd.decode(input, options),
+  95: (input, options) => xz.decode(input, options),
+};
+
+const OTHER_METHODS: Readonly<Record<number, string>> = { 1: "Shrink", 6: "Implode", 98: "PPMd" };
+
+export const zip: CompressedArchive = {
+  name: "zip",
+  probe: isZip,
+  async *entries(input, context) {
+    const reader = new ArchiveReader("zip", input, context);
+    if (await comesNext(reader, DESCRIPTOR)) {
+      // A split archive may also fit into its first file.
+      await reader.take(DESCRIPTOR.length);
+      reader.truncated = () =>
+        new FormatError("FORMAT_UNSUPPORTED", "the file is one part of a split zip archive", {
+          remedy: "Join the parts first: zip -s 0 FILE.zip --out joined.zip.",
+        });
+    }
+    if (await comesNext(reader, SINGLE_SEGMENT)) await reader.take(SINGLE_SEGMENT.length);
+    const seen = new Map<number, string>();
+    while (await comesNext(reader, LOCAL_HEADER)) {
+      checkEntryCount("zip", seen.size + 1);
+      const member = await readLocalHeader(reader);
+      const stored = new StoredData(reader, member);
+      if (!member.name.endsWith("/")) yield { member, open: () => openContent(member, stored, context.decoding) };
+      await stored.skip();
+      seen.set(member.offset, fingerprint(member));
+    }
+    await checkDirectory(reader, seen);
+  },
+};
+
+function openContent(member: ZipMember, stored: StoredData, options: DecodeOptions): ByteStream {
+  const { name, method, size } = member;
+  if (member.isEncrypted) throw extractFirst(`the zip member ${quoted(name)} is encrypted`);
+  const decode = METHODS[method];
+  if (decode === undefined) {
+    throw extractFirst(`the zip member ${quoted(name)} uses the unsupported method ${OTHER_METHODS[method] ?? method}`);
+  }
+  return crcChecked("zip", decode(stored, options, size), member, () => stored.skip());
+}
+
+function decodeLzma(input: ByteStream, options: DecodeOptions, size: number | undefined): ByteStream {
+  const decoder = singleStream("lzma", (window) => {
+    if (window.length < LZMA_HEADER_LENGTH) return undefined;
+    const properties = window.bytes().subarray(4, LZMA_HEADER_LENGTH);
+    window.consume(LZMA_HEADER_LENGTH);
+    return openRawLzma([{ name: "lzma", properties }], size, options);
+  });
+  return new DecodingStream(input, decoder);
+}
+
+/** @param seen fingerprints by the offset of the local header */
+async function checkDirectory(reader: ArchiveReader, seen: Map<number, string>): Promise<void> {
+  while (await comesNext(reader, CENTRAL_HEADER)) {
+    const member = await readCentralHeader(reader);
+    if (seen.get(member.offset) !== fingerprint(member)) {
+      throw corruptData("zip", `the central directory disagrees with the member ${quoted(member.name)}`);
+    }
+    seen.delete(member.offset);
+  }
+  if (await comesNext(reader, ZIP64_END)) {
+    const length = u64le(viewOf(await reader.take(12)), 4, "the length of the zip64 end record");
+    await reader.skipTo(reader.position + length + ZIP64_LOCATOR_LENGTH);
+  }
+  const end = await reader.take(END_OF_DIRECTORY_LENGTH);
+  if (!hasMagic(end, END_OF_DIRECTORY) || seen.size > 0)
+    throw corruptData("zip", "the central directory is incomplete");
+  await reader.take(end.readUInt16LE(20)); // the comment
+  await reader.expectEnd();
+}
+
+/** Of bounded length, unlike the name. */
+function fingerprint({ name, method, isEncrypted, crc, size, storedSize }: ZipMember): string {
+  return [crc32(name), method, isEncrypted, crc, size, storedSize].join();
+}
+
+async function comesNext(reader: ArchiveReader, signature: string): Promise<boolean> {
+  return hasMagic(await reader.peek(signature.length), signature);
+}

@@ -1,0 +1,29 @@
+/**
+ * The errors that codecs and archives share.
+ */
+import { FormatError } from "../errors.ts";
+
+const DOWNLOAD_AGAIN = { remedy: "Download the file again." };
+
+export const MEMORY_REMEDY =
+  "Recompress the image with a smaller dictionary or window, or run decant convert with a higher --memory-limit.";
+
+export function truncatedData(name: string): FormatError {
+  return new FormatError("FORMAT_CORRUPT", `the ${name} data is truncated`, DOWNLOAD_AGAIN);
+}
+
+export function corruptData(name: string, detail: string): FormatError {
+  return new FormatError("FORMAT_CORRUPT", `the ${name} data is corrupt: ${detail}`, DOWNLOAD_AGAIN);
+}
+
+export function trailingData(name: string): FormatError {
+  return corruptData(name, "unexpected bytes follow its end");
+}
+
+/** @param library the Debian package */
+export function missingLibrary(name: string, library: string): FormatError {
+  return new FormatError("FORMAT_UNSUPPORTED", `decoding ${name} needs the system library ${library}`, {
+    remedy:
+      "Install it and leave DECANT_DECODERS unset (decant doctor shows what is in use), or decompress the file first.",
+  });
+}

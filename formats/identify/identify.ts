@@ -1,0 +1,108 @@
+/**
+ * Decides whether content that no reader claims is a raw disk. It is, unless it has the signature of something else.
+ */
+import zlib from "node:zlib";
+import { HEAD_LENGTH } from "../disk-format.ts";
+import { FormatError } from "../errors.ts";
+import { decodeText, toUtf8 } from "../text.ts";
+import { diskLayout, isCertainlyDisk } from "./disk-layout.ts";
+import { isHtmlPage } from "./html-page.ts";
+import {
+  HEAD_SIGNATURES,
+  PLAIN_TEXT,
+  TAIL_SIGNATURES,
+  TEXT_SIGNATURES,
+  UNALIGNED_TAIL_SIGNATURES,
+  WEB_PAGE,
+  WRAPPER_MAGICS,
+  ZLIB_STREAM,
+} from "./signatures.ts";
+import type { FileType, Signature } from "./signatures.ts";
+
+const SECTOR = 512;
+
+/** Patterns see no more than this, which bounds their work. */
+const MATCH_LENGTH = 4096;
+
+/** Fewer bytes are printable by chance too often. */
+const MIN_TEXT_LENGTH = 5;
+
+/**
+ * What the file is, if its start shows that it is no raw disk.
+ * @param head the first 64 KiB of the file, or all of it
+ */
+export function identifyHead(head: Uint8Array): FileType | undefined {
+  if (isCertainlyDisk(head)) return undefined;
+  const found = match(HEAD_SIGNATURES, latin1(head));
+  if (found !== undefined) return found;
+  if (isZlibStream(head)) return ZLIB_STREAM;
+  if (isHtmlPage(toUtf8(head))) return WEB_PAGE;
+  if (!isText(head)) return undefined;
+  const text = decodeText(head).trimStart().slice(0, MATCH_LENGTH);
+  // A disk may start with a test pattern, so longer plain text is judged by its length.
+  const isWhole = head.length < HEAD_LENGTH && (head.length % SECTOR !== 0 || head.includes(0x0a));
+  return match(TEXT_SIGNATURES, text) ?? (isWhole ? PLAIN_TEXT : undefined);
+}
+
+/**
+ * What the file is, if its start, its end or its length shows that it is no raw disk.
+ * @param tail the last 512 bytes of the file, or all of it
+ */
+export function identifyFile(head: Uint8Array, tail: Uint8Array, size: number): FileType | undefined {
+  const found = match(TAIL_SIGNATURES, latin1(tail)) ?? identifyHead(head);
+  // Weaker hints count only where the length is not a disk's.
+  if (found !== undefined || size % SECTOR === 0 || diskLayout(head) !== undefined) return found;
+  if (isText(head)) return PLAIN_TEXT;
+  const [wrapper] = WRAPPER_MAGICS.find(([, magic]) => nearlyMatches(head, magic)) ?? [];
+  if (wrapper === undefined) return match(UNALIGNED_TAIL_SIGNATURES, latin1(tail));
+  return { name: `a damaged or truncated ${wrapper} file`, remedy: "Download it again.", mayHoldDisk: true };
+}
+
+/** @throws FormatError if there is a type */
+export function refuseFileType(type: FileType | undefined, subject = "the source"): void {
+  if (type === undefined) return;
+  const remedy = `${type.remedy} To copy it unchanged, set --format to raw.`;
+  throw type.mayHoldDisk
+    ? new FormatError("FORMAT_UNSUPPORTED", `${subject} is ${type.name}, which decant cannot read`, { remedy })
+    : new FormatError("FORMAT_UNRECOGNISED", `${subject} is ${type.name}, not a disk image`, { remedy });
+}
+
+/** No control characters, some ASCII, and not one repeated byte. */
+export function isText(head: Uint8Array): boolean {
+  if (head.length < MIN_TEXT_LENGTH) return false;
+  const text = decodeText(head);
+  // oxlint-disable-next-line no-control-regex -- looks for them
+  if (/[\0-\x08\x0e-\x19\x1c-\x1f]/.test(text) || !/\w{2}|\s/.test(text)) return false;
+  // Legacy encodings decode with some replacement characters, binary data with many.
+  return (
+    text.split("\ufffd").length - 1 < text.length / 4 && (text.trim() === "" || head.some((byte) => byte !== head[0]))
+  );
+}
+
+function match(signatures: readonly Signature[], text: string): FileType | undefined {
+  return signatures.find(({ pattern }) => pattern.test(text));
+}
+
+function latin1(bytes: Uint8Array): string {
+  return Buffer.from(bytes.subarray(0, MATCH_LENGTH)).toString("latin1");
+}
+
+/** One byte differs, or the file ends inside the magic. */
+function nearlyMatches(head: Uint8Array, magic: string): boolean {
+  const differing = head
+    .subarray(0, magic.length)
+    .filter((byte, at) => magic[at] !== "?" && magic.charCodeAt(at) !== byte);
+  return differing.length <= (head.length < magic.length ? 0 : 1);
+}
+
+/** Two bytes of magic say too little, so the start must also inflate. */
+function isZlibStream(head: Uint8Array): boolean {
+  if (head[0] !== 0x78) return false;
+  try {
+    return (
+      zlib.inflateSync(head.subarray(0, MATCH_LENGTH), { finishFlush: zlib.constants.Z_SYNC_FLUSH }).length >= SECTOR
+    );
+  } catch {
+    return false;
+  }
+}

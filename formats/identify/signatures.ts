@@ -1,0 +1,186 @@
+/**
+ * Signatures of files that are not raw disks and that decant cannot read. Readable formats are in the registries.
+ */
+
+export interface FileType {
+  /** Follows "the source is". */
+  readonly name: string;
+  readonly remedy: string;
+  /** It is, or may contain, a disk. */
+  readonly mayHoldDisk: boolean;
+}
+
+export interface Signature extends FileType {
+  /** Matched against bytes as Latin-1 text. */
+  readonly pattern: RegExp;
+}
+
+const container = (name: string, pattern: RegExp, command: string): Signature => ({
+  name,
+  pattern,
+  remedy: `Convert it first: ${command}.`,
+  mayHoldDisk: true,
+});
+const qemu = (name: string, pattern: RegExp, format: string): Signature =>
+  container(name, pattern, `qemu-img convert -f ${format} -O raw FILE disk.raw`);
+const archive = (name: string, pattern: RegExp, command = "7z x FILE"): Signature => ({
+  name,
+  pattern,
+  remedy: `Extract the disk first: ${command}.`,
+  mayHoldDisk: false,
+});
+const other = (name: string, pattern: RegExp, remedy = "Use the path or URL of the image itself."): Signature => ({
+  name,
+  pattern,
+  remedy,
+  mayHoldDisk: false,
+});
+
+/* oxlint-disable no-control-regex -- magic numbers */
+
+/** At the start of the file. Filesystems, LVM and LUKS are absent on purpose: a raw disk may start with them. */
+export const HEAD_SIGNATURES: readonly Signature[] = [
+  qemu("a QED image", /^QED\0/, "qed"),
+  qemu("a Parallels image", /^(?:WithoutFreeSpace|WithouFreSpacExt)/, "parallels"),
+  qemu("a Bochs image", /^Bochs Virtual HD Image/, "bochs"),
+  qemu("a cloop image", /^#!\/bin\/sh\n#[VLZ]\d\.0 Format/, "cloop"),
+  container("a VMA (Proxmox backup) archive", /^VMA\0/, "vma extract FILE DIRECTORY"),
+  container("an Android sparse image", /^\x3a\xff\x26\xed/, "simg2img FILE disk.raw"),
+  container("an EWF (E01) image", /^(?:[EL]VF\t\r\n\xff\0|(?:EVF|LEF)2\r\n\x81\0)/, "ewfexport -f raw FILE"),
+  container("an AFF image", /^AFF10\r\n\0/, "affconvert -r FILE"),
+  container("a Partclone image", /^partclone-image/, "partclone.restore --restore_raw_file -s FILE -o disk.raw"),
+  container("a Partimage image", /^PaRtImAgE-VoLuMe/, "partimage restore DEVICE FILE"),
+  container("an ntfsclone image", /^\0ntfsclone-image/, "ntfsclone --restore-image -o disk.raw FILE"),
+  container("an FSArchiver archive", /^FsA2/, "fsarchiver restfs FILE id=0,dest=DEVICE"),
+  container("an Apple sparse image", /^sprs\0\0\0/, "hdiutil convert -format UDTO -o disk FILE"),
+  container("an Apple ASIF image", /^shdw\0\0\0/, "diskutil image create from --format RAW FILE disk.raw"),
+  container("an encrypted Apple DMG image", /^encrcdsa/, "hdiutil convert -format UDTO -o disk FILE"),
+  container("a User-mode Linux COW image", /^OOOM\0\0\0/, "uml_moo FILE disk.raw"),
+  container("a CHD image", /^MComprHD/, "chdman extractraw -i FILE -o disk.raw"),
+  container("a compressed ISO (CSO) image", /^[CZ]ISO[\0\x18]\0\0\0/, "maxcso --decompress FILE"),
+  container("a compressed ISO (ISZ) image", /^IsZ!/, "isz2iso FILE"),
+  container("a CD image with 2352-byte sectors", /^\0\xff{10}\0\0\x02\0[\x01\x02]/, "bchunk FILE FILE.cue disk"),
+  container("a Ceph RBD export", /^rbd (?:image|diff) v\d\n/, "rbd import or import-diff, then rbd export"),
+  container("a ZFS send stream", /^\0{4}.{4}\xac\xcb\xba\xf5\x02\0\0\0/s, "zfs receive VOLUME < FILE"),
+  container("a Btrfs send stream", /^btrfs-stream\0/, "btrfs receive -f FILE DIRECTORY"),
+  container("a Windows FFU image", /^.{4}SignedImage /s, "dism /Apply-FFU"),
+  container("a Windows WIM image", /^(?:MSWIM\0\0\0|WLPWM\0\0\0)/, "wimlib-imagex apply FILE DEVICE"),
+
+  container("lzop-compressed data", /^\x89LZO\0\r\n\x1a\n/, "lzop -d FILE"),
+  container("lzip-compressed data", /^LZIP[\0\x01]/, "lzip -d FILE"),
+  container("lrzip-compressed data", /^LRZI\0/, "lrzip -d FILE"),
+  container("rzip-compressed data", /^RZIP[\x01\x02]/, "rzip -d FILE"),
+  container("grzip-compressed data", /^GRZipII\0/, "grzip -d FILE"),
+  container("bzip3-compressed data", /^BZ3v1/, "bzip3 -d FILE"),
+  container("compress (.Z) data", /^\x1f\x9d[\x09-\x10\x89-\x90]/, "uncompress FILE"),
+  container("Snappy-compressed data", /^\xff\x06\0\0(?:sNaPpY|S2sTwO)/, "s2d FILE"),
+  container("LZFSE-compressed data", /^bvx[12n-]/, "lzfse -decode -i FILE -o disk"),
+  container("zchunk-compressed data", /^\0ZCK1/, "unzck FILE"),
+  container("data in a pre-1.0 zstd format", /^[\x1e\x22-\x27]\xb5\x2f\xfd/, "zstd -d FILE"),
+  container("uuencoded data", /^begin(?:-base64)? [0-7]{3,4} [^\0\n]+\n/, "uudecode FILE"),
+  container("OpenSSL-encrypted data", /^Salted__/, "openssl enc -d -CIPHER -in FILE -out disk"),
+  container("age-encrypted data", /^age-encryption\.org\/v1\n/, "age -d FILE"),
+  container(
+    "OpenPGP-encrypted data",
+    /^(?:\x8c[\x0d\x2e]\x04[\x02-\x0d]\x03|\x85[\x01\x02][\x0c\x8c]\x03|\x84\x5e\x03.{8}\x12)/s,
+    "gpg -d FILE",
+  ),
+
+  archive("a RAR archive", /^Rar!\x1a\x07/, "unrar x FILE"),
+  archive(
+    "a cpio archive",
+    /^(?:07070[127][\da-fA-F]{16}|(?:\xc7\x71|\x71\xc7).{18}(?:[^\0]\0|\0[^\0]).{4}[\x20-\x7e]+\0)/s,
+    "cpio -id < FILE",
+  ),
+  archive("an ar archive or Debian package", /^!<arch>\n/, "ar x FILE"),
+  archive("an RPM package", /^\xed\xab\xee\xdb/, "rpm2cpio FILE | cpio -id"),
+  archive("a CAB (cabinet) archive", /^MSCF\0\0\0\0/),
+  archive("a xar archive", /^xar!\0/),
+  archive("an LHA archive", /^..-l[hz][\dds]-/s),
+  archive("an ARJ archive", /^\x60\xea.[\0-\x0a][\x1e-\x2e].{5}\x02/s),
+  archive("a ZPAQ archive", /^7kSt\xa0\x31\x83\xd3/, "zpaq x FILE"),
+  archive("a WARC archive", /^WARC\/[01]\.\d/, "bsdtar -xf FILE"),
+
+  other("a saved HTTP response", /^HTTP\/[123](?:\.[01])? \d{3}/, "Download it again without the response headers."),
+  other("a BitTorrent file", /^d(?:8:announce|13:announce-list|7:comment|10:created by|4:info)/),
+  other("a zsync control file", /^zsync: \d/),
+  other("an OpenPGP signature", /^(?:\x88.|\x89[\x01\x02].)\x04[\0\x01][\x01\x11\x13\x16][\x02\x08-\x0b]\0/s),
+  other("a saved VM state", /^(?:QEVM\0\0\0|LibvirtQemud|\x7fVirtualBox SavedState)/),
+  other("a Linux kernel", /^.{510}\x55\xaa..HdrS/s),
+  other("an ELF executable", /^\x7fELF[\x01\x02]/),
+  other(
+    "a Windows or EFI executable",
+    /^MZ.{62,1024}PE\0\0/s,
+    "If it is a self-extracting archive, extract it: 7z x FILE.",
+  ),
+  other("a script", /^#! ?\/(?:usr\/)?bin\//),
+  other("a PDF document", /^%PDF-\d/),
+  other("an Office document or MSI package", /^\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1/),
+  other("a PNG picture", /^\x89PNG\r\n\x1a\n/),
+  other("a JPEG picture", /^\xff\xd8\xff[\xdb\xe0\xe1\xee]/),
+  other("a GIF picture", /^GIF8[79]a/),
+  other("an SQLite database", /^SQLite format 3\0/),
+  other("a macOS metadata file", /^(?:\0\x05\x16\x07\0|\0\0\0\x01Bud1)/),
+];
+
+/** In the last 512 bytes. */
+export const TAIL_SIGNATURES: readonly Signature[] = [
+  qemu("an Apple DMG image", /^koly\0\0\0\x04\0\0\x02\0/, "dmg"),
+  container("a Nero image", /NER5\0\0\0.{5}$/s, "nrg2iso FILE disk.iso"),
+];
+
+/** In the last 512 bytes of a file whose length no disk has. */
+export const UNALIGNED_TAIL_SIGNATURES: readonly Signature[] = [
+  archive("a split, self-extracting or damaged zip archive", /PK\x05\x06.\0.\0.{14}/s),
+  other("an xz file without its start", /\0[\0\x01\x04\x0a]YZ$/, "Download the whole file again."),
+];
+
+/** Only for a start that is text throughout, after leading white space. */
+export const TEXT_SIGNATURES: readonly Signature[] = [
+  other(
+    "a Git LFS pointer",
+    /^version https:\/\/(?:git-lfs|hawser)\.github\.com\//,
+    "Fetch the image itself: git lfs pull.",
+  ),
+  other(
+    "an OVF descriptor",
+    /^(?=<).*<(?:\w+:)?Envelope\b.*ovf/s,
+    "Use the disk file that it names, or the whole OVA.",
+  ),
+  other(
+    "an XML error response",
+    /^(?=<).*<Error>/s,
+    "Check the URL and the credentials; the server sent this instead of the image.",
+  ),
+  other("an XML document", /^<(?:\?xml|!|[A-Za-z][\w:.-]*[\s>])/),
+  other("a JSON document", /^(?:\{\s*["}]|\[\s*["{])/),
+  other("a list of checksums", /^(?:[\da-f]{32,128} [ *]\S|(?:MD5|SHA[\d-]+) ?\()/im),
+  other("a PEM or PGP text", /^-----BEGIN /),
+  other("a VMware configuration (VMX) file", /^(?:\.encoding|config\.version) ?=/, "Use the VMDK that it names."),
+];
+
+export const PLAIN_TEXT: FileType = other("a text file", /^/);
+export const WEB_PAGE: FileType = other(
+  "a web page",
+  /^/,
+  "Use the URL of the image itself; the page may ask for a login, or link to the download.",
+);
+export const ZLIB_STREAM: FileType = container(
+  "zlib-compressed data or an Apple DMG image",
+  /^/,
+  "pigz -dz < FILE, or qemu-img convert -f dmg -O raw FILE disk.raw",
+);
+
+/** Magic numbers of readable wrappers, to recognise a file whose first bytes are damaged. `?` is any byte. */
+export const WRAPPER_MAGICS: readonly (readonly [name: string, magic: string])[] = [
+  ["bzip2", "BZh?1AY&SY"],
+  ["lzma", "\x5d\0\0??\xff\xff\xff\xff\xff\xff\xff\xff\0"],
+  ["lz4", "\x04\x22\x4d\x18"],
+  ["lz4", "\x02\x21\x4c\x18"],
+  ["zip", "PK\x03\x04"],
+  ["7z", "7z\xbc\xaf\x27\x1c"],
+  ["xz", "\xfd7zXZ\0"],
+  ["zstd", "\x28\xb5\x2f\xfd"],
+  ["gzip", "\x1f\x8b\x08\0"],
+  ["gzip", "\x1f\x8b\x08\x08"],
+];

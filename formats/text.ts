@@ -1,0 +1,23 @@
+/**
+ * Text files as editors and shells save them: UTF-8 or UTF-16, with or without a byte order mark.
+ */
+import { hasMagic } from "./bytes.ts";
+
+/** Transcodes UTF-16 and drops a byte order mark; all other bytes stay as they are. */
+export function toUtf8(bytes: Uint8Array): Buffer {
+  const encoding = utf16Encoding(bytes);
+  if (encoding !== undefined) return Buffer.from(new TextDecoder(encoding).decode(bytes));
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).subarray(hasMagic(bytes, "\xef\xbb\xbf") ? 3 : 0);
+}
+
+export function decodeText(bytes: Uint8Array): string {
+  return toUtf8(bytes).toString();
+}
+
+function utf16Encoding(bytes: Uint8Array): string | undefined {
+  // Without a mark, the zero halves of the first characters tell.
+  const zeros = Array.from(bytes.subarray(0, 6), (byte) => (byte === 0 ? "0" : "x")).join("");
+  if (hasMagic(bytes, "\xff\xfe") || zeros === "x0x0x0") return "utf-16le";
+  if (hasMagic(bytes, "\xfe\xff") || zeros === "0x0x0x") return "utf-16be";
+  return undefined;
+}

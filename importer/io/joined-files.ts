@@ -1,0 +1,40 @@
+/**
+ * Several local files, end to end, as one.
+ */
+import { partitionPoint } from "../../formats/partition-point.ts";
+import { openLocalAccess } from "./random-access.ts";
+import type { FilePart, RandomAccess, ReadSpec } from "./random-access.ts";
+
+export class JoinedFiles implements RandomAccess {
+  readonly spec: ReadSpec;
+  readonly size: number;
+  readonly #parts: readonly FilePart[];
+
+  constructor(spec: ReadSpec, parts: readonly FilePart[]) {
+    this.spec = spec;
+    this.size = spec.size;
+    this.#parts = parts;
+  }
+
+  readAt(into: Uint8Array, offset: number): number {
+    let done = 0;
+    while (done < into.length) {
+      const part = partAt(this.#parts, offset + done);
+      if (part === undefined) break;
+      const file = openLocalAccess({ fd: part.fd, size: part.size, name: `a file of ${this.spec.name}` });
+      done += file.readAt(into.subarray(done), offset + done - part.start);
+    }
+    return done;
+  }
+
+  close(): void {
+    // The descriptors belong to whoever opened them.
+  }
+}
+
+/** Undefined beyond the last. */
+export function partAt(parts: readonly FilePart[], offset: number): FilePart | undefined {
+  return parts[
+    partitionPoint(parts.length, (index) => (parts[index]?.start ?? 0) + (parts[index]?.size ?? 0) <= offset)
+  ];
+}

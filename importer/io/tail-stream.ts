@@ -1,0 +1,28 @@
+/**
+ * Hands the last bytes and the length of a stream to a check before reporting its end.
+ */
+import { asRead, readSparse } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/byte-stream.ts";
+import { TAIL_LENGTH } from "../../formats/disk-format.ts";
+
+export function withTailCheck(stream: ByteStream, check: (tail: Uint8Array, size: number) => void): ByteStream {
+  const tail = new Uint8Array(TAIL_LENGTH);
+  let size = 0;
+  let isChecked = false;
+  const passed = (into: Uint8Array, count: number): number => {
+    const fresh = Math.min(TAIL_LENGTH, Math.abs(count));
+    tail.copyWithin(0, fresh).fill(0, TAIL_LENGTH - fresh);
+    if (count > 0) tail.set(into.subarray(count - fresh, count), TAIL_LENGTH - fresh);
+    size += Math.abs(count);
+    if (count === 0 && !isChecked) {
+      check(tail.subarray(Math.max(0, TAIL_LENGTH - size)), size);
+      isChecked = true;
+    }
+    return count;
+  };
+  const sparse = (into: Uint8Array): number | Promise<number> => {
+    const answer = readSparse(stream, into);
+    return typeof answer === "number" ? passed(into, answer) : answer.then((count) => passed(into, count));
+  };
+  return { read: (into) => asRead(sparse(into), into), readSparse: sparse, close: () => stream.close() };
+}

@@ -1,0 +1,141 @@
+/**
+ * --follow: opens an image together with its backing files or extents, and presents them as one image file.
+ */
+import path from "node:path";
+import { quoted } from "../../formats/archives/shown-names.ts";
+import type { DiskFormat, DiskImage, ExtentLink, Links } from "../../formats/disk-format.ts";
+import { FormatError } from "../../formats/errors.ts";
+import { concatenate, overlay, viewOfImage, within } from "../../formats/linked-image.ts";
+import type { DiskPart, DiskView } from "../../formats/linked-image.ts";
+import { diskFormats } from "../../formats/registry.ts";
+import { detectWrapper } from "../../formats/wrappers.ts";
+import { driveParser } from "../io/drive-parser.ts";
+import { JoinedFiles } from "../io/joined-files.ts";
+import { openLocalAccess } from "../io/random-access.ts";
+import type { RandomAccess } from "../io/random-access.ts";
+import { detectInFile, readHead } from "./detect-image.ts";
+import type { FollowOptions, ImageFilePart } from "./image-directory.ts";
+import { ImageDirectory } from "./image-directory.ts";
+import type { Unwrapped } from "./unwrap.ts";
+
+const MAX_CHAIN_LENGTH = 32;
+
+/**
+ * Returns `unwrapped` itself if it names no other file, or is not a plain local file.
+ * @throws FormatError, SourceError, UsageError
+ */
+export async function followReferences(
+  unwrapped: Unwrapped,
+  imagePath: string,
+  options: FollowOptions,
+): Promise<Unwrapped> {
+  const { file, format, wrappers } = unwrapped;
+  if (file === undefined || wrappers.length > 0 || (await linksOf(file, format)) === undefined) return unwrapped;
+  const directory = new ImageDirectory(imagePath, options);
+  const chain = new Chain(directory);
+  const view = await chain.open(directory.open(`./${path.basename(imagePath)}`, imagePath), format);
+  const { parts } = directory;
+  const image: DiskImage = {
+    format: format.name,
+    virtualSize: view.size,
+    features: [...(chain.images[0]?.features ?? []), `${parts.length} files`],
+    warnings: chain.images.flatMap(({ warnings }) => warnings),
+    notes: chain.images.flatMap(({ notes = [] }) => notes),
+    extents: (offset, length) => view.extents(offset, length),
+    scan() {
+      throw new Error("an image of several files is never a stream");
+    },
+  };
+  const size = parts.reduce((sum, part) => sum + part.size, 0);
+  if (!Number.isSafeInteger(size + view.size))
+    throw new FormatError("FORMAT_OUT_OF_BOUNDS", "the image's files are larger than 2^53 bytes");
+  const opened: DiskFormat = {
+    ...format,
+    // oxlint-disable-next-line require-yield -- the headers have been read
+    *open() {
+      return image;
+    },
+  };
+  return {
+    ...unwrapped,
+    format: opened,
+    file: new JoinedFiles({ name: file.spec.name, size, parts }, parts),
+    stream: undefined,
+  };
+}
+
+class Chain {
+  readonly images: DiskImage[] = [];
+  readonly #directory: ImageDirectory;
+  /** The descriptors of the layers so far. */
+  readonly #layers = new Set<number>();
+
+  constructor(directory: ImageDirectory) {
+    this.#directory = directory;
+  }
+
+  async open(part: ImageFilePart, format: DiskFormat): Promise<DiskView> {
+    const depth = this.#layers.size;
+    if (this.#layers.has(part.fd))
+      throw new FormatError("FORMAT_INVALID", `the backing chain loops at ${nameOf(part)}`);
+    if (depth === MAX_CHAIN_LENGTH) {
+      throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the backing chain has more than ${MAX_CHAIN_LENGTH} images`);
+    }
+    this.#layers.add(part.fd);
+    const links = await linksOf(accessTo(part), format);
+    if (links?.kind === "extents") return await this.#openExtents(links.extents, part, depth);
+    const image = links?.image ?? (await driveParser(format.open(part.size), accessTo(part)));
+    this.images.push(image);
+    const view = viewOfImage(image, part, depth);
+    if (links === undefined) return view;
+    const backing = this.#directory.open(links.name, part.path);
+    return overlay(view, await this.open(backing, await backingFormat(backing, links.format)));
+  }
+
+  async #openExtents(extents: readonly ExtentLink[], descriptor: ImageFilePart, depth: number): Promise<DiskView> {
+    const parts: DiskPart[] = [];
+    for (const { size, file } of extents) {
+      if (file === undefined) {
+        parts.push({ size, open: undefined });
+        continue;
+      }
+      const part = this.#directory.open(file.name, descriptor.path);
+      if (this.#layers.has(part.fd)) throw new FormatError("FORMAT_INVALID", `the descriptor loops at ${nameOf(part)}`);
+      const span = { start: part.start + file.offset, size: Math.max(0, part.size - file.offset) };
+      // Opened once now, so that a bad extent is refused before anything is written.
+      const image = await driveParser(within({ ...span, start: file.offset }, file.open(span.size)), accessTo(part));
+      this.images.push(image);
+      parts.push({
+        size,
+        *open() {
+          return viewOfImage(yield* within(span, file.open(span.size)), span, depth);
+        },
+      });
+    }
+    return concatenate(parts);
+  }
+}
+
+/** A declared format is never second-guessed: a raw backing file may start like any image. */
+async function backingFormat(part: ImageFilePart, declared: string | undefined): Promise<DiskFormat> {
+  const name = `the backing file ${nameOf(part)}`;
+  const format = diskFormats.find((known) => known.name === declared)?.name;
+  const head = await readHead(accessTo(part));
+  const other = declared ?? detectWrapper(head)?.name;
+  if (format === undefined && other !== undefined) {
+    throw new FormatError("FORMAT_UNSUPPORTED", `${name} has the format ${quoted(other)}, which cannot be followed`);
+  }
+  return await detectInFile(accessTo(part), head, { format, name });
+}
+
+async function linksOf(file: RandomAccess, format: DiskFormat): Promise<Links | undefined> {
+  return format.links && (await driveParser(format.links(file.size), file));
+}
+
+function accessTo(part: ImageFilePart): RandomAccess {
+  return openLocalAccess({ fd: part.fd, name: nameOf(part), size: part.size });
+}
+
+function nameOf(part: ImageFilePart): string {
+  return quoted(path.basename(part.path));
+}

@@ -1,0 +1,107 @@
+/**
+ * Opens the files that an image names. The names are untrusted: after resolving links each must be a regular file in or
+ * below the image's own directory.
+ */
+import fs from "node:fs";
+import path from "node:path";
+import { quoted } from "../../formats/archives/shown-names.ts";
+import { FormatError } from "../../formats/errors.ts";
+import { errnoName, SourceError, UsageError } from "../errors.ts";
+import type { FilePart } from "../io/random-access.ts";
+import type { Resources } from "../system/resources.ts";
+
+/** A split VMDK of 8 TiB. */
+const MAX_FILES = 4096;
+
+export interface FollowOptions {
+  /** Takes the descriptors. */
+  readonly resources: Resources;
+  /** The path of the target, which must not be one of the files. */
+  readonly target?: string | undefined;
+}
+
+export interface ImageFilePart extends FilePart {
+  /** As it was named; other names are relative to its directory. */
+  readonly path: string;
+}
+
+export class ImageDirectory {
+  /** In the common address space. */
+  readonly parts: ImageFilePart[] = [];
+  readonly #root: string;
+  /** The same before links are resolved. */
+  readonly #given: string;
+  readonly #resources: Resources;
+  readonly #target: fs.BigIntStats | undefined;
+  readonly #byInode = new Map<string, ImageFilePart>();
+  #opened = 0;
+
+  constructor(image: string, { resources, target }: FollowOptions) {
+    this.#root = fs.realpathSync.native(path.dirname(image));
+    this.#given = path.resolve(path.dirname(image));
+    this.#resources = resources;
+    this.#target = target === undefined ? undefined : fs.statSync(target, { bigint: true, throwIfNoEntry: false });
+  }
+
+  /**
+   * A file that is named twice gets the same `start`.
+   * @param referrer the path of the file that has the name
+   * @throws FormatError for a file that is not allowed; SourceError; UsageError if it is the target
+   */
+  open(name: string, referrer: string): ImageFilePart {
+    // Not shown: a URL may hold a password.
+    if (/^(?:[a-z][a-z0-9+.-]+:[/{]|nbd:|rbd:)|\0|^$/i.test(name))
+      throw notAllowed("the image refers to something that is not a file name");
+    // Not path.resolve, which would remove ".." before the links are resolved.
+    const named = path.isAbsolute(name) ? name : `${path.dirname(referrer)}/${name}`;
+    const { fd, stat } = this.#openInside(named, quoted(name));
+    const inode = `${stat.dev}:${stat.ino}`;
+    if (inode === `${this.#target?.dev}:${this.#target?.ino}`)
+      throw new UsageError(`the target is ${quoted(name)}, a file of the image`);
+    const known = this.#byInode.get(inode);
+    if (known !== undefined) return { ...known, path: named };
+    const last = this.parts.at(-1);
+    const part = { fd, path: named, size: Number(stat.size), start: last === undefined ? 0 : last.start + last.size };
+    this.parts.push(part);
+    this.#byInode.set(inode, part);
+    return part;
+  }
+
+  #openInside(named: string, shown: string): { fd: number; stat: fs.BigIntStats } {
+    if (++this.#opened > MAX_FILES)
+      throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the image names more than ${MAX_FILES} files`);
+    const outside = (): Error => notAllowed(`${shown} is outside the image's directory`);
+    try {
+      const real = fs.realpathSync.native(named);
+      if (!this.#contains(real)) throw outside();
+      // Checked first, because merely opening a device can have effects.
+      if (!fs.lstatSync(real).isFile()) throw notAllowed(`${shown} is not a regular file`);
+      const fd = fs.openSync(real, fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK);
+      this.#resources.use({ close: () => fs.closeSync(fd) });
+      // And again, in case a link was swapped in meanwhile.
+      const stat = fs.fstatSync(fd, { bigint: true });
+      if (!stat.isFile() || !this.#contains(fs.readlinkSync(`/proc/self/fd/${fd}`))) throw outside();
+      return { fd, stat };
+    } catch (error) {
+      const errno = errnoName(error);
+      if (errno === undefined) throw error;
+      // Whether a file exists elsewhere is not for the image's author to learn.
+      if (![this.#root, this.#given].some((root) => this.#contains(path.resolve(named), root))) throw outside();
+      throw new SourceError(
+        errno === "EACCES" ? "SOURCE_DENIED" : "SOURCE_NOT_FOUND",
+        `cannot open ${shown}, which the image needs (${errno})`,
+      );
+    }
+  }
+
+  #contains(file: string, root = this.#root): boolean {
+    return file.startsWith(path.join(root, "/"));
+  }
+}
+
+function notAllowed(message: string): FormatError {
+  return new FormatError("FORMAT_UNSUPPORTED", message, {
+    remedy:
+      "--follow reads only regular files inside the image's directory. Move the file there; qemu-img rebase -u changes a backing file's name.",
+  });
+}

@@ -1,0 +1,33 @@
+/**
+ * The members of a streamed tar, in the form in which zip and 7z give theirs.
+ */
+import type { Archive, Member } from "../../formats/archives/archive.ts";
+import type { ArchiveEntry } from "../../formats/archives/compressed-archive.ts";
+import { checkMemberEnd } from "../../formats/archives/member-end.ts";
+import type { ByteStream } from "../../formats/byte-stream.ts";
+import { checkAnswer, checkNeed } from "../io/drive-parser.ts";
+import { StreamWindow } from "../io/stream-window.ts";
+import { MemberContent } from "./member-content.ts";
+
+export async function* tarEntries(archive: Archive, input: ByteStream): AsyncGenerator<ArchiveEntry> {
+  const window = new StreamWindow(input);
+  const members = archive.members();
+  let last: Member | undefined;
+  for (let step = members.next(); step.done !== true;) {
+    const { value } = step;
+    if ("extents" in value) {
+      last = value;
+      const content = new MemberContent(value, window);
+      const member = { name: value.name, size: value.size };
+      yield { member, open: () => ({ read: (into) => content.read(into), close: () => undefined }) };
+      step = members.next();
+    } else {
+      checkNeed(value);
+      const bytes = await window.peek(value.offset, value.length);
+      checkAnswer(value, bytes.length);
+      step = members.next(bytes);
+    }
+  }
+  await window.drain();
+  if (last !== undefined) checkMemberEnd(last, window.position);
+}
