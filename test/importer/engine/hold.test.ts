@@ -100,13 +100,13 @@ describe("Hold", () => {
     const large = Buffer.alloc(3 * MIB, 0xcc);
     hold.put(fits * MIB, large, false);
     hold.put((fits + 3) * MIB, Buffer.alloc(MIB, 0xdd), false);
-    assert.deepEqual([opened, hold.spilledBytes], [1, 4 * MIB]);
+    assert.deepEqual([opened, hold.spilledBytes], [1, (fits + 4) * MIB], "what was in memory goes too");
     assert.ok(readAll(hold, fits * MIB, (fits + 3) * MIB)?.equals(large));
     assert.ok(readAll(hold, (fits - 1) * MIB, fits * MIB)?.equals(Buffer.alloc(MIB, fits - 1)));
     assert.equal(hold.read(fits * MIB, 3 * MIB)?.length, MIB, "in pieces");
-    // A part of a spilled range is forgotten, its rest stays.
+    // A spilled range is not split.
     hold.forget(fits * MIB, fits * MIB + 5);
-    assert.equal(hold.read(fits * MIB, 1), undefined);
+    assert.equal(hold.read(fits * MIB, 1)?.[0], 0xcc);
     assert.equal(hold.read(fits * MIB + 5, 1)?.[0], 0xcc);
     hold.close();
     hold.close();
