@@ -110,6 +110,9 @@ export const ANNOTATIONS = {
   retried: "decant.dev/retried",
   /** On the claim to fill: an ending that stays until `retry`. */
   terminal: "decant.dev/terminal",
+  /** Override the worker's detection. */
+  format: "decant.dev/format",
+  member: "decant.dev/member",
   placementNodeSelector: "decant.dev/node-selector",
   placementTolerations: "decant.dev/tolerations",
   placementAffinity: "decant.dev/affinity",

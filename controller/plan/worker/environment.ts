@@ -53,6 +53,8 @@ export function workerEnvironment(
     given("IMPORTER_REGISTRY_IMAGE_ARCHITECTURE", request.architecture),
     given("IMPORTER_CHECKSUM", request.checksum),
     given("DECANT_CONTROLLER", "1"),
+    ...(request.format === undefined ? [] : [given("DECANT_FORMAT", request.format)]),
+    ...(request.member === undefined ? [] : [given("DECANT_MEMBER", request.member)]),
     ...credentials(request),
     ...(request.certConfigMap === undefined ? [] : [given("IMPORTER_CERT_DIR", CERT_DIR)]),
     ...(proxyCertificatesFor(request, facts) === undefined ? [] : [given("IMPORTER_PROXY_CERT_DIR", PROXY_CERT_DIR)]),

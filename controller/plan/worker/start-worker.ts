@@ -17,7 +17,7 @@ import { retryAsked } from "./retry.ts";
 import { noteState } from "./running-note.ts";
 import { COMPLETE, stopped } from "./running-state.ts";
 import { workerPod } from "./worker-pod.ts";
-import { isBlankDevice, isStage, readRequest } from "./worker-request.ts";
+import { isBlankDevice, isStage, readOverrides, readRequest } from "./worker-request.ts";
 
 /** Nothing in the cluster may change when another import ends, or a user of the claim. */
 const LOOKS_AGAIN_AFTER_MS = 5000;
@@ -37,7 +37,7 @@ export function startWorker(draft: ImportDraft, claim: Claim): void {
     return;
   }
   if (!mayFill(claim, cluster)) return;
-  const request = readRequest(claim);
+  const request = { ...readRequest(claim), ...readOverrides(dataVolume ?? target) };
   if (isStage(request)) return refuse(draft, claim, "ErrStartingPod", "imports in several stages are not supported");
   const [user] = users;
   if (user !== undefined) {

@@ -3,7 +3,8 @@
  * made the claim wrote them: an unknown word counts as its default, as CDI has it, and no text is taken for more than a text.
  */
 import type { ContentType } from "../../api/cdi.ts";
-import type { Claim, StringMap } from "../../api/kube.ts";
+import { cutText } from "../../api/cut-text.ts";
+import type { Claim, KubeObject, StringMap } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import { annotationsOf } from "../draft.ts";
 
@@ -37,6 +38,18 @@ export interface WorkerRequest {
   readonly directIo: boolean;
   /** A worker asked for it. */
   readonly scratch: boolean;
+  readonly format?: string | undefined;
+  readonly member?: string | undefined;
+}
+
+/** The longest path on Linux. */
+const MAX_OVERRIDE_LENGTH = 4096;
+
+/** From the DataVolume itself, or a PVC without one, so that a change counts for the next worker. */
+export function readOverrides(owner: KubeObject): Pick<WorkerRequest, "format" | "member"> {
+  const read = (name: string): string | undefined =>
+    cutText(annotationsOf(owner)[name] ?? "", MAX_OVERRIDE_LENGTH).replaceAll("\0", "?") || undefined;
+  return { format: read(ANNOTATIONS.format), member: read(ANNOTATIONS.member) };
 }
 
 export function readRequest(claim: Claim): WorkerRequest {

@@ -160,6 +160,19 @@ describe("when a worker is started", () => {
     assert.deepEqual(byHand.after.worker?.spec.nodeSelector, { disk: "ssd" });
   });
 
+  it("with the format and the archive member that the annotations name", () => {
+    const choice = { "decant.dev/format": "raw", "decant.dev/member": "disks/b.img" };
+    const owner = dataVolume({ annotations: choice });
+    const annotations = { [ANNOTATIONS.createdForDataVolume]: "dv-uid" };
+    for (const { after } of [
+      planWith({ dataVolume: owner, target: legacyTarget({ owner, annotations }) }),
+      planWith({ target: legacyTarget({ annotations: choice }) }),
+    ]) {
+      const env = new Map(after.worker?.spec.containers[0]?.env?.map(({ name, value }) => [name, value]));
+      assert.deepEqual([env.get("DECANT_FORMAT"), env.get("DECANT_MEMBER")], ["raw", "disks/b.img"]);
+    }
+  });
+
   it("not for one stage of several", () => {
     const target = legacyTarget({ annotations: { [ANNOTATIONS.checkpointCurrent]: "one" } });
     const { outline, annotations } = planWith({ target });
