@@ -1,0 +1,114 @@
+/**
+ * What people type and save, and what they are told about it.
+ */
+import assert from "node:assert/strict";
+import { hash } from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
+import { describe, it } from "node:test";
+import { makeAuthority } from "../support/certificates.ts";
+import { convertFile, convertImage } from "../support/convert-image.ts";
+import { sampleBytes } from "../support/images.ts";
+import { withServer } from "../support/misbehaving-server.ts";
+import { runDecant } from "../support/run-decant.ts";
+import { requireTools } from "../support/tools.ts";
+import { DISK, exportedVmdk, FILES, signedGzip } from "./cases.ts";
+import { skip, workshop } from "./workshop.ts";
+
+const make = workshop(DISK);
+const codes = (list: readonly { code: string }[] = []) => list.map(({ code }) => code);
+
+describe("what people type", { skip }, () => {
+  it("takes sizes in qemu-img's spellings, and warns of decimal ones", async () => {
+    for (const size of ["20Mi", "20MiB", "20m", "20480K", "20 MiB", "20971520b", "0x1400000", "20971009"]) {
+      const { result } = await convertImage(DISK, { args: ["--size", size] });
+      assert.deepEqual([result?.size, result?.warnings], [20 << 20, []], size);
+    }
+    for (const size of ["20M", "20MB"]) {
+      const converted = await convertImage(DISK, { args: ["--strict", "--size", size] });
+      assert.equal(converted.size, 20_000_256);
+      assert.match(converted.result?.warnings[0]?.message ?? "", /write 20Mi/);
+    }
+  });
+
+  it("checks a bare checksum", async () => {
+    for (const algorithm of ["md5", "sha1", "sha256", "sha512"]) {
+      assert.equal(
+        (await convertImage(DISK, { args: ["--checksum", `${hash(algorithm, DISK).toUpperCase()}  disk.img\n`] }))
+          .status,
+        0,
+      );
+      assert.equal((await convertImage(DISK, { args: ["--checksum", hash(algorithm, "")] })).status, 6);
+    }
+  });
+
+  it("takes qemu-img's command lines and file URLs", async () => {
+    const file = make("image qcow2 out");
+    const args = ["-p", "-f", "qcow2", "-O", "raw"];
+    const { disk, result } = await convertFile(`file://${file}`, path.dirname(file), { args, target: `${file}.qcow2` });
+    assert.deepEqual([disk?.equals(DISK), codes(result?.warnings)], [true, ["TARGET_IS_RAW"]]);
+    assert.equal((await convertImage(DISK, { args: ["-O", "qcow2"] })).status, 2);
+    const info = JSON.parse((await runDecant(["info", "--output=json", file])).stdout);
+    assert.deepEqual([info.format, info["virtual-size"]], ["qcow2", DISK.length]);
+  });
+
+  it("has the memory limit that its remedy names", async () => {
+    for (const line of [
+      "xz < disk.img > out",
+      "xz -F lzma < disk.img > out",
+      "sevenzip disk.img",
+      "zstd < disk.img > out",
+    ]) {
+      const { code, message } = await convertImage(fs.readFileSync(make(line)), { args: ["--memory-limit", "1Mi"] });
+      assert.deepEqual([code, /--memory-limit/.test(message)], ["FORMAT_OUT_OF_BOUNDS", true], line);
+    }
+  });
+});
+
+describe("what people save", { skip: requireTools("openssl") }, () => {
+  for (const [name, save] of Object.entries({
+    "UTF-16LE": (text: string) => Buffer.from(`\ufeff${text.replaceAll("\n", "\r\n")}`, "utf16le"),
+    "UTF-16BE without a mark": (text: string) => Buffer.from(text, "utf16le").swap16(),
+    "a BOM and stray white space": (text: string) => `\ufeff  ${text.replaceAll("\n", " \n\n  ")}`,
+  })) {
+    it(`reads certificates, headers and netrc with ${name}`, async () => {
+      const folder = path.dirname(
+        make("", { headers: save("X-Key: a\n"), netrc: save("machine 127.0.0.1\nlogin me password it\n") }),
+      );
+      const tls = makeAuthority(folder).issue("IP:127.0.0.1");
+      fs.writeFileSync(`${folder}/saved`, save(fs.readFileSync(`${folder}/ca.pem`, "utf8")));
+      await withServer({ bytes: DISK, tls }, async ({ origin, requests }) => {
+        const args = [`--cacert=${folder}/saved`, `--header-file=${folder}/headers`, `--netrc-file=${folder}/netrc`];
+        assert.equal((await convertFile(` ${origin}/disk\r`, folder, { args })).message, "");
+        assert.deepEqual(
+          [requests[0]?.headers["x-key"], requests[0]?.headers.authorization],
+          ["a", `Basic ${btoa("me:it")}`],
+        );
+        const unusable = await convertFile(`${origin}/disk`, folder, { args: [`--cacert=${folder}/netrc`] });
+        assert.deepEqual([unusable.status, unusable.message.includes(`${folder}/netrc`)], [2, true]);
+      });
+    });
+  }
+});
+
+describe("notes, which do not fail --strict", { skip }, () => {
+  const made = (line: string) => fs.readFileSync(make(line, { ...FILES, "disk.vmdk": exportedVmdk(DISK) }));
+  for (const [code, image, ...args] of [
+    ["QCOW2_SNAPSHOTS_DROPPED", () => sampleBytes("qcow2/snapshots.qcow2")],
+    ["QCOW2_BITMAPS_DROPPED", () => made("image qcow2 out; qemu-img bitmap --add out a")],
+    ["VMDK_SIZE_DIFFERS", () => made("sed 's/RDONLY 4096/RDONLY 8192/' disk.vmdk > out")],
+    [
+      "OVF_CAPACITY_DIFFERS",
+      () => made(`sed -i 's/capacity="[0-9]*"/capacity="7"/' vm.ovf; tar -czf out vm.ovf disk.vmdk`),
+    ],
+    ["OPENWRT_SIGNATURE_SKIPPED", () => signedGzip(DISK)],
+    ["RAW_PADDED", () => DISK.subarray(0, -1)],
+    ["RAW_SHORTER_THAN_LAYOUT", () => made("head -c 1M disk.img | gzip > out")],
+    ["DISK_GROWN", () => DISK, "--size=3Mi"],
+  ] as const) {
+    it(code, async () => {
+      const { message, result } = await convertImage(image(), { args: ["--strict", ...args] });
+      assert.deepEqual([message, codes(result?.notes)], ["", [code]]);
+    });
+  }
+});
