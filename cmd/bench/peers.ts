@@ -50,6 +50,11 @@ const PEERS: Readonly<Record<string, Peer>> = {
   gzip: { tools: { gzip: "gzip" }, lines: decoderLines("gzip", "gzip") },
   zstd: { tools: { zstd: "zstd" }, lines: decoderLines("zstd", "zstd") },
   xz: { tools: { xz: "xz-utils" }, lines: decoderLines("xz", "xz") },
+  bzip2: { tools: { bzip2: "bzip2" }, lines: decoderLines("bzip2", "bzip2") },
+  lzma: { tools: { lzma: "xz-utils" }, lines: decoderLines("lzma", "lzma") },
+  lz4: { tools: { lz4: "lz4" }, lines: decoderLines("lz4", "lz4") },
+  unzip: { tools: { unzip: "unzip" }, lines: archiveLines("unzip", "zip", "-p") },
+  "7zz": { tools: { "7zz": "7zip" }, lines: archiveLines("7zz", "7z", "x -so") },
   skopeo: { tools: { skopeo: "skopeo", tar: "tar", ...QEMU_IMG }, lines: skopeoLines },
 };
 
@@ -142,13 +147,19 @@ function nbdcopyLines({ place, wrappers, format }: Subject, sink: SinkKind): rea
   return [contender("nbdcopy", "nbdkit + nbdcopy", line)];
 }
 
+/** The tools cannot read from a pipe. They print every member, so the archive must hold only the image. */
+function archiveLines(tool: string, wrapper: string, flags: string): Peer["lines"] {
+  const lines = decoderLines(tool, wrapper, flags);
+  return (subject, sink) => (subject.place === "file" ? lines(subject, sink) : "for local files");
+}
+
 /** A decoder, and what writes the disk behind it. */
-function decoderLines(tool: "igzip" | "gzip" | "zstd" | "xz", wrapper: string): Peer["lines"] {
+function decoderLines(tool: string, wrapper: string, flags = "-dc"): Peer["lines"] {
   return (subject, sink) => {
     const { place, wrappers, format } = subject;
     if (place !== "http" && place !== "file") return "for local files and web servers";
     if (wrappers.length !== 1 || wrappers[0] !== wrapper) return `for what is packed with ${wrapper} once`;
-    const decode = `${tool} -dc`;
+    const decode = `${tool} ${flags}`;
     const from = place === "file" ? `${decode} "$SOURCE"` : `${CURL} | ${decode}`;
     const name = place === "file" ? tool : `curl | ${tool}`;
     if (format === "raw") return [writeRaw(tool, name, from, sink)];

@@ -7,7 +7,16 @@ import { DISKS, recipesFor } from "../../bench/recipes.ts";
 import { choosePeers } from "../../cmd/bench/peers.ts";
 import type { Subject } from "../../cmd/bench/peers.ts";
 
-const WRAPPERS: Readonly<Record<string, string>> = { gz: "gzip", zst: "zstd", xz: "xz" };
+const WRAPPERS: Readonly<Record<string, string>> = {
+  gz: "gzip",
+  zst: "zstd",
+  xz: "xz",
+  bz2: "bzip2",
+  lzma: "lzma",
+  lz4: "lz4",
+  zip: "zip",
+  "7z": "7z",
+};
 
 const BESIDE = { threads: 2, isDiskKept: true, withLimits: true };
 
