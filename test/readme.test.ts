@@ -32,8 +32,9 @@ describe("README", () => {
     assert.equal(commands[1], "npm ci && npm test");
   });
 
-  it("has a row for every format and wrapper", () => {
-    const rows = [...readme.matchAll(/^\| ([^|]+) \|/gm)].map((found) => found[1]?.toLowerCase() ?? "").join("\n");
+  it("links to a page with a row for every format and wrapper", () => {
+    const page = readFileSync(path.join(ROOT, "docs", "formats.md"), "utf8");
+    const rows = [...page.matchAll(/^\| ([^|]+) \|/gm)].map((found) => found[1]?.toLowerCase() ?? "").join("\n");
     const names = [...diskFormats, ...codecs, ...archives].map((part) => part.name);
     assert.deepEqual(
       names.filter((name) => !rows.includes(name)),
@@ -53,7 +54,7 @@ describe("README", () => {
   ]) {
     it(`has every option of ${name}, and none that it does not have`, async () => {
       const { stdout } = await runCommand(command, ["--help"]);
-      const options = new Set([...stdout.matchAll(/^ {2}(?:-h, )?(--[a-z-]+)/gm)].map((found) => found[1] ?? ""));
+      const options = new Set([...stdout.matchAll(/^ {2}(?:-\w, )?(--[a-z-]+)/gm)].map((found) => found[1] ?? ""));
       const lines = text.split("\n").filter((line) => /^(\|.*`--|decant (?:convert|bench) )/.test(line));
       const named = new Set(lines.flatMap((line) => line.match(/(?<=[ `])--[a-z-]+/g) ?? []));
       const unexplained = [...options].filter((option) => option !== "--help" && !named.has(option));
