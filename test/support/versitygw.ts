@@ -3,6 +3,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Sha256 } from "@aws-crypto/sha256-js";
 import { SignatureV4 } from "@smithy/signature-v4";
 import { encodeKey } from "../../importer/sources/object-path.ts";
@@ -17,8 +18,8 @@ export interface S3Service {
   readonly region: string;
   /** Puts an object, or with a query what else a bucket has. */
   readonly put: (path: string, body: Uint8Array | string, query?: Readonly<Record<string, string>>) => Promise<void>;
-  /** The statuses that it has answered with. */
-  readonly statuses: () => number[];
+  /** The statuses of its responses, once its log, which lags behind them, has `count`. */
+  readonly statuses: (count: number) => Promise<number[]>;
 }
 
 const CREDENTIALS = { accessKeyId: "decanttest", secretAccessKey: "hunter2-secret-key" };
@@ -52,7 +53,11 @@ export async function withVersitygw<T>(
           credentials: CREDENTIALS,
           region,
           put: async (name, body, query = {}) => await put(endpoint, region, { name, body, query }),
-          statuses: () => [...output().matchAll(/\| vgw \| (\d{3}) \|/g)].map((line) => Number(line[1])),
+          async statuses(count) {
+            const logged = () => [...output().matchAll(/\| vgw \| (\d{3}) \|/g)].map((line) => Number(line[1]));
+            while (logged().length < count) await sleep(10);
+            return logged();
+          },
         });
       },
       env,

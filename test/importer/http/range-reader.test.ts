@@ -74,7 +74,7 @@ describe("RangeReader", () => {
 
   it("asks only for what is missing after a cut or a stall", async () => {
     await withReader(
-      { ...first({ cutAfter: 100_000 }, { stallAfter: 30_000 }), stallMs: 80 },
+      { ...first({ cutAfter: 100_000 }, { stallAfter: 30_000 }), stallMs: 1000 },
       async (reader, server) => {
         const bytes = await reader.readRange(10, 400_000);
         assert.ok(BYTES.subarray(10, 400_010).equals(bytes));

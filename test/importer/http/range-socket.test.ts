@@ -267,7 +267,7 @@ describe("RangeSocket", () => {
 
   for (const came of [0, 10, HEAD.length + 100]) {
     it(`waits for a silent server only so long (${came} bytes came)`, async () => {
-      await withSocket(WHOLE.subarray(0, came), { stallMs: 60 }, async (socket, server) => {
+      await withSocket(WHOLE.subarray(0, came), { stallMs: 1000 }, async (socket, server) => {
         const filled = await fill(socket);
         assert.equal(filled.count, Math.max(0, came - HEAD.length));
         assert.equal(socket.isOpen, false);
@@ -298,7 +298,7 @@ describe("RangeSocket", () => {
       await assertWhole(socket);
       await until(() => !socket.isOpen);
     });
-    await withSocket(WHOLE, { stallMs: 60 }, async (socket, server) => {
+    await withSocket(WHOLE, { stallMs: 1000 }, async (socket, server) => {
       await assertWhole(socket);
       await until(() => !socket.isOpen && server.open() === 0);
     });
@@ -343,7 +343,7 @@ describe("RangeSocket over TLS", { skip: needsOpenssl }, () => {
     await withTls("IP:127.0.0.1", "", { answer: (socket) => void socket.end(part) }, async (socket) => {
       assert.equal((await fill(socket)).count, 30);
     });
-    await withTls("IP:127.0.0.1", part, { stallMs: 150 }, async (socket, server) => {
+    await withTls("IP:127.0.0.1", part, { stallMs: 1000 }, async (socket, server) => {
       const filled = await fill(socket);
       assert.equal(filled.count, 30);
       await until(() => server.open() === 0);

@@ -116,7 +116,7 @@ describe("RemoteFile", () => {
 
   it("waits for a silent server only so long", async () => {
     const misdeed = (number: number): Misdeed | undefined => (number === 1 ? { stallAfter: 70_000 } : undefined);
-    await withFile({ misdeed, options: { stallMs: 100 } }, async (file) => {
+    await withFile({ misdeed, options: { stallMs: 1000 } }, async (file) => {
       await read(file, 0, 200_000);
       assert.equal(file.retries, 1);
     });

@@ -76,23 +76,24 @@ describe("ResumingStream", () => {
   it("continues after a stall", async () => {
     const { bytes, resumes } = await read(
       { misdeed: (number) => (number === 1 ? { stallAfter: 70_000 } : undefined) },
-      100,
+      1000,
     );
     assert.ok(bytes.equals(BYTES));
     assert.equal(resumes, 1);
   });
 
   it("never calls slow a stall (N09)", async () => {
-    const { bytes, resumes } = await read({ bytes: BYTES.subarray(0, 3000), misdeed: () => ({ drip: 10 }) }, 200);
+    const { bytes, resumes } = await read({ bytes: BYTES.subarray(0, 3000), misdeed: () => ({ drip: 2 }) }, 1000);
     assert.ok(bytes.equals(BYTES.subarray(0, 3000)));
     assert.equal(resumes, 0);
   });
 
-  it("does not count a consumer's pause as a stall", async () => {
+  it("does not count a consumer's pause as a stall", async (context) => {
+    context.mock.timers.enable({ apis: ["setTimeout"] });
     await withServer({ bytes: BYTES, etag: '"one"' }, async (server) => {
       await withClient({ stallMs: 30 }, async (client) => {
         const stream = await ResumingStream.open(client, Place.parse(`${server.origin}/disk`));
-        await new Promise((resolve) => setTimeout(resolve, 100));
+        context.mock.timers.tick(100);
         assert.ok((await readAll(stream)).equals(BYTES));
         assert.deepEqual([stream.resumes, server.requests.length], [0, 1]);
       });

@@ -95,20 +95,20 @@ describe("source: S3, from versitygw", { skip: versitygw.skip }, () => {
 
   it("learns the region from a refusal, once (N16)", async () => {
     await withService(async ({ endpoint, credentials, region, statuses }) => {
-      const before = statuses().length;
+      const before = (await statuses(1)).length;
       assert.ok((await bytesOf(`${endpoint}/images/disk.raw`, { credentials })).equals(BYTES));
-      assert.deepEqual(statuses().slice(before), [400, 400, 200]);
+      assert.deepEqual((await statuses(before + 3)).slice(before), [400, 400, 200]);
       assert.ok((await bytesOf(`${endpoint}/images/disk.raw`, { credentials, region })).equals(BYTES));
-      assert.deepEqual(statuses().slice(before), [400, 400, 200, 200]);
+      assert.deepEqual((await statuses(before + 4)).slice(before), [400, 400, 200, 200]);
     });
   });
 
   it("goes by the service's clock where this machine's is wrong", async () => {
     await withService(async ({ endpoint, credentials, region, statuses }) => {
-      const before = statuses().length;
+      const before = (await statuses(1)).length;
       const pace = { ...systemPace, now: () => Date.now() + 3_600_000 };
       assert.ok((await bytesOf(`${endpoint}/images/disk.raw`, { credentials, region, pace })).equals(BYTES));
-      assert.deepEqual(statuses().slice(before), [403, 403, 200]);
+      assert.deepEqual((await statuses(before + 3)).slice(before), [403, 403, 200]);
     });
   });
 
