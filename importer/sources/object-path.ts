@@ -35,6 +35,21 @@ export function splitUrl(text: string): UrlParts {
   }
 }
 
+/**
+ * The parameter of a URL that selects one version of an object, as a query string; empty if there is none.
+ * @throws UsageError if it is empty or ambiguous, since the service would send the current version
+ */
+export function versionQuery(url: string, parameter: string): string {
+  // Version IDs contain plus signs, never spaces.
+  const query = new URLSearchParams(/^[^?#]*\?([^#]*)/.exec(url)?.[1]?.replaceAll("+", "%2B"));
+  const [version, ...others] = [...query].flatMap(([name, value]) =>
+    name.toLowerCase() === parameter.toLowerCase() ? value : [],
+  );
+  if (version === undefined) return "";
+  if (version === "" || others.length > 0) throw new UsageError(`${parameter} in the URL must have exactly one value`);
+  return `?${parameter}=${encodeKey(version).replaceAll("/", "%2F")}`;
+}
+
 /** The first part of a path, and the rest. */
 export function splitPath(path: string): { readonly bucket: string; readonly key: string } {
   const slash = path.indexOf("/");

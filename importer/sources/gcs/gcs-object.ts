@@ -2,10 +2,10 @@
  * Which object of Google Cloud Storage a name means, and the URL to ask for it. Pure.
  *
  * `gs://bucket/object` takes the object's name as it is written; STORAGE_EMULATOR_HOST says where else than at Google.
- * `http(s)://host/bucket/object` is a URL, and its path is decoded.
+ * `http(s)://host/bucket/object` is a URL, whose path is decoded and whose `generation` is kept.
  */
 import { UsageError } from "../../errors.ts";
-import { checkObject, encodeKey, splitPath, splitUrl } from "../object-path.ts";
+import { checkObject, encodeKey, splitPath, splitUrl, versionQuery } from "../object-path.ts";
 
 export interface GcsObject {
   /** Safe to show. */
@@ -49,7 +49,7 @@ function fromUrl(text: string): GcsObject {
   checkObject(name, bucket, key);
   return {
     name,
-    url: `${origin.origin}/${inHost === undefined ? `${encodeKey(bucket)}/` : ""}${encodeKey(key)}`,
+    url: `${origin.origin}/${inHost === undefined ? `${encodeKey(bucket)}/` : ""}${encodeKey(key)}${versionQuery(text, "generation")}`,
     service: google === undefined ? "other" : "google",
   };
 }

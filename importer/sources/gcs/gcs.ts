@@ -38,7 +38,7 @@ export async function openGcs(name: string, options: OpenGcsOptions): Promise<Ht
   const object = parseGcsObject(name, env);
   const file = options.credentialsFile ?? (env["GOOGLE_APPLICATION_CREDENTIALS"] || undefined);
   const isOffered = file !== undefined || (usesMachine && object.service === "google");
-  const token = isOffered && object.service !== "emulator" ? await findGoogleToken(file, http) : undefined;
+  const token = isOffered && object.service !== "emulator" ? await findGoogleToken(file, http, usesMachine) : undefined;
   try {
     return await openAs(token, object, options);
   } catch (error) {

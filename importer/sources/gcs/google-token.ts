@@ -6,12 +6,13 @@
  */
 import fs from "node:fs";
 import type { Agent } from "node:http";
-import type { AuthClient, JWTInput } from "google-auth-library";
+import type { AuthClient, ExternalAccountClientOptions, JWTInput } from "google-auth-library";
 import { decodeText } from "../../../formats/text.ts";
 import { SourceError } from "../../errors.ts";
 import { Agents } from "../../http/agents.ts";
 import type { AgentSettings } from "../../http/agents.ts";
 import type { Authorizer } from "../../http/authorization.ts";
+import { EarlyRenewal } from "../early-renewal.ts";
 
 /** Plain data. It holds secrets. */
 export interface GoogleToken {
@@ -20,6 +21,7 @@ export interface GoogleToken {
   readonly expiresAtMs: number | undefined;
   /** Where it came from; undefined: this machine. */
   readonly credentialsFile: string | undefined;
+  readonly isOwnFile?: boolean;
 }
 
 interface ClientOptions {
@@ -28,9 +30,6 @@ interface ClientOptions {
 }
 
 const SCOPE = "https://www.googleapis.com/auth/devstorage.read_only";
-
-/** How long before it expires a new one is asked for. */
-const RENEWAL_MS = 3 * 60 * 1000;
 
 /** What the library says where a machine has none. */
 const NONE_FOUND = /^Could not load the default credentials/;
@@ -41,11 +40,13 @@ const MAX_FILE_LENGTH = 64 * 1024;
 /**
  * Undefined: this machine has none, so one asks as anybody.
  * @param credentialsFile undefined: what this machine has
+ * @param isOwnFile the file is the user's, not a tenant's, so it may name other files and URLs to read
  * @throws SourceError SOURCE_DENIED for a file that cannot be read or is refused
  */
 export async function findGoogleToken(
   credentialsFile: string | undefined,
   network: AgentSettings,
+  isOwnFile = false,
 ): Promise<GoogleToken | undefined> {
   const google = await import("google-auth-library");
   const agents = new Agents(network);
@@ -55,20 +56,25 @@ export async function findGoogleToken(
       credentialsFile === undefined
         ? // The project is not needed; without a name for it the library would run gcloud to learn one.
           await new google.GoogleAuth({ scopes: [SCOPE], projectId: "none", clientOptions: options }).getClient()
-        : clientFor(readJson(credentialsFile), google, options);
+        : clientFor(readJson(credentialsFile), google, options, isOwnFile);
     const { token } = await client.getAccessToken();
     if (typeof token !== "string" || token === "") throw new Error("no token");
-    return { token, expiresAtMs: client.credentials.expiry_date ?? undefined, credentialsFile };
+    return { token, expiresAtMs: client.credentials.expiry_date ?? undefined, credentialsFile, isOwnFile };
   } catch (error) {
     if (credentialsFile === undefined && error instanceof Error && NONE_FOUND.test(error.message)) return undefined;
-    throw unavailable(error, credentialsFile);
+    throw error instanceof SourceError ? error : unavailable(error, credentialsFile);
   } finally {
     agents.close();
   }
 }
 
 /** By its kind: what else the library would take from a file could have a program run. */
-function clientFor(json: JWTInput, google: typeof import("google-auth-library"), options: ClientOptions): AuthClient {
+function clientFor(
+  json: JWTInput,
+  google: typeof import("google-auth-library"),
+  options: ClientOptions,
+  isOwnFile: boolean,
+): AuthClient {
   if (json.type === "service_account") {
     const { client_email: email, private_key: key, private_key_id: keyId } = json;
     return new google.JWT({ ...options, ...given({ email, key, keyId }) });
@@ -77,7 +83,20 @@ function clientFor(json: JWTInput, google: typeof import("google-auth-library"),
     const { client_id: clientId, client_secret: clientSecret, refresh_token: refreshToken } = json;
     return new google.UserRefreshClient({ ...options, ...given({ clientId, clientSecret, refreshToken }) });
   }
-  throw new Error("another kind of credentials");
+  const isFederated = json.type === "external_account";
+  const client =
+    isFederated && isOwnFile
+      ? google.ExternalAccountClient.fromJSON({ ...(json as ExternalAccountClientOptions), ...options })
+      : null;
+  if (client !== null) return client;
+  // Any other type is untrusted text.
+  throw new SourceError(
+    "SOURCE_DENIED",
+    `Google credentials of ${isFederated ? "type external_account" : "this type"} are not accepted here`,
+    {
+      remedy: "Use a JSON key of type service_account or authorized_user.",
+    },
+  );
 }
 
 /** Those that are text. */
@@ -97,6 +116,7 @@ function readJson(file: string): JWTInput {
 export class GoogleAuthorizer implements Authorizer {
   readonly #network: AgentSettings;
   readonly #now: () => number;
+  readonly #early = new EarlyRenewal();
   #current: GoogleToken;
   #renewal: Promise<boolean> | undefined;
 
@@ -108,8 +128,7 @@ export class GoogleAuthorizer implements Authorizer {
   }
 
   async headers(): Promise<readonly (readonly [name: string, value: string])[]> {
-    const { expiresAtMs } = this.#current;
-    if (expiresAtMs !== undefined && this.#now() > expiresAtMs - RENEWAL_MS) await this.refused();
+    await this.#early.run(this.#current.expiresAtMs, this.#now(), () => this.refused());
     return [["Authorization", `Bearer ${this.#current.token}`]];
   }
 
@@ -119,7 +138,7 @@ export class GoogleAuthorizer implements Authorizer {
   }
 
   async #renew(): Promise<boolean> {
-    const renewed = await findGoogleToken(this.#current.credentialsFile, this.#network);
+    const renewed = await findGoogleToken(this.#current.credentialsFile, this.#network, this.#current.isOwnFile);
     if (renewed === undefined || renewed.token === this.#current.token) return false;
     this.#current = renewed;
     return true;

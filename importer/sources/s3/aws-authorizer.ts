@@ -9,6 +9,7 @@ import { SignatureV4 } from "@smithy/signature-v4";
 import { SourceError } from "../../errors.ts";
 import type { AgentSettings } from "../../http/agents.ts";
 import type { Authorizer, UnsignedRequest } from "../../http/authorization.ts";
+import { EarlyRenewal } from "../early-renewal.ts";
 import { askChain } from "./aws-credentials.ts";
 import type { AwsCredentials } from "./aws-credentials.ts";
 
@@ -24,15 +25,13 @@ export interface AwsSigning {
 
 type Header = readonly [name: string, value: string];
 
-/** How long before they expire new ones are asked for. */
-const RENEWAL_MS = 3 * 60 * 1000;
-
 const SIGNED = /^(?:range|x-amz-.*)$/;
 
 export class AwsAuthorizer implements Authorizer {
   readonly #signing: AwsSigning;
   readonly #network: AgentSettings;
   readonly #now: () => number;
+  readonly #early = new EarlyRenewal();
   #credentials: AwsCredentials;
   #renewal: Promise<void> | undefined;
 
@@ -45,10 +44,8 @@ export class AwsAuthorizer implements Authorizer {
   }
 
   async headers(request: UnsignedRequest): Promise<readonly Header[]> {
-    const { expiresAtMs } = this.#credentials;
-    if (expiresAtMs !== undefined && this.#now() > expiresAtMs - RENEWAL_MS) {
-      await (this.#renewal ??= this.#renew().finally(() => (this.#renewal = undefined)));
-    }
+    const renew = (): Promise<void> => (this.#renewal ??= this.#renew().finally(() => (this.#renewal = undefined)));
+    await this.#early.run(this.#credentials.expiresAtMs, this.#now(), renew);
     return await sign(request, this.#credentials, this.#signing.region, this.#now() + this.#signing.clockOffsetMs);
   }
 

@@ -68,6 +68,7 @@ const MEANINGS: Readonly<Record<string, Meaning>> = {
 
 const ANONYMOUS =
   "No credentials were given or found (keys, a profile, a web identity, a role), so it was asked for as anybody.";
+const PLUS = "If a + in the URL stands for a space, as in URLs from the AWS console, write %20 instead.";
 const ELSEWHERE = "It redirects to another address, where credentials do not go along; name that address.";
 
 export function readS3Answer({ status, headers, bytes }: Document): S3Answer {
@@ -99,9 +100,11 @@ export function s3Failure(answer: S3Answer, name: string, anonymous: boolean): S
       : isRedirect && code === undefined
         ? ELSEWHERE
         : known.remedy;
+  const mayBeMissing = known === MEANINGS["NoSuchKey"] || known === MEANINGS["AccessDenied"];
+  const advice = [remedy, mayBeMissing && /^http.*\+/.test(name) ? PLUS : ""].join(" ").trim();
   const suffix = code === undefined ? `${status}` : code;
   return new SourceError(known.code, `cannot read ${name}: ${known.because} (${suffix})`, {
-    ...(remedy === undefined ? {} : { remedy }),
+    ...(advice === "" ? {} : { remedy: advice }),
     context,
   });
 }

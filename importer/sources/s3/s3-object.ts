@@ -1,18 +1,21 @@
 /**
  * Which object of which S3 service a name means, and the URL to ask for it. Pure.
  *
- * `s3://bucket/key` takes the key as it is written. `http(s)://endpoint/bucket/key` is a URL: its path is decoded, its query
- * is nothing of S3's. AWS is asked with the bucket in the host's name, where a certificate allows that; everybody else, an IP
+ * `s3://bucket/key` takes the key as it is written. `http(s)://endpoint/bucket/key` is a URL: its path is decoded, and of
+ * its query only `versionId` is kept.
+ * AWS is asked with the bucket in the host's name, where a certificate allows that; everybody else, an IP
  * address above all, with the bucket in the path. The region of a host of AWS is in its name, in one of four spellings.
  */
 import { UsageError } from "../../errors.ts";
-import { checkObject, encodeKey, splitPath, splitUrl } from "../object-path.ts";
+import { checkObject, encodeKey, splitPath, splitUrl, versionQuery } from "../object-path.ts";
 
 export interface S3Object {
   /** Safe to show. */
   readonly name: string;
+  /** Empty if another service has it in the host name. */
   readonly bucket: string;
   readonly key: string;
+  readonly query?: string;
   /** The one that requests are signed for. */
   readonly region: string;
   readonly service: AwsService | OtherService;
@@ -79,11 +82,15 @@ export function isRegion(text: string): boolean {
   return REGION.test(text);
 }
 
-export function urlOf({ bucket, key, region, service }: S3Object): string {
-  if (service.kind === "other") return `${service.endpoint}/${encodeKey(bucket)}/${encodeKey(key)}`;
+export function urlOf(object: S3Object): string {
+  return `${bucketUrl(object)}/${encodeKey(object.key)}${object.query ?? ""}`;
+}
+
+function bucketUrl({ bucket, region, service }: S3Object): string {
+  if (service.kind === "other") return bucket === "" ? service.endpoint : `${service.endpoint}/${encodeKey(bucket)}`;
   const host = `s3${service.variant}.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
-  if (IN_A_HOST.test(bucket)) return `${service.scheme}//${bucket}.${host}/${encodeKey(key)}`;
-  return `${service.scheme}//${host}/${encodeKey(bucket)}/${encodeKey(key)}`;
+  if (IN_A_HOST.test(bucket)) return `${service.scheme}//${bucket}.${host}`;
+  return `${service.scheme}//${host}/${encodeKey(bucket)}`;
 }
 
 function fromName(text: string, region: string | undefined, { env }: S3Settings): S3Object {
@@ -110,8 +117,11 @@ function fromUrl(text: string, region: string | undefined, settings: S3Settings)
   const inHost = AWS_HOST.exec(origin.hostname)?.groups?.["bucket"];
   const { bucket, key } = inHost === undefined ? splitPath(path) : { bucket: inHost, key: path };
   const name = `${origin.origin}/${path}`;
+  const common = { name, query: versionQuery(text, "versionId"), ...placeOf(origin, region, settings.region) };
+  // A lone file name: the bucket is in the host name, as Alibaba OSS and Huawei OBS require.
+  if (common.service.kind === "other" && /^[^/]+\.\w+$/.test(path)) return { ...common, bucket: "", key: path };
   checkObject(name, bucket, key);
-  return { name, bucket, key, ...placeOf(origin, region, settings.region) };
+  return { ...common, bucket, key };
 }
 
 type ServicePlace = Pick<S3Object, "region" | "service">;

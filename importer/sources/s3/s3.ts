@@ -8,6 +8,7 @@ import { closeOnFailure } from "../../system/or-interrupted.ts";
 import { clientFor, openUrl } from "../http.ts";
 import { findAwsCredentials } from "./aws-credentials.ts";
 import type { AwsSigning } from "./aws-authorizer.ts";
+import { withProfileSettings } from "./aws-profile.ts";
 import { MAX_ANSWER_LENGTH, readS3Answer, s3Failure } from "./s3-answer.ts";
 import type { S3Answer } from "./s3-answer.ts";
 import { inRegion, parseS3Object, urlOf } from "./s3-object.ts";
@@ -58,7 +59,8 @@ const READ_STATUSES: readonly number[] = [200, 206, 301, 302, 307, 308, 400, 401
  * @throws UsageError for what names no object, SourceError, FormatError
  */
 export async function openS3(name: string, options: OpenS3Options): Promise<HttpSource> {
-  const object = parseS3Object(name, options);
+  const env = options.credentials === undefined ? await withProfileSettings(options.env) : options.env;
+  const object = parseS3Object(name, { ...options, env });
   let asking: Asking = { object, signing: await signingFor(object, options) };
   for (const done: Correction["kind"][] = []; ;) {
     const { signing } = asking;

@@ -8,6 +8,7 @@ import { SourceError } from "../../../../importer/errors.ts";
 import { defaultHttpOptions } from "../../../../importer/http/http-options.ts";
 import type { HttpOptions } from "../../../../importer/http/http-options.ts";
 import { withGoogleAccount } from "../../../support/google-account.ts";
+import { withServer } from "../../../support/misbehaving-server.ts";
 import { withTemporaryFolder } from "../../../support/temporary-folder.ts";
 import { requireTools } from "../../../support/tools.ts";
 
@@ -59,6 +60,39 @@ describe("Google token", { skip: requireTools("openssl") }, () => {
         }),
       );
     });
+  });
+
+  it("stays in use until it expires, if renewing fails", async () => {
+    let now = 990_000;
+    const first = { token: "old", expiresAtMs: 1_000_000, credentialsFile: "/nowhere" };
+    const authorizer = new GoogleAuthorizer(first, defaultHttpOptions, () => now);
+    assert.deepEqual(await authorizer.headers(), [["Authorization", "Bearer old"]]);
+    now = 1_000_000;
+    await assert.rejects(authorizer.headers(), { code: "SOURCE_DENIED" });
+  });
+
+  it("comes from a federated identity in the user's own file, but not in a tenant's", async () => {
+    const bytes = Buffer.from(JSON.stringify({ access_token: "federated", expires_in: 3600 }));
+    const misdeed = () => ({ headers: { "content-type": "application/json" } });
+    await withTemporaryFolder((folder) =>
+      withServer({ bytes, misdeed }, async (sts) => {
+        const [file, subject] = [path.join(folder, "identity.json"), path.join(folder, "subject")];
+        fs.writeFileSync(subject, "jwt");
+        fs.writeFileSync(
+          file,
+          JSON.stringify({
+            type: "external_account",
+            audience: "pool",
+            subject_token_type: "urn:ietf:params:oauth:token-type:jwt",
+            token_url: sts.origin,
+            credential_source: { file: subject },
+          }),
+        );
+        await assert.rejects(findGoogleToken(file, defaultHttpOptions), /external_account/);
+        assert.equal(sts.requests.length, 0);
+        assert.equal((await findGoogleToken(file, defaultHttpOptions, true))?.token, "federated");
+      }),
+    );
   });
 
   it("is asked for anew shortly before it expires, and once it is refused; many requests wait for one", async () => {

@@ -103,13 +103,15 @@ describe("AWS authorizer", () => {
     assert.equal(headers["x-amz-date"], "20130523T230000Z");
   });
 
-  it("asks for other credentials before they expire, and says so where there are none", async () => {
+  it("asks for other credentials before they expire, and fails only once they have", async () => {
     process.env["AWS_EC2_METADATA_DISABLED"] = "true";
     process.env["HOME"] = "/nowhere";
     const at = (expiresAtMs: number) => ({ ...EXAMPLE, credentials: { ...EXAMPLE.credentials, expiresAtMs } });
     await signed("http://minio/b/k", [], at(EXAMPLE_TIME + 10 * 60_000));
+    const stillValid = await signed("http://minio/b/k", [], at(EXAMPLE_TIME + 60_000));
+    assert.ok(stillValid["authorization"]?.includes(EXAMPLE.credentials.accessKeyId));
     await assert.rejects(
-      signed("http://minio/b/k", [], at(EXAMPLE_TIME + 60_000)),
+      signed("http://minio/b/k", [], at(EXAMPLE_TIME)),
       (error) => error instanceof SourceError && error.code === "SOURCE_DENIED" && error.message.includes("expired"),
     );
     process.env["AWS_ACCESS_KEY_ID"] = "another";

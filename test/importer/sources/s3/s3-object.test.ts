@@ -76,7 +76,11 @@ describe("S3 object", () => {
       "https://s3.us-west-2.amazonaws.com.evil.example": "us-east-1",
     };
     for (const [origin, region] of Object.entries(places)) {
-      assert.deepEqual(asked(`${origin}/images/a%20b/k?versionId=1#x`), [`${origin}/images/a%20b/k`, region], origin);
+      assert.deepEqual(
+        asked(`${origin}/images/a%20b/k?versionId=1&a=b#x`),
+        [`${origin}/images/a%20b/k?versionId=1`, region],
+        origin,
+      );
     }
     assert.equal(asked("https://s3.eu-central-003.example.com/b/k", { AWS_REGION: "garage" })[1], "garage");
     assert.equal(asked("http://minio/b/k", {}, "custom")[1], "custom");

@@ -1,0 +1,23 @@
+/**
+ * The endpoint and region of an AWS profile. Without them, keys meant for MinIO or Ceph would sign a request to Amazon.
+ */
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/** Adds the profile's settings where `env` has none of its own. Keys in `env` mean that no profile is in use. */
+export async function withProfileSettings(env: Environment): Promise<Environment> {
+  const configFilepath = env["AWS_CONFIG_FILE"] || (env["HOME"] && path.join(env["HOME"], ".aws", "config"));
+  if (env["AWS_ACCESS_KEY_ID"] || !configFilepath || !fs.existsSync(configFilepath)) return env;
+  const { loadSharedConfigFiles } = await import("@smithy/core/config");
+  const { configFile } = await loadSharedConfigFiles({ configFilepath, filepath: os.devNull, ignoreCache: true });
+  const profile = configFile[env["AWS_PROFILE"] || "default"] ?? {};
+  const services = configFile[`services.${profile["services"] ?? ""}`] ?? {};
+  return {
+    ...env,
+    AWS_ENDPOINT_URL: env["AWS_ENDPOINT_URL"] || services["s3.endpoint_url"] || profile["endpoint_url"],
+    AWS_DEFAULT_REGION: env["AWS_DEFAULT_REGION"] || profile["region"],
+  };
+}
