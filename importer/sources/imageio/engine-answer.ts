@@ -12,8 +12,8 @@ export interface TransferState {
   readonly id: string;
   /** As the engine calls it, `transferring` for instance. */
   readonly phase: string;
-  /** Where the image is served. A secret; undefined until there is a place. */
-  readonly url: string | undefined;
+  /** Where the image is served: the host, then the engine's proxy. Secrets. */
+  readonly urls: readonly string[];
 }
 
 /** Of a transfer; it becomes part of a URL. Real ones are UUIDs. */
@@ -32,7 +32,7 @@ export function parseTransfer(answer: Uint8Array): TransferState | undefined {
   const id = attribute(node, "id") ?? "";
   const phase = childText(node, "phase") ?? "";
   if (!TRANSFER_ID.test(id) || !PHASE.test(phase)) return undefined;
-  return { id, phase, url: childText(node, "transfer_url") ?? childText(node, "proxy_url") };
+  return { id, phase, urls: ["transfer_url", "proxy_url"].flatMap((name) => childText(node, name) ?? []) };
 }
 
 /** Why the engine will not, in its own words; empty where it gives none. */

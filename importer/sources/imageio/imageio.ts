@@ -56,7 +56,13 @@ export async function openImageio(options: ImageioOptions): Promise<Source> {
     signal.addEventListener("abort", stop, { once: true });
     if (signal.aborted) stop();
     try {
-      const disk = await openServedDisk(client, placeOf(transfer, engine, options, name));
+      const [direct = "", proxied] = transfer.urls;
+      const disk = await openServedDisk(client, placeOf(direct, engine, options, name)).catch((error: unknown) => {
+        // A cluster often reaches the engine but not its hosts.
+        if (proxied === undefined || !(error instanceof SourceError) || error.code !== "SOURCE_UNAVAILABLE")
+          throw error;
+        return openServedDisk(client, placeOf(proxied, engine, options, name));
+      });
       return new ImageioSource({ name, engine, transfer, client, disk, pace });
     } catch (error) {
       client.close();
@@ -165,8 +171,8 @@ function refuseCheckpoints({ checkpoint: { current, previous } }: ImageioOptions
 }
 
 /** @throws SourceError for a place that is no better than none */
-function placeOf(transfer: ImageTransfer, engine: OvirtEngine, { http }: ImageioOptions, name: string): Place {
-  const url = URL.parse(transfer.url);
+function placeOf(text: string, engine: OvirtEngine, { http }: ImageioOptions, name: string): Place {
+  const url = URL.parse(text);
   if (url === null || (url.protocol !== "https:" && url.protocol !== "http:")) {
     throw new SourceError("SOURCE_UNAVAILABLE", `the oVirt engine at ${engine.host} gives no http or https URL`);
   }

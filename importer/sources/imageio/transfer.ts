@@ -22,14 +22,14 @@ const OVER = /^(?:cancelled|finalizing|finished)/;
 
 export class ImageTransfer {
   readonly id: string;
-  /** A secret. */
-  readonly url: string;
+  /** Secrets, best first. */
+  readonly urls: readonly string[];
   readonly #engine: OvirtEngine;
   readonly #pace: Pace;
 
-  private constructor(id: string, url: string, engine: OvirtEngine, pace: Pace) {
+  private constructor(id: string, urls: readonly string[], engine: OvirtEngine, pace: Pace) {
     this.id = id;
-    this.url = url;
+    this.urls = urls;
     this.#engine = engine;
     this.#pace = pace;
   }
@@ -41,8 +41,8 @@ export class ImageTransfer {
   static async start(engine: OvirtEngine, diskId: string, pace: Pace, signal: AbortSignal): Promise<ImageTransfer> {
     const made = await makeTransfer(engine, diskId, pace, signal);
     try {
-      const url = await readyUrl(engine, made, pace, signal);
-      return new ImageTransfer(made.id, url, engine, pace);
+      const urls = await readyUrls(engine, made, pace, signal);
+      return new ImageTransfer(made.id, urls, engine, pace);
     } catch (error) {
       await endTransfer(engine, made.id, false, pace);
       throw error;
@@ -73,13 +73,18 @@ async function makeTransfer(
   }
 }
 
-async function readyUrl(engine: OvirtEngine, made: TransferState, pace: Pace, signal: AbortSignal): Promise<string> {
+async function readyUrls(
+  engine: OvirtEngine,
+  made: TransferState,
+  pace: Pace,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
   let state: TransferState | undefined = made;
   while (state?.phase === "initializing") {
     await pause(INITIALIZING_MS, pace, signal);
     state = await engine.transfer(made.id, { signal });
   }
-  if (state?.phase === "transferring" && state.url !== undefined) return state.url;
+  if (state?.phase === "transferring" && state.urls.length > 0) return state.urls;
   throw new SourceError("SOURCE_UNAVAILABLE", `the image transfer of ${engine.host} ${troubleOf(state)}`, {
     remedy: "The engine's events tell why.",
   });

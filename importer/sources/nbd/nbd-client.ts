@@ -30,8 +30,11 @@ export interface BlockStatus {
 /** Longest read: what every server must allow (32 MiB), and less than that. */
 const MAX_READ_LENGTH = 4 * 1024 * 1024;
 
-/** Extents in one answer, eight bytes each. */
-const MAX_STATUS_LENGTH = 1024 * 1024;
+/** The protocol allows 2^20 extents after the context ID. */
+const MAX_STATUS_LENGTH = 4 + 8 * 2 ** 20;
+
+/** Bounds memory; the rest of the range is asked for again. */
+const MAX_KEPT_EXTENTS = 65_536;
 
 const MAX_ERROR_LENGTH = 4096 + 32;
 
@@ -187,7 +190,7 @@ export class NbdClient {
     if (length % 8 !== 4 || length > MAX_STATUS_LENGTH) throw this.#wire.violation("a block status of another length");
     const answer = await this.#wire.read(length);
     if (answer.readUInt32BE(0) !== this.#export.allocation) return;
-    for (let at = 4; at < length; at += 8) {
+    for (let at = 4; at < length && pending.status.length < MAX_KEPT_EXTENTS; at += 8) {
       const extent = { length: answer.readUInt32BE(at), isZero: (answer.readUInt32BE(at + 4) & STATE_ZERO) !== 0 };
       if (extent.length === 0) throw this.#wire.violation("an extent without a length");
       pending.status.push(extent);

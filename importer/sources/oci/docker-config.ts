@@ -6,6 +6,7 @@
  * credential helpers, which are programs: that is for the command line, a worker has none.
  * @see containers-auth.json(5); docker "Credential stores"
  */
+import path from "node:path";
 import { FormatError } from "../../../formats/errors.ts";
 import { asObject, objectAt, parseObject, textAt, textsOf } from "./json-object.ts";
 import type { JsonObject } from "./json-object.ts";
@@ -14,6 +15,9 @@ import type { RegistryLogin } from "./token-auth.ts";
 
 /** Bytes; a file of a hundred registries takes some 20 KiB. */
 export const MAX_CONFIG_LENGTH = 1024 * 1024;
+
+/** At most two wildcards, which bounds backtracking. */
+const LABEL_GLOB = /^[\w-]{0,63}(?:\*[\w-]{0,63}){0,2}$/;
 
 /** Docker Hub's name in files that docker writes. */
 const HUB_KEY = "index.docker.io";
@@ -79,7 +83,19 @@ function bestEntry(auths: JsonObject, names: readonly string[]): JsonObject | un
     // A key as it is used now goes before one with a scheme and a path of an API.
     if (entry !== undefined && (!entries.has(name) || name === key)) entries.set(name, entry);
   }
-  return names.map((name) => entries.get(name)).find((entry) => entry !== undefined);
+  const patterns = [...entries].filter(([key]) => key.includes("*"));
+  return names
+    .map((name) => entries.get(name) ?? patterns.find(([key]) => matches(key, name))?.[1])
+    .find((entry) => entry !== undefined);
+}
+
+/** As the kubelet: a wildcard stays within one label of the host name, and port and path are literal. */
+function matches(key: string, name: string): boolean {
+  const [keyHost = "", keyRest] = key.split(/([:/].*)/s);
+  const [host = "", rest] = name.split(/([:/].*)/s);
+  const [globs, labels] = [keyHost.split("."), host.split(".")];
+  if (keyRest !== rest || globs.length !== labels.length) return false;
+  return globs.every((glob, index) => LABEL_GLOB.test(glob) && path.matchesGlob(labels[index] ?? "", glob));
 }
 
 /** Without the scheme and the paths that old clients wrote. */

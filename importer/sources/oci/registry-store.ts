@@ -40,9 +40,6 @@ export interface RegistryOptions {
 /** Answers of the API that are read: errors have a document of their own. */
 const STATUSES = [200, 400, 401, 403, 404];
 
-/** Of an answer whose body does not matter. */
-const MAX_ERROR_LENGTH = 64 * 1024;
-
 export class RegistryStore implements ImageStore {
   readonly #reference: RegistryReference;
   readonly #client: HttpClient;
@@ -75,7 +72,7 @@ export class RegistryStore implements ImageStore {
     const auth = new TokenAuth(access, http);
     const client = new HttpClient({ ...http, asRegistry: true }, undefined, auth);
     return await closeOnFailure(client, options.signal, async () => {
-      const scheme = allowsPlain && !(await speaksTls(client, reference.host)) ? "http" : "https";
+      const scheme = allowsPlain ? await detectScheme(client, reference.host) : "https";
       return new RegistryStore(reference, { client, auth, origin: `${scheme}://${reference.host}`, asOneStream });
     });
   }
@@ -172,14 +169,27 @@ function isThisMachine(host: string): boolean {
   return /^(?:localhost|127\.\d{1,3}\.\d{1,3}\.\d{1,3}|\[::1\])(?::\d+)?$/.test(host);
 }
 
-async function speaksTls(client: HttpClient, host: string): Promise<boolean> {
-  try {
-    await readDocument(client, Place.parse(`https://${host}/v2/`), { statuses: STATUSES }, MAX_ERROR_LENGTH);
-    return true;
-  } catch (error) {
-    if (error instanceof SourceError && NO_TLS.includes(String(error.context["reason"]))) return false;
-    throw error;
-  }
+/** Plain http if the port does not speak TLS, or if https is unreachable and http answers, as on port 80. */
+async function detectScheme(client: HttpClient, host: string): Promise<"https" | "http"> {
+  const probe = async (scheme: "https" | "http", repeats: boolean): Promise<typeof scheme> => {
+    const answer = await client.send(Place.parse(`${scheme}://${host}/v2/`), {
+      method: "GET",
+      statuses: STATUSES,
+      repeats,
+    });
+    answer.body.close();
+    return scheme;
+  };
+  const probeBoth = (repeats: boolean): Promise<"https" | "http"> =>
+    probe("https", repeats).catch(async (error: unknown) => {
+      if (!(error instanceof SourceError)) throw error;
+      if (NO_TLS.includes(String(error.context["reason"]))) return "http" as const;
+      // An explicit port that failed otherwise is the same port for http.
+      if (/:\d+$/.test(host) || error.code === "SOURCE_TLS") throw error;
+      return await probe("http", false).catch(() => Promise.reject(error));
+    });
+  // Retries come second, so that a closed port 443 costs no time.
+  return await probeBoth(false).catch(() => probeBoth(true));
 }
 
 /** What OpenSSL says of an answer in plain text. */

@@ -15,11 +15,11 @@ describe("answers of an oVirt engine", () => {
     assert.deepEqual(parseTransfer(transfer(`<phase>transferring</phase>${URLS}`)), {
       id: "d4a1-b2",
       phase: "transferring",
-      url,
+      urls: [url, "https://proxy/images/t"],
     });
     const proxied = transfer("<phase>\n resuming </phase><proxy_url>https://proxy/t</proxy_url>");
-    assert.deepEqual(parseTransfer(proxied), { id: "d4a1-b2", phase: "resuming", url: "https://proxy/t" });
-    assert.equal(parseTransfer(transfer("<phase>initializing</phase>"))?.url, undefined);
+    assert.deepEqual(parseTransfer(proxied), { id: "d4a1-b2", phase: "resuming", urls: ["https://proxy/t"] });
+    assert.deepEqual(parseTransfer(transfer("<phase>initializing</phase>"))?.urls, []);
   });
 
   it("are undefined where a field is missing or odd", () => {

@@ -15,6 +15,7 @@ import type { HandPace } from "../../../support/hand-pace.ts";
 import { readAll } from "../../../support/http-client.ts";
 import { DISK_ID, PASSWORD, USER, withOvirt } from "../../../support/ovirt-engine.ts";
 import type { Call, EngineSettings, OvirtStub } from "../../../support/ovirt-engine.ts";
+import { withServer } from "../../../support/misbehaving-server.ts";
 import { pourSource } from "../../../support/pour.ts";
 import { withTemporaryFolder } from "../../../support/temporary-folder.ts";
 import { requireTools } from "../../../support/tools.ts";
@@ -214,6 +215,16 @@ describe("source: imageio", () => {
   it("takes the proxy where the host cannot be reached directly", async () => {
     await withEngine({ urls: (url) => `<proxy_url>${url}</proxy_url>` }, async ({ open }) => {
       assert.ok((await readAll((await open()).stream())).equals(DISK));
+    });
+  });
+
+  it("falls back to the proxy when the host drops connections", async () => {
+    await withServer({ bytes: DISK, misdeed: () => ({ hangsUp: true }) }, async (host) => {
+      const urls = (url: string) => `<transfer_url>${host.origin}/images/t</transfer_url><proxy_url>${url}</proxy_url>`;
+      await withEngine({ urls }, async ({ open }) => {
+        assert.ok((await readAll((await open()).stream())).equals(DISK));
+        assert.ok(host.requests.length > 0);
+      });
     });
   });
 

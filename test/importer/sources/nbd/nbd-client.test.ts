@@ -133,6 +133,13 @@ describe("NbdClient", () => {
     });
   });
 
+  it("accepts the longest block status that the protocol allows, and keeps its start", async () => {
+    const status = Buffer.concat([numbers([32, 9]), Buffer.alloc(8 << 20, numbers([32, 512], [32, 3]))]);
+    await withAnswers(handshake(chunk(5, status)), async (connect) => {
+      assert.equal((await (await connect()).blockStatus(0, 4096))?.length, 65_536);
+    });
+  });
+
   it("names a handshake that is none", async () => {
     const cases: [answers: Buffer[], code: string, words: RegExp][] = [
       [[Buffer.from("SSH-2.0-OpenSSH_9.2p1 Debian")], "SOURCE_UNAVAILABLE", /greets otherwise/],

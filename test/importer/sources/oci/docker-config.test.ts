@@ -47,6 +47,14 @@ describe("findLogin", () => {
     assert.equal(find({ auths }, "docker://quay.io:443/other"), undefined);
   });
 
+  it("matches wildcards in the host label by label, after exact keys", () => {
+    for (const key of ["*.io", "q*.io/team", "*.*", "https://*.io"])
+      assert.deepEqual(find({ auths: { [key]: entry("me", "1") } }), password("me", "1"), key);
+    for (const key of ["*", "*.quay.io", "*.io:5000", "*.io/other", "quay.io/*", "{q,x}*.io"])
+      assert.equal(find({ auths: { [key]: entry("me", "1") } }), undefined, key);
+    assert.deepEqual(find({ auths: { "*.io": entry("any", "1"), "quay.io": entry("me", "1") } }), password("me", "1"));
+  });
+
   it("knows keys of old clients, and Docker Hub's", () => {
     for (const key of ["https://quay.io", "http://quay.io/", "https://quay.io/v1/", "https://quay.io/v2"]) {
       assert.deepEqual(find({ auths: { [key]: entry("me", "1") } }), password("me", "1"), key);
