@@ -7,6 +7,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
+import type { Warning } from "../../formats/disk-format.ts";
 import { canAlignBuffers } from "../system/direct-io.ts";
 import { errnoName, TargetError, toTargetError, UsageError } from "../errors.ts";
 import { isUnsupported, kernelError } from "../system/kernel.ts";
@@ -90,6 +91,7 @@ interface OpenFile {
 }
 
 class FileTarget implements Target {
+  readonly warnings: Warning[] = [];
   readonly kind = "file";
   readonly name: string;
   readonly sectorSize = 1;
@@ -248,7 +250,17 @@ class FileTarget implements Target {
         // Only root gives files away; the disk is then its maker's, as a new file would be.
       }
     }
-    fs.fchmodSync(this.#fd, mode);
+    try {
+      fs.fchmodSync(this.#fd, mode);
+    } catch (error) {
+      // On SMB and FAT the mount decides the mode.
+      const errno = errnoName(error) ?? "";
+      if (!["EPERM", "EACCES", "ENOTSUP", "EOPNOTSUPP", "ENOSYS"].includes(errno)) throw error;
+      this.warnings.push({
+        code: "MODE_NOT_SET",
+        message: `cannot set the mode of ${this.name} to ${mode.toString(8)} (${errno})`,
+      });
+    }
   }
 
   #rename(): void {

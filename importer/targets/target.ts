@@ -6,6 +6,7 @@
  * commit has returned nothing is in place: a file has a hidden name, a device no first MiB. All offsets and lengths are
  * bytes of the disk; ranges of zeros and writes are disjoint.
  */
+import type { Warning } from "../../formats/disk-format.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
 
 /** qemu-img's words. `falloc`: the space is reserved. `full`: zeros are written like data. */
@@ -55,6 +56,8 @@ export interface Target {
   flush(): void;
   /** Everything was checked: puts the disk in its place, durably, and closes it. @throws TargetError, UsageError */
   commit(): void;
+  /** What commit could not do, although the disk is complete. */
+  readonly warnings?: readonly Warning[];
   /** After a failure, with no thread writing any more: leaves nothing that boots, and closes. Never throws; after commit it does nothing. */
   abort(): void;
 }

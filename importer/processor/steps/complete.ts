@@ -38,7 +38,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
     notes: notesOf(input, virtualSize, finalSize),
     bytesWritten: totals.bytesWritten + output.zeros.writtenZeros,
     spilledBytes,
-    warnings,
+    warnings: [...warnings, ...(target.warnings ?? [])],
     totals,
     flushMs: flushMs + performance.now() - started,
     digest,
