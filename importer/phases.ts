@@ -44,6 +44,8 @@ export interface Progress {
   readonly done: number;
   /** Undefined if unknown. Shrinks as holes are found, since they take no time. */
   readonly total: number | undefined;
+  /** Present while the server is away and requests are being retried. */
+  readonly reconnecting?: true;
 }
 
 /** The table as text, the path that a run took marked with its outcomes. */

@@ -9,6 +9,7 @@ import type { Warning } from "../../formats/disk-format.ts";
 import { MAX_STALL_SECONDS } from "../../importer/api/check-options.ts";
 import type { CommonOptions } from "../../importer/api/types.ts";
 import { defaultHttpOptions } from "../../importer/http/http-options.ts";
+import { DEFAULT_OUTAGE_SECONDS } from "../../importer/http/outage.ts";
 import { URL_KINDS } from "../../importer/sources/registry.ts";
 import type { UrlKind } from "../../importer/sources/registry.ts";
 import type { CommandIo } from "../output/command-io.ts";
@@ -43,6 +44,10 @@ export function addConnectionOptions(command: Command): Command {
       "--stall-timeout <seconds>",
       `how long a connection may be silent until it is made anew; default: ${defaultHttpOptions.stallMs / 1000}`,
     ).argParser(seconds),
+    new Option(
+      "--outage-timeout <seconds>",
+      `keep retrying this long if the server goes away mid-transfer; default: ${DEFAULT_OUTAGE_SECONDS}`,
+    ).argParser((text) => (text === "0" ? 0 : seconds(text))),
   ];
   for (const option of options) command.addOption(option.helpGroup(GROUP));
   return command;

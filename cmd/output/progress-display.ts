@@ -66,13 +66,13 @@ function describe(
   rate: Rate,
 ): { phase: string; percent: string; done: string; rate: string; eta: string } {
   const { phase, done, total } = progress;
-  const speed = rate.sample(done);
+  const speed = progress.reconnecting ? 0 : rate.sample(done);
   const known = total !== undefined && total > 0;
   return {
     phase,
     percent: known ? `${((100 * done) / total).toFixed(1)} %` : "",
     done: known ? `${showBytes(done)} of ${showBytes(total)}` : showBytes(done),
-    rate: speed > 0 ? `${showBytes(speed)}/s` : "",
+    rate: speed > 0 ? `${showBytes(speed)}/s` : progress.reconnecting ? "server unavailable, retrying" : "",
     eta: known && speed > 0 ? `${showSeconds((total - done) / speed)} left` : "",
   };
 }

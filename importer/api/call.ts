@@ -7,6 +7,7 @@ import type { Warning } from "../../formats/disk-format.ts";
 import type { Environment } from "../contract/config.ts";
 import { UsageError } from "../errors.ts";
 import type { HttpOptions } from "../http/http-options.ts";
+import { isReconnecting } from "../http/outage.ts";
 import { openReadable } from "../sources/readable.ts";
 import { openSource, sourceTypeOf } from "../sources/registry.ts";
 import type { Source } from "../sources/source.ts";
@@ -67,6 +68,10 @@ export class Call {
     this.#env = options.env ?? process.env;
     this.#http = httpOptionsOf(options, this.#env);
     this.decoding = { decoders: decoderChoice(this.#env), memoryLimit: options.memoryLimit ?? memoryLimit() };
+  }
+
+  get isReconnecting(): boolean {
+    return isReconnecting(this.#http.outage);
   }
 
   cancel(): void {

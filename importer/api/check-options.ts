@@ -35,6 +35,7 @@ const COMMON_RULES: Rules<CommonOptions> = {
   headers: ["an object of strings or an array of [name, value] pairs", areHeaders],
   netrcFile: TEXT,
   limitRate: ["at least 1 byte per second", (value) => isBetween(value, 1, Number.MAX_SAFE_INTEGER)],
+  outageTimeout: [`a number of seconds up to ${MAX_STALL_SECONDS}`, (value) => isBetween(value, 0, MAX_STALL_SECONDS)],
   stallTimeout: [
     `a positive number of seconds up to ${MAX_STALL_SECONDS}`,
     (value) => isBetween(value, Number.MIN_VALUE, MAX_STALL_SECONDS),

@@ -8,6 +8,7 @@ import { UsageError } from "../errors.ts";
 import type { Credentials } from "../http/authorization.ts";
 import { defaultHttpOptions } from "../http/http-options.ts";
 import type { HttpOptions } from "../http/http-options.ts";
+import { outagePolicy } from "../http/outage.ts";
 import { proxySettings } from "../http/proxies.ts";
 import { newRateLimit } from "../http/rate-limit.ts";
 import type { TrustSettings } from "../http/tls-trust.ts";
@@ -23,6 +24,7 @@ export function httpOptionsOf(options: CommonOptions, env: Environment): HttpOpt
     proxies: proxySettings(env),
     headers: Symbol.iterator in headers ? headers : Object.entries(headers),
     stallMs: stallTimeout === undefined ? defaultHttpOptions.stallMs : stallTimeout * 1000,
+    outage: outagePolicy(options.outageTimeout),
     rateLimit: limitRate === undefined ? undefined : newRateLimit(limitRate),
   };
 }

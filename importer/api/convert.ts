@@ -93,7 +93,8 @@ async function runWithProgress(
   let failure: Error | undefined;
   const tick = (): void => {
     try {
-      if (!call.signal.aborted) onProgress(attempts.progress);
+      if (!call.signal.aborted)
+        onProgress({ ...attempts.progress, ...(call.isReconnecting && { reconnecting: true }) });
     } catch (error) {
       // Thrown from a timer, it would end the process.
       failure = asError(error);

@@ -40,6 +40,8 @@ export type CommonOptions = Optional<{
   memoryLimit: number;
   /** Seconds without data before reconnecting. Default: 60. */
   stallTimeout: number;
+  /** Seconds to keep retrying a server that goes away during the transfer. Default: 300. */
+  outageTimeout: number;
 }>;
 
 export type ImageOptions = CommonOptions &

@@ -75,6 +75,7 @@ export interface WorkerConfig {
   readonly nbdkitSocket: string | undefined;
   /** How long no byte may come. */
   readonly stallMs: number;
+  readonly outageSeconds: number;
   /** Our own controller listens: terminal errors are told apart from those worth a restart. */
   readonly ownController: boolean;
 }
@@ -153,7 +154,8 @@ export function readConfig(env: Environment, secretHeaders: readonly string[] = 
       final: given("IMPORTER_FINAL_CHECKPOINT"),
     }),
     nbdkitSocket: given("DECANT_NBDKIT_SOCKET"),
-    stallMs: readStallSeconds(text("DECANT_STALL_SECONDS")) * 1000,
+    stallMs: (readSeconds(text("DECANT_STALL_SECONDS")) || Number(settings.DECANT_STALL_SECONDS.default)) * 1000,
+    outageSeconds: readSeconds(text("DECANT_OUTAGE_SECONDS")) ?? Number(settings.DECANT_OUTAGE_SECONDS.default),
     ownController: hasOwnController(env),
   };
   return Object.freeze(config);
@@ -247,10 +249,9 @@ function readPreallocation(text: string | undefined): boolean {
   );
 }
 
-/** A thousandth of a second to a day; anything else is the default. */
-function readStallSeconds(text: string): number {
-  const seconds = /^\d{1,5}(\.\d{1,3})?$/.test(text) ? Number(text) : 0;
-  return seconds >= 0.001 && seconds <= 86_400 ? seconds : Number(settings.DECANT_STALL_SECONDS.default);
+/** Up to a day. */
+function readSeconds(text: string): number | undefined {
+  return /^\d{1,5}(\.\d{1,3})?$/.test(text) && Number(text) <= 86_400 ? Number(text) : undefined;
 }
 
 function readTruth(text: string): boolean | undefined {

@@ -13,6 +13,7 @@ import { proxyFor } from "./proxies.ts";
 import type { RangeSpec } from "./range-reader.ts";
 import { RangeSocket } from "./range-socket.ts";
 import type { SocketTarget } from "./range-socket.ts";
+import type { Hop } from "./redirects.ts";
 import type { AnswerHeaders, Representation } from "./representation.ts";
 import { isHeader, requestHeaders } from "./request-headers.ts";
 import { trustedConnection } from "./tls-trust.ts";
@@ -20,25 +21,28 @@ import { trustedConnection } from "./tls-trust.ts";
 /** After so many answers that did not fit, one after the other, the server is left to the other client. */
 const MAX_MISFITS = 3;
 
+/** One URL that the place has led to, and the sockets to it. */
+interface Link extends Hop, SocketTarget {
+  readonly isProxied: boolean;
+  readonly idle: RangeSocket[];
+  misfits: number;
+}
+
 export class DirectRanges {
   readonly #options: HttpOptions;
   readonly #place: Place;
   readonly #whole: Representation;
   readonly #authorizer: Authorizer;
-  readonly #target: SocketTarget;
-  readonly #idle: RangeSocket[] = [];
+  #link: Link | undefined;
+  #tls: SocketTarget["tls"];
   readonly #busy = new Set<RangeSocket>();
-  #misfits = 0;
   #isClosed = false;
 
-  private constructor(options: HttpOptions, spec: RangeSpec, authorizer: Authorizer) {
+  private constructor(options: HttpOptions, spec: RangeSpec, authorizer: Authorizer, place: Place) {
     this.#options = options;
-    this.#place = Place.fromSpec(spec.place);
+    this.#place = place;
     this.#whole = spec.representation;
     this.#authorizer = authorizer;
-    const url = this.#place.current;
-    const security = url.protocol === "https:" ? trustedConnection(options.trust).options : undefined;
-    this.#target = { url, stallMs: options.stallMs, tls: security };
   }
 
   /** False where something stands between. @throws UsageError for a proxy of an unknown kind */
@@ -51,8 +55,9 @@ export class DirectRanges {
     options: HttpOptions,
     spec: RangeSpec,
     authorizer: Authorizer = authorizerFor(options.auth),
+    place = Place.fromSpec(spec.place),
   ): DirectRanges | undefined {
-    return DirectRanges.reaches(options, spec) ? new DirectRanges(options, spec, authorizer) : undefined;
+    return DirectRanges.reaches(options, spec) ? new DirectRanges(options, spec, authorizer, place) : undefined;
   }
 
   /**
@@ -61,21 +66,22 @@ export class DirectRanges {
    * @returns how many bytes came, from none to all; never throws for what a server does
    */
   async read(into: Uint8Array, offset: number, onRefused: () => void): Promise<number> {
-    if (this.#misfits >= MAX_MISFITS || this.#isClosed) return 0;
+    const link = this.#currentLink();
+    if (link.isProxied || link.misfits >= MAX_MISFITS || this.#isClosed) return 0;
     const range = { start: offset, end: offset + into.length };
-    const request = await this.#request(range);
+    const request = await this.#request(link, range);
     if (request === undefined) return 0;
     let isRefused = false;
     const fits = (status: number, headers: AnswerHeaders): boolean => {
       isRefused = isRefusal(status);
       return this.#fits(status, headers, range);
     };
-    const kept = this.#takeKept();
-    let count = kept === undefined ? 0 : await this.#fill(kept, into, request, fits);
+    const kept = takeIdle(link);
+    let count = kept === undefined ? 0 : await this.#fill(link, kept, into, request, fits);
     // A server may have ended a connection that was idle.
-    if (count === 0 && !isRefused) count = await this.#fill(new RangeSocket(this.#target), into, request, fits);
+    if (count === 0 && !isRefused) count = await this.#fill(link, new RangeSocket(link), into, request, fits);
     if (isRefused) {
-      this.#misfits = 0; // no way of this server's to answer, but one that passes
+      link.misfits = 0; // no way of this server's to answer, but one that passes
       onRefused();
     }
     return count;
@@ -83,32 +89,47 @@ export class DirectRanges {
 
   close(): void {
     this.#isClosed = true;
-    for (const socket of [...this.#busy, ...this.#idle]) socket.close();
+    for (const socket of [...this.#busy, ...(this.#link?.idle ?? [])]) socket.close();
   }
 
-  #takeKept(): RangeSocket | undefined {
-    let socket = this.#idle.pop();
-    while (socket !== undefined && !socket.isOpen) socket = this.#idle.pop();
-    return socket;
+  /** Follows the place when the other client has renewed it. */
+  #currentLink(): Link {
+    const { current: url, isTrusted } = this.#place;
+    if (this.#link?.url.href === url.href) return this.#link;
+    for (const socket of this.#link?.idle ?? []) socket.close();
+    const { trust, stallMs, proxies } = this.#options;
+    const tls = url.protocol === "https:" ? (this.#tls ??= trustedConnection(trust).options) : undefined;
+    this.#link = {
+      url,
+      isTrusted,
+      stallMs,
+      tls,
+      isProxied: proxyFor(url, proxies) !== undefined,
+      idle: [],
+      misfits: 0,
+    };
+    return this.#link;
   }
 
-  async #fill(...[socket, ...exchange]: [RangeSocket, ...Parameters<RangeSocket["fill"]>]): Promise<number> {
+  async #fill(
+    link: Link,
+    ...[socket, ...exchange]: [RangeSocket, ...Parameters<RangeSocket["fill"]>]
+  ): Promise<number> {
     this.#busy.add(socket);
     const count = this.#isClosed ? 0 : await socket.fill(...exchange);
     this.#busy.delete(socket);
     // No answer at all may be one the next time: the network is allowed to fail.
-    if (socket.isMisfit) this.#misfits += 1;
-    else if (count > 0) this.#misfits = 0;
-    if (count === exchange[0].length && socket.isOpen) this.#idle.push(socket);
+    if (socket.isMisfit) link.misfits += 1;
+    else if (count > 0) link.misfits = 0;
+    if (count === exchange[0].length && socket.isOpen && link === this.#link) link.idle.push(socket);
     else socket.close();
     return count;
   }
 
   /** Undefined where a header cannot be sent: the other client says so. */
-  async #request(range: { readonly start: number; readonly end: number }): Promise<string | undefined> {
-    const url = this.#place.current;
+  async #request(hop: Hop, range: { readonly start: number; readonly end: number }): Promise<string | undefined> {
+    const { url } = hop;
     const asker = { options: this.#options, authorizer: this.#authorizer };
-    const hop = { url, isTrusted: this.#place.isTrusted };
     const asked = { method: "GET", headers: rangeHeaders(range, this.#whole) } as const;
     const headers = await requestHeaders(asker, this.#place, hop, asked);
     // Credentials may be a stranger's text.
@@ -128,4 +149,10 @@ export class DirectRanges {
       return false; // the other client asks again, and says it
     }
   }
+}
+
+function takeIdle({ idle }: Link): RangeSocket | undefined {
+  let socket = idle.pop();
+  while (socket !== undefined && !socket.isOpen) socket = idle.pop();
+  return socket;
 }

@@ -44,7 +44,8 @@ export const PROXY_STATUS = "PROXY_STATUS_";
 export function connectionFailure(error: unknown, place: Place, proxy?: URL): Failure {
   const code = codeOf(error) ?? "";
   if (code.startsWith(PROXY_STATUS)) return proxyFailure(Number(code.slice(PROXY_STATUS.length)), place);
-  const reason = reasonOf(error);
+  // Node.js recommends a flag of its own.
+  const reason = reasonOf(error).replace(/; if the root CA is installed locally.*/, "");
   if (TLS_CODES.test(code)) {
     const message = `the TLS connection to ${place.current.host} was refused: ${reason}`;
     return {
@@ -62,7 +63,7 @@ export function connectionFailure(error: unknown, place: Place, proxy?: URL): Fa
   return { error: failed, mayRetry: PASSING_CODES.has(code) };
 }
 
-const TLS_REMEDY = "Give the certificate of its authority, or switch verification off.";
+const TLS_REMEDY = "Pass its CA certificate with --cacert (in a cluster: certConfigMap), or turn verification off.";
 
 export function stallFailure(place: Place, limitMs: number): Failure {
   const message = `${place.name} gave no byte for ${limitMs / 1000} seconds`;
@@ -112,7 +113,8 @@ function codeFor(status: number): SourceErrorCode {
 }
 
 function isPassingStatus(status: number): boolean {
-  return status === 408 || status === 429 || status === 500 || status === 502 || status === 503 || status === 504;
+  // 520 to 524: Cloudflare cannot reach the origin.
+  return [408, 429, 500, 502, 503, 504, 520, 521, 522, 523, 524].includes(status);
 }
 
 function remedyFor(status: number, headers: AnswerHeaders, place: Place, asRegistry: boolean): string | undefined {

@@ -16,6 +16,7 @@ import type { Throttle } from "./body-reader.ts";
 import { connectionFailure, stallFailure, statusFailure } from "./failure.ts";
 import type { Failure } from "./failure.ts";
 import type { HttpOptions } from "./http-options.ts";
+import { markWaiting } from "./outage.ts";
 import { systemPace } from "./pace.ts";
 import type { Pace } from "./pace.ts";
 import type { Place } from "./place.ts";
@@ -34,6 +35,8 @@ export interface GetRequest {
   /** What is an answer and no failure: [200], or also 206, 412 and 416 for a range. A redirect among them is not followed. */
   readonly statuses: readonly number[];
   readonly signal?: AbortSignal;
+  /** Data has come before, so an outage is worth waiting out. */
+  readonly isContinuation?: boolean;
 }
 
 export interface SendRequest extends GetRequest {
@@ -51,8 +54,8 @@ export interface Answer {
   readonly body: BodyReader;
 }
 
-/** Answers that say that what a redirect led to is gone or closed by now. */
-const EXPIRED: readonly number[] = [401, 403, 404, 410];
+/** A transient failure is first retried in place: another mirror may have another ETag, which restarts the import. */
+const ATTEMPTS_AT_PINNED_URL = 3;
 
 export class HttpClient {
   readonly options: HttpOptions;
@@ -95,12 +98,19 @@ export class HttpClient {
   async send(place: Place, request: SendRequest): Promise<Answer> {
     const repeats = request.repeats ?? request.method !== "POST";
     const signal = AbortSignal.any([this.#closing.signal, ...(request.signal === undefined ? [] : [request.signal])]);
-    for (let attempt = 1; ; attempt++) {
-      const outcome = await this.#try(place, request, signal);
-      if (!("error" in outcome)) return outcome;
-      if (!outcome.mayRetry || !repeats || attempt === MAX_ATTEMPTS) throw outcome.error;
+    const outage = request.isContinuation === true ? this.options.outage : undefined;
+    const started = this.pace.ticks();
+    let outcome = await this.#try(place, request, signal, 1);
+    using _ = "error" in outcome && outage !== undefined ? markWaiting(outage) : undefined;
+    for (let attempt = 1; "error" in outcome; attempt++) {
+      // 429 is no outage: the caller answers it with fewer requests.
+      const limitMs = outcome.error.context["status"] === 429 ? 0 : (outage?.limitMs ?? 0);
+      const isExhausted = attempt >= MAX_ATTEMPTS && Number(this.pace.ticks() - started) / 1e6 >= limitMs;
+      if (!outcome.mayRetry || !repeats || isExhausted) throw outcome.error;
       await this.wait(attempt, outcome.retryAfterMs, signal);
+      outcome = await this.#try(place, request, signal, attempt + 1);
     }
+    return outcome;
   }
 
   /** The pause after a failed attempt, counted from 1 on. */
@@ -119,18 +129,20 @@ export class HttpClient {
     this.#agents.close();
   }
 
-  async #try(place: Place, request: SendRequest, signal: AbortSignal): Promise<Answer | Failure> {
-    const outcome = await this.#follow(place, request, signal);
-    if (!("error" in outcome) || !place.isPinned || !EXPIRED.includes(Number(outcome.error.context["status"]))) {
-      return outcome;
-    }
-    place.unpin();
-    return await this.#follow(place, request, signal);
+  /** A redirect's target may have expired, with any status, or gone away: then the named URL is followed again. */
+  async #try(place: Place, request: SendRequest, signal: AbortSignal, attempt: number): Promise<Answer | Failure> {
+    // Read before the request, since concurrent requests renew the same place.
+    const { current, isTrusted, isPinned } = place;
+    const outcome = await this.#follow(place, { url: current, isTrusted }, request, signal);
+    if (!("error" in outcome) || !isPinned || (outcome.mayRetry && attempt < ATTEMPTS_AT_PINNED_URL)) return outcome;
+    const renewed = await this.#follow(place, { url: place.first, isTrusted: true }, request, signal);
+    // The named URL may have been valid only once, while its target can still come back.
+    return "error" in renewed && outcome.mayRetry ? outcome : renewed;
   }
 
-  /** One request and the redirects that it is answered with. */
-  async #follow(place: Place, request: SendRequest, signal: AbortSignal): Promise<Answer | Failure> {
-    const hops: Hop[] = [{ url: place.current, isTrusted: place.isTrusted }];
+  /** One request and its redirects. Only a URL that answers well is pinned. */
+  async #follow(place: Place, start: Hop, request: SendRequest, signal: AbortSignal): Promise<Answer | Failure> {
+    const hops = [start];
     for (;;) {
       const hop = hops.at(-1);
       if (hop === undefined) throw new Error("no URL to ask");
@@ -138,8 +150,10 @@ export class HttpClient {
       if ("error" in outcome) return outcome;
       const isAnswer = !isRedirect(outcome.status) || request.statuses.includes(outcome.status);
       if (isAnswer || request.method === "POST" || place.isSecret) {
-        if (hops.length > 1) place.pin(hop.url, hop.isTrusted);
-        if (request.statuses.includes(outcome.status)) return outcome;
+        if (request.statuses.includes(outcome.status)) {
+          if (hops.length > 1 || start.url === place.first) place.pin(hop.url, hop.isTrusted);
+          return outcome;
+        }
         outcome.body.close();
         return statusFailure(outcome, place, this.pace.now(), this.options.asRegistry === true);
       }

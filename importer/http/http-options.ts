@@ -3,6 +3,7 @@
  */
 import type { AgentSettings } from "./agents.ts";
 import type { Credentials } from "./authorization.ts";
+import type { OutagePolicy } from "./outage.ts";
 import { noProxies } from "./proxies.ts";
 import type { RateLimit } from "./rate-limit.ts";
 
@@ -14,6 +15,8 @@ export interface HttpOptions extends AgentSettings {
   readonly headers: readonly (readonly [name: string, value: string])[];
   /** How long no byte may come while some are waited for. */
   readonly stallMs: number;
+  /** Undefined: a few attempts, as for a first request. */
+  readonly outage?: OutagePolicy | undefined;
   /** Whether a redirect may lead from https to http: a digest will be checked. */
   readonly allowsDowngrade: boolean;
   /** The server is asked as the registry that it is, so nobody has to be told to name it as one. */

@@ -21,3 +21,6 @@ export const localLookup: LookupFunction = (hostname, options, callback) => {
   if (options.all === true) callback(null, found);
   else callback(null, first?.address ?? "127.0.0.1", first?.family ?? 4);
 };
+
+/** Node.js gives up on all but a host's last address after 250 ms, which is less than the round trip to a distant server. */
+export const CONNECT_OPTIONS = { lookup: localLookup, autoSelectFamilyAttemptTimeout: 2000 };

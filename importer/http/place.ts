@@ -87,9 +87,4 @@ export class Place {
     this.#current = url;
     this.#isTrusted = isTrusted;
   }
-
-  /** What the redirects led to is gone (a signed URL expires): they are followed again. */
-  unpin(): void {
-    this.pin(this.first, true);
-  }
 }

@@ -39,10 +39,11 @@ export class RangeReader {
   readonly #whole: Representation;
   #retries = 0;
 
-  constructor(client: HttpClient, spec: RangeSpec) {
+  /** @param place shared with other readers, so that all use a renewed link */
+  constructor(client: HttpClient, spec: RangeSpec, place = Place.fromSpec(spec.place)) {
     this.size = spec.representation.size;
     this.#client = client;
-    this.#place = Place.fromSpec(spec.place);
+    this.#place = place;
     this.#whole = spec.representation;
   }
 
@@ -64,10 +65,10 @@ export class RangeReader {
   }
 
   /** Fills all of `into`, which has to lie within the file. After a cut only what is missing is asked for. */
-  async readInto(into: Uint8Array, offset: number, signal?: AbortSignal): Promise<void> {
+  async readInto(into: Uint8Array, offset: number, signal?: AbortSignal, isContinuation = false): Promise<void> {
     let filled = 0;
     for (let vain = 0; filled < into.length;) {
-      const { count, failure } = await this.#readPart(into.subarray(filled), offset + filled, signal);
+      const { count, failure } = await this.#readPart(into.subarray(filled), offset + filled, signal, isContinuation);
       filled += count;
       if (failure === undefined) continue;
       vain = count < WORTHWHILE_LENGTH ? vain + 1 : 1;
@@ -82,11 +83,13 @@ export class RangeReader {
     into: Uint8Array,
     offset: number,
     signal: AbortSignal | undefined,
+    isContinuation: boolean,
   ): Promise<{ readonly count: number; readonly failure: SourceError | undefined }> {
     const range = { start: offset, end: offset + into.length };
     const answer = await this.#client.get(this.#place, {
       headers: rangeHeaders(range, this.#whole),
       statuses: RANGE_STATUSES,
+      isContinuation,
       ...(signal === undefined ? {} : { signal }),
     });
     let filled = 0;

@@ -8,7 +8,7 @@
  */
 import net from "node:net";
 import tls from "node:tls";
-import { localLookup } from "./local-lookup.ts";
+import { CONNECT_OPTIONS } from "./local-lookup.ts";
 import { contentLength } from "./representation.ts";
 import type { AnswerHeaders } from "./representation.ts";
 
@@ -52,7 +52,7 @@ export class RangeSocket {
     // A URL has an IPv6 address in brackets.
     const host = url.hostname.replace(/^\[|\]$/g, "");
     const port = Number(url.port) || (url.protocol === "https:" ? 443 : 80);
-    const options = { host, port, lookup: localLookup, onread };
+    const options = { host, port, ...CONNECT_OPTIONS, onread };
     this.#socket =
       security === undefined
         ? net.connect(options)

@@ -2,7 +2,8 @@
  * Where a redirect leads, and whether it may. Pure.
  *
  * RFC 9110 15.4: Location may be relative. A hop to another origin loses the trust that the first one had, and no later hop
- * gets it back: who was led through a stranger's server does not know where the password goes.
+ * gets it back: who was led through a stranger's server does not know where the password goes. An upgrade from http
+ * to https on the same host keeps it.
  */
 import { SourceError } from "../errors.ts";
 import { withoutAuth } from "./basic-auth.ts";
@@ -35,7 +36,7 @@ export function nextHop(hops: readonly Hop[], location: string | null, rules: Re
   const first = hops[0];
   if (from === undefined || first === undefined) throw new Error("a redirect without a request");
   const name = redactUrl(first.url);
-  const named = location === null ? null : URL.parse(location, from.url.href);
+  const named = location === null ? null : URL.parse(percentEncoded(location), from.url.href);
   if (named === null || (named.protocol !== "http:" && named.protocol !== "https:")) {
     throw new SourceError("SOURCE_UNAVAILABLE", `${name} redirects to something that is no http or https URL`);
   }
@@ -51,5 +52,11 @@ export function nextHop(hops: readonly Hop[], location: string | null, rules: Re
       remedy: "Give the checksum of the image, which makes that safe, or the URL of an encrypted place.",
     });
   }
-  return { url, isTrusted: from.isTrusted && url.origin === from.url.origin };
+  const isUpgrade = from.url.protocol === "http:" && url.protocol === "https:" && url.hostname === from.url.hostname;
+  return { url, isTrusted: from.isTrusted && (url.origin === from.url.origin || isUpgrade) };
+}
+
+/** A header arrives as one character per byte; the URL parser would encode each of them as UTF-8 again. */
+function percentEncoded(header: string): string {
+  return header.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`);
 }

@@ -8,6 +8,7 @@ import type { DirectRanges } from "./direct-ranges.ts";
 import type { HttpClient } from "./http-client.ts";
 import { isRefusal, ConcurrencyLimit } from "./concurrency-limit.ts";
 import type { HttpOptions } from "./http-options.ts";
+import { Place } from "./place.ts";
 import type { RangeReader, RangeSpec } from "./range-reader.ts";
 import type { RandomAccess, ReadSpec } from "../io/random-access.ts";
 
@@ -26,12 +27,19 @@ export class RemoteFile implements RandomAccess {
   #reader: Promise<RangeReader> | undefined;
   readonly #limit = new ConcurrencyLimit();
   #direct: Promise<DirectRanges | undefined> | undefined;
+  readonly #place: Place;
+  #isProbe: boolean;
   #cuts = 0;
   #client: HttpClient | undefined;
   #opened: RangeReader | undefined;
 
-  /** @param authorizer replaces `ranges.http.auth` */
-  constructor(spec: ReadSpec, ranges: HttpRanges, authorizer?: Authorizer) {
+  /**
+   * @param authorizer replaces `ranges.http.auth`
+   * @param isProbe the first read finds out whether ranges work at all, and does not wait out an outage
+   */
+  constructor(spec: ReadSpec, ranges: HttpRanges, authorizer?: Authorizer, isProbe = false) {
+    this.#isProbe = isProbe;
+    this.#place = Place.fromSpec(ranges.spec.place);
     this.#authorizer = authorizer;
     this.spec = spec;
     this.size = spec.size;
@@ -45,6 +53,7 @@ export class RemoteFile implements RandomAccess {
     const done = await this.#readDirectly(await this.#direct, into.subarray(0, wanted), offset);
     if (done > 0 && done < wanted) this.#cuts += 1;
     if (done < wanted) await this.#readRest(into.subarray(done, wanted), offset + done);
+    this.#isProbe = false;
     return wanted;
   }
 
@@ -77,7 +86,7 @@ export class RemoteFile implements RandomAccess {
     this.#reader ??= this.#open();
     const reader = await this.#reader;
     try {
-      await reader.readInto(into, offset, this.#closing.signal);
+      await reader.readInto(into, offset, this.#closing.signal, !this.#isProbe);
       return true;
     } catch (error) {
       if (!isRefused(error)) throw error;
@@ -93,14 +102,14 @@ export class RemoteFile implements RandomAccess {
 
   async #openDirect(): Promise<DirectRanges | undefined> {
     const { DirectRanges } = await import("./direct-ranges.ts");
-    return DirectRanges.open(this.#ranges.http, this.#ranges.spec, this.#authorizer);
+    return DirectRanges.open(this.#ranges.http, this.#ranges.spec, this.#authorizer, this.#place);
   }
 
   async #open(): Promise<RangeReader> {
     const { HttpClient } = await import("./http-client.ts");
     const { RangeReader } = await import("./range-reader.ts");
     this.#client = new HttpClient(this.#ranges.http, undefined, this.#authorizer);
-    this.#opened = new RangeReader(this.#client, this.#ranges.spec);
+    this.#opened = new RangeReader(this.#client, this.#ranges.spec, this.#place);
     return this.#opened;
   }
 }

@@ -173,6 +173,7 @@ export class ResumingStream implements ByteStream {
     const answer = await this.#client.get(this.#place, {
       headers: rangeHeaders(range, this.#whole),
       statuses: RANGE_STATUSES,
+      isContinuation: true,
       signal: this.#closing.signal,
     });
     this.#body = answer.body;

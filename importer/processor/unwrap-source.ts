@@ -4,10 +4,11 @@
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
+import { mayExpire } from "../http/signed-url.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
 import { inOrder, MIN_LENGTH_FOR_RANGES, proveRanges, readAhead } from "../sources/range-probe.ts";
 import type { RandomAccess } from "../io/random-access.ts";
-import type { Source } from "../sources/source.ts";
+import type { RemoteRanges, Source } from "../sources/source.ts";
 import { followReferences } from "../unwrap/follow.ts";
 import type { FollowOptions } from "../unwrap/image-directory.ts";
 import { unwrapFile, unwrapStream, wrapperOf } from "../unwrap/unwrap.ts";
@@ -46,6 +47,7 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
   }
   if (asOneStream || source.ranges === undefined || (source.size ?? 0) < MIN_LENGTH_FOR_RANGES)
     return await streamed(source.stream());
+  if (outlivesUrl(source.ranges)) return await streamed(source.stream());
   if (options.inOrder) return await streamed(await inOrder(source, source.stream(), opened));
   const { head, stream } = await PeekedStream.peek(source.stream(), HEAD_LENGTH);
   const wrapped = wrapperOf(head, options) !== undefined;
@@ -53,4 +55,9 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
   if (proved === undefined) return await streamed(stream);
   await stream.close();
   return await (wrapped ? streamed(readAhead(source, proved.file)) : unwrapFile(proved.file, options));
+}
+
+/** Nothing can renew a URL that the user signed, so the first request has to bring everything. */
+function outlivesUrl({ http, spec }: RemoteRanges): boolean {
+  return http.firstLength === undefined && mayExpire(new URL(spec.place.first), spec.representation.size, Date.now());
 }

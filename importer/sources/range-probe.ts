@@ -39,7 +39,7 @@ export async function proveRanges(
 ): Promise<ProvedFile | undefined> {
   if (remote === undefined || (trial.ahead && !(await mayReadAhead(remote)))) return undefined;
   const { size } = remote.spec.representation;
-  const file = new CachedAccess(openRandomAccess({ remote, name, size }), trial.head);
+  const file = new CachedAccess(openRandomAccess({ remote, name, size }, { isProbe: true }), trial.head);
   trial.opened(file);
   const tail = new Uint8Array(Math.min(TAIL_LENGTH, size));
   try {

@@ -8,12 +8,12 @@ import type { RandomAccess, ReadSpec } from "../io/random-access.ts";
 import { serviceAuthorizer } from "./service-credentials.ts";
 import type { RemoteRanges } from "./source.ts";
 
-export function openRandomAccess(spec: ReadSpec): RandomAccess {
+export function openRandomAccess(spec: ReadSpec, { isProbe = false } = {}): RandomAccess {
   if (spec.parts !== undefined) return new JoinedFiles(spec, spec.parts);
   if (spec.remote === undefined) return openLocalAccess(spec);
   const remote = spec.remote as RemoteRanges;
   const authorizer = remote.credentials && serviceAuthorizer(remote.credentials, remote.http);
-  if (spec.segments === undefined) return new RemoteFile(spec, remote, authorizer);
+  if (spec.segments === undefined) return new RemoteFile(spec, remote, authorizer, isProbe);
   const whole = new RemoteFile({ remote, name: spec.name, size: remote.spec.representation.size }, remote, authorizer);
   return new FileSegments(spec, whole, spec.segments);
 }

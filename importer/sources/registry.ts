@@ -101,6 +101,12 @@ export function sourceTypeOf(name: string, urlKind: UrlKind = "http"): SourceTyp
 }
 
 /** @throws UsageError, SourceError, FormatError, Interrupted */
-export async function openSource(name: string, options: SourceOptions, type?: SourceTypeName): Promise<Source> {
-  return await sourceTypes[type ?? sourceTypeOf(name)].open(name, options);
+export async function openSource(name: string, options: SourceOptions, type = sourceTypeOf(name)): Promise<Source> {
+  const { http, env } = options;
+  const variables = ["NODE_EXTRA_CA_CERTS", "SSL_CERT_FILE", ...(type === "s3" ? ["AWS_CA_BUNDLE"] : [])];
+  const files = new Set([...(http.trust.files ?? []), ...variables.flatMap((variable) => env[variable] || [])]);
+  return await sourceTypes[type].open(name, {
+    ...options,
+    http: { ...http, trust: { ...http.trust, files: [...files] } },
+  });
 }

@@ -8,6 +8,7 @@ import { UsageError } from "../errors.ts";
 import type { Credentials } from "../http/authorization.ts";
 import { defaultHttpOptions } from "../http/http-options.ts";
 import type { HttpOptions } from "../http/http-options.ts";
+import { outagePolicy } from "../http/outage.ts";
 
 /** Servers and proxies are configured by it, so it is CDI's. */
 const WORKER_USER_AGENT = "cdi-golang-importer";
@@ -22,6 +23,7 @@ export function connectionOf(config: WorkerConfig): HttpOptions {
     auth: basicAuth(config),
     headers: config.extraHeaders.map(({ name, value }) => [name, value] as const),
     stallMs: config.stallMs,
+    outage: outagePolicy(config.outageSeconds),
     // The digest vouches for the bytes, whoever serves them.
     allowsDowngrade: config.checksum !== undefined,
   };

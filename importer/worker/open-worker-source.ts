@@ -5,6 +5,7 @@ import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import { requireChecksum, requireEndpoint } from "../contract/config.ts";
 import type { Environment, SourceKind, WorkerConfig } from "../contract/config.ts";
 import type { HttpOptions } from "../http/http-options.ts";
+import { isReconnecting } from "../http/outage.ts";
 import { plainText } from "../http/redact.ts";
 import { labelsFromEnvironment } from "../contract/labels.ts";
 import type { ImageLabels } from "../contract/labels.ts";
@@ -42,6 +43,8 @@ export interface OpenWorkerSourceOptions {
 /** The disk is done, and the container beside this one answers at once or never. */
 const LABELS_STALL_MS = 5000;
 
+const OUTAGE_LOG_INTERVAL_MS = 5000;
+
 /** Tests of CDI look for it in their proxy's log. */
 const REGISTRY_TUNNEL_USER_AGENT = "Go-http-client/1.1";
 
@@ -55,6 +58,7 @@ export async function openWorkerSource(kind: ImageSourceKind, options: OpenWorke
   const endpoint = kind === "http" && servedName !== undefined ? endpointOfDisk(named, servedName) : named;
   // The kind is explicit, so an endpoint can never select a local file.
   const source = await openSource(endpoint, sourceOptions(http, options), kind);
+  logOutages(http, log);
   const { environment, contentType = "" } = source;
   if (environment !== undefined) return { source, labels: () => Promise.resolve(labelsFromEnvironment(environment)) };
   if (kind !== "http") return { source };
@@ -62,6 +66,14 @@ export async function openWorkerSource(kind: ImageSourceKind, options: OpenWorke
     log.warn(contractLines.contentType(plainText(contentType)));
   }
   return config.nodePull ? { source, labels: () => nodePullLabels(endpoint, http) } : { source };
+}
+
+/** Polls, because the requests are made in other threads. */
+function logOutages({ outage }: HttpOptions, log: Log): void {
+  const check = (): void => {
+    if (isReconnecting(outage)) log.warn("the server is unavailable; retrying");
+  };
+  setInterval(check, OUTAGE_LOG_INTERVAL_MS).unref();
 }
 
 function httpOptionsFor(kind: ImageSourceKind, config: WorkerConfig): HttpOptions {

@@ -169,7 +169,7 @@ describe("reported cases of HTTP", { skip: requireTools("nginx", "openssl", "qem
         const directives = tlsDirectives(folder, authority.issue(...names));
         await withNginx(served, { directives, listen: "ssl" }, async ({ port }) => {
           const url = `https://127.0.0.1:${port}/disk.raw`;
-          assertFails(await pour(url), 5, "SOURCE_TLS", /was refused: .*Give the certificate of its authority/s);
+          assertFails(await pour(url), 5, "SOURCE_TLS", /was refused: .*--cacert/s);
           const trusted = await pour(url, ["--cacert", ca]);
           if (refusal === undefined) assertSame(trusted);
           else assertFails(trusted, 5, "SOURCE_TLS", refusal);

@@ -62,6 +62,7 @@ describe("readConfig", () => {
       checkpoint: { current: nothing, previous: nothing, final: nothing },
       nbdkitSocket: undefined,
       stallMs: 60_000,
+      outageSeconds: 300,
       ownController: false,
     });
   });
@@ -104,6 +105,7 @@ describe("readConfig", () => {
         IMPORTER_FINAL_CHECKPOINT: "true",
         DECANT_NBDKIT_SOCKET: "/nbd/vddk.sock",
         DECANT_STALL_SECONDS: "12.5",
+        DECANT_OUTAGE_SECONDS: "0",
         DECANT_CONTROLLER: "1",
       },
       ["X-Secret: s"],
@@ -143,6 +145,7 @@ describe("readConfig", () => {
       checkpoint: { current: "now", previous: "before", final: "true" },
       nbdkitSocket: "/nbd/vddk.sock",
       stallMs: 12_500,
+      outageSeconds: 0,
       ownController: true,
     });
   });

@@ -74,10 +74,7 @@ describe("TLS", { skip }, () => {
     const unknown = get({ names: ["IP:127.0.0.1"] });
     await assert.rejects(
       unknown,
-      fails(
-        "SOURCE_TLS",
-        /^the TLS connection to 127\.0\.0\.1:\d+ was refused: unable to .* certificate.*Give the certificate/,
-      ),
+      fails("SOURCE_TLS", /^the TLS connection to 127\.0\.0\.1:\d+ was refused: unable to .* certificate.*--cacert/),
     );
   });
 

@@ -17,7 +17,7 @@ describe("Place", () => {
     const place = Place.parse("http://host/a");
     place.pin(new URL("http://blobs/b"), false);
     assert.deepEqual([place.current.href, place.isTrusted, place.isPinned], ["http://blobs/b", false, true]);
-    place.unpin();
+    place.pin(place.first, true);
     assert.deepEqual([place.current.href, place.isTrusted, place.isPinned], ["http://host/a", true, false]);
   });
 

@@ -24,10 +24,11 @@ describe("nextHop", () => {
     assert.equal(follow("http://a/b", "http://me:pw@c/").url.href, "http://c/");
   });
 
-  it("trusts the same origin only, and never again after another one", () => {
+  it("trusts the same origin and its upgrade to https, and never again after another one", () => {
     assert.equal(follow("http://a/1", "/2", "http://a:80/3").isTrusted, true);
     assert.equal(follow("http://a/1", "http://a:81/2").isTrusted, false);
-    assert.equal(follow("http://a/1", "https://a/2").isTrusted, false);
+    assert.equal(follow("http://a/1", "https://a/2").isTrusted, true);
+    assert.equal(follow("http://a/1", "https://b/2").isTrusted, false);
     assert.equal(follow("http://a/1", "http://b.a/2").isTrusted, false);
     assert.equal(follow("http://a/1", "http://b/2", "http://a/3").isTrusted, false);
   });

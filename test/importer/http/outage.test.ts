@@ -1,0 +1,49 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { isReconnecting, outagePolicy } from "../../../importer/http/outage.ts";
+import { openHttp } from "../../../importer/sources/http.ts";
+import { readAll, withClient } from "../../support/http-client.ts";
+import { withServer } from "../../support/misbehaving-server.ts";
+import type { Misdeed } from "../../support/misbehaving-server.ts";
+
+const bytes = Buffer.alloc(300_000, "outage");
+
+/** The server fails until the client's simulated clock has passed `seconds`. */
+function download(failure: Misdeed, seconds: number, first: Misdeed = { cutAfter: 100_000 }) {
+  const outage = outagePolicy();
+  return withClient({ outage }, (client) => {
+    const waited = () => Number(client.pace.ticks()) / 1e9;
+    let wasReported = false;
+    const misdeed = (number: number) => {
+      wasReported ||= isReconnecting(outage);
+      return number === 1 ? first : waited() < seconds ? failure : undefined;
+    };
+    return withServer({ bytes, etag: '"1"', misdeed }, async ({ origin }) => {
+      const result = await openHttp(origin, client)
+        .then((source) => readAll(source.stream()))
+        .catch((error) => error.code);
+      assert.equal(isReconnecting(outage), false);
+      return { result, waited: waited(), wasReported };
+    });
+  });
+}
+
+describe("an outage", () => {
+  for (const failure of [{ status: 502 }, { status: 503 }, { status: 522 }, { hangsUp: true }]) {
+    it(`of almost five minutes is waited out: ${JSON.stringify(failure)}`, async () => {
+      const { result, wasReported } = await download(failure, 290);
+      assert.ok(bytes.equals(result) && wasReported);
+    });
+  }
+
+  it("ends the transfer at the limit", async () => {
+    const { result, waited } = await download({ status: 502 }, Infinity);
+    assert.equal(result, "SOURCE_UNAVAILABLE");
+    assert.ok(waited >= 300 && waited < 311);
+  });
+
+  it("is not assumed before the first byte, or for a permanent error", async () => {
+    assert.ok((await download({ status: 502 }, Infinity, { status: 502 })).waited < 10);
+    assert.ok((await download({ status: 404 }, Infinity)).waited < 1);
+  });
+});
