@@ -18,7 +18,10 @@ const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   // They need a Go program or a browser.
   ["test/{importer/sources/s3/s3,importer/sources/gcs/gcs,bench/servers,cmd/bench/result-page}.test.ts", "integration"],
   // Exhaustive, and slow for that.
-  ["test/{oracle/convert,hostile/bombs,hostile/prefixes,regressions/target-cases}.test.ts", "integration"],
+  [
+    "test/{oracle/convert,hostile/{bombs,prefixes,wrappers,path-and-stream},regressions/target-cases}.test.ts",
+    "integration",
+  ],
 ];
 
 export function tierOf(file: string): Tier {
