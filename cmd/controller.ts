@@ -18,7 +18,7 @@ import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts"
 import type { CommandIo } from "./output/command-io.ts";
 import { report } from "./output/report-error.ts";
 
-const HELP = `Several replicas may run: one works, the others wait for its Lease.
+const HELP = `Replicas elect a leader through a Lease.
 
 Examples:
   decant controller
@@ -61,19 +61,23 @@ interface ControllerOptions {
 
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
   try {
-    const command = newCommand("controller", "Fills the claims of a cluster, as its DataVolumes say.", HELP, io)
-      .option("--namespace <name>", `of the Lease (default: the pod's own, else ${DEFAULT_NAMESPACE})`)
-      .option("--worker-image <name>", "image of the pods that import (default: the pod's own)")
-      .option("--image-pull-policy <policy>", `of those pods: ${PULL_POLICIES.join(", ")}`, PULL_POLICIES[0])
+    const command = newCommand("controller", "Runs the Kubernetes controller for DataVolumes.", HELP, io)
+      .option("--namespace <name>", `namespace of the Lease (default: the pod's own, else ${DEFAULT_NAMESPACE})`)
+      .option("--worker-image <name>", "image of worker pods (default: the pod's own)")
+      .option(
+        "--image-pull-policy <policy>",
+        `pull policy of worker pods: ${PULL_POLICIES.join(", ")}`,
+        PULL_POLICIES[0],
+      )
       .option("--max-imports <n>", "worker pods at a time; 0 sets no limit", "0")
       .option("--max-imports-per-node <n>", "the same for one node", "0")
       .option(
         "--metrics-port <port>",
-        "of /healthz, /readyz and /metrics; 0 takes a free one",
+        "port of /healthz, /readyz and /metrics; 0 takes a free one",
         `${DEFAULT_METRICS_PORT}`,
       )
       .option("--kubeconfig <file>", "outside a pod: how to reach the cluster")
-      .option("-v, --verbosity <n>", "details in the logs, its own and those of its workers: 0 to 9", "1");
+      .option("-v, --verbosity <n>", "log verbosity of the controller and its workers: 0 to 9", "1");
     if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
     return await control(command.opts<ControllerOptions>(), io);
   } catch (error) {

@@ -36,7 +36,7 @@ export interface ConvertJson extends Omit<ConvertResult, "phases" | "spilledByte
 
 const EXAMPLES = `Source: a path, - for standard input, http(s)://…, s3://BUCKET/KEY, gs://BUCKET/OBJECT, docker://HOST/NAME:TAG,
 oci-archive:FILE, or blank:SIZE for a disk without an image. Target: a new file, a block device, or null: to decode and throw away.
-Compressed images and archives are unwrapped as they pass; what they are is decided by their content.
+Compression and archives are detected by content and unpacked on the fly.
 
 Passwords and tokens come from files and the environment: netrc, AWS profiles and variables, GOOGLE_APPLICATION_CREDENTIALS,
 ~/.docker/config.json; proxies from http_proxy, https_proxy and no_proxy.
@@ -50,12 +50,12 @@ Examples:
 ${exitCodesHelp()}`;
 
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
-  const command = newCommand("convert", "Pours an image into a raw disk.", EXAMPLES, io)
+  const command = newCommand("convert", "Converts an image to a raw disk.", EXAMPLES, io)
     .argument("<source>", "image to read")
     .argument("<target>", "raw disk to write")
     .option("--size <size>", "grow the disk to this size: 10Gi, 10GiB or bytes; 10G is decimal")
     .addOption(
-      new Option("--preallocate <mode>", "reserve or write the space of zeros too")
+      new Option("--preallocate <mode>", "allocate the whole disk instead of leaving it sparse")
         .choices(["off", "falloc", "full"])
         .default("off"),
     )
@@ -71,13 +71,13 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .option("--verify", "read the target again and compare it with the source")
     .option("--digest", "print the SHA-256 of the disk")
     .addOption(threadsOption())
-    .option("--direct", "write past the page cache (O_DIRECT)")
+    .option("--direct", "bypass the page cache (O_DIRECT)")
     .option("--reflink", "share blocks with a local image instead of copying them, on XFS and Btrfs")
     .option("--assume-zero", "trust that a device already reads as zeros")
     .option("--strict", "treat warnings as errors")
     .option(
       "--scratch <folder>",
-      "where a stream may wait if its image is badly out of order; default: beside the target",
+      "directory for the spill file of a stream whose tables follow its data; default: beside the target",
     )
     .option("--json", "print one JSON object instead of the summary")
     .addOption(

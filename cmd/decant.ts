@@ -15,28 +15,31 @@ interface Subcommand {
 
 const subcommands: Readonly<Record<string, Subcommand>> = {
   convert: {
-    summary: "pour an image into a raw disk: a file, a block device, or null:",
+    summary: "convert an image to a raw disk: a file, a block device, or null:",
     load: () => import("./convert.ts"),
   },
-  inspect: { summary: "say what an image is, and what would be refused and why", load: () => import("./inspect.ts") },
+  inspect: {
+    summary: "show an image's format, size and features, or why it is refused",
+    load: () => import("./inspect.ts"),
+  },
   info: { summary: "the same as inspect, under qemu-img's name", load: () => import("./inspect.ts") },
-  map: { summary: "show where on the disk its data lies", load: () => import("./map.ts") },
+  map: { summary: "list the disk's allocated extents", load: () => import("./map.ts") },
   compare: { summary: "compare the contents of two images of any format", load: () => import("./compare.ts") },
-  bench: { summary: "race decant with what else pours images", load: () => import("./bench/bench.ts") },
+  bench: { summary: "benchmark decant against qemu-img and other tools", load: () => import("./bench/bench.ts") },
   import: {
-    summary: "be the importer of a pod: everything comes from the environment",
+    summary: "run as an importer pod, configured by environment variables",
     load: () => import("./import.ts"),
   },
   controller: {
-    summary: "fill the claims of a Kubernetes cluster, as its DataVolumes say",
+    summary: "run the Kubernetes controller for DataVolumes",
     load: () => import("./controller.ts"),
   },
-  doctor: { summary: "say which decoders and kernel abilities are in use", load: () => import("./doctor.ts") },
+  doctor: { summary: "show which decoders and kernel features are in use", load: () => import("./doctor.ts") },
 };
 
 function help(): string {
   const rows = Object.entries(subcommands).map(([name, { summary }]) => `  ${name.padEnd(10)} ${summary}`);
-  return `decant pours a virtual-machine image into a raw disk: in one pass, sparsely, without scratch space.
+  return `decant converts a virtual-machine image into a raw disk: in one pass, sparsely, without scratch space.
 
 Usage: decant <command> [options]
 

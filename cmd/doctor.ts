@@ -21,16 +21,16 @@ import { showBytes } from "./output/units.ts";
 const HELP = `With a folder or a block device: also what can be done there. A folder is tried with a file without a name; a
 device is only asked.
 
-Everything works without what is missing here, only slower.
+bzip2, lzma, lz4 and 7z need their system libraries. The other libraries only add speed.
 
 ${exitCodesHelp()}`;
 
 type Row = readonly [name: string, value: string];
 
 export function run(args: readonly string[], io: CommandIo): Promise<number> {
-  const command = newCommand("doctor", "Says which decoders and kernel abilities are in use.", HELP, io).argument(
+  const command = newCommand("doctor", "Shows which decoders and kernel features are in use.", HELP, io).argument(
     "[place]",
-    "folder or block device that disks will be poured to",
+    "target directory or block device to check",
   );
   if (parseCommand(command, args) === HELP_SHOWN) return Promise.resolve(EXIT_OK);
   const kernel = loadKernel();

@@ -26,7 +26,7 @@ An image that convert would refuse is described as far as possible, with the rea
 ${exitCodesHelp()}`;
 
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
-  const command = newCommand("inspect", "Says what an image is.", HELP, io)
+  const command = newCommand("inspect", "Shows an image's format, size and features.", HELP, io)
     .argument("<source>", "image to look at, or - for standard input")
     .addOption(formatOption())
     .addOption(memberOption())

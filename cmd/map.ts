@@ -30,7 +30,7 @@ Examples:
 ${exitCodesHelp()}`;
 
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
-  const command = newCommand("map", "Shows where on the disk its data lies.", HELP, io)
+  const command = newCommand("map", "Lists the disk's allocated extents.", HELP, io)
     .argument("<source>", "image to look at, or - for standard input")
     .option("--json", "print what `qemu-img map --output=json` prints")
     .option("--svg <file>", "draw the disk as a picture")

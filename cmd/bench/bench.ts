@@ -45,7 +45,7 @@ Examples:
   decant bench --threads 1,2,4 --peers none --to /dev/vg0/test https://images.corp/disk.qcow2
 
 ${exitCodesHelp()}
-1 stands also for outputs that differ.
+Exit code 1 also means that the outputs differ.
 `;
 
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
@@ -58,17 +58,15 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
 }
 
 async function runBenchmark(args: readonly string[], io: CommandIo): Promise<number> {
-  const command = newCommand("bench", "Races decant with what else pours images.", HELP, io)
+  const command = newCommand("bench", "Benchmarks decant against qemu-img and other tools.", HELP, io)
     .argument("<source...>", "images to read: as for convert, but not -")
-    .option("--runs <n>", "rounds that count", rounds(1), 5)
-    .option("--warmup <n>", "rounds before them that do not", rounds(0), 1)
-    .addOption(
-      new Option("--threads <list>", "decant's threads; several, as 1,2,4: it takes part with each").argParser(threads),
-    )
-    .option("--to <target>", "where all of them write to: a new file, a block device, or null:", "null:")
-    .addOption(new Option("--peers <list>", "auto, none, or some of them").default("auto").argParser(peers))
-    .option("--json <file>", "write all figures to it")
-    .option("--html <file>", "draw them on a page");
+    .option("--runs <n>", "measured runs", rounds(1), 5)
+    .option("--warmup <n>", "warm-up runs", rounds(0), 1)
+    .addOption(new Option("--threads <list>", "thread counts to measure decant with, e.g. 1,2,4").argParser(threads))
+    .option("--to <target>", "the target: a new file, a block device, or null:", "null:")
+    .addOption(new Option("--peers <list>", "auto, none, or a comma-separated list").default("auto").argParser(peers))
+    .option("--json <file>", "write all results as JSON")
+    .option("--html <file>", "write an HTML report with charts");
   if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
   const options = command.opts<BenchOptions>();
   const files = [options.json, options.html].filter((file) => file !== undefined);

@@ -20,7 +20,7 @@ export interface RaceOptions {
   readonly sink: Sink;
   /** Empty, and for this race only. */
   readonly scratch: string;
-  /** Rounds that count, and rounds before them that do not. */
+  /** Rounds that count, and warm-up runs. */
   readonly runs: number;
   readonly warmup: number;
   /** The program's launcher. */

@@ -24,25 +24,24 @@ export interface ConnectionFlags {
   readonly headerFile?: readonly (readonly [name: string, value: string])[];
 }
 
-const GROUP = "Options for sources in the network:";
+const GROUP = "Network options:";
 
 /** Adds the options in a group of their own, after those that the command has. */
 export function addConnectionOptions(command: Command): Command {
   const options = [
-    new Option("--source <kind>", "what an http(s) URL leads to; default: http").choices(URL_KINDS),
+    new Option("--source <kind>", "the service behind an http(s) URL; default: http").choices(URL_KINDS),
     new Option("--region <name>", "the region of an S3 bucket"),
-    new Option("--architecture <name>", "which of a container image's: amd64, arm64, …"),
-    new Option(
-      "--cacert <path>",
-      "file or folder of certificates to believe besides the system's; may be repeated",
-    ).argParser((place, places: readonly string[] | undefined) => [...(places ?? []), place]),
-    new Option("--insecure", "believe any certificate"),
-    new Option("--header-file <file>", "headers for the server, one `Name: value` a line").argParser(readHeaders),
+    new Option("--architecture <name>", "the platform of a container image: amd64, arm64, …"),
+    new Option("--cacert <path>", "file or directory of additional CA certificates; may be repeated").argParser(
+      (place, places: readonly string[] | undefined) => [...(places ?? []), place],
+    ),
+    new Option("--insecure", "skip TLS certificate verification"),
+    new Option("--header-file <file>", "extra HTTP headers, one `Name: value` per line").argParser(readHeaders),
     new Option("--netrc-file <file>", "user and password by host; default: $NETRC, else ~/.netrc"),
-    new Option("--limit-rate <bytes>", "take no more a second, e.g. 10M; all connections together").argParser(rate),
+    new Option("--limit-rate <bytes>", "limit the total download rate, in bytes per second, e.g. 10M").argParser(rate),
     new Option(
       "--stall-timeout <seconds>",
-      `how long a connection may be silent until it is made anew; default: ${defaultHttpOptions.stallMs / 1000}`,
+      `reconnect after this long without data; default: ${defaultHttpOptions.stallMs / 1000}`,
     ).argParser(seconds),
     new Option(
       "--outage-timeout <seconds>",

@@ -8,7 +8,7 @@ import { parseQuantity } from "../../importer/api/size.ts";
 import { exitMeanings } from "../../importer/contract/outcome.ts";
 
 export function formatOption(): Option {
-  return new Option("-f, --format <name>", "the disk's format; by default its content decides").choices(
+  return new Option("-f, --format <name>", "the source format; default: detected from the content").choices(
     diskFormats.map((format) => format.name),
   );
 }
