@@ -47,13 +47,7 @@ describe("docs/controller.md", () => {
       assert.ok(text.includes(`# TYPE ${name} `), name);
   });
 
-  it("links to files, and to headings of its own, that are there", () => {
-    const headings = [...page.matchAll(/^## (.+)$/gm)].map((found) => anchorOf(found[1] ?? ""));
-    const links = [...page.matchAll(/\]\(([^)]+)\)/g)].map((found) => found[1] ?? "");
-    const dead = links.filter((link) => {
-      return link.startsWith("#") ? !headings.includes(link.slice(1)) : !existsSync(path.join(ROOT, "docs", link));
-    });
-    assert.deepEqual(dead, []);
+  it("names only manifests that exist", () => {
     const files = [...page.matchAll(/deploy\/[\w./-]*/g)].map(([file]) => file.replace(/\.$/, ""));
     assert.deepEqual(
       files.filter((file) => !existsSync(path.join(ROOT, file))),
@@ -84,11 +78,4 @@ function firstCells(heading: string): string[] {
 
 function namesIn(cell: string): string[] {
   return [...cell.matchAll(/`([^`]+)`/g)].map((found) => found[1] ?? "");
-}
-
-function anchorOf(heading: string): string {
-  return heading
-    .toLowerCase()
-    .replaceAll(/[^\w -]/g, "")
-    .replaceAll(" ", "-");
 }

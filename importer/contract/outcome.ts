@@ -40,7 +40,7 @@ export const consequences: Readonly<Record<ErrorCode, Consequence>> = {
   INTERRUPTED: { exit: 130, retry: "transient" },
 };
 
-/** What the exit statuses mean, for the help text and the README. */
+/** What the exit statuses mean, for the help text and the docs. */
 export const exitMeanings: readonly (readonly [exit: number, meaning: string])[] = [
   [0, "done"],
   [1, "failed: the target refused, lost or does not allow a write"],

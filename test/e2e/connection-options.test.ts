@@ -36,7 +36,7 @@ describe("options for sources in the network", () => {
   it("are those of every command that opens an image, in a group of their own", async () => {
     for (const command of [convert, inspect, map, compare]) {
       const { stdout } = await runCommand(command, ["--help"]);
-      const group = stdout.split("\n\n").find((part) => part.startsWith("Options for sources in the network:"));
+      const group = stdout.split("\n\n").find((part) => part.startsWith("Network options:"));
       const named = [...(group ?? "").matchAll(/^ {2}--([a-z-]+)/gm)].map(([, name]) => name);
       assert.deepEqual(named, [
         "source",

@@ -1,8 +1,8 @@
 /**
- * The README says what the program does: its tables are compared with the registries, its two commands with the tree.
+ * The docs are compared with the program: tables with the registries, commands and links with the tree.
  */
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, globSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import * as bench from "../cmd/bench/bench.ts";
@@ -20,9 +20,11 @@ import { settings } from "../importer/contract/settings.ts";
 import { runCommand } from "./support/command-io.ts";
 
 const ROOT = path.join(import.meta.dirname, "..");
-const readme = readFileSync(path.join(ROOT, "README.md"), "utf8");
+const read = (file: string) => readFileSync(path.join(ROOT, file), "utf8");
+const readme = read("README.md");
+const manual = read("docs/command-line.md") + read("docs/sources.md");
 
-describe("README", () => {
+describe("the manual", () => {
   it("starts with two commands that need nothing else", () => {
     const firstScreen = readme.split("\n").slice(0, 24).join("\n");
     const commands = [...firstScreen.matchAll(/`(npm ci && [^`]+)`/g)].map((found) => found[1]);
@@ -43,13 +45,13 @@ describe("README", () => {
   });
 
   it("has the exit codes of the program", () => {
-    const rows = [...readme.matchAll(/^\| (\d+) +\| (.+?) +\|$/gm)].map((found) => [Number(found[1]), found[2]]);
+    const rows = [...manual.matchAll(/^\| (\d+) +\| (.+?) +\|$/gm)].map((found) => [Number(found[1]), found[2]]);
     assert.deepEqual(rows, exitMeanings);
   });
 
-  const [, benchmarks = ""] = /^### Benchmarks\n(.*?)^## /ms.exec(readme) ?? [];
+  const [, benchmarks = ""] = /^## bench\n(.*?)^## /ms.exec(manual) ?? [];
   for (const { name, command, text } of [
-    { name: "convert", command: convert, text: readme.replace(benchmarks, "") },
+    { name: "convert", command: convert, text: manual.replace(benchmarks, "") },
     { name: "bench", command: bench, text: benchmarks },
   ]) {
     it(`has every option of ${name}, and none that it does not have`, async () => {
@@ -74,24 +76,34 @@ describe("README", () => {
     const schemes = known.replace("http(s)://", "http:// https://").match(/[a-z0-9]+:\/\//g) ?? [];
     assert.ok(schemes.length >= 5, known);
     const kinds = URL_KINDS.filter((kind) => kind !== "http").map((kind) => `--source ${kind}`);
-    const rows = readme.split("\n").filter((line) => line.startsWith("| "));
+    const rows = manual.split("\n").filter((line) => line.startsWith("| "));
     const missing = [...schemes, "oci-archive:", ...kinds].filter((name) => !rows.some((row) => row.includes(name)));
     assert.deepEqual(missing, []);
   });
 
-  it("links to files that are there", () => {
-    const links = [...readme.matchAll(/\]\(([^)#:]+)\)/g)].map((found) => found[1] ?? "");
-    assert.ok(links.length > 0);
-    assert.deepEqual(
-      links.filter((link) => !existsSync(path.join(ROOT, link))),
-      [],
-    );
+  it("links only to files and headings that exist", () => {
+    for (const page of globSync(["*.md", "docs/*.md"], { cwd: ROOT })) {
+      for (const [link, file, anchor] of read(page).matchAll(/\]\(([^)#:]*)(?:#([^)]+))?\)/g)) {
+        const target = file ? path.join(path.dirname(page), file) : page;
+        assert.ok(existsSync(path.join(ROOT, target)), `${page}: ${link}`);
+        if (anchor !== undefined) assert.ok(anchorsOf(read(target)).includes(anchor), `${page}: ${link}`);
+      }
+    }
   });
 });
 
-describe("ARCHITECTURE.md", () => {
+function anchorsOf(page: string) {
+  return [...page.matchAll(/^#+ (.+)$/gm)].map(([, heading = ""]) =>
+    heading
+      .toLowerCase()
+      .replaceAll(/[^\w -]/g, "")
+      .replaceAll(" ", "-"),
+  );
+}
+
+describe("CONTRIBUTING.md", () => {
   it("says of every package what it is for", () => {
-    const page = readFileSync(path.join(ROOT, "ARCHITECTURE.md"), "utf8");
+    const page = readFileSync(path.join(ROOT, "CONTRIBUTING.md"), "utf8");
     const listed = readFileSync(path.join(ROOT, "package.json"), "utf8");
     const { dependencies, optionalDependencies } = JSON.parse(listed) as Record<string, Record<string, string>>;
     const names = Object.keys({ ...dependencies, ...optionalDependencies });
