@@ -6,6 +6,7 @@ import { readConfig } from "../../../importer/contract/config.ts";
 import type { Environment } from "../../../importer/contract/config.ts";
 import { UsageError } from "../../../importer/errors.ts";
 import type { HttpOptions } from "../../../importer/http/http-options.ts";
+import { outagePolicy } from "../../../importer/http/outage.ts";
 import { connectionOf } from "../../../importer/worker/connection.ts";
 import { withTemporaryFolder } from "../../support/temporary-folder.ts";
 
@@ -24,6 +25,7 @@ describe("connectionOf", () => {
       auth: undefined,
       headers: [],
       stallMs: 60_000,
+      outage: outagePolicy(300),
       allowsDowngrade: false,
     });
   });
@@ -50,6 +52,7 @@ describe("connectionOf", () => {
         ["B", "2"],
       ],
       stallMs: 5000,
+      outage: outagePolicy(300),
       allowsDowngrade: true,
     });
   });
