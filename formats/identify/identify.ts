@@ -8,6 +8,7 @@ import { decodeText, toUtf8 } from "../text.ts";
 import { diskLayout, isCertainlyDisk } from "./disk-layout.ts";
 import { isHtmlPage } from "./html-page.ts";
 import {
+  BROTLI_STREAM,
   HEAD_SIGNATURES,
   PLAIN_TEXT,
   TAIL_SIGNATURES,
@@ -23,6 +24,9 @@ const SECTOR = 512;
 
 /** Patterns see no more than this, which bounds their work. */
 const MATCH_LENGTH = 4096;
+
+/** Output of a trial decompression. */
+const MAX_TRIAL_OUTPUT = 1024 * 1024;
 
 /** Fewer bytes are printable by chance too often. */
 const MIN_TEXT_LENGTH = 5;
@@ -54,7 +58,8 @@ export function identifyFile(head: Uint8Array, tail: Uint8Array, size: number): 
   if (found !== undefined || size % SECTOR === 0 || diskLayout(head) !== undefined) return found;
   if (isText(head)) return PLAIN_TEXT;
   const [wrapper] = WRAPPER_MAGICS.find(([, magic]) => nearlyMatches(head, magic)) ?? [];
-  if (wrapper === undefined) return match(UNALIGNED_TAIL_SIGNATURES, latin1(tail));
+  if (wrapper === undefined)
+    return isBrotliStream(head) ? BROTLI_STREAM : match(UNALIGNED_TAIL_SIGNATURES, latin1(tail));
   return { name: `a damaged or truncated ${wrapper} file`, remedy: "Download it again.", mayHoldDisk: true };
 }
 
@@ -104,5 +109,15 @@ function isZlibStream(head: Uint8Array): boolean {
     );
   } catch {
     return false;
+  }
+}
+
+/** Brotli has no magic at all, but other data almost never expands without an error. */
+function isBrotliStream(head: Uint8Array): boolean {
+  const options = { finishFlush: zlib.constants.BROTLI_OPERATION_FLUSH, maxOutputLength: MAX_TRIAL_OUTPUT };
+  try {
+    return zlib.brotliDecompressSync(head, options).length > Math.max(head.length, HEAD_LENGTH);
+  } catch (error) {
+    return error instanceof RangeError;
   }
 }

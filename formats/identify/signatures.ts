@@ -165,6 +165,7 @@ export const WEB_PAGE: FileType = other(
   /^/,
   "Use the URL of the image itself; the page may ask for a login, or link to the download.",
 );
+export const BROTLI_STREAM: FileType = container("Brotli-compressed data", /^/, "brotli -d FILE");
 export const ZLIB_STREAM: FileType = container(
   "zlib-compressed data or an Apple DMG image",
   /^/,

@@ -87,6 +87,7 @@ export const KINDS: readonly Case[] = [
   ],
   ["QED", "image qed out", /QED.*qemu-img convert -f qed/],
   ["lzop", "lzop < disk.img > out", /lzop -d/],
+  ["Brotli", zlib.brotliCompressSync(DISK, { params: { [zlib.constants.BROTLI_PARAM_QUALITY]: 2 } }), /brotli -d/],
   ["DMG", Buffer.concat([zlib.deflateSync(DISK), KOLY]), /DMG/],
   ["VMA in zstd", zlib.zstdCompressSync(Buffer.concat([latin1("VMA\0\0\0\0\x01"), DISK])), /VMA/],
   [
