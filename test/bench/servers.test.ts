@@ -12,7 +12,7 @@ import { isListening } from "../support/server-process.ts";
 import { withTemporaryFolder } from "../support/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
 
-const CONTENT = Buffer.from("the bytes of an image ".repeat(1000));
+const CONTENT = Buffer.from("\0the bytes of an image ".repeat(1000));
 
 const toxiproxy = await goProgram("toxiproxy-server");
 
