@@ -141,6 +141,8 @@ describe("--json", { skip: requireTools("qemu-img") }, () => {
         wrappers: ["gzip"],
         format: "qcow2",
         virtualSize: 8 * MIB,
+        size: 8 * MIB,
+        notes: [],
         bytesRead: statSync(path.join(folder, "image.gz")).size,
         spilled: false,
         resumes: 0,

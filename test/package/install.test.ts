@@ -93,7 +93,8 @@ describe("the installed package", { skip: requireTools("qemu-img", "git") }, () 
   });
 
   it("holds only launchers, built code, declarations and documents", () => {
-    const expected = /^package\/(bin\/(decant|node24)|dist\/.*\.(js|d\.ts)|(docs\/)?[\w-]+\.md|LICENSE|package\.json)$/;
+    const expected =
+      /^package\/(bin\/(decant|node24)|dist\/.*\.(js|d\.ts)|(docs\/)?[\w-]+\.(md|svg)|LICENSE|package\.json)$/;
     assert.deepEqual(
       packed.filter((file) => !expected.test(file)),
       [],

@@ -11,7 +11,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 export async function withProfileSettings(env: Environment): Promise<Environment> {
   const configFilepath = env["AWS_CONFIG_FILE"] || (env["HOME"] && path.join(env["HOME"], ".aws", "config"));
   if (env["AWS_ACCESS_KEY_ID"] || !configFilepath || !fs.existsSync(configFilepath)) return env;
-  const { loadSharedConfigFiles } = await import("@smithy/core/config");
+  const { loadSharedConfigFiles } = await import("@smithy/shared-ini-file-loader");
   const { configFile } = await loadSharedConfigFiles({ configFilepath, filepath: os.devNull, ignoreCache: true });
   const profile = configFile[env["AWS_PROFILE"] || "default"] ?? {};
   const services = configFile[`services.${profile["services"] ?? ""}`] ?? {};
