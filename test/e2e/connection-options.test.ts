@@ -48,6 +48,7 @@ describe("options for sources in the network", () => {
         "netrc-file",
         "limit-rate",
         "stall-timeout",
+        "outage-timeout",
       ]);
     }
   });

@@ -8,6 +8,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { removeTree } from "./temporary-folder.ts";
 
 export interface LoopDeviceOptions {
   /** Bytes. */
@@ -112,7 +113,7 @@ export async function withFolder<T>(body: (folder: string) => T | Promise<T>): P
   try {
     return await body(folder);
   } finally {
-    fs.rmSync(folder, { recursive: true, force: true });
+    removeTree(folder);
   }
 }
 

@@ -1,4 +1,5 @@
 /** A folder that lives as long as what is done in it, on the disk or in memory. */
+import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
@@ -9,7 +10,7 @@ export async function withTemporaryFolder<T>(use: (folder: string) => Promise<T>
   try {
     return await use(folder);
   } finally {
-    fs.rmSync(folder, { recursive: true, force: true });
+    removeTree(folder);
   }
 }
 
@@ -25,5 +26,15 @@ export function memoryFolder(roomBytes = 0): string {
     return bavail * bsize >= roomBytes ? folder : os.tmpdir();
   } catch {
     return os.tmpdir();
+  }
+}
+
+/** Also with read-only directories in it, which stop any user but root. */
+export function removeTree(folder: string): void {
+  try {
+    fs.rmSync(folder, { recursive: true, force: true });
+  } catch {
+    spawnSync("chmod", ["-R", "u+rwX", folder]);
+    fs.rmSync(folder, { recursive: true, force: true });
   }
 }

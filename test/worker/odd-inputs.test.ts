@@ -182,7 +182,7 @@ describe("an address", { concurrency: 2 }, () => {
 
 describe("an answer", { concurrency: 2 }, () => {
   it("may be of 511 bytes, or packed twice, or with a long header", async () => {
-    const short = imageDisk.subarray(0, 511);
+    const short = Buffer.alloc(511, "\0binary");
     await succeeds({ server: { bytes: short } }, Buffer.concat([short, Buffer.alloc(1)]));
     await succeeds({ server: { bytes: zlib.gzipSync(zlib.gzipSync(image)) } });
     await succeeds({ server: { misdeed: () => ({ headers: { "x-long": "x".repeat(12_000) } }) } });

@@ -25,14 +25,14 @@ describe("consequences", () => {
     assert.deepEqual([...rows].sort(), ["INTERNAL", "INTERRUPTED", "USAGE"]);
   });
 
-  it("uses only exit statuses that are explained, and the README explains them too", () => {
+  it("uses only exit statuses that are explained, and the manual explains them too", () => {
     const explained = new Map(exitMeanings);
-    const readme = readFileSync(path.join(ROOT, "README.md"), "utf8");
+    const manual = readFileSync(path.join(ROOT, "docs/command-line.md"), "utf8");
     for (const { exit } of Object.values(consequences)) assert.ok(explained.has(exit), `${exit}`);
     const used = new Set([0, ...Object.values(consequences).map(({ exit }) => exit)]);
     for (const [exit] of exitMeanings) {
       assert.ok(used.has(exit), `${exit} is explained and not used`);
-      assert.match(readme, new RegExp(`\\b${exit}\\b`));
+      assert.match(manual, new RegExp(`\\b${exit}\\b`));
     }
   });
 

@@ -93,7 +93,7 @@ function makeTree(folder: string): void {
   fs.writeFileSync(path.join(folder, "sub", "program"), "#!/bin/sh\n", { mode: 0o755 });
   fs.chmodSync(path.join(folder, "sub", "program"), 0o6755);
   fs.writeFileSync(path.join(folder, "unreadable"), "x");
-  fs.chmodSync(path.join(folder, "unreadable"), 0);
+  fs.chmodSync(path.join(folder, "unreadable"), process.getuid?.() === 0 ? 0 : 0o400);
   fs.writeFileSync(path.join(folder, "empty"), "");
   fs.writeFileSync(path.join(folder, "random"), Buffer.from(Array.from({ length: 70_001 }, (_, at) => (at * 7) % 251)));
   fs.linkSync(path.join(folder, "sub", "file"), path.join(folder, "hard"));
