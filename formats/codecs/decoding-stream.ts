@@ -7,6 +7,7 @@
 import { asRead } from "../byte-stream.ts";
 import type { ByteStream } from "../byte-stream.ts";
 import { InputWindow } from "./input-window.ts";
+import type { Crc32 } from "./input-window.ts";
 
 export interface Decoder {
   /**
@@ -19,8 +20,8 @@ export interface Decoder {
   readonly finished: boolean;
   /** It decodes in threads of its own: where its window is empty it is given more before it is asked for output. */
   readonly worksAhead?: boolean;
-  /** It calls `InputWindow.consumedCrc`. */
-  readonly needsInputCrc?: boolean;
+  /** Set by a decoder that calls `InputWindow.consumedCrc`. */
+  readonly inputCrc32?: Crc32;
   /** Frees what it holds, a second time too. Called when it has finished or failed, or when nobody reads on. */
   close(): void;
 }
@@ -35,7 +36,7 @@ export class DecodingStream implements ByteStream {
 
   /** @param decoder made without work; native state is allocated by its first `run` */
   constructor(input: ByteStream, decoder: Decoder) {
-    this.#window = new InputWindow(input, decoder.needsInputCrc);
+    this.#window = new InputWindow(input, decoder.inputCrc32);
     this.#decoder = decoder;
   }
 

@@ -14,8 +14,9 @@ import { DecodingStream } from "./decoding-stream.ts";
 import type { Decoder } from "./decoding-stream.ts";
 import { openInflater } from "./deflate.ts";
 import { checkGzipTrailer, GZIP_TRAILER_LENGTH, gzipHeaderLength, isGzipMagic } from "./gzip-header.ts";
-import type { InputWindow } from "./input-window.ts";
+import type { Crc32, InputWindow } from "./input-window.ts";
 import { isOpenWrtTrailer, MAX_OPENWRT_LENGTH } from "./openwrt-trailer.ts";
+import { openIsalCrc32 } from "./system/isal.ts";
 
 export const gzip: Codec = {
   name: "gzip",
@@ -27,7 +28,7 @@ export const gzip: Codec = {
 
 class GzipDecoder implements Decoder {
   finished = false;
-  readonly needsInputCrc = true;
+  readonly inputCrc32: Crc32;
   readonly #options: DecodeOptions;
   #inflater: Inflater | undefined;
   #state: "header" | "body" | "trailer" | "padding" = "header";
@@ -38,6 +39,7 @@ class GzipDecoder implements Decoder {
 
   constructor(options: DecodeOptions) {
     this.#options = options;
+    this.inputCrc32 = (options.decoders === "auto" ? openIsalCrc32() : undefined) ?? crc32;
   }
 
   run(window: InputWindow, into: Uint8Array): number | Promise<number> {

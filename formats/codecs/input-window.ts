@@ -4,8 +4,9 @@
  * A native decoder is given addresses in that buffer, which never moves. The last bytes that were consumed stay in front
  * of the window, because a decoder that reads ahead in words must be able to give back what it did not use.
  */
-import { crc32 } from "node:zlib";
 import type { ByteStream } from "../byte-stream.ts";
+
+export type Crc32 = (bytes: Uint8Array, crc: number) => number;
 
 /** How much the window holds at most, and so the longest header that can be asked for in one piece. */
 export const WINDOW_LENGTH = 256 * 1024;
@@ -21,12 +22,13 @@ export class InputWindow {
   #end = GIVE_BACK_LENGTH;
   #ended = false;
   readonly #input: ByteStream;
-  #crc: number | undefined;
+  readonly #crc32: Crc32;
+  #crc = 0;
   #crcEnd = GIVE_BACK_LENGTH;
 
-  /** @param tracksCrc keep a CRC-32 of the consumed input */
-  constructor(input: ByteStream, tracksCrc = false) {
-    this.#crc = tracksCrc ? 0 : undefined;
+  /** @param crc32 keeps a CRC-32 of the consumed input */
+  constructor(input: ByteStream, crc32: Crc32 = () => 0) {
+    this.#crc32 = crc32;
     this.#input = input;
   }
 
@@ -63,9 +65,9 @@ export class InputWindow {
     return count;
   }
 
-  /** CRC-32 of all input consumed so far; needs `tracksCrc`. */
+  /** CRC-32 of all input consumed so far; needs `crc32`. */
   consumedCrc(): number {
-    return crc32(this.buffer.subarray(this.#crcEnd, this.#start), this.#crc);
+    return this.#crc32(this.buffer.subarray(this.#crcEnd, this.#start), this.#crc);
   }
 
   /** Reads more input behind what is there; the answer is how many bytes, 0 at the end of the input. */
@@ -85,7 +87,7 @@ export class InputWindow {
     const kept = this.#start - GIVE_BACK_LENGTH;
     if (kept <= 0) return;
     // Only bytes that can no longer be given back.
-    if (this.#crc !== undefined) this.#crc = crc32(this.buffer.subarray(this.#crcEnd, kept), this.#crc);
+    this.#crc = this.#crc32(this.buffer.subarray(this.#crcEnd, kept), this.#crc);
     this.#crcEnd = Math.max(0, this.#crcEnd - kept);
     this.buffer.copyWithin(0, kept, this.#end);
     this.#start -= kept;

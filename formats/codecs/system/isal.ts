@@ -12,7 +12,7 @@
 import { viewOf } from "../../bytes.ts";
 import { FormatError } from "../../errors.ts";
 import type { Inflater } from "../backends.ts";
-import type { InputWindow } from "../input-window.ts";
+import type { Crc32, InputWindow } from "../input-window.ts";
 import { bindOr, openLibrary } from "./koffi.ts";
 import type { SystemLibrary } from "./koffi.ts";
 
@@ -48,6 +48,16 @@ export function openIsalInflater(): Inflater | undefined {
     inflate: library.handle.func("isal_inflate", "int", ["void *"]),
   }));
   return isal === undefined ? undefined : new IsalInflater(isal);
+}
+
+/** Several times as fast as node:zlib's. Undefined where the library or koffi is not installed. */
+export function openIsalCrc32(): Crc32 | undefined {
+  const library = openLibrary(ISAL_SONAMES);
+  if (library === undefined) return undefined;
+  const update = bindOr<(crc: number, bytes: Uint8Array, length: number) => number>(() =>
+    library.handle.func("crc32_gzip_refl", "uint32_t", ["uint32_t", "void *", "uint64_t"]),
+  );
+  return update && ((bytes, crc) => update(crc, bytes, bytes.length));
 }
 
 class IsalInflater implements Inflater {
