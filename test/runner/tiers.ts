@@ -12,16 +12,15 @@ const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   ["test/cluster/**", "cluster"],
   ["test/slow/**", "slow"],
   // A sample of whole processes, so that the fast tier covers the command line and the worker.
-  ["test/e2e/{urls,interrupted,killed,connection-options,io-counts,threads}.test.ts", "fast"],
+  ["test/e2e/{urls,interrupted,threads}.test.ts", "fast"],
   ["test/worker/{formats,archive,progress,signals}.test.ts", "fast"],
   ["test/{e2e,worker,image,package,companions}/**", "integration"],
   // They need a Go program or a browser.
   ["test/{importer/sources/s3/s3,importer/sources/gcs/gcs,bench/servers,cmd/bench/result-page}.test.ts", "integration"],
   // Exhaustive, and slow for that.
-  [
-    "test/{oracle/convert,hostile/{bombs,prefixes,wrappers,path-and-stream},regressions/target-cases}.test.ts",
-    "integration",
-  ],
+  ["test/oracle/{convert,streams,builders}.test.ts", "integration"],
+  ["test/hostile/{bombs,prefixes,wrappers,path-and-stream,one-byte}.test.ts", "integration"],
+  ["test/regressions/{target,s3}-cases.test.ts", "integration"],
 ];
 
 export function tierOf(file: string): Tier {
