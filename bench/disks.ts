@@ -100,9 +100,19 @@ function findFiles(root: string): FileFound[] {
     const entries = fs.readdirSync(folder, { withFileTypes: true }).sort((a, b) => (a.name < b.name ? -1 : 1));
     for (const entry of entries) {
       const file = path.join(folder, entry.name);
+      if (!isReadable(file)) continue;
       if (entry.isDirectory()) folders.push(file);
       else if (entry.isFile()) found.push({ path: file, size: fs.statSync(file).size });
     }
   }
   return found;
+}
+
+function isReadable(file: string): boolean {
+  try {
+    fs.accessSync(file, fs.constants.R_OK);
+    return true;
+  } catch {
+    return false;
+  }
 }

@@ -36,7 +36,8 @@ export function tarHeader(entry: TarEntry): Uint8Array {
   const block = Buffer.alloc(BLOCK);
   const size = entry.size ?? entry.content?.length ?? 0;
   block.write(entry.name, 0, 100, "utf8");
-  block.write("0000644\0" + "0000000\0" + "0000000\0", 100, "latin1");
+  const mode = entry.type === "5" || entry.name.endsWith("/") ? "0000755\0" : "0000644\0";
+  block.write(mode + "0000000\0" + "0000000\0", 100, "latin1");
   block.set(size < 8 ** 11 ? octal(size, 12) : base256(size, 12), 124);
   block.write("00000000000\0", 136, "latin1");
   block.write(entry.type ?? "0", 156, "latin1");
