@@ -10,6 +10,7 @@ import { processesIn, removeCgroup } from "./cgroups.ts";
 import { signal, stopPrograms } from "./processes.ts";
 import { removeState } from "./state.ts";
 import type { ClusterState } from "./state.ts";
+import { removeProxyRules } from "./kube-proxy.ts";
 
 /** Mounts and cgroups stay busy for a moment after the last process has ended. */
 const TRIES = 200;
@@ -19,13 +20,14 @@ const LOG_LINKS = "/var/log/containers";
 const DEVICE_PLUGINS = "/var/lib/kubelet/device-plugins";
 const SHARED_PLACES = ["/run/containerd/s", "/run/containerd", "/var/lib/cni", DEVICE_PLUGINS, "/var/lib/kubelet"];
 const CNI_RESULTS = "/var/lib/cni/results";
-const CLUSTER_PROGRAMS = /^(etcd|kube|containerd|runc|dnsmasq|csi-|local-path-)/;
+const CLUSTER_PROGRAMS = /^(etcd|kube|containerd|runc|dnsmasq|csi-|snapshot-controller|local-path-)/;
 const SHIM_SOCKETS = /^unix:\/\/(\/run\/containerd\/s\/[0-9a-f]+)$/;
 
 /** @throws Error if something stays busy; the record is kept then */
 export async function giveBack(state: ClusterState): Promise<void> {
   // Kubelets first: they start again what else is ended.
   await stopPrograms(state.processes.toReversed());
+  await removeProxyRules(state);
   const sockets = shimSockets(state.folder);
   await insist("processes do not end", () => killRest(state));
   await insist("mounts stay busy", () => unmountAll(state.folder));

@@ -2,8 +2,7 @@
  * What a cluster needs of the machine: addresses, room for cgroups, and settings of the kernel that kubelets change.
  *
  * All addresses are on one interface that leads nowhere, so nothing outside the machine reaches the cluster. One of them is
- * the first of the range of services: the API server listens on it itself, so pods find it where they expect it, without a
- * kube-proxy.
+ * the first of the range of services: the API server listens on it itself, so pods find it where they expect it.
  */
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -34,6 +33,7 @@ export async function requireCluster(): Promise<false | string> {
     "busybox",
     "dnsmasq",
     "ip",
+    "iptables",
     "openssl",
     "mke2fs",
     "losetup",

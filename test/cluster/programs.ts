@@ -13,11 +13,21 @@ import { findOnPath, TEST_CACHE } from "../support/tools.ts";
 
 const KUBERNETES_VERSION = "1.34.3";
 const CONDA_PACKAGES = ["kubernetes-server", "kubernetes-node", "kubernetes-client"];
-const KUBERNETES = ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl", "kubelet"] as const;
+const KUBERNETES = [
+  "kube-apiserver",
+  "kube-controller-manager",
+  "kube-scheduler",
+  "kube-proxy",
+  "kubectl",
+  "kubelet",
+] as const;
 
 /** The module directory and the package of each. */
 const GO_PROGRAMS = {
   "csi-provisioner": ["sidecars", "github.com/kubernetes-csi/external-provisioner/v6/cmd/csi-provisioner"],
+  "csi-resizer": ["sidecars", "github.com/kubernetes-csi/external-resizer/v2/cmd/csi-resizer"],
+  "csi-snapshotter": ["sidecars", "github.com/kubernetes-csi/external-snapshotter/v8/cmd/csi-snapshotter"],
+  "snapshot-controller": ["sidecars", "github.com/kubernetes-csi/external-snapshotter/v8/cmd/snapshot-controller"],
   "local-path-provisioner": ["sidecars", "github.com/rancher/local-path-provisioner"],
   "csi-driver": ["csi-driver", "."],
 } as const;
@@ -46,6 +56,14 @@ export async function clusterProgram(name: ClusterProgram): Promise<Program> {
   const cwd = path.join(import.meta.dirname, module);
   const announce = (): void => console.error(`building ${name}; the first time takes minutes`);
   return await buildOnce(name, hashOf(cwd), { script: BUILD, args: [goPackage], cwd, announce });
+}
+
+/** One YAML file, taken from the module that the sidecars are built with. */
+export async function snapshotCrds(): Promise<Program> {
+  const cwd = path.join(import.meta.dirname, "sidecars");
+  const script = `"$1" mod download "$4" && cat "$("$1" list -m -f '{{.Dir}}' "$4")"/config/crd/snapshot.*.yaml > "$3"`;
+  const args = ["github.com/kubernetes-csi/external-snapshotter/client/v8"];
+  return await buildOnce("snapshot-crds", hashOf(cwd), { script, args, cwd });
 }
 
 async function kubernetesProgram(name: string): Promise<string> {

@@ -26,6 +26,8 @@ import { clusterProgram } from "./programs.ts";
 import { startProvisioners, storageObjects } from "./storage.ts";
 import { readState, writeState } from "./state.ts";
 import type { ClusterState, RunningCluster } from "./state.ts";
+import { startSnapshots } from "./snapshots.ts";
+import { startKubeProxy } from "./kube-proxy.ts";
 
 const CONTROLLER_MANAGER = "system:kube-controller-manager";
 const SCHEDULER = "system:kube-scheduler";
@@ -107,6 +109,13 @@ async function startAll(folder: string, nodes: readonly NodePlan[], onStart: OnS
       ...Object.fromEntries(nodes.map(({ name }) => [nodeUser(name), ["system:nodes"]])),
     },
     apiServerArgs: [
+      "--enable-aggregator-routing",
+      `--requestheader-client-ca-file=${path.join(folder, "ca.pem")}`,
+      "--requestheader-username-headers=X-Remote-User",
+      "--requestheader-group-headers=X-Remote-Group",
+      "--requestheader-extra-headers-prefix=X-Remote-Extra-",
+      `--proxy-client-cert-file=${path.join(folder, "client.cert")}`,
+      `--proxy-client-key-file=${path.join(folder, "client.key")}`,
       "--kubelet-preferred-address-types=InternalIP",
       `--kubelet-client-certificate=${path.join(folder, "client.cert")}`,
       `--kubelet-client-key=${path.join(folder, "client.key")}`,
@@ -135,8 +144,11 @@ async function startAll(folder: string, nodes: readonly NodePlan[], onStart: OnS
   try {
     // One of the provisioners ends if it does not find its own.
     for (const object of storageObjects()) await create(api, object);
-    await startProvisioners({ folder, kubeconfig: controlPlane.kubeconfig, nodes, onStart });
+    const options = { folder, kubeconfig: controlPlane.kubeconfig, nodes, onStart };
+    await startSnapshots(api, options);
+    await startProvisioners(options);
     await untilUsable(api, nodes);
+    await startKubeProxy(api, options);
   } finally {
     api.close();
   }

@@ -67,6 +67,8 @@ export async function startProvisioners({ folder, kubeconfig, nodes, onStart }: 
     `--kubeconfig=${kubeconfig}`,
     "--feature-gates=Topology=true",
     "--strict-topology",
+    "--kube-api-qps=100",
+    "--kube-api-burst=100",
     "--default-fstype=ext4",
     "--extra-create-metadata",
   ];
@@ -95,7 +97,7 @@ export async function startProvisioners({ folder, kubeconfig, nodes, onStart }: 
   );
 }
 
-function storageClass(name: string, provisioner: string, volumeBindingMode: string): object {
+export function storageClass(name: string, provisioner: string, volumeBindingMode: string): object {
   return {
     apiVersion: "storage.k8s.io/v1",
     kind: "StorageClass",
@@ -103,6 +105,7 @@ function storageClass(name: string, provisioner: string, volumeBindingMode: stri
     provisioner,
     volumeBindingMode,
     reclaimPolicy: "Delete",
+    allowVolumeExpansion: provisioner === CSI_DRIVER,
   };
 }
 

@@ -34,6 +34,7 @@ const PACKAGES: Readonly<Record<string, string>> = {
   losetup: "mount",
   lz4: "lz4",
   lzop: "lzop",
+  iptables: "iptables",
   mke2fs: "e2fsprogs",
   "mkfs.xfs": "xfsprogs",
   mount: "mount",

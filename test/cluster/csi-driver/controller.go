@@ -28,6 +28,9 @@ func (c *controller) ControllerGetCapabilities(context.Context, *csi.ControllerG
 	return &csi.ControllerGetCapabilitiesResponse{Capabilities: []*csi.ControllerServiceCapability{
 		capability(csi.ControllerServiceCapability_RPC_CREATE_DELETE_VOLUME),
 		capability(csi.ControllerServiceCapability_RPC_GET_CAPACITY),
+		capability(csi.ControllerServiceCapability_RPC_CREATE_DELETE_SNAPSHOT),
+		capability(csi.ControllerServiceCapability_RPC_CLONE_VOLUME),
+		capability(csi.ControllerServiceCapability_RPC_EXPAND_VOLUME),
 	}}, nil
 }
 
@@ -35,14 +38,11 @@ func (c *controller) CreateVolume(_ context.Context, request *csi.CreateVolumeRe
 	if !plainName.MatchString(request.GetName()) {
 		return nil, status.Errorf(codes.InvalidArgument, "%q is no name for a volume", request.GetName())
 	}
-	if request.GetVolumeContentSource() != nil {
-		return nil, status.Error(codes.InvalidArgument, "volumes begin empty here")
-	}
 	if reason := refusal(request.GetVolumeCapabilities()); reason != "" {
 		return nil, status.Error(codes.InvalidArgument, reason)
 	}
 	wanted := request.GetCapacityRange()
-	size := max((wanted.GetRequiredBytes()+granularity-1)/granularity*granularity, smallest)
+	size := rounded(wanted.GetRequiredBytes())
 	if limit := wanted.GetLimitBytes(); limit > 0 && size > limit {
 		return nil, status.Errorf(codes.OutOfRange, "%d bytes are less than the smallest volume", limit)
 	}
@@ -50,18 +50,22 @@ func (c *controller) CreateVolume(_ context.Context, request *csi.CreateVolumeRe
 		if v.size < size {
 			return nil, status.Errorf(codes.AlreadyExists, "it is there with %d bytes", v.size)
 		}
-		return &csi.CreateVolumeResponse{Volume: describe(v)}, nil
+		return &csi.CreateVolumeResponse{Volume: describe(v, request.GetVolumeContentSource())}, nil
+	}
+	content, err := c.contentOf(request.GetVolumeContentSource(), size)
+	if err != nil {
+		return nil, err
 	}
 	for _, node := range nodesOf(request.GetAccessibilityRequirements()) {
 		v := volume{node: node, name: request.GetName(), size: size}
-		err := c.store.create(v)
+		err := c.store.create(v, content)
 		if errors.Is(err, errNoRoom) {
 			continue
 		}
 		if err != nil {
 			return nil, status.Error(codes.Internal, err.Error())
 		}
-		return &csi.CreateVolumeResponse{Volume: describe(v)}, nil
+		return &csi.CreateVolumeResponse{Volume: describe(v, request.GetVolumeContentSource())}, nil
 	}
 	return nil, status.Errorf(codes.ResourceExhausted, "no node has room for %d bytes", size)
 }
@@ -129,8 +133,12 @@ func nodesOf(requirement *csi.TopologyRequirement) []string {
 	return nodes
 }
 
-func describe(v volume) *csi.Volume {
-	return &csi.Volume{VolumeId: v.id(), CapacityBytes: v.size, AccessibleTopology: []*csi.Topology{topologyOf(v.node)}}
+func rounded(size int64) int64 {
+	return max((size+granularity-1)/granularity*granularity, smallest)
+}
+
+func describe(v volume, source *csi.VolumeContentSource) *csi.Volume {
+	return &csi.Volume{VolumeId: v.id(), CapacityBytes: v.size, ContentSource: source, AccessibleTopology: []*csi.Topology{topologyOf(v.node)}}
 }
 
 func topologyOf(node string) *csi.Topology {

@@ -58,8 +58,8 @@ func (s *volumeStore) byName(name string) (volume, bool) {
 	return volume{}, false
 }
 
-// create makes a volume that reads as zeros and takes no room yet.
-func (s *volumeStore) create(v volume) error {
+// create makes a volume as a sparse copy of content, or empty if that is nil.
+func (s *volumeStore) create(v volume, content *volume) error {
 	s.lock.Lock()
 	defer s.lock.Unlock()
 	if v.size > s.free(v.node) {
@@ -75,6 +75,9 @@ func (s *volumeStore) create(v volume) error {
 		return err
 	}
 	err = errors.Join(file.Truncate(v.size), file.Close())
+	if err == nil && content != nil {
+		_, err = run("cp", "--sparse=always", s.path(*content), unfinished)
+	}
 	if err != nil {
 		return err
 	}
