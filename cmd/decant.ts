@@ -30,6 +30,7 @@ const subcommands: Readonly<Record<string, Subcommand>> = {
     summary: "run as an importer pod, configured by environment variables",
     load: () => import("./import.ts"),
   },
+  worker: { summary: "run as a clone, upload or poll pod", load: () => import("./worker.ts") },
   controller: {
     summary: "run the Kubernetes controller for DataVolumes",
     load: () => import("./controller.ts"),
@@ -38,7 +39,7 @@ const subcommands: Readonly<Record<string, Subcommand>> = {
 };
 
 function help(): string {
-  const rows = Object.entries(subcommands).map(([name, { summary }]) => `  ${name.padEnd(10)} ${summary}`);
+  const rows = Object.entries(subcommands).map(([name, { summary }]) => `  ${name.padEnd(12)} ${summary}`);
   return `decant converts a virtual-machine image into a raw disk: in one pass, sparsely, without scratch space.
 
 Usage: decant <command> [options]

@@ -2,14 +2,12 @@
  * decant import: the worker. It is the program of an importer pod: everything comes in through the environment, everything
  * goes out through the volume, the termination message, the exit status, a metrics page and the log.
  */
-import { decoderChoice, defaultThreads, memoryLimit } from "../importer/api/defaults.ts";
-import { workerPaths } from "../importer/worker/paths.ts";
-import { openLog, writeToStandardError } from "../importer/worker/log.ts";
 import { runWorker } from "../importer/worker/run-worker.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
 import { explainPhases } from "../importer/phases.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { parseGoFlags } from "./options/go-flags.ts";
+import { processWorker } from "./options/process-worker.ts";
 
 const HELP = `Usage: decant import [-v=N] [-alsologtostderr] [--explain]
 
@@ -29,9 +27,6 @@ Exit codes:
   143  told to stop; cleaned up
 `;
 
-/** The kubelet starts the container again. */
-const EXIT_BUG = 1;
-
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
   const flags = parseGoFlags(args);
   if (flags.help) {
@@ -42,21 +37,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     io.stdout.write(`${explainPhases()}\n`);
     return EXIT_OK;
   }
-  const log = openLog({ verbosity: flags.verbosity, write: writeToStandardError, now: () => new Date() });
-  // Node.js would print the error of a library as it is, and it may hold a URL with its signature.
-  const onUncaught = (error: unknown): never => {
-    log.error("an error that nobody caught", error);
-    return io.exit(EXIT_BUG);
-  };
-  process.on("uncaughtException", onUncaught);
-  const { exit, phases } = await runWorker({
-    env: io.env,
-    paths: workerPaths(io.env),
-    log,
-    signal: io.signal,
-    engine: { threads: defaultThreads(), decoders: decoderChoice(io.env), memoryLimit: memoryLimit() },
-  });
-  process.off("uncaughtException", onUncaught);
+  const { exit, phases } = await runWorker(processWorker(io, flags.verbosity));
   if (flags.explain) io.stdout.write(`${explainPhases(phases)}\n`);
   return exit;
 }

@@ -110,6 +110,8 @@ export const ANNOTATIONS = {
   retried: "decant.dev/retried",
   /** On the claim to fill: an ending that stays until `retry`. */
   terminal: "decant.dev/terminal",
+  /** On the target PVC: the IP address of the upload worker while it is ready. Tenants can write it. */
+  uploadAddress: "decant.dev/upload-address",
   /** Override the worker's detection. */
   format: "decant.dev/format",
   member: "decant.dev/member",

@@ -174,7 +174,7 @@ export function refuseContentType({ source, contentType }: WorkerConfig): void {
 
 /** Whether a tar is to be unpacked. The sources that do not ask for the content type take theirs for a disk. */
 export function unpacksArchive({ source, contentType, nodePull }: WorkerConfig): boolean {
-  return contentType === "archive" && source === "http" && !nodePull;
+  return contentType === "archive" && (source === "http" || source === "upload") && !nodePull;
 }
 
 /** @throws UsageError with the whole text of the termination message */

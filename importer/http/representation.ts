@@ -59,6 +59,11 @@ export function isSame(first: Representation, later: Representation): boolean {
   return !differ(first.etag, later.etag) && !differ(first.lastModified, later.lastModified);
 }
 
+/** For noticing a new image: a strong ETag, else the date and length, else a weak ETag. */
+export function versionOf({ etag, lastModified, size }: Representation): string | undefined {
+  return STRONG_ETAG.test(etag ?? "") || lastModified === undefined ? etag : `${lastModified} ${size}`;
+}
+
 function isSettled(lastModified: string | undefined, servedMs: number): boolean {
   const modified = Date.parse(lastModified ?? "");
   return !Number.isNaN(modified) && servedMs - modified >= SETTLED_MS;

@@ -13,6 +13,7 @@ import { closeOnFailure } from "../system/or-interrupted.ts";
 import type { ServiceCredentials } from "./service-credentials.ts";
 import { serviceAuthorizer } from "./service-credentials.ts";
 import type { Source } from "./source.ts";
+import { versionOf } from "../http/representation.ts";
 
 export interface HttpSource extends Source {
   /** Of its first answer. */
@@ -31,6 +32,7 @@ export async function openHttp(url: string, client: HttpClient): Promise<HttpSou
     file: undefined,
     ranges: spec === undefined ? undefined : { http: client.options, spec },
     contentType: resuming.representation.contentType,
+    version: resuming.headers.get("x-goog-generation") ?? versionOf(resuming.representation),
     headers: resuming.headers,
     stream: () => resuming,
     resumes: () => resuming.resumes,

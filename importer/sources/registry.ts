@@ -3,7 +3,7 @@
  *
  * Network sources are imported on demand: the HTTP client alone would cost a local conversion 40 ms and 15 MB.
  */
-import { UsageError } from "../errors.ts";
+import { SourceError, UsageError } from "../errors.ts";
 import type { HttpOptions } from "../http/http-options.ts";
 import { BLANK, openBlank } from "./blank.ts";
 import { openFile } from "./file.ts";
@@ -14,6 +14,7 @@ import type { OpenS3Options } from "./s3/s3.ts";
 import type { Source } from "./source.ts";
 import { openStandardInput } from "./standard-input.ts";
 import type { VddkOptions } from "./vddk/vddk.ts";
+import { createHash } from "node:crypto";
 
 /** `scheme://`, of two letters at least; a file name with a colon is written `./name`. */
 const SCHEME = /^([a-z][a-z0-9+.-]+):\/\//i;
@@ -102,11 +103,28 @@ export function sourceTypeOf(name: string, urlKind: UrlKind = "http"): SourceTyp
 
 /** @throws UsageError, SourceError, FormatError, Interrupted */
 export async function openSource(name: string, options: SourceOptions, type = sourceTypeOf(name)): Promise<Source> {
+  return await sourceTypes[type].open(name, withTrustedFiles(options, type));
+}
+
+/** Identifies the version of a remote image: a manifest's digest, or a hash of the server's validator. */
+export async function sourceDigest(name: string, options: SourceOptions, type: SourceTypeName): Promise<string> {
+  if (type === "registry") {
+    const { manifestDigest } = await import("./oci/container-image.ts");
+    return await manifestDigest(name, { ...withTrustedFiles(options, type), ...options.registry });
+  }
+  const source = await openSource(name, options, type);
+  source.close();
+  if (source.version !== undefined)
+    return `sha256:${createHash("sha256").update(`${source.name} ${source.version}`).digest("hex")}`;
+  throw new SourceError(
+    "SOURCE_UNAVAILABLE",
+    `${source.name} has neither ETag nor Last-Modified, so a new image cannot be detected`,
+  );
+}
+
+function withTrustedFiles(options: SourceOptions, type: SourceTypeName): SourceOptions {
   const { http, env } = options;
   const variables = ["NODE_EXTRA_CA_CERTS", "SSL_CERT_FILE", ...(type === "s3" ? ["AWS_CA_BUNDLE"] : [])];
   const files = new Set([...(http.trust.files ?? []), ...variables.flatMap((variable) => env[variable] || [])]);
-  return await sourceTypes[type].open(name, {
-    ...options,
-    http: { ...http, trust: { ...http.trust, files: [...files] } },
-  });
+  return { ...options, http: { ...http, trust: { ...http.trust, files: [...files] } } };
 }

@@ -28,6 +28,8 @@ export interface Source {
   readonly isGuestDisk?: boolean;
   /** The Content-Type of an HTTP response. */
   readonly contentType?: string | undefined;
+  /** Changes when the server's content does; undefined if the server does not tell. */
+  readonly version?: string | undefined;
   /** `NAME=value` entries from the configuration of a container image. */
   readonly environment?: readonly string[];
   /** How often the stream was continued after a cut so far. */
@@ -46,6 +48,8 @@ export interface Source {
   stream(): ByteStream;
   /** The same check around all of the bytes where they come in order by `ranges`; undefined: it has none. */
   checked?(bytes: ByteStream): ByteStream;
+  /** Called before the disk is committed: confirms that the transfer was complete. @throws SourceError */
+  verify?(): Promise<void>;
   /** Opens the same source once more, when this one is closed; undefined: it passes once. @throws as opening it did */
   reopen?(): Promise<Source>;
   /**

@@ -9,18 +9,19 @@ const OPEN_MODE = 0o700;
  * No link is followed. What belongs to somebody else stays.
  * @returns how many entries stay, at any depth
  */
-export function clearFolder(path: string): number {
+export function clearFolder(path: string, kept: readonly string[] = []): number {
   const folder = HeldFolder.open(path);
   try {
-    return clear(folder);
+    return clear(folder, kept);
   } finally {
     folder.close();
   }
 }
 
-function clear(folder: HeldFolder): number {
+function clear(folder: HeldFolder, kept: readonly string[] = []): number {
   let left = 0;
   for (const name of folder.list()) {
+    if (kept.includes(Buffer.from(name).toString())) continue;
     try {
       left += clearInside(folder, name);
       folder.remove(name);

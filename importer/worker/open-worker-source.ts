@@ -54,10 +54,11 @@ export async function openWorkerSource(kind: ImageSourceKind, options: OpenWorke
   const named = requireEndpoint(config);
   requireChecksum(config);
   namedFormat(config);
-  const http = httpOptionsFor(kind, config);
+  const sourceOptions = workerSourceOptions(kind, options);
+  const { http } = sourceOptions;
   const endpoint = kind === "http" && servedName !== undefined ? endpointOfDisk(named, servedName) : named;
   // The kind is explicit, so an endpoint can never select a local file.
-  const source = await openSource(endpoint, sourceOptions(http, options), kind);
+  const source = await openSource(endpoint, sourceOptions, kind);
   logOutages(http, log);
   const { environment, contentType = "" } = source;
   if (environment !== undefined) return { source, labels: () => Promise.resolve(labelsFromEnvironment(environment)) };
@@ -83,10 +84,13 @@ function httpOptionsFor(kind: ImageSourceKind, config: WorkerConfig): HttpOption
   return { ...http, headers: [], tunnelUserAgent: kind === "registry" ? REGISTRY_TUNNEL_USER_AGENT : undefined };
 }
 
-function sourceOptions(http: HttpOptions, { config, env, decoding, signal }: OpenWorkerSourceOptions): SourceOptions {
+export function workerSourceOptions(
+  kind: ImageSourceKind,
+  { config, env, decoding, signal }: OpenWorkerSourceOptions,
+): SourceOptions {
   const { accessKey, secretKey, checkpoint, stallMs, uuid = "", backingFile = "", diskId = "" } = config;
   return {
-    http,
+    http: httpOptionsFor(kind, config),
     env,
     signal,
     s3: { credentials: awsKeys(config) },

@@ -77,7 +77,10 @@ export async function runWorker(worker: Worker): Promise<WorkerEnd> {
 }
 
 /** Nothing waits for the server, and no import fails for it. */
-async function serveMetrics({ env, paths, log }: Worker, attempt: Attempt): Promise<MetricsServer | undefined> {
+export async function serveMetrics(
+  { env, paths, log }: Worker,
+  attempt: Pick<Attempt, "progress">,
+): Promise<MetricsServer | undefined> {
   try {
     return await startMetricsServer({
       port: paths.metricsPort,
@@ -121,6 +124,7 @@ class Attempt {
     if (warning !== undefined) log.warn(warning);
     this.#stage = "choice";
     const source = requireSource(config);
+    log.info("the import starts", { source, volume: kind });
     return source === "none" ? await this.#makeBlank(volume, config) : await this.#import(source, volume, config);
   }
 

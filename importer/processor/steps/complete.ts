@@ -16,6 +16,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   const { options, target, signal } = context;
   const { input, output, virtualSize, finalSize, spilledBytes } = state;
   await input.checksummed?.verify();
+  await context.source.verify?.();
   // A streamed archive reveals its warnings only at its end.
   const warnings = checkWarnings(input, options);
   let started = performance.now();

@@ -11,7 +11,7 @@ import { unpackArchive } from "../../unpack/unpack-archive.ts";
 import type { Context, StateOf } from "../state.ts";
 
 export async function unpack(
-  { signal }: Context,
+  { source, signal }: Context,
   { input, stream, folder }: StateOf<"archive">,
 ): Promise<StateOf<"unpacked">> {
   const unpacked = await unpackArchive(stream, { folder, kernel: loadKernel(), signal });
@@ -21,5 +21,6 @@ export async function unpack(
     if (error instanceof SourceError && error.code === "SOURCE_CHECKSUM") clearFolder(folder);
     throw error;
   }
+  await source.verify?.();
   return { outcome: "unpacked", input, unpacked };
 }

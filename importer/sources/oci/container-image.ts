@@ -11,7 +11,7 @@ import type { ByteStream } from "../../../formats/byte-stream.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { CountedStream } from "../../io/counted-stream.ts";
-import { SourceError } from "../../errors.ts";
+import { SourceError, UsageError } from "../../errors.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
 import { closeOnFailure } from "../../system/or-interrupted.ts";
 import { chooseBlob, isArtifact } from "./artifact.ts";
@@ -75,6 +75,17 @@ export async function openContainerImage(text: string, options: ContainerImageOp
     const source = await open(store, manifest, reference, options);
     return { ...source, reopen: () => openContainerImage(text, { ...options, asOneStream: true }) };
   });
+}
+
+/** @throws UsageError, SourceError */
+export async function manifestDigest(text: string, options: ContainerImageOptions): Promise<string> {
+  const store = await openStore(parseImageReference(text), options);
+  try {
+    if (store instanceof RegistryStore) return await store.rootDigest();
+    throw new UsageError("an image archive cannot be polled");
+  } finally {
+    store.close();
+  }
 }
 
 async function openStore(reference: ImageReference, options: ContainerImageOptions): Promise<ImageStore> {

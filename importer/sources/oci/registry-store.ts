@@ -4,6 +4,7 @@
  * Over https; plain http only for a registry on this machine or one that is called insecure, after https was tried. Blobs are
  * often redirected to other hosts, which see no token: redirects.ts has the rule. A blob that breaks off is continued.
  */
+import { createHash } from "node:crypto";
 import { SourceError } from "../../errors.ts";
 import { readDocument } from "../../http/document.ts";
 import type { Document } from "../../http/document.ts";
@@ -12,9 +13,9 @@ import type { HttpOptions } from "../../http/http-options.ts";
 import { Place } from "../../http/place.ts";
 import { rangeSpecOf } from "../../http/range-reader.ts";
 import { ResumingStream } from "../../http/resuming-stream.ts";
+import type { RandomAccess } from "../../io/random-access.ts";
 import { closeOnFailure } from "../../system/or-interrupted.ts";
 import { inOrder } from "../range-probe.ts";
-import type { RandomAccess } from "../../io/random-access.ts";
 import type { RemoteRanges } from "../source.ts";
 import { checkContent } from "./content-digest.ts";
 import type { ContentDigest } from "./content-digest.ts";
@@ -114,13 +115,25 @@ export class RegistryStore implements ImageStore {
     this.#client.close();
   }
 
+  /** The digest under which the registry serves what the reference names now. */
+  async rootDigest(): Promise<string> {
+    const { tag = "latest", digest } = this.#reference;
+    const bytes = await this.#manifestBytes(digest?.text ?? tag, digest);
+    parseManifest(bytes);
+    return `sha256:${createHash("sha256").update(bytes).digest("hex")}`;
+  }
+
   async #manifest(version: string, digest?: ContentDigest): Promise<ImageIndex | ImageManifest> {
+    return parseManifest(await this.#manifestBytes(version, digest));
+  }
+
+  async #manifestBytes(version: string, digest?: ContentDigest): Promise<Uint8Array> {
     const place = this.#place(`manifests/${version}`);
     const request = { headers: { Accept: MANIFEST_TYPES.join(", ") }, statuses: STATUSES };
     const answer = await readDocument(this.#client, place, request, MAX_MANIFEST_LENGTH);
     if (answer.status !== 200) throw this.#failure(`manifest ${version}`, answer);
     if (digest !== undefined) checkContent(answer.bytes, digest, `manifest ${version}`);
-    return parseManifest(answer.bytes);
+    return answer.bytes;
   }
 
   #ranges(stream: ResumingStream, place: Place): RemoteRanges | undefined {

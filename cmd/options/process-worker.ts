@@ -1,0 +1,23 @@
+/**
+ * Sets this process up as a worker.
+ */
+import { openLog, writeToStandardError } from "../../importer/worker/log.ts";
+import type { CommandIo } from "../output/command-io.ts";
+import type { Worker } from "../../importer/worker/run-worker.ts";
+import { decoderChoice, defaultThreads, memoryLimit } from "../../importer/api/defaults.ts";
+import { workerPaths } from "../../importer/worker/paths.ts";
+
+/** The kubelet restarts the container. */
+const EXIT_BUG = 1;
+
+export function processWorker(io: CommandIo, verbosity: number): Worker {
+  const { env, signal } = io;
+  const log = openLog({ verbosity, write: writeToStandardError, now: () => new Date() });
+  // Node.js would print a library's error as it is, and it may hold a signed URL.
+  process.on("uncaughtException", (error) => {
+    log.error("an error that nobody caught", error);
+    io.exit(EXIT_BUG);
+  });
+  const engine = { threads: defaultThreads(), decoders: decoderChoice(env), memoryLimit: memoryLimit() };
+  return { env, paths: workerPaths(env), log, signal, engine };
+}

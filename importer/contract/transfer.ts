@@ -1,0 +1,38 @@
+/**
+ * What the controller, the upload proxy, clients and the clone and upload workers agree on.
+ */
+import type { TLSSocket } from "node:tls";
+
+export const TRANSFER_PORT = 8443;
+
+/** Where a worker's Secret is mounted. */
+export const TLS_DIRECTORY = "/etc/tls";
+
+/** PEM. */
+export interface TlsCredentials {
+  readonly key: string;
+  readonly cert: string;
+  readonly ca: string;
+}
+
+/** The DNS name in the proxy's certificate. Upload workers accept no other client. */
+export const PROXY_IDENTITY = "upload-proxy.decant.internal";
+
+/** The DNS name in a worker's certificate. Tenants can read its key, so it is good for one role and one target PVC only. */
+export function workerIdentity(role: "sender" | "receiver", targetUid: string): string {
+  return `${targetUid}.${role}.decant.internal`;
+}
+
+/** For a server that requests client certificates. */
+export function isPeer(socket: TLSSocket, identity: string): boolean {
+  const exact = { subject: "never", wildcards: false } as const;
+  return socket.authorized && socket.getPeerX509Certificate()?.checkHost(identity, exact) !== undefined;
+}
+
+/** What a clone takes from a filesystem volume: disk.img, the tree as plain files, or disk.img and the other files. */
+export const CLONE_CONTENTS = ["disk", "files", "all"] as const;
+
+export type CloneContent = (typeof CLONE_CONTENTS)[number];
+
+/** What a poll reports in its termination message. */
+export const DIGEST_PATTERN = /^sha256:[0-9a-f]{64}$/;

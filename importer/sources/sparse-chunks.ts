@@ -1,0 +1,64 @@
+/**
+ * Reads a local source for the sparse encoding, without reading its holes.
+ */
+import { readFully } from "../../formats/byte-stream.ts";
+import type { Source } from "./source.ts";
+import type { SparseChunk } from "../io/sparse-stream.ts";
+import { MIB } from "../../formats/bytes.ts";
+import { EventLoopYielder } from "../system/event-loop-yielder.ts";
+import fs from "node:fs";
+import type { RandomAccess } from "../io/random-access.ts";
+import type { Extent } from "../../formats/disk-format.ts";
+import { dataRanges } from "../io/data-ranges.ts";
+import { SourceError } from "../errors.ts";
+
+/**
+ * Chunks end at multiples of 1 MiB, so equal content encodes alike wherever its holes are. Resumed uploads rely on that.
+ * @throws SourceError, SOURCE_CHANGED if a file is modified meanwhile
+ */
+export async function* sparseChunks(source: Source): AsyncGenerator<SparseChunk> {
+  const buffer = new Uint8Array(MIB);
+  const { file } = source;
+  if (file === undefined) {
+    const stream = source.stream();
+    for (let count; (count = await readFully(stream, buffer)) > 0;) yield buffer.subarray(0, count);
+    return;
+  }
+
+  const version = fileVersion(source);
+  const yielder = new EventLoopYielder();
+  for (const { kind, offset, length } of extentsOf(file)) {
+    if (kind !== "data") {
+      yield length;
+      continue;
+    }
+    for (let at = offset; at < offset + length;) {
+      const bytes = buffer.subarray(0, Math.min(MIB - (at % MIB), offset + length - at));
+      if ((await file.readAt(bytes, at)) < bytes.length) throw changed(source);
+      yield bytes;
+      at += bytes.length;
+      await yielder.due();
+    }
+  }
+  if (fileVersion(source) !== version) throw changed(source);
+}
+
+/** Changes with the content of a regular file; undefined for anything else. */
+export function fileVersion({ file }: Source): string | undefined {
+  const stat = file?.spec.fd === undefined ? undefined : fs.fstatSync(file.spec.fd, { bigint: true });
+  return stat?.isFile() === true ? `${stat.ino}-${stat.size}-${stat.mtimeNs}` : undefined;
+}
+
+function* extentsOf(file: RandomAccess): Generator<Extent> {
+  const ranges = dataRanges(file);
+  // In steps, which bounds the list for a fragmented file.
+  const step = 256 * MIB;
+  for (let offset = 0; offset < file.size; offset += step) {
+    const length = Math.min(step, file.size - offset);
+    yield* ranges.split({ kind: "data", offset, length, stored: { encoding: "plain", offset, length } });
+  }
+}
+
+function changed({ name }: Source): SourceError {
+  return new SourceError("SOURCE_CHANGED", `${name} was modified while it was being read`);
+}

@@ -1,0 +1,110 @@
+/**
+ * Writes what send-volume.ts encodes to the worker's volume. The disk keeps its exact size, and is committed last.
+ */
+import { readFully } from "../../../formats/byte-stream.ts";
+import type { Worker } from "../run-worker.ts";
+import type { WorkerConfig } from "../../contract/config.ts";
+import { SparseDecoder } from "../../io/sparse-stream.ts";
+import type { ByteStream } from "../../../formats/byte-stream.ts";
+import type { CloneManifest } from "./send-volume.ts";
+import { probeVolume, removeLeftovers, volumeKind } from "../volume.ts";
+import { SourceError, UsageError } from "../../errors.ts";
+import { openWorkerTarget } from "../worker-target.ts";
+import { unpackArchive } from "../../unpack/unpack-archive.ts";
+import { loadKernel } from "../../system/kernel.ts";
+import { fillDirectory } from "../fill-directory.ts";
+import type { Volume } from "../../contract/target-size.ts";
+import { requireRoom } from "../../contract/target-size.ts";
+import type { Target } from "../../targets/target.ts";
+import { ZeroRanges } from "../../engine/zero-ranges.ts";
+import { MIB, alignUp } from "../../../formats/bytes.ts";
+import { throwIfInterrupted } from "../../system/or-interrupted.ts";
+
+const MAX_MANIFEST_LENGTH = 4096;
+
+export class VolumeReceiver {
+  readonly #worker: Worker;
+  readonly #config: WorkerConfig;
+  readonly #streams: SparseDecoder[] = [];
+  #total: number | undefined;
+
+  constructor(worker: Worker, config: WorkerConfig) {
+    this.#worker = worker;
+    this.#config = config;
+  }
+
+  get progress(): { readonly done: number; readonly total: number | undefined } {
+    return { done: this.#streams.reduce((sum, { position }) => sum + position, 0), total: this.#total };
+  }
+
+  /** @throws SourceError, TargetError, FormatError, Interrupted */
+  async receive(wire: ByteStream): Promise<CloneManifest> {
+    const { paths, signal } = this.#worker;
+    const manifest = await readManifest(wire);
+    const { diskSize, filesSize } = manifest;
+    this.#total = (diskSize ?? 0) + (filesSize ?? 0);
+    const kind = volumeKind(paths);
+    if (kind === "block" && (diskSize === undefined || filesSize !== undefined)) {
+      throw new UsageError("a block volume can hold a disk, but no files");
+    }
+
+    removeLeftovers(paths, false);
+    const write = async (): Promise<void> => {
+      if (diskSize !== undefined) requireCapacity(diskSize, probeVolume(kind, paths, this.#config));
+      const target = diskSize === undefined ? undefined : openWorkerTarget(kind, paths, this.#config);
+      try {
+        if (target !== undefined) await writeDisk(this.#decode(wire), target, diskSize ?? 0, signal);
+        if (filesSize !== undefined)
+          await unpackArchive(this.#decode(wire), { folder: paths.data, kernel: loadKernel(), signal });
+        target?.commit();
+      } finally {
+        target?.abort();
+      }
+    };
+    await (kind === "block" ? write() : fillDirectory(paths.data, write));
+    return manifest;
+  }
+
+  #decode(wire: ByteStream): SparseDecoder {
+    const stream = new SparseDecoder(wire);
+    this.#streams.push(stream);
+    return stream;
+  }
+}
+
+async function readManifest(wire: ByteStream): Promise<CloneManifest> {
+  const bytes = Buffer.alloc(MAX_MANIFEST_LENGTH);
+  const length = await readFully(new SparseDecoder(wire), bytes);
+  const { diskSize, filesSize } = JSON.parse(bytes.toString("utf8", 0, length)) as CloneManifest;
+  const isValid = [diskSize, filesSize].every((size = 0) => Number.isSafeInteger(size) && size >= 0);
+  if (!isValid) throw new SourceError("SOURCE_UNAVAILABLE", "the sender's manifest is invalid");
+  return { diskSize, filesSize };
+}
+
+/** Laxer than an import: a sparse disk that fitted its source must fit a PVC of that size, whatever the filesystem takes. */
+function requireCapacity(size: number, volume: Volume): void {
+  if (volume.kind === "block" || size > Math.max(volume.free, volume.requested ?? 0)) requireRoom(size, volume);
+}
+
+async function writeDisk(stream: SparseDecoder, target: Target, size: number, signal: AbortSignal): Promise<void> {
+  target.begin(size);
+  const zeros = new ZeroRanges(target, signal);
+  const buffer = new Uint8Array(MIB);
+  for (let offset = 0; ; offset = stream.position) {
+    const count = await stream.readSparse(buffer, Infinity);
+    if (count === 0 || stream.position > size) break;
+    throwIfInterrupted(signal);
+    if (count > 0) target.writeAt(buffer.subarray(0, count), offset);
+    else {
+      zeros.add(offset, -count);
+      await zeros.settle();
+    }
+  }
+  if (stream.position !== size) {
+    throw new SourceError("SOURCE_CHANGED", `the sender announced ${size} bytes and sent ${stream.position}`);
+  }
+  zeros.add(size, alignUp(size, target.sectorSize) - size);
+  await zeros.apply();
+  target.resize(size);
+  target.flush();
+}

@@ -1,0 +1,97 @@
+/**
+ * The programs of the copy strategy: one pod that mounts both volumes, or a sender and a receiver.
+ */
+import type { Worker } from "../run-worker.ts";
+import type { TaskOptions } from "../task.ts";
+import type { TerminationMessage } from "../../contract/termination.ts";
+import { readConfig } from "../../contract/config.ts";
+import { VolumeReceiver } from "./receive-volume.ts";
+import { KEEP_ALIVE_MS, SenderConnection } from "./sender-connection.ts";
+import { isPeer, workerIdentity } from "../../contract/transfer.ts";
+import { readCredentials } from "../task.ts";
+import { openReadable } from "../../sources/readable.ts";
+import { serveMetrics } from "../run-worker.ts";
+import { syncDisk } from "../sync-disk.ts";
+import { volumeKind } from "../volume.ts";
+import { diskFileSize, encodeVolume } from "./send-volume.ts";
+import { SERVER_LIMITS, listen } from "../../contract/upload-http.ts";
+import type { TLSSocket } from "node:tls";
+import tls from "node:tls";
+import { errorText } from "../../contract/outcome.ts";
+import { MAX_CONNECTIONS } from "../metrics-server.ts";
+import { once } from "node:events";
+import { promisify } from "node:util";
+
+/** Fills the worker's volume from `options.sender`, or else from `options.source`. */
+export async function runClone(worker: Worker, options: TaskOptions): Promise<TerminationMessage> {
+  const { env, paths, log, signal } = worker;
+  const config = readConfig(env);
+  const receiver = new VolumeReceiver(worker, config);
+  const { sender: host, port, uid } = options;
+  const connection =
+    host === undefined
+      ? undefined
+      : new SenderConnection({ host, port, identity: workerIdentity("sender", uid) }, readCredentials(options));
+  const wire = connection ?? openReadable(localFrames(options)).stream();
+  const close = (): void => void wire.close();
+  signal.addEventListener("abort", close);
+  const metrics = serveMetrics(worker, receiver);
+  log.info("the clone starts", { from: host ?? options.source });
+  try {
+    const manifest = await receiver.receive(wire);
+    syncDisk(volumeKind(paths) === "block" ? paths.device : paths.data, log);
+    log.info("the clone is complete", { ...manifest, bytesReceived: connection?.received });
+    return { preallocationApplied: config.preallocation && manifest.diskSize !== undefined, message: "Clone Complete" };
+  } finally {
+    signal.removeEventListener("abort", close);
+    close();
+    await (await metrics)?.close();
+  }
+}
+
+async function* localFrames({ source, content }: TaskOptions): AsyncGenerator<Uint8Array> {
+  for await (const batch of encodeVolume(source, content)) yield* batch;
+}
+
+/** Serves the volume until the pod is deleted, since the receiver may restart. */
+export async function runCloneSource({ log, signal }: Worker, options: TaskOptions): Promise<TerminationMessage> {
+  const { handshakeTimeout } = SERVER_LIMITS;
+  let current: TLSSocket | undefined;
+  const server = tls.createServer({ ...readCredentials(options), requestCert: true, handshakeTimeout }, (socket) => {
+    socket.on("error", () => undefined);
+    if (!isPeer(socket, workerIdentity("receiver", options.uid))) {
+      log.warn("refused a client that is not this clone's receiver", { address: socket.remoteAddress });
+      socket.destroy();
+      return;
+    }
+    current?.destroy();
+    current = socket.setKeepAlive(true, KEEP_ALIVE_MS);
+    send(socket, options).then(
+      () => log.info("the transfer ended", { bytesSent: socket.bytesWritten }),
+      (error: unknown) => log.warn("the receiver disconnected", { error: errorText(error) }),
+    );
+  });
+  server.on("tlsClientError", (_, socket) => socket.destroy());
+  server.maxConnections = MAX_CONNECTIONS;
+  log.info("listening", { port: await listen(server, options.port) });
+  if (!signal.aborted) await once(signal, "abort");
+  current?.destroy();
+  server.close();
+  return { message: "Stopped" };
+}
+
+async function send(socket: TLSSocket, { source, content }: TaskOptions): Promise<void> {
+  const write = promisify<Uint8Array, void>(socket.write.bind(socket));
+  for await (const batch of encodeVolume(source, content)) {
+    socket.cork();
+    const writes = batch.map((bytes) => write(bytes));
+    socket.uncork();
+    await Promise.all(writes);
+  }
+  socket.end();
+}
+
+/** Reports 0 for a volume without disk.img. */
+export function runCloneSize(_: Worker, { source }: TaskOptions): Promise<TerminationMessage> {
+  return Promise.resolve({ message: String(diskFileSize(source) ?? 0) });
+}

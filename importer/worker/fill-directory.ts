@@ -1,0 +1,33 @@
+/**
+ * Keeps the files of a failed attempt out of the next one's result, without deleting anything that was there before.
+ */
+import path from "node:path";
+import fs from "node:fs";
+import { clearFolder } from "../unpack/clear-folder.ts";
+import { toTargetError } from "../errors.ts";
+
+export const LOST_AND_FOUND = "lost+found";
+
+/** Says that the directory was empty, so that everything in it is an unfinished attempt's. */
+const MARKER = ".decant-incomplete";
+
+export async function fillDirectory(directory: string, fill: () => Promise<void>): Promise<void> {
+  const marker = path.join(directory, MARKER);
+  const discardUnfinished = (): void => {
+    if (fs.existsSync(marker)) clearFolder(directory, [MARKER, LOST_AND_FOUND]);
+  };
+  try {
+    discardUnfinished();
+    if (fs.readdirSync(directory).every((name) => name === LOST_AND_FOUND)) fs.writeFileSync(marker, "");
+  } catch (error) {
+    throw toTargetError(error, "write to", directory);
+  }
+  try {
+    await fill();
+  } catch (error) {
+    discardUnfinished();
+    throw error;
+  } finally {
+    fs.rmSync(marker, { force: true, recursive: true });
+  }
+}

@@ -1,0 +1,56 @@
+/**
+ * What the workers other than the importer share: their options, and how they end.
+ */
+import type { CloneContent, TlsCredentials } from "../contract/transfer.ts";
+import type { Worker } from "./run-worker.ts";
+import type { Ending, TerminationMessage } from "../contract/termination.ts";
+import { readConfig, secretsOf } from "../contract/config.ts";
+import { readSecretHeaders } from "./secret-headers.ts";
+import { EXIT_OK } from "../contract/outcome.ts";
+import { encodeMessage, failureEnding } from "../contract/termination.ts";
+import { Interrupted, UsageError, asError } from "../errors.ts";
+import { writeTerminationLog } from "./termination-log.ts";
+import fs from "node:fs";
+import path from "node:path";
+
+export interface TaskOptions {
+  /** Of the target PVC; it names the peers' certificates. */
+  readonly uid: string;
+  readonly port: number;
+  readonly tlsDir: string;
+  /** Path of a clone's source volume. */
+  readonly source: string;
+  readonly content: CloneContent;
+  /** Address of the pod that serves a clone's source. */
+  readonly sender?: string;
+}
+
+export type Task = (worker: Worker, options: TaskOptions) => Promise<TerminationMessage>;
+
+/** Writes the termination message. @returns the exit status */
+export async function runTask(task: Task, worker: Worker, options: TaskOptions): Promise<number> {
+  const { env, log, paths, signal } = worker;
+  let secrets: readonly string[] = [];
+  let ending: Ending;
+  try {
+    secrets = secretsOf(readConfig(env, readSecretHeaders(paths.extraHeaders)));
+    log.hide(secrets);
+    ending = { exit: EXIT_OK, ...encodeMessage(await task(worker, options)) };
+  } catch (caught) {
+    const error = signal.aborted ? new Interrupted() : caught;
+    log.error("the worker failed", error);
+    const site = { stage: "choice", source: "", contentType: "", endpoint: "" } as const;
+    ending = failureEnding(error, site, { ownController: true, secrets });
+  }
+  writeTerminationLog(paths.terminationLog, ending.message);
+  return ending.exit;
+}
+
+export function readCredentials({ tlsDir }: TaskOptions): TlsCredentials {
+  const read = (name: string): string => fs.readFileSync(path.join(tlsDir, name), "utf8");
+  try {
+    return { key: read("tls.key"), cert: read("tls.crt"), ca: read("ca.crt") };
+  } catch (error) {
+    throw new UsageError(`cannot read the TLS credentials: ${asError(error).message}`, { cause: error });
+  }
+}

@@ -1,0 +1,63 @@
+/**
+ * Runs the import engine on one upload.
+ */
+import type { UploadOptions } from "../../contract/upload-http.ts";
+import type { ByteStream } from "../../../formats/byte-stream.ts";
+import type { Worker } from "../run-worker.ts";
+import { readConfig, requireChecksum, unpacksArchive } from "../../contract/config.ts";
+import { withAlgorithm } from "../../io/checksum.ts";
+import { importInto, logReport, namedFormat } from "../import-image.ts";
+import { probeVolume, removeLeftovers, volumeKind } from "../volume.ts";
+import { diskPath, openWorkerTarget } from "../worker-target.ts";
+import { fillDirectory } from "../fill-directory.ts";
+import { syncDisk } from "../sync-disk.ts";
+import type { Source } from "../../sources/source.ts";
+import { UsageError } from "../../errors.ts";
+import { quoted } from "../../../formats/archives/shown-names.ts";
+import { SparseDecoder } from "../../io/sparse-stream.ts";
+import { readSparse } from "../../../formats/byte-stream.ts";
+
+export interface UploadRequest extends UploadOptions {
+  /** Of the body, where it is known. */
+  readonly length: number | undefined;
+}
+
+/** @throws FormatError, SourceError, TargetError, UsageError, Interrupted */
+export async function convertUpload(body: ByteStream, request: UploadRequest, worker: Worker): Promise<void> {
+  const { env, paths, engine, log, signal } = worker;
+  const base = readConfig(env);
+  const { checksum, format = base.format, member = base.member } = request;
+  const config = { ...base, format, member, checksum: checksum && withAlgorithm(checksum) };
+  requireChecksum(config);
+  namedFormat(config);
+  const source = uploadSource(body, request);
+
+  const kind = volumeKind(paths);
+  const convert = async (): Promise<void> => {
+    // A disk.img that the volume came with is replaced only by a complete upload.
+    removeLeftovers(paths, true);
+    const settings = { config, volume: probeVolume(kind, paths, config), paths, engine, log };
+    const report = await importInto(() => openWorkerTarget(kind, paths, config), source, settings, signal).run();
+    logReport(report, source, config, log);
+  };
+  await (unpacksArchive(config) && kind === "filesystem" ? fillDirectory(paths.data, convert) : convert());
+  syncDisk(diskPath(kind, paths, config), log);
+}
+
+function uploadSource(body: ByteStream, { encoding, length }: UploadRequest): Source {
+  if (encoding !== undefined && encoding !== "sparse") throw new UsageError(`unknown encoding ${quoted(encoding)}`);
+  const stream = encoding === undefined ? body : new SparseDecoder(body);
+  return {
+    name: "the upload",
+    path: undefined,
+    size: encoding === undefined ? length : undefined,
+    file: undefined,
+    stream: () => stream,
+    async verify() {
+      const rest = new Uint8Array(64 * 1024);
+      while ((await readSparse(stream, rest)) !== 0);
+      if ((await body.read(rest)) > 0) throw new UsageError("data follows the end of the sparse stream");
+    },
+    close: () => void stream.close(),
+  };
+}

@@ -1,0 +1,70 @@
+/**
+ * The upload worker: an HTTPS server for the proxy, which takes attempts until one succeeds.
+ */
+import type { Worker } from "../run-worker.ts";
+import type { TaskOptions } from "../task.ts";
+import type { TerminationMessage } from "../../contract/termination.ts";
+import { readConfig, unpacksArchive } from "../../contract/config.ts";
+import { UploadSlot } from "./upload-slot.ts";
+import { readCredentials } from "../task.ts";
+import https from "node:https";
+import { HttpError, SERVER_LIMITS, listen, reply, requestPath, uploadRoute } from "../../contract/upload-http.ts";
+import { MAX_CONNECTIONS } from "../metrics-server.ts";
+import { orInterrupted } from "../../system/or-interrupted.ts";
+import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Interrupted } from "../../errors.ts";
+import type { ServerResponse } from "node:http";
+import type { WorkerConfig } from "../../contract/config.ts";
+import { PROXY_IDENTITY, isPeer } from "../../contract/transfer.ts";
+import type { TLSSocket } from "node:tls";
+import { serveTus } from "./tus.ts";
+import { receivePost } from "./post-upload.ts";
+
+/** How long the last response may take to leave. */
+const CLOSE_TIMEOUT_MS = 5000;
+
+export async function runUpload(worker: Worker, options: TaskOptions): Promise<TerminationMessage> {
+  const { env, log, signal } = worker;
+  const config = readConfig(env);
+  const slot = new UploadSlot(worker);
+  // Clients without a certificate get as far as /healthz.
+  const tlsOptions = { ...readCredentials(options), requestCert: true, rejectUnauthorized: false };
+  const server = https.createServer({ ...SERVER_LIMITS, ...tlsOptions }, (_, response) => {
+    response.on("finish", () => void (slot.isComplete && setImmediate(() => server.closeIdleConnections())));
+    serve(response, slot, config).catch((error: unknown) => {
+      if (error instanceof HttpError) return reply(response, error.status, error.message, error.headers);
+      log.error("a request failed", error);
+      reply(response, 500, "internal error");
+    });
+  });
+  server.maxConnections = MAX_CONNECTIONS;
+  log.info("listening", { port: await listen(server, options.port) });
+
+  await orInterrupted(slot.completion, signal).catch(() => undefined);
+  await slot.current?.outcome;
+  await Promise.race([
+    once(server.close(), "close"),
+    sleep(slot.isComplete ? CLOSE_TIMEOUT_MS : 0, undefined, { ref: false }),
+  ]);
+  server.closeAllConnections();
+  if (!slot.isComplete) throw new Interrupted();
+  return { preallocationApplied: config.preallocation && !unpacksArchive(config), message: "Upload Complete" };
+}
+
+async function serve(response: ServerResponse, slot: UploadSlot, config: WorkerConfig): Promise<void> {
+  const request = response.req;
+  if (requestPath(request) === "/healthz") return reply(response, 200, "OK");
+  if (!isPeer(request.socket as TLSSocket, PROXY_IDENTITY)) throw new HttpError(401, "upload through the upload proxy");
+
+  const route = uploadRoute(requestPath(request));
+  if (route?.kind === "tus") return await serveTus(response, route.id, slot);
+  if (route?.isAsync === true && request.method === "HEAD") return reply(response, 200);
+  if (route === undefined || request.method !== "POST") throw new HttpError(404, "not found");
+  if (route.kind === "archive" && !unpacksArchive(config)) {
+    throw new HttpError(400, "this PVC expects a disk image: set contentType to archive to upload files");
+  }
+  slot.requireFree();
+  await receivePost(request, route.kind === "form", slot);
+  reply(response, 200);
+}

@@ -1,0 +1,99 @@
+/**
+ * The one upload that a worker takes at a time, and the rules for starting another.
+ */
+import { UploadFeed } from "./upload-feed.ts";
+import { ERROR_CODE_HEADER, HttpError } from "../../contract/upload-http.ts";
+import type { ErrorCode } from "../../contract/outcome.ts";
+import type { Worker } from "../run-worker.ts";
+import type { UploadRequest } from "./convert-upload.ts";
+import { SourceError } from "../../errors.ts";
+import { readConfig } from "../../contract/config.ts";
+import { convertUpload } from "./convert-upload.ts";
+import { errorCode, errorText } from "../../contract/outcome.ts";
+
+export interface UploadSession {
+  /** Only resumable uploads have one. */
+  readonly id: string | undefined;
+  readonly feed: UploadFeed;
+  /** Resolves when the conversion has ended and cleaned up: to the response for a failure, or to undefined. */
+  readonly outcome: Promise<HttpError | undefined>;
+  length: number | undefined;
+  /** From then on another upload may replace this one. Infinity while a request or the conversion's end is in progress. */
+  replaceableAt: number;
+  hasFailed: boolean;
+}
+
+/** The client can fix these. */
+const CLIENT_ERRORS = /^(?:FORMAT_|SOURCE_|USAGE|TARGET_TOO_SMALL|TARGET_NO_SPACE)/;
+const CAPACITY_ERRORS: readonly ErrorCode[] = ["TARGET_TOO_SMALL", "TARGET_NO_SPACE"];
+
+export class UploadSlot {
+  current: UploadSession | undefined;
+  isComplete = false;
+  readonly #worker: Worker;
+  readonly #completion = Promise.withResolvers<void>();
+
+  constructor(worker: Worker) {
+    this.#worker = worker;
+  }
+
+  get completion(): Promise<void> {
+    return this.#completion.promise;
+  }
+
+  /** @throws HttpError */
+  requireFree(): void {
+    if (this.isComplete) throw new HttpError(409, "the upload is already complete");
+    const { current } = this;
+    if (current !== undefined && !current.hasFailed && current.replaceableAt > performance.now()) {
+      throw new HttpError(503, "another upload to this PVC is in progress");
+    }
+  }
+
+  /** @throws HttpError */
+  start(request: UploadRequest, id?: string): UploadSession {
+    this.requireFree();
+    const previous = this.current;
+    previous?.feed.fail(new SourceError("SOURCE_TRUNCATED", "the upload was replaced by a new one"));
+
+    const { env, log } = this.#worker;
+    const feed = new UploadFeed(readConfig(env).stallMs);
+    const convert = async (): Promise<HttpError | undefined> => {
+      await previous?.outcome;
+      log.info("an upload starts", { length: request.length, resumable: id !== undefined });
+      try {
+        await convertUpload(feed, request, this.#worker);
+        this.isComplete = true;
+        this.#completion.resolve();
+        return undefined;
+      } catch (error) {
+        log.error("the upload failed; waiting for another", error);
+        session.hasFailed = true;
+        return failureResponse(error);
+      } finally {
+        feed.close();
+      }
+    };
+    const session = { id, feed, outcome: convert(), length: request.length, replaceableAt: Infinity, hasFailed: false };
+    this.current = session;
+    return session;
+  }
+}
+
+/** @throws HttpError if the conversion fails */
+export async function requireSuccess({ outcome }: UploadSession): Promise<void> {
+  const failure = await outcome;
+  if (failure !== undefined) throw failure;
+}
+
+/** The prefixes are CDI's. */
+function failureResponse(error: unknown): HttpError {
+  const code = errorCode(error);
+  // The pod is being replaced, so the client should retry.
+  if (code === "INTERRUPTED") return new HttpError(503, "the upload worker is stopping");
+  const capacity = CAPACITY_ERRORS.includes(code)
+    ? "effective image size is larger than the reported available storage: "
+    : "";
+  const message = `Saving stream failed: ${capacity}${errorText(error)}`;
+  return new HttpError(CLIENT_ERRORS.test(code) ? 400 : 500, message, { [ERROR_CODE_HEADER]: code });
+}
