@@ -2,9 +2,8 @@
  * The HTTP interface of uploads, which the proxy and the worker both serve.
  */
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
-import net from "node:net";
 import { once } from "node:events";
-import type { AddressInfo } from "node:net";
+import type { AddressInfo, Server } from "node:net";
 
 export const TUS_PATH = "/v1beta1/tus/";
 
@@ -85,7 +84,7 @@ export function reply(response: ServerResponse, status: number, text = "", heade
 }
 
 /** @returns the port */
-export async function listen(server: net.Server, port: number): Promise<number> {
+export async function listen(server: Server, port: number): Promise<number> {
   await once(server.listen(port), "listening");
   return (server.address() as AddressInfo).port;
 }

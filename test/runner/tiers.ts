@@ -13,7 +13,7 @@ const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   ["test/slow/**", "slow"],
   // A sample of whole processes, so that the fast tier covers the command line and the worker.
   ["test/e2e/{urls,interrupted,threads}.test.ts", "fast"],
-  ["test/worker/{formats,archive,progress,signals}.test.ts", "fast"],
+  ["test/worker/{formats,archive,progress,signals,transfer-sample}.test.ts", "fast"],
   ["test/{e2e,worker,image,package,companions}/**", "integration"],
   // They need a Go program or a browser.
   ["test/{importer/sources/s3/s3,importer/sources/gcs/gcs,bench/servers,cmd/bench/result-page}.test.ts", "integration"],

@@ -41,6 +41,8 @@ export interface StartedWorker {
 export interface WorkerStart {
   readonly env?: Readonly<Record<string, string>>;
   readonly args?: readonly string[];
+  /** The arguments of `decant worker`, which then runs instead of the importer. */
+  readonly task?: readonly string[];
   /** A command that starts the program. */
   readonly under?: readonly string[];
   /** Run as this user and group. */
@@ -65,8 +67,9 @@ export function startWorker(place: WorkerPlace, start: WorkerStart = {}): Starte
   const terminationLog = path.join(place.folder, "termination-log");
   fs.rmSync(terminationLog, { force: true });
   const root = start.root ?? ROOT;
-  const [program, ...args] = [...(start.under ?? []), "sh", path.join(root, "bin", "decant"), "import"];
-  const child = spawn(program, [...args, "-alsologtostderr", ...(start.args ?? ["-v=3"])], {
+  const [program, ...args] = [...(start.under ?? []), "sh", path.join(root, "bin", "decant")];
+  const command = start.task ? ["worker", ...start.task] : ["import", "-alsologtostderr", ...(start.args ?? ["-v=3"])];
+  const child = spawn(program, [...args, ...command], {
     cwd: root,
     env: {
       ...isolatedEnv(),

@@ -13,6 +13,7 @@ import { LOST_AND_FOUND } from "../fill-directory.ts";
 import { packTree, walkTree } from "./pack-tree.ts";
 import { encodeSparse, errorFrame } from "../../io/sparse-stream.ts";
 import { sparseChunks } from "../../sources/sparse-chunks.ts";
+import { partialPath } from "../../targets/partial-file.ts";
 import { errorText } from "../../contract/outcome.ts";
 
 export interface CloneManifest {
@@ -40,7 +41,8 @@ export async function* encodeVolume(volume: string, content: CloneContent): Asyn
     else if (content !== "files" && diskFileSize(volume) !== undefined) disk = openFile(path.join(volume, DISK_NAME));
     else if (content === "disk") throw new SourceError("SOURCE_NOT_FOUND", `it has no file ${DISK_NAME}`);
 
-    const excluded = disk === undefined ? [LOST_AND_FOUND] : [LOST_AND_FOUND, DISK_NAME];
+    // A leftover with the name of the receiver's unfinished disk would replace it, and be committed.
+    const excluded = disk === undefined ? [LOST_AND_FOUND] : [LOST_AND_FOUND, DISK_NAME, partialPath(DISK_NAME)];
     let filesSize: number | undefined;
     if (isDirectory && content !== "disk") {
       for (const { stat } of walkTree(volume, excluded)) filesSize = (filesSize ?? 0) + Number(stat.size);

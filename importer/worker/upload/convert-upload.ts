@@ -13,6 +13,8 @@ import { fillDirectory } from "../fill-directory.ts";
 import { syncDisk } from "../sync-disk.ts";
 import type { Source } from "../../sources/source.ts";
 import { UsageError } from "../../errors.ts";
+import { ScratchNeeded } from "../../engine/spill-file.ts";
+import { FormatError } from "../../../formats/errors.ts";
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { SparseDecoder } from "../../io/sparse-stream.ts";
 import { readSparse } from "../../../formats/byte-stream.ts";
@@ -37,11 +39,19 @@ export async function convertUpload(body: ByteStream, request: UploadRequest, wo
     // A disk.img that the volume came with is replaced only by a complete upload.
     removeLeftovers(paths, true);
     const settings = { config, volume: probeVolume(kind, paths, config), paths, engine, log };
-    const report = await importInto(() => openWorkerTarget(kind, paths, config), source, settings, signal).run();
-    logReport(report, source, config, log);
+    const attempts = importInto(() => openWorkerTarget(kind, paths, config), source, settings, signal);
+    logReport(await attempts.run().catch(explainScratch), source, config, log);
   };
   await (unpacksArchive(config) && kind === "filesystem" ? fillDirectory(paths.data, convert) : convert());
   syncDisk(diskPath(kind, paths, config), log);
+}
+
+/** An upload cannot be repeated by restarting the pod with a scratch volume. */
+function explainScratch(error: unknown): never {
+  if (!(error instanceof ScratchNeeded)) throw error;
+  throw new FormatError("FORMAT_UNSUPPORTED", "the image is too far out of order to be converted as a stream", {
+    remedy: "Convert it with decant convert, and upload the raw disk.",
+  });
 }
 
 function uploadSource(body: ByteStream, { encoding, length }: UploadRequest): Source {

@@ -3,7 +3,8 @@
  * because virtctl never notices a later failure.
  */
 import type { IncomingMessage } from "node:http";
-import { Readable, finished } from "node:stream";
+import { finished } from "node:stream";
+import type { Readable } from "node:stream";
 import { HttpError, SERVER_LIMITS, UPLOAD_OPTIONS, headerOf } from "../../contract/upload-http.ts";
 import { asError } from "../../errors.ts";
 import { requireSuccess } from "./upload-slot.ts";

@@ -24,14 +24,18 @@ import { receivePost } from "./post-upload.ts";
 /** How long the last response may take to leave. */
 const CLOSE_TIMEOUT_MS = 5000;
 
-export async function runUpload(worker: Worker, options: TaskOptions): Promise<TerminationMessage> {
+/** How long a resumable client that lost the last response can still ask for the outcome. */
+const LINGER_MS = 10_000;
+
+export async function runUpload(pod: Worker, options: TaskOptions): Promise<TerminationMessage> {
+  const worker = { ...pod, env: { ...pod.env, IMPORTER_SOURCE: "upload" } };
   const { env, log, signal } = worker;
   const config = readConfig(env);
   const slot = new UploadSlot(worker);
   // Clients without a certificate get as far as /healthz.
   const tlsOptions = { ...readCredentials(options), requestCert: true, rejectUnauthorized: false };
   const server = https.createServer({ ...SERVER_LIMITS, ...tlsOptions }, (_, response) => {
-    response.on("finish", () => void (slot.isComplete && setImmediate(() => server.closeIdleConnections())));
+    response.on("finish", () => void (server.listening || setImmediate(() => server.closeIdleConnections())));
     serve(response, slot, config).catch((error: unknown) => {
       if (error instanceof HttpError) return reply(response, error.status, error.message, error.headers);
       log.error("a request failed", error);
@@ -43,6 +47,9 @@ export async function runUpload(worker: Worker, options: TaskOptions): Promise<T
 
   await orInterrupted(slot.completion, signal).catch(() => undefined);
   await slot.current?.outcome;
+  if (slot.current?.id !== undefined) {
+    await Promise.race([slot.current.released.promise, sleep(LINGER_MS, 0, { signal, ref: false }).catch(() => 0)]);
+  }
   await Promise.race([
     once(server.close(), "close"),
     sleep(slot.isComplete ? CLOSE_TIMEOUT_MS : 0, undefined, { ref: false }),

@@ -1,5 +1,5 @@
 /**
- * Resumable uploads: tus 1.0 with the creation and creation-defer-length extensions.
+ * Resumable uploads: tus 1.0 with the creation, creation-defer-length and termination extensions.
  *
  * Requests feed the running conversion, so an upload lives only as long as this process. A client takes "offset equals
  * length" for success, so no response says that before the disk is committed.
@@ -17,9 +17,11 @@ import {
 } from "../../contract/upload-http.ts";
 import { randomUUID } from "node:crypto";
 import type { UploadSession, UploadSlot } from "./upload-slot.ts";
+import { SourceError } from "../../errors.ts";
 import { errorCode, errorText } from "../../contract/outcome.ts";
 
 const VERSION = "1.0.0";
+const EXTENSIONS = "creation,creation-defer-length,termination";
 
 /** Between two requests, the slot is kept for this long. */
 const BETWEEN_REQUESTS_MS = 5000;
@@ -30,17 +32,24 @@ export async function serveTus(response: ServerResponse, id: string | undefined,
   const method = headerOf(request, "x-http-method-override") ?? request.method;
   response.setHeader("tus-resumable", VERSION).setHeader("cache-control", "no-store");
   if (method === "OPTIONS") {
-    return reply(response, 204, "", { "tus-version": VERSION, "tus-extension": "creation,creation-defer-length" });
+    return reply(response, 204, "", { "tus-version": VERSION, "tus-extension": EXTENSIONS });
   }
   if (headerOf(request, "tus-resumable") !== VERSION) {
     throw new HttpError(412, `Tus-Resumable must be ${VERSION}`, { "tus-version": VERSION });
   }
   if (method === "POST" && id === undefined) return reply(response, 201, "", { location: create(request, slot) });
-  if (method !== "HEAD" && method !== "PATCH") throw new HttpError(405, "method not allowed");
+  if (method !== "HEAD" && method !== "PATCH" && method !== "DELETE") throw new HttpError(405, "method not allowed");
 
   const session = slot.current;
   if (id === undefined || session?.id !== id) throw unknownUpload();
   if (method === "HEAD") return reply(response, 200, "", await stateOf(session));
+  if (method === "DELETE") {
+    // Cancels an unfinished upload; a committed disk stays.
+    session.feed.fail(new SourceError("SOURCE_TRUNCATED", "the client cancelled the upload"));
+    await session.outcome;
+    response.once("close", session.released.resolve);
+    return reply(response, 204);
+  }
   await patch(request, session);
   reply(response, 204, "", { "upload-offset": session.feed.offset });
 }

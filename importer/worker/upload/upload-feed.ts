@@ -2,7 +2,8 @@
  * Joins the bodies of successive requests into the one stream that a conversion reads. It holds nothing but the chunk being
  * read, so a slow volume slows the client down.
  */
-import { Readable, finished } from "node:stream";
+import { finished } from "node:stream";
+import type { Readable } from "node:stream";
 import type { ByteStream } from "../../../formats/byte-stream.ts";
 import { Interrupted, SourceError, UsageError } from "../../errors.ts";
 

@@ -21,6 +21,8 @@ export interface UploadSession {
   /** From then on another upload may replace this one. Infinity while a request or the conversion's end is in progress. */
   replaceableAt: number;
   hasFailed: boolean;
+  /** Resolves when the client has deleted a resumable upload, and so needs no more responses. */
+  readonly released: PromiseWithResolvers<void>;
 }
 
 /** The client can fix these. */
@@ -74,7 +76,15 @@ export class UploadSlot {
         feed.close();
       }
     };
-    const session = { id, feed, outcome: convert(), length: request.length, replaceableAt: Infinity, hasFailed: false };
+    const session: UploadSession = {
+      id,
+      feed,
+      outcome: convert(),
+      length: request.length,
+      replaceableAt: Infinity,
+      hasFailed: false,
+      released: Promise.withResolvers(),
+    };
     this.current = session;
     return session;
   }

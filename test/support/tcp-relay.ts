@@ -1,0 +1,54 @@
+/**
+ * A TCP relay on loopback that counts bytes and cuts connections at given counts.
+ */
+import { once } from "node:events";
+import net from "node:net";
+import type { AddressInfo } from "node:net";
+
+export interface RelayOptions {
+  /** The server's port, asked for each connection. */
+  readonly port: () => number;
+  /** Which direction is counted. */
+  readonly counts: "to-server" | "to-client";
+  /** Ascending byte counts, summed over all connections. */
+  readonly cuts?: readonly number[];
+  readonly onCut?: (index: number) => void;
+}
+
+export interface Relay {
+  readonly port: number;
+  readonly forwarded: () => number;
+  readonly cuts: () => number;
+}
+
+export async function withRelay<T>(options: RelayOptions, use: (relay: Relay) => Promise<T>): Promise<T> {
+  const sockets = new Set<net.Socket>();
+  let forwarded = 0;
+  let cuts = 0;
+  const server = net.createServer({ noDelay: true }, (client) => {
+    const upstream = net.connect({ port: options.port(), host: "127.0.0.1", noDelay: true });
+    for (const [socket, other] of [
+      [client, upstream],
+      [upstream, client],
+    ] as const) {
+      sockets.add(socket);
+      socket.on("error", () => other.destroy()).pipe(other);
+    }
+    const [from, to] = options.counts === "to-server" ? [client, upstream] : [upstream, client];
+    from.on("data", ({ length }) => {
+      forwarded += length;
+      if (from.destroyed || forwarded < (options.cuts?.[cuts] ?? Infinity)) return;
+      from.destroy();
+      to.destroy();
+      options.onCut?.(cuts);
+      cuts += 1;
+    });
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  try {
+    return await use({ port: (server.address() as AddressInfo).port, forwarded: () => forwarded, cuts: () => cuts });
+  } finally {
+    for (const socket of sockets) socket.destroy();
+    server.close();
+  }
+}

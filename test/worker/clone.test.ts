@@ -1,0 +1,266 @@
+/**
+ * The copy strategy's workers as processes: one that mounts both volumes, or a sender and a receiver.
+ */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import { describe, it } from "node:test";
+import { workerIdentity } from "../../importer/contract/transfer.ts";
+import { partialPath } from "../../importer/targets/partial-file.ts";
+import { sampleBytes } from "../support/images.ts";
+import { withLoopDevice } from "../support/loop-device.ts";
+import { noise } from "../support/noise.ts";
+import { makeSparseDisk } from "../support/sparse-disk.ts";
+import { until } from "../support/start-decant.ts";
+import { withRelay } from "../support/tcp-relay.ts";
+import { requireLoopDevices, requireTools } from "../support/tools.ts";
+import {
+  CLONE_COMPLETE,
+  TARGET_UID,
+  assertEnding,
+  diskIn,
+  loggedNumber,
+  withTransferSite,
+} from "../support/transfer-workers.ts";
+import type { TransferSite } from "../support/transfer-workers.ts";
+import { treeOf } from "../support/tree.ts";
+import { leftIn } from "../support/worker.ts";
+import type { WorkerPlace, WorkerResult, WorkerStart } from "../support/worker.ts";
+
+const MIB = 1024 * 1024;
+
+/** Guest data that starts like a qcow2 image. */
+const disk = Buffer.alloc(8 * MIB);
+sampleBytes("qcow2/zlib.qcow2").copy(disk);
+noise(0, MIB + 100).copy(disk, 3 * MIB - 7);
+noise(0, 512).copy(disk, disk.length - 512);
+
+type Clone = (
+  site: TransferSite,
+  source: string,
+  content: string,
+  place: WorkerPlace,
+  start?: WorkerStart,
+) => Promise<WorkerResult>;
+
+const locally: Clone = async (site, source, content, place, start) =>
+  await site.start(place, ["clone", "--source", source, "--content", content], start).ended;
+
+const overTls: Clone = async (site, source, content, place, start) => {
+  const sender = await site.sender(source, content);
+  const result = await site.receiver(place, sender.port, start).ended;
+  sender.child.kill();
+  assert.equal((await sender.ended).status, 0);
+  return result;
+};
+
+function volumeWith(site: TransferSite, bytes: Buffer): string {
+  const directory = site.directory();
+  fs.writeFileSync(path.join(directory, "disk.img"), bytes);
+  return directory;
+}
+
+function addTree(root: string): void {
+  const at = (name: string): string => path.join(root, name);
+  fs.mkdirSync(at("etc/empty"), { recursive: true });
+  fs.writeFileSync(at(`etc/${"lång".repeat(40)}`), noise(0, 3 * MIB + 1), { mode: 0o751 });
+  fs.writeFileSync(at("etc/nothing"), "");
+  fs.writeFileSync(at("one"), "linked");
+  fs.linkSync(at("one"), at("two"));
+  fs.symlinkSync("/nowhere", at("dangling"));
+  execFileSync("mkfifo", [at("pipe")]);
+  execFileSync("find", [root, "-exec", "touch", "-h", "-d", "@1700000000", "{}", "+"]);
+}
+
+function filesOf(root: string): string[] {
+  return treeOf(root)
+    .slice(1)
+    .filter((line) => !line.startsWith("./disk.img "));
+}
+
+for (const [how, clone] of [
+  ["in one process", locally],
+  ["over TLS", overTls],
+] as const) {
+  describe(`a clone ${how}`, { skip: requireTools("openssl"), concurrency: 2 }, () => {
+    it("copies a disk that starts like a gzip file and has an odd length", async () => {
+      await withTransferSite(async (site) => {
+        const [bytes, place] = [
+          Buffer.concat([sampleBytes("gzip/patterned.raw.gz"), Buffer.alloc(70_001)]),
+          site.place(),
+        ];
+        const start = { env: { IMPORTER_IMAGE_SIZE: "1Gi" } };
+        assertEnding(await clone(site, volumeWith(site, bytes), "all", place, start), CLONE_COMPLETE);
+        assert.deepEqual(leftIn(place), ["disk.img"]);
+        assert.ok(diskIn(place).equals(bytes));
+      });
+    });
+
+    it("copies between filesystem and block volumes", { skip: requireLoopDevices() }, async () => {
+      await withTransferSite(async (site) => {
+        await withLoopDevice({ size: disk.length, sectorSize: 4096 }, async (first) => {
+          await withLoopDevice({ size: 2 * disk.length }, async (second) => {
+            const last = site.place();
+            assertEnding(
+              await clone(site, volumeWith(site, disk), "disk", site.place({ device: first })),
+              CLONE_COMPLETE,
+            );
+            assert.ok(fs.readFileSync(first).equals(disk));
+            assertEnding(await clone(site, first, "disk", site.place({ device: second })), CLONE_COMPLETE);
+            assert.ok(fs.readFileSync(second).subarray(0, disk.length).equals(disk));
+            assertEnding(await clone(site, first, "disk", last), CLONE_COMPLETE);
+            assert.ok(diskIn(last).equals(disk));
+            assert.ok(fs.statSync(path.join(last.data, "disk.img")).blocks * 512 < 2 * MIB);
+          });
+        });
+      });
+    });
+
+    it("copies a tree of files", async () => {
+      await withTransferSite(async (site) => {
+        const [source, place] = [volumeWith(site, disk), site.place()];
+        addTree(source);
+        const start = { env: { IMPORTER_CONTENTTYPE: "archive" } };
+        assertEnding(await clone(site, source, "files", place, start), CLONE_COMPLETE);
+        assert.deepEqual(treeOf(place.data).slice(1), treeOf(source).slice(1));
+      });
+    });
+
+    it("reports a source without a disk", async () => {
+      await withTransferSite(async (site) => {
+        const place = site.place();
+        const { status, message } = await clone(site, site.directory(), "disk", place);
+        assert.equal(status, 1);
+        assert.match(message ?? "", /cannot read the source volume: it has no file disk\.img/);
+        assert.deepEqual(leftIn(place), []);
+      });
+    });
+  });
+}
+
+describe("a clone", { skip: requireTools("openssl"), concurrency: 2 }, () => {
+  it("sends and allocates only the data of a sparse disk", async () => {
+    await withTransferSite(async (site) => {
+      const [source, place, dataBytes] = [site.directory(), site.place(), 16 * MIB];
+      const [from, to] = [path.join(source, "disk.img"), path.join(place.data, "disk.img")];
+      makeSparseDisk(from, { virtualSize: 1024 * MIB, dataBytes });
+      const result = await overTls(site, source, "disk", place);
+      assertEnding(result, CLONE_COMPLETE);
+      assert.ok(loggedNumber(result.log, "bytesReceived") < 1.01 * dataBytes);
+      assert.ok(fs.statSync(to).blocks * 512 < 1.01 * dataBytes);
+      execFileSync("cmp", [from, to]);
+    });
+  });
+
+  it("takes the files beside the disk, but no unfinished disk and no lost+found", async () => {
+    await withTransferSite(async (site) => {
+      const [source, place] = [volumeWith(site, disk), site.place()];
+      addTree(source);
+      const expected = filesOf(source);
+      fs.writeFileSync(partialPath(path.join(source, "disk.img")), "stale");
+      fs.mkdirSync(path.join(source, "lost+found"));
+      assertEnding(await locally(site, source, "all", place), CLONE_COMPLETE);
+      assert.ok(diskIn(place).equals(disk));
+      assert.deepEqual(filesOf(place.data), expected);
+    });
+  });
+
+  it("does not follow a disk.img that is a symbolic link", async () => {
+    await withTransferSite(async (site) => {
+      const [source, place] = [site.directory(), site.place()];
+      fs.symlinkSync(path.join(volumeWith(site, disk), "disk.img"), path.join(source, "disk.img"));
+      assert.equal((await locally(site, source, "disk", place)).status, 1);
+      assert.deepEqual(leftIn(place), []);
+    });
+  });
+
+  it("preallocates on request", async () => {
+    await withTransferSite(async (site) => {
+      const place = site.place();
+      const result = await locally(site, volumeWith(site, disk), "disk", place, { env: { PREALLOCATION: "true" } });
+      assertEnding(result, '{"preallocationApplied":true,"message":"Clone Complete"}');
+      assert.ok(fs.statSync(path.join(place.data, "disk.img")).blocks * 512 >= disk.length);
+    });
+  });
+
+  it("stops for good at a device that is too small, with both sizes", { skip: requireLoopDevices() }, async () => {
+    await withTransferSite(async (site) => {
+      await withLoopDevice({ size: 4 * MIB }, async (device) => {
+        const { message } = await locally(site, volumeWith(site, disk), "disk", site.place({ device }));
+        assert.match(message ?? "", /8388608.*4194304.*"code":"TARGET_TOO_SMALL","terminal":true/);
+      });
+    });
+  });
+
+  it("leaves nothing after a cut, and succeeds on restart", async () => {
+    await withTransferSite(async (site) => {
+      const [source, place] = [volumeWith(site, disk), site.place()];
+      addTree(source);
+      const { port } = await site.sender(source, "all");
+      // In the disk, then in the files.
+      await withRelay({ port: () => port, counts: "to-client", cuts: [MIB / 2, 3 * MIB] }, async (relay) => {
+        for (const cuts of [1, 2]) {
+          const { status, log } = await site.receiver(place, relay.port).ended;
+          assert.deepEqual([status, relay.cuts(), leftIn(place)], [1, cuts, []], log);
+        }
+        assertEnding(await site.receiver(place, relay.port).ended, CLONE_COMPLETE);
+      });
+      assert.ok(diskIn(place).equals(disk));
+      assert.deepEqual(filesOf(place.data), filesOf(source));
+    });
+  });
+
+  it("removes the files of a killed attempt", async () => {
+    await withTransferSite(async (site) => {
+      const place = site.place();
+      for (const name of [".decant-incomplete", "half"]) fs.writeFileSync(path.join(place.data, name), "");
+      assertEnding(await locally(site, volumeWith(site, disk), "all", place), CLONE_COMPLETE);
+      assert.deepEqual(leftIn(place), ["disk.img"]);
+    });
+  });
+
+  it("stops on SIGTERM while the sender is silent", async () => {
+    await withTransferSite(async (site) => {
+      const sender = await site.sender(volumeWith(site, disk), "disk");
+      sender.child.kill("SIGSTOP");
+      const receiver = site.receiver(site.place(), sender.port);
+      await until(() => receiver.log().includes("the clone starts"));
+      receiver.child.kill();
+      assert.equal((await receiver.ended).status, 143);
+    });
+  });
+
+  it("is served to its own receiver only", async () => {
+    await withTransferSite(async (site) => {
+      const [sender, place] = [await site.sender(volumeWith(site, disk), "disk"), site.place()];
+      for (const identity of [workerIdentity("receiver", "another"), workerIdentity("sender", TARGET_UID)]) {
+        const { status } = await site.receiver(place, sender.port, { identity }).ended;
+        assert.deepEqual([status, leftIn(place)], [1, []]);
+      }
+      assert.equal(sender.log().match(/refused a client/g)?.length, 2);
+    });
+  });
+
+  it("is taken from its own sender only", async () => {
+    await withTransferSite(async (site) => {
+      const { directory } = site.identity(workerIdentity("sender", "another"));
+      const task = ["clone-source", "--uid", TARGET_UID, "--tls-dir", directory, "--port", "0"];
+      const { port } = await site.listen(site.place(), [...task, "--source", volumeWith(site, disk)]);
+      const { status, message } = await site.receiver(site.place(), port).ended;
+      assert.equal(status, 1);
+      assert.match(message ?? "", /does not match certificate/);
+    });
+  });
+
+  it("reports the size of the source's disk", async () => {
+    await withTransferSite(async (site) => {
+      for (const [source, size] of [
+        [volumeWith(site, disk), disk.length],
+        [site.directory(), 0],
+      ] as const) {
+        assertEnding(await site.start(site.place(), ["clone-size", "--source", source]).ended, `{"message":"${size}"}`);
+      }
+    });
+  });
+});

@@ -1,0 +1,280 @@
+/**
+ * The upload worker as a process, called as the proxy calls it.
+ */
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { describe, it } from "node:test";
+import zlib from "node:zlib";
+import { workerIdentity } from "../../importer/contract/transfer.ts";
+import { baseDisk } from "../support/base-disk.ts";
+import { buildQcow2, dataFirst } from "../support/build-qcow2.ts";
+import { buildTar } from "../support/build-tar.ts";
+import { EVERY_FORMAT, imageIn } from "../support/every-image.ts";
+import { sampleBytes } from "../support/images.ts";
+import { withLoopDevice } from "../support/loop-device.ts";
+import { noise } from "../support/noise.ts";
+import { until } from "../support/start-decant.ts";
+import { requireLoopDevices, requireTools } from "../support/tools.ts";
+import {
+  TARGET_UID,
+  UPLOAD_COMPLETE,
+  assertEnding,
+  assertUploaded,
+  diskIn,
+  loggedNumber,
+  openRequest,
+  send,
+  withTransferSite,
+  write,
+} from "../support/transfer-workers.ts";
+import type { Reply, UploadWorker } from "../support/transfer-workers.ts";
+import { leftIn } from "../support/worker.ts";
+
+const MIB = 1024 * 1024;
+const image = sampleBytes("qcow2/zlib.qcow2");
+const patterned = sampleBytes("raw/patterned.raw");
+const raw = noise(0, 4 * MIB);
+const options = { skip: requireTools("openssl"), concurrency: 2 };
+
+async function untilLogged(worker: UploadWorker, text: string, times = 1): Promise<void> {
+  await until(() => worker.log().split(text).length > times);
+}
+
+function formOf(name: string, content: Buffer, end = "\r\n--b--\r\n"): Buffer {
+  const head = `--b\r\nContent-Disposition: form-data; name="${name}"; filename="x"\r\n\r\n`;
+  return Buffer.concat([Buffer.from(head), content, Buffer.from(end)]);
+}
+
+describe("every format is converted in one pass", { ...options, skip: requireTools("openssl", "qemu-img") }, () => {
+  const convert = async (body: Buffer, expected: Buffer): Promise<void> => {
+    await withTransferSite(async (site) => {
+      const worker = await site.upload();
+      const { status, text } = await send(worker.endpoint, body);
+      assert.deepEqual([status, text], [200, ""]);
+      await assertUploaded(worker, expected);
+      assert.equal(loggedNumber(worker.log(), "spilledBytes"), 0);
+    });
+  };
+  for (const format of EVERY_FORMAT) {
+    it(`${format.name}, bare and compressed`, async () => {
+      const made = imageIn(format, baseDisk(2 * MIB));
+      await convert(made.image, made.raw);
+      await convert(zlib.zstdCompressSync(made.image), made.raw);
+    });
+  }
+  for (const name of [
+    "xz/patterned.qcow2.xz",
+    "bzip2/patterned.raw.bz2",
+    "gzip/patterned.tar.gz",
+    "zip/patterned.zip",
+    "ova/sample.ova",
+  ]) {
+    it(name, () => convert(sampleBytes(name), patterned));
+  }
+});
+
+describe("a POST", options, () => {
+  it("is refused with its cause and leaves nothing, and the next one succeeds", async () => {
+    await withTransferSite(async (site) => {
+      const worker = await site.upload(site.place(), { env: { IMPORTER_IMAGE_SIZE: "68Mi" } });
+      const gzip = zlib.gzipSync(raw);
+      const refusals: [body: Buffer, headers: Record<string, string>, code: string, cause: RegExp][] = [
+        [buildQcow2({ size: 1024 * MIB }), {}, "TARGET_TOO_SMALL", /effective image size .* 1086Mi would work/],
+        [zlib.gzipSync(Buffer.alloc(80 * MIB, 1)), {}, "TARGET_TOO_SMALL", /at least/],
+        [sampleBytes("qcow2/backing-file.qcow2"), {}, "FORMAT_UNSUPPORTED", /backing file/],
+        [Buffer.from(gzip).fill(0, MIB, MIB + 9), {}, "FORMAT_CORRUPT", /gzip/],
+        [image, { "x-decant-checksum": "0".repeat(64) }, "SOURCE_CHECKSUM", /sha256 is/],
+        [image, { "x-decant-format": "qed" }, "USAGE", /unknown disk format/],
+        [image, { "x-decant-encoding": "sparse" }, "SOURCE_CHANGED", /invalid frame/],
+        [Buffer.alloc(0), {}, "SOURCE_TRUNCATED", /empty/],
+      ];
+      for (const [body, headers, code, cause] of refusals) {
+        const reply = await send({ ...worker.endpoint, headers }, body);
+        assert.deepEqual(
+          [reply.status, reply.headers["x-decant-error"], leftIn(worker.place)],
+          [400, code, []],
+          reply.text,
+        );
+        assert.match(reply.text, cause);
+      }
+      assert.equal((await send({ ...worker.endpoint, path: "/v1alpha1/upload-async" }, image)).status, 200);
+      await assertUploaded(worker, Buffer.concat([patterned], 64 * MIB));
+    });
+  });
+
+  it("that is too large is refused from its first bytes", async () => {
+    await withTransferSite(async (site) => {
+      const { endpoint } = await site.upload(site.place(), { env: { IMPORTER_IMAGE_SIZE: "64Mi" } });
+      const headers = { "content-length": 1024 * MIB };
+      const { request, reply } = openRequest({ ...endpoint, method: "POST", path: "/v1beta1/upload", headers });
+      request.write(raw);
+      assert.match((await reply).text, /is larger .* 1086Mi would work/);
+    });
+  });
+
+  it("that is cut or idle never succeeds, and excludes others meanwhile", async () => {
+    await withTransferSite(async (site) => {
+      const worker = await site.upload(site.place(), { env: { DECANT_STALL_SECONDS: "2" } });
+      const post = { ...worker.endpoint, method: "POST", path: "/v1beta1/upload" };
+      const bodies = [
+        [raw, { "content-length": raw.length + 1 }],
+        [raw, {}],
+        [image, {}],
+      ] as const;
+      for (const [index, [body, headers]] of bodies.entries()) {
+        const { request } = openRequest({ ...post, headers });
+        await write(request, body);
+        await untilLogged(worker, "an upload starts", index + 1);
+        request.destroy();
+        await untilLogged(worker, "the upload failed", index + 1);
+        assert.deepEqual(leftIn(worker.place), []);
+      }
+      const idle = openRequest(post);
+      await write(idle.request, raw);
+      await untilLogged(worker, "an upload starts", 4);
+      assert.equal((await send(post, image)).status, 503);
+      assert.match((await idle.reply).text, /was idle for 2 s/);
+      assert.equal((await send(post, Buffer.concat([image, raw]))).status, 200);
+      await assertUploaded(worker, patterned);
+    });
+  });
+
+  it("may be a form, whose file must be complete", async () => {
+    await withTransferSite(async (site) => {
+      const worker = await site.upload();
+      const headers = { "content-type": "multipart/form-data; boundary=b" };
+      const post = { ...worker.endpoint, path: "/v1beta1/upload-form-async", headers };
+      assert.match((await send(post, formOf("other", raw))).text, /no part named "file"/);
+      assert.equal((await send({ ...post, headers: {} }, raw)).status, 400);
+      assert.equal((await send(post, formOf("file", raw, ""))).status, 400);
+      assert.deepEqual(leftIn(worker.place), []);
+      assert.equal((await send(post, formOf("file", raw))).status, 200);
+      await assertUploaded(worker, raw);
+    });
+  });
+
+  it("may be an archive, and a failed one leaves no files", async () => {
+    await withTransferSite(async (site) => {
+      const worker = await site.upload(site.place(), { env: { IMPORTER_CONTENTTYPE: "archive" } });
+      const post = { ...worker.endpoint, path: "/v1beta1/upload-archive" };
+      const broken = buildTar([
+        { name: "first", content: raw },
+        { name: "../outside", content: raw },
+      ]);
+      assert.match((await send(post, broken)).text, /outside/);
+      assert.equal((await send(post, zlib.gzipSync(buildTar([{ name: "second", content: image }])))).text, "");
+      assertEnding(await worker.ended, UPLOAD_COMPLETE);
+      assert.deepEqual(leftIn(worker.place), ["second"]);
+      assert.ok(fs.readFileSync(path.join(worker.place.data, "second")).equals(image));
+    });
+  });
+
+  it("fills a block volume, which a failure leaves unbootable", { skip: requireLoopDevices() }, async () => {
+    await withTransferSite(async (site) => {
+      await withLoopDevice({ size: 64 * MIB }, async (device) => {
+        const worker = await site.upload(site.place({ device }));
+        const headers = { "x-decant-checksum": "0".repeat(32) };
+        assert.equal((await send({ ...worker.endpoint, headers }, raw)).status, 400);
+        assert.ok(fs.readFileSync(device).subarray(0, MIB).equals(Buffer.alloc(MIB)));
+        assert.match((await send(worker.endpoint, dataFirst(800))).text, /too far out of order.*decant convert/);
+        assert.equal((await send(worker.endpoint, image)).status, 200);
+        assertEnding(await worker.ended, UPLOAD_COMPLETE);
+        assert.ok(fs.readFileSync(device).subarray(0, patterned.length).equals(patterned));
+      });
+    });
+  });
+
+  it("is taken from the proxy only, on known routes, with bounded headers", async () => {
+    await withTransferSite(async (site) => {
+      const { endpoint, place } = await site.upload();
+      const anonymous = { ...endpoint, key: undefined, cert: undefined };
+      const statusOf = async (request: typeof endpoint): Promise<unknown> => (await send(request)).status;
+      assert.equal(await statusOf(anonymous), 401);
+      assert.equal(await statusOf({ ...endpoint, ...site.identity(workerIdentity("receiver", TARGET_UID)) }), 401);
+      assert.equal(await statusOf({ ...anonymous, method: "GET", path: "/healthz" }), 200);
+      assert.equal(await statusOf({ ...endpoint, method: "HEAD", path: "/v1beta1/upload-async" }), 200);
+      assert.equal(await statusOf({ ...endpoint, method: "GET" }), 404);
+      assert.equal(await statusOf({ ...endpoint, path: "/v1beta1/upload-archive" }), 400);
+      assert.equal(await statusOf({ ...endpoint, headers: { long: "x".repeat(17_000) } }), 431);
+      assert.deepEqual(leftIn(place), []);
+    });
+  });
+
+  it("that SIGTERM interrupts leaves nothing", async () => {
+    await withTransferSite(async (site) => {
+      const worker = await site.upload();
+      await write(openRequest({ ...worker.endpoint, method: "POST", path: "/v1beta1/upload" }).request, raw);
+      await until(() => leftIn(worker.place).length > 0);
+      worker.child.kill();
+      const { status, message } = await worker.ended;
+      assert.deepEqual([status, message, leftIn(worker.place)], [143, undefined, []]);
+    });
+  });
+});
+
+describe("tus", options, () => {
+  const BASE = "/v1beta1/tus/";
+  const tus = (worker: UploadWorker, method: string, id: string, more = {}, body?: Buffer): Promise<Reply> => {
+    const headers = { "tus-resumable": "1.0.0", "content-type": "application/offset+octet-stream", ...more };
+    return send({ ...worker.endpoint, method, path: BASE + id, headers }, body);
+  };
+
+  it("resumes after a cut, and reports the outcome until the client deletes the upload", async () => {
+    await withTransferSite(async (site) => {
+      const worker = await site.upload();
+      const id = (await tus(worker, "POST", "", { "upload-length": raw.length })).headers.location ?? "";
+      const headers = {
+        "tus-resumable": "1.0.0",
+        "content-type": "application/offset+octet-stream",
+        "upload-offset": 0,
+      };
+      const { request } = openRequest({ ...worker.endpoint, method: "PATCH", path: BASE + id, headers });
+      await write(request, raw.subarray(0, 3 * MIB));
+      await until(() => leftIn(worker.place).length > 0);
+      // The first connection stays half open.
+      const offset = Number((await tus(worker, "HEAD", id)).headers["upload-offset"]);
+      assert.ok(offset > 0 && offset <= 3 * MIB);
+      assert.equal((await tus(worker, "PATCH", id, { "upload-offset": offset - 1 }, raw)).status, 409);
+      assert.equal((await tus(worker, "PATCH", id, { "upload-offset": offset }, raw.subarray(offset))).status, 204);
+      assert.ok(diskIn(worker.place).equals(raw));
+      assert.equal((await tus(worker, "HEAD", id)).headers["upload-offset"], String(raw.length));
+      assert.equal((await send(worker.endpoint, image)).status, 409);
+      assert.equal((await tus(worker, "DELETE", id)).status, 204);
+      await assertUploaded(worker, raw);
+    });
+  });
+
+  it("never reports a failed, overlong or cancelled upload as complete", async () => {
+    await withTransferSite(async (site) => {
+      const worker = await site.upload();
+      const create = async (headers: object): Promise<string> =>
+        (await tus(worker, "POST", "", headers)).headers.location ?? "";
+      const metadata = `checksum ${btoa("0".repeat(32))}`;
+      const wrong = await create({ "upload-defer-length": 1, "upload-metadata": metadata });
+      assert.equal((await tus(worker, "PATCH", wrong, { "upload-offset": 0 }, raw)).status, 204);
+      const last = await tus(worker, "PATCH", wrong, { "upload-offset": raw.length, "upload-length": raw.length });
+      assert.deepEqual([last.status, last.headers["x-decant-error"]], [400, "SOURCE_CHECKSUM"]);
+      assert.equal((await tus(worker, "HEAD", wrong)).status, 404);
+
+      const short = await create({ "upload-length": MIB + 1 });
+      assert.match((await tus(worker, "PATCH", short, { "upload-offset": 0 }, raw)).text, /longer than Upload-Length/);
+
+      const cancelled = await create({ "upload-defer-length": 1 });
+      await tus(worker, "PATCH", cancelled, { "upload-offset": 0 }, raw);
+      assert.equal((await tus(worker, "POST", "", { "upload-length": 1 })).status, 503);
+      assert.equal((await tus(worker, "DELETE", cancelled)).status, 204);
+      assert.equal((await tus(worker, "HEAD", cancelled)).status, 404);
+      assert.deepEqual(leftIn(worker.place), []);
+
+      for (const headers of [
+        {},
+        { "upload-length": "-1" },
+        { "upload-length": 1, "upload-metadata": `id ${btoa("../x")}` },
+      ]) {
+        assert.equal((await tus(worker, "POST", "", headers)).status, 400);
+      }
+      assert.equal((await tus(worker, "POST", "", { "tus-resumable": "0.2" })).status, 412);
+    });
+  });
+});
