@@ -43,6 +43,7 @@ Exit codes:
 const EXIT_FAILED = 1;
 const DEFAULT_NAMESPACE = "decant";
 const DEFAULT_METRICS_PORT = 8080;
+const PEER_NAMESPACES = "cdi,decant,harvester-system,kubevirt,kubevirt-hyperconverged,openshift-cnv";
 const MAX_PORT = 65_535;
 const MAX_IMPORTS = 1_000_000;
 const MAX_VERBOSITY = 9;
@@ -55,6 +56,9 @@ interface ControllerOptions {
   readonly maxImports: string;
   readonly maxImportsPerNode: string;
   readonly metricsPort: string;
+  readonly apiPort?: string;
+  readonly peerNamespaces: string;
+  readonly restartTerminalErrors?: true;
   readonly kubeconfig?: string;
   readonly verbosity: string;
 }
@@ -76,6 +80,13 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
         "port of /healthz, /readyz and /metrics; 0 takes a free one",
         `${DEFAULT_METRICS_PORT}`,
       )
+      .option("--api-port <port>", "port of the admission webhook and the upload token API (default: not served)")
+      .option(
+        "--peer-namespaces <names>",
+        "stop if CDI or another decant holds a Lease in one of these",
+        PEER_NAMESPACES,
+      )
+      .option("--restart-terminal-errors", "restart importers after errors that a retry cannot fix, as CDI does")
       .option("--kubeconfig <file>", "outside a pod: how to reach the cluster")
       .option("-v, --verbosity <n>", "log verbosity of the controller and its workers: 0 to 9", "1");
     if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
@@ -88,6 +99,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
 async function control(options: ControllerOptions, io: CommandIo): Promise<number> {
   const { findImage, ...given } = settingsOf(options, io.env);
   const metricsPort = wholeNumber("--metrics-port", options.metricsPort, MAX_PORT);
+  const apiPort = options.apiPort === undefined ? undefined : wholeNumber("--api-port", options.apiPort, MAX_PORT);
   const log = openLog({
     verbosity: given.verbosity - 1,
     write: (line) => io.stderr.write(line),
@@ -107,6 +119,8 @@ async function control(options: ControllerOptions, io: CommandIo): Promise<numbe
       namespace,
       identity,
       metricsPort,
+      apiPort,
+      peerNamespaces: options.peerNamespaces.split(",").map((name) => name.trim()),
       log,
       clock: systemClock,
       signal,
@@ -135,6 +149,7 @@ function settingsOf(options: ControllerOptions, env: CommandIo["env"]): GivenSet
     verbosity: wholeNumber("-v", options.verbosity, MAX_VERBOSITY),
     maxImports: wholeNumber("--max-imports", options.maxImports, MAX_IMPORTS),
     maxImportsPerNode: wholeNumber("--max-imports-per-node", options.maxImportsPerNode, MAX_IMPORTS),
+    restartsTerminalErrors: options.restartTerminalErrors === true,
     recommendedLabels: Object.fromEntries(
       Object.entries(labels).flatMap(([name, value]) => (value === undefined || value === "" ? [] : [[name, value]])),
     ),

@@ -2,30 +2,35 @@
  * The controller as a whole: waits for its turn (leader.ts), fills the cache, and plans what changes until it is told to stop
  * or loses its Lease. Everything that it remembers goes with it; the next replica starts from what is in the cluster.
  */
-import { ApiClient } from "./kube/api-client.ts";
-import type { CallObserver } from "./kube/api-client.ts";
 import { CACHED_KINDS } from "./api/kinds.ts";
 import type { CachedKind } from "./api/kinds.ts";
-import { Backlog } from "./reconcile/backlog.ts";
+import { installCrds } from "./crds/install-crds.ts";
+import { ApiClient } from "./kube/api-client.ts";
+import type { CallObserver } from "./kube/api-client.ts";
+import { ApiError } from "./kube/api-error.ts";
 import { ClusterCache } from "./kube/cache.ts";
 import type { Connection } from "./kube/cluster.ts";
 import { EventWriter } from "./kube/event-writer.ts";
 import { serveHealth } from "./kube/health.ts";
-import { installCrds } from "./crds/install-crds.ts";
 import { becomeLeader, findOtherController, resign, stayLeader } from "./kube/leader.ts";
 import type { LeaderOptions } from "./kube/leader.ts";
 import type { Log } from "./kube/log.ts";
 import { createMetrics } from "./kube/metrics.ts";
 import type { Metrics } from "./kube/metrics.ts";
-import type { ControllerSettings } from "./plan/observed.ts";
-import { Progress, progressPageOf } from "./reconcile/progress.ts";
-import type { ProgressPage } from "./reconcile/progress.ts";
 import { WorkQueue } from "./kube/queue.ts";
 import type { Clock } from "./kube/queue.ts";
-import { Reconciler } from "./reconcile/reconciler.ts";
 import { reflect } from "./kube/reflector.ts";
 import { Refusal } from "./kube/refusal.ts";
+import { Keyring } from "./pki/keyring.ts";
+import type { Installation } from "./plan/cdi-config/plan-config.ts";
+import type { ControllerSettings } from "./plan/observed.ts";
+import { Backlog } from "./reconcile/backlog.ts";
+import { publishInstallation, registerPopulators } from "./reconcile/installation.ts";
+import { Progress, progressPageOf } from "./reconcile/progress.ts";
+import type { ProgressPage } from "./reconcile/progress.ts";
+import { Reconciler } from "./reconcile/reconciler.ts";
 import { CONFIG_KEY, concernedUnits, isNewUnit, unitOfKey } from "./reconcile/units.ts";
+import { ApiServer } from "./server/api-server.ts";
 
 export interface RunOptions {
   readonly connection: Connection;
@@ -36,6 +41,10 @@ export interface RunOptions {
   readonly identity: string;
   /** 0: a free one. */
   readonly metricsPort: number;
+  /** Of the webhook and the token API; undefined: they are not served. */
+  readonly apiPort?: number | undefined;
+  /** Where CDI or another installation may run. */
+  readonly peerNamespaces: readonly string[];
   readonly log: Log;
   readonly clock: Clock;
   /** Ends the controller in order. */
@@ -57,6 +66,10 @@ const CONCURRENT_NEW_UNITS = 4;
 const CROWD = 100;
 const PROGRESS_MS = 2_000;
 
+/** Between two checks of keys, certificates and other controllers; and after a failed one. */
+const UPKEEP_MS = 30_000;
+const UPKEEP_RETRY_MS = 1_000;
+
 /** @throws Refusal if another installation works in this cluster */
 export async function runController(options: RunOptions): Promise<RunEnd> {
   const { connection, metricsPort, log, clock, signal, namespace, identity } = options;
@@ -64,6 +77,7 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
   let reconciler: Reconciler | undefined;
   let isReady = false;
   let isLost = false;
+  let company: string | undefined;
   const cache = new ClusterCache((kind, before, after) => {
     if (queue === undefined) return;
     if (after === undefined) reconciler?.forget(before?.metadata.uid ?? "");
@@ -83,17 +97,47 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
   const sleep = sleepOf(clock, over);
   const now = (): number => clock.now();
   const events = new EventWriter({ client, log, now: () => new Date(now()), identity });
-  const leader: LeaderOptions = { client, log, namespace, identity, sleep, signal: over, now };
+  const leader: LeaderOptions = {
+    client,
+    log,
+    namespace,
+    identity,
+    sleep,
+    signal: over,
+    now,
+    monotonic: () => clock.monotonic?.() ?? now(),
+    peerNamespaces: options.peerNamespaces,
+  };
+  const keyring = new Keyring({ client, namespace, now });
+  const apiServer = options.apiPort === undefined ? undefined : new ApiServer({ ...options, client, keyring, now });
   const parts: Parts = { ...options, client, cache, signal: over, metrics, sleep };
 
   /** Until it is over. */
   async function work(): Promise<void> {
-    await refuseCompany(leader);
+    refuseCompany(await findOtherController(leader));
     await installCrds({ client, cache, events, log, sleep, signal: over });
     const reflectors = await fillCache(parts);
     const progress = new Progress({ pages: () => workerPages(cache), onProgress: (key) => queue?.add(key), now });
     const isCrowded = (): boolean => (queue?.depth ?? 0) >= CROWD;
-    reconciler = new Reconciler({ ...parts, events, now, isCrowded, progressOf: (key) => progress.of(key) });
+    let installation: Installation | undefined;
+    await repeat("cannot publish the certificates", parts, async () => {
+      installation = await publishInstallation({ client, cache, keyring, namespace });
+      queue?.add(CONFIG_KEY);
+    });
+    await registerPopulators(client).catch((error: unknown) => log.warn("cannot register the populators", { error }));
+    void repeat("cannot ask for the lease", parts, async () => {
+      company = await findOtherController(leader);
+      if (company !== undefined) ending.abort();
+    });
+    reconciler = new Reconciler({
+      ...parts,
+      events,
+      now,
+      isCrowded,
+      keyring,
+      installation: () => installation,
+      progressOf: (key) => progress.of(key),
+    });
     await planCluster(reconciler, parts);
     queue = startQueue(parts, reconciler);
     for (const key of allUnits(cache)) queue.add(key);
@@ -113,7 +157,13 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
   }
 
   try {
-    await refuseCompany(leader);
+    refuseCompany(await findOtherController(leader));
+    const refreshKeys = async (): Promise<void> => {
+      await keyring.refresh();
+      await apiServer?.refresh();
+    };
+    await repeat("cannot load the keys", parts, refreshKeys, "until it succeeds");
+    await apiServer?.listen(options.apiPort ?? 0);
     isReady = true;
     await becomeLeader(leader);
     metrics.setLeading(true);
@@ -128,18 +178,20 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
       ending.abort();
       if ((await staying) === "stopped") await resign(leader);
     }
+    refuseCompany(company);
     return await staying;
   } catch (error) {
     if (signal.aborted) return "stopped";
     throw error;
   } finally {
+    ending.abort();
+    apiServer?.close();
     connection.close();
     await health.close();
   }
 }
 
-async function refuseCompany(leader: LeaderOptions): Promise<void> {
-  const other = await findOtherController(leader);
+function refuseCompany(other: string | undefined): void {
   if (other === undefined) return;
   throw new Refusal(`another controller fills claims in this cluster: it holds the Lease ${other}; stop it first`);
 }
@@ -199,6 +251,33 @@ function startQueue({ cache, log, clock, metrics }: Parts, reconciler: Reconcile
   });
 }
 
+/** Runs a task now, and again and again in the background. @returns after the first attempt, or the first success */
+async function repeat(
+  failure: string,
+  { log, sleep, signal }: Parts,
+  task: () => Promise<void>,
+  wait?: "until it succeeds",
+): Promise<void> {
+  const first = Promise.withResolvers<void>();
+  const loop = async (): Promise<void> => {
+    for (let retryMs = UPKEEP_RETRY_MS; !signal.aborted;) {
+      try {
+        await task();
+        first.resolve();
+        retryMs = UPKEEP_RETRY_MS;
+        await sleep(UPKEEP_MS);
+      } catch (error) {
+        const isRace = error instanceof ApiError && (error.isConflict || error.alreadyExists);
+        if (!isRace && !signal.aborted) log.warn(failure, { error });
+        if (wait === undefined) first.resolve();
+        await sleep(retryMs);
+        retryMs = Math.min(retryMs * 2, UPKEEP_MS);
+      }
+    }
+  };
+  await Promise.race([first.promise, loop()]);
+}
+
 async function askForProgress(progress: Progress, { sleep, signal }: Parts): Promise<void> {
   while (!signal.aborted) {
     await progress.askAll();
@@ -240,7 +319,7 @@ function workerPages(cache: ClusterCache): ReadonlyMap<string, ProgressPage> {
   return pages;
 }
 
-/** `import`, `profile`, `cron`, `config`. */
+/** `import`, `profile`, `cron`, `datasource`, `config`. */
 function ofKey(key: string): string {
   return key.split("/", 1)[0] ?? key;
 }

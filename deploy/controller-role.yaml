@@ -1,5 +1,4 @@
-# What the controller may do in the whole cluster. It reads no Secret: those that a source names, and its ConfigMaps, are mounted
-# into worker pods by the kubelet.
+# The controller's cluster-wide permissions. It reads no Secret outside its own namespace: the kubelet mounts them into workers.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -7,17 +6,24 @@ metadata:
   labels:
     app.kubernetes.io/name: decant
 rules:
-  # What users ask for. It notes on a DataVolume how its claim is filled, and never makes or deletes one.
+  # It creates and deletes only those of DataImportCrons.
   - apiGroups: [cdi.kubevirt.io]
     resources: [datavolumes]
-    verbs: [get, list, watch, patch]
+    verbs: [get, list, watch, create, patch, delete]
   - apiGroups: [cdi.kubevirt.io]
     resources: [datavolumes/status]
     verbs: [patch]
   # Where the data comes from: made for a DataVolume, and removed when its claim is filled.
   - apiGroups: [cdi.kubevirt.io]
-    resources: [volumeimportsources]
+    resources: [volumeimportsources, volumeuploadsources]
     verbs: [get, list, watch, create, patch, delete]
+  - apiGroups: [cdi.kubevirt.io]
+    resources: [volumeclonesources]
+    verbs: [get, list, watch]
+  # Their status, and those that DataImportCrons manage.
+  - apiGroups: [cdi.kubevirt.io]
+    resources: [datasources]
+    verbs: [get, list, watch, create, patch]
   # One profile for each storage class.
   - apiGroups: [cdi.kubevirt.io]
     resources: [storageprofiles]
@@ -29,10 +35,14 @@ rules:
   - apiGroups: [cdi.kubevirt.io]
     resources: [cdiconfigs]
     verbs: [get, list, watch, create, patch]
+  # KubeVirt needs exactly one, so an empty one stands in while there is no other.
   - apiGroups: [cdi.kubevirt.io]
     resources: [cdis]
-    verbs: [get, list, watch]
-  # It does not act on these yet, and notes that on them.
+    verbs: [get, list, watch, create]
+  - apiGroups: [cdi.kubevirt.io]
+    resources: [cdis]
+    resourceNames: [decant]
+    verbs: [delete]
   - apiGroups: [cdi.kubevirt.io]
     resources: [dataimportcrons]
     verbs: [get, list, watch, patch]
@@ -48,15 +58,44 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch, create, delete]
-  # The proxy's certificates: read in the controller's namespace where CDIConfig names them (importProxy.trustedCAProxy), and
-  # copied into each import's, where one of the copy's name is looked at for whose it is, and patched when the administrator's
-  # change before the import is done. Names cannot be told beforehand.
+  # The TLS certificates of clone and upload workers.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [create]
+  # Nothing is created in a namespace that is being deleted.
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [list, watch]
+  # On OpenShift: workers run as user 107, outside the namespace's range.
+  - apiGroups: [security.openshift.io]
+    resources: [securitycontextconstraints]
+    resourceNames: [nonroot-v2]
+    verbs: [use]
+  # Whether a user may clone from another namespace, or upload.
+  - apiGroups: [authorization.k8s.io]
+    resources: [subjectaccessreviews]
+    verbs: [create]
+  # It writes its CA into these two.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingwebhookconfigurations]
+    resourceNames: [decant]
+    verbs: [get, patch]
+  - apiGroups: [apiregistration.k8s.io]
+    resources: [apiservices]
+    resourceNames: [v1beta1.upload.cdi.kubevirt.io]
+    verbs: [get, patch]
+  # For volume-data-source-validator, where it is installed.
+  - apiGroups: [populator.storage.k8s.io]
+    resources: [volumepopulators]
+    verbs: [create]
+  # It reads the API server's front-proxy CA in kube-system, and importProxy.trustedCAProxy in its own namespace. The latter is
+  # copied next to each import, under names that cannot be listed here.
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, create, patch]
   # Owner references that hold the owner's deletion back, where OwnerReferencesPermissionEnforcement is on.
   - apiGroups: [cdi.kubevirt.io]
-    resources: [datavolumes/finalizers]
+    resources: [datavolumes/finalizers, dataimportcrons/finalizers]
     verbs: [update]
   - apiGroups: [""]
     resources: [persistentvolumeclaims/finalizers, pods/finalizers]
@@ -69,10 +108,13 @@ rules:
   - apiGroups: [storage.k8s.io]
     resources: [storageclasses, csidrivers]
     verbs: [get, list, watch]
-  # How claims of a class are copied, where snapshots are installed.
+  # Clones and DataImportCrons, where snapshots are installed.
   - apiGroups: [snapshot.storage.k8s.io]
-    resources: [volumesnapshotclasses]
+    resources: [volumesnapshotclasses, volumesnapshotcontents]
     verbs: [get, list, watch]
+  - apiGroups: [snapshot.storage.k8s.io]
+    resources: [volumesnapshots]
+    verbs: [get, list, watch, create, patch, delete]
   # The CRDs: made if they are missing, brought up to date if they are its own. A name cannot be asked for in create.
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]

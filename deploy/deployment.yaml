@@ -6,7 +6,7 @@ metadata:
     app.kubernetes.io/name: decant
     app.kubernetes.io/component: controller
 spec:
-  # One works, the other one waits.
+  # One is the leader. Both serve the webhook and the token API.
   replicas: 2
   selector:
     matchLabels:
@@ -41,7 +41,7 @@ spec:
         - name: controller
           image: decant
           command: [/usr/bin/decant, controller]
-          args: [--metrics-port=8080]
+          args: [--metrics-port=8080, --api-port=8443]
           env:
             # Workers are started from the image of this pod. DECANT_WORKER_IMAGE would name another.
             - name: POD_NAMESPACE
@@ -55,6 +55,8 @@ spec:
           ports:
             - name: metrics
               containerPort: 8080
+            - name: api
+              containerPort: 8443
           livenessProbe:
             httpGet:
               path: /healthz

@@ -11,6 +11,7 @@ resources:
   - lease-role.yaml
   - user-roles.yaml
   - deployment.yaml
+  - api.yaml
 # Where you have pushed the image to. Worker pods are started from the image that the controller's pod has, so an overlay's
 # `images:` reaches them.
 images:

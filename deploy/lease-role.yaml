@@ -1,4 +1,4 @@
-# Of several replicas the one works that holds this Lease.
+# The controller's permissions in its own namespace: its Lease, its keys, and the upload proxy's Ingress.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -14,6 +14,13 @@ rules:
     resources: [leases]
     resourceNames: [decant-controller]
     verbs: [get, patch]
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [decant-ca, decant-upload-proxy]
+    verbs: [get, patch]
+  - apiGroups: [networking.k8s.io]
+    resources: [ingresses]
+    verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -32,6 +32,18 @@ rules:
     resources: [datavolumes, volumeimportsources, volumeuploadsources, volumeclonesources, datasources, dataimportcrons]
     verbs: [get, list, watch]
 ---
+# Bind this in a namespace to let somebody clone its PVCs and snapshots.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: cdi.kubevirt.io:clone-sourcer
+  labels:
+    app.kubernetes.io/name: decant
+rules:
+  - apiGroups: [cdi.kubevirt.io]
+    resources: [datavolumes/source]
+    verbs: [create]
+---
 # Clients look up what the cluster can do before they make a DataVolume.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

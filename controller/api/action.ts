@@ -4,7 +4,7 @@
  *
  * The executor runs them in order and stops at the first that fails; the next plan starts from what is then there.
  */
-import type { KubeObject } from "./kube.ts";
+import type { KubeObject, Secret } from "./kube.ts";
 import type { MergePatch } from "./merge-patch.ts";
 
 export interface ObjectKey {
@@ -27,6 +27,8 @@ export type Action =
       readonly subresource?: "status";
       readonly patch: MergePatch;
     }
+  /** Creates the Secret with a new certificate for `identity`, unless it exists. */
+  | { readonly do: "issue"; readonly object: Secret; readonly identity: string }
   /** That it is gone already is success. */
   | {
       readonly do: "delete";

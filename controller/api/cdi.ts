@@ -122,10 +122,60 @@ export interface VolumeImportSource extends KubeObject {
   };
 }
 
-/** As far as it is told that nobody acts on it. */
+export interface VolumeUploadSource extends KubeObject {
+  readonly kind: "VolumeUploadSource";
+  readonly spec: { readonly contentType?: ContentType; readonly preallocation?: boolean };
+}
+
+export interface VolumeCloneSource extends KubeObject {
+  readonly kind: "VolumeCloneSource";
+  readonly spec: {
+    readonly source?: { readonly kind: string; readonly name: string };
+    readonly preallocation?: boolean;
+    readonly priorityClassName?: string;
+  };
+}
+
+export interface NamespacedName {
+  /** In a DataSource, empty means its own. */
+  readonly namespace: string;
+  readonly name: string;
+}
+
+export interface DataSourceSource {
+  readonly pvc?: NamespacedName;
+  readonly snapshot?: NamespacedName;
+  readonly dataSource?: NamespacedName;
+}
+
+export interface DataSource extends KubeObject {
+  readonly kind: "DataSource";
+  readonly spec: { readonly source?: DataSourceSource };
+  readonly status?: { readonly source?: DataSourceSource; readonly conditions?: readonly Condition[] };
+}
+
 export interface DataImportCron extends KubeObject {
   readonly kind: "DataImportCron";
-  readonly status?: { readonly conditions?: readonly Condition[] };
+  readonly spec: {
+    readonly template: {
+      readonly metadata?: { readonly labels?: StringMap; readonly annotations?: StringMap };
+      readonly spec: DataVolume["spec"];
+    };
+    readonly schedule: string;
+    readonly managedDataSource: string;
+    readonly garbageCollect?: "Outdated" | "Never";
+    readonly importsToKeep?: number;
+    readonly retentionPolicy?: "All" | "None";
+    readonly serviceAccountName?: string;
+  };
+  readonly status?: {
+    readonly currentImports?: readonly { readonly DataVolumeName: string; readonly Digest: string }[];
+    readonly lastImportedPVC?: NamespacedName;
+    readonly lastExecutionTimestamp?: string;
+    readonly lastImportTimestamp?: string;
+    readonly sourceFormat?: "snapshot" | "pvc";
+    readonly conditions?: readonly Condition[];
+  };
 }
 
 export interface ClaimPropertySet {
@@ -183,6 +233,7 @@ export interface CdiConfig extends KubeObject {
   readonly spec: CdiConfigSpec;
   readonly status?: {
     readonly uploadProxyURL?: string;
+    readonly uploadProxyCA?: string;
     readonly importProxy?: ImportProxy;
     readonly scratchSpaceStorageClass?: string;
     readonly defaultPodResourceRequirements?: Resources;

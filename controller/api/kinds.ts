@@ -1,9 +1,29 @@
 /**
  * The kinds of objects that the controller speaks of to the API server: where each has its address, and its type here.
  */
-import type { Cdi, CdiConfig, DataImportCron, DataVolume, StorageProfile, VolumeImportSource } from "./cdi.ts";
-import type { Claim, CsiDriver, KubeObject, Pod, SnapshotClass, StorageClass, Volume } from "./kube.ts";
-import { API_VERSION } from "./names.ts";
+import type {
+  Cdi,
+  CdiConfig,
+  DataImportCron,
+  DataSource,
+  DataVolume,
+  StorageProfile,
+  VolumeCloneSource,
+  VolumeImportSource,
+  VolumeUploadSource,
+} from "./cdi.ts";
+import type {
+  Claim,
+  CsiDriver,
+  KubeObject,
+  Pod,
+  Snapshot,
+  SnapshotClass,
+  SnapshotContent,
+  StorageClass,
+  Volume,
+} from "./kube.ts";
+import { API_VERSION, SNAPSHOT_GROUP } from "./names.ts";
 
 /** Kinds of which the controller keeps every object in memory. */
 export interface CachedKinds {
@@ -11,15 +31,21 @@ export interface CachedKinds {
   readonly CDIConfig: CdiConfig;
   readonly CSIDriver: CsiDriver;
   readonly DataImportCron: DataImportCron;
+  readonly DataSource: DataSource;
   readonly DataVolume: DataVolume;
+  readonly Namespace: KubeObject;
   readonly PersistentVolume: Volume;
   readonly PersistentVolumeClaim: Claim;
   readonly Pod: Pod;
   readonly StorageClass: StorageClass;
   readonly StorageProfile: StorageProfile;
   readonly VolumeImportSource: VolumeImportSource;
-  /** Not there in every cluster. */
+  readonly VolumeUploadSource: VolumeUploadSource;
+  readonly VolumeCloneSource: VolumeCloneSource;
+  /** The snapshot CRDs are optional. */
+  readonly VolumeSnapshot: Snapshot;
   readonly VolumeSnapshotClass: SnapshotClass;
+  readonly VolumeSnapshotContent: SnapshotContent;
 }
 
 export type CachedKind = keyof CachedKinds;
@@ -41,6 +67,8 @@ export const CACHED_KINDS: Readonly<Record<CachedKind, Kind>> = {
   CDIConfig: kind(API_VERSION, "CDIConfig", "cdiconfigs", false),
   CSIDriver: kind("storage.k8s.io/v1", "CSIDriver", "csidrivers", false),
   DataImportCron: kind(API_VERSION, "DataImportCron", "dataimportcrons"),
+  DataSource: kind(API_VERSION, "DataSource", "datasources"),
+  Namespace: kind("v1", "Namespace", "namespaces", false),
   DataVolume: kind(API_VERSION, "DataVolume", "datavolumes"),
   PersistentVolume: kind("v1", "PersistentVolume", "persistentvolumes", false),
   PersistentVolumeClaim: kind("v1", "PersistentVolumeClaim", "persistentvolumeclaims"),
@@ -48,7 +76,11 @@ export const CACHED_KINDS: Readonly<Record<CachedKind, Kind>> = {
   StorageClass: kind("storage.k8s.io/v1", "StorageClass", "storageclasses", false),
   StorageProfile: kind(API_VERSION, "StorageProfile", "storageprofiles", false),
   VolumeImportSource: kind(API_VERSION, "VolumeImportSource", "volumeimportsources"),
-  VolumeSnapshotClass: kind("snapshot.storage.k8s.io/v1", "VolumeSnapshotClass", "volumesnapshotclasses", false),
+  VolumeUploadSource: kind(API_VERSION, "VolumeUploadSource", "volumeuploadsources"),
+  VolumeCloneSource: kind(API_VERSION, "VolumeCloneSource", "volumeclonesources"),
+  VolumeSnapshot: kind(`${SNAPSHOT_GROUP}/v1`, "VolumeSnapshot", "volumesnapshots"),
+  VolumeSnapshotClass: kind(`${SNAPSHOT_GROUP}/v1`, "VolumeSnapshotClass", "volumesnapshotclasses", false),
+  VolumeSnapshotContent: kind(`${SNAPSHOT_GROUP}/v1`, "VolumeSnapshotContent", "volumesnapshotcontents", false),
 };
 
 export const EVENT = kind("v1", "Event", "events");
@@ -61,7 +93,38 @@ export const CUSTOM_RESOURCE_DEFINITION = kind(
 );
 export const CONFIG_MAP = kind("v1", "ConfigMap", "configmaps");
 
-const KINDS = [...Object.values(CACHED_KINDS), EVENT, LEASE, CUSTOM_RESOURCE_DEFINITION, CONFIG_MAP];
+export const SECRET = kind("v1", "Secret", "secrets");
+export const INGRESS = kind("networking.k8s.io/v1", "Ingress", "ingresses");
+export const ACCESS_REVIEW = kind("authorization.k8s.io/v1", "SubjectAccessReview", "subjectaccessreviews", false);
+export const API_SERVICE = kind("apiregistration.k8s.io/v1", "APIService", "apiservices", false);
+export const WEBHOOK_CONFIGURATION = kind(
+  "admissionregistration.k8s.io/v1",
+  "MutatingWebhookConfiguration",
+  "mutatingwebhookconfigurations",
+  false,
+);
+export const VOLUME_POPULATOR = kind("populator.storage.k8s.io/v1beta1", "VolumePopulator", "volumepopulators", false);
+
+export const KINDS: readonly Kind[] = [
+  ...Object.values(CACHED_KINDS),
+  EVENT,
+  LEASE,
+  CUSTOM_RESOURCE_DEFINITION,
+  CONFIG_MAP,
+  SECRET,
+  INGRESS,
+  ACCESS_REVIEW,
+  API_SERVICE,
+  WEBHOOK_CONFIGURATION,
+  VOLUME_POPULATOR,
+];
+
+/** Read access to cached objects, for planners that follow references. */
+export interface Lookup {
+  get<Name extends CachedKind>(kind: Name, namespace: string | undefined, name: string): CachedKinds[Name] | undefined;
+  /** The pods that mount a PVC and have not ended. */
+  podsUsing(claim: Claim): readonly Pod[];
+}
 
 export function isCachedKind(name: string): name is CachedKind {
   return Object.hasOwn(CACHED_KINDS, name);

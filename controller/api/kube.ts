@@ -80,7 +80,19 @@ export interface ClaimSpec {
 export interface Claim extends KubeObject {
   readonly kind: "PersistentVolumeClaim";
   readonly spec: ClaimSpec;
-  readonly status?: { readonly phase?: "Pending" | "Bound" | "Lost"; readonly capacity?: StringMap };
+  readonly status?: {
+    readonly phase?: "Pending" | "Bound" | "Lost";
+    readonly capacity?: StringMap;
+    readonly conditions?: readonly PodCondition[];
+  };
+}
+
+interface NodeSelectorTerm {
+  readonly matchExpressions?: readonly {
+    readonly key: string;
+    readonly operator: string;
+    readonly values?: readonly string[];
+  }[];
 }
 
 export interface Volume extends KubeObject {
@@ -92,6 +104,8 @@ export interface Volume extends KubeObject {
     readonly persistentVolumeReclaimPolicy?: "Retain" | "Delete" | "Recycle";
     readonly storageClassName?: string;
     readonly volumeMode?: VolumeMode;
+    readonly csi?: { readonly driver: string };
+    readonly nodeAffinity?: { readonly required?: { readonly nodeSelectorTerms?: readonly NodeSelectorTerm[] } };
   };
   readonly status?: {
     readonly phase?: "Pending" | "Available" | "Bound" | "Released" | "Failed";
@@ -128,6 +142,7 @@ export interface ContainerState {
 export interface ContainerStatus {
   readonly name: string;
   readonly image?: string;
+  readonly imageID?: string;
   readonly ready?: boolean;
   readonly started?: boolean;
   readonly restartCount: number;
@@ -169,6 +184,7 @@ export interface Container {
   readonly resources?: Resources;
   readonly volumeMounts?: readonly { readonly name: string; readonly mountPath: string; readonly readOnly?: boolean }[];
   readonly volumeDevices?: readonly { readonly name: string; readonly devicePath: string }[];
+  readonly readinessProbe?: Readonly<Record<string, unknown>>;
   readonly terminationMessagePolicy?: string;
   readonly securityContext?: Readonly<Record<string, unknown>>;
 }
@@ -203,6 +219,7 @@ export interface Pod extends KubeObject {
     readonly serviceAccountName?: string;
     readonly imagePullSecrets?: readonly { readonly name: string }[];
     readonly enableServiceLinks?: boolean;
+    readonly automountServiceAccountToken?: boolean;
     readonly securityContext?: Readonly<Record<string, unknown>>;
   };
   readonly status?: {
@@ -221,4 +238,46 @@ export interface SnapshotClass extends KubeObject {
   readonly kind: "VolumeSnapshotClass";
   readonly driver: string;
   readonly parameters?: StringMap;
+}
+
+export interface Snapshot extends KubeObject {
+  readonly kind: "VolumeSnapshot";
+  readonly spec: {
+    readonly source?: { readonly persistentVolumeClaimName?: string };
+    readonly volumeSnapshotClassName?: string;
+  };
+  readonly status?: {
+    readonly boundVolumeSnapshotContentName?: string;
+    readonly creationTime?: string;
+    readonly readyToUse?: boolean;
+    readonly restoreSize?: string | number;
+    readonly error?: { readonly message?: string };
+  };
+}
+
+export interface SnapshotContent extends KubeObject {
+  readonly kind: "VolumeSnapshotContent";
+  readonly spec: { readonly driver?: string; readonly sourceVolumeMode?: VolumeMode };
+}
+
+export interface Secret extends KubeObject {
+  readonly kind: "Secret";
+  readonly type?: string;
+  /** Base64. */
+  readonly data?: StringMap;
+}
+
+export interface Ingress extends KubeObject {
+  readonly kind: "Ingress";
+  readonly spec: {
+    readonly defaultBackend?: IngressBackend;
+    readonly rules?: readonly {
+      readonly host?: string;
+      readonly http?: { readonly paths?: readonly { readonly backend?: IngressBackend }[] };
+    }[];
+  };
+}
+
+interface IngressBackend {
+  readonly service?: { readonly name?: string };
 }

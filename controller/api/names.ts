@@ -91,9 +91,29 @@ export const ANNOTATIONS = {
   defaultClass: "storageclass.kubernetes.io/is-default-class",
   defaultVirtClass: "storageclass.kubevirt.io/is-default-virt-class",
 
-  /** On claims that CDI's other controllers would fill. */
   uploadTarget: storage("upload.target"),
+  uploadPodName: storage("uploadPodName"),
+
+  /** `<namespace>/<name>` of the source of an in-place clone. */
   cloneRequest: "k8s.io/CloneRequest",
+  cloneOf: "k8s.io/CloneOf",
+  cloneType: own("cloneType"),
+  clonePhase: own("clonePhase"),
+  cloneFallbackReason: own("cloneFallbackReason"),
+  permissiveClone: own("permissiveClone"),
+  dataSourceNamespace: own("dataSourceNamespace"),
+  sourceVolumeMode: storage("import.sourceVolumeMode"),
+  /** Cached on a clone's source. The misspelled group is CDI's. */
+  virtualSize: "cdi.Kubervirt.io/virtualSize",
+  sourceCapacity: "cdi.Kubervirt.io/sourceCapacity",
+
+  desiredDigest: storage("import.sourceDesiredDigest"),
+  nextCronTime: storage("import.nextCronTime"),
+  lastCronTime: storage("import.lastCronTime"),
+  lastUseTime: storage("import.lastUseTime"),
+  cronUsesReadWriteOnce: own("useReadWriteOnceForDataImportCron"),
+  cronSnapshotClass: own("snapshotClassForDataImportCron"),
+  defaultSnapshotClass: "snapshot.storage.kubernetes.io/is-default-class",
 
   minimumSupportedSize: own("minimumSupportedPvcSize"),
   configAuthority: own("configAuthority"),
@@ -112,6 +132,20 @@ export const ANNOTATIONS = {
   terminal: "decant.dev/terminal",
   /** On the target PVC: the IP address of the upload worker while it is ready. Tenants can write it. */
   uploadAddress: "decant.dev/upload-address",
+  /** On a DataVolume: the webhook's signed permission to clone from another namespace. */
+  cloneGrant: "decant.dev/clone-grant",
+  /** On a clone's target: `<pvc|snapshot>/<namespace>/<name>`, fixed once a DataSource is resolved. */
+  cloneSource: "decant.dev/clone-source",
+  /** On a clone's temporary objects: the target's `<namespace>/<name>`. */
+  cloneTarget: "decant.dev/clone-target",
+  /** On a clone's receiver: the address that it dials. */
+  sender: "decant.dev/sender",
+  /** On a pod: a hash of its placement. */
+  placementHash: "decant.dev/placement",
+  /** On a DataImportCron: why the last poll failed. */
+  pollError: "decant.dev/poll-error",
+  /** On CDIConfig: where the upload proxy's Service is. */
+  namespace: "decant.dev/namespace",
   /** Override the worker's detection. */
   format: "decant.dev/format",
   member: "decant.dev/member",
@@ -131,6 +165,11 @@ export const LABELS = {
   scrape: `prometheus.${GROUP}`,
   /** Asks CDI's webhook to complete a claim as the StorageProfile says. */
   applyProfile: own("applyStorageProfile"),
+  /** On a clone's temporary objects: the target's UID. */
+  ownedByUid: own("OwnedByUID"),
+  /** On pods that read a clone's source: its UID. */
+  cloneSourceUid: own("hostAssistedSourcePodCloneSource"),
+  dataImportCron: own("dataImportCron"),
 } as const;
 
 /** What a virtual machine made from the disk should look like; copied to the DataVolume, all or none. */
@@ -148,6 +187,11 @@ export const COMPONENT = "storage";
 export const DATA_VOLUME = "DataVolume";
 export const VOLUME_IMPORT_SOURCE = "VolumeImportSource";
 
+export const SNAPSHOT_GROUP = "snapshot.storage.k8s.io";
+
+/** The Service of the upload proxy. */
+export const UPLOAD_PROXY_SERVICE = "cdi-uploadproxy";
+
 /** @param targetUid of the claim that the user wants */
 export function primeName(targetUid: string): string {
   return `prime-${targetUid}`;
@@ -155,5 +199,22 @@ export function primeName(targetUid: string): string {
 
 /** @param dataVolumeUid of the DataVolume that owns it */
 export function importSourceName(dataVolumeUid: string): string {
-  return `volume-import-source-${dataVolumeUid}`;
+  return populatorSourceName("import", dataVolumeUid);
+}
+
+export type Operation = "import" | "upload" | "clone";
+
+/** The kinds that a PVC's dataSourceRef may name. */
+export const POPULATOR_KINDS = {
+  import: VOLUME_IMPORT_SOURCE,
+  upload: "VolumeUploadSource",
+  clone: "VolumeCloneSource",
+} as const satisfies Record<Operation, string>;
+
+export function populatorSourceName(operation: Operation, dataVolumeUid: string): string {
+  return `volume-${operation}-source-${dataVolumeUid}`;
+}
+
+export function operationOfKind(kind: string | undefined): Operation | undefined {
+  return (Object.keys(POPULATOR_KINDS) as Operation[]).find((operation) => POPULATOR_KINDS[operation] === kind);
 }

@@ -5,13 +5,13 @@
 import { present } from "./cel.ts";
 import { MAX_NAME, list, map, nameOf, object, oneOf, text } from "./schema.ts";
 import type { Rule, Schema } from "./schema.ts";
-import { forbidden, identical, unchanged } from "./unchanged.ts";
+import { forbidden, frozen, identical, unchanged } from "./unchanged.ts";
 
 export const ACCESS_MODES = ["ReadWriteOnce", "ReadOnlyMany", "ReadWriteMany", "ReadWriteOncePod"];
 export const VOLUME_MODES = ["Block", "Filesystem"];
 
-/** No class ("") and the default class (nothing) differ; so may two ways to write a selector, but nobody rewrites them. */
-const EXACT = ["selector", "storageClassName", "dataSource", "dataSourceRef"];
+/** No class ("") and the default class (nothing) differ. */
+const EXACT = ["storageClassName", "dataSource", "dataSourceRef"];
 
 const MAX_RESOURCES = 16;
 const MAX_SELECTORS = 64;
@@ -27,13 +27,13 @@ const quantity: Schema = {
 };
 
 /** CEL: the claim asks for a size. */
-export function hasSize(claim: string): string {
-  return `${present(`${claim}.resources.requests`)} && 'storage' in ${claim}.resources.requests`;
+export function hasSize(claim: string, field = "requests"): string {
+  return `${present(`${claim}.resources.${field}`)} && 'storage' in ${claim}.resources.${field}`;
 }
 
 /** CEL: the size as text; not for a claim without. */
-function sizeOf(claim: string): string {
-  return `string(${claim}.resources.requests['storage'])`;
+function sizeOf(claim: string, field = "requests"): string {
+  return `string(${claim}.resources.${field}['storage'])`;
 }
 
 const hasGoodSize: Rule = {
@@ -99,7 +99,7 @@ const shared = {
   accessModes: list(oneOf(ACCESS_MODES, "How nodes may mount the volume."), "How nodes may mount the volume.", {
     maxItems: ACCESS_MODES.length,
   }),
-  selector,
+  selector: frozen(selector),
   resources: { ...resources, description: "The size of the volume is resources.requests.storage." },
   volumeName: nameOf("The volume that is taken."),
   storageClassName: nameOf("The storage class; left out, the default one."),
@@ -138,6 +138,8 @@ function claim(properties: Readonly<Record<string, Schema>>, description: string
     ...EXACT.map(identical),
     `(${hasSize("self")}) == (${hasSize("oldSelf")})`,
     `(!(${hasSize("self")}) || quantity(${sizeOf("self")}) == quantity(${sizeOf("oldSelf")}))`,
+    `(${hasSize("self", "limits")}) == (${hasSize("oldSelf", "limits")})`,
+    `(!(${hasSize("self", "limits")}) || quantity(${sizeOf("self", "limits")}) == quantity(${sizeOf("oldSelf", "limits")}))`,
   ];
   const all = [hasGoodSize, hasOneReference, ...rules, forbidden(isSame.join(" && "))];
   return object(properties, { description, rules: all });

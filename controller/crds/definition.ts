@@ -14,7 +14,7 @@ export const OWNER = "decant";
 export const SCHEMA_ANNOTATION = "decant.dev/schema";
 
 /** Goes up with each release that changes a CRD: an older controller leaves a newer CRD alone. */
-const REVISION = 1;
+const REVISION = 2;
 const HASH_DIGITS = 12;
 
 export interface PrinterColumn {

@@ -15,10 +15,10 @@ const MAX_IMPORTS = 64;
 const MAX_ENTRIES = 256;
 
 const places = {
-  pvc: placeOf("a claim"),
-  snapshot: placeOf("a volume snapshot"),
+  pvc: placeOf("a PVC", 0),
+  snapshot: placeOf("a volume snapshot", 0),
 };
-const references = { ...places, dataSource: placeOf("a DataSource") };
+const references = { ...places, dataSource: placeOf("a DataSource", 0) };
 
 export const dataSourceDefinition = define({
   kind: "DataSource",
@@ -71,7 +71,7 @@ const template = object(
 
 const FIELD = "[0-9A-Za-z*/,?#-]+";
 
-const schedule = text("When to look for a new image, as a cron line; empty: only once.", {
+const schedule = text("When to look for a new image, as a cron schedule in UTC; empty turns polling off.", {
   maxLength: 256,
   rules: [
     {
@@ -100,8 +100,8 @@ const cronRules: readonly Rule[] = [
     message: `give a managedDataSource of at most ${MAX_LABEL} characters`,
   },
   {
-    rule: `${present(`${TEMPLATE}.source.registry`)} || ${present(`${TEMPLATE}.source.pvc`)}`,
-    message: "give the template a source: registry or pvc",
+    rule: ["registry", "pvc", "http", "s3", "gcs"].map((kind) => present(`${TEMPLATE}.source.${kind}`)).join(" || "),
+    message: "give the template a source: registry, pvc, http, s3 or gcs",
   },
   {
     rule: `!has(${TEMPLATE}.sourceRef) && !(has(${TEMPLATE}.contentType) && ${TEMPLATE}.contentType != '')`,

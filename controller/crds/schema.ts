@@ -10,7 +10,7 @@
 export const MAX_NAME = 253;
 export const MAX_LABEL = 63;
 /** Longer than any URL that servers take. */
-export const MAX_URL = 4096;
+export const MAX_URL = 16_384;
 const MAX_TEXT = 4096;
 
 export interface Rule {

@@ -71,9 +71,11 @@ const registry = object(
     pullMethod: oneOf(["pod", "node"], "Whether the worker pulls the image (pod, the default), or the node does."),
     secretRef,
     certConfigMap,
-    platform: object(
-      { architecture: text("Of the image, as in amd64.") },
-      { description: "Which image of several.", "x-kubernetes-map-type": "atomic" },
+    platform: frozen(
+      object(
+        { architecture: text("Of the image, as in amd64.") },
+        { description: "Which image of several.", "x-kubernetes-map-type": "atomic" },
+      ),
     ),
   },
   {
@@ -132,10 +134,11 @@ const vddk = object(
 
 const upload = object({}, { description: "What a client sends." });
 
-export function placeOf(what: string): Schema {
+/** @param minLength of the namespace; 0 where an empty one means the object's own */
+export function placeOf(what: string, minLength = 1): Schema {
   return object(
     {
-      namespace: nameOf(`The namespace of ${what}.`, { minLength: 1 }),
+      namespace: nameOf(`The namespace of ${what}.`, { minLength }),
       name: nameOf(`The name of ${what}.`, { minLength: 1 }),
     },
     { description: `A copy of ${what}.`, required: ["namespace", "name"] },

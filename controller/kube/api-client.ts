@@ -1,21 +1,22 @@
 /**
  * The verbs of the Kubernetes API over plain JSON: list in pages, watch, get, create, merge patch, delete.
  *
- * Nothing is kept or retried here, but for one fresh credential after 401. Preconditions travel in the request: a patch
+ * Nothing is kept or retried here, but for one fresh credential after 401 and the waits that a 429 asks for. Preconditions travel in the request: a patch
  * carries the UID (and resourceVersion) that it was made for, a deletion the UID. What the server says no with is an
  * ApiError. Answers have limits; a page of a list that is too large is asked for again in smaller pages.
  */
-import type { MergePatch } from "../api/merge-patch.ts";
-import { isMap } from "../api/merge-patch.ts";
-import { ApiError, apiErrorOf, apiErrorOfStatus } from "./api-error.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { ObjectKey } from "../api/action.ts";
 import { addressOf, kindOf } from "../api/kinds.ts";
 import type { Kind } from "../api/kinds.ts";
 import type { KubeObject } from "../api/kube.ts";
+import { isMap } from "../api/merge-patch.ts";
+import type { MergePatch } from "../api/merge-patch.ts";
+import { ApiError, apiErrorOf, apiErrorOfStatus } from "./api-error.ts";
 import type { Connection } from "./cluster.ts";
 import { AnswerTooLarge, ask, readText } from "./http-exchange.ts";
 import type { Answer } from "./http-exchange.ts";
 import { jsonLines } from "./json-lines.ts";
-import type { ObjectKey } from "../api/action.ts";
 
 export type Verb = "get" | "list" | "watch" | "create" | "patch" | "delete";
 
@@ -56,9 +57,13 @@ const PAGE_OBJECTS = 250;
 const MAX_ANSWER_BYTES = 32 * 1024 * 1024;
 const MAX_ERROR_BYTES = 64 * 1024;
 const CALL_TIMEOUT_MS = 30_000;
-/** The server ends a watch after this long, and one that still stands a while later is dead. */
-const WATCH_SECONDS = 300;
-const WATCH_TIMEOUT_MS = (WATCH_SECONDS + 30) * 1000;
+/** The server ends a watch after this long. One that still stands a while later is dead, even if its connection is not. */
+const WATCH_SECONDS = 45;
+const WATCH_TIMEOUT_MS = (WATCH_SECONDS + 15) * 1000;
+
+/** For responses 429 with Retry-After. */
+const MAX_ATTEMPTS = 10;
+const MAX_RETRY_AFTER_SECONDS = 60;
 
 export class ApiClient {
   readonly #connection: Connection;
@@ -118,8 +123,9 @@ export class ApiClient {
     for await (const line of jsonLines(answer.body)) {
       const event = line as { readonly type?: unknown; readonly object?: unknown } | null;
       if (event?.type === "ERROR") throw apiErrorOfStatus(event.object);
+      const isBookmark = event?.type === "BOOKMARK" && isMap(event.object) && isMap(event.object["metadata"]);
       const isKnown = event !== null && EVENT_TYPES.has(event.type as string) && isObject(event.object);
-      if (isKnown) yield event as WatchEvent;
+      if (isBookmark || isKnown) yield event as WatchEvent;
     }
   }
 
@@ -184,13 +190,18 @@ export class ApiClient {
   async #send(method: string, address: string, options: SendOptions): Promise<Answer> {
     const { contentType, signal, timeoutMs = CALL_TIMEOUT_MS } = options;
     const body = options.body === undefined ? undefined : JSON.stringify(options.body);
-    for (let attempt = 1; ; attempt++) {
-      const { headers: given, agent } = await this.#connection.access({ fresh: attempt > 1 });
+    for (let attempt = 1, fresh = false; ; attempt++) {
+      const { headers: given, agent } = await this.#connection.access({ fresh });
       const headers = { ...given, ...ACCEPT, ...(contentType === undefined ? {} : { "content-type": contentType }) };
       const url = `${this.#connection.server}${address}`;
       const answer = await ask({ url, method, agent, headers, body, signal, timeoutMs });
-      if (answer.status !== 401 || attempt > 1) return answer;
+      const isThrottled = answer.status === 429 && answer.retryAfter >= 0 && attempt < MAX_ATTEMPTS;
+      if (!isThrottled && (answer.status !== 401 || fresh)) return answer;
       answer.drop();
+      fresh ||= !isThrottled;
+      // With jitter, so that throttled calls do not return together.
+      const waitMs = Math.min(answer.retryAfter, MAX_RETRY_AFTER_SECONDS) * (1000 + 250 * Math.random());
+      if (isThrottled) await sleep(waitMs, undefined, { signal });
     }
   }
 }

@@ -23,6 +23,8 @@ export class ApiError extends Error {
   }
 
   get isConflict(): boolean {
+    // A patch with another object's UID is refused as an attempt to change that field.
+    if (this.status === 422) return this.message.includes("metadata.uid: Invalid value");
     return this.status === 409 && this.reason !== "AlreadyExists";
   }
 

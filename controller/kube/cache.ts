@@ -3,11 +3,13 @@
  * writes, so that a plan made right after a write sees it. Of two versions of an object the newer one stays, whichever way it
  * came; what is deleted stays deleted, though the answer to an earlier write may arrive after the news of the deletion.
  */
+import type { DataImportCron, DataSource, DataVolume, VolumeImportSource } from "../api/cdi.ts";
+import { cloneTargetUid } from "../api/clone-objects.ts";
+import { directSource, referencedDataSource, sourceKey } from "../api/clone-source.ts";
 import { CACHED_KINDS, isCachedKind } from "../api/kinds.ts";
-import type { CachedKind, CachedKinds } from "../api/kinds.ts";
-import type { Claim, KubeObject, Pod, Volume } from "../api/kube.ts";
-import type { DataVolume, VolumeImportSource } from "../api/cdi.ts";
-import { GROUP, VOLUME_IMPORT_SOURCE } from "../api/names.ts";
+import type { CachedKind, CachedKinds, Lookup } from "../api/kinds.ts";
+import type { Claim, KubeObject, Pod, Snapshot, Volume } from "../api/kube.ts";
+import { ANNOTATIONS, GROUP, LABELS } from "../api/names.ts";
 import { controllerOf, nameMeantFor } from "../api/ownership.ts";
 import { hasEnded, isWorker, mountedClaims } from "../api/pods.ts";
 import { keepNewest } from "./keep-newest.ts";
@@ -24,13 +26,42 @@ const MAX_REMEMBERED_DELETIONS = 20_000;
 const byUid: Indexer<KubeObject> = ({ metadata }) => (metadata.uid === undefined ? [] : [metadata.uid]);
 const byOwner: Indexer<KubeObject> = ({ metadata }) => (metadata.ownerReferences ?? []).map(({ uid }) => uid);
 
+/** A clone's temporary objects, by the target's UID and by its `<namespace>/<name>`, which outlasts the target. */
+const byCloneTarget: Indexer<KubeObject> = (object) => {
+  const uid = cloneTargetUid(object);
+  return uid === undefined ? [] : [uid, object.metadata.annotations?.[ANNOTATIONS.cloneTarget] ?? uid];
+};
+
+const byCron: Indexer<KubeObject> = ({ metadata: { namespace, labels } }) => {
+  const cron = labels?.[LABELS.dataImportCron];
+  return cron === undefined ? [] : [nameKey(namespace, cron)];
+};
+
+/** By the source's key, or by the `<namespace>/<name>` of a DataSource. */
+function bySource(object: DataVolume | DataSource): readonly string[] {
+  const [source, dataSource] = [directSource(object), referencedDataSource(object)];
+  if (source !== undefined) return [sourceKey(source)];
+  return dataSource === undefined ? [] : [nameKey(dataSource.namespace, dataSource.name)];
+}
+
+const DATA_VOLUME_INDEXES = {
+  cron: byCron,
+  /** Unfinished clones only. */
+  cloneSource: (dataVolume: DataVolume) => (dataVolume.status?.phase === "Succeeded" ? [] : bySource(dataVolume)),
+};
+
 const CLAIM_INDEXES = {
+  cloneTarget: byCloneTarget,
+  /** Unfinished clones, by the source's key. */
+  cloneSource: ({ metadata: { annotations = {} } }: Claim) => {
+    const source = annotations[ANNOTATIONS.cloneSource];
+    return source === undefined || annotations[ANNOTATIONS.podPhase] === "Succeeded" ? [] : [source];
+  },
   uid: byUid as Indexer<Claim>,
   owner: byOwner as Indexer<Claim>,
-  /** Namespace and name of the VolumeImportSource that fills it. */
+  /** Namespace and name of the populator source that fills it. */
   source: ({ metadata, spec: { dataSourceRef: from } }: Claim) => {
-    const isImport = from?.apiGroup === GROUP && from.kind === VOLUME_IMPORT_SOURCE;
-    return isImport ? [nameKey(metadata.namespace, from.name)] : [];
+    return from?.apiGroup === GROUP ? [nameKey(metadata.namespace, from.name)] : [];
   },
   /** Namespace and name of the claim that it is filled for. */
   target: (claim: Claim) => {
@@ -40,6 +71,7 @@ const CLAIM_INDEXES = {
 };
 
 const POD_INDEXES = {
+  cloneTarget: byCloneTarget,
   owner: byOwner as Indexer<Pod>,
   /** Namespace and name of the claims that it mounts. */
   claim: (pod: Pod) => mountedClaims(pod).map((name) => nameKey(pod.metadata.namespace, name)),
@@ -60,11 +92,13 @@ const VOLUME_INDEXES = {
   phase: ({ status }: Volume) => (status?.phase === undefined ? [] : [status.phase]),
 };
 
-export class ClusterCache {
+export class ClusterCache implements Lookup {
   readonly claims = new Store<Claim, keyof typeof CLAIM_INDEXES>(CLAIM_INDEXES);
   readonly pods = new Store<Pod, keyof typeof POD_INDEXES>(POD_INDEXES);
   readonly volumes = new Store<Volume, keyof typeof VOLUME_INDEXES>(VOLUME_INDEXES);
-  readonly dataVolumes = new Store<DataVolume, never>({});
+  readonly dataVolumes = new Store<DataVolume, keyof typeof DATA_VOLUME_INDEXES>(DATA_VOLUME_INDEXES);
+  readonly dataSources = new Store<DataSource, "source">({ source: bySource });
+  readonly snapshots = new Store<Snapshot, "cloneTarget" | "cron">({ cloneTarget: byCloneTarget, cron: byCron });
   readonly sources = new Store<VolumeImportSource, never>({});
   readonly storageClasses = new Store<CachedKinds["StorageClass"], never>({});
   readonly profiles = new Store<CachedKinds["StorageProfile"], never>({});
@@ -72,27 +106,54 @@ export class ClusterCache {
   readonly configs = new Store<CachedKinds["CDIConfig"], never>({});
   readonly snapshotClasses = new Store<CachedKinds["VolumeSnapshotClass"], never>({});
   readonly cdis = new Store<CachedKinds["CDI"], never>({});
-  readonly crons = new Store<CachedKinds["DataImportCron"], never>({});
+  readonly crons = new Store<DataImportCron, "related">({
+    // The DataSource that it manages, and a source PVC.
+    related: ({ metadata, spec }) => {
+      const pvc = spec.template?.spec.source?.pvc;
+      return [
+        nameKey(metadata.namespace, spec.managedDataSource),
+        ...(pvc ? [sourceKey({ kind: "pvc", ...pvc })] : []),
+      ];
+    },
+  });
 
   readonly #stores = {
     CDI: this.cdis,
     CDIConfig: this.configs,
     CSIDriver: this.csiDrivers,
     DataImportCron: this.crons,
+    DataSource: this.dataSources,
     DataVolume: this.dataVolumes,
+    Namespace: new Store({}),
     PersistentVolume: this.volumes,
     PersistentVolumeClaim: this.claims,
     Pod: this.pods,
     StorageClass: this.storageClasses,
     StorageProfile: this.profiles,
     VolumeImportSource: this.sources,
+    VolumeUploadSource: new Store({}),
+    VolumeCloneSource: new Store({}),
+    VolumeSnapshot: this.snapshots,
     VolumeSnapshotClass: this.snapshotClasses,
+    VolumeSnapshotContent: new Store({}),
   } as unknown as Readonly<Record<CachedKind, AnyStore>>;
   readonly #deleted = new Set<string>();
   readonly #onChange: ChangeListener;
 
   constructor(onChange: ChangeListener = () => undefined) {
     this.#onChange = onChange;
+  }
+
+  get<Name extends CachedKind>(kind: Name, namespace: string | undefined, name: string): CachedKinds[Name] | undefined {
+    return this.#stores[kind].get(namespace, name) as CachedKinds[Name] | undefined;
+  }
+
+  podsUsing({ metadata: { namespace, name } }: Claim): readonly Pod[] {
+    return this.pods.by("claim", nameKey(namespace, name)).filter((pod) => !hasEnded(pod));
+  }
+
+  isTerminating(namespace: string | undefined): boolean {
+    return this.get("Namespace", undefined, namespace ?? "")?.metadata.deletionTimestamp !== undefined;
   }
 
   /** How many objects of each kind there are. */

@@ -21,6 +21,8 @@ export interface Question {
 
 export interface Answer {
   readonly status: number;
+  /** In seconds; NaN without that header. */
+  readonly retryAfter: number;
   readonly body: AsyncIterable<Uint8Array>;
   /** Whatever of the answer is not read is of no interest. */
   drop(): void;
@@ -46,14 +48,19 @@ export async function ask({ url, method, agent, headers, body, signal, timeoutMs
     request.on("error", reject);
     request.on("response", (message) => {
       const { statusCode: status = 0 } = message;
-      resolve({ status, body: message, drop: () => void message.destroy() });
+      resolve({
+        status,
+        retryAfter: Number(message.headers["retry-after"]),
+        body: message,
+        drop: () => void message.destroy(),
+      });
     });
     request.end(body);
   });
 }
 
 /** @throws AnswerTooLarge */
-export async function readText(answer: Answer, maxBytes: number): Promise<string> {
+export async function readText(answer: Pick<Answer, "body" | "drop">, maxBytes: number): Promise<string> {
   const pieces: Uint8Array[] = [];
   let length = 0;
   for await (const piece of answer.body) {

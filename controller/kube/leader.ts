@@ -4,10 +4,11 @@
  *
  * Another replica's clock is not believed: a Lease has expired when it was seen unchanged for its whole duration.
  */
+import { CACHED_KINDS, LEASE } from "../api/kinds.ts";
+import type { KubeObject } from "../api/kube.ts";
+import { ANNOTATIONS, CONFIG_NAME } from "../api/names.ts";
 import type { ApiClient } from "./api-client.ts";
 import { ApiError } from "./api-error.ts";
-import { LEASE } from "../api/kinds.ts";
-import type { KubeObject } from "../api/kube.ts";
 import type { Log } from "./log.ts";
 
 export interface LeaderOptions {
@@ -17,6 +18,10 @@ export interface LeaderOptions {
   /** Of this replica. */
   readonly identity: string;
   readonly now: () => number;
+  /** Absent: `now`. */
+  readonly monotonic?: () => number;
+  /** Where another controller's Lease counts. Tenants can write Leases in their own namespaces. */
+  readonly peerNamespaces: readonly string[];
   readonly sleep: (ms: number) => Promise<void>;
   readonly signal: AbortSignal;
 }
@@ -36,6 +41,8 @@ const LEASE_SECONDS = 15;
 const RENEW_MS = 2_000;
 /** Shorter than the Lease: by the time that others may take it, this replica has ended. */
 const GIVE_UP_MS = 10_000;
+/** Short enough to leave time for a second try. */
+const RENEW_TIMEOUT_MS = 3_000;
 const ASK_MS = 2_000;
 const LONGEST_LEASE_SECONDS = 3600;
 
@@ -47,16 +54,16 @@ const CDI_LEASE_NAME = "cdi-controller-leader-election-helper";
  * installation share a namespace.
  * @returns who else works here, as `<namespace>/<lease>`; undefined if nobody does
  */
-export async function findOtherController({
-  client,
-  namespace,
-  now,
-  signal,
-}: LeaderOptions): Promise<string | undefined> {
+export async function findOtherController(options: LeaderOptions): Promise<string | undefined> {
+  const { client, namespace, now, signal, peerNamespaces } = options;
+  // Only administrators and controllers can write CDIConfig.
+  const config = await client.find(CACHED_KINDS.CDIConfig, CONFIG_NAME, undefined, signal);
+  const trusted = [namespace, ...peerNamespaces, config?.metadata.annotations?.[ANNOTATIONS.namespace]];
   for (const name of [CDI_LEASE_NAME, LEASE_NAME]) {
     const { items } = await client.list(LEASE, { fieldSelector: `metadata.name=${name}`, signal });
     const held = (items as readonly Lease[]).find(({ metadata, spec }) => {
-      if (name === LEASE_NAME && metadata.namespace === namespace) return false;
+      if (!trusted.includes(metadata.namespace) || (name === LEASE_NAME && metadata.namespace === namespace))
+        return false;
       const renewed = Date.parse(spec?.renewTime ?? "");
       return isHeld(spec) && Number.isFinite(renewed) && renewed + durationMs(spec) > now();
     });
@@ -67,7 +74,7 @@ export async function findOtherController({
 
 /** Waits until this replica holds the Lease. Rejects only if the signal is aborted. */
 export async function becomeLeader(options: LeaderOptions): Promise<void> {
-  const { log, now, sleep, signal, identity } = options;
+  const { log, monotonic: now = options.now, sleep, signal, identity } = options;
   let seen: { readonly version: string | undefined; readonly at: number } | undefined;
   let holder: string | undefined;
   for (;;) {
@@ -98,23 +105,24 @@ export async function becomeLeader(options: LeaderOptions): Promise<void> {
 
 /** Renews the Lease. Resolves when it is lost, or when the signal is aborted; an API server that is silent holds up neither. */
 export async function stayLeader(options: LeaderOptions): Promise<"lost" | "stopped"> {
-  const { log, now, sleep, signal } = options;
+  const { log, monotonic: now = options.now, sleep, signal } = options;
   let renewedAt = now();
   for (;;) {
     await sleep(RENEW_MS);
     if (signal.aborted) return "stopped";
     try {
       const askedAt = now();
-      const waiting = sleep(Math.max(0, renewedAt + GIVE_UP_MS - askedAt)).then(() => "silent" as const);
+      const timeoutMs = Math.min(RENEW_TIMEOUT_MS, renewedAt + GIVE_UP_MS - askedAt);
+      const waiting = sleep(Math.max(0, timeoutMs)).then(() => "silent" as const);
       const renewal = await Promise.race([renew(options), waiting]);
       if (signal.aborted) return "stopped";
-      if (renewal !== "renewed") return "lost";
-      renewedAt = askedAt;
+      if (renewal === "taken") return "lost";
+      if (renewal === "renewed") renewedAt = askedAt;
     } catch (error) {
       if (signal.aborted) return "stopped";
       log.warn("cannot renew the lease", { error });
     }
-    if (now() - renewedAt > GIVE_UP_MS) return "lost";
+    if (now() - renewedAt >= GIVE_UP_MS) return "lost";
   }
 }
 

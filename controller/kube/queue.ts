@@ -10,14 +10,18 @@
 
 export interface Clock {
   now(): number;
+  /** For durations that a step of the wall clock must not disturb; absent: `now`. */
+  monotonic?(): number;
   /** @returns what cancels it */
   after(ms: number, run: () => void): () => void;
 }
 
 export const systemClock: Clock = {
   now: () => Date.now(),
+  monotonic: () => performance.now(),
   after: (ms, run) => {
-    const timer = setTimeout(run, ms);
+    // Longer delays would overflow and fire at once. Whoever is woken early asks again.
+    const timer = setTimeout(run, Math.min(ms, 2 ** 31 - 1));
     return () => clearTimeout(timer);
   },
 };

@@ -49,7 +49,7 @@ export async function reflect(kind: CachedKind, options: ReflectorOptions): Prom
     } catch (error) {
       if (signal.aborted) return;
       // Nothing was missed if only the connection broke: the next watch goes on where this one stopped.
-      if (error instanceof ApiError) version = "";
+      if (error instanceof ApiError && error.status !== 429) version = "";
       if (!(error instanceof ApiError && error.isExpired)) log.warn("cannot watch objects", { kind, error });
       await sleep(pauseMs);
       pauseMs = Math.min(pauseMs * 2, LAST_PAUSE_MS);

@@ -5,13 +5,19 @@
 import type { CachedKind } from "../api/kinds.ts";
 import type { Container, ContainerStatus, KubeObject, ObjectMeta, Pod } from "../api/kube.ts";
 import { LAST_APPLIED } from "../api/names.ts";
-import { hasEnded, isWorker } from "../api/pods.ts";
+import { hasEnded, hasPodRole } from "../api/pods.ts";
 import { defined } from "../api/defined.ts";
 
 /** @returns undefined for an object of which nothing is kept */
 export function trim(kind: CachedKind, object: KubeObject): KubeObject | undefined {
   const metadata = trimMetadata(object.metadata);
   if (kind === "Pod") return trimPod({ ...(object as Pod), metadata });
+  if (kind === "Namespace") {
+    const { labels: _, annotations: __, ...kept } = metadata;
+    return metadata.deletionTimestamp === undefined
+      ? undefined
+      : { apiVersion: object.apiVersion, kind, metadata: kept };
+  }
   // Kinds without a spec (StorageClass) are read at their own fields; the others always have one, and nobody trips over it.
   const always = kind === "StorageClass" ? { provisioner: "" } : { spec: {} };
   return { ...always, ...object, metadata };
@@ -27,7 +33,7 @@ function trimMetadata(metadata: ObjectMeta): ObjectMeta {
 /** Of pods that are no workers it counts only which claims they use, where, and until when. */
 function trimPod(pod: Pod): Pod | undefined {
   const spec = pod.spec ?? { containers: [] };
-  if (isWorker(pod)) return trimWorker(pod, spec);
+  if (hasPodRole(pod)) return trimWorker(pod, spec);
   const volumes = (spec.volumes ?? []).flatMap(({ name, persistentVolumeClaim }) => {
     return persistentVolumeClaim === undefined ? [] : [{ name, persistentVolumeClaim }];
   });
@@ -57,7 +63,10 @@ function trimWorker(pod: Pod, { containers, initContainers, volumes, nodeName }:
       containers: (containers ?? []).map(trimContainer),
       ...defined({
         initContainers: initContainers?.map(trimContainer),
-        volumes: volumes?.map(({ name, persistentVolumeClaim }) => ({ name, ...defined({ persistentVolumeClaim }) })),
+        volumes: volumes?.map(({ name, persistentVolumeClaim, secret }) => ({
+          name,
+          ...defined({ persistentVolumeClaim, secret }),
+        })),
         nodeName,
       }),
     },
@@ -78,6 +87,15 @@ function trimContainer({ name, image, ports, env }: Container): Container {
   return { name, image, ...defined({ ports, env: read }) };
 }
 
-function trimStatus({ name, image, started, restartCount, state, lastState }: ContainerStatus): ContainerStatus {
-  return { name, restartCount, ...defined({ image, started, state, lastState }) };
+function trimStatus({
+  name,
+  image,
+  imageID,
+  ready,
+  started,
+  restartCount,
+  state,
+  lastState,
+}: ContainerStatus): ContainerStatus {
+  return { name, restartCount, ...defined({ image, imageID, ready, started, state, lastState }) };
 }

@@ -41,7 +41,11 @@ export function tell(
 }
 
 /** That the API server has just refused to make this; undefined: it has not. */
-export function refusedCreation({ rejected }: ObservedImport, kind: string, name: string): Rejection | undefined {
+export function refusedCreation(
+  { rejected }: Pick<ObservedImport, "rejected">,
+  kind: string,
+  name: string,
+): Rejection | undefined {
   return rejected?.do === "create" && rejected.kind === kind && rejected.name === name ? rejected : undefined;
 }
 

@@ -3,20 +3,15 @@
  * at the objects as the steps before it leave them, so that one pass takes the end of a worker all the way to the
  * DataVolume's status, with one patch for each object.
  */
-import type { KubeObject, StringMap } from "../api/kube.ts";
-import type { MergePatch } from "../api/merge-patch.ts";
-import type { Action, ObjectKey } from "../api/action.ts";
 import { keyOf } from "../api/action.ts";
-import { applyPatch, joinPatches, onlyChanges } from "../api/merge-patch.ts";
+import type { KubeObject, StringMap } from "../api/kube.ts";
+import { ActionList, sameKey } from "./action-list.ts";
 import type { ObservedImport } from "./observed.ts";
 
 /** The parts of an import that are objects. */
 type Part = "dataVolume" | "target" | "source" | "prime" | "worker" | "scratch" | "volume";
 
 const PARTS: readonly Part[] = ["dataVolume", "target", "source", "prime", "worker", "scratch", "volume"];
-
-/** Changes to the annotations or labels of an object; undefined removes. */
-export type MapChange = Readonly<Record<string, string | undefined>>;
 
 /**
  * Why a DataVolume's import cannot go on, for planStatus: it becomes a condition, and a Warning event where that is new.
@@ -32,22 +27,18 @@ export interface Problem {
   readonly phase?: string;
 }
 
-export class ImportDraft {
+export class ImportDraft extends ActionList {
   #now: ObservedImport;
   #problem: Problem | undefined;
-  readonly #actions: Action[] = [];
 
   constructor(observed: ObservedImport) {
+    super();
     this.#now = observed;
   }
 
   /** As it was observed, and as the actions so far will have changed it. What they create has no UID yet. */
   get now(): ObservedImport {
     return this.#now;
-  }
-
-  get actions(): readonly Action[] {
-    return this.#actions;
   }
 
   /** The first that a step reported. */
@@ -61,80 +52,19 @@ export class ImportDraft {
   }
 
   /** @param part what it is of this import, so that later steps see it; undefined: nothing that they ask for */
-  create(object: KubeObject, part?: Part): void {
-    this.#actions.push({ do: "create", object });
+  override create(object: KubeObject, part?: Part): void {
+    super.create(object);
     if (part !== undefined) this.#now = { ...this.#now, [part]: object };
   }
 
-  delete(object: KubeObject): void {
-    const { uid } = object.metadata;
-    if (uid === undefined) throw new Error(`${object.kind} ${object.metadata.name} does not exist yet`);
-    this.#actions.push({ do: "delete", object: keyOf(object), uid });
+  protected override current(object: KubeObject): KubeObject {
     const part = this.#partOf(object);
-    if (part !== undefined) this.#now = { ...this.#now, [part]: undefined };
+    return (part === undefined ? undefined : this.#now[part]) ?? object;
   }
 
-  /** Sets, changes and removes annotations; those that are so already make no action. */
-  annotate(object: KubeObject, change: MapChange): void {
-    this.#changeMap(object, "annotations", change);
-  }
-
-  /** The same for labels. */
-  label(object: KubeObject, change: MapChange): void {
-    this.#changeMap(object, "labels", change);
-  }
-
-  /**
-   * Any other change. An equal patch makes no action: every leaf is compared with the object.
-   * @param checked with the object's resourceVersion as a precondition; never merged with other patches
-   */
-  patch(object: KubeObject, patch: MergePatch, { status = false, checked = false } = {}): void {
-    const part = this.#partOf(object);
-    // A step may still hold the object as it was before an earlier change.
-    const current: KubeObject = (part === undefined ? undefined : this.#now[part]) ?? object;
-    const changes = onlyChanges(current, patch);
-    if (changes === undefined) return;
-    const { uid, resourceVersion } = object.metadata;
-    if (uid === undefined) throw new Error(`${object.kind} ${object.metadata.name} does not exist yet`);
-    const key = keyOf(object);
-    const earlier = checked ? -1 : this.#mergeableWith(key, status);
-    const before = this.#actions[earlier];
-    if (before?.do === "patch") {
-      this.#actions[earlier] = { ...before, patch: joinPatches(before.patch, changes) };
-    } else {
-      this.#actions.push({
-        do: "patch",
-        object: key,
-        uid,
-        ...(checked && resourceVersion !== undefined ? { resourceVersion } : {}),
-        ...(status ? { subresource: "status" as const } : {}),
-        patch: changes,
-      });
-    }
-    if (part !== undefined) this.#now = { ...this.#now, [part]: applyPatch(current, changes) };
-  }
-
-  event(on: KubeObject, type: "Normal" | "Warning", reason: string, message: string): void {
-    this.#actions.push({ do: "event", on, type, reason, message });
-  }
-
-  again(afterMs: number): void {
-    this.#actions.push({ do: "again", afterMs });
-  }
-
-  #changeMap(object: KubeObject, map: "annotations" | "labels", change: MapChange): void {
-    const patch = Object.fromEntries(Object.entries(change).map(([key, value]) => [key, value ?? null]));
-    this.patch(object, { metadata: { [map]: patch } });
-  }
-
-  /** The last action on this object, if it is an unchecked patch of the same part of it. */
-  #mergeableWith(key: ObjectKey, status: boolean): number {
-    const same = (action: Action): boolean =>
-      (action.do === "patch" || action.do === "delete") && sameKey(action.object, key);
-    const at = this.#actions.findLastIndex(same);
-    const found = this.#actions[at];
-    if (found?.do !== "patch" || found.resourceVersion !== undefined) return -1;
-    return (found.subresource === "status") === status ? at : -1;
+  protected override changed(before: KubeObject, after: KubeObject | undefined): void {
+    const part = this.#partOf(before);
+    if (part !== undefined) this.#now = { ...this.#now, [part]: after };
   }
 
   #partOf(object: KubeObject): Part | undefined {
@@ -149,8 +79,4 @@ export class ImportDraft {
 /** Of an object that may not be there. */
 export function annotationsOf(object: KubeObject | undefined): StringMap {
   return object?.metadata.annotations ?? {};
-}
-
-function sameKey(a: ObjectKey, b: ObjectKey): boolean {
-  return a.kind === b.kind && a.name === b.name && a.namespace === b.namespace && a.apiVersion === b.apiVersion;
 }

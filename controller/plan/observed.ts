@@ -2,8 +2,10 @@
  * What one import looks like in the cluster at one moment: all that a plan may know. One import is one name in one namespace:
  * the DataVolume (none for a claim made by hand), its target claim, and what was made to fill it.
  */
-import type { Cdi, CdiConfig, DataVolume, StorageProfile, VolumeImportSource } from "../api/cdi.ts";
-import type { Claim, ConfigMap, CsiDriver, Pod, StorageClass, Volume } from "../api/kube.ts";
+import type { Cdi, CdiConfig, DataVolume, StorageProfile, VolumeImportSource, VolumeUploadSource } from "../api/cdi.ts";
+import type { CloneGrant } from "../api/clone-source.ts";
+import type { Lookup } from "../api/kinds.ts";
+import type { Claim, ConfigMap, CsiDriver, KubeObject, Pod, SnapshotClass, StorageClass, Volume } from "../api/kube.ts";
 
 export interface ObservedImport {
   /** For times in conditions, and for what is due. */
@@ -14,8 +16,8 @@ export interface ObservedImport {
   /** The claim of this name, whoever made it. */
   readonly target: Claim | undefined;
   /** What the target's dataSourceRef names; for a DataVolume, the one of its UID. */
-  readonly source: VolumeImportSource | undefined;
-  /** `prime-<target's uid>`. */
+  readonly source: VolumeImportSource | VolumeUploadSource | undefined;
+  /** `prime-<target's uid>`; for a clone, `tmp-pvc-<target's uid>` in the source's namespace. */
   readonly prime: Claim | undefined;
   /** The worker pod of the claim to fill: the prime if there is one, else the target. */
   readonly worker: Pod | undefined;
@@ -36,15 +38,24 @@ export interface ObservedImport {
   /** Pods not yet ended, other than the worker, that mount the claim to fill. */
   readonly users: readonly Pod[];
   /** Why a claim of this import is still Pending, in the words of its newest event. */
-  readonly pending: { readonly claim: string; readonly reason: string; readonly message: string } | undefined;
+  readonly pending:
+    | { readonly claim: string; readonly reason: string; readonly message: string; readonly isWarning?: boolean }
+    | undefined;
   /** The newest warning about the worker while it is Pending, in the kubelet's words: it waits for a Secret, a ConfigMap, a volume. */
   readonly workerWarning?: { readonly reason: string; readonly message: string } | undefined;
   /** The copy of the proxy's certificates beside the claim to fill, if it was looked at in this pass. */
   readonly proxyCopy?: ConfigMap | "none" | undefined;
   /** What the API server refused to do for this import, while it is too early to ask again: the plan tells, and does not ask. */
   readonly rejected: Rejection | undefined;
+  /** Events of the prime that have not been copied to the target yet. */
+  readonly primeEvents?: readonly { readonly isWarning: boolean; readonly reason: string; readonly message: string }[];
   /** What the worker's metrics said last: `45.31%`. */
   readonly progress: string | undefined;
+  /** The DataVolume's verified permission to clone from another namespace. */
+  readonly grant?: CloneGrant | undefined;
+  /** Temporary objects of clones into a PVC of this name, whether that still exists or not. */
+  readonly cloneObjects: readonly KubeObject[];
+  readonly lookup: Lookup;
   readonly cluster: ClusterFacts;
 }
 
@@ -64,6 +75,7 @@ export interface ClusterFacts {
   readonly storageClasses: readonly StorageClass[];
   readonly profiles: readonly StorageProfile[];
   readonly csiDrivers: readonly CsiDriver[];
+  readonly snapshotClasses: readonly SnapshotClass[];
   /** Volumes in phase Available. */
   readonly availableVolumes: readonly Volume[];
   readonly config: CdiConfig | undefined;
@@ -74,8 +86,15 @@ export interface ClusterFacts {
   readonly isCrowded: boolean;
   /** Of the proxy that workers go through; undefined: CDIConfig names none. */
   readonly proxyCertificates?: FoundCertificates | undefined;
-  /** Worker pods that have not ended, of the whole cluster and by node. */
-  readonly workers: { readonly total: number; readonly byNode: ReadonlyMap<string, number> };
+  readonly workers: WorkerCounts;
+}
+
+/** The importers that count against the limits. */
+export interface WorkerCounts {
+  readonly total: number;
+  readonly byNode: ReadonlyMap<string, number>;
+  /** True if the next turn belongs to another namespace, which waits and has fewer importers. */
+  readonly yields?: (namespace: string) => boolean;
 }
 
 /** What a ConfigMap holds, or why it cannot be had, as a sentence. */
@@ -93,6 +112,8 @@ export interface ControllerSettings {
   /** 0: no limit. */
   readonly maxImports: number;
   readonly maxImportsPerNode: number;
+  /** Importers exit with a failure on terminal errors too, and are restarted, as CDI's are. */
+  readonly restartsTerminalErrors?: boolean;
   /** For app.kubernetes.io/part-of and /version, where an installer gives them. */
   readonly recommendedLabels: Readonly<Record<string, string>>;
 }

@@ -1,8 +1,8 @@
 /**
  * Which storage class a claim has, and when its volume is bound (contract 3.2, 6).
  */
-import type { ContentType } from "../api/cdi.ts";
-import type { Claim, StorageClass } from "../api/kube.ts";
+import type { ContentType, StorageProfile } from "../api/cdi.ts";
+import type { Claim, SnapshotClass, StorageClass } from "../api/kube.ts";
 import { ANNOTATIONS, GATE_HONOR_WAIT_FOR_FIRST_CONSUMER } from "../api/names.ts";
 import { annotationsOf } from "./draft.ts";
 import type { ClusterFacts } from "./observed.ts";
@@ -42,4 +42,24 @@ function newestWith(classes: readonly StorageClass[], annotation: string): Stora
     if (first !== second) return first < second ? 1 : -1;
     return a.metadata.name < b.metadata.name ? -1 : 1;
   })[0];
+}
+
+export function profileOf(className: string | undefined, { profiles }: ClusterFacts): StorageProfile | undefined {
+  return profiles.find(({ metadata }) => metadata.name === className);
+}
+
+/** The class that is named if it is the driver's, else the driver's default, else its first by name. */
+export function chooseSnapshotClass(
+  classes: readonly SnapshotClass[],
+  driver: string | undefined,
+  asked: string | undefined,
+): string | undefined {
+  const ofDriver = classes
+    .filter((one) => one.driver === driver)
+    .sort((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1));
+  const found =
+    ofDriver.find(({ metadata }) => metadata.name === asked) ??
+    ofDriver.find((one) => annotationsOf(one)[ANNOTATIONS.defaultSnapshotClass] === "true") ??
+    ofDriver[0];
+  return found?.metadata.name;
 }

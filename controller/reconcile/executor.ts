@@ -2,19 +2,22 @@
  * Does what a plan asks for, in its order, and stops at the first action that fails: the next plan starts from what is then
  * there. What the API server answers goes into the cache at once, so that the next plan sees it.
  */
+import type { Action } from "../api/action.ts";
+import { isCachedKind, kindOf } from "../api/kinds.ts";
+import type { KubeObject } from "../api/kube.ts";
 import type { ApiClient } from "../kube/api-client.ts";
 import { ApiError } from "../kube/api-error.ts";
-import { kindOf } from "../api/kinds.ts";
-import type { KubeObject } from "../api/kube.ts";
 import type { ClusterCache } from "../kube/cache.ts";
 import type { EventWriter } from "../kube/event-writer.ts";
-import type { Action } from "../api/action.ts";
 import type { Rejection } from "../plan/observed.ts";
+import type { WorkerSecrets } from "./worker-secrets.ts";
 
 export interface ExecutorOptions {
   readonly client: ApiClient;
   readonly cache: ClusterCache;
   readonly events: Pick<EventWriter, "write">;
+  /** Needed by plans that issue certificates. */
+  readonly secrets?: Pick<WorkerSecrets, "issue">;
 }
 
 export type Execution =
@@ -24,6 +27,9 @@ export type Execution =
   | { readonly end: "outdated" }
   | { readonly end: "rejected"; readonly rejection: Rejection }
   | { readonly end: "failed"; readonly error: unknown };
+
+/** The reason of a rejection that needs no log line. */
+export const NAMESPACE_TERMINATING = "NamespaceTerminating";
 
 type Change = Exclude<Action, { do: "event" | "again" }>;
 
@@ -40,7 +46,7 @@ export async function execute(
     if (action.do === "again") {
       againAfterMs = Math.min(againAfterMs ?? Infinity, action.afterMs);
     } else if (action.do === "event") {
-      await options.events.write(action, index);
+      if (!options.cache.isTerminating(action.on.metadata.namespace)) await options.events.write(action, index);
     } else {
       if (refused !== undefined && isOf(refused, action)) return { end: "rejected", rejection: refused };
       try {
@@ -57,14 +63,31 @@ export async function execute(
 /** @returns why it could not be done, where the API server itself has nothing against it */
 async function change(action: Change, options: ExecutorOptions): Promise<Rejection | undefined> {
   const { client, cache } = options;
+  if ("metadata" in action.object && cache.isTerminating(action.object.metadata.namespace)) {
+    const message = `namespace ${action.object.metadata.namespace} is being deleted`;
+    return { ...subjectOf(action), reason: NAMESPACE_TERMINATING, message };
+  }
   if (action.do === "create") return await create(action.object, options);
-  if (action.do === "delete") {
+  if (action.do === "issue") {
+    if (options.secrets === undefined) throw new Error("this executor cannot issue certificates");
+    await options.secrets.issue(action.object, action.identity);
+  } else if (action.do === "delete") {
     await remove(action, client, cache);
   } else {
-    const { object, patch, uid, resourceVersion, subresource } = action;
+    const { object, patch, uid, subresource } = action;
+    const resourceVersion =
+      action.resourceVersion ?? (subresource === undefined ? undefined : cachedVersion(action, cache));
     cache.apply(await client.patch(object, patch, { uid, resourceVersion }, subresource));
   }
   return undefined;
+}
+
+/** The API server ignores the UID in a status patch, so only the version keeps it off a new object of the same name. */
+function cachedVersion({ object, uid }: Extract<Action, { do: "patch" }>, cache: ClusterCache): string | undefined {
+  if (!isCachedKind(object.kind)) return undefined;
+  const found = cache.get(object.kind, object.namespace, object.name);
+  if (found?.metadata.uid !== uid) throw new ApiError(409, "Conflict", "the object has been deleted");
+  return found.metadata.resourceVersion;
 }
 
 /** A fixed name: what exists already was made before, by us or by somebody else, who may not even be in the cache. */
@@ -112,18 +135,17 @@ function endOf(error: unknown, action: Change): Execution {
   if (!(error instanceof ApiError)) return { end: "failed", error };
   if (error.isConflict || error.isNotFound) return { end: "outdated" };
   if (!error.isRefusal) return { end: "failed", error };
-  const { kind, name } = subjectOf(action);
   const { reason, message } = error;
-  return { end: "rejected", rejection: { do: action.do, kind, name, reason, message } };
+  return { end: "rejected", rejection: { ...subjectOf(action), reason, message } };
 }
 
-function subjectOf(action: Change): { readonly kind: string; readonly name: string } {
-  return action.do === "create"
-    ? { kind: action.object.kind, name: action.object.metadata.name }
-    : { kind: action.object.kind, name: action.object.name };
+function subjectOf(action: Change): Pick<Rejection, "do" | "kind" | "name"> {
+  return action.do === "create" || action.do === "issue"
+    ? { do: "create", kind: action.object.kind, name: action.object.metadata.name }
+    : { do: action.do, kind: action.object.kind, name: action.object.name };
 }
 
 function isOf(rejection: Rejection, action: Change): boolean {
-  const { kind, name } = subjectOf(action);
-  return rejection.do === action.do && rejection.kind === kind && rejection.name === name;
+  const subject = subjectOf(action);
+  return rejection.do === subject.do && rejection.kind === subject.kind && rejection.name === subject.name;
 }

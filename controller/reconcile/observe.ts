@@ -2,19 +2,27 @@
  * From the cache to what a plan may know of one import: nothing is asked of the API server here, so that observing costs
  * nothing and two plans made at one moment see the same.
  */
-import type { Claim, Pod, Volume } from "../api/kube.ts";
-import { CONFIG_NAME, importSourceName, primeName, VOLUME_IMPORT_SOURCE, GROUP } from "../api/names.ts";
-import type { DataVolume, VolumeImportSource } from "../api/cdi.ts";
+import type { DataImportCron, DataVolume } from "../api/cdi.ts";
+import { sourceKey } from "../api/clone-source.ts";
+import type { CloneSource } from "../api/clone-source.ts";
+import type { Claim, KubeObject, Pod, Volume } from "../api/kube.ts";
+import { CONFIG_NAME, GROUP, operationOfKind, POPULATOR_KINDS, populatorSourceName } from "../api/names.ts";
 import { isControlledBy } from "../api/ownership.ts";
-import { hasEnded } from "../api/pods.ts";
 import type { ClusterCache } from "../kube/cache.ts";
-import type { ClusterFacts, ControllerSettings, FoundCertificates, ObservedImport } from "../plan/observed.ts";
-import { scratchName, workerName } from "../plan/worker/object-name.ts";
-import { isWorkerOf } from "../plan/worker/worker-removal.ts";
 import { nameKey } from "../kube/store.ts";
+import { isPlaceholder } from "../plan/cdi-config/plan-cdi.ts";
+import { primePlace, requestedOperation } from "../plan/claim-to-fill.ts";
+import type { ObservedCron } from "../plan/data-import-cron/observed-cron.ts";
+import type { ClusterFacts, ControllerSettings, FoundCertificates, ObservedImport } from "../plan/observed.ts";
+import { scratchName, workerNameOf } from "../plan/worker/object-name.ts";
+import { isLeaving, isWorkerOf } from "../plan/worker/worker-removal.ts";
+import { Turns } from "./turns.ts";
 
 /** What is known of an import that is no object in the cluster. */
-export type Asides = Pick<ObservedImport, "pending" | "workerWarning" | "proxyCopy" | "rejected" | "progress">;
+export type Asides = Pick<
+  ObservedImport,
+  "pending" | "workerWarning" | "proxyCopy" | "rejected" | "progress" | "grant" | "primeEvents"
+>;
 
 export interface ObserveOptions {
   readonly namespace: string;
@@ -28,8 +36,8 @@ export function observe(cache: ClusterCache, options: ObserveOptions): ObservedI
   const { namespace, name, now, asides, facts } = options;
   const dataVolume = cache.dataVolumes.get(namespace, name);
   const target = cache.claims.get(namespace, name);
-  const targetUid = target?.metadata.uid;
-  const prime = targetUid === undefined ? undefined : cache.claims.get(namespace, primeName(targetUid));
+  const place = target && primePlace(target);
+  const prime = place && cache.claims.get(place.namespace, place.name);
   const filled = prime ?? target;
   const worker = filled === undefined ? undefined : workerOf(filled, cache);
   return {
@@ -46,6 +54,8 @@ export function observe(cache: ClusterCache, options: ObserveOptions): ObservedI
     volume: volumeOf(prime, target, cache),
     promised: cache.volumes.by("meantFor", nameKey(namespace, name)),
     users: filled === undefined ? [] : usersOf(filled, worker, cache),
+    cloneObjects: cloneObjectsOf(nameKey(namespace, name), target, cache),
+    lookup: cache,
     ...asides,
     cluster: facts,
   };
@@ -56,18 +66,36 @@ function sourceOf(
   target: Claim | undefined,
   namespace: string,
   cache: ClusterCache,
-): VolumeImportSource | undefined {
-  const reference = target?.spec.dataSourceRef;
-  if (reference?.apiGroup === GROUP && reference.kind === VOLUME_IMPORT_SOURCE) {
-    return cache.sources.get(namespace, reference.name);
-  }
-  const uid = dataVolume?.metadata.uid;
-  return uid === undefined ? undefined : cache.sources.get(namespace, importSourceName(uid));
+): ObservedImport["source"] {
+  const reference = target?.spec.dataSourceRef?.apiGroup === GROUP ? target.spec.dataSourceRef : undefined;
+  const operation = operationOfKind(reference?.kind) ?? (dataVolume && requestedOperation(dataVolume));
+  if (operation === undefined || operation === "clone") return undefined;
+  const name = reference?.name ?? populatorSourceName(operation, dataVolume?.metadata.uid ?? "");
+  return cache.get(POPULATOR_KINDS[operation], namespace, name);
 }
 
-/** By the name that it is made with, which no annotation changes: a user may have written that. It may be of another claim. */
-function workerOf({ metadata: { namespace, name } }: Claim, cache: ClusterCache): Pod | undefined {
-  return cache.pods.get(namespace, workerName(name));
+/** Pods first, since they keep PVCs from being deleted. CDI's objects are found by the target's UID only. */
+function cloneObjectsOf(targetKey: string, target: Claim | undefined, cache: ClusterCache): readonly KubeObject[] {
+  const keys = [targetKey, target?.metadata.uid ?? ""];
+  const stores = [cache.pods, cache.claims, cache.snapshots];
+  return [...new Set(stores.flatMap((store) => keys.flatMap((key): KubeObject[] => store.by("cloneTarget", key))))];
+}
+
+export function observeCron(
+  cache: ClusterCache,
+  cron: DataImportCron,
+  rest: Pick<ObservedCron, "now" | "rejected" | "cluster">,
+): ObservedCron {
+  const key = nameKey(cron.metadata.namespace, cron.metadata.name);
+  const isBeingCloned = (source: CloneSource): boolean =>
+    [cache.claims, cache.dataVolumes].some((store) => store.by("cloneSource", sourceKey(source)).length > 0);
+  const labelled = [...cache.dataVolumes.by("cron", key), ...cache.snapshots.by("cron", key)];
+  return { ...rest, cron, labelled, isBeingCloned, lookup: cache };
+}
+
+/** By the name that it is made with, not by the annotation with its name, which users can write. It may be another claim's. */
+function workerOf(claim: Claim, cache: ClusterCache): Pod | undefined {
+  return cache.pods.get(claim.metadata.namespace, workerNameOf(claim));
 }
 
 function orphansOf(namespace: string, name: string, target: Claim | undefined, cache: ClusterCache): readonly Pod[] {
@@ -83,9 +111,8 @@ function volumeOf(prime: Claim | undefined, target: Claim | undefined, cache: Cl
   return name === undefined || name === "" ? undefined : cache.volumes.get(undefined, name);
 }
 
-function usersOf({ metadata }: Claim, worker: Pod | undefined, cache: ClusterCache): readonly Pod[] {
-  const pods = cache.pods.by("claim", nameKey(metadata.namespace, metadata.name));
-  return pods.filter((pod) => pod.metadata.uid !== worker?.metadata.uid && !hasEnded(pod));
+function usersOf(claim: Claim, worker: Pod | undefined, cache: ClusterCache): readonly Pod[] {
+  return cache.podsUsing(claim).filter((pod) => pod.metadata.uid !== worker?.metadata.uid);
 }
 
 /** Read from the cache at the moment that a plan asks: most plans ask for two or three of them. */
@@ -94,6 +121,7 @@ export function clusterFacts(
   settings: ControllerSettings,
   certificates: { readonly found: FoundCertificates | undefined } = { found: undefined },
   isCrowded: () => boolean = () => false,
+  turns: Turns = new Turns(cache, Date.now),
 ): ClusterFacts {
   return {
     get storageClasses() {
@@ -105,6 +133,9 @@ export function clusterFacts(
     get csiDrivers() {
       return [...cache.csiDrivers.all()];
     },
+    get snapshotClasses() {
+      return [...cache.snapshotClasses.all()];
+    },
     get availableVolumes() {
       return cache.volumes.by("phase", "Available");
     },
@@ -113,7 +144,7 @@ export function clusterFacts(
     },
     get cdi() {
       // One that is being deleted counts no more; of several, the oldest.
-      const active = [...cache.cdis.all()].filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+      const active = [...cache.cdis.all()].filter((cdi) => !isLeaving(cdi) && !isPlaceholder(cdi));
       return active.sort((a, b) => compare(a.metadata.creationTimestamp, b.metadata.creationTimestamp))[0];
     },
     settings,
@@ -124,8 +155,7 @@ export function clusterFacts(
       return certificates.found;
     },
     get workers() {
-      const byNode = cache.pods.counts("workerNode");
-      return { total: [...byNode.values()].reduce((sum, count) => sum + count, 0), byNode };
+      return turns.counts;
     },
   };
 }

@@ -20,6 +20,7 @@ export interface PendingEventsOptions {
 
 /** What was said last. */
 export interface Said {
+  readonly isWarning: boolean;
   readonly reason: string;
   readonly message: string;
 }
@@ -41,6 +42,9 @@ const LAST_WAIT_MS = 300_000;
 const MAX_REASON = 128;
 const MAX_MESSAGE = 1024;
 
+/** Events copied from one prime. */
+const MAX_COPIES = 16;
+
 /**
  * Questions: so many at once, and then one in so long, or in so many times what the last ones took: where a namespace has
  * thousands of events a question is 80 ms of an API server that is busy, and 2,000 of them were an eighth of all it did.
@@ -56,6 +60,8 @@ export class PendingEvents {
   readonly #options: PendingEventsOptions;
   /** By the object's UID. */
   readonly #answers = new Map<string, Answer>();
+  /** By the UID of a prime: its events, and which of them were taken. */
+  readonly #copies = new Map<string, { fresh: Said[]; readonly seen: Set<string>; isFinal: boolean }>();
   /** When the last of the questions so far is paid for. */
   #paidUntil = 0;
   /** For each question. */
@@ -95,8 +101,24 @@ export class PendingEvents {
     return (this.#answers.get(uid)?.dueAt ?? now) - now;
   }
 
+  /**
+   * The events of a prime that no earlier call returned. Once it is bound they are listed a last time, unless the API server
+   * has a crowd to serve.
+   */
+  async takeNew(prime: Claim): Promise<readonly Said[]> {
+    const { uid = "" } = prime.metadata;
+    const copies = this.#copies.get(uid) ?? { fresh: [], seen: new Set(), isFinal: false };
+    this.#copies.set(uid, copies);
+    if (prime.status?.phase === "Bound" && !copies.isFinal) {
+      copies.isFinal = true;
+      if (!this.#options.isCrowded()) await this.#ask(prime, uid);
+    }
+    return copies.fresh.splice(0);
+  }
+
   /** It is gone. */
   forget(uid: string): void {
+    this.#copies.delete(uid);
     this.#answers.delete(uid);
   }
 
@@ -110,7 +132,13 @@ export class PendingEvents {
       const { items } = await client.list(EVENT, { ...(namespace === undefined ? {} : { namespace }), fieldSelector });
       const events = newestFirst(items);
       answer.newest = events[0];
-      answer.newestWarning = events.find(({ type }) => type === "Warning");
+      answer.newestWarning = events.find(({ isWarning }) => isWarning);
+      const copies = this.#copies.get(uid);
+      for (const event of events.toReversed()) {
+        if (copies === undefined || copies.seen.size >= MAX_COPIES || copies.seen.has(event.message)) continue;
+        copies.seen.add(event.message);
+        copies.fresh.push(event);
+      }
     } catch (error) {
       log.warn("cannot list the events of an object", { namespace, name, error });
     }
@@ -130,12 +158,12 @@ interface Event extends KubeObject {
   readonly eventTime?: unknown;
 }
 
-function newestFirst(events: readonly Event[]): (Said & { readonly type: unknown })[] {
+function newestFirst(events: readonly Event[]): Said[] {
   const told = events.flatMap(({ metadata, type, reason, message, lastTimestamp, eventTime }) => {
     if (typeof reason !== "string" || typeof message !== "string") return [];
     const time = [lastTimestamp, eventTime, metadata.creationTimestamp].find((one) => typeof one === "string");
     const said = { reason: cutText(reason, MAX_REASON), message: cutText(message, MAX_MESSAGE) };
-    return [{ type, ...said, time: Date.parse(time ?? "") || 0 }];
+    return [{ isWarning: type === "Warning", ...said, time: Date.parse(time ?? "") || 0 }];
   });
   return told.sort((a, b) => b.time - a.time);
 }

@@ -2,26 +2,35 @@
  * One pass over one unit: observe, plan, execute. What it remembers between two passes is not the state of an import (that is
  * in the cluster) but only what need not be asked twice: what the API server refused, and why a claim is pending.
  */
+import type { Action } from "../api/action.ts";
+import type { NamespacedName } from "../api/cdi.ts";
 import type { ApiClient } from "../kube/api-client.ts";
 import type { ClusterCache } from "../kube/cache.ts";
-import { execute } from "./executor.ts";
-import type { Execution, ExecutorOptions } from "./executor.ts";
 import type { Log } from "../kube/log.ts";
-import { clusterFacts, observe } from "./observe.ts";
-import { PendingEvents } from "./pending-events.ts";
-import type { Action } from "../api/action.ts";
-import type { ClusterFacts, ControllerSettings, ObservedImport, Rejection } from "../plan/observed.ts";
+import type { WorkResult } from "../kube/queue.ts";
+import { verifyGrant } from "../pki/clone-grants.ts";
+import type { Keyring } from "../pki/keyring.ts";
+import { planCdi } from "../plan/cdi-config/plan-cdi.ts";
 import { planConfig } from "../plan/cdi-config/plan-config.ts";
-import { planCron } from "../plan/data-import-cron/plan-cron.ts";
-import { planProfile } from "../plan/storage-profile/plan-profile.ts";
+import type { Installation } from "../plan/cdi-config/plan-config.ts";
 import { fillPath } from "../plan/claim-to-fill.ts";
+import { planCron } from "../plan/data-import-cron/plan-cron.ts";
+import { planDataSource } from "../plan/data-source/plan-data-source.ts";
 import { planImport } from "../plan/import/plan-import.ts";
+import type { ClusterFacts, ControllerSettings, ObservedImport, Rejection } from "../plan/observed.ts";
+import { planProfile } from "../plan/storage-profile/plan-profile.ts";
 import { claimWithProxyCopy } from "../plan/worker/proxy-config-map.ts";
+import { execute, NAMESPACE_TERMINATING } from "./executor.ts";
+import type { Execution, ExecutorOptions } from "./executor.ts";
+import { clusterFacts, observe, observeCron } from "./observe.ts";
+import type { Asides } from "./observe.ts";
+import { PendingEvents } from "./pending-events.ts";
 import { ProxyCertificates } from "./proxy-certificates.ts";
 import { ProxyCopies } from "./proxy-copies.ts";
-import type { WorkResult } from "../kube/queue.ts";
+import { Turns } from "./turns.ts";
 import { unitOfKey } from "./units.ts";
 import type { Unit } from "./units.ts";
+import { WorkerSecrets } from "./worker-secrets.ts";
 
 export interface ReconcilerOptions {
   readonly client: ApiClient;
@@ -32,6 +41,8 @@ export interface ReconcilerOptions {
   /** The controller's. */
   readonly namespace: string;
   readonly settings: ControllerSettings;
+  readonly keyring: Keyring;
+  readonly installation: () => Installation | undefined;
   readonly progressOf: (key: string) => string | undefined;
   /** See ClusterFacts. */
   readonly isCrowded: () => boolean;
@@ -55,15 +66,17 @@ export class Reconciler {
   readonly #pending: PendingEvents;
   readonly #certificates: ProxyCertificates;
   readonly #copies: ProxyCopies;
+  readonly #turns: Turns;
   readonly #refused = new Map<string, Refused>();
 
   constructor(options: ReconcilerOptions) {
     const { client, cache, events, log, now, namespace, settings, isCrowded } = options;
     this.#options = options;
-    this.#executor = { client, cache, events };
+    this.#executor = { client, cache, events, secrets: new WorkerSecrets(options) };
+    this.#turns = new Turns(cache, now);
     this.#certificates = new ProxyCertificates({ client, log, now, namespace });
     this.#copies = new ProxyCopies({ client, log });
-    this.#facts = clusterFacts(cache, settings, this.#certificates, isCrowded);
+    this.#facts = clusterFacts(cache, settings, this.#certificates, isCrowded, this.#turns);
     this.#pending = new PendingEvents({ client, log, now, isCrowded });
   }
 
@@ -79,8 +92,9 @@ export class Reconciler {
     const refused = this.#refused.get(key);
     const isEarly = refused !== undefined && refused.until > this.#options.now();
     const told = isEarly ? refused.rejection : undefined;
-    const { actions, askAgainMs } = await this.#plan(key, unit, told);
-    const execution = await execute(actions, this.#executor, told);
+    const { plan, askAgainMs } = await this.#prepare(key, unit, told);
+    const actions = plan();
+    const execution = await execute(actions, this.#executor, told).finally(this.#turns.reserve(actions));
     if (execution.end === "rejected" && execution.rejection !== told) return this.#refuse(key, execution.rejection);
     if (execution.end === "done" && told === undefined) this.#refused.delete(key);
     return this.#resultOf(
@@ -90,28 +104,43 @@ export class Reconciler {
     );
   }
 
-  async #plan(key: string, unit: Unit, rejected: Rejection | undefined): Promise<Planned> {
-    if (unit.of === "config") return { actions: planConfig(this.#facts), askAgainMs: undefined };
-    if (unit.of === "profile") return { actions: this.#planProfile(unit.name), askAgainMs: undefined };
-    const { cache, now, progressOf } = this.#options;
-    if (unit.of === "cron") {
-      const cron = cache.crons.get(unit.namespace, unit.name);
-      return { actions: cron === undefined ? [] : planCron(cron, new Date(now())), askAgainMs: undefined };
+  /** Asks the outside whatever the unit's plan needs beyond the cache. */
+  async #prepare(key: string, unit: Unit, rejected: Rejection | undefined): Promise<Planned> {
+    const { cache, now } = this.#options;
+    if (unit.of === "config") return { plan: () => this.#planConfig() };
+    if (unit.of === "profile") return { plan: () => this.#planProfile(unit.name) };
+    if (unit.of === "import") return await this.#prepareImport(key, unit, rejected);
+    if (unit.of === "datasource") {
+      const dataSource = cache.dataSources.get(unit.namespace, unit.name);
+      return { plan: () => (dataSource === undefined ? [] : planDataSource(dataSource, cache, new Date(now()))) };
     }
-    const { namespace, name } = unit;
-    const look = (told: Pick<ObservedImport, "pending" | "workerWarning" | "proxyCopy">): ObservedImport => {
-      const asides = { ...told, rejected, progress: progressOf(key) };
+    await this.#certificates.refresh(this.#facts.config);
+    const cron = cache.crons.get(unit.namespace, unit.name);
+    const rest = { now: new Date(now()), rejected, cluster: this.#facts };
+    return { plan: () => (cron === undefined ? [] : planCron(observeCron(cache, cron, rest))) };
+  }
+
+  async #prepareImport(
+    key: string,
+    { namespace, name }: NamespacedName,
+    rejected: Rejection | undefined,
+  ): Promise<Planned> {
+    const { cache, now, progressOf, keyring } = this.#options;
+    const look = (told: Partial<Asides>): ObservedImport => {
+      const asides = { pending: undefined, ...told, rejected, progress: progressOf(key) };
       return observe(cache, { namespace, name, now: new Date(now()), asides, facts: this.#facts });
     };
-    const first = look({ pending: undefined });
-    const { dataVolume, target, prime, worker, orphans, promised } = first;
-    if (dataVolume === undefined && target === undefined && orphans.length + promised.length === 0) {
-      return { actions: [], askAgainMs: undefined };
-    }
+    const first = look({});
+    const { dataVolume, target, prime, worker } = first;
+    const verified = dataVolume && (await verifyGrant(dataVolume, keyring.keys.verifyingKey, first.now));
+    const plan = (told: Partial<Asides>) => (): readonly Action[] => {
+      // The DataVolume may have been replaced while its grant was being verified.
+      const isSame = cache.dataVolumes.get(namespace, name)?.metadata.uid === dataVolume?.metadata.uid;
+      return isSame ? planImport(look({ ...told, grant: verified })) : [];
+    };
     // A claim that is not for this controller to fill asks for nothing that is not in the cache.
-    if (target === undefined || (dataVolume === undefined && fillPath(target) === "none")) {
-      return { actions: planImport(first), askAgainMs: undefined };
-    }
+    if (target === undefined || (dataVolume === undefined && fillPath(target) === "none")) return { plan: plan({}) };
+
     const claim = prime ?? target;
     await this.#certificates.refresh(this.#facts.config);
     const copied = claimWithProxyCopy(first);
@@ -119,11 +148,23 @@ export class Reconciler {
     const proxyCopy = copied === undefined ? undefined : await this.#copies.look(copied, this.#certificates.found);
     const claimDue = await this.#pending.refresh(claim);
     const workerDue = worker === undefined ? undefined : await this.#pending.refresh(worker);
-    const said = this.#pending.newest(claim);
+    const said = this.#pending.newestWarning(claim) ?? this.#pending.newest(claim);
     const pending = said === undefined ? undefined : { claim: claim.metadata.name, ...said };
     const workerWarning = worker === undefined ? undefined : this.#pending.newestWarning(worker);
-    const actions = planImport(look({ pending, workerWarning, proxyCopy }));
-    return { actions, askAgainMs: soonest(claimDue, workerDue, certificatesDue) };
+    const primeEvents = prime === undefined ? [] : await this.#pending.takeNew(prime);
+    return {
+      plan: plan({ pending, workerWarning, proxyCopy, primeEvents }),
+      askAgainMs: soonest(claimDue, workerDue, certificatesDue),
+    };
+  }
+
+  #planConfig(): readonly Action[] {
+    const { cache, installation } = this.#options;
+    const { config, cdi, storageClasses } = this.#facts;
+    return [
+      ...planConfig({ config, cdi, storageClasses, installation: installation() }),
+      ...planCdi([...cache.cdis.all()]),
+    ];
   }
 
   #planProfile(name: string): readonly Action[] {
@@ -133,7 +174,7 @@ export class Reconciler {
       storageClass: cache.storageClasses.get(undefined, name),
       profile: cache.profiles.get(undefined, name),
       volumes: cache.volumes.all(),
-      snapshotClasses: [...cache.snapshotClasses.all()],
+      snapshotClasses: this.#facts.snapshotClasses,
     });
   }
 
@@ -142,7 +183,7 @@ export class Reconciler {
     const { log, now } = this.#options;
     const waitMs = Math.min((this.#refused.get(key)?.waitMs ?? FIRST_REFUSED_MS / 2) * 2, LAST_REFUSED_MS);
     this.#refused.set(key, { rejection, waitMs, until: now() + waitMs });
-    log.warn("the API server refused", { unit: key, ...rejection });
+    if (rejection.reason !== NAMESPACE_TERMINATING) log.warn("the API server refused", { unit: key, ...rejection });
     return { result: "done", againAfterMs: 0 };
   }
 
@@ -159,8 +200,9 @@ export class Reconciler {
 }
 
 interface Planned {
-  readonly actions: readonly Action[];
-  readonly askAgainMs: number | undefined;
+  /** Reads the cache as it is when it is called. */
+  readonly plan: () => readonly Action[];
+  readonly askAgainMs?: number | undefined;
 }
 
 function soonest(...times: readonly (number | undefined)[]): number | undefined {

@@ -2,23 +2,27 @@
  * What is planned as one, and which of these units the change of an object concerns. A unit is a name, never an event: whoever
  * plans it looks at everything anew.
  */
-import type { DataVolume, VolumeImportSource } from "../api/cdi.ts";
+import type { DataVolume } from "../api/cdi.ts";
+import { cloneTargetUid } from "../api/clone-objects.ts";
+import { sourceKey } from "../api/clone-source.ts";
+import type { CloneSource } from "../api/clone-source.ts";
 import type { CachedKind } from "../api/kinds.ts";
 import type { Claim, KubeObject, Pod, Volume } from "../api/kube.ts";
-import { CONFIG_NAME, DATA_VOLUME, NO_PROVISIONER, primeName } from "../api/names.ts";
+import { ANNOTATIONS, CONFIG_NAME, DATA_VOLUME, LABELS, NO_PROVISIONER, primeName } from "../api/names.ts";
 import { controllerOf, nameMeantFor } from "../api/ownership.ts";
-import { mountedClaims } from "../api/pods.ts";
+import { mountedClaims, writtenClaims } from "../api/pods.ts";
 import type { ClusterCache } from "../kube/cache.ts";
-import { fillPath } from "../plan/claim-to-fill.ts";
 import { nameKey } from "../kube/store.ts";
+import { fillPath } from "../plan/claim-to-fill.ts";
+import { annotationsOf } from "../plan/draft.ts";
 
 export type Unit =
   /** The DataVolume, or the claim, of this name. */
   | { readonly of: "import"; readonly namespace: string; readonly name: string }
   /** The StorageProfile of a StorageClass. */
   | { readonly of: "profile"; readonly name: string }
-  /** A DataImportCron. */
-  | { readonly of: "cron"; readonly namespace: string; readonly name: string }
+  /** A DataImportCron or a DataSource. */
+  | { readonly of: "cron" | "datasource"; readonly namespace: string; readonly name: string }
   /** CDIConfig. */
   | { readonly of: "config" };
 
@@ -35,13 +39,17 @@ function cronKey(namespace: string | undefined, name: string): string {
   return `cron/${nameKey(namespace, name)}`;
 }
 
+function dataSourceKey({ metadata }: KubeObject): string {
+  return `datasource/${nameKey(metadata.namespace, metadata.name)}`;
+}
+
 function profileKey(storageClass: string): string {
   return `profile/${storageClass}`;
 }
 
 export function unitOfKey(key: string): Unit {
   const [of, first = "", second = ""] = key.split("/");
-  if (of === "import" || of === "cron") return { of, namespace: first, name: second };
+  if (of === "import" || of === "cron" || of === "datasource") return { of, namespace: first, name: second };
   return of === "profile" ? { of, name: first } : { of: "config" };
 }
 
@@ -68,18 +76,36 @@ function unitsOf(kind: CachedKind, object: KubeObject, cache: ClusterCache): rea
   const { namespace, name } = object.metadata;
   switch (kind) {
     case "DataVolume":
-      return [importKey(namespace, name)];
+      return [importKey(namespace, name), ...ofCronImport(object), ...dependants("pvc", namespace, name, cache)];
     case "PersistentVolumeClaim":
-      return ofClaim(object as Claim, cache);
+      return [...ofClaim(object as Claim, cache), ...dependants("pvc", namespace, name, cache)];
     case "Pod":
-      return ofPod(object as Pod, cache);
+      return [...ofPod(object as Pod, cache), ...ofWriter(object as Pod, cache)];
+    case "VolumeSnapshot":
+      return [
+        ...ofCloneObject(object, cache),
+        ...ofCronImport(object),
+        ...dependants("snapshot", namespace, name, cache),
+      ];
+    case "DataSource":
+      return ofDataSource(object, cache);
+    case "Namespace":
+    case "VolumeSnapshotContent":
+      return [];
     case "PersistentVolume":
       return ofVolume(object as Volume, cache);
     case "VolumeImportSource":
-      return ofSource(object as VolumeImportSource, cache);
+    case "VolumeUploadSource":
+    case "VolumeCloneSource":
+      return ofSource(object, cache);
     case "StorageClass":
     case "StorageProfile":
-      return [profileKey(name), CONFIG_KEY, ...waiting(cache)];
+      return [
+        profileKey(name),
+        CONFIG_KEY,
+        ...waiting(cache),
+        ...[...cache.crons.all()].map(({ metadata }) => cronKey(metadata.namespace, metadata.name)),
+      ];
     case "CSIDriver":
       return [...allProfiles(cache), ...waiting(cache)];
     case "VolumeSnapshotClass":
@@ -95,12 +121,66 @@ function unitsOf(kind: CachedKind, object: KubeObject, cache: ClusterCache): rea
   }
 }
 
+/** A clone's temporary object belongs to its target, even one that is gone. */
+function ofCloneObject(object: KubeObject, cache: ClusterCache): readonly string[] {
+  const uid = cloneTargetUid(object);
+  if (uid === undefined) return [];
+  const [target] = cache.claims.by("uid", uid);
+  if (target !== undefined) return [importKey(target.metadata.namespace, target.metadata.name)];
+  const [namespace, name, ...rest] = (annotationsOf(object)[ANNOTATIONS.cloneTarget] ?? "").split("/");
+  return name === undefined || rest.length > 0 ? [] : [importKey(namespace, name)];
+}
+
+function ofCronImport({ metadata: { namespace, labels } }: KubeObject): readonly string[] {
+  const cron = labels?.[LABELS.dataImportCron];
+  return cron === undefined ? [] : [cronKey(namespace, cron)];
+}
+
+/** Whatever waits for a PVC or snapshot, or reads it: clones, DataSources, DataImportCrons. */
+function dependants(
+  kind: CloneSource["kind"],
+  namespace: string | undefined,
+  name: string,
+  cache: ClusterCache,
+): readonly string[] {
+  const key = sourceKey({ kind, namespace: namespace ?? "", name });
+  const claims = cache.claims
+    .by("cloneSource", key)
+    .map(({ metadata }) => importKey(metadata.namespace, metadata.name));
+  return [
+    ...claims,
+    ...usersOf(key, cache),
+    ...cache.dataSources.by("source", key).flatMap((one) => ofDataSource(one, cache)),
+  ];
+}
+
+function ofDataSource(dataSource: KubeObject, cache: ClusterCache): readonly string[] {
+  const keyOf = ({ metadata }: KubeObject): string => nameKey(metadata.namespace, metadata.name);
+  const chain = [dataSource, ...cache.dataSources.by("source", keyOf(dataSource))];
+  return chain.flatMap((one) => [dataSourceKey(one), ...usersOf(keyOf(one), cache)]);
+}
+
+/** @param key of a source, or `<namespace>/<name>` of a DataSource */
+function usersOf(key: string, cache: ClusterCache): readonly string[] {
+  return [
+    ...cache.dataVolumes.by("cloneSource", key).map(({ metadata }) => importKey(metadata.namespace, metadata.name)),
+    ...cache.crons.by("related", key).map(({ metadata }) => cronKey(metadata.namespace, metadata.name)),
+  ];
+}
+
+/** Readers are left out: each sender would otherwise requeue every other clone of its source. */
+function ofWriter(pod: Pod, cache: ClusterCache): readonly string[] {
+  return writtenClaims(pod).flatMap((name) => dependants("pvc", pod.metadata.namespace, name, cache));
+}
+
 /** A prime belongs to its target, scratch space to its worker's claim, any other claim to its own name. */
 function ofClaim(claim: Claim, cache: ClusterCache): readonly string[] {
   const { namespace, name } = claim.metadata;
   const owner = controllerOf(claim);
+  if (cloneTargetUid(claim) !== undefined) return ofCloneObject(claim, cache);
   if (owner?.kind === "PersistentVolumeClaim") return [importKey(namespace, owner.name)];
-  if (owner?.kind === "Pod") {
+  // A generic ephemeral volume is owned by its pod, and may ask to be filled.
+  if (owner?.kind === "Pod" && fillPath(claim) === "none") {
     const pod = cache.pods.get(namespace, owner.name);
     if (pod !== undefined) return ofPod(pod, cache, (one) => controllerOf(one)?.kind !== "Pod");
     // It outlives its pod for a while; a name that was too long for this has to wait until it is asked for again.
@@ -113,6 +193,8 @@ function ofClaim(claim: Claim, cache: ClusterCache): readonly string[] {
 function ofPod(pod: Pod, cache: ClusterCache, counts: (claim: Claim) => boolean = () => true): readonly string[] {
   const { namespace } = pod.metadata;
   const owner = controllerOf(pod);
+  if (cloneTargetUid(pod) !== undefined) return ofCloneObject(pod, cache);
+  if (owner?.kind === "DataImportCron") return [cronKey(namespace, owner.name)];
   const mounted = mountedClaims(pod);
   const names = owner?.kind === "PersistentVolumeClaim" ? [owner.name, ...mounted] : mounted;
   const counted = names.filter((name) => {
@@ -141,7 +223,7 @@ function allProfiles(cache: ClusterCache): readonly string[] {
   return [...cache.storageClasses.all()].map(({ metadata }) => profileKey(metadata.name));
 }
 
-function ofSource(source: VolumeImportSource, cache: ClusterCache): readonly string[] {
+function ofSource(source: KubeObject, cache: ClusterCache): readonly string[] {
   const { namespace, name } = source.metadata;
   const claims = cache.claims.by("source", nameKey(namespace, name));
   const owner = controllerOf(source);
@@ -165,7 +247,13 @@ function ofPrimeName(name: string, cache: ClusterCache): readonly string[] {
 function waiting(cache: ClusterCache): readonly string[] {
   const dataVolumes: DataVolume[] = [...cache.dataVolumes.all()].filter(({ status }) => status?.phase !== "Succeeded");
   const claims = [...cache.claims.all()].filter((claim) => {
-    return claim.status?.phase === "Pending" && controllerOf(claim) === undefined && fillPath(claim) !== "none";
+    return (
+      claim.status?.phase === "Pending" &&
+      controllerOf(claim)?.kind !== DATA_VOLUME &&
+      cloneTargetUid(claim) === undefined &&
+      controllerOf(claim)?.kind !== claim.kind &&
+      fillPath(claim) !== "none"
+    );
   });
   return [...dataVolumes, ...claims].map(({ metadata }) => importKey(metadata.namespace, metadata.name));
 }

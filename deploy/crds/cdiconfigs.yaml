@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 1-058178f17df7
+    decant.dev/schema: 2-c8bbc1d96a7e
 spec:
   group: cdi.kubevirt.io
   scope: Cluster
@@ -39,7 +39,7 @@ spec:
                 uploadProxyURLOverride:
                   type: string
                   description: The URL that clients send disks to; nothing here takes them yet.
-                  maxLength: 4096
+                  maxLength: 16384
                 importProxy:
                   type: object
                   description: The proxy that worker pods use.
@@ -47,11 +47,11 @@ spec:
                     HTTPProxy:
                       type: string
                       description: For http://, as http://user:password@host:port.
-                      maxLength: 4096
+                      maxLength: 16384
                     HTTPSProxy:
                       type: string
                       description: For https://, as http://user:password@host:port.
-                      maxLength: 4096
+                      maxLength: 16384
                     noProxy:
                       type: string
                       description: Hosts and networks without a proxy, with commas between them.
@@ -165,7 +165,7 @@ spec:
                 uploadProxyURL:
                   type: string
                   description: As uploadProxyURLOverride says; nothing else is known to take uploads.
-                  maxLength: 4096
+                  maxLength: 16384
                 uploadProxyCA:
                   type: string
                   description: Not used.
@@ -177,11 +177,11 @@ spec:
                     HTTPProxy:
                       type: string
                       description: For http://, as http://user:password@host:port.
-                      maxLength: 4096
+                      maxLength: 16384
                     HTTPSProxy:
                       type: string
                       description: For https://, as http://user:password@host:port.
-                      maxLength: 4096
+                      maxLength: 16384
                     noProxy:
                       type: string
                       description: Hosts and networks without a proxy, with commas between them.

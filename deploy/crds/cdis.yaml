@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 1-f4df4e3b5996
+    decant.dev/schema: 2-f5216dc7dc1b
 spec:
   group: cdi.kubevirt.io
   scope: Cluster
@@ -139,7 +139,7 @@ spec:
                     uploadProxyURLOverride:
                       type: string
                       description: The URL that clients send disks to; nothing here takes them yet.
-                      maxLength: 4096
+                      maxLength: 16384
                     importProxy:
                       type: object
                       description: The proxy that worker pods use.
@@ -147,11 +147,11 @@ spec:
                         HTTPProxy:
                           type: string
                           description: For http://, as http://user:password@host:port.
-                          maxLength: 4096
+                          maxLength: 16384
                         HTTPSProxy:
                           type: string
                           description: For https://, as http://user:password@host:port.
-                          maxLength: 4096
+                          maxLength: 16384
                         noProxy:
                           type: string
                           description: Hosts and networks without a proxy, with commas between them.
@@ -476,7 +476,7 @@ spec:
                     uploadProxyURLOverride:
                       type: string
                       description: The URL that clients send disks to; nothing here takes them yet.
-                      maxLength: 4096
+                      maxLength: 16384
                     importProxy:
                       type: object
                       description: The proxy that worker pods use.
@@ -484,11 +484,11 @@ spec:
                         HTTPProxy:
                           type: string
                           description: For http://, as http://user:password@host:port.
-                          maxLength: 4096
+                          maxLength: 16384
                         HTTPSProxy:
                           type: string
                           description: For https://, as http://user:password@host:port.
-                          maxLength: 4096
+                          maxLength: 16384
                         noProxy:
                           type: string
                           description: Hosts and networks without a proxy, with commas between them.

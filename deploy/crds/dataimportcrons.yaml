@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 1-0b4701f3d198
+    decant.dev/schema: 2-279079aa3374
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -112,7 +112,7 @@ spec:
                                 url:
                                   type: string
                                   description: The image's URL.
-                                  maxLength: 4096
+                                  maxLength: 16384
                                   x-kubernetes-validations:
                                     - rule: isURL(self) && url(self).getScheme() in ['http', 'https'] && url(self).getHost() != ''
                                       message: give a complete URL that starts with http:// or https://
@@ -164,7 +164,7 @@ spec:
                                 url:
                                   type: string
                                   description: The object's URL.
-                                  maxLength: 4096
+                                  maxLength: 16384
                                   x-kubernetes-validations:
                                     - rule: isURL(self) && url(self).getScheme() in ['http', 'https', 's3'] && url(self).getHost() != ''
                                       message: give a complete URL that starts with http:// or https:// or s3://
@@ -188,7 +188,7 @@ spec:
                                 url:
                                   type: string
                                   description: The object's URL.
-                                  maxLength: 4096
+                                  maxLength: 16384
                                   x-kubernetes-validations:
                                     - rule: isURL(self) && url(self).getScheme() in ['http', 'https', 'gs'] && url(self).getHost() != ''
                                       message: give a complete URL that starts with http:// or https:// or gs://
@@ -206,7 +206,7 @@ spec:
                                 url:
                                   type: string
                                   description: docker://host/image:tag, or oci-archive:path.
-                                  maxLength: 4096
+                                  maxLength: 16384
                                   x-kubernetes-validations:
                                     - rule: self.matches('^(docker://|oci-archive:).')
                                       message: "give a URL that starts with docker:// or oci-archive:"
@@ -238,6 +238,9 @@ spec:
                                       type: string
                                       description: Of the image, as in amd64.
                                       maxLength: 4096
+                                  x-kubernetes-validations:
+                                    - rule: "self == oldSelf || ((has(self.architecture) && has(oldSelf.architecture) ? self.architecture == oldSelf.architecture : (!has(self.architecture) || self.architecture == '') && (!has(oldSelf.architecture) || oldSelf.architecture == '')))"
+                                      message: the spec cannot be changed; delete the object and create it anew
                               x-kubernetes-validations:
                                 - rule: has(self.url) != has(self.imageStream)
                                   message: give exactly one of url and imageStream
@@ -259,7 +262,7 @@ spec:
                                 url:
                                   type: string
                                   description: The engine's URL.
-                                  maxLength: 4096
+                                  maxLength: 16384
                                   x-kubernetes-validations:
                                     - rule: isURL(self) && url(self).getScheme() in ['http', 'https'] && url(self).getHost() != ''
                                       message: give a complete URL that starts with http:// or https://
@@ -293,7 +296,7 @@ spec:
                                 url:
                                   type: string
                                   description: The URL of vCenter or an ESXi host.
-                                  maxLength: 4096
+                                  maxLength: 16384
                                   x-kubernetes-validations:
                                     - rule: isURL(self) && url(self).getScheme() in ['http', 'https'] && url(self).getHost() != ''
                                       message: give a complete URL that starts with http:// or https://
@@ -320,7 +323,7 @@ spec:
                                 initImageURL:
                                   type: string
                                   description: A container image that holds VMware's library.
-                                  maxLength: 4096
+                                  maxLength: 16384
                                 extraArgs:
                                   type: string
                                   description: A ConfigMap with settings for VMware's library.
@@ -469,6 +472,9 @@ spec:
                                           maxLength: 4096
                                         x-kubernetes-list-type: atomic
                                   x-kubernetes-list-type: atomic
+                              x-kubernetes-validations:
+                                - rule: "self == oldSelf || ((has(self.matchLabels) && has(oldSelf.matchLabels) ? self.matchLabels == oldSelf.matchLabels : (!has(self.matchLabels) || size(self.matchLabels) == 0) && (!has(oldSelf.matchLabels) || size(oldSelf.matchLabels) == 0)) && (has(self.matchExpressions) && has(oldSelf.matchExpressions) ? self.matchExpressions == oldSelf.matchExpressions : (!has(self.matchExpressions) || size(self.matchExpressions) == 0) && (!has(oldSelf.matchExpressions) || size(oldSelf.matchExpressions) == 0)))"
+                                  message: the spec cannot be changed; delete the object and create it anew
                             resources:
                               type: object
                               properties:
@@ -573,7 +579,7 @@ spec:
                               message: give dataSource or dataSourceRef, not both
                             - rule: has(self.accessModes) && size(self.accessModes) == 1
                               message: give exactly one access mode in accessModes
-                            - rule: "self == oldSelf || ((has(self.accessModes) && has(oldSelf.accessModes) ? self.accessModes == oldSelf.accessModes : (!has(self.accessModes) || size(self.accessModes) == 0) && (!has(oldSelf.accessModes) || size(oldSelf.accessModes) == 0)) && (has(self.volumeName) && has(oldSelf.volumeName) ? self.volumeName == oldSelf.volumeName : (!has(self.volumeName) || self.volumeName == '') && (!has(oldSelf.volumeName) || oldSelf.volumeName == '')) && (has(self.volumeMode) && has(oldSelf.volumeMode) ? self.volumeMode == oldSelf.volumeMode : (!has(self.volumeMode) || self.volumeMode == '') && (!has(oldSelf.volumeMode) || oldSelf.volumeMode == '')) && (has(self.volumeAttributesClassName) && has(oldSelf.volumeAttributesClassName) ? self.volumeAttributesClassName == oldSelf.volumeAttributesClassName : (!has(self.volumeAttributesClassName) || self.volumeAttributesClassName == '') && (!has(oldSelf.volumeAttributesClassName) || oldSelf.volumeAttributesClassName == '')) && has(self.selector) == has(oldSelf.selector) && (!has(self.selector) || self.selector == oldSelf.selector) && has(self.storageClassName) == has(oldSelf.storageClassName) && (!has(self.storageClassName) || self.storageClassName == oldSelf.storageClassName) && has(self.dataSource) == has(oldSelf.dataSource) && (!has(self.dataSource) || self.dataSource == oldSelf.dataSource) && has(self.dataSourceRef) == has(oldSelf.dataSourceRef) && (!has(self.dataSourceRef) || self.dataSourceRef == oldSelf.dataSourceRef) && (has(self.resources) && has(self.resources.requests) && 'storage' in self.resources.requests) == (has(oldSelf.resources) && has(oldSelf.resources.requests) && 'storage' in oldSelf.resources.requests) && (!(has(self.resources) && has(self.resources.requests) && 'storage' in self.resources.requests) || quantity(string(self.resources.requests['storage'])) == quantity(string(oldSelf.resources.requests['storage']))))"
+                            - rule: "self == oldSelf || ((has(self.accessModes) && has(oldSelf.accessModes) ? self.accessModes == oldSelf.accessModes : (!has(self.accessModes) || size(self.accessModes) == 0) && (!has(oldSelf.accessModes) || size(oldSelf.accessModes) == 0)) && has(self.selector) == has(oldSelf.selector) && (has(self.volumeName) && has(oldSelf.volumeName) ? self.volumeName == oldSelf.volumeName : (!has(self.volumeName) || self.volumeName == '') && (!has(oldSelf.volumeName) || oldSelf.volumeName == '')) && (has(self.volumeMode) && has(oldSelf.volumeMode) ? self.volumeMode == oldSelf.volumeMode : (!has(self.volumeMode) || self.volumeMode == '') && (!has(oldSelf.volumeMode) || oldSelf.volumeMode == '')) && (has(self.volumeAttributesClassName) && has(oldSelf.volumeAttributesClassName) ? self.volumeAttributesClassName == oldSelf.volumeAttributesClassName : (!has(self.volumeAttributesClassName) || self.volumeAttributesClassName == '') && (!has(oldSelf.volumeAttributesClassName) || oldSelf.volumeAttributesClassName == '')) && has(self.storageClassName) == has(oldSelf.storageClassName) && (!has(self.storageClassName) || self.storageClassName == oldSelf.storageClassName) && has(self.dataSource) == has(oldSelf.dataSource) && (!has(self.dataSource) || self.dataSource == oldSelf.dataSource) && has(self.dataSourceRef) == has(oldSelf.dataSourceRef) && (!has(self.dataSourceRef) || self.dataSourceRef == oldSelf.dataSourceRef) && (has(self.resources) && has(self.resources.requests) && 'storage' in self.resources.requests) == (has(oldSelf.resources) && has(oldSelf.resources.requests) && 'storage' in oldSelf.resources.requests) && (!(has(self.resources) && has(self.resources.requests) && 'storage' in self.resources.requests) || quantity(string(self.resources.requests['storage'])) == quantity(string(oldSelf.resources.requests['storage']))) && (has(self.resources) && has(self.resources.limits) && 'storage' in self.resources.limits) == (has(oldSelf.resources) && has(oldSelf.resources.limits) && 'storage' in oldSelf.resources.limits) && (!(has(self.resources) && has(self.resources.limits) && 'storage' in self.resources.limits) || quantity(string(self.resources.limits['storage'])) == quantity(string(oldSelf.resources.limits['storage']))))"
                               message: the spec cannot be changed; delete the object and create it anew
                         storage:
                           type: object
@@ -633,6 +639,9 @@ spec:
                                           maxLength: 4096
                                         x-kubernetes-list-type: atomic
                                   x-kubernetes-list-type: atomic
+                              x-kubernetes-validations:
+                                - rule: "self == oldSelf || ((has(self.matchLabels) && has(oldSelf.matchLabels) ? self.matchLabels == oldSelf.matchLabels : (!has(self.matchLabels) || size(self.matchLabels) == 0) && (!has(oldSelf.matchLabels) || size(oldSelf.matchLabels) == 0)) && (has(self.matchExpressions) && has(oldSelf.matchExpressions) ? self.matchExpressions == oldSelf.matchExpressions : (!has(self.matchExpressions) || size(self.matchExpressions) == 0) && (!has(oldSelf.matchExpressions) || size(oldSelf.matchExpressions) == 0)))"
+                                  message: the spec cannot be changed; delete the object and create it anew
                             resources:
                               type: object
                               properties:
@@ -731,7 +740,7 @@ spec:
                               message: resources.requests.storage must be at least 1Mi
                             - rule: "!(has(self.dataSource) && has(self.dataSourceRef))"
                               message: give dataSource or dataSourceRef, not both
-                            - rule: "self == oldSelf || ((has(self.accessModes) && has(oldSelf.accessModes) ? self.accessModes == oldSelf.accessModes : (!has(self.accessModes) || size(self.accessModes) == 0) && (!has(oldSelf.accessModes) || size(oldSelf.accessModes) == 0)) && (has(self.volumeName) && has(oldSelf.volumeName) ? self.volumeName == oldSelf.volumeName : (!has(self.volumeName) || self.volumeName == '') && (!has(oldSelf.volumeName) || oldSelf.volumeName == '')) && (has(self.volumeMode) && has(oldSelf.volumeMode) ? self.volumeMode == oldSelf.volumeMode : (!has(self.volumeMode) || self.volumeMode == '') && (!has(oldSelf.volumeMode) || oldSelf.volumeMode == '')) && has(self.selector) == has(oldSelf.selector) && (!has(self.selector) || self.selector == oldSelf.selector) && has(self.storageClassName) == has(oldSelf.storageClassName) && (!has(self.storageClassName) || self.storageClassName == oldSelf.storageClassName) && has(self.dataSource) == has(oldSelf.dataSource) && (!has(self.dataSource) || self.dataSource == oldSelf.dataSource) && has(self.dataSourceRef) == has(oldSelf.dataSourceRef) && (!has(self.dataSourceRef) || self.dataSourceRef == oldSelf.dataSourceRef) && (has(self.resources) && has(self.resources.requests) && 'storage' in self.resources.requests) == (has(oldSelf.resources) && has(oldSelf.resources.requests) && 'storage' in oldSelf.resources.requests) && (!(has(self.resources) && has(self.resources.requests) && 'storage' in self.resources.requests) || quantity(string(self.resources.requests['storage'])) == quantity(string(oldSelf.resources.requests['storage']))))"
+                            - rule: "self == oldSelf || ((has(self.accessModes) && has(oldSelf.accessModes) ? self.accessModes == oldSelf.accessModes : (!has(self.accessModes) || size(self.accessModes) == 0) && (!has(oldSelf.accessModes) || size(oldSelf.accessModes) == 0)) && has(self.selector) == has(oldSelf.selector) && (has(self.volumeName) && has(oldSelf.volumeName) ? self.volumeName == oldSelf.volumeName : (!has(self.volumeName) || self.volumeName == '') && (!has(oldSelf.volumeName) || oldSelf.volumeName == '')) && (has(self.volumeMode) && has(oldSelf.volumeMode) ? self.volumeMode == oldSelf.volumeMode : (!has(self.volumeMode) || self.volumeMode == '') && (!has(oldSelf.volumeMode) || oldSelf.volumeMode == '')) && has(self.storageClassName) == has(oldSelf.storageClassName) && (!has(self.storageClassName) || self.storageClassName == oldSelf.storageClassName) && has(self.dataSource) == has(oldSelf.dataSource) && (!has(self.dataSource) || self.dataSource == oldSelf.dataSource) && has(self.dataSourceRef) == has(oldSelf.dataSourceRef) && (!has(self.dataSourceRef) || self.dataSourceRef == oldSelf.dataSourceRef) && (has(self.resources) && has(self.resources.requests) && 'storage' in self.resources.requests) == (has(oldSelf.resources) && has(oldSelf.resources.requests) && 'storage' in oldSelf.resources.requests) && (!(has(self.resources) && has(self.resources.requests) && 'storage' in self.resources.requests) || quantity(string(self.resources.requests['storage'])) == quantity(string(oldSelf.resources.requests['storage']))) && (has(self.resources) && has(self.resources.limits) && 'storage' in self.resources.limits) == (has(oldSelf.resources) && has(oldSelf.resources.limits) && 'storage' in oldSelf.resources.limits) && (!(has(self.resources) && has(self.resources.limits) && 'storage' in self.resources.limits) || quantity(string(self.resources.limits['storage'])) == quantity(string(oldSelf.resources.limits['storage']))))"
                               message: the spec cannot be changed; delete the object and create it anew
                         priorityClassName:
                           type: string
@@ -849,7 +858,7 @@ spec:
                           x-kubernetes-list-type: atomic
                 schedule:
                   type: string
-                  description: "When to look for a new image, as a cron line; empty: only once."
+                  description: When to look for a new image, as a cron schedule in UTC; empty turns polling off.
                   maxLength: 256
                   x-kubernetes-validations:
                     - rule: self.matches('^$|^(TZ=\\S+ +|CRON_TZ=\\S+ +)?(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|@every [0-9a-z.]+|[0-9A-Za-z*/,?#-]+( +[0-9A-Za-z*/,?#-]+){4,6})$')
@@ -887,8 +896,8 @@ spec:
               x-kubernetes-validations:
                 - rule: size(self.managedDataSource) <= 63
                   message: give a managedDataSource of at most 63 characters
-                - rule: has(self.template) && has(self.template.spec) && has(self.template.spec.source) && has(self.template.spec.source.registry) || has(self.template) && has(self.template.spec) && has(self.template.spec.source) && has(self.template.spec.source.pvc)
-                  message: "give the template a source: registry or pvc"
+                - rule: has(self.template) && has(self.template.spec) && has(self.template.spec.source) && has(self.template.spec.source.registry) || has(self.template) && has(self.template.spec) && has(self.template.spec.source) && has(self.template.spec.source.pvc) || has(self.template) && has(self.template.spec) && has(self.template.spec.source) && has(self.template.spec.source.http) || has(self.template) && has(self.template.spec) && has(self.template.spec.source) && has(self.template.spec.source.s3) || has(self.template) && has(self.template.spec) && has(self.template.spec.source) && has(self.template.spec.source.gcs)
+                  message: "give the template a source: registry, pvc, http, s3 or gcs"
                 - rule: "!has(self.template.spec.sourceRef) && !(has(self.template.spec.contentType) && self.template.spec.contentType != '')"
                   message: leave sourceRef and contentType out of the template
                 - rule: "!(has(self.template.spec.checkpoints) && size(self.template.spec.checkpoints) > 0) && !(has(self.template.spec.finalCheckpoint) && self.template.spec.finalCheckpoint)"

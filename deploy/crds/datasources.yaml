@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 1-43524b5cf83f
+    decant.dev/schema: 2-537e073a64a6
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -48,19 +48,19 @@ spec:
                   properties:
                     pvc:
                       type: object
-                      description: A copy of a claim.
+                      description: A copy of a PVC.
                       required:
                         - namespace
                         - name
                       properties:
                         namespace:
                           type: string
-                          description: The namespace of a claim.
+                          description: The namespace of a PVC.
                           maxLength: 253
-                          minLength: 1
+                          minLength: 0
                         name:
                           type: string
-                          description: The name of a claim.
+                          description: The name of a PVC.
                           maxLength: 253
                           minLength: 1
                     snapshot:
@@ -74,7 +74,7 @@ spec:
                           type: string
                           description: The namespace of a volume snapshot.
                           maxLength: 253
-                          minLength: 1
+                          minLength: 0
                         name:
                           type: string
                           description: The name of a volume snapshot.
@@ -91,7 +91,7 @@ spec:
                           type: string
                           description: The namespace of a DataSource.
                           maxLength: 253
-                          minLength: 1
+                          minLength: 0
                         name:
                           type: string
                           description: The name of a DataSource.
@@ -110,19 +110,19 @@ spec:
                   properties:
                     pvc:
                       type: object
-                      description: A copy of a claim.
+                      description: A copy of a PVC.
                       required:
                         - namespace
                         - name
                       properties:
                         namespace:
                           type: string
-                          description: The namespace of a claim.
+                          description: The namespace of a PVC.
                           maxLength: 253
-                          minLength: 1
+                          minLength: 0
                         name:
                           type: string
-                          description: The name of a claim.
+                          description: The name of a PVC.
                           maxLength: 253
                           minLength: 1
                     snapshot:
@@ -136,7 +136,7 @@ spec:
                           type: string
                           description: The namespace of a volume snapshot.
                           maxLength: 253
-                          minLength: 1
+                          minLength: 0
                         name:
                           type: string
                           description: The name of a volume snapshot.
@@ -153,7 +153,7 @@ spec:
                           type: string
                           description: The namespace of a DataSource.
                           maxLength: 253
-                          minLength: 1
+                          minLength: 0
                         name:
                           type: string
                           description: The name of a DataSource.

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 1-61ede9c9a8eb
+    decant.dev/schema: 2-61ede9c9a8eb
 spec:
   group: cdi.kubevirt.io
   scope: Cluster

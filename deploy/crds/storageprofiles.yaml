@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 1-d5129b3ed81b
+    decant.dev/schema: 2-d5129b3ed81b
 spec:
   group: cdi.kubevirt.io
   scope: Cluster

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 1-6eb76136852e
+    decant.dev/schema: 2-6eb76136852e
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 1-19e3c33e6cc3
+    decant.dev/schema: 2-cbcd83dab3d9
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -49,7 +49,7 @@ spec:
                         url:
                           type: string
                           description: The image's URL.
-                          maxLength: 4096
+                          maxLength: 16384
                           x-kubernetes-validations:
                             - rule: isURL(self) && url(self).getScheme() in ['http', 'https'] && url(self).getHost() != ''
                               message: give a complete URL that starts with http:// or https://
@@ -101,7 +101,7 @@ spec:
                         url:
                           type: string
                           description: The object's URL.
-                          maxLength: 4096
+                          maxLength: 16384
                           x-kubernetes-validations:
                             - rule: isURL(self) && url(self).getScheme() in ['http', 'https', 's3'] && url(self).getHost() != ''
                               message: give a complete URL that starts with http:// or https:// or s3://
@@ -125,7 +125,7 @@ spec:
                         url:
                           type: string
                           description: The object's URL.
-                          maxLength: 4096
+                          maxLength: 16384
                           x-kubernetes-validations:
                             - rule: isURL(self) && url(self).getScheme() in ['http', 'https', 'gs'] && url(self).getHost() != ''
                               message: give a complete URL that starts with http:// or https:// or gs://
@@ -143,7 +143,7 @@ spec:
                         url:
                           type: string
                           description: docker://host/image:tag, or oci-archive:path.
-                          maxLength: 4096
+                          maxLength: 16384
                           x-kubernetes-validations:
                             - rule: self.matches('^(docker://|oci-archive:).')
                               message: "give a URL that starts with docker:// or oci-archive:"
@@ -175,6 +175,9 @@ spec:
                               type: string
                               description: Of the image, as in amd64.
                               maxLength: 4096
+                          x-kubernetes-validations:
+                            - rule: "self == oldSelf || ((has(self.architecture) && has(oldSelf.architecture) ? self.architecture == oldSelf.architecture : (!has(self.architecture) || self.architecture == '') && (!has(oldSelf.architecture) || oldSelf.architecture == '')))"
+                              message: the spec cannot be changed; delete the object and create it anew
                       x-kubernetes-validations:
                         - rule: has(self.url) != has(self.imageStream)
                           message: give exactly one of url and imageStream
@@ -196,7 +199,7 @@ spec:
                         url:
                           type: string
                           description: The engine's URL.
-                          maxLength: 4096
+                          maxLength: 16384
                           x-kubernetes-validations:
                             - rule: isURL(self) && url(self).getScheme() in ['http', 'https'] && url(self).getHost() != ''
                               message: give a complete URL that starts with http:// or https://
@@ -230,7 +233,7 @@ spec:
                         url:
                           type: string
                           description: The URL of vCenter or an ESXi host.
-                          maxLength: 4096
+                          maxLength: 16384
                           x-kubernetes-validations:
                             - rule: isURL(self) && url(self).getScheme() in ['http', 'https'] && url(self).getHost() != ''
                               message: give a complete URL that starts with http:// or https://
@@ -257,7 +260,7 @@ spec:
                         initImageURL:
                           type: string
                           description: A container image that holds VMware's library.
-                          maxLength: 4096
+                          maxLength: 16384
                         extraArgs:
                           type: string
                           description: A ConfigMap with settings for VMware's library.

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 1-a366b0c9c391
+    decant.dev/schema: 2-a366b0c9c391
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced

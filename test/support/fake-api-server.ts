@@ -8,18 +8,12 @@
 import { randomUUID } from "node:crypto";
 import http from "node:http";
 import type { AddressInfo } from "node:net";
+import { kindOf } from "../../controller/api/kinds.ts";
+import type { Kind } from "../../controller/api/kinds.ts";
+import type { KubeObject, ObjectMeta } from "../../controller/api/kube.ts";
 import { applyPatch } from "../../controller/api/merge-patch.ts";
 import type { Connection } from "../../controller/kube/cluster.ts";
-import type { KubeObject, ObjectMeta } from "../../controller/api/kube.ts";
-import {
-  CACHED_KINDS,
-  CONFIG_MAP,
-  CUSTOM_RESOURCE_DEFINITION,
-  EVENT,
-  kindOf,
-  LEASE,
-} from "../../controller/api/kinds.ts";
-import type { Kind } from "../../controller/api/kinds.ts";
+import { KINDS } from "../inputs/cases.ts";
 
 /** Anything: tests look into objects of all kinds. */
 export type Stored = KubeObject & Record<string, any>;
@@ -46,7 +40,6 @@ interface Change {
   readonly object: Stored;
 }
 
-const KINDS: readonly Kind[] = [...Object.values(CACHED_KINDS), EVENT, LEASE, CONFIG_MAP, CUSTOM_RESOURCE_DEFINITION];
 const WITH_STATUS: ReadonlySet<string> = new Set(["DataVolume", "StorageProfile", "PersistentVolumeClaim", "Pod"]);
 const PATH = /^\/(?:api\/v1|apis\/([^/]+\/[^/]+))(?:\/namespaces\/([^/]+))?\/([a-z]+)(?:\/([^/]+))?(?:\/(status))?$/;
 
@@ -114,7 +107,10 @@ export class FakeApiServer {
   patch(found: Stored, patch: Record<string, unknown>, subresource?: string): Stored {
     const wanted = (patch["metadata"] ?? {}) as Partial<ObjectMeta>;
     const { uid, resourceVersion } = found.metadata;
-    if (wanted.uid !== undefined && wanted.uid !== uid) throw refusalError(409, "Conflict", "another UID");
+    // As a real API server: the UID is no precondition, but a field that cannot change; a status patch ignores it.
+    if (wanted.uid !== undefined && wanted.uid !== uid && subresource === undefined) {
+      throw refusalError(422, "Invalid", `metadata.uid: Invalid value: "${wanted.uid}": field is immutable`);
+    }
     if (wanted.resourceVersion !== undefined && wanted.resourceVersion !== resourceVersion) {
       throw refusalError(409, "Conflict", "the object has been modified");
     }

@@ -2,11 +2,12 @@
  * Objects of an import, as small as a test of the plan needs them: each builder fills in what the API server would, and takes
  * what the test is about. The UID of an object is `<name>-uid` unless the test says another.
  */
+import type { Action } from "../../controller/api/action.ts";
 import type { CdiConfig, DataVolume, StorageProfile, VolumeImportSource } from "../../controller/api/cdi.ts";
 import type { Claim, CsiDriver, KubeObject, ObjectMeta, Pod, StorageClass, Volume } from "../../controller/api/kube.ts";
 import { API_VERSION, GROUP, importSourceName, primeName, VOLUME_IMPORT_SOURCE } from "../../controller/api/names.ts";
 import { controllerReference } from "../../controller/api/ownership.ts";
-import type { Action } from "../../controller/api/action.ts";
+import { ClusterCache } from "../../controller/kube/cache.ts";
 import type { ClusterFacts, ControllerSettings, ObservedImport } from "../../controller/plan/observed.ts";
 
 export const NAMESPACE = "images";
@@ -52,6 +53,8 @@ export function observed({
     volume: undefined,
     promised: [],
     users: [],
+    cloneObjects: [],
+    lookup: new ClusterCache(),
     pending: undefined,
     rejected: undefined,
     progress: undefined,
@@ -73,6 +76,7 @@ export function facts(overrides: Partial<ClusterFacts> = {}): ClusterFacts {
     ],
     profiles: [],
     csiDrivers: [csiDriver(CSI_PROVISIONER)],
+    snapshotClasses: [],
     availableVolumes: [],
     config: undefined,
     cdi: undefined,

@@ -45,6 +45,7 @@ export function startController(connection: Connection, options: StartController
     namespace: options.namespace ?? "decant",
     identity: options.identity ?? "replica",
     metricsPort: 0,
+    peerNamespaces: ["cdi"],
     log: openLog({ verbosity: 1, write: (line) => void lines.push(JSON.parse(line)), now: () => new Date() }),
     clock: options.clock ?? systemClock,
     signal: stopping.signal,

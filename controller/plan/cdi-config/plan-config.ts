@@ -2,7 +2,10 @@
  * CDIConfig (contract 1.8): the one object with the settings of the whole cluster. Spec is what people set, or what a CDI object
  * says; status is what follows from it, and is what others read.
  */
+import { keyOf } from "../../api/action.ts";
+import type { Action } from "../../api/action.ts";
 import type { Cdi, CdiConfig, CdiConfigSpec, FilesystemOverhead } from "../../api/cdi.ts";
+import { defined } from "../../api/defined.ts";
 import type { Resources, StringMap } from "../../api/kube.ts";
 import { onlyChanges } from "../../api/merge-patch.ts";
 import {
@@ -14,15 +17,25 @@ import {
   GATE_HONOR_WAIT_FOR_FIRST_CONSUMER,
   LABELS,
 } from "../../api/names.ts";
-import { keyOf } from "../../api/action.ts";
-import type { Action } from "../../api/action.ts";
 import { OVERHEAD_PATTERN, USUAL_RESOURCES } from "../config-values.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ClusterFacts } from "../observed.ts";
 import { replacingPatch } from "../replacing-patch.ts";
 
 /** What CDIConfig is computed from. */
-export type ObservedConfig = Pick<ClusterFacts, "config" | "cdi" | "storageClasses">;
+export interface ObservedConfig extends Pick<ClusterFacts, "config" | "cdi" | "storageClasses"> {
+  /** Undefined until it is known; what CDIConfig says of it stays meanwhile. */
+  readonly installation?: Installation | undefined;
+}
+
+/** What clients need to reach the upload proxy. */
+export interface Installation {
+  readonly namespace: string;
+  /** PEM. */
+  readonly caBundle: string;
+  /** Of the first Ingress that leads to the proxy. */
+  readonly ingressHost: string | undefined;
+}
 
 /** Of a CDIConfig that nobody wrote, as CDI's own releases have it. */
 const INITIAL_SPEC: CdiConfigSpec = { featureGates: [GATE_HONOR_WAIT_FOR_FIRST_CONSUMER] };
@@ -34,9 +47,10 @@ type ConfigStatus = NonNullable<CdiConfig["status"]>;
 export function planConfig(observed: ObservedConfig): readonly Action[] {
   const { config, cdi } = observed;
   const mirrored = cdi === undefined ? undefined : specOf(cdi);
+  const annotations = defined({ [ANNOTATIONS.namespace]: observed.installation?.namespace });
   if (config === undefined) {
     const spec = mirrored ?? INITIAL_SPEC;
-    const metadata = { name: CONFIG_NAME, labels: { [LABELS.app]: APP } };
+    const metadata = { name: CONFIG_NAME, labels: { [LABELS.app]: APP }, annotations };
     const status = statusOf(spec, observed);
     const created: CdiConfig = { apiVersion: API_VERSION, kind: "CDIConfig", metadata, spec, status };
     return [{ do: "create", object: created }];
@@ -45,8 +59,8 @@ export function planConfig(observed: ObservedConfig): readonly Action[] {
   if (uid === undefined || deletionTimestamp !== undefined) return [];
   const spec = mirrored === undefined ? undefined : replacingPatch(config.spec, mirrored);
   const status = statusPatch(config, statusOf(mirrored ?? config.spec, observed));
-  if (spec === undefined && status === undefined) return [];
-  const patch = { ...(spec === undefined ? {} : { spec }), ...(status === undefined ? {} : { status }) };
+  const patch = defined({ metadata: onlyChanges(config.metadata, { annotations }), spec, status });
+  if (Object.keys(patch).length === 0) return [];
   return [{ do: "patch", object: keyOf(config), uid, patch }];
 }
 
@@ -60,11 +74,13 @@ function specOf(cdi: Cdi): CdiConfigSpec | undefined {
   return cdi.spec.config ?? (hasAuthority ? {} : undefined);
 }
 
-function statusOf(spec: CdiConfigSpec, { storageClasses }: ObservedConfig): ConfigStatus {
+function statusOf(spec: CdiConfigSpec, { storageClasses, installation }: ObservedConfig): ConfigStatus {
   const names = storageClasses.map(({ metadata }) => metadata.name).sort();
-  const { scratchSpaceStorageClass: scratch = "", uploadProxyURLOverride: uploadUrl = "" } = spec;
+  const { scratchSpaceStorageClass: scratch = "" } = spec;
+  const uploadProxyURL =
+    spec.uploadProxyURLOverride || (installation?.ingressHost && `https://${installation.ingressHost}`);
   return {
-    ...(uploadUrl === "" ? {} : { uploadProxyURL: uploadUrl }),
+    ...defined({ uploadProxyURL, uploadProxyCA: installation?.caBundle }),
     importProxy: { ...NO_PROXY, ...spec.importProxy },
     scratchSpaceStorageClass: names.includes(scratch) ? scratch : "",
     defaultPodResourceRequirements: podResources(spec.podResourceRequirements),
@@ -101,10 +117,7 @@ function share(text: string | undefined): string | undefined {
   return text !== undefined && OVERHEAD_PATTERN.test(text) ? text : undefined;
 }
 
-/**
- * Fields that are not computed here (uploadProxyCA) are left as they are. The URL of an upload proxy is never looked for among
- * Ingresses, as CDI does: nothing of this installation takes uploads, and clients believe the URL.
- */
+/** Fields that are not computed here are left as they are. */
 function statusPatch({ status = {} }: CdiConfig, wanted: ConfigStatus): Readonly<Record<string, unknown>> | undefined {
   const { filesystemOverhead, ...plain } = wanted;
   const changes = onlyChanges(status, {

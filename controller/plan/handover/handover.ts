@@ -10,8 +10,8 @@
  */
 import type { Claim, ObjectMeta, ObjectReference, Volume } from "../../api/kube.ts";
 import type { MergePatch } from "../../api/merge-patch.ts";
-import { ANNOTATIONS, primeName } from "../../api/names.ts";
-import { claimToFill, fillPath, isFilled } from "../claim-to-fill.ts";
+import { ANNOTATIONS } from "../../api/names.ts";
+import { claimToFill, fillPath, isFilled, primePlace } from "../claim-to-fill.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft } from "../draft.ts";
 import { warnOnce } from "../claim-events.ts";
@@ -26,7 +26,9 @@ export function planHandover(draft: ImportDraft): void {
   if (target?.metadata.uid === undefined || target.metadata.deletionTimestamp !== undefined) return;
   if (fillPath(target) !== "populator" || target.status?.phase === "Lost") return;
   const prime = claimToFill(draft.now);
-
+  for (const { isWarning, reason, message } of prime === undefined ? [] : (draft.now.primeEvents ?? [])) {
+    draft.event(target, isWarning ? "Warning" : "Normal", reason, `[${prime?.metadata.name}] : ${message}`);
+  }
   if (target.status?.phase === "Bound") {
     if (prime?.metadata.uid !== undefined && !holdsSame(target, prime)) warnOfOtherVolume(draft, target, prime);
     else arrive(draft, target, prime);
@@ -43,7 +45,7 @@ function handOver(draft: ImportDraft, target: Claim, prime: Claim | undefined): 
   if (promised !== undefined) {
     const { claimRef } = promised.spec;
     // Also where the prime is gone: its name belongs to this target alone.
-    if (isOfPrime(claimRef, target.metadata)) change(draft, promised, { spec: { claimRef: referenceTo(target) } });
+    if (isOfPrime(claimRef, target)) change(draft, promised, { spec: { claimRef: referenceTo(target) } });
     else if (!refersTo(claimRef, target.metadata)) warnOfForeign(draft, target, promised);
     return;
   }
@@ -105,8 +107,9 @@ function refersTo(reference: ObjectReference | undefined, { namespace, name, uid
   return reference?.namespace === namespace && reference?.name === name && reference?.uid === uid;
 }
 
-function isOfPrime(reference: ObjectReference | undefined, { namespace, uid = "" }: ObjectMeta): boolean {
-  return reference?.namespace === namespace && reference?.name === primeName(uid);
+function isOfPrime(reference: ObjectReference | undefined, target: Claim): boolean {
+  const { namespace, name } = primePlace(target);
+  return reference?.namespace === namespace && reference?.name === name;
 }
 
 /** Without what says the kind, as the binder leaves it; a merge patch has to remove it by name. */

@@ -5,17 +5,21 @@
  * All of it is one patch, so that the labels are there when `pod.phase` says Succeeded.
  */
 import { MAX_MESSAGE_LENGTH } from "../../../importer/contract/termination.ts";
+import { cutText } from "../../api/cut-text.ts";
 import type { Claim, StringMap } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
-import { cutText } from "../../api/cut-text.ts";
-import { annotationsOf } from "../draft.ts";
-import type { ImportDraft, MapChange } from "../draft.ts";
-import type { ObservedImport } from "../observed.ts";
+import type { MapChange } from "../action-list.ts";
 import { tell } from "../claim-events.ts";
+import { isFilled, operationOf } from "../claim-to-fill.ts";
+import { annotationsOf } from "../draft.ts";
+import type { ImportDraft } from "../draft.ts";
+import type { ObservedImport } from "../observed.ts";
+import { WORDING } from "../wording.ts";
 
 const MIRRORED = [
   ANNOTATIONS.podPhase,
   ANNOTATIONS.podReady,
+  ANNOTATIONS.uploadAddress,
   ANNOTATIONS.podRestarts,
   ANNOTATIONS.podSchedulable,
   ANNOTATIONS.preallocationRequested,
@@ -39,19 +43,24 @@ export function mirrorPrime(draft: ImportDraft, target: Claim, prime: Claim): vo
   const from = annotationsOf(prime);
   const before = annotationsOf(target);
   if (isTooEarly(draft.now, from, before)) return;
-  draft.label(target, newLabels(target, prime));
+  const operation = operationOf(target) ?? "import";
+  if (operation === "import") draft.label(target, newLabels(target, prime));
   draft.annotate(target, {
-    [ANNOTATIONS.prime]: prime.metadata.name,
+    [ANNOTATIONS.prime]: operation === "upload" && isFilled(prime) ? undefined : prime.metadata.name,
     ...Object.fromEntries(MIRRORED.map((name) => [name, mirrored(from[name])])),
-    [ANNOTATIONS.populatorProgress]: progressOf(draft.now, from, before),
+    [ANNOTATIONS.populatorProgress]: operation === "upload" ? undefined : progressOf(draft.now, from, before),
     ...boundCondition(draft.now, before),
   });
 
   const phase = from[ANNOTATIONS.podPhase];
   if (phase === before[ANNOTATIONS.podPhase]) return;
   const { name } = target.metadata;
-  if (phase === "Failed") tell(draft, target, "Warning", "importFailed", `Failed to import into PVC ${name}`);
-  if (phase === "Succeeded") tell(draft, target, "Normal", "importSucceeded", `Successfully imported into PVC ${name}`);
+  const { title, past } = WORDING[operation];
+  // CDI's import populator alone spells its reasons in lower case.
+  const prefix = operation === "import" ? operation : title;
+  if (phase === "Failed") tell(draft, target, "Warning", `${prefix}Failed`, `Failed to ${operation} into PVC ${name}`);
+  if (phase === "Succeeded")
+    tell(draft, target, "Normal", `${prefix}Succeeded`, `Successfully ${past} into PVC ${name}`);
 }
 
 /** What the worker's step writes is no longer; a user may have written anything, and the target has to have room for it. */

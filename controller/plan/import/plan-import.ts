@@ -1,18 +1,33 @@
 /**
- * The plan of one import: a pure function from what was observed to what to do about it. Nothing is remembered between two
+ * The plan of one import, upload or clone: a pure function from what was observed to what to do about it. Nothing is remembered between two
  * plans; a controller that was killed after any action starts from what it finds.
  */
 import type { Action } from "../../api/action.ts";
+import { releaseCdiFinalizers } from "../cdi-finalizers.ts";
+import { operationOf } from "../claim-to-fill.ts";
+import { planClone, planCloneEnd } from "../clone/plan-clone.ts";
+import { planSizeDetection } from "../clone/size-detection.ts";
+import { removeTemporaryObjects } from "../clone/temporary-objects.ts";
 import { ImportDraft } from "../draft.ts";
 import { planHandover } from "../handover/handover.ts";
 import type { ObservedImport } from "../observed.ts";
 import { planPrime } from "../prime/prime.ts";
 import { planStatus } from "../status/status.ts";
 import { planTarget } from "../target/target.ts";
+import { planUpload } from "../upload/plan-upload.ts";
 import { planWorker } from "../worker/plan-worker.ts";
 
 /** Each looks at what the ones before it leave behind. */
-const STEPS: readonly ((draft: ImportDraft) => void)[] = [planTarget, planPrime, planWorker, planHandover, planStatus];
+const STEPS: readonly ((draft: ImportDraft) => void)[] = [
+  planTarget,
+  planFill,
+  planHandover,
+  planCloneEnd,
+  planStatus,
+  removeTemporaryObjects,
+  planSizeDetection,
+  (draft) => releaseCdiFinalizers(draft, draft.now.target, draft.now.dataVolume),
+];
 
 /** Of volumes and of the proxy's certificates, the steps that want a change know what to do without it. */
 const HANDLED_KINDS = ["PersistentVolume", "ConfigMap"];
@@ -27,6 +42,15 @@ export function planImport(observed: ObservedImport): readonly Action[] {
     planStatus(draft);
   }
   return draft.actions;
+}
+
+/** The only step that differs by operation. */
+function planFill(draft: ImportDraft): void {
+  const operation = operationOf(draft.now.target);
+  if (operation === "clone") return planClone(draft);
+  if (operation === "upload") return planUpload(draft);
+  planPrime(draft);
+  planWorker(draft);
 }
 
 /**

@@ -4,7 +4,7 @@
  *
  * It is marked as binding at once: its worker pod may be its first consumer.
  */
-import type { VolumeImportSource } from "../../api/cdi.ts";
+import type { VolumeImportSource, VolumeUploadSource } from "../../api/cdi.ts";
 import type { Claim, StringMap } from "../../api/kube.ts";
 import { ANNOTATIONS, primeName, VOLUME_IMPORT_SOURCE } from "../../api/names.ts";
 import { controllerReference } from "../../api/ownership.ts";
@@ -26,16 +26,20 @@ const COPIED = [ANNOTATIONS.podRetain, ANNOTATIONS.podVddkExtraArgs];
  */
 export function primeClaim(
   target: Claim,
-  source: VolumeImportSource,
+  source: VolumeImportSource | VolumeUploadSource,
   cluster: ClusterFacts,
   selectedNode: string | undefined,
 ): Claim | undefined {
-  const wanted = importAnnotations({
-    ...source.spec,
-    source: source.spec.source,
-    contentType: source.spec.contentType,
-    preallocation: preallocationFor(cluster, source.spec.preallocation),
-  });
+  const { contentType } = source.spec;
+  const preallocation = preallocationFor(cluster, source.spec.preallocation);
+  const wanted =
+    source.kind === VOLUME_IMPORT_SOURCE
+      ? importAnnotations({ ...source.spec, source: source.spec.source, contentType, preallocation })
+      : {
+          [ANNOTATIONS.uploadTarget]: "",
+          [ANNOTATIONS.contentType]: contentType === "archive" ? "archive" : "kubevirt",
+          [ANNOTATIONS.preallocationRequested]: String(preallocation),
+        };
   if (wanted === undefined) return undefined;
   const { namespace, uid = "" } = target.metadata;
   const { accessModes, resources, storageClassName, volumeMode, volumeAttributesClassName } = target.spec;
@@ -51,7 +55,7 @@ export function primeClaim(
         ...copied(target),
         ...wanted,
         [ANNOTATIONS.immediateBind]: "",
-        [ANNOTATIONS.populatorKind]: VOLUME_IMPORT_SOURCE,
+        [ANNOTATIONS.populatorKind]: source.kind,
         ...(selectedNode === undefined ? {} : { [ANNOTATIONS.selectedNode]: selectedNode }),
       },
       ownerReferences: [controllerReference(target)],

@@ -8,14 +8,13 @@
 import type { DataVolume } from "../../api/cdi.ts";
 import type { Claim } from "../../api/kube.ts";
 import { isControlledBy } from "../../api/ownership.ts";
-import { ANNOTATIONS } from "../../api/names.ts";
+import { ANNOTATIONS, VOLUME_IMPORT_SOURCE } from "../../api/names.ts";
 import { fillPath } from "../claim-to-fill.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft } from "../draft.ts";
 import type { ObservedImport } from "../observed.ts";
 import { reservedVolume } from "../handover/volume-reservation.ts";
-import { bindsImmediately } from "../storage-class.ts";
-import { SOURCE_NOT_SUPPORTED, tellProfileNotApplied, unsupportedSource } from "../target/unsupported.ts";
+import { SOURCE_NOT_SUPPORTED, unsupportedSource } from "../target/unsupported.ts";
 import { refusedCreation, rejectionReason, tell, warnOnce } from "../claim-events.ts";
 import { primeClaim } from "./prime-claim.ts";
 import { primeReadiness } from "./readiness.ts";
@@ -25,7 +24,7 @@ const REASON = "ErrCreatingPVCPrime";
 export function planPrime(draft: ImportDraft): void {
   const { dataVolume, target, prime, source, cluster } = draft.now;
   if (target === undefined || !isOurs(target, dataVolume)) return;
-  if (isUnfilled(target, draft.now)) warnOfEmptyVolume(draft, target);
+  warnOfEmptyVolume(draft, target);
   if (!wantsPrime(target, draft.now)) return;
   if (prime !== undefined) {
     if (isControlledBy(prime, target)) return restartElsewhere(draft, target, prime);
@@ -38,11 +37,12 @@ export function planPrime(draft: ImportDraft): void {
     return;
   }
   if (source === undefined) return;
-  const { targetClaim } = source.spec;
-  if (targetClaim !== undefined && targetClaim !== "" && targetClaim !== target.metadata.name) return;
-
-  const unsupported = unsupportedSource(source.spec);
-  if (unsupported !== undefined) return warnOnce(draft, target, SOURCE_NOT_SUPPORTED, unsupported);
+  if (source.kind === VOLUME_IMPORT_SOURCE) {
+    const { targetClaim } = source.spec;
+    if (targetClaim !== undefined && targetClaim !== "" && targetClaim !== target.metadata.name) return;
+    const unsupported = unsupportedSource(source.spec);
+    if (unsupported !== undefined) return warnOnce(draft, target, SOURCE_NOT_SUPPORTED, unsupported);
+  }
   const readiness = primeReadiness(target, cluster);
   if (readiness.is === "refused") warnOnce(draft, target, REASON, readiness.why);
   if (readiness.is !== "ready") return;
@@ -55,7 +55,8 @@ export function planPrime(draft: ImportDraft): void {
   warnOnce(draft, target, REASON, undefined);
   draft.create(created, "prime");
   tell(draft, target, "Normal", "CreatedPVCPrimeSuccessfully", "PVC Prime created successfully");
-  tellProfileNotApplied(draft, target);
+  // virtctl fails on a populator PVC without this.
+  if (source.kind !== VOLUME_IMPORT_SOURCE) draft.annotate(target, { [ANNOTATIONS.prime]: created.metadata.name });
 }
 
 /** @returns whether the API server has just refused to create it */
@@ -70,14 +71,17 @@ function tellRejection(draft: ImportDraft, target: Claim, name: string): boolean
  * A provisioner that cannot make the volume on the selected node takes the annotation back, so that the scheduler selects
  * another. It takes back the prime's; the scheduler looks at the target's. Nothing has been written yet.
  */
-function restartElsewhere(draft: ImportDraft, target: Claim, prime: Claim): void {
+export function restartElsewhere(draft: ImportDraft, target: Claim, prime: Claim): void {
   const { uid, deletionTimestamp } = prime.metadata;
   if (uid === undefined || deletionTimestamp !== undefined) return;
   if (prime.status?.phase !== "Pending" || (prime.spec.volumeName ?? "") !== "") return;
   const readiness = primeReadiness(target, draft.now.cluster);
-  // Where its worker is the first consumer, it is the worker that the scheduler places.
-  if (readiness.is !== "ready" || readiness.selectedNode === undefined || bindsImmediately(target)) return;
+  // Without a selected node the worker is the first consumer, and the scheduler tries again by itself.
+  if (readiness.is !== "ready" || readiness.selectedNode === undefined) return;
   if (annotationsOf(prime)[ANNOTATIONS.selectedNode] !== undefined) return;
+  // The scheduler has placed this worker; a later consumer has selected the target's node.
+  const { worker } = draft.now;
+  if (worker !== undefined && worker.spec.nodeName === undefined) return;
   const { selectedNode } = readiness;
   draft.delete(prime);
   draft.annotate(target, { [ANNOTATIONS.selectedNode]: undefined });
@@ -100,7 +104,7 @@ function isOurs(target: Claim, dataVolume: DataVolume | undefined): boolean {
 }
 
 /** Unbound, and not about to get a filled volume. */
-function wantsPrime({ metadata, spec, status }: Claim, { promised }: ObservedImport): boolean {
+export function wantsPrime({ metadata, spec, status }: Claim, { promised }: ObservedImport): boolean {
   // The binder sets the name before the phase; a user, to say which volume it is to be.
   if (spec.volumeName !== undefined && spec.volumeName !== "") return false;
   if (status?.phase === "Bound" || status?.phase === "Lost") return false;
@@ -115,8 +119,16 @@ function isUnfilled(target: Claim, { prime }: ObservedImport): boolean {
 }
 
 /** A volume that a user chose may well hold what it should; one that a provisioner made without asking us does not. */
-function warnOfEmptyVolume(draft: ImportDraft, target: Claim): void {
+export function warnOfEmptyVolume(draft: ImportDraft, target: Claim): void {
+  if (!isUnfilled(target, draft.now)) return;
   const readiness = primeReadiness(target, draft.now.cluster);
-  if (readiness.is !== "refused") return;
-  warnOnce(draft, target, REASON, `${readiness.why}. The claim has been bound to a volume that was not filled`);
+  if (readiness.is === "refused") {
+    warnOnce(draft, target, REASON, `${readiness.why}. The claim has been bound to a volume that was not filled`);
+  } else if (draft.now.dataVolume !== undefined) {
+    const cause = `The PVC is bound to the existing volume ${target.spec.volumeName}, which a populator cannot fill`;
+    draft.problem(
+      "ErrClaimNotFilled",
+      `${cause}. To overwrite it, create the DataVolume with the annotation ${ANNOTATIONS.usePopulator}: "false"`,
+    );
+  }
 }

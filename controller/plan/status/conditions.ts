@@ -5,7 +5,7 @@ import type { Condition } from "../../api/cdi.ts";
 import { conditionsWith } from "../condition-times.ts";
 import type { Finding } from "../condition-times.ts";
 import { boundFinding } from "./bound-condition.ts";
-import { finding } from "./finding.ts";
+import { consumerText, finding } from "./finding.ts";
 import type { ImportView } from "./import-view.ts";
 import type { DataVolumePhase } from "./phase.ts";
 import { runningFinding } from "./running-condition.ts";
@@ -26,5 +26,5 @@ function readyFinding(
   if (phase === "Succeeded" && claim !== undefined) return finding("Ready", "True");
   if (phase === "Unknown") return finding("Ready", "Unknown");
   if (running.status === "True") return finding("Ready", "False", "TransferRunning");
-  return claim === undefined ? { ...bound, type: "Ready" } : finding("Ready", "False");
+  return claim === undefined ? { ...bound, type: "Ready" } : finding("Ready", "False", "", consumerText(phase));
 }

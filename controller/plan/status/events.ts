@@ -2,12 +2,13 @@
  * Events on a DataVolume (contract 2.5): what became different between its status as it is and as it will be, so each is sent
  * once, with the patch that makes the difference.
  *
- * Every event is a write. A phase that one pass jumps over has none; that a claim is pending or not yet there is said by the
- * phase; that it is bound, only where no event of a phase says more. KubeVirt CDI's warning of a complete import is left out.
+ * Every event is a write. A phase that one pass skips has none, and Bound has one only where no phase event says more. CDI's
+ * warning about a complete import is left out.
  */
 import type { Condition } from "../../api/cdi.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import { findCondition, saysTheSame } from "../condition-times.ts";
+import { WORDING } from "../wording.ts";
 import type { ImportView } from "./import-view.ts";
 import type { DataVolumePhase } from "./phase.ts";
 
@@ -19,6 +20,9 @@ export interface StatusEvent {
 
 /** Reasons of Running that are no warnings, whatever their message: the condition tells of them. */
 const ORDINARY_REASONS: readonly string[] = ["Completed", "Scratch space required", "WaitingForTurn"];
+
+/** Reasons of Bound that pass by themselves. */
+const ROUTINE_WAITS: readonly string[] = ["SizeDetectionPodNotReady", "ImportPVCNotReady"];
 
 /** @param conditions as they will be */
 export function eventsOf(
@@ -48,10 +52,15 @@ function phaseEvent(view: ImportView, phase: DataVolumePhase): StatusEvent | und
   if (phase === "Succeeded") return successEvent(view);
   if (phase === "Paused") return normal("ImportPaused", `Multistage import into PVC ${name} is paused`);
   if (phase === "Failed" && claimPhase === "Lost") return warning("ErrClaimLost", lostText(view));
-  if (phase === "Failed" || (phase === "ImportScheduled" && podPhase === "Failed")) {
-    return warning("ImportFailed", `Failed to import into PVC ${name}`);
+  const { title } = WORDING[view.operation];
+  const isScheduled = phase === `${title}Scheduled`;
+  if (phase === "Failed" || (isScheduled && podPhase === "Failed")) {
+    return warning(`${title}Failed`, `Failed to ${view.operation} into PVC ${name}`);
   }
-  if (phase === "ImportScheduled") return normal(phase, `Import into ${name} scheduled`);
+  if (isScheduled) return normal(phase, `${title} into ${name} scheduled`);
+  if (phase === "UploadReady") return normal(phase, `Upload into ${name} ready`);
+  if (view.operation === "clone" && phase.endsWith("InProgress"))
+    return normal(phase, `Clone into ${name} in progress`);
   // What has ended by now was never seen in progress.
   const isSeen = podPhase === "Running" && !view.isTerminal;
   if (phase === "ImportInProgress" && isSeen) return normal(phase, `Import into ${name} in progress`);
@@ -64,18 +73,23 @@ function lostText({ claim, now: { name } }: ImportView): string {
 }
 
 /** What came with its data was not imported. */
-function successEvent({ now: { name }, isPrePopulated, isExternal }: ImportView): StatusEvent | undefined {
+function successEvent({ now: { name }, operation, isPrePopulated, isExternal }: ImportView): StatusEvent | undefined {
   if (isPrePopulated) return undefined;
   if (isExternal) return normal("ExternalPopulationSucceeded", `PVC ${name} populated`);
-  return normal("ImportSucceeded", `Successfully imported into PVC ${name}`);
+  const { title, past } = WORDING[operation];
+  return normal(`${title}Succeeded`, `Successfully ${past} into PVC ${name}`);
 }
 
 function boundEvent(view: ImportView, bound: Condition, isSaidByPhase: boolean): StatusEvent | undefined {
   const { reason = "", message = "" } = bound;
   if (bound.status === "True") return isSaidByPhase ? undefined : normal(reason, message);
-  const isPlain = reason === "" || reason === "NotFound" || reason === "ClaimLost";
-  if (isPlain || message === `PVC ${view.now.name} Pending`) return undefined;
-  return view.problem?.reason === reason ? warning(reason, message) : normal(reason, message);
+  if (reason === "" || reason === "NotFound" || reason === "ClaimLost") return undefined;
+  const { problem, now } = view;
+  const isWarning =
+    problem?.reason === reason
+      ? !ROUTINE_WAITS.includes(reason)
+      : now.pending?.reason === reason && now.pending.isWarning === true;
+  return isWarning ? warning(reason, message) : normal(reason, message);
 }
 
 function runningEvent({ status, reason = "", message = "" }: Condition): StatusEvent | undefined {

@@ -2,8 +2,9 @@
  * What a DataVolume's conditions say: texts within their limits, and the problem of a pass where it is to be told.
  */
 import type { Condition } from "../../api/cdi.ts";
-import type { Finding } from "../condition-times.ts";
 import { cutText } from "../../api/cut-text.ts";
+import { ANNOTATIONS } from "../../api/names.ts";
+import type { Finding } from "../condition-times.ts";
 import type { ImportView } from "./import-view.ts";
 import type { DataVolumePhase } from "./phase.ts";
 
@@ -29,4 +30,11 @@ export function problemIn(type: "Bound" | "Running", view: ImportView, phase: Da
   if (problem === undefined || phase === "Succeeded" || phase === "Failed") return undefined;
   const shownIn = claimPhase === "Bound" ? "Running" : (problem.condition ?? "Bound");
   return shownIn === type ? finding(type, "False", problem.reason, problem.message) : undefined;
+}
+
+/** What a DataVolume in this phase waits for, if that is a consumer. */
+export function consumerText(phase: DataVolumePhase): string | undefined {
+  if (phase !== "WaitForFirstConsumer" && phase !== "PendingPopulation") return undefined;
+  const remedy = `or set the annotation ${ANNOTATIONS.immediateBind} on the PVC`;
+  return `Waiting for a first consumer, which decides the node: start a VM or pod that uses the PVC, ${remedy}`;
 }

@@ -5,13 +5,14 @@
 import type { DataVolume, DataVolumeStatus } from "../../api/cdi.ts";
 import type { Claim, StringMap } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
+import type { Operation } from "../../api/names.ts";
 import { isControlledBy } from "../../api/ownership.ts";
-import { claimToFill, fillPath } from "../claim-to-fill.ts";
+import { claimToFill, fillPath, operationOf, requestedOperation } from "../claim-to-fill.ts";
 import type { FillPath } from "../claim-to-fill.ts";
 import { annotationsOf } from "../draft.ts";
 import type { Problem } from "../draft.ts";
 import type { ObservedImport } from "../observed.ts";
-import { requiresWork } from "../target/adoption.ts";
+import { isSiblingClaim, requiresWork } from "../target/adoption.ts";
 
 export interface ImportView {
   readonly now: ObservedImport;
@@ -25,6 +26,7 @@ export interface ImportView {
   /** Undefined without a claim; one that was just made is Pending. */
   readonly claimPhase: string | undefined;
   readonly path: FillPath;
+  readonly operation: Operation;
   /** The claim is filled by way of a prime, by us or by another populator. */
   readonly usesPopulator: boolean;
   /** The claim came with its data: nothing has to be imported. */
@@ -38,7 +40,10 @@ export interface ImportView {
 }
 
 export function viewImport(now: ObservedImport, dataVolume: DataVolume, problem: Problem | undefined): ImportView {
-  const claim = now.target !== undefined && isControlledBy(now.target, dataVolume) ? now.target : undefined;
+  const { target, cluster } = now;
+  const isOwn =
+    target !== undefined && (isControlledBy(target, dataVolume) || isSiblingClaim(target, dataVolume, cluster));
+  const claim = isOwn ? target : undefined;
   const annotations = annotationsOf(claim);
   const path = claim === undefined ? "none" : fillPath(claim);
   const filled = claim === undefined ? undefined : claimToFill(now);
@@ -52,6 +57,7 @@ export function viewImport(now: ObservedImport, dataVolume: DataVolume, problem:
     annotations,
     claimPhase: claim === undefined ? undefined : (claim.status?.phase ?? "Pending"),
     path,
+    operation: operationOf(claim) ?? requestedOperation(dataVolume),
     usesPopulator: path === "populator" || annotations[ANNOTATIONS.usePopulator] === "true",
     isPrePopulated:
       claim !== undefined && (isAdopted(claim, dataVolume) || !requiresWork(claim, dataVolume, now.cluster)),
@@ -75,5 +81,8 @@ function isAdopted(claim: Claim, { metadata: { uid } }: DataVolume): boolean {
  */
 function hasWorker({ worker }: ObservedImport, path: FillPath, filled: StringMap): boolean {
   if (filled[ANNOTATIONS.podPhase] !== undefined || worker?.metadata.uid !== undefined) return true;
-  return path === "legacy" && (worker !== undefined || filled[ANNOTATIONS.importPodName] !== undefined);
+  return (
+    path === "legacy" &&
+    (worker !== undefined || (filled[ANNOTATIONS.importPodName] ?? filled[ANNOTATIONS.uploadPodName]) !== undefined)
+  );
 }

@@ -6,7 +6,7 @@
  * where somebody else's pod has to bind the claim, because KubeVirt makes one for it.
  */
 import { ANNOTATIONS } from "../../api/names.ts";
-import { claimToFill } from "../claim-to-fill.ts";
+import { claimToFill, isCloned, wasClonedByCdi } from "../claim-to-fill.ts";
 import { hasStagesLeft } from "../import-annotations.ts";
 import { bindsImmediately, findClass, honorsWaitForFirstConsumer, waitsForFirstConsumer } from "../storage-class.ts";
 import type { ImportView } from "./import-view.ts";
@@ -21,6 +21,15 @@ export const PHASES = [
   "ImportScheduled",
   "ImportInProgress",
   "Paused",
+  "UploadScheduled",
+  "UploadReady",
+  "CloneScheduled",
+  "CloneInProgress",
+  "SnapshotForSmartCloneInProgress",
+  "CloneFromSnapshotSourceInProgress",
+  "CSICloneInProgress",
+  "PrepClaimInProgress",
+  "RebindInProgress",
   "Succeeded",
   "Failed",
   "Unknown",
@@ -31,18 +40,28 @@ export type DataVolumePhase = (typeof PHASES)[number];
 /** Left only by what is seen of a worker. */
 const IMPORTING: readonly DataVolumePhase[] = ["ImportScheduled", "ImportInProgress", "Paused"];
 
+/** By the target's clonePhase annotation. */
+const CLONE_PHASES: ReadonlyMap<string | undefined, DataVolumePhase> = new Map([
+  ["Snapshot", "SnapshotForSmartCloneInProgress"],
+  ["SnapshotClone", "CloneFromSnapshotSourceInProgress"],
+  ["CSIClone", "CSICloneInProgress"],
+  ["PrepClaim", "PrepClaimInProgress"],
+  ["HostClone", "CloneInProgress"],
+  ["Rebind", "RebindInProgress"],
+]);
+
 export function phaseOf(view: ImportView): DataVolumePhase {
   const decided = PHASES.find((phase) => phase === view.problem?.phase);
   const before = PHASES.find((phase) => phase === view.before.phase);
   switch (view.claimPhase) {
     case undefined:
-      return decided ?? (before === undefined || before === "" ? "Pending" : before);
+      return decided ?? (before === undefined || before === "" || before === "Succeeded" ? "Pending" : before);
     case "Lost":
       return "Failed";
     case "Bound":
       return boundPhase(view, decided, before);
     case "Pending":
-      return importPhase(view, before) ?? decided ?? pendingPhase(view, before);
+      return transferPhase(view, before) ?? decided ?? scheduledPhase(view, pendingPhase(view, before));
     default:
       return "Unknown";
   }
@@ -56,7 +75,26 @@ function boundPhase(
   if (view.isPrePopulated || view.isExternal) return "Succeeded";
   // Filled by another controller before this one, in a way that this one cannot tell.
   if (view.path === "none" && before === "Succeeded") return "Succeeded";
-  return importPhase(view, before) ?? decided ?? "PVCBound";
+  if (wasClonedByCdi(view.now) || (view.operation === "clone" && isCloned(view.claim) && holdsData(view)))
+    return "Succeeded";
+  return transferPhase(view, before) ?? decided ?? scheduledPhase(view, "PVCBound");
+}
+
+/** A clone counts as scheduled as soon as it waits for no consumer. */
+function scheduledPhase({ operation, path, isPrePopulated }: ImportView, phase: DataVolumePhase): DataVolumePhase {
+  const isClone = operation === "clone" && path !== "none" && !isPrePopulated;
+  return isClone && phase === (path === "populator" ? "Pending" : "PVCBound") ? "CloneScheduled" : phase;
+}
+
+function transferPhase(view: ImportView, before: DataVolumePhase | undefined): DataVolumePhase | undefined {
+  const { operation, annotations, path } = view;
+  const phase = importPhase(view, before);
+  if (operation === "import" || phase === "Succeeded" || phase === "Failed" || view.isPrePopulated) return phase;
+  if (operation === "clone" && path === "populator") return CLONE_PHASES.get(annotations[ANNOTATIONS.clonePhase]);
+  if (phase === undefined) return undefined;
+  if (operation === "clone") return phase === "ImportInProgress" ? "CloneInProgress" : "CloneScheduled";
+  const isReady = annotations[ANNOTATIONS.podReady] === "true" || annotations[ANNOTATIONS.podPhase] === "Succeeded";
+  return isReady ? "UploadReady" : "UploadScheduled";
 }
 
 /** As far as a worker is known; undefined if none is. */
@@ -88,7 +126,7 @@ function pendingPhase(view: ImportView, before: DataVolumePhase | undefined): Da
   if (claim === undefined || annotations[ANNOTATIONS.volumeList] !== undefined) return "Pending";
   if (!waitsForFirstConsumer(findClass(now.cluster, claim.spec.storageClassName))) return "Pending";
   const isImmediate = bindsImmediately(claim);
-  if (view.usesPopulator) {
+  if (view.usesPopulator && !view.isPrePopulated) {
     if (!isImmediate && annotations[ANNOTATIONS.selectedNode] === undefined) return "PendingPopulation";
     return before === "PendingPopulation" ? before : "Pending";
   }

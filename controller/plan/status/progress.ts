@@ -18,7 +18,8 @@ const RESTARTS = /^\d{1,9}$/;
 export function progressOf(view: ImportView, phase: DataVolumePhase): string | undefined {
   const { claim, path, before, annotations, now } = view;
   if (claim === undefined) return before.progress;
-  if (phase === "Succeeded" && (path !== "none" || view.isPrePopulated)) return DONE;
+  if (view.operation === "upload" || view.isPrePopulated) return UNKNOWN;
+  if (phase === "Succeeded" && path !== "none") return DONE;
   if (path === "populator") return progressIn(annotations[ANNOTATIONS.populatorProgress]) ?? UNKNOWN;
   return progressIn(now.progress) ?? progressIn(before.progress) ?? UNKNOWN;
 }

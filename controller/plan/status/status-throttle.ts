@@ -12,7 +12,14 @@ import type { DataVolumePhase } from "./phase.ts";
 
 const HELD_MS = 30_000;
 
-const IN_BETWEEN: readonly string[] = ["Pending", "ImportScheduled", "ImportInProgress"];
+const IN_BETWEEN: readonly string[] = [
+  "Pending",
+  "ImportScheduled",
+  "ImportInProgress",
+  "CloneScheduled",
+  "CloneInProgress",
+  "RebindInProgress",
+];
 
 /** How long the status may stay as it is; undefined: it is to be written now. */
 export function restOfCrowdMs(view: ImportView, phase: DataVolumePhase): number | undefined {

@@ -2,19 +2,20 @@
  * StorageProfile: what claims of a storage class may ask for (contract 9.1). There is one for each class, of its name. Its spec
  * is what a person knows better; its status is computed here, and alone is read.
  */
+import { keyOf } from "../../api/action.ts";
+import type { Action } from "../../api/action.ts";
 import type { ClaimPropertySet, CloneStrategy, StorageProfile } from "../../api/cdi.ts";
 import type { AccessMode, SnapshotClass, StorageClass, StringMap, Volume } from "../../api/kube.ts";
 import { onlyChanges } from "../../api/merge-patch.ts";
 import { ANNOTATIONS, API_VERSION, APP, GROUP, LABELS, NO_PROVISIONER } from "../../api/names.ts";
-import { keyOf } from "../../api/action.ts";
-import type { Action } from "../../api/action.ts";
 import { withTimes } from "../condition-times.ts";
 import type { Finding } from "../condition-times.ts";
 import { annotationsOf } from "../draft.ts";
+import { replacingPatch } from "../replacing-patch.ts";
+import { chooseSnapshotClass } from "../storage-class.ts";
 import { capabilitiesOf } from "./capabilities.ts";
 import type { Capabilities } from "./capabilities.ts";
 import { provisionerKey, UNKNOWN_KEY } from "./provisioner-key.ts";
-import { replacingPatch } from "../replacing-patch.ts";
 
 export interface ObservedProfile {
   readonly now: Date;
@@ -28,19 +29,12 @@ export interface ObservedProfile {
   readonly snapshotClasses: readonly SnapshotClass[];
 }
 
-const DEFAULT_SNAPSHOT_CLASS = "snapshot.storage.kubernetes.io/is-default-class";
-
 /** Of a class: how its claims are to be copied. */
 const CLONE_STRATEGY = `${GROUP}/clone-strategy`;
 
 /** Of a snapshot class of Google's disks: its snapshots are images, which can be read more often. */
 const IMAGE_SNAPSHOTS: readonly [string, string] = ["snapshot-type", "images"];
 const PERSISTENT_DISK = "pd.csi.storage.gke.io";
-
-const PROFILE_ANNOTATIONS = {
-  readWriteOnceForCron: `${GROUP}/useReadWriteOnceForDataImportCron`,
-  snapshotClassForCron: `${GROUP}/snapshotClassForDataImportCron`,
-} as const;
 
 const PROFILE_LABELS: StringMap = { [LABELS.app]: APP, [GROUP]: "" };
 
@@ -96,8 +90,8 @@ function annotationsFor(
     ...(capabilities?.minimumSize === undefined
       ? {}
       : { [ANNOTATIONS.minimumSupportedSize]: capabilities.minimumSize }),
-    ...(capabilities?.readWriteOnceForCron === true ? { [PROFILE_ANNOTATIONS.readWriteOnceForCron]: "true" } : {}),
-    ...(ofImages === undefined ? {} : { [PROFILE_ANNOTATIONS.snapshotClassForCron]: ofImages }),
+    ...(capabilities?.readWriteOnceForCron === true ? { [ANNOTATIONS.cronUsesReadWriteOnce]: "true" } : {}),
+    ...(ofImages === undefined ? {} : { [ANNOTATIONS.cronSnapshotClass]: ofImages }),
   };
 }
 
@@ -107,7 +101,11 @@ function statusOf(
   profile: StorageProfile,
   capabilities: Capabilities | undefined,
 ): NonNullable<StorageProfile["status"]> {
-  const snapshotClass = chooseSnapshotClass(observed.snapshotClasses, storageClass, profile.spec.snapshotClass);
+  const snapshotClass = chooseSnapshotClass(
+    observed.snapshotClasses,
+    storageClass.provisioner,
+    profile.spec.snapshotClass,
+  );
   const cronFormat = snapshotClass === undefined ? undefined : capabilities?.cronFormat;
   const given = (profile.spec.claimPropertySets ?? []).filter(isComplete);
   return {
@@ -137,21 +135,6 @@ function setsOf(
     (["Block", "Filesystem"] as const).map((volumeMode) => ({ accessModes: [mode], volumeMode })),
   );
   return ordered.filter((set) => found.has(`${set.accessModes[0]}/${set.volumeMode}`)).slice(0, MAX_SETS);
-}
-
-function chooseSnapshotClass(
-  classes: readonly SnapshotClass[],
-  { provisioner }: StorageClass,
-  asked: string | undefined,
-): string | undefined {
-  const ofDriver = classes
-    .filter(({ driver }) => driver === provisioner)
-    .sort((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1));
-  const found =
-    ofDriver.find(({ metadata }) => metadata.name === asked) ??
-    ofDriver.find((one) => annotationsOf(one)[DEFAULT_SNAPSHOT_CLASS] === "true") ??
-    ofDriver[0];
-  return found?.metadata.name;
 }
 
 function cloneStrategyOf(
@@ -188,6 +171,6 @@ function isComplete({ accessModes, volumeMode }: ClaimPropertySet): boolean {
   return accessModes !== undefined && accessModes.length > 0 && volumeMode !== undefined;
 }
 
-function isCloneStrategy(text: string | undefined): text is CloneStrategy {
+export function isCloneStrategy(text: string | undefined): text is CloneStrategy {
   return text === "copy" || text === "snapshot" || text === "csi-clone";
 }

@@ -6,6 +6,7 @@ import type { DataVolume } from "../../api/cdi.ts";
 import { parseGoBool } from "../../api/go-bool.ts";
 import type { Claim } from "../../api/kube.ts";
 import { ANNOTATIONS, GATE_CLAIM_ADOPTION } from "../../api/names.ts";
+import { controllerOf } from "../../api/ownership.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ClusterFacts } from "../observed.ts";
 
@@ -26,4 +27,10 @@ function mayAdopt(claim: Claim, dataVolume: DataVolume, { config }: ClusterFacts
 /** False: the claim as it is fulfils the DataVolume, which is Succeeded. */
 export function requiresWork(claim: Claim, dataVolume: DataVolume, facts: ClusterFacts): boolean {
   return !isPopulatedFor(claim, dataVolume) && !mayAdopt(claim, dataVolume, facts);
+}
+
+/** An adoptable PVC that the DataVolume's own controller owns: CDI 1.55 and 1.56 gave finished PVCs to their VM. */
+export function isSiblingClaim(claim: Claim, dataVolume: DataVolume, facts: ClusterFacts): boolean {
+  const owner = controllerOf(claim);
+  return owner !== undefined && owner.uid === controllerOf(dataVolume)?.uid && !requiresWork(claim, dataVolume, facts);
 }

@@ -40,7 +40,7 @@ export function chooseProperties(
   if (set?.accessModes === undefined || set.accessModes.length === 0) {
     const mode = volumeMode === undefined ? "" : ` with volumeMode ${volumeMode}`;
     return {
-      refused: `no accessModes are given, and StorageProfile ${className} has none${mode}: give them in spec.storage or in the profile's claimPropertySets`,
+      refused: `no accessMode specified in StorageProfile ${className}${mode}: set accessModes in spec.storage or in the profile's claimPropertySets`,
     };
   }
   return { accessModes: set.accessModes, volumeMode: volumeMode ?? set.volumeMode };

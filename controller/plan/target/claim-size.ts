@@ -4,15 +4,25 @@
  */
 import { quantityInBytes } from "../../../importer/contract/quantity.ts";
 import { requiredSpace } from "../../../importer/contract/target-size.ts";
-import type { ClaimSpec, Resources } from "../../api/kube.ts";
+import type { Claim, ClaimSpec, Resources } from "../../api/kube.ts";
 import { overheadOf } from "../config-values.ts";
 import type { ClusterFacts } from "../observed.ts";
 
 /** Less is refused: it is no disk, and most often a forgotten suffix. */
-const SMALLEST_REQUEST = 1024 * 1024;
+export const SMALLEST_REQUEST = 1024 * 1024;
 
 /** The request, or why there is none. */
 export type ClaimSize = { readonly request: string } | { readonly refused: string };
+
+/** In bytes; 0 if there is no valid request. */
+export function requestedBytes({ resources }: ClaimSpec): number {
+  return quantityInBytes(askedStorage(resources) ?? "0") ?? 0;
+}
+
+/** In bytes; 0 until the PVC is bound. */
+export function capacityOf({ status }: Claim): number {
+  return quantityInBytes(status?.capacity?.["storage"] ?? "0") ?? 0;
+}
 
 /** What is asked for, as text; a custom resource may hold a plain number. */
 export function askedStorage(resources: Resources | undefined): string | undefined {

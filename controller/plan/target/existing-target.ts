@@ -3,14 +3,14 @@
  * (2.7), and what is left to do once it is filled.
  */
 import type { DataVolume } from "../../api/cdi.ts";
-import type { Claim } from "../../api/kube.ts";
-import { ANNOTATIONS, importSourceName, INSTANCETYPE_LABELS } from "../../api/names.ts";
-import { controllerOf, controllerReference, isControlledBy } from "../../api/ownership.ts";
 import { defined } from "../../api/defined.ts";
+import type { Claim } from "../../api/kube.ts";
+import { ANNOTATIONS, INSTANCETYPE_LABELS, VOLUME_IMPORT_SOURCE } from "../../api/names.ts";
+import { controllerOf, controllerReference, isControlledBy } from "../../api/ownership.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft } from "../draft.ts";
-import { isPopulatedFor, requiresWork } from "./adoption.ts";
-import { importSourceOf } from "./import-source.ts";
+import { isPopulatedFor, isSiblingClaim, requiresWork } from "./adoption.ts";
+import { populatorSourceOf } from "./import-source.ts";
 import { listedVolumes, wasProvisionedFor } from "./static-volumes.ts";
 
 export function planExistingTarget(draft: ImportDraft, dataVolume: DataVolume, target: Claim): void {
@@ -36,6 +36,7 @@ function adopt(draft: ImportDraft, dataVolume: DataVolume, target: Claim): void 
   if (requiresWork(target, dataVolume, draft.now.cluster)) {
     draft.problem("ErrResourceExists", `Resource "${name}" already exists and is not managed by DataVolume`);
   } else if (other !== undefined) {
+    if (isSiblingClaim(target, dataVolume, draft.now.cluster)) return;
     const whose = `already exists and is managed by ${other.kind} ${other.name}`;
     draft.problem("ErrResourceExists", `Resource "${name}" ${whose}`);
   } else {
@@ -95,7 +96,6 @@ function remember(draft: ImportDraft, dataVolume: DataVolume, target: Claim): vo
 /** There until the DataVolume has succeeded; in between somebody may have deleted it. */
 function keepSource(draft: ImportDraft, dataVolume: DataVolume, target: Claim): void {
   const { source: found, cluster } = draft.now;
-  const name = importSourceName(dataVolume.metadata.uid ?? "");
   const isDone =
     annotationsOf(target)[ANNOTATIONS.podPhase] === "Succeeded" && dataVolume.status?.phase === "Succeeded";
   if (isDone || !requiresWork(target, dataVolume, cluster)) {
@@ -103,12 +103,11 @@ function keepSource(draft: ImportDraft, dataVolume: DataVolume, target: Claim): 
     if (isOurs && found.metadata.deletionTimestamp === undefined) draft.delete(found);
     return;
   }
-  const { source } = dataVolume.spec;
-  if (source === undefined || target.spec.dataSourceRef?.name !== name) return;
-  const wanted = importSourceOf(dataVolume, source, cluster);
+  const wanted = populatorSourceOf(dataVolume, cluster);
+  if (wanted === undefined || target.spec.dataSourceRef?.name !== wanted.metadata.name) return;
   if (found === undefined) {
     draft.create(wanted, "source");
-  } else if (found.metadata.name === name) {
+  } else if (found.metadata.name === wanted.metadata.name && wanted.kind === VOLUME_IMPORT_SOURCE) {
     // All else is immutable.
     const { checkpoints, finalCheckpoint } = wanted.spec;
     draft.patch(found, { spec: defined({ checkpoints, finalCheckpoint }) });

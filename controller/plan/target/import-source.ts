@@ -2,15 +2,41 @@
  * The VolumeImportSource of a DataVolume (contract 4.2): what its target's dataSourceRef names. It is there until the
  * DataVolume has succeeded, and goes with it.
  */
-import type { DataVolume, ImportSource, VolumeImportSource } from "../../api/cdi.ts";
-import { API_VERSION, importSourceName, VOLUME_IMPORT_SOURCE } from "../../api/names.ts";
-import { controllerReference } from "../../api/ownership.ts";
-import { preallocationFor } from "../config-values.ts";
+import type { DataVolume, ImportSource, VolumeImportSource, VolumeUploadSource } from "../../api/cdi.ts";
 import { defined } from "../../api/defined.ts";
+import {
+  API_VERSION,
+  importSourceName,
+  POPULATOR_KINDS,
+  populatorSourceName,
+  VOLUME_IMPORT_SOURCE,
+} from "../../api/names.ts";
+import { controllerReference } from "../../api/ownership.ts";
+import { requestedOperation } from "../claim-to-fill.ts";
+import { preallocationFor } from "../config-values.ts";
 import type { ClusterFacts } from "../observed.ts";
 import { contentTypeOf } from "./render-claim.ts";
 
-/** @param source one that can be imported */
+/** Undefined for a clone, whose target records its source itself. */
+export function populatorSourceOf(
+  dataVolume: DataVolume,
+  facts: ClusterFacts,
+): VolumeImportSource | VolumeUploadSource | undefined {
+  const { source } = dataVolume.spec;
+  const operation = requestedOperation(dataVolume);
+  if (source === undefined || operation === "clone") return undefined;
+  const forImport = importSourceOf(dataVolume, source, facts);
+  if (operation === "import") return forImport;
+  const { contentType, preallocation } = forImport.spec;
+  const metadata = { ...forImport.metadata, name: populatorSourceName(operation, dataVolume.metadata.uid ?? "") };
+  return {
+    apiVersion: API_VERSION,
+    kind: POPULATOR_KINDS.upload,
+    metadata,
+    spec: defined({ contentType, preallocation }),
+  };
+}
+
 export function importSourceOf(dataVolume: DataVolume, source: ImportSource, facts: ClusterFacts): VolumeImportSource {
   const { metadata, spec } = dataVolume;
   const owner = controllerReference(dataVolume);

@@ -8,16 +8,27 @@ import { ANNOTATIONS } from "../../api/names.ts";
 import { defined } from "../../api/defined.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ClusterFacts } from "../observed.ts";
-import { defaultClass, findClass } from "../storage-class.ts";
+import { defaultClass, findClass, profileOf } from "../storage-class.ts";
 import { chooseProperties, forContent } from "./claim-properties.ts";
 import type { ChosenProperties } from "./claim-properties.ts";
-import { claimSize } from "./claim-size.ts";
+import { claimSize, SMALLEST_REQUEST } from "./claim-size.ts";
 import { firstAvailableVolume } from "./static-volumes.ts";
 
 /** The spec, or a sentence that says why there is none. */
 export type RenderedClaim = { readonly spec: ClaimSpec } | { readonly refused: string };
 
-export function renderClaim(dataVolume: DataVolume, facts: ClusterFacts): RenderedClaim {
+/** The size of a clone's source, for a DataVolume that requests none. */
+export interface SourceSize {
+  readonly bytes: number;
+  /** It is a filesystem's size, so it includes the overhead. */
+  readonly isFilesystem: boolean;
+}
+
+export function renderClaim(
+  dataVolume: Pick<DataVolume, "metadata" | "spec">,
+  facts: ClusterFacts,
+  sourceSize?: SourceSize,
+): RenderedClaim {
   const { pvc, storage } = dataVolume.spec;
   if (pvc !== undefined) return { spec: pvc };
   if (storage === undefined) return { refused: "neither spec.pvc nor spec.storage is given" };
@@ -36,7 +47,8 @@ export function renderClaim(dataVolume: DataVolume, facts: ClusterFacts): Render
     volumeMode: properties.volumeMode,
     storageClassName: className,
   });
-  const size = claimSize(facts, spec, annotationsOf(profileOf(found, facts))[ANNOTATIONS.minimumSupportedSize]);
+  const minimum = annotationsOf(profileOf(found?.metadata.name, facts))[ANNOTATIONS.minimumSupportedSize];
+  const size = claimSize(facts, sourceSize === undefined ? spec : sizedLike(spec, sourceSize), minimum);
   if ("refused" in size) return size;
   const { resources } = storage;
   return {
@@ -44,7 +56,13 @@ export function renderClaim(dataVolume: DataVolume, facts: ClusterFacts): Render
   };
 }
 
-export function contentTypeOf({ spec }: DataVolume): ContentType {
+function sizedLike(spec: ClaimSpec, { bytes, isFilesystem }: SourceSize): ClaimSpec {
+  const resources = { requests: { storage: String(Math.max(bytes, SMALLEST_REQUEST)) } };
+  // No overhead is added for Block.
+  return { ...spec, resources, ...(isFilesystem ? { volumeMode: "Block" } : {}) };
+}
+
+export function contentTypeOf({ spec }: Pick<DataVolume, "spec">): ContentType {
   return spec.contentType === "archive" ? "archive" : "kubevirt";
 }
 
@@ -54,13 +72,17 @@ function propertiesOfClass(
   found: StorageClass,
   facts: ClusterFacts,
 ): ChosenProperties {
-  const status = profileOf(found, facts)?.status;
+  const status = profileOf(found.metadata.name, facts)?.status;
   const sets = status === undefined ? undefined : (status.claimPropertySets ?? []);
   return chooseProperties({ accessModes, volumeMode, contentType }, found.metadata.name, sets);
 }
 
 /** A class without an object is that of volumes made by hand; they say what they are (contract 3.2, the fourth step). */
-function propertiesWithoutClass(dataVolume: DataVolume, storage: StorageSpec, facts: ClusterFacts): ChosenProperties {
+function propertiesWithoutClass(
+  dataVolume: Pick<DataVolume, "metadata" | "spec">,
+  storage: StorageSpec,
+  facts: ClusterFacts,
+): ChosenProperties {
   const { accessModes, volumeMode, storageClassName } = storage;
   const { namespace = "", name } = dataVolume.metadata;
   const asked = forContent({ accessModes, volumeMode, contentType: contentTypeOf(dataVolume) });
@@ -75,9 +97,5 @@ function propertiesWithoutClass(dataVolume: DataVolume, storage: StorageSpec, fa
     storageClassName === undefined
       ? "there is no default storage class"
       : `there is no storage class ${storageClassName}, nor an available volume of it that fits`;
-  return { refused: `no accessModes are given, and ${place}` };
-}
-
-function profileOf(found: StorageClass | undefined, { profiles }: ClusterFacts) {
-  return found === undefined ? undefined : profiles.find(({ metadata }) => metadata.name === found.metadata.name);
+  return { refused: `PVC spec is missing accessMode and no storageClass to choose profile: ${place}` };
 }

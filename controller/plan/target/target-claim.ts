@@ -2,21 +2,22 @@
  * The target claim of a DataVolume: its rendered spec, and the labels and annotations of contract 3.5 and 5.1.
  */
 import type { DataVolume } from "../../api/cdi.ts";
+import { defined } from "../../api/defined.ts";
 import type { Claim, ClaimSpec, StringMap } from "../../api/kube.ts";
 import {
   ANNOTATIONS,
   APP,
   COMPONENT,
   GROUP,
-  importSourceName,
   LABELS,
   LAST_APPLIED,
   MANAGED_BY,
-  VOLUME_IMPORT_SOURCE,
+  POPULATOR_KINDS,
+  populatorSourceName,
 } from "../../api/names.ts";
 import { controllerReference } from "../../api/ownership.ts";
+import { requestedOperation } from "../claim-to-fill.ts";
 import { preallocationFor } from "../config-values.ts";
-import { defined } from "../../api/defined.ts";
 import { annotationsOf } from "../draft.ts";
 import { importAnnotations } from "../import-annotations.ts";
 import type { ClusterFacts } from "../observed.ts";
@@ -44,6 +45,15 @@ const STATE: ReadonlySet<string> = new Set<string>([
   ANNOTATIONS.populatorProgress,
   ANNOTATIONS.prime,
   ANNOTATIONS.importPodName,
+  ANNOTATIONS.uploadPodName,
+  ANNOTATIONS.uploadAddress,
+  ANNOTATIONS.cloneGrant,
+  ANNOTATIONS.cloneRequest,
+  ANNOTATIONS.cloneSource,
+  ANNOTATIONS.cloneOf,
+  ANNOTATIONS.cloneType,
+  ANNOTATIONS.clonePhase,
+  ANNOTATIONS.cloneFallbackReason,
   ANNOTATIONS.importRequiresScratch,
   ANNOTATIONS.importRequiresDirectIo,
   ANNOTATIONS.importFatalError,
@@ -67,10 +77,22 @@ export function usesPopulator(filling: Filling): boolean {
   return filling.by === "populator" || (filling.by === "others" && filling.usePopulator);
 }
 
-export function targetClaim(dataVolume: DataVolume, spec: ClaimSpec, filling: Filling, facts: ClusterFacts): Claim {
+/** @param more annotations that the operation adds */
+export function targetClaim(
+  dataVolume: DataVolume,
+  spec: ClaimSpec,
+  filling: Filling,
+  facts: ClusterFacts,
+  more: StringMap = {},
+): Claim {
   const { name, namespace } = dataVolume.metadata;
   const owner = controllerReference(dataVolume);
-  const dataSourceRef = { apiGroup: GROUP, kind: VOLUME_IMPORT_SOURCE, name: importSourceName(owner.uid) };
+  const operation = requestedOperation(dataVolume);
+  const dataSourceRef = {
+    apiGroup: GROUP,
+    kind: POPULATOR_KINDS[operation],
+    name: populatorSourceName(operation, owner.uid),
+  };
   return {
     apiVersion: "v1",
     kind: "PersistentVolumeClaim",
@@ -78,7 +100,7 @@ export function targetClaim(dataVolume: DataVolume, spec: ClaimSpec, filling: Fi
       name,
       ...defined({ namespace }),
       labels: labelsFor(dataVolume, spec, facts),
-      annotations: annotationsFor(dataVolume, owner.uid, filling, facts),
+      annotations: { ...annotationsFor(dataVolume, owner.uid, filling, facts), ...more },
       ownerReferences: [owner],
     },
     spec: filling.by === "populator" ? { ...spec, dataSourceRef } : spec,
@@ -93,7 +115,10 @@ function labelsFor(dataVolume: DataVolume, { volumeMode }: ClaimSpec, facts: Clu
     [LABELS.managedBy]: MANAGED_BY,
     [LABELS.component]: COMPONENT,
     ...facts.settings.recommendedLabels,
-    ...dataVolume.metadata.labels,
+    // The spec is complete, and the webhook would add the overhead a second time.
+    ...Object.fromEntries(
+      Object.entries(dataVolume.metadata.labels ?? {}).filter(([name]) => name !== LABELS.applyProfile),
+    ),
   };
 }
 
@@ -123,6 +148,7 @@ function fillingAnnotations(dataVolume: DataVolume, filling: Filling, facts: Clu
     return { [ANNOTATIONS.immediateBind]: annotationsOf(dataVolume)[ANNOTATIONS.immediateBind] ?? "" };
   }
   const { source, checkpoints, finalCheckpoint, preallocation } = dataVolume.spec;
+  if (source?.upload !== undefined) return { [ANNOTATIONS.uploadTarget]: "" };
   const request = {
     source,
     contentType: contentTypeOf(dataVolume),

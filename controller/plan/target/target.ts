@@ -5,14 +5,17 @@
  */
 import type { DataVolume, ImportSource } from "../../api/cdi.ts";
 import type { Claim, ClaimSpec, DataReference } from "../../api/kube.ts";
-import { ANNOTATIONS, VOLUME_IMPORT_SOURCE } from "../../api/names.ts";
+import { ANNOTATIONS, operationOfKind } from "../../api/names.ts";
+import { rejectionReason } from "../claim-events.ts";
+import { requestedOperation } from "../claim-to-fill.ts";
+import { inPlaceAnnotations, renderCloneTarget } from "../clone/clone-target.ts";
+import { SOURCE_RETRY_MS } from "../clone/source.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft } from "../draft.ts";
 import { importAnnotations } from "../import-annotations.ts";
-import { rejectionReason } from "../claim-events.ts";
 import { requiresWork } from "./adoption.ts";
 import { planExistingTarget } from "./existing-target.ts";
-import { importSourceOf } from "./import-source.ts";
+import { populatorSourceOf } from "./import-source.ts";
 import { choosePopulator, describeClass } from "./populator-choice.ts";
 import { renderClaim } from "./render-claim.ts";
 import { reservedVolumes } from "./static-volumes.ts";
@@ -43,14 +46,21 @@ export function planTarget(draft: ImportDraft): void {
   }
   // A volume that is there already holds what a source would bring.
   if (!looksForVolumes(dataVolume) && tellUnsupported(draft, dataVolume)) return;
-  const rendered = renderClaim(dataVolume, cluster);
+  const isClone = requestedOperation(dataVolume) === "clone";
+  const asGiven = renderClaim(dataVolume, cluster);
+  const volumes = "spec" in asGiven ? volumesFor(dataVolume, asGiven.spec, draft) : [];
+  const clone = isClone && volumes.length === 0 ? renderCloneTarget(draft, dataVolume) : undefined;
+  if (clone !== undefined && "reason" in clone) {
+    draft.again(SOURCE_RETRY_MS);
+    return draft.problem(clone.reason, clone.message);
+  }
+  const rendered = clone?.rendered ?? asGiven;
   if ("refused" in rendered) {
     draft.problem("ErrClaimNotValid", `The claim cannot be made: ${rendered.refused}`, { phase: "" });
     return;
   }
   if (tellRejection(draft)) return;
   const { spec } = rendered;
-  const volumes = volumesFor(dataVolume, spec, draft);
   if (volumes.length > 0) {
     draft.create(targetClaim(dataVolume, spec, { by: "volume", volumes }, cluster), "target");
     return;
@@ -60,11 +70,14 @@ export function planTarget(draft: ImportDraft): void {
   draft.annotate(dataVolume, {
     [ANNOTATIONS.usePopulator]: annotationsOf(dataVolume)[ANNOTATIONS.usePopulator] ?? String(usesPopulator(filling)),
   });
-  const { source } = dataVolume.spec;
-  if (filling.by === "populator" && source !== undefined && draft.now.source === undefined) {
-    draft.create(importSourceOf(dataVolume, source, cluster), "source");
-  }
-  draft.create(targetClaim(dataVolume, spec, filling, cluster), "target");
+  const source = filling.by === "populator" ? populatorSourceOf(dataVolume, cluster) : undefined;
+  if (source !== undefined && draft.now.source === undefined) draft.create(source, "source");
+  if (clone !== undefined) draft.label(dataVolume, clone.labels);
+  const more = clone && {
+    ...clone.annotations,
+    ...(filling.by === "populator" ? {} : inPlaceAnnotations(clone.source)),
+  };
+  draft.create(targetClaim(draft.now.dataVolume ?? dataVolume, spec, filling, cluster, more), "target");
 }
 
 /** @returns whether the API server has just refused what this step makes */
@@ -72,7 +85,7 @@ function tellRejection(draft: ImportDraft): boolean {
   const { rejected, name } = draft.now;
   if (rejected?.do !== "create") return false;
   const isClaim = rejected.kind === "PersistentVolumeClaim" && rejected.name === name;
-  if (!isClaim && rejected.kind !== VOLUME_IMPORT_SOURCE) return false;
+  if (!isClaim && operationOfKind(rejected.kind) === undefined) return false;
   draft.problem(rejectionReason(rejected, "ErrClaimNotValid"), rejected.message);
   return true;
 }
@@ -106,7 +119,7 @@ function chooseFilling(draft: ImportDraft, dataVolume: DataVolume, spec: ClaimSp
   const { cluster } = draft.now;
   if (tellUnsupported(draft, dataVolume)) return undefined;
   const external = externalReference(dataVolume);
-  if (external === undefined && !isImport(dataVolume.spec.source)) {
+  if (external === undefined && requestedOperation(dataVolume) === "import" && !isImport(dataVolume.spec.source)) {
     draft.problem("ErrClaimNotValid", "The claim cannot be made: spec.source names no source", { phase: "" });
     return undefined;
   }

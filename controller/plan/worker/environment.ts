@@ -16,6 +16,7 @@ export const GOOGLE_DIR = "/google";
 export const SHARED_DIR = "/shared";
 export const READY_FILE = `${SHARED_DIR}/ready`;
 export const DONE_FILE = `${SHARED_DIR}/done`;
+export const STATE_DIR = "/state";
 export const NODE_PULL_PORT = 8100;
 
 const DOCKER_SCHEME = "docker://";
@@ -25,15 +26,38 @@ export function workerEnvironment(
   request: WorkerRequest,
   facts: ClusterFacts,
 ): readonly EnvironmentVariable[] {
+  return [
+    ...sourceEnvironment(request, facts),
+    ...targetEnvironment(claim, request, facts),
+    given("OWNER_UID", ownerUid(claim)),
+    ...(claim.spec.volumeMode === "Block" ? [given("DECANT_STATE_DIR", STATE_DIR)] : []),
+  ];
+}
+
+/** What every worker that writes a volume reads. */
+export function targetEnvironment(
+  claim: Claim,
+  request: WorkerRequest,
+  facts: ClusterFacts,
+): readonly EnvironmentVariable[] {
+  return [
+    given("IMPORTER_CONTENTTYPE", request.contentType),
+    given("IMPORTER_IMAGE_SIZE", claim.spec.resources?.requests?.["storage"]),
+    given("FILESYSTEM_OVERHEAD", overheadOf(facts, claim.spec)),
+    given("PREALLOCATION", String(request.preallocation)),
+    given("CACHE_MODE", request.directIo ? "TRYNONE" : ""),
+    given("DECANT_CONTROLLER", facts.settings.restartsTerminalErrors === true ? "" : "1"),
+    ...(request.format === undefined ? [] : [given("DECANT_FORMAT", request.format)]),
+    ...(request.member === undefined ? [] : [given("DECANT_MEMBER", request.member)]),
+  ];
+}
+
+export function sourceEnvironment(request: WorkerRequest, facts: ClusterFacts): readonly EnvironmentVariable[] {
   const { nodePull, checkpoint } = request;
   const proxy = facts.config?.status?.importProxy ?? {};
   return [
     given("IMPORTER_SOURCE", nodePull ? "http" : request.source),
     given("IMPORTER_ENDPOINT", nodePull ? `http://localhost:${NODE_PULL_PORT}/disk.img` : request.endpoint),
-    given("IMPORTER_CONTENTTYPE", request.contentType),
-    given("IMPORTER_IMAGE_SIZE", claim.spec.resources?.requests?.["storage"]),
-    given("OWNER_UID", ownerUid(claim)),
-    given("FILESYSTEM_OVERHEAD", overheadOf(facts, claim.spec)),
     given("INSECURE_TLS", String(isInsecure(request, facts))),
     given("IMPORTER_DISK_ID", request.diskId),
     given("IMPORTER_UUID", request.uuid),
@@ -48,13 +72,8 @@ export function workerEnvironment(
     given("http_proxy", proxy.HTTPProxy),
     given("https_proxy", proxy.HTTPSProxy),
     given("no_proxy", proxy.noProxy),
-    given("PREALLOCATION", String(request.preallocation)),
-    given("CACHE_MODE", request.directIo ? "TRYNONE" : ""),
     given("IMPORTER_REGISTRY_IMAGE_ARCHITECTURE", request.architecture),
     given("IMPORTER_CHECKSUM", request.checksum),
-    given("DECANT_CONTROLLER", "1"),
-    ...(request.format === undefined ? [] : [given("DECANT_FORMAT", request.format)]),
-    ...(request.member === undefined ? [] : [given("DECANT_MEMBER", request.member)]),
     ...credentials(request),
     ...(request.certConfigMap === undefined ? [] : [given("IMPORTER_CERT_DIR", CERT_DIR)]),
     ...(proxyCertificatesFor(request, facts) === undefined ? [] : [given("IMPORTER_PROXY_CERT_DIR", PROXY_CERT_DIR)]),

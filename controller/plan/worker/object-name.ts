@@ -2,6 +2,10 @@
  * Names of what is made for a claim (contract 5.3). They are fixed, so that two controllers, or one that was killed, collide
  * instead of making two; and they are CDI's, so that people and tools find what they look for.
  */
+import type { Claim } from "../../api/kube.ts";
+import { ANNOTATIONS } from "../../api/names.ts";
+import type { Operation } from "../../api/names.ts";
+import { operationOfFilled } from "../claim-to-fill.ts";
 
 /** Of an object, in characters: the API's limit. */
 const MAX_NAME_LENGTH = 253;
@@ -10,8 +14,17 @@ const MAX_NAME_LENGTH = 253;
 const HASH_LENGTH = 10;
 
 /** The pod that fills this claim. */
-export function workerName(claimName: string): string {
-  return joinName("importer", claimName);
+export function workerName(claimName: string, operation: Operation = "import"): string {
+  return joinName(operation === "import" ? "importer" : "cdi-upload", claimName);
+}
+
+export function workerNameOf(claim: Claim): string {
+  return workerName(claim.metadata.name, operationOfFilled(claim));
+}
+
+/** The annotation that names a claim's worker once it has been seen. */
+export function podNameAnnotation(claim: Claim): string {
+  return operationOfFilled(claim) === "import" ? ANNOTATIONS.importPodName : ANNOTATIONS.uploadPodName;
 }
 
 export function scratchName(claimName: string): string {

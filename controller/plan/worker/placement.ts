@@ -4,10 +4,13 @@
  *
  * A placement that cannot be read starts no worker: one that runs anywhere might bind the volume where it is of no use.
  */
+import { createHash } from "node:crypto";
 import type { Cdi, Placement } from "../../api/cdi.ts";
-import type { StringMap, Toleration } from "../../api/kube.ts";
+import type { Claim, Pod, StringMap, Toleration, Volume } from "../../api/kube.ts";
 import { isMap } from "../../api/merge-patch.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
+import { annotationsOf } from "../draft.ts";
+import type { ObservedImport } from "../observed.ts";
 
 /** `refused`: a sentence for the user. */
 export type PlacementReading = { readonly placement: Placement } | { readonly refused: string };
@@ -74,4 +77,54 @@ function isToleration(value: unknown): value is Toleration {
       ? typeof part === "string"
       : key === "tolerationSeconds" && Number.isSafeInteger(part);
   });
+}
+
+const TOLERATE_ALL: Toleration = { operator: "Exists" };
+
+/** Where the worker of the claim to fill may run. */
+export function workerPlacement(now: ObservedImport, claim: Claim): PlacementReading {
+  const reading = readPlacement(now.cluster.cdi, annotationsOf(now.dataVolume ?? now.target));
+  if ("refused" in reading) return reading;
+  const isFixed = pinnedNode(claim, now.target) !== undefined || onlyHost(now.volume) !== undefined;
+  return isFixed ? { placement: toleratingAll(reading.placement) } : reading;
+}
+
+/** For a pod whose volume decides its node: the consumer that chose the node tolerates its taints, so the pod must too. */
+export function toleratingAll(placement: Placement): Placement {
+  return { ...placement, tolerations: [...(placement.tolerations ?? []), TOLERATE_ALL] };
+}
+
+/** A prime's pods bypass the scheduler, because the volume belongs where the target's consumer will run. */
+export function pinnedNode(claim: Claim, target: Claim | undefined): string | undefined {
+  const isPrime = claim.metadata.uid !== target?.metadata.uid;
+  return (isPrime && annotationsOf(claim)[ANNOTATIONS.selectedNode]) || undefined;
+}
+
+/** The host name of the one node that can mount a volume, if there is such a node. */
+export function onlyHost(volume: Volume | undefined): string | undefined {
+  const [term, another] = volume?.spec.nodeAffinity?.required?.nodeSelectorTerms ?? [];
+  const match = term?.matchExpressions?.find(
+    ({ key, operator }) => key === "kubernetes.io/hostname" && operator === "In",
+  );
+  return another === undefined && match?.values?.length === 1 ? match.values[0] : undefined;
+}
+
+/** Lets a later plan see whether the placement has changed. */
+export function placementAnnotation(placement: Placement): StringMap {
+  if (Object.keys(placement).length === 0) return {};
+  return {
+    [ANNOTATIONS.placementHash]: createHash("sha256").update(JSON.stringify(placement)).digest("hex").slice(0, 16),
+  };
+}
+
+/** Only a pod without a node is replaced for that. */
+export function hasOutdatedPlacement(now: ObservedImport, claim: Claim, pod: Pod): boolean {
+  const isUnschedulable = pod.status?.conditions?.some(({ reason }) => reason === "Unschedulable") === true;
+  if (!isUnschedulable || pod.spec.nodeName !== undefined) return false;
+  const reading = workerPlacement(now, claim);
+  const { placementHash } = ANNOTATIONS;
+  return (
+    "placement" in reading &&
+    placementAnnotation(reading.placement)[placementHash] !== annotationsOf(pod)[placementHash]
+  );
 }

@@ -5,13 +5,14 @@
 import type { Claim, Pod } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import { controllerOf, isControlledBy } from "../../api/ownership.ts";
-import { claimToFill } from "../claim-to-fill.ts";
+import { refusedCreation, rejectionReason } from "../claim-events.ts";
+import { claimToFill, isCloned } from "../claim-to-fill.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft } from "../draft.ts";
 import type { ObservedImport } from "../observed.ts";
-import { refusedCreation, rejectionReason } from "../claim-events.ts";
 import { endingOf, hasScratch } from "./ending.ts";
 import { scratchName, workerName } from "./object-name.ts";
+import { hasOutdatedPlacement } from "./placement.ts";
 import { refreshProxyCopy } from "./proxy-config-map.ts";
 import { reportWorker } from "./report-worker.ts";
 import { FRESH_START, hasEndedForGood, isRetryDue } from "./retry.ts";
@@ -24,7 +25,10 @@ import { isLeaving, isWorkerOf, removeEndedWorker, removeWithClaim, removeWorker
 /** Until the garbage collector has taken what was somebody else's. */
 const LEFTOVERS_GONE_AFTER_MS = 5000;
 
-export function planWorker(draft: ImportDraft): void {
+/** Creates the worker of a claim that needs one, or says why not. */
+export type StartWorker = (draft: ImportDraft, claim: Claim) => void;
+
+export function planWorker(draft: ImportDraft, startPod: StartWorker = startWorker): void {
   const { target, worker, orphans } = draft.now;
   for (const orphan of orphans) removeWorker(draft, orphan);
   const claim = claimToFill(draft.now);
@@ -39,14 +43,15 @@ export function planWorker(draft: ImportDraft): void {
     if (worker !== undefined) removeEndedWorker(draft, worker);
     return;
   }
-  if (hasEndedForGood(claim)) return planAfterFailure(draft, claim);
-  if (worker === undefined) return start(draft, claim);
+  if (hasEndedForGood(claim)) return planAfterFailure(draft, claim, startPod);
+  if (worker === undefined) return start(draft, claim, startPod);
+  if (hasOutdatedPlacement(draft.now, claim, worker)) return removeWorker(draft, worker);
   refreshProxyCopy(draft, claim);
   if (!planScratch(draft, claim, worker)) return;
   reportWorker(draft, claim, worker);
 }
 
-function planAfterFailure(draft: ImportDraft, claim: Claim): void {
+function planAfterFailure(draft: ImportDraft, claim: Claim, startPod: StartWorker): void {
   const { worker } = draft.now;
   if (!isRetryDue(draft.now, claim)) {
     if (worker !== undefined) removeEndedWorker(draft, worker);
@@ -54,22 +59,23 @@ function planAfterFailure(draft: ImportDraft, claim: Claim): void {
   }
   if (worker !== undefined) return removeWorker(draft, worker);
   draft.annotate(claim, FRESH_START);
-  start(draft, claimToFill(draft.now) ?? claim);
+  start(draft, claimToFill(draft.now) ?? claim, startPod);
 }
 
-function start(draft: ImportDraft, claim: Claim): void {
+function start(draft: ImportDraft, claim: Claim, startPod: StartWorker): void {
   if (isLeaving(draft.now.dataVolume) || isFilledOtherwise(draft.now)) return;
   if (annotationsOf(claim)[ANNOTATIONS.importRequiresScratch] === "true" && draft.now.scratch !== undefined) {
     // Of the pod before: a new pod that mounts it would keep it from going.
     return waitForScratchName(draft, claim, draft.now.scratch);
   }
-  startWorker(draft, claim);
+  startPod(draft, claim);
 }
 
 /** The claim came with its data, or is to be bound to a volume that has it. */
-function isFilledOtherwise({ dataVolume, target }: ObservedImport): boolean {
+export function isFilledOtherwise({ dataVolume, target }: ObservedImport): boolean {
   const annotations = annotationsOf(target);
   if (annotations[ANNOTATIONS.populatedFor] !== undefined) return true;
+  if (isCloned(target)) return true;
   if (annotations[ANNOTATIONS.volumeList] !== undefined) return true;
   if (dataVolume === undefined || target === undefined || !isControlledBy(target, dataVolume)) return false;
   return annotations[ANNOTATIONS.createdForDataVolume] !== dataVolume.metadata.uid;

@@ -2,7 +2,7 @@
  * Annotations that a worker pod takes over from the claim that it fills (contract 5.5): networks for whoever needs one, and
  * what keeps service meshes out, whose containers would hold the pod open after the worker has ended.
  */
-import type { Claim, StringMap } from "../../api/kube.ts";
+import type { KubeObject, StringMap } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import { annotationsOf } from "../draft.ts";
 
@@ -16,7 +16,7 @@ const USUAL: Readonly<Record<string, string | undefined>> = {
   [ANNOTATIONS.podServiceAccount]: undefined,
 };
 
-export function podAnnotations(claim: Claim): StringMap {
+export function podAnnotations(claim: KubeObject | undefined): StringMap {
   const asked = annotationsOf(claim);
   const entries = Object.entries(USUAL).map(([name, usual]) => [name, asked[name] ?? usual] as const);
   return Object.fromEntries(entries.filter((entry): entry is readonly [string, string] => entry[1] !== undefined));

@@ -5,7 +5,7 @@
  * Better than CDI, whose copy stays as it was made: while an import is not done, its copy follows the administrator's. A worker
  * that fails for a certificate that has expired is started again by its kubelet, and then finds the new one.
  */
-import type { Claim, ConfigMap, Pod } from "../../api/kube.ts";
+import type { Claim, ConfigMap, KubeObject, Pod } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import { controllerReference, isControlledBy } from "../../api/ownership.ts";
 import { claimToFill } from "../claim-to-fill.ts";
@@ -81,8 +81,12 @@ function mountsCopy({ spec }: Pod): boolean {
   return spec.volumes?.some(({ name }) => name === PROXY_CERT_VOLUME) === true;
 }
 
-function proxyConfigMap(claim: Claim, { data, binaryData }: Certificates, { settings }: ClusterFacts): ConfigMap {
-  const { name, namespace } = claim.metadata;
+export function proxyConfigMap(
+  owner: KubeObject,
+  { data, binaryData }: Certificates,
+  { settings }: ClusterFacts,
+): ConfigMap {
+  const { name, namespace } = owner.metadata;
   return {
     apiVersion: "v1",
     kind: "ConfigMap",
@@ -90,7 +94,7 @@ function proxyConfigMap(claim: Claim, { data, binaryData }: Certificates, { sett
       name: proxyConfigMapName(name),
       ...defined({ namespace }),
       labels: passingLabels(settings),
-      ownerReferences: [controllerReference(claim)],
+      ownerReferences: [controllerReference(owner)],
     },
     data,
     ...(Object.keys(binaryData).length === 0 ? {} : { binaryData }),

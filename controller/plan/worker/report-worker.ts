@@ -7,11 +7,15 @@
  */
 import type { Claim, Pod } from "../../api/kube.ts";
 import { ANNOTATIONS, APP, LABELS } from "../../api/names.ts";
-import { annotationsOf } from "../draft.ts";
-import type { ImportDraft, MapChange } from "../draft.ts";
+import type { MapChange } from "../action-list.ts";
 import { tell } from "../claim-events.ts";
+import { operationOfFilled } from "../claim-to-fill.ts";
+import { annotationsOf } from "../draft.ts";
+import type { ImportDraft } from "../draft.ts";
+import { WORDING } from "../wording.ts";
 import { endingOf } from "./ending.ts";
 import type { Ending } from "./ending.ts";
+import { podNameAnnotation } from "./object-name.ts";
 import { noteState } from "./running-note.ts";
 import { COMPLETE, runningState, simplified, stopped, terminatedState, workerStatus } from "./running-state.ts";
 import type { RunningState } from "./running-state.ts";
@@ -37,7 +41,9 @@ const LEGACY_PREALLOCATION_TEXT = "Preallocation applied";
 export function reportWorker(draft: ImportDraft, claim: Claim, pod: Pod): void {
   const ending = endingOf(pod);
   // What follows a pod that is on its way out, follows when it is gone; what it achieved counts.
-  if (isLeaving(pod) && ending?.how !== "complete" && ending?.how !== "terminal") return;
+  // Not for a clone, whose worker is deleted when a writer may have changed the source.
+  const counts = operationOfFilled(claim) !== "clone" && (ending?.how === "complete" || ending?.how === "terminal");
+  if (isLeaving(pod) && !counts) return;
   if (ending !== undefined) return reportEnding(draft, claim, pod, ending);
   const state = stateWithWarning(draft, pod);
   if (isStarting(claim, pod, state)) {
@@ -61,7 +67,7 @@ export function completeAnnotations(claim: Claim, podName: string): MapChange {
   const before = annotationsOf(claim);
   const { checkpointCurrent, checkpointPrevious, checkpointFinal, checkpointDone } = ANNOTATIONS;
   return {
-    [ANNOTATIONS.importPodName]: podName,
+    [podNameAnnotation(claim)]: podName,
     [ANNOTATIONS.podSchedulable]: "true",
     [ANNOTATIONS.podRestarts]: before[ANNOTATIONS.podRestarts] ?? "0",
     [ANNOTATIONS.importRequiresScratch]: "false",
@@ -88,7 +94,9 @@ export function ensureLabel(draft: ImportDraft, claim: Claim): void {
 /** On the populator path it is told when the target has the volume. */
 export function tellSuccess(draft: ImportDraft, claim: Claim): void {
   const { target } = draft.now;
-  if (target?.metadata.uid === claim.metadata.uid) tell(draft, claim, "Normal", "ImportSucceeded", "Import Successful");
+  if (target?.metadata.uid !== claim.metadata.uid) return;
+  const { title } = WORDING[operationOfFilled(claim)];
+  tell(draft, claim, "Normal", `${title}Succeeded`, `${title} Successful`);
 }
 
 function reportEnding(draft: ImportDraft, claim: Claim, pod: Pod, ending: Ending): void {
@@ -148,7 +156,7 @@ function reportSuccess(draft: ImportDraft, claim: Claim, pod: Pod): void {
 /** Whatever the pod is doing. */
 function seenAnnotations(claim: Claim, pod: Pod): MapChange {
   return {
-    [ANNOTATIONS.importPodName]: pod.metadata.name,
+    [podNameAnnotation(claim)]: pod.metadata.name,
     [ANNOTATIONS.podSchedulable]: String(!isUnschedulable(pod)),
     [ANNOTATIONS.podRestarts]: restartsOf(claim, pod),
     [ANNOTATIONS.importRequiresScratch]: annotationsOf(claim)[ANNOTATIONS.importRequiresScratch] ?? "false",
@@ -182,7 +190,7 @@ function stateWithWarning({ now: { workerWarning } }: ImportDraft, pod: Pod): Ru
 }
 
 function isStarting(claim: Claim, pod: Pod, state: RunningState | undefined): boolean {
-  if (annotationsOf(claim)[ANNOTATIONS.importPodName] !== undefined) return false;
+  if (annotationsOf(claim)[podNameAnnotation(claim)] !== undefined) return false;
   if ((pod.status?.phase ?? "Pending") !== "Pending" || isUnschedulable(pod)) return false;
   return state === undefined || (STARTING.includes(state.reason) && state.message === "");
 }

@@ -5,7 +5,7 @@ import type { Claim } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import { cutText } from "../../api/cut-text.ts";
 import { annotationsOf } from "../draft.ts";
-import type { MapChange } from "../draft.ts";
+import type { MapChange } from "../action-list.ts";
 import type { ObservedImport } from "../observed.ts";
 
 /** In bytes: it is written to the claim once more, whose annotations have a limit together. */
@@ -34,6 +34,7 @@ export const FRESH_START: MapChange = {
   [ANNOTATIONS.importFatalError]: undefined,
   [ANNOTATIONS.podPhase]: undefined,
   [ANNOTATIONS.importPodName]: undefined,
+  [ANNOTATIONS.uploadPodName]: undefined,
   [ANNOTATIONS.running]: undefined,
   [ANNOTATIONS.runningMessage]: undefined,
   [ANNOTATIONS.runningReason]: undefined,

@@ -4,7 +4,8 @@
  */
 import type { Claim } from "../../api/kube.ts";
 import { annotationsOf } from "../draft.ts";
-import type { ImportDraft, MapChange } from "../draft.ts";
+import type { MapChange } from "../action-list.ts";
+import type { ImportDraft } from "../draft.ts";
 import { tell } from "../claim-events.ts";
 import { runningAnnotations } from "./running-state.ts";
 import type { RunningState } from "./running-state.ts";

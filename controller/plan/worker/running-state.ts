@@ -3,12 +3,12 @@
  * (contract 5.8). KubeVirt reads the reasons, people the messages.
  */
 import { MAX_MESSAGE_LENGTH } from "../../../importer/contract/termination.ts";
+import { cutText } from "../../api/cut-text.ts";
 import type { ContainerStatus, ContainerTermination, Pod } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
-import { cutText } from "../../api/cut-text.ts";
-import type { MapChange } from "../draft.ts";
+import { isPodRole } from "../../api/pods.ts";
+import type { MapChange } from "../action-list.ts";
 import { parseTermination } from "./termination-message.ts";
-import { WORKER_CONTAINER } from "./worker-pod.ts";
 
 export interface RunningState {
   readonly running: boolean;
@@ -86,7 +86,7 @@ export function runningAnnotations({ running, message, reason }: RunningState): 
 
 /** The kubelet sorts them by name, but a stranger's kubelet may not. */
 export function workerStatus(pod: Pod): ContainerStatus | undefined {
-  return pod.status?.containerStatuses?.find(({ name }) => name === WORKER_CONTAINER);
+  return pod.status?.containerStatuses?.find(({ name }) => isPodRole(name));
 }
 
 function failsToPull({ state, started }: ContainerStatus): boolean {

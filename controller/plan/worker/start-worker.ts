@@ -2,15 +2,17 @@
  * Whether a worker is started now (contract 5.2, 6.2): when its claim is one that may be filled, nobody else uses it, and it is
  * this import's turn. Whoever waits says why.
  */
+import type { Placement } from "../../api/cdi.ts";
 import type { Claim } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
+import { refusedCreation, rejectionReason } from "../claim-events.ts";
+import { operationOfFilled } from "../claim-to-fill.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft } from "../draft.ts";
-import type { ClusterFacts, Rejection } from "../observed.ts";
+import type { ClusterFacts, ObservedImport, Rejection } from "../observed.ts";
 import { bindsImmediately, findClass, honorsWaitForFirstConsumer, waitsForFirstConsumer } from "../storage-class.ts";
-import { refusedCreation, rejectionReason } from "../claim-events.ts";
-import { workerName } from "./object-name.ts";
-import { readPlacement } from "./placement.ts";
+import { workerName, workerNameOf } from "./object-name.ts";
+import { pinnedNode, workerPlacement } from "./placement.ts";
 import { provideProxyCopy, proxyCertificatesFor, proxyConfigMapName } from "./proxy-config-map.ts";
 import { completeAnnotations, ensureLabel, tellSuccess } from "./report-worker.ts";
 import { retryAsked } from "./retry.ts";
@@ -23,51 +25,65 @@ import { isBlankDevice, isStage, readOverrides, readRequest } from "./worker-req
 const LOOKS_AGAIN_AFTER_MS = 5000;
 
 /** Contract 6.2. A prime always binds at once. */
-function mayFill(claim: Claim, facts: ClusterFacts): boolean {
+export function mayFill(claim: Claim, { cluster, target }: ObservedImport): boolean {
   const phase = claim.status?.phase ?? "Pending";
   if (phase !== "Pending") return phase === "Bound";
-  return !honorsWaitForFirstConsumer(facts) || bindsImmediately(claim);
+  // A kubelet that gets the pod before its PVC is bound backs off for ten seconds.
+  if (pinnedNode(claim, target) !== undefined) return false;
+  return !honorsWaitForFirstConsumer(cluster) || bindsImmediately(claim);
 }
 
 export function startWorker(draft: ImportDraft, claim: Claim): void {
-  const { target, dataVolume, users, cluster } = draft.now;
+  const { target, dataVolume, cluster } = draft.now;
   if (target === undefined) return;
   if (isBlankDevice(claim) && !needsFirstConsumer(claim, cluster)) {
     if (claim.status?.phase === "Bound") completeWithoutWorker(draft, claim);
     return;
   }
-  if (!mayFill(claim, cluster)) return;
+  if (!mayFill(claim, draft.now)) return;
   const request = { ...readRequest(claim), ...readOverrides(dataVolume ?? target) };
   if (isStage(request)) return refuse(draft, claim, "ErrStartingPod", "imports in several stages are not supported");
-  const [user] = users;
-  if (user !== undefined) {
-    const { namespace = "", name } = user.metadata;
-    draft.again(LOOKS_AGAIN_AFTER_MS);
-    const message = `pod ${namespace}/${name} using PersistentVolumeClaim ${claim.metadata.name}`;
-    return refuse(draft, claim, "ImportTargetInUse", message);
-  }
+  const placement = checkStart(draft, claim);
+  if (placement === undefined) return;
   const turn = waitsForTurn(claim, cluster);
   if (turn !== undefined) {
     draft.again(LOOKS_AGAIN_AFTER_MS);
     // The claim is left as it is: this is about the controller, and passes.
     return draft.problem("WaitingForTurn", turn, { condition: "Running" });
   }
-  const reading = readPlacement(cluster.cdi, annotationsOf(dataVolume ?? target));
-  if ("refused" in reading) return refuse(draft, claim, "ErrPlacement", reading.refused);
   const certificates = proxyCertificatesFor(request, cluster);
   if (certificates !== undefined && "missing" in certificates) {
     draft.again(LOOKS_AGAIN_AFTER_MS);
     return refuse(draft, claim, "ErrStartingPod", certificates.missing);
   }
-  const { name } = claim.metadata;
-  const rejected =
-    refusedCreation(draft.now, "ConfigMap", proxyConfigMapName(name)) ??
-    refusedCreation(draft.now, "Pod", workerName(name));
+  const rejected = refusedCreation(draft.now, "ConfigMap", proxyConfigMapName(claim.metadata.name));
   if (rejected !== undefined) return reportRejection(draft, claim, rejected);
+
+  noteRetry(draft, claim);
+  if (certificates !== undefined) provideProxyCopy(draft, claim, certificates);
+  draft.create(workerPod({ claim, target, request, placement, cluster }), "worker");
+}
+
+/** The checks for every kind of worker. @returns undefined if one has failed, and was reported */
+export function checkStart(draft: ImportDraft, claim: Claim): Placement | undefined {
+  const [user] = draft.now.users;
+  const reading = workerPlacement(draft.now, claim);
+  const rejected = refusedCreation(draft.now, "Pod", workerNameOf(claim));
+  if (user !== undefined) {
+    const { namespace = "", name } = user.metadata;
+    draft.again(LOOKS_AGAIN_AFTER_MS);
+    const message = `pod ${namespace}/${name} using PersistentVolumeClaim ${claim.metadata.name}`;
+    refuse(draft, claim, operationOfFilled(claim) === "import" ? "ImportTargetInUse" : "UploadTargetInUse", message);
+  } else if ("refused" in reading) refuse(draft, claim, "ErrPlacement", reading.refused);
+  else if (rejected === undefined) return reading.placement;
+  else reportRejection(draft, claim, rejected);
+  return undefined;
+}
+
+/** Records that the worker which is about to start answers the current retry request. */
+export function noteRetry(draft: ImportDraft, claim: Claim): void {
   const retry = retryAsked(draft.now);
   if (retry !== undefined) draft.annotate(claim, { [ANNOTATIONS.retried]: retry });
-  if (certificates !== undefined) provideProxyCopy(draft, claim, certificates);
-  draft.create(workerPod({ claim, target, request, placement: reading.placement, cluster }), "worker");
 }
 
 /** Nobody but a worker would have it bound. */
@@ -89,9 +105,11 @@ function refuse(draft: ImportDraft, claim: Claim, reason: string, message: strin
 }
 
 /** Undefined: it does not have to wait. Where a worker will run is known where its claim has a node. */
-function waitsForTurn(claim: Claim, { settings, workers }: ClusterFacts): string | undefined {
-  const { maxImports, maxImportsPerNode } = settings;
-  if (maxImports > 0 && workers.total >= maxImports) {
+function waitsForTurn(claim: Claim, cluster: ClusterFacts): string | undefined {
+  const { maxImports, maxImportsPerNode } = cluster.settings;
+  if (maxImports === 0 && maxImportsPerNode === 0) return undefined;
+  const { workers } = cluster;
+  if (maxImports > 0 && (workers.yields?.(claim.metadata.namespace ?? "") === true || workers.total >= maxImports)) {
     return `waiting for another import to end: at most ${maxImports} run at a time`;
   }
   const node = annotationsOf(claim)[ANNOTATIONS.selectedNode];
@@ -103,7 +121,7 @@ function waitsForTurn(claim: Claim, { settings, workers }: ClusterFacts): string
 
 /** Of the pod, or of what is made for it before. */
 function reportRejection(draft: ImportDraft, claim: Claim, rejected: Rejection): void {
-  const name = workerName(claim.metadata.name);
+  const name = workerNameOf(claim);
   const reason = rejectionReason(rejected, "ErrStartingPod");
   noteState(draft, claim, stopped(reason, `Error starting pod '${name}': ${rejected.message}`), {
     annotations: { [ANNOTATIONS.podPhase]: "Failed" },

@@ -53,7 +53,10 @@ export function readOverrides(owner: KubeObject): Pick<WorkerRequest, "format" |
 }
 
 export function readRequest(claim: Claim): WorkerRequest {
-  const annotations = annotationsOf(claim);
+  return requestFrom(annotationsOf(claim));
+}
+
+export function requestFrom(annotations: StringMap): WorkerRequest {
   const source = SOURCES.find((known) => known === annotations[ANNOTATIONS.importSource]) ?? "http";
   // Of a blank disk nothing is asked but what it is to be.
   const given = (name: string): string => (source === "none" ? "" : (annotations[name] ?? ""));

@@ -1,0 +1,31 @@
+/**
+ * KubeVirt reads CDIConfig only if there is exactly one CDI object. So an empty one stands in while there is no other; being
+ * empty, it overrides nothing in CDIConfig.
+ */
+import type { Action } from "../../api/action.ts";
+import type { Cdi } from "../../api/cdi.ts";
+import { API_VERSION, APP, LABELS } from "../../api/names.ts";
+import { ActionList } from "../action-list.ts";
+import { isLeaving } from "../worker/worker-removal.ts";
+
+const PLACEHOLDER = "decant";
+
+export function planCdi(cdis: readonly Cdi[]): readonly Action[] {
+  const list = new ActionList();
+  const placeholder = cdis.find(isPlaceholder);
+  if (cdis.length === 0) {
+    const cdi: Cdi = {
+      apiVersion: API_VERSION,
+      kind: "CDI",
+      metadata: { name: PLACEHOLDER, labels: { [LABELS.app]: APP } },
+      spec: {},
+    };
+    list.create(cdi);
+  } else if (placeholder !== undefined && cdis.length > 1 && !isLeaving(placeholder)) list.delete(placeholder);
+  return list.actions;
+}
+
+/** Once edited, it is the administrator's. */
+export function isPlaceholder({ metadata, spec }: Cdi): boolean {
+  return metadata.name === PLACEHOLDER && Object.keys(spec).length === 0;
+}

@@ -1,0 +1,160 @@
+/**
+ * Finds a clone's source, and checks that the clone may read it (contract 7.1, 7.5). Permission comes first, so that no
+ * message reveals anything about another namespace.
+ */
+import { quantityInBytes } from "../../../importer/contract/quantity.ts";
+import type { ContentType, DataSource, DataVolume } from "../../api/cdi.ts";
+import {
+  covers,
+  describeSource,
+  directSource,
+  referencedDataSource,
+  resolveDataSource,
+} from "../../api/clone-source.ts";
+import type { Blocker, CloneSource } from "../../api/clone-source.ts";
+import type { Lookup } from "../../api/kinds.ts";
+import type { Claim, Snapshot, SnapshotContent, Volume, VolumeMode } from "../../api/kube.ts";
+import { ANNOTATIONS } from "../../api/names.ts";
+import { isControlledBy } from "../../api/ownership.ts";
+import { writtenClaims } from "../../api/pods.ts";
+import { isCloned, isFilled, operationOf } from "../claim-to-fill.ts";
+import { annotationsOf } from "../draft.ts";
+import type { ObservedImport } from "../observed.ts";
+import { isLeaving } from "../worker/worker-removal.ts";
+
+/** Changes of the source requeue its clones; this covers the rest, such as a snapshot's content. */
+export const SOURCE_RETRY_MS = 10_000;
+
+export interface ClaimSource extends CloneSource {
+  readonly kind: "pvc";
+  readonly object: Claim;
+  readonly volume: Volume | undefined;
+}
+
+export interface SnapshotSource extends CloneSource {
+  readonly kind: "snapshot";
+  readonly object: Snapshot;
+  readonly content: SnapshotContent;
+  /** In bytes; 0 if the driver does not report it. */
+  readonly restoreSize: number;
+}
+
+export type FoundSource = ClaimSource | SnapshotSource;
+
+export function withoutSource(message: string): Blocker {
+  return { reason: "CloneWithoutSource", message };
+}
+
+/** What a DataVolume asks to copy. A grant that names a source pins it, wherever the DataSource has moved since. */
+export function requestedSource(dataVolume: DataVolume, { lookup, grant }: ObservedImport): CloneSource | Blocker {
+  const named = directSource(dataVolume) ?? grant?.source;
+  if (named !== undefined) return named;
+  const { namespace = "", name = "" } = referencedDataSource(dataVolume) ?? {};
+  const dataSource = lookup.get("DataSource", namespace, name);
+  if (dataSource === undefined) return withoutSource(`DataSource ${namespace}/${name} does not exist`);
+  const resolved = lookUpDataSource(dataSource, lookup);
+  return "reason" in resolved
+    ? withoutSource(`DataSource ${namespace}/${name} is not ready: ${resolved.message}`)
+    : resolved;
+}
+
+export function lookUpDataSource(dataSource: DataSource, lookup: Lookup): CloneSource | Blocker {
+  const next = referencedDataSource(dataSource);
+  return resolveDataSource(dataSource, next && lookup.get("DataSource", next.namespace, next.name));
+}
+
+export function checkPermission(
+  source: CloneSource,
+  { namespace, grant, dataVolume, target }: ObservedImport,
+): Blocker | undefined {
+  if (source.namespace === namespace) return undefined;
+  const reason = "CloneUnauthorized";
+  if (dataVolume === undefined || (target !== undefined && !isControlledBy(target, dataVolume))) {
+    return { reason, message: "Only a DataVolume can clone from another namespace" };
+  }
+  if (covers(grant, source)) return undefined;
+  const remedy = "A user who may clone it has to delete this DataVolume and create it again";
+  return {
+    reason,
+    message: `This DataVolume has no permission to clone from namespace ${source.namespace}. ${remedy}`,
+  };
+}
+
+export function findSource(source: CloneSource, now: ObservedImport): FoundSource | Blocker {
+  const { lookup } = now;
+  const { kind, namespace, name } = source;
+  const denied = checkPermission(source, now);
+  if (denied !== undefined) return denied;
+  const missing = withoutSource(`The source ${describeSource(source)} does not exist`);
+  if (kind === "pvc") {
+    const object = lookup.get("PersistentVolumeClaim", namespace, name);
+    return object === undefined ? missing : claimSource(object, lookup);
+  }
+
+  const object = lookup.get("VolumeSnapshot", namespace, name);
+  if (object === undefined) return missing;
+  const content = lookup.get("VolumeSnapshotContent", undefined, object.status?.boundVolumeSnapshotContentName ?? "");
+  if (object.status?.readyToUse !== true || content === undefined) return snapshotNotReady(object);
+  return { kind, namespace, name, object, content, restoreSize: restoreSizeOf(object) };
+}
+
+export function claimSource(object: Claim, lookup: Lookup): ClaimSource {
+  const { namespace = "", name } = object.metadata;
+  return {
+    kind: "pvc",
+    namespace,
+    name,
+    object,
+    volume: lookup.get("PersistentVolume", undefined, object.spec.volumeName ?? ""),
+  };
+}
+
+export function restoreSizeOf({ status }: Snapshot): number {
+  return quantityInBytes(String(status?.restoreSize ?? 0)) ?? 0;
+}
+
+export function snapshotNotReady({ metadata: { namespace, name }, status }: Snapshot): Blocker {
+  const cause = status?.error?.message === undefined ? "" : `: ${status.error.message}`;
+  return { reason: "SnapshotNotReady", message: `VolumeSnapshot ${namespace}/${name} is not ready${cause}` };
+}
+
+/** A source that is still being filled would be copied half written. */
+export function checkPopulated(source: ClaimSource, lookup: Lookup): Blocker | undefined {
+  const { object, namespace, name } = source;
+  const dataVolume = lookup.get("DataVolume", namespace, name);
+  const isPopulated =
+    dataVolume !== undefined && isControlledBy(object, dataVolume)
+      ? dataVolume.status?.phase === "Succeeded"
+      : !isAwaitingData(object);
+  if (isPopulated && object.status?.phase === "Bound") return undefined;
+  const state = isPopulated ? "bound" : "populated";
+  return { reason: "ImportPVCNotReady", message: `The source ${describeSource(source)} is not ${state} yet` };
+}
+
+export function isAwaitingData(claim: Claim): boolean {
+  if (operationOf(claim) === undefined || annotationsOf(claim)[ANNOTATIONS.populatedFor] !== undefined) return false;
+  return !isFilled(claim) && !isCloned(claim);
+}
+
+/** Readers are tolerated. */
+export function checkNoWriter(source: ClaimSource, lookup: Lookup): Blocker | undefined {
+  const writer = lookup.podsUsing(source.object).find((pod) => writtenClaims(pod).includes(source.name));
+  if (writer === undefined) return undefined;
+  const user = `pod ${source.namespace}/${writer.metadata.name} using PersistentVolumeClaim ${source.name}`;
+  return { reason: "CloneSourceInUse", message: `${user}: the clone continues when that pod has ended` };
+}
+
+/** A pod or PVC that needs a terminating source would never start. */
+export function checkNotDeleted(source: FoundSource): Blocker | undefined {
+  return isLeaving(source.object) ? withoutSource(`The source ${describeSource(source)} is being deleted`) : undefined;
+}
+
+export function volumeModeOf(source: FoundSource): VolumeMode | undefined {
+  if (source.kind === "pvc") return source.object.spec.volumeMode ?? "Filesystem";
+  const noted = annotationsOf(source.object)[ANNOTATIONS.sourceVolumeMode];
+  return source.content.spec.sourceVolumeMode ?? (noted === "Block" || noted === "Filesystem" ? noted : undefined);
+}
+
+export function contentOf(claim: Claim): ContentType {
+  return annotationsOf(claim)[ANNOTATIONS.contentType] === "archive" ? "archive" : "kubevirt";
+}

@@ -1,0 +1,165 @@
+/**
+ * Finds the digest of a DataImportCron's source when its schedule is due. A short-lived pod in the cron's namespace does it,
+ * so the controller contacts no tenant's URL and reads no tenant's Secret.
+ */
+import { DIGEST_PATTERN } from "../../../importer/contract/transfer.ts";
+import type { DataImportCron, Placement } from "../../api/cdi.ts";
+import { cutText } from "../../api/cut-text.ts";
+import { defined } from "../../api/defined.ts";
+import type { Pod } from "../../api/kube.ts";
+import { ANNOTATIONS } from "../../api/names.ts";
+import { controllerReference, isControlledBy } from "../../api/ownership.ts";
+import { POD_ROLES, hasEnded } from "../../api/pods.ts";
+import { nextRun } from "../../api/schedule.ts";
+import { ageMs, timeText } from "../../api/time.ts";
+import type { ActionList, MapChange } from "../action-list.ts";
+import { refusedCreation } from "../claim-events.ts";
+import { annotationsOf } from "../draft.ts";
+import { importAnnotations } from "../import-annotations.ts";
+import { sourceEnvironment } from "../worker/environment.ts";
+import { withoutScheme } from "../worker/node-pull.ts";
+import { readPlacement } from "../worker/placement.ts";
+import { proxyCertificatesFor, proxyConfigMap } from "../worker/proxy-config-map.ts";
+import { runningState, workerStatus } from "../worker/running-state.ts";
+import { taskArgs, taskPod } from "../worker/task-pod.ts";
+import { parseTermination } from "../worker/termination-message.ts";
+import { sourceMounts, withArchitecture } from "../worker/worker-pod.ts";
+import { isLeaving } from "../worker/worker-removal.ts";
+import { requestFrom } from "../worker/worker-request.ts";
+import type { WorkerRequest } from "../worker/worker-request.ts";
+import type { ObservedCron } from "./observed-cron.ts";
+
+/** A failed poll is repeated after this long, unless the schedule is due earlier. */
+const RETRY_MS = 60_000;
+
+/** Long enough for a node to pull a large image. */
+const TIMEOUT_MS = 15 * 60_000;
+
+/** A pod that has not started by then is reported. */
+const PATIENCE_MS = 30_000;
+
+const MAX_ERROR_LENGTH = 1024;
+const PULL_CONTAINER = "image";
+
+type PollResult = { readonly digest: string } | { readonly error: string };
+
+/** @returns the cron's annotations, as this pass leaves them */
+export function planPoll(list: ActionList, observed: ObservedCron): MapChange {
+  const { cron, now, lookup } = observed;
+  const annotations = annotationsOf(cron);
+  const pod = lookup.get("Pod", cron.metadata.namespace, podName(cron));
+  const dueInMs = Date.parse(annotations[ANNOTATIONS.nextCronTime] ?? "") - now.getTime();
+  const isDue = cron.spec.schedule !== "" && !(dueInMs > 0);
+  const isOwn = pod !== undefined && isControlledBy(pod, cron) && !isLeaving(pod);
+  if (!isDue) {
+    if (isOwn) list.delete(pod);
+    if (dueInMs > 0) list.again(dueInMs);
+    return annotations;
+  }
+
+  const result = pod === undefined ? startPoll(list, observed) : isOwn ? resultOf(list, observed, pod) : undefined;
+  if (result === undefined) return annotations;
+  const scheduled = nextRun(cron.spec.schedule, now)?.getTime();
+  const error = scheduled === undefined ? "The schedule is not valid" : "error" in result ? result.error : undefined;
+  const next = Math.min(scheduled ?? Infinity, error === undefined ? Infinity : now.getTime() + RETRY_MS);
+  const change = {
+    ...("digest" in result ? { [ANNOTATIONS.desiredDigest]: result.digest } : {}),
+    [ANNOTATIONS.pollError]: error && cutText(error, MAX_ERROR_LENGTH),
+    [ANNOTATIONS.lastCronTime]: timeText(now),
+    [ANNOTATIONS.nextCronTime]: timeText(new Date(next)),
+  };
+  list.annotate(cron, change);
+  if (isOwn) list.delete(pod);
+  return { ...annotations, ...change };
+}
+
+/** Why a poll that is under way takes long, if it does. */
+export function slowPoll({ cron, lookup, now }: ObservedCron): string | undefined {
+  const pod = lookup.get("Pod", cron.metadata.namespace, podName(cron));
+  if (pod?.status?.phase !== "Pending" || ageMs(pod, now) < PATIENCE_MS) return undefined;
+  return `Pod ${pod.metadata.name}, which polls the source, has not started: see its events`;
+}
+
+function podName({ metadata }: DataImportCron): string {
+  return `poll-${metadata.uid}`;
+}
+
+function requestOf({ spec }: DataImportCron): WorkerRequest {
+  const { source } = spec.template.spec;
+  return requestFrom(importAnnotations({ source, contentType: undefined, preallocation: false }) ?? {});
+}
+
+/** @returns a result if no pod is needed for it */
+function startPoll(list: ActionList, observed: ObservedCron): PollResult | undefined {
+  const { cron, lookup, cluster } = observed;
+  const { pvc } = cron.spec.template.spec.source ?? {};
+  if (pvc !== undefined) {
+    const uid = lookup.get("PersistentVolumeClaim", pvc.namespace, pvc.name)?.metadata.uid;
+    return uid === undefined ? { error: `PVC ${pvc.namespace}/${pvc.name} does not exist` } : { digest: `uid:${uid}` };
+  }
+  const request = requestOf(cron);
+  if (request.imageStream) return { error: "Image streams cannot be polled: give the registry's URL" };
+  const reading = readPlacement(cluster.cdi, cron.spec.template.metadata?.annotations ?? {});
+  if ("refused" in reading) return { error: reading.refused };
+  const certificates = proxyCertificatesFor(request, cluster);
+  if (certificates !== undefined && "missing" in certificates) return { error: certificates.missing };
+  const rejected = refusedCreation(observed, "Pod", podName(cron));
+  if (rejected !== undefined) return { error: rejected.message };
+  list.create(pollPod(observed, request, reading.placement));
+  return undefined;
+}
+
+function pollPod(observed: ObservedCron, request: WorkerRequest, placement: Placement): Pod {
+  const { cron, cluster } = observed;
+  const { template, serviceAccountName = template.spec.serviceAccountName } = cron.spec;
+  const name = podName(cron);
+  const metadata = {
+    name,
+    ...defined({ namespace: cron.metadata.namespace }),
+    annotations: serviceAccountName === undefined ? {} : { [ANNOTATIONS.podServiceAccount]: serviceAccountName },
+    ownerReferences: [controllerReference(cron)],
+  };
+  // The node pulls the image, and the pod's status names its digest. No program of the image is run.
+  const pull = {
+    name: PULL_CONTAINER,
+    image: withoutScheme(request.endpoint),
+    imagePullPolicy: "Always",
+    command: ["/.decant-poll"],
+  };
+  const env = [...sourceEnvironment(request, cluster), { name: "DECANT_CONTROLLER", value: "1" }];
+  const parts = request.nodePull
+    ? { container: pull }
+    : { container: { env }, mounts: sourceMounts(name, request, cluster) };
+  const task = {
+    role: POD_ROLES.poll,
+    metadata,
+    args: taskArgs("poll", observed),
+    placement: withArchitecture(placement, request),
+  };
+  const pod = taskPod({ ...task, ...parts }, cluster);
+  return { ...pod, spec: { ...pod.spec, restartPolicy: "Never" } };
+}
+
+function resultOf(list: ActionList, observed: ObservedCron, pod: Pod): PollResult | undefined {
+  const { cron, cluster, now } = observed;
+  const pulled = pod.status?.containerStatuses?.find(({ name }) => name === PULL_CONTAINER)?.imageID?.split("@")[1];
+  const terminated = workerStatus(pod)?.state?.terminated;
+  const digest = pulled ?? (terminated?.exitCode === 0 ? parseTermination(terminated.message)?.message : undefined);
+  if (digest !== undefined && DIGEST_PATTERN.test(digest)) return { digest };
+
+  const state = runningState(pod);
+  if (
+    terminated !== undefined ||
+    hasEnded(pod) ||
+    state?.reason === "ImagePullFailed" ||
+    ageMs(pod, now) > TIMEOUT_MS
+  ) {
+    return { error: state?.message || pod.status?.message || `Pod ${pod.metadata.name} did not report a digest` };
+  }
+  list.again(PATIENCE_MS);
+  const request = requestOf(cron);
+  const certificates = request.nodePull ? undefined : proxyCertificatesFor(request, cluster);
+  const needsCopy = certificates !== undefined && !("missing" in certificates) && pod.status?.phase === "Pending";
+  if (needsCopy && observed.rejected?.kind !== "ConfigMap") list.create(proxyConfigMap(pod, certificates, cluster));
+  return undefined;
+}

@@ -1,0 +1,71 @@
+/**
+ * The worker of an upload (contract 8.1): a server that waits for the upload proxy.
+ */
+import { TRANSFER_PORT } from "../../../importer/contract/transfer.ts";
+import type { Claim } from "../../api/kube.ts";
+import { ANNOTATIONS } from "../../api/names.ts";
+import { POD_ROLES } from "../../api/pods.ts";
+import { claimToFill } from "../claim-to-fill.ts";
+import { annotationsOf } from "../draft.ts";
+import type { ImportDraft } from "../draft.ts";
+import { planPrime } from "../prime/prime.ts";
+import { targetEnvironment } from "../worker/environment.ts";
+import { pinnedNode } from "../worker/placement.ts";
+import { planWorker } from "../worker/plan-worker.ts";
+import { checkStart, mayFill, noteRetry } from "../worker/start-worker.ts";
+import {
+  provideCertificate,
+  readinessProbe,
+  readyAddress,
+  targetAttachment,
+  taskArgs,
+  taskPod,
+  tlsMount,
+  workerMetadata,
+} from "../worker/task-pod.ts";
+import type { TaskPod } from "../worker/task-pod.ts";
+import { isWorkerOf } from "../worker/worker-removal.ts";
+import { readOverrides, readRequest } from "../worker/worker-request.ts";
+
+export function planUpload(draft: ImportDraft): void {
+  planPrime(draft);
+  planWorker(draft, startUploadWorker);
+
+  const claim = claimToFill(draft.now);
+  if (claim?.metadata.uid === undefined) return;
+  const { worker } = draft.now;
+  const own = worker !== undefined && isWorkerOf(worker, claim) ? worker : undefined;
+  provideCertificate(draft, own, "receiver");
+  if (annotationsOf(claim)[ANNOTATIONS.podPhase] === undefined) return;
+  const address = readyAddress(own);
+  draft.annotate(claim, {
+    [ANNOTATIONS.podReady]: String(address !== undefined),
+    [ANNOTATIONS.uploadAddress]: address,
+  });
+}
+
+function startUploadWorker(draft: ImportDraft, claim: Claim): void {
+  const { target, dataVolume, cluster, now } = draft.now;
+  if (target === undefined || !mayFill(claim, draft.now)) return;
+  const placement = checkStart(draft, claim);
+  if (placement === undefined) return;
+
+  const request = { ...readRequest(claim), ...readOverrides(dataVolume ?? target) };
+  const metadata = workerMetadata(claim, target);
+  const pod: TaskPod = {
+    role: POD_ROLES.receiver,
+    metadata,
+    args: taskArgs("upload", draft.now, `--uid=${target.metadata.uid}`),
+    placement,
+    nodeName: pinnedNode(claim, target),
+    attachments: [targetAttachment(claim)],
+    mounts: [tlsMount(metadata.name, now)],
+    container: {
+      env: [{ name: "IMPORTER_SOURCE", value: "upload" }, ...targetEnvironment(claim, request, cluster)],
+      ports: [{ name: "upload", containerPort: TRANSFER_PORT, protocol: "TCP" }],
+      readinessProbe: readinessProbe("https"),
+    },
+  };
+  noteRetry(draft, claim);
+  draft.create(taskPod(pod, cluster), "worker");
+}

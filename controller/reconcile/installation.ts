@@ -1,0 +1,126 @@
+/**
+ * Keeps the objects of the installation in step with the keys: the CA bundle of the webhook and the APIService, and the upload
+ * proxy's Secret. It also registers the populator kinds where their CRD exists.
+ */
+import net from "node:net";
+import { PROXY_IDENTITY } from "../../importer/contract/transfer.ts";
+import { keyOf } from "../api/action.ts";
+import { API_SERVICE, INGRESS, SECRET, VOLUME_POPULATOR, WEBHOOK_CONFIGURATION } from "../api/kinds.ts";
+import type { Ingress, KubeObject, Secret } from "../api/kube.ts";
+import type { MergePatch } from "../api/merge-patch.ts";
+import { CONFIG_NAME, GROUP, POPULATOR_KINDS, UPLOAD_PROXY_SERVICE } from "../api/names.ts";
+import type { ApiClient } from "../kube/api-client.ts";
+import { ApiError } from "../kube/api-error.ts";
+import type { ClusterCache } from "../kube/cache.ts";
+import { decodeSecretData, serviceNames } from "../pki/certificates.ts";
+import { storeSecret } from "../pki/keyring.ts";
+import type { Keyring } from "../pki/keyring.ts";
+import type { Installation } from "../plan/cdi-config/plan-config.ts";
+
+const PROXY_SECRET = "decant-upload-proxy";
+const WEBHOOKS = "decant";
+const TOKEN_API = "v1beta1.upload.cdi.kubevirt.io";
+
+export interface InstallationOptions {
+  readonly client: ApiClient;
+  readonly cache: ClusterCache;
+  readonly keyring: Keyring;
+  readonly namespace: string;
+}
+
+interface ClientConfig {
+  readonly caBundle?: string;
+  readonly service?: { readonly namespace?: string };
+}
+
+/** @throws ApiError */
+export async function publishInstallation(options: InstallationOptions): Promise<Installation> {
+  const { client, keyring, namespace, cache } = options;
+  const caBundle = keyring.keys.bundle;
+  const ingressHost = proxyHost((await client.list(INGRESS, { namespace })).items as readonly Ingress[]);
+  const override = cache.configs.get(undefined, CONFIG_NAME)?.spec.uploadProxyURLOverride;
+  await publishProxySecret(
+    options,
+    [ingressHost, hostOf(override)].filter((host) => host !== undefined),
+  );
+  await publishBundle(options, Buffer.from(caBundle).toString("base64"));
+  return { namespace, caBundle, ingressHost };
+}
+
+/** Without these, volume-data-source-validator warns about every PVC that we populate. */
+export async function registerPopulators(client: ApiClient): Promise<void> {
+  const { apiVersion, kind } = VOLUME_POPULATOR;
+  for (const [operation, sourceKind] of Object.entries(POPULATOR_KINDS)) {
+    const populator = {
+      apiVersion,
+      kind,
+      metadata: { name: `decant-${operation}` },
+      sourceKind: { group: GROUP, kind: sourceKind },
+    };
+    try {
+      await client.create(populator);
+    } catch (error) {
+      if (error instanceof ApiError && error.isNotFound) return;
+      if (!(error instanceof ApiError && error.alreadyExists)) throw error;
+    }
+  }
+}
+
+function proxyHost(ingresses: readonly Ingress[]): string | undefined {
+  const hosts = ingresses.flatMap(({ spec: { rules = [], defaultBackend } }) =>
+    rules
+      .filter(({ http }) =>
+        (http?.paths?.map(({ backend }) => backend) ?? [defaultBackend]).some(
+          (backend) => backend?.service?.name === UPLOAD_PROXY_SERVICE,
+        ),
+      )
+      .map(({ host }) => host),
+  );
+  return hosts.find((host) => host !== undefined && !host.includes("*"));
+}
+
+/** virtctl accepts a URL without a scheme. */
+function hostOf(url = ""): string | undefined {
+  const host = URL.parse(url.includes("://") ? url : `https://${url}`)?.hostname.replaceAll(/^\[|\]$/g, "") ?? "";
+  return net.isIP(host) !== 0 || /^[a-z0-9][a-z0-9.-]*$/.test(host) ? host : undefined;
+}
+
+async function publishProxySecret(
+  { client, keyring, namespace }: InstallationOptions,
+  hosts: readonly string[],
+): Promise<void> {
+  const secret = (await client.find(SECRET, PROXY_SECRET, namespace)) as Secret | undefined;
+  const { "tls.key": key, "tls.crt": cert } = decodeSecretData(secret);
+  const names = [PROXY_IDENTITY, ...serviceNames(UPLOAD_PROXY_SERVICE, namespace), ...hosts];
+  const pair = await keyring.servingCertificate(key && cert ? { key, cert } : undefined, names);
+  const { bundle, verifyingKey } = keyring.keys;
+  const texts = {
+    "tls.key": pair.key,
+    "tls.crt": pair.cert,
+    "ca.crt": bundle,
+    "token.pub": verifyingKey.export({ type: "spki", format: "pem" }).toString(),
+  };
+  await storeSecret(client, secret, { namespace, name: PROXY_SECRET }, texts);
+}
+
+/** Only where the object leads to this installation's namespace. */
+async function publishBundle({ client, namespace }: InstallationOptions, caBundle: string): Promise<void> {
+  const isStale = (config: ClientConfig): boolean =>
+    config.service?.namespace === namespace && config.caBundle !== caBundle;
+  const patch = async (object: KubeObject, change: MergePatch): Promise<unknown> =>
+    await client.patch(keyOf(object), change, {
+      uid: object.metadata.uid ?? "",
+      resourceVersion: object.metadata.resourceVersion,
+    });
+
+  const hooks = (await client.find(WEBHOOK_CONFIGURATION, WEBHOOKS)) as
+    | (KubeObject & { webhooks?: { clientConfig: ClientConfig }[] })
+    | undefined;
+  if (hooks?.webhooks?.some(({ clientConfig }) => isStale(clientConfig)) === true) {
+    await patch(hooks, {
+      webhooks: hooks.webhooks.map((hook) => ({ ...hook, clientConfig: { ...hook.clientConfig, caBundle } })),
+    });
+  }
+  const service = (await client.find(API_SERVICE, TOKEN_API)) as (KubeObject & { spec: ClientConfig }) | undefined;
+  if (service !== undefined && isStale(service.spec)) await patch(service, { spec: { caBundle } });
+}

@@ -1,0 +1,43 @@
+/**
+ * Creates the TLS Secrets of workers. The controller may not read them, so it remembers for a while which ones it has made.
+ */
+import type { Secret } from "../api/kube.ts";
+import type { ApiClient } from "../kube/api-client.ts";
+import { ApiError } from "../kube/api-error.ts";
+import { keepNewest } from "../kube/keep-newest.ts";
+import { nameKey } from "../kube/store.ts";
+import type { Keyring } from "../pki/keyring.ts";
+
+/** Shorter than the planner's interval between attempts. */
+const REMEMBERED_MS = 25_000;
+const MOST_REMEMBERED = 2000;
+
+export interface WorkerSecretsOptions {
+  readonly client: Pick<ApiClient, "create">;
+  readonly keyring: Pick<Keyring, "workerSecret">;
+  readonly now: () => number;
+}
+
+export class WorkerSecrets {
+  readonly #options: WorkerSecretsOptions;
+  readonly #madeAt = new Map<string, number>();
+
+  constructor(options: WorkerSecretsOptions) {
+    this.#options = options;
+  }
+
+  /** @throws ApiError */
+  async issue(secret: Secret, identity: string): Promise<void> {
+    const { client, keyring, now } = this.#options;
+    const key = nameKey(secret.metadata.namespace, secret.metadata.name);
+    if (now() - (this.#madeAt.get(key) ?? -Infinity) < REMEMBERED_MS) return;
+    try {
+      await client.create({ ...secret, data: await keyring.workerSecret(identity) } as Secret);
+    } catch (error) {
+      if (!(error instanceof ApiError && error.alreadyExists)) throw error;
+    }
+    this.#madeAt.delete(key);
+    this.#madeAt.set(key, now());
+    keepNewest(this.#madeAt, MOST_REMEMBERED);
+  }
+}

@@ -1,0 +1,64 @@
+/**
+ * Completes a PVC that is labelled applyStorageProfile, as spec.storage of a DataVolume is completed.
+ */
+import { CACHED_KINDS } from "../api/kinds.ts";
+import type { CachedKind, CachedKinds } from "../api/kinds.ts";
+import type { Claim } from "../api/kube.ts";
+import { POPULATOR_KINDS } from "../api/names.ts";
+import type { ApiClient } from "../kube/api-client.ts";
+import { ClusterCache } from "../kube/cache.ts";
+import { contentOf, restoreSizeOf } from "../plan/clone/source.ts";
+import { capacityOf, requestedBytes } from "../plan/target/claim-size.ts";
+import { renderClaim } from "../plan/target/render-claim.ts";
+import type { SourceSize } from "../plan/target/render-claim.ts";
+import { clusterFacts } from "../reconcile/observe.ts";
+import { Denied } from "./server-context.ts";
+import type { PatchOperation, ServerContext } from "./server-context.ts";
+
+/** The API server defaults volumeMode before admission, so this value has to ask for the profile's. */
+const FROM_PROFILE = "FromStorageProfile";
+
+/** @throws Denied */
+export async function admitClaim(
+  claim: Claim,
+  { client, settings }: ServerContext,
+): Promise<readonly PatchOperation[]> {
+  // A restored PVC has been completed before, and must keep matching its volume.
+  if (claim.spec.volumeName) return [];
+  const cache = new ClusterCache();
+  for (const kind of ["CDIConfig", "StorageClass", "StorageProfile"] as const) {
+    for (const object of (await client.list(CACHED_KINDS[kind])).items) cache.apply(object);
+  }
+  const facts = clusterFacts(cache, settings);
+  if (facts.config?.spec.webhookPvcRendering === "Disabled") return [];
+
+  const { volumeMode, ...rest } = claim.spec;
+  const storage = (volumeMode as string) === FROM_PROFILE ? rest : claim.spec;
+  const size = requestedBytes(storage) === 0 ? await sourceSize(claim, client) : undefined;
+  const rendered = renderClaim(
+    { metadata: claim.metadata, spec: { storage, contentType: contentOf(claim) } },
+    facts,
+    size,
+  );
+  if ("refused" in rendered) throw new Denied(422, `The StorageProfile cannot be applied: ${rendered.refused}`);
+  return [{ op: "add", path: "/spec", value: rendered.spec }];
+}
+
+/** Of the PVC or snapshot that the claim copies. It includes any overhead already. */
+async function sourceSize(
+  { metadata: { namespace }, spec }: Claim,
+  client: ApiClient,
+): Promise<SourceSize | undefined> {
+  const find = async <Name extends CachedKind>(kind: Name, name: string): Promise<CachedKinds[Name] | undefined> =>
+    (await client.find(CACHED_KINDS[kind], name, namespace)) as CachedKinds[Name] | undefined;
+  let reference = spec.dataSourceRef ?? spec.dataSource;
+  if (reference?.kind === POPULATOR_KINDS.clone && reference.name)
+    reference = (await find("VolumeCloneSource", reference.name))?.spec.source;
+  if (!reference?.name) return undefined;
+  const source =
+    reference.kind === "PersistentVolumeClaim" || reference.kind === "VolumeSnapshot"
+      ? await find(reference.kind, reference.name)
+      : undefined;
+  const bytes = source && (source.kind === "VolumeSnapshot" ? restoreSizeOf(source) : capacityOf(source));
+  return bytes ? { bytes, isFilesystem: true } : undefined;
+}

@@ -1,0 +1,105 @@
+/**
+ * The HTTPS server that the Kubernetes API server calls: the admission webhook and the token API.
+ */
+import type { IncomingMessage } from "node:http";
+import https from "node:https";
+import { SERVER_LIMITS, listen, requestPath } from "../../importer/contract/upload-http.ts";
+import { AnswerTooLarge, readText } from "../kube/http-exchange.ts";
+import type { Log } from "../kube/log.ts";
+import { serviceNames } from "../pki/certificates.ts";
+import type { KeyPair } from "../pki/certificates.ts";
+import { Denied } from "./server-context.ts";
+import type { ServerContext } from "./server-context.ts";
+import { DISCOVERY, authenticate, createToken, readFrontProxy, tokenNamespace } from "./token-api.ts";
+import type { FrontProxy } from "./token-api.ts";
+import { review } from "./webhook.ts";
+
+const SERVICE = "decant-api";
+const WEBHOOK_PATH = "/admit";
+
+/** An AdmissionReview holds two objects of at most 3 MiB each. */
+const MAX_BODY_BYTES = 7 * 1024 * 1024;
+const REQUEST_TIMEOUT_MS = 30_000;
+const MAX_CONNECTIONS = 1024;
+
+export interface ApiServerOptions extends ServerContext {
+  /** Of the Service. */
+  readonly namespace: string;
+  readonly log: Log;
+}
+
+export class ApiServer {
+  readonly #options: ApiServerOptions;
+  readonly #server: https.Server;
+  #certificate: KeyPair | undefined;
+  #frontProxy: FrontProxy | undefined;
+
+  constructor(options: ApiServerOptions) {
+    this.#options = options;
+    // Webhook calls come without a client certificate.
+    const tlsOptions = { requestCert: true, rejectUnauthorized: false };
+    this.#server = https.createServer(
+      { ...SERVER_LIMITS, ...tlsOptions, requestTimeout: REQUEST_TIMEOUT_MS },
+      (request, response) => {
+        void this.#answer(request).then(([code, body]) =>
+          response.writeHead(code, { "content-type": "application/json" }).end(JSON.stringify(body)),
+        );
+      },
+    );
+    this.#server.maxConnections = MAX_CONNECTIONS;
+  }
+
+  /** @returns the port */
+  async listen(port: number): Promise<number> {
+    return await listen(this.#server, port);
+  }
+
+  /** Renews the certificate when it is due, and follows the API server's CA. @throws ApiError */
+  async refresh(): Promise<void> {
+    const { keyring, client, namespace } = this.#options;
+    const certificate = await keyring.servingCertificate(this.#certificate, serviceNames(SERVICE, namespace));
+    const frontProxy = await readFrontProxy(client);
+    if (certificate !== this.#certificate || frontProxy?.ca !== this.#frontProxy?.ca) {
+      this.#server.setSecureContext({ ...certificate, ca: frontProxy?.ca ?? [] });
+    }
+    this.#certificate = certificate;
+    this.#frontProxy = frontProxy;
+  }
+
+  close(): void {
+    this.#server.close().closeAllConnections();
+  }
+
+  async #answer(request: IncomingMessage): Promise<readonly [number, object]> {
+    try {
+      return await this.#route(request);
+    } catch (error) {
+      if (!(error instanceof Denied)) this.#options.log.warn("cannot answer the API server", { error });
+      const [code, message] =
+        error instanceof Denied ? [error.code, error.message] : [500, "internal error: see the controller's log"];
+      return [code, { apiVersion: "v1", kind: "Status", status: "Failure", code, message }];
+    }
+  }
+
+  async #route(request: IncomingMessage): Promise<readonly [number, object]> {
+    const path = requestPath(request);
+    const discovery = DISCOVERY.get(path);
+    if (request.method === "GET" && discovery !== undefined) return [200, discovery];
+    if (request.method === "POST" && path === WEBHOOK_PATH)
+      return [200, await review(await readJson(request), this.#options)];
+    const namespace = tokenNamespace(path);
+    if (request.method !== "POST" || namespace === undefined) throw new Denied(404, "not found");
+    const user = authenticate(request, this.#frontProxy);
+    return [201, await createToken(await readJson(request), namespace, user, this.#options)];
+  }
+}
+
+async function readJson(request: IncomingMessage): Promise<unknown> {
+  try {
+    return JSON.parse(await readText({ body: request, drop: () => undefined }, MAX_BODY_BYTES));
+  } catch (error) {
+    throw error instanceof AnswerTooLarge
+      ? new Denied(413, "the body is too large")
+      : new Denied(400, "the body is not JSON");
+  }
+}

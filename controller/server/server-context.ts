@@ -1,0 +1,30 @@
+/**
+ * What the webhook and the token API work with. Every replica serves them, so they use no cache.
+ */
+import type { ApiClient } from "../kube/api-client.ts";
+import type { Keyring } from "../pki/keyring.ts";
+import type { ControllerSettings } from "../plan/observed.ts";
+
+export interface ServerContext {
+  readonly client: ApiClient;
+  readonly keyring: Keyring;
+  readonly settings: ControllerSettings;
+  readonly now: () => number;
+}
+
+/** A refusal, which the API server passes on to the user. */
+export class Denied extends Error {
+  readonly code: 400 | 401 | 403 | 404 | 413 | 422;
+
+  constructor(code: Denied["code"], message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+/** An RFC 6902 operation. */
+export interface PatchOperation {
+  readonly op: "add" | "remove";
+  readonly path: string;
+  readonly value?: unknown;
+}

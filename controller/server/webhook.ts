@@ -1,0 +1,57 @@
+/**
+ * The admission webhook. deploy/webhook.yaml selects the requests that reach it.
+ */
+import type { DataImportCron, DataVolume } from "../api/cdi.ts";
+import type { Claim, KubeObject } from "../api/kube.ts";
+import { isMap } from "../api/merge-patch.ts";
+import { nextRun } from "../api/schedule.ts";
+import type { UserInfo } from "./access-review.ts";
+import { admitClaim } from "./admit-claim.ts";
+import { admitClone } from "./admit-clone.ts";
+import { Denied } from "./server-context.ts";
+import type { PatchOperation, ServerContext } from "./server-context.ts";
+
+interface AdmissionRequest {
+  readonly uid: string;
+  readonly operation: string;
+  readonly namespace: string;
+  readonly userInfo: UserInfo;
+  readonly object: KubeObject;
+}
+
+/** @param body an AdmissionReview @throws Denied if it is none */
+export async function review(body: unknown, context: ServerContext): Promise<object> {
+  const request = isMap(body) ? body["request"] : undefined;
+  const object = isMap(request) ? request["object"] : undefined;
+  const isValid =
+    isMap(request) && isMap(request["userInfo"]) && isMap(object) && isMap(object["metadata"]) && isMap(object["spec"]);
+  if (!isValid) throw new Denied(400, "the body is not an AdmissionReview");
+  const response = await respond(request as unknown as AdmissionRequest, context);
+  return { apiVersion: "admission.k8s.io/v1", kind: "AdmissionReview", response: { uid: request["uid"], ...response } };
+}
+
+async function respond(request: AdmissionRequest, context: ServerContext): Promise<object> {
+  try {
+    const patch = await admit(request, context);
+    if (patch.length === 0) return { allowed: true };
+    return { allowed: true, patchType: "JSONPatch", patch: Buffer.from(JSON.stringify(patch)).toString("base64") };
+  } catch (error) {
+    if (!(error instanceof Denied)) throw error;
+    return { allowed: false, status: { code: error.code, message: error.message } };
+  }
+}
+
+async function admit(
+  { object: given, namespace, userInfo, operation }: AdmissionRequest,
+  context: ServerContext,
+): Promise<readonly PatchOperation[]> {
+  const object = { ...given, metadata: { ...given.metadata, namespace } };
+  if (object.kind === "DataVolume")
+    return await admitClone(object as DataVolume, userInfo, operation === "CREATE", context);
+  if (object.kind === "PersistentVolumeClaim") return await admitClaim(object as Claim, context);
+  const { schedule } = (object as DataImportCron).spec;
+  if (typeof schedule === "string" && schedule !== "" && nextRun(schedule, new Date(context.now())) === undefined) {
+    throw new Denied(422, "Illegal cron schedule: give five fields, as in 0 */12 * * *, or leave it empty");
+  }
+  return [];
+}
