@@ -34,6 +34,8 @@ export interface Access {
 export interface ConnectionOptions {
   /** Files of kubeconfig, as in $KUBECONFIG; undefined: the pod's service account. */
   readonly kubeconfig: string | undefined;
+  /** Undefined: the current one. */
+  readonly context?: string | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
@@ -54,7 +56,8 @@ export async function connect(options: ConnectionOptions): Promise<Connection> {
     throw new Refusal(`${cluster.server} is no address of an API server`);
   const server = cluster.server.replace(/\/+$/, "");
   const isSecure = protocol === "https:";
-  const fixed = tlsOf(cluster, user);
+  let caVersion = fileVersion(cluster.caFile);
+  let fixed = tlsOf(cluster, user);
   let authenticators = await authenticatorsOf(user);
   let agent: http.Agent | undefined;
   let certificate: unknown;
@@ -67,7 +70,11 @@ export async function connect(options: ConnectionOptions): Promise<Connection> {
       const asked: https.RequestOptions = { headers: given };
       for (const one of authenticators) if (one.isAuthProvider(user)) await one.applyAuthentication(user, asked);
       const headers = { ...headersOf(user), ...given };
-      if (agent === undefined || asked.cert !== certificate) {
+      // The kubelet rewrites a pod's ca.crt when the cluster's CA is rotated.
+      const version = fileVersion(cluster.caFile) ?? caVersion;
+      const hasNewCa = version !== caVersion;
+      if (hasNewCa) [fixed, caVersion] = [tlsOf(cluster, user), version];
+      if (agent === undefined || asked.cert !== certificate || hasNewCa) {
         agent?.destroy();
         certificate = asked.cert;
         const own = asked.cert === undefined ? {} : { cert: asked.cert, key: asked.key };
@@ -85,8 +92,10 @@ interface FoundCluster {
   readonly namespace: string | undefined;
 }
 
-async function findCluster({ kubeconfig, env }: ConnectionOptions): Promise<FoundCluster> {
-  if (kubeconfig !== undefined && kubeconfig !== "") return await readKubeconfig(kubeconfig.split(path.delimiter));
+async function findCluster({ kubeconfig, context, env }: ConnectionOptions): Promise<FoundCluster> {
+  if (kubeconfig !== undefined && kubeconfig !== "")
+    return await readKubeconfig(kubeconfig.split(path.delimiter), context);
+  if (context !== undefined) throw new Refusal(`there is no kubeconfig file to find the context ${context} in`);
   const [host, port] = [env["KUBERNETES_SERVICE_HOST"], env["KUBERNETES_SERVICE_PORT"]];
   if (host === undefined || port === undefined) {
     throw new Refusal("there is no cluster: this is no pod, and neither --kubeconfig nor KUBECONFIG names a file");
@@ -108,14 +117,15 @@ async function findCluster({ kubeconfig, env }: ConnectionOptions): Promise<Foun
 }
 
 /** The first file that names something wins, as with kubectl. */
-async function readKubeconfig(files: readonly string[]): Promise<FoundCluster> {
+async function readKubeconfig(files: readonly string[], chosen: string | undefined): Promise<FoundCluster> {
   const configs = await Promise.all(files.filter((file) => file !== "").map(readOneKubeconfig));
-  const current = configs.find((one) => one.current !== undefined)?.current;
+  const current = chosen ?? configs.find((one) => one.current !== undefined)?.current;
   const context = configs.flatMap((one) => one.contexts).find((one) => one.name === current);
   const cluster = configs.flatMap((one) => one.clusters).find((one) => one.name === context?.cluster);
   const user = configs.flatMap((one) => one.users).find((one) => one.name === context?.user);
   if (context === undefined || cluster === undefined || user === undefined) {
-    throw new Refusal(`${files.join(", ")}: the current context, its cluster or its user is missing`);
+    const which = chosen === undefined ? "the current context" : `the context ${chosen}`;
+    throw new Refusal(`${files.join(", ")}: ${which}, its cluster or its user is missing`);
   }
   return { cluster, user, namespace: context.namespace };
 }
@@ -154,6 +164,11 @@ function tlsOf(cluster: Cluster, user: User): https.AgentOptions {
     ...optional("cert", fileOrData(user.certFile, user.certData)),
     ...optional("key", fileOrData(user.keyFile, user.keyData)),
   };
+}
+
+function fileVersion(file: string | undefined): string | undefined {
+  const stat = isText(file) ? fs.statSync(file, { throwIfNoEntry: false }) : undefined;
+  return stat && `${stat.ino} ${stat.size} ${stat.mtimeMs}`;
 }
 
 function fileOrData(file: string | undefined, base64: string | undefined): Buffer | undefined {

@@ -2,8 +2,13 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
+import { LEASE } from "../../../controller/api/kinds.ts";
+import { ApiClient } from "../../../controller/kube/api-client.ts";
 import { connect } from "../../../controller/kube/cluster.ts";
+import { makeAuthority } from "../../support/certificates.ts";
+import { withServer } from "../../support/misbehaving-server.ts";
 import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { requireTools } from "../../support/tools.ts";
 
 describe("connect", () => {
   it("reads server, namespace and token of the current context", async () => {
@@ -50,18 +55,51 @@ describe("connect", () => {
     });
   }
 
+  it("takes a named context instead of the current one", async () => {
+    await withKubeconfig({ token: "t" }, async (kubeconfig) => {
+      assert.equal((await connect({ kubeconfig, context: "y", env: {} })).namespace, "other");
+      await assert.rejects(connect({ kubeconfig, context: "z", env: {} }), /the context z, its cluster or its user/);
+    });
+  });
+
+  it("trusts a rotated CA without a restart", { skip: requireTools("openssl") }, async () => {
+    await withTemporaryFolder(async (folder) => {
+      const caFile = path.join(folder, "trusted.pem");
+      fs.writeFileSync(caFile, makeAuthority(folder, "old").certificate);
+      const rotated = makeAuthority(folder, "rotated");
+      await withServer({ bytes: Buffer.from("{}"), tls: rotated.issue("IP:127.0.0.1") }, async ({ origin }) => {
+        const use = async (kubeconfig: string): Promise<void> => {
+          const connection = await connect({ kubeconfig, env: {} });
+          const get = (): Promise<object> => new ApiClient(connection).get(LEASE, "lease", "images");
+          await assert.rejects(get(), /certificate/);
+          fs.writeFileSync(caFile, rotated.certificate);
+          assert.deepEqual(await get(), {});
+          connection.close();
+        };
+        await withKubeconfig({ token: "t" }, use, { server: origin, "certificate-authority": caFile });
+      });
+    });
+  });
+
   it("says in one sentence that there is no cluster", async () => {
     await assert.rejects(connect({ kubeconfig: undefined, env: {} }), /^Error: there is no cluster: [^\n]+$/);
   });
 });
 
-async function withKubeconfig(user: object, use: (file: string) => Promise<void>): Promise<void> {
+async function withKubeconfig(
+  user: object,
+  use: (file: string) => Promise<void>,
+  cluster: object = { server: "http://127.0.0.1:1/" },
+): Promise<void> {
   await withTemporaryFolder(async (folder) => {
     const file = path.join(folder, "config");
     const config = {
-      clusters: [{ name: "c", cluster: { server: "http://127.0.0.1:1/" } }],
+      clusters: [{ name: "c", cluster }],
       users: [{ name: "u", user }],
-      contexts: [{ name: "x", context: { cluster: "c", user: "u", namespace: "images" } }],
+      contexts: [
+        { name: "x", context: { cluster: "c", user: "u", namespace: "images" } },
+        { name: "y", context: { cluster: "c", user: "u", namespace: "other" } },
+      ],
       "current-context": "x",
     };
     fs.writeFileSync(file, JSON.stringify(config));
