@@ -26,6 +26,7 @@ const subcommands: Readonly<Record<string, Subcommand>> = {
   map: { summary: "list the disk's allocated extents", load: () => import("./map.ts") },
   compare: { summary: "compare the contents of two images of any format", load: () => import("./compare.ts") },
   bench: { summary: "benchmark decant against qemu-img and other tools", load: () => import("./bench/bench.ts") },
+  upload: { summary: "upload an image to a PVC, resumably", load: () => import("./upload/upload.ts") },
   import: {
     summary: "run as an importer pod, configured by environment variables",
     load: () => import("./import.ts"),
@@ -35,6 +36,7 @@ const subcommands: Readonly<Record<string, Subcommand>> = {
     summary: "run the Kubernetes controller for DataVolumes",
     load: () => import("./controller.ts"),
   },
+  "upload-proxy": { summary: "run the server that takes uploads", load: () => import("./upload-proxy.ts") },
   doctor: { summary: "show which decoders and kernel features are in use", load: () => import("./doctor.ts") },
 };
 

@@ -7,6 +7,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import * as bench from "../cmd/bench/bench.ts";
 import * as convert from "../cmd/convert.ts";
+import * as upload from "../cmd/upload/upload.ts";
 import { archives } from "../formats/archives/registry.ts";
 import { codecs } from "../formats/codecs/registry.ts";
 import { diskFormats } from "../formats/registry.ts";
@@ -53,6 +54,7 @@ describe("the manual", () => {
   for (const { name, command, text } of [
     { name: "convert", command: convert, text: manual.replace(benchmarks, "") },
     { name: "bench", command: bench, text: benchmarks },
+    { name: "upload", command: upload, text: read("docs/upload.md") },
   ]) {
     it(`has every option of ${name}, and none that it does not have`, async () => {
       const { stdout } = await runCommand(command, ["--help"]);

@@ -13,8 +13,8 @@ export const TOKEN_HEADER = "x-upload-token";
 /** Carries the error code of a failed conversion. */
 export const ERROR_CODE_HEADER = "x-decant-error";
 
-/** tus metadata keys; a plain POST sends them as `x-decant-<name>` headers. */
-export const UPLOAD_OPTIONS = ["checksum", "format", "member", "encoding"] as const;
+/** tus metadata keys; a plain POST sends them as `x-decant-<name>` headers. `size` is the decoded length. */
+export const UPLOAD_OPTIONS = ["checksum", "format", "member", "encoding", "size"] as const;
 
 export type UploadOptions = { readonly [Name in (typeof UPLOAD_OPTIONS)[number]]?: string | undefined };
 

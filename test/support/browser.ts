@@ -12,6 +12,8 @@ export interface Page {
   evaluate<T>(expression: string): Promise<T>;
   /** A PNG of what the window shows. */
   screenshot(): Promise<Buffer>;
+  chooseFile(inputSelector: string, file: string): Promise<void>;
+  dropFile(file: string): Promise<void>;
 }
 
 export interface PageSettings {
@@ -30,9 +32,9 @@ const OFFLINE = [
   "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
 ];
 
-/** Shows the file with each of the settings in turn. */
+/** Shows the file or loopback URL with each of the settings in turn. */
 export async function withPages(
-  file: string,
+  file: string | URL,
   settings: readonly PageSettings[],
   use: (page: Page, settings: PageSettings) => Promise<void>,
 ): Promise<void> {
@@ -56,7 +58,11 @@ export async function withPages(
   });
 }
 
-async function openPage(browser: Connection, file: string, { scheme, width, height }: PageSettings): Promise<Page> {
+async function openPage(
+  browser: Connection,
+  file: string | URL,
+  { scheme, width, height }: PageSettings,
+): Promise<Page> {
   const { targetId } = await browser.send("Target.createTarget", { url: "about:blank" });
   const { sessionId } = await browser.send("Target.attachToTarget", { targetId, flatten: true });
   const send = async (method: string, params: object): Promise<Answer> =>
@@ -74,11 +80,23 @@ async function openPage(browser: Connection, file: string, { scheme, width, heig
   await send("Emulation.setDeviceMetricsOverride", size);
   await send("Emulation.setEmulatedMedia", { features: [{ name: "prefers-color-scheme", value: scheme }] });
   await send("Page.enable", {});
+  // Test servers have certificates of their own.
+  await send("Security.setIgnoreCertificateErrors", { ignore: true });
   const loaded = browser.event("Page.loadEventFired", String(sessionId));
-  await send("Page.navigate", { url: pathToFileURL(file).href });
+  await send("Page.navigate", { url: (file instanceof URL ? file : pathToFileURL(file)).href });
   await loaded;
   return {
     evaluate,
+    async chooseFile(selector, chosen) {
+      const { result } = await send("Runtime.evaluate", {
+        expression: `document.querySelector(${JSON.stringify(selector)})`,
+      });
+      await send("DOM.setFileInputFiles", { objectId: (result as Answer)["objectId"], files: [chosen] });
+    },
+    async dropFile(dropped) {
+      const drag = { x: 10, y: 10, data: { items: [], files: [dropped], dragOperationsMask: 1 } };
+      for (const type of ["dragEnter", "dragOver", "drop"]) await send("Input.dispatchDragEvent", { type, ...drag });
+    },
     async screenshot() {
       const { data } = await send("Page.captureScreenshot", {});
       return Buffer.from(String(data), "base64");

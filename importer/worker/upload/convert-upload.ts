@@ -12,7 +12,7 @@ import { diskPath, openWorkerTarget } from "../worker-target.ts";
 import { fillDirectory } from "../fill-directory.ts";
 import { syncDisk } from "../sync-disk.ts";
 import type { Source } from "../../sources/source.ts";
-import { UsageError } from "../../errors.ts";
+import { SourceError, UsageError } from "../../errors.ts";
 import { ScratchNeeded } from "../../engine/spill-file.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { quoted } from "../../../formats/archives/shown-names.ts";
@@ -54,19 +54,25 @@ function explainScratch(error: unknown): never {
   });
 }
 
-function uploadSource(body: ByteStream, { encoding, length }: UploadRequest): Source {
+function uploadSource(body: ByteStream, { encoding, length, size }: UploadRequest): Source {
   if (encoding !== undefined && encoding !== "sparse") throw new UsageError(`unknown encoding ${quoted(encoding)}`);
-  const stream = encoding === undefined ? body : new SparseDecoder(body);
+  if (size !== undefined && !/^\d{1,15}$/.test(size)) throw new UsageError(`invalid size ${quoted(size)}`);
+  const decoder = encoding === undefined ? undefined : new SparseDecoder(body);
+  const stream = decoder ?? body;
+  const decodedSize = size === undefined ? undefined : Number(size);
   return {
     name: "the upload",
     path: undefined,
-    size: encoding === undefined ? length : undefined,
+    size: decoder === undefined ? length : decodedSize,
     file: undefined,
     stream: () => stream,
     async verify() {
       const rest = new Uint8Array(64 * 1024);
       while ((await readSparse(stream, rest)) !== 0);
       if ((await body.read(rest)) > 0) throw new UsageError("data follows the end of the sparse stream");
+      if (decoder !== undefined && decoder.position !== (decodedSize ?? decoder.position)) {
+        throw new SourceError("SOURCE_CHANGED", `the client announced ${size} bytes and sent ${decoder.position}`);
+      }
     },
     close: () => void stream.close(),
   };

@@ -26,6 +26,9 @@ const EXTENSIONS = "creation,creation-defer-length,termination";
 /** Between two requests, the slot is kept for this long. */
 const BETWEEN_REQUESTS_MS = 5000;
 
+/** After a cut, socket buffers may hold megabytes that the client need not send again. */
+const DRAIN_MS = 1000;
+
 /** @throws HttpError */
 export async function serveTus(response: ServerResponse, id: string | undefined, slot: UploadSlot): Promise<void> {
   const request = response.req;
@@ -72,7 +75,7 @@ function create(request: IncomingMessage, slot: UploadSlot): string {
 
 async function stateOf(session: UploadSession): Promise<OutgoingHttpHeaders> {
   const { feed, length } = session;
-  feed.interrupt();
+  await feed.drain(DRAIN_MS);
   if (endIfComplete(session)) await session.outcome;
   if (session.hasFailed) throw unknownUpload();
   return {

@@ -13,6 +13,7 @@ export class UploadFeed implements ByteStream {
   readonly #idleMs: number;
   #chunk: Uint8Array = new Uint8Array(0);
   #body: { readonly stream: Readable; readonly limit: number; settle(error?: Error): void } | undefined;
+  #appending: Promise<void> | undefined;
   #outcome: "ended" | Error | undefined;
   #wake: (() => void) | undefined;
 
@@ -31,8 +32,8 @@ export class UploadFeed implements ByteStream {
    */
   async append(stream: Readable, limit = Infinity): Promise<void> {
     if (this.#outcome instanceof Error) throw this.#outcome;
-    this.interrupt();
-    await new Promise<void>((resolve, reject) => {
+    this.#interrupt();
+    this.#appending = new Promise<void>((resolve, reject) => {
       const wake = (): void => this.#wake?.();
       const settle = (error?: Error): void => {
         stopWatching();
@@ -46,11 +47,15 @@ export class UploadFeed implements ByteStream {
       stream.on("readable", wake);
       wake();
     });
+    await this.#appending;
   }
 
-  /** Abandons the current body, whose connection may be half open. */
-  interrupt(): void {
-    this.#body?.settle(this.#cut("was taken over by another request"));
+  /** Gives a body that was cut some time to deliver what is still in transit, then abandons it. */
+  async drain(timeoutMs: number): Promise<void> {
+    const body = this.#body;
+    const timer = setTimeout(() => void (this.#body === body && this.#interrupt()), timeoutMs);
+    await this.#appending?.catch(() => undefined);
+    clearTimeout(timer);
   }
 
   end(): void {
@@ -78,6 +83,11 @@ export class UploadFeed implements ByteStream {
 
   close(): void {
     this.fail(new Interrupted());
+  }
+
+  /** Abandons the current body, whose connection may be half open. */
+  #interrupt(): void {
+    this.#body?.settle(this.#cut("was taken over by another request"));
   }
 
   #takeChunk(): boolean {

@@ -1,0 +1,45 @@
+/**
+ * decant upload-proxy: the server that takes uploads from clients and forwards them to workers.
+ */
+import { ApiClient } from "../controller/kube/api-client.ts";
+import { connect } from "../controller/kube/cluster.ts";
+import { openLog } from "../controller/kube/log.ts";
+import { runUploadProxy } from "../controller/server/upload-proxy/upload-proxy.ts";
+import { EXIT_OK } from "../importer/contract/outcome.ts";
+import { TLS_DIRECTORY, TRANSFER_PORT } from "../importer/contract/transfer.ts";
+import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
+import type { CommandIo } from "./output/command-io.ts";
+
+const HELP = `deploy/upload-proxy.yaml runs it. Certificates and keys are reloaded when their files change.
+`;
+
+const EXIT_FAILED = 1;
+
+interface ProxyFlags {
+  readonly port: number;
+  readonly workerPort: number;
+  readonly tlsDir: string;
+  readonly servingDir: string;
+  readonly kubeconfig?: string;
+}
+
+export async function run(args: readonly string[], io: CommandIo): Promise<number> {
+  const command = newCommand("upload-proxy", "Forwards uploads from clients to upload workers.", HELP, io)
+    .option("--port <port>", "port to listen on", Number, TRANSFER_PORT)
+    .option("--worker-port <port>", "port of upload workers", Number, TRANSFER_PORT)
+    .option("--tls-dir <directory>", "holds tls.key, tls.crt, ca.crt and token.pub", TLS_DIRECTORY)
+    .option("--serving-dir <directory>", "may hold your own tls.key and tls.crt for clients", "/etc/serving-tls")
+    .option("--kubeconfig <file>", "outside a pod: how to reach the cluster");
+  if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
+
+  const { kubeconfig = io.env["KUBECONFIG"], ...flags } = command.opts<ProxyFlags>();
+  const log = openLog({ verbosity: 0, write: (line) => io.stderr.write(line), now: () => new Date() });
+  try {
+    const api = new ApiClient(await connect({ kubeconfig, env: io.env }));
+    await runUploadProxy({ ...flags, api, log, signal: io.signal });
+    return EXIT_OK;
+  } catch (error) {
+    log.error("the upload proxy cannot run", { error });
+    return EXIT_FAILED;
+  }
+}

@@ -1,0 +1,109 @@
+/**
+ * The file that is uploaded: its size as a disk, and its sparse encoding in chunks that can be sent again.
+ */
+import { createHash, randomUUID } from "node:crypto";
+import { FormatError } from "../../formats/errors.ts";
+import { MIB } from "../../formats/bytes.ts";
+import type { UploadOptions } from "../../importer/contract/upload-http.ts";
+import { SourceError, UsageError } from "../../importer/errors.ts";
+import { convert, inspect } from "../../importer/index.ts";
+import type { ImageOptions } from "../../importer/index.ts";
+import { encodeSparse } from "../../importer/io/sparse-stream.ts";
+import type { SparseChunk } from "../../importer/io/sparse-stream.ts";
+import { openFile } from "../../importer/sources/file.ts";
+import type { Source } from "../../importer/sources/source.ts";
+import { fileVersion, sparseChunks } from "../../importer/sources/sparse-chunks.ts";
+import path from "node:path";
+
+export interface ImageFlags extends Pick<ImageOptions, "format" | "member"> {
+  readonly checksum?: string;
+  readonly archive?: true;
+}
+
+export interface EncodedChunk {
+  /** Of `bytes` in the encoding. */
+  readonly offset: number;
+  readonly bytes: Uint8Array;
+  readonly isLast: boolean;
+  /** The part of the file that it stands for, roughly. */
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Each chunk is one request, which costs a round trip and a PVC lookup. */
+const CHUNK_LENGTH = 32 * MIB;
+
+export class LocalImage implements Disposable {
+  readonly size: number;
+  readonly metadata: UploadOptions;
+  /** The same for an unchanged file, so that a later run resumes. A device's changes cannot be detected. */
+  readonly id: string;
+  readonly #path: string;
+  readonly #source: Source;
+  readonly #flags: ImageFlags;
+  #virtualSize: number | undefined;
+
+  constructor(file: string, flags: ImageFlags) {
+    const { checksum, format, member } = flags;
+    this.#path = path.resolve(file);
+    this.#source = openFile(file);
+    this.#flags = flags;
+    this.size = this.#source.size ?? 0;
+    if (this.size === 0) {
+      this.#source.close();
+      if (this.#source.file !== undefined) throw new SourceError("SOURCE_TRUNCATED", `${file} is empty`);
+      throw new UsageError(`${file} is not a file or block device`);
+    }
+    this.metadata = { checksum, format, member, encoding: "sparse", size: String(this.size) };
+    const identity = [fileVersion(this.#source) ?? randomUUID(), this.metadata];
+    this.id = createHash("sha256").update(JSON.stringify(identity)).digest("hex");
+  }
+
+  /** @throws FormatError if the headers already show that the worker would refuse it */
+  async check(signal: AbortSignal): Promise<void> {
+    const { format, member, archive } = this.#flags;
+    if (archive) return;
+    const { refused, virtualSize } = await inspect(this.#path, { format, member, signal });
+    if (refused !== null) throw new FormatError(refused.code, refused.message);
+    this.#virtualSize = virtualSize ?? undefined;
+  }
+
+  /** Undefined for an archive, whose need of space depends on the filesystem. Call `check` first. */
+  async virtualSize(notify: (text: string) => void, signal: AbortSignal): Promise<number | undefined> {
+    const { format, member, archive } = this.#flags;
+    if (archive || this.#virtualSize !== undefined) return this.#virtualSize;
+    notify("Decompressing the image to find its size; --size skips this");
+    return (await convert(this.#path, "null:", { format, member, signal })).virtualSize;
+  }
+
+  /** A chunk stays valid while the next one is read, and no longer. */
+  async *chunks(): AsyncGenerator<EncodedChunk, undefined> {
+    let [buffer, spare] = [new Uint8Array(CHUNK_LENGTH), new Uint8Array(CHUNK_LENGTH)];
+    let [offset, filled, from, to] = [0, 0, 0, 0];
+    const counted = async function* (source: Source): AsyncGenerator<SparseChunk> {
+      for await (const chunk of sparseChunks(source)) {
+        to += typeof chunk === "number" ? chunk : chunk.length;
+        yield chunk;
+      }
+    };
+    for await (const batch of encodeSparse(counted(this.#source))) {
+      for (let rest of batch) {
+        while (rest.length > 0) {
+          if (filled === CHUNK_LENGTH) {
+            yield { offset, bytes: buffer, isLast: false, from, to };
+            [buffer, spare, offset, filled, from] = [spare, buffer, offset + filled, 0, to];
+          }
+          const part = rest.subarray(0, CHUNK_LENGTH - filled);
+          buffer.set(part, filled);
+          filled += part.length;
+          rest = rest.subarray(part.length);
+        }
+      }
+    }
+    yield { offset, bytes: buffer.subarray(0, filled), isLast: true, from, to };
+  }
+
+  [Symbol.dispose](): void {
+    this.#source.close();
+  }
+}

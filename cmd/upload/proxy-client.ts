@@ -1,0 +1,134 @@
+/**
+ * Sends single tus requests to the upload proxy, with a token that is renewed as it ages.
+ */
+import http from "node:http";
+import https from "node:https";
+import { apiErrorOf } from "../../controller/kube/api-error.ts";
+import { readText } from "../../controller/kube/http-exchange.ts";
+import { TOKEN_HEADER, TUS_PATH } from "../../importer/contract/upload-http.ts";
+import { TargetError, asError } from "../../importer/errors.ts";
+import type { ProxyRoute } from "./proxy-route.ts";
+import { Outage, printable } from "./remote-error.ts";
+
+export interface TusRequest {
+  readonly method: "HEAD" | "POST" | "PATCH" | "DELETE";
+  readonly id: string;
+  readonly headers?: http.OutgoingHttpHeaders;
+  readonly body?: Uint8Array;
+  /** Called with the length of each piece of the body that the kernel has taken. */
+  readonly onSent?: (length: number) => void;
+}
+
+export interface TusResponse {
+  readonly status: number;
+  readonly headers: http.IncomingHttpHeaders;
+  /** Safe to print. */
+  readonly text: string;
+}
+
+/** An established connection is silent: it is dead, or the volume is slow. */
+export class Silence extends Outage {}
+
+/** Tokens last five minutes. */
+const TOKEN_RENEWAL_MS = 180_000;
+const IDLE_TIMEOUT_MS = 60_000;
+const PIECE_LENGTH = 256 * 1024;
+const MAX_RESPONSE_LENGTH = 64 * 1024;
+const CERTIFICATE_ERROR = /CERT|^UNABLE_TO_/;
+
+export class ProxyClient {
+  readonly #route: ProxyRoute;
+  readonly #newToken: () => Promise<string>;
+  readonly #signal: AbortSignal;
+  #token: { readonly text: string; readonly renewAt: number } | undefined;
+
+  constructor(route: ProxyRoute, newToken: () => Promise<string>, signal: AbortSignal) {
+    this.#route = route;
+    this.#newToken = newToken;
+    this.#signal = signal;
+  }
+
+  /** @throws Outage; TargetError if the proxy is not trusted or access is denied */
+  async send(request: TusRequest): Promise<TusResponse> {
+    const cached = this.#token !== undefined && this.#token.renewAt > Date.now() ? this.#token : undefined;
+    this.#token = cached ?? { text: await this.#newToken(), renewAt: Date.now() + TOKEN_RENEWAL_MS };
+    const response = await this.#exchange(request, this.#token.text);
+    if (response.status === 401 && cached !== undefined) {
+      this.#token = undefined;
+      throw new Outage("the upload token was refused");
+    }
+    if (response.status === 403 && !this.#route.isDirect) {
+      throw new TargetError("TARGET_DENIED", "you may not reach the upload proxy through the API server", {
+        remedy:
+          "Pass --proxy-url, or ask for uploadProxyURLOverride in CDIConfig or for access to services/proxy of cdi-uploadproxy.",
+      });
+    }
+    return response;
+  }
+
+  async #exchange(
+    { method, id, headers, body = new Uint8Array(0), onSent }: TusRequest,
+    token: string,
+  ): Promise<TusResponse> {
+    const { url } = this.#route;
+    let request: http.ClientRequest | undefined;
+    try {
+      const access = await this.#route.access();
+      const sending = (url.startsWith("https:") ? https : http).request(url + TUS_PATH + id, {
+        method,
+        agent: access.agent,
+        signal: this.#signal,
+        timeout: IDLE_TIMEOUT_MS,
+        headers: {
+          ...access.headers,
+          ...headers,
+          [TOKEN_HEADER]: token,
+          "tus-resumable": "1.0.0",
+          "content-length": body.length,
+        },
+      });
+      request = sending;
+      let sent = 0;
+      const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
+        sending.on("response", resolve).on("error", reject);
+        sending.on("timeout", () => {
+          const isEstablished = sent > 0 || sending.writableFinished;
+          sending.destroy(new (isEstablished ? Silence : Outage)(`no response for ${IDLE_TIMEOUT_MS / 1000} s`));
+        });
+        writeBody(sending, body, (length) => {
+          sent += length;
+          onSent?.(length);
+        });
+      });
+      const { statusCode: status = 0 } = response;
+      const text = await readText({ status, body: response, drop: () => void response.destroy() }, MAX_RESPONSE_LENGTH);
+      return { status, headers: response.headers, text: describe(response, text) };
+    } catch (error) {
+      if (error instanceof Outage) throw error;
+      const message = `the connection to ${new URL(url).origin} failed: ${printable(asError(error).message)}`;
+      if (!CERTIFICATE_ERROR.test(String((error as NodeJS.ErrnoException).code))) throw new Outage(message);
+      throw new TargetError("TARGET_DENIED", message, { remedy: "Pass its CA with --cacert." });
+    } finally {
+      // After an early response the rest of the body is not wanted.
+      if (request?.writableFinished === false) request.destroy();
+    }
+  }
+}
+
+function writeBody(request: http.ClientRequest, body: Uint8Array, onSent: (length: number) => void): void {
+  const piece = body.subarray(0, PIECE_LENGTH);
+  const next = (error?: Error | null): void => {
+    if (error || request.destroyed) return;
+    onSent(piece.length);
+    if (piece.length < body.length) writeBody(request, body.subarray(piece.length), onSent);
+  };
+  if (piece.length < body.length) request.write(piece, next);
+  else request.end(piece, next);
+}
+
+/** The proxy and the worker answer in plain text, the API server with a Status, and an ingress with a page. */
+function describe({ headers, statusCode = 0 }: http.IncomingMessage, text: string): string {
+  const type = headers["content-type"] ?? "";
+  if (type.startsWith("application/json")) return printable(apiErrorOf(statusCode, text).message);
+  return (type.startsWith("text/plain") && printable(text)) || `the upload proxy answered with status ${statusCode}`;
+}

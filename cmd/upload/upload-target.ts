@@ -1,0 +1,192 @@
+/**
+ * The DataVolume or PVC that receives an upload: creating it, waiting for it, and asking for its tokens.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { DataVolume } from "../../controller/api/cdi.ts";
+import { CACHED_KINDS } from "../../controller/api/kinds.ts";
+import type { AccessMode, Claim, VolumeMode } from "../../controller/api/kube.ts";
+import { ANNOTATIONS, API_VERSION, GROUP } from "../../controller/api/names.ts";
+import { ApiClient } from "../../controller/kube/api-client.ts";
+import { apiErrorOf } from "../../controller/kube/api-error.ts";
+import type { Connection } from "../../controller/kube/cluster.ts";
+import { ask, readText } from "../../controller/kube/http-exchange.ts";
+import { MIB } from "../../formats/bytes.ts";
+import { TargetError, UsageError } from "../../importer/errors.ts";
+import { Outage, clusterError, printable } from "./remote-error.ts";
+
+export interface StorageFlags {
+  readonly size?: number;
+  readonly storageClass?: string;
+  readonly accessMode?: AccessMode;
+  readonly volumeMode?: VolumeMode;
+  readonly forceBind: boolean;
+  readonly archive?: true;
+}
+
+export interface Patience {
+  readonly waitMs: number;
+  /** Tells the user why nothing moves. */
+  readonly notify: (text: string) => void;
+  readonly signal: AbortSignal;
+}
+
+interface Objects {
+  readonly dataVolume: DataVolume | undefined;
+  readonly claim: Claim | undefined;
+}
+
+const POLL_MS = 500;
+const TOKEN_API = `upload.${GROUP}/v1beta1`;
+const TOKEN_TIMEOUT_MS = 30_000;
+const MAX_TOKEN_RESPONSE = 64 * 1024;
+
+export class UploadTarget {
+  readonly #connection: Connection;
+  readonly #api: ApiClient;
+  readonly #namespace: string;
+  readonly #name: string;
+  readonly #patience: Patience;
+
+  constructor(connection: Connection, namespace: string, name: string, patience: Patience) {
+    this.#connection = connection;
+    this.#api = new ApiClient(connection);
+    this.#namespace = namespace;
+    this.#name = name;
+    this.#patience = patience;
+  }
+
+  /** @throws UsageError if it exists and does not wait for this kind of upload */
+  async exists({ archive }: StorageFlags): Promise<boolean> {
+    const objects = await this.#read().catch((error: unknown) =>
+      Promise.reject(clusterError(`read ${this.#name}`, error)),
+    );
+    const { dataVolume, claim } = objects;
+    if (dataVolume === undefined && claim === undefined) return false;
+    const annotations = claim?.metadata.annotations ?? {};
+    const takesUpload = dataVolume
+      ? dataVolume.spec.source?.upload !== undefined
+      : ANNOTATIONS.uploadTarget in annotations || claim?.spec.dataSourceRef?.kind === "VolumeUploadSource";
+    const refuse = (why: string): UsageError =>
+      new UsageError(`${this.#namespace}/${this.#name} ${why}`, { remedy: "Choose another name, or delete it." });
+    if (!takesUpload) throw refuse("exists and is not an upload target");
+    if (hasSucceeded(objects) || annotations[ANNOTATIONS.podPhase] === "Succeeded")
+      throw refuse("is already populated");
+    const contentType = dataVolume ? (dataVolume.spec.contentType ?? "kubevirt") : annotations[ANNOTATIONS.contentType];
+    if (contentType !== undefined && (contentType === "archive") !== (archive === true)) {
+      throw refuse(archive ? "expects a disk image" : "expects an archive (--archive)");
+    }
+    return true;
+  }
+
+  async create(flags: StorageFlags & { readonly size: number }): Promise<void> {
+    const { storageClass, accessMode, archive, forceBind } = flags;
+    const size = `${Math.max(1, Math.ceil(flags.size / MIB))}Mi`;
+    const annotations = forceBind ? { [ANNOTATIONS.immediateBind]: "true" } : {};
+    const storage = {
+      resources: { requests: { storage: size } },
+      storageClassName: storageClass,
+      accessModes: accessMode && [accessMode],
+      volumeMode: flags.volumeMode ?? (archive && "Filesystem"),
+    };
+    const dataVolume = {
+      apiVersion: API_VERSION,
+      kind: "DataVolume",
+      metadata: { name: this.#name, namespace: this.#namespace, annotations },
+      spec: { source: { upload: {} }, contentType: archive && "archive", storage },
+    };
+    await this.#api
+      .create(dataVolume)
+      .catch((error: unknown) => Promise.reject(clusterError("create the DataVolume", error)));
+    this.#patience.notify(`Created the DataVolume ${this.#namespace}/${this.#name} of ${size}`);
+  }
+
+  async untilReady(): Promise<void> {
+    await this.#until(
+      "ready for the upload",
+      ({ claim }) => claim?.metadata.annotations?.[ANNOTATIONS.podReady] === "true",
+    );
+  }
+
+  async untilSucceeded(): Promise<void> {
+    await this.#until("marked as populated", hasSucceeded);
+  }
+
+  async newToken(): Promise<string> {
+    const request = {
+      apiVersion: TOKEN_API,
+      kind: "UploadTokenRequest",
+      metadata: { name: this.#name },
+      spec: { pvcName: this.#name },
+    };
+    try {
+      const { agent, headers } = await this.#connection.access();
+      const answer = await ask({
+        url: `${this.#connection.server}/apis/${TOKEN_API}/namespaces/${encodeURIComponent(this.#namespace)}/uploadtokenrequests`,
+        method: "POST",
+        agent,
+        headers: { ...headers, "content-type": "application/json", accept: "application/json" },
+        body: JSON.stringify(request),
+        timeoutMs: TOKEN_TIMEOUT_MS,
+      });
+      const text = await readText(answer, MAX_TOKEN_RESPONSE);
+      if (answer.status >= 300) throw apiErrorOf(answer.status, text);
+      return parseToken(text);
+    } catch (error) {
+      throw clusterError("get an upload token", error);
+    }
+  }
+
+  async #until(goal: string, isReached: (objects: Objects) => boolean): Promise<void> {
+    const { waitMs, notify, signal } = this.#patience;
+    const deadline = performance.now() + waitMs;
+    for (let told = ""; ; await sleep(POLL_MS, undefined, { signal })) {
+      const objects = await this.#read().catch((error: unknown) => {
+        const failure = clusterError(`read ${this.#name}`, error);
+        return failure instanceof Outage ? failure : Promise.reject(failure);
+      });
+      if (!(objects instanceof Error) && isReached(objects)) return;
+      const state = objects instanceof Error ? objects.message : describe(objects);
+      if (performance.now() > deadline || (!(objects instanceof Error) && isHopeless(objects))) {
+        throw new TargetError("TARGET_IO", `${this.#namespace}/${this.#name} is not ${goal}: ${state}`);
+      }
+      if (state !== told) notify(`Waiting: ${state}`);
+      told = state;
+    }
+  }
+
+  async #read(): Promise<Objects> {
+    const { DataVolume: dataVolumes, PersistentVolumeClaim: claims } = CACHED_KINDS;
+    const found = [dataVolumes, claims].map((kind) => this.#api.find(kind, this.#name, this.#namespace));
+    const [dataVolume, claim] = await Promise.all(found);
+    return { dataVolume, claim } as Objects;
+  }
+}
+
+function hasSucceeded({ dataVolume, claim }: Objects): boolean {
+  if (dataVolume !== undefined) return dataVolume.status?.phase === "Succeeded";
+  return claim?.metadata.annotations?.[ANNOTATIONS.podPhase] === "Succeeded" && claim.status?.phase === "Bound";
+}
+
+function isHopeless({ dataVolume, claim }: Objects): boolean {
+  if (dataVolume === undefined) return claim === undefined;
+  const { phase, conditions = [] } = dataVolume.status ?? {};
+  return phase === "Failed" || conditions.some(({ reason }) => reason === "ErrClaimNotValid");
+}
+
+function describe({ dataVolume, claim }: Objects): string {
+  if (dataVolume === undefined) return claim === undefined ? "it was deleted" : printable(`PVC ${claim.status?.phase}`);
+  const { phase, conditions = [] } = dataVolume.status ?? {};
+  const reasons = new Set(conditions.flatMap(({ status, message }) => (status !== "True" && message) || []));
+  return printable([phase || "Pending", ...reasons].join("; "));
+}
+
+/** JSON.parse's own error would quote the token. */
+function parseToken(text: string): string {
+  try {
+    const { token } = (JSON.parse(text) as { status: { token: string } }).status;
+    if (/^[\w.-]+$/.exec(token)?.[0] === token) return token;
+  } catch {
+    // Reported below.
+  }
+  throw new Error("the response holds no token");
+}

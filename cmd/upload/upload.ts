@@ -1,0 +1,161 @@
+/**
+ * decant upload: sends a local image to a PVC, through the upload proxy.
+ */
+import { existsSync } from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { Option } from "commander";
+import { connect } from "../../controller/kube/cluster.ts";
+import type { Connection } from "../../controller/kube/cluster.ts";
+import { EXIT_OK } from "../../importer/contract/outcome.ts";
+import { Interrupted, UsageError, asError } from "../../importer/errors.ts";
+import { parseChecksum, withAlgorithm } from "../../importer/io/checksum.ts";
+import { orInterrupted } from "../../importer/system/or-interrupted.ts";
+import { HELP_SHOWN, newCommand, parseCommand } from "../options/command-line.ts";
+import { exitCodesHelp, formatOption, memberOption, quantityArgument } from "../options/image-options.ts";
+import type { CommandIo } from "../output/command-io.ts";
+import { progressDisplay } from "../output/progress-display.ts";
+import type { ProgressStyle } from "../output/progress-display.ts";
+import { showBytes } from "../output/units.ts";
+import { LocalImage } from "./local-image.ts";
+import type { ImageFlags } from "./local-image.ts";
+import { ProxyClient } from "./proxy-client.ts";
+import { findProxy } from "./proxy-route.ts";
+import type { ProxyFlags } from "./proxy-route.ts";
+import { ResumableUpload } from "./resumable-upload.ts";
+import { UploadTarget } from "./upload-target.ts";
+import type { StorageFlags } from "./upload-target.ts";
+
+interface UploadFlags extends ImageFlags, ProxyFlags, StorageFlags {
+  readonly namespace?: string;
+  readonly context?: string;
+  readonly kubeconfig?: string;
+  readonly wait: number;
+  readonly link?: true;
+  readonly json?: true;
+  readonly progress: ProgressStyle;
+}
+
+const HELP = `It creates the DataVolume unless one, or a PVC, of that name already waits for an upload. After an interruption the same
+command resumes. Holes and zeros are not sent, and a SHA-256 of the transfer is verified before the disk is committed.
+
+Examples:
+  decant upload disk.qcow2 my-disk
+  decant upload -n vms --size 40Gi --storage-class fast appliance.ova my-disk
+  decant upload --link --size 20Gi my-disk
+
+${exitCodesHelp()}`;
+
+export async function run(args: readonly string[], io: CommandIo): Promise<number> {
+  const choice = (flags: string, text: string, ...values: string[]): Option => new Option(flags, text).choices(values);
+  const command = newCommand("upload", "Uploads an image to a PVC.", HELP, io)
+    .usage("[options] <image> <name>\n       decant upload [options] --link <name>")
+    .argument("[image]", "a file or block device, in any format that decant converts")
+    .argument("[name]", "of the DataVolume and its PVC")
+    .option("-n, --namespace <name>", "default: the context's")
+    .option("--context <name>", "kubeconfig context; default: the current one")
+    .option("--kubeconfig <file>", "default: $KUBECONFIG, else ~/.kube/config")
+    .option("--size <size>", "size of a new DataVolume; default: the image's virtual size", quantityArgument)
+    .option("--storage-class <name>", "of a new DataVolume")
+    .addOption(
+      choice("--access-mode <mode>", "of a new DataVolume", "ReadWriteOnce", "ReadWriteMany", "ReadWriteOncePod"),
+    )
+    .addOption(choice("--volume-mode <mode>", "of a new DataVolume", "Filesystem", "Block"))
+    .option("--no-force-bind", "on WaitForFirstConsumer storage, wait for a consumer instead of binding at once")
+    .option("--archive", "unpack a tar into the volume as files")
+    .addOption(formatOption())
+    .addOption(memberOption())
+    .option("--checksum <[algorithm:]hex>", "what the file must hash to: md5, sha1, sha256 or sha512", checksumArgument)
+    .option("--proxy-url <url>", "default: CDIConfig's uploadProxyURL, else through the API server")
+    .option("--cacert <file>", "also trust this CA for the proxy")
+    .option("--insecure", "skip TLS certificate verification of the proxy")
+    .option("--wait <seconds>", "how long to wait for the volume, or for a lost connection", secondsArgument, 300)
+    .option("--link", "print a link to the browser upload page instead of uploading")
+    .option("--json", "print one JSON object instead of the summary")
+    .addOption(
+      choice("--progress <style>", "how to show progress", "auto", "bar", "plain", "json", "none").default("auto"),
+    );
+  if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
+  const flags = command.opts<UploadFlags>();
+  if (command.args.length !== (flags.link ? 1 : 2)) {
+    throw new UsageError("expected an image and a name, or --link and a name");
+  }
+
+  const [first = "", name = first] = command.args;
+  using image = flags.link ? undefined : new LocalImage(first, flags);
+  const connection = await connectAsKubectl(flags, io);
+  try {
+    await orInterrupted(upload(image, name, connection, flags, io), io.signal);
+    return EXIT_OK;
+  } catch (error) {
+    throw io.signal.aborted ? new Interrupted("interrupted; the same command resumes the upload") : error;
+  } finally {
+    connection.close();
+  }
+}
+
+async function upload(
+  image: LocalImage | undefined,
+  name: string,
+  connection: Connection,
+  flags: UploadFlags,
+  io: CommandIo,
+): Promise<void> {
+  const { signal } = io;
+  const namespace = flags.namespace ?? connection.namespace ?? "default";
+  const notify = (text: string): void => {
+    if (flags.progress === "json") io.stderr.write(`${JSON.stringify({ message: text })}\n`);
+    else if (flags.progress !== "none") io.stderr.write(`${io.stderr.isTTY ? "\r\u001B[K" : ""}${text}\n`);
+  };
+  const patience = { waitMs: flags.wait * 1000, notify, signal };
+  const target = new UploadTarget(connection, namespace, name, patience);
+  // Whatever can be refused is refused before anything is created.
+  await image?.check(signal);
+  const route = await findProxy(connection, flags, io.env);
+  if (image === undefined && !route.isDirect) {
+    throw new UsageError("a browser needs the proxy's URL", {
+      remedy: "Pass --proxy-url, or set uploadProxyURLOverride in CDIConfig.",
+    });
+  }
+  if (!(await target.exists(flags))) {
+    const size = flags.size ?? (await image?.virtualSize(notify, signal));
+    if (size === undefined) throw new UsageError(`--size is required to create the DataVolume ${name}`);
+    await target.create({ ...flags, size });
+  }
+  await target.untilReady();
+
+  if (image === undefined) {
+    const link = `${route.url}/#${await target.newToken()}`;
+    notify("Open this link and choose a file within five minutes:");
+    return io.stdout.write(`${flags.json ? JSON.stringify({ namespace, name, link }) : link}\n`);
+  }
+  const display = progressDisplay(flags.json && flags.progress === "auto" ? "none" : flags.progress, io);
+  const proxy = new ProxyClient(route, () => target.newToken(), signal);
+  const transfer = new ResumableUpload(proxy, image, { ...patience, onProgress: display?.update });
+  const { bytesSent, resumes } = await transfer.run().finally(display?.stop);
+  await target.untilSucceeded();
+  if (flags.json)
+    io.stdout.write(`${JSON.stringify({ namespace, name, storedSize: image.size, bytesSent, resumes })}\n`);
+  else io.stderr.write(`Uploaded to ${namespace}/${name}: sent ${showBytes(bytesSent)} of ${showBytes(image.size)}\n`);
+}
+
+async function connectAsKubectl({ kubeconfig, context }: UploadFlags, { env }: CommandIo): Promise<Connection> {
+  const home = path.join(env["HOME"] ?? os.homedir(), ".kube", "config");
+  // kubectl skips the files of $KUBECONFIG that do not exist.
+  const found = (env["KUBECONFIG"] || home).split(path.delimiter).filter((file) => existsSync(file));
+  try {
+    return await connect({ kubeconfig: kubeconfig ?? found.join(path.delimiter), context, env });
+  } catch (error) {
+    throw new UsageError(asError(error).message);
+  }
+}
+
+function checksumArgument(text: string): string {
+  const { algorithm, hex } = parseChecksum(withAlgorithm(text));
+  return `${algorithm}:${hex}`;
+}
+
+function secondsArgument(text: string): number {
+  if (/^\d{1,7}$/.test(text)) return Number(text);
+  throw new UsageError("--wait takes a whole number of seconds");
+}

@@ -1,0 +1,56 @@
+/**
+ * Decides from a request's token, and the PVC that it names, which worker gets the request.
+ */
+import type { KeyObject } from "node:crypto";
+import type { IncomingMessage } from "node:http";
+import { isIP } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
+import { workerIdentity } from "../../../importer/contract/transfer.ts";
+import { HttpError, TOKEN_HEADER, headerOf } from "../../../importer/contract/upload-http.ts";
+import { CACHED_KINDS } from "../../api/kinds.ts";
+import { ANNOTATIONS } from "../../api/names.ts";
+import type { ApiClient } from "../../kube/api-client.ts";
+import { verifyUploadToken } from "../../pki/tokens.ts";
+import type { UploadToken } from "../../pki/tokens.ts";
+
+export interface Destination {
+  readonly host: string;
+  /** The name in the worker's certificate. */
+  readonly identity: string;
+  readonly isArchive: boolean;
+}
+
+/** CDI's proxy waits as long for a worker. */
+const READY_POLLS = 10;
+const READY_POLL_MS = 1000;
+
+/** @throws HttpError */
+export async function authenticate(request: IncomingMessage, key: KeyObject): Promise<UploadToken> {
+  const bearer = /^Bearer +(\S+)$/i.exec(headerOf(request, "authorization") ?? "")?.[1];
+  const text = headerOf(request, TOKEN_HEADER) ?? bearer;
+  if (text === undefined) throw new HttpError(400, "an upload token is required: send Authorization: Bearer <token>");
+  const token = await verifyUploadToken(text, key, new Date());
+  if (token === undefined) throw new HttpError(401, "the upload token is invalid or has expired");
+  return token;
+}
+
+/** @throws HttpError, and the API client's errors */
+export async function findDestination(api: ApiClient, token: UploadToken, signal: AbortSignal): Promise<Destination> {
+  const { namespace, name, uid } = token;
+  for (let poll = 1; ; poll++) {
+    const claim = await api.find(CACHED_KINDS.PersistentVolumeClaim, name, namespace, signal);
+    if (claim?.metadata.uid !== uid || claim.metadata.deletionTimestamp !== undefined) {
+      throw new HttpError(401, "the upload token is for a PVC that was deleted");
+    }
+    const { annotations = {} } = claim.metadata;
+    if (annotations[ANNOTATIONS.podPhase] === "Succeeded") throw new HttpError(409, "the upload is already complete");
+    // Tenants can write the address. The worker's certificate is what proves it right.
+    const host = annotations[ANNOTATIONS.uploadAddress] ?? "";
+    if (annotations[ANNOTATIONS.podReady] === "true" && isIP(host) !== 0 && !host.includes("%")) {
+      const isArchive = annotations[ANNOTATIONS.contentType] === "archive";
+      return { host, identity: workerIdentity("receiver", uid), isArchive };
+    }
+    if (poll === READY_POLLS) throw new HttpError(503, "the PVC is not ready for an upload");
+    await sleep(READY_POLL_MS, undefined, { signal });
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * Passes one request to a worker over mutual TLS. A tenant can impersonate its own worker, so the response is untrusted.
+ */
+import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from "node:http";
+import https from "node:https";
+import type { SecureContext } from "node:tls";
+import { ERROR_CODE_HEADER, HttpError, UPLOAD_OPTIONS } from "../../../importer/contract/upload-http.ts";
+import { readText } from "../../kube/http-exchange.ts";
+import type { Destination } from "./destination.ts";
+
+export interface Upstream extends Destination {
+  readonly port: number;
+  readonly path: string;
+  readonly secureContext: SecureContext;
+}
+
+export interface WorkerResponse {
+  readonly status: number;
+  readonly headers: OutgoingHttpHeaders;
+  readonly text: string;
+}
+
+const TUS_HEADERS = ["tus-resumable", "upload-offset", "upload-length", "upload-defer-length"];
+
+/** All others are dropped, the token among them. */
+export const REQUEST_HEADERS = [
+  ...TUS_HEADERS,
+  ...UPLOAD_OPTIONS.map((name) => `x-decant-${name}`),
+  "upload-metadata",
+  "x-http-method-override",
+  "content-type",
+  "content-length",
+  "transfer-encoding",
+];
+
+export const RESPONSE_HEADERS = [...TUS_HEADERS, "tus-version", "tus-extension", "location", ERROR_CODE_HEADER];
+
+/** Numbers, lists, codes, and a relative location without dot segments. */
+const RESPONSE_VALUE = /^(?:tus\/)?\w[\w.,-]{0,127}$|^-[\w-]{0,63}$/;
+const MAX_RESPONSE_LENGTH = 16 * 1024;
+const CONNECT_TIMEOUT_MS = 10_000;
+
+/** The worker times silent clients out sooner. This allows for a slow volume's last flush. */
+const IDLE_TIMEOUT_MS = 3_600_000;
+const KEEP_ALIVE_MS = 30_000;
+
+/** @throws HttpError, the same for every failure so that the proxy is useless as a port scanner */
+export async function forward(request: IncomingMessage, to: Upstream, signal: AbortSignal): Promise<WorkerResponse> {
+  const { host, port, path, secureContext, identity: servername } = to;
+  // Without keep-alive, Node.js would close at an early response's end before it is read.
+  const headers = { ...pick(request.headers, REQUEST_HEADERS), connection: "keep-alive" };
+  const options = { host, port, path, secureContext, servername, headers, signal, method: request.method };
+  const upstream = https.request({ ...options, agent: false, timeout: CONNECT_TIMEOUT_MS });
+  try {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      upstream.on("response", resolve).on("error", reject);
+      upstream.on("close", () => reject(new Error("the connection closed")));
+      upstream.on("timeout", () => upstream.destroy(new Error("timed out")));
+      upstream.once("socket", (socket) => {
+        socket.once("secureConnect", () => {
+          socket.setTimeout(IDLE_TIMEOUT_MS).setKeepAlive(true, KEEP_ALIVE_MS);
+          // A cut request never ends the upstream one, so the worker cannot take it for complete.
+          request.pipe(upstream);
+        });
+      });
+    });
+    const { statusCode: status = 0 } = response;
+    if (![2, 4, 5].includes(Math.floor(status / 100))) throw new Error(`unexpected status ${status}`);
+    const text = await readText({ status, body: response, drop: () => void response.destroy() }, MAX_RESPONSE_LENGTH);
+    return { status, text, headers: pick(response.headers, RESPONSE_HEADERS, RESPONSE_VALUE) };
+  } catch (cause) {
+    throw Object.assign(new HttpError(503, "the upload worker cannot be reached"), { cause });
+  } finally {
+    request.unpipe(upstream);
+    upstream.destroy();
+  }
+}
+
+function pick(headers: IncomingHttpHeaders, names: readonly string[], valid = /^/): Record<string, string> {
+  return Object.fromEntries(
+    names.flatMap((name) => {
+      const value = headers[name];
+      return typeof value === "string" && valid.test(value) ? [[name, value]] : [];
+    }),
+  );
+}

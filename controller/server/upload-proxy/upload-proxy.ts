@@ -1,0 +1,148 @@
+/**
+ * The upload proxy: the one server that faces clients. It checks tokens, forwards uploads, and serves the upload page.
+ */
+import { once } from "node:events";
+import type { ServerResponse } from "node:http";
+import https from "node:https";
+import {
+  HttpError,
+  SERVER_LIMITS,
+  TOKEN_HEADER,
+  listen,
+  reply,
+  requestPath,
+  uploadRoute,
+} from "../../../importer/contract/upload-http.ts";
+import type { UploadRoute } from "../../../importer/contract/upload-http.ts";
+import type { ApiClient } from "../../kube/api-client.ts";
+import type { Log } from "../../kube/log.ts";
+import type { UploadToken } from "../../pki/tokens.ts";
+import { ProxyCredentials } from "./credentials.ts";
+import type { CredentialPaths } from "./credentials.ts";
+import { authenticate, findDestination } from "./destination.ts";
+import { REQUEST_HEADERS, RESPONSE_HEADERS, forward } from "./forward.ts";
+import { uploadPage } from "./page.ts";
+
+export interface ProxyOptions extends CredentialPaths {
+  readonly port: number;
+  readonly workerPort: number;
+  readonly api: ApiClient;
+  readonly log: Log;
+  readonly signal: AbortSignal;
+}
+
+const MAX_CONNECTIONS = 1024;
+
+/** A worker takes one upload. The rest is for retries, and keeps one token from using up all connections. */
+const MAX_REQUESTS_PER_PVC = 8;
+
+/** Any origin may call: the token is the only credential, and browsers do not add it by themselves. */
+const COMMON_HEADERS = new Map([
+  ["access-control-allow-origin", "*"],
+  ["access-control-expose-headers", RESPONSE_HEADERS.join()],
+  ["cache-control", "no-store"],
+]);
+const PREFLIGHT_HEADERS = {
+  "access-control-allow-methods": "POST,HEAD,PATCH,DELETE",
+  "access-control-allow-headers": ["authorization", TOKEN_HEADER, ...REQUEST_HEADERS].join(),
+  "access-control-max-age": "3600",
+};
+
+/** Returns after the signal, once the running requests have ended. */
+export async function runUploadProxy(options: ProxyOptions): Promise<void> {
+  const { log, signal } = options;
+  const credentials = new ProxyCredentials(options, log);
+  const proxy = new UploadProxy(options, credentials);
+  const server = https.createServer({
+    ...SERVER_LIMITS,
+    ...credentials.serving().pem,
+    SNICallback: (name, use) => use(null, credentials.serving(name).context),
+  });
+  server.on("request", (_, response) => {
+    response.on("finish", () => void (server.listening || setImmediate(() => server.closeIdleConnections())));
+    proxy.serve(response).catch((error: unknown) => {
+      if (error instanceof HttpError) return reply(response, error.status, error.message);
+      log.error("a request failed", { error });
+      reply(response, 500, "internal error");
+    });
+  });
+  server.maxConnections = MAX_CONNECTIONS;
+  using _ = credentials.watch(() => server.setSecureContext(credentials.serving().pem));
+  log.info("listening", { port: await listen(server, options.port) });
+  if (!signal.aborted) await once(signal, "abort");
+  await once(server.close(), "close");
+}
+
+class UploadProxy {
+  readonly #options: ProxyOptions;
+  readonly #credentials: ProxyCredentials;
+  readonly #page = uploadPage();
+  /** By the PVC's UID. */
+  readonly #running = new Map<string, number>();
+
+  constructor(options: ProxyOptions, credentials: ProxyCredentials) {
+    this.#options = options;
+    this.#credentials = credentials;
+  }
+
+  /** @throws HttpError */
+  async serve(response: ServerResponse): Promise<void> {
+    const request = response.req;
+    const path = requestPath(request);
+    response.setHeaders(COMMON_HEADERS);
+    // When a reused connection is cut, a browser silently sends the whole request again, at an offset that is stale by then.
+    if ("sec-fetch-mode" in request.headers) response.setHeader("connection", "close");
+    if (path === "/healthz") return reply(response, 200, "OK");
+    if (path === "/" && request.method === "GET") return reply(response, 200, this.#page.html, this.#page.headers);
+    const route = uploadRoute(path);
+    if (route === undefined) throw new HttpError(404, "not found");
+    if (request.method === "OPTIONS" && "access-control-request-method" in request.headers) {
+      return reply(response, 204, "", PREFLIGHT_HEADERS);
+    }
+
+    const token = await authenticate(request, this.#credentials.tokenKey);
+    if ((this.#running.get(token.uid) ?? 0) >= MAX_REQUESTS_PER_PVC) {
+      throw new HttpError(503, "too many requests for this PVC are in progress");
+    }
+    this.#count(token.uid, 1);
+    try {
+      await this.#relay(response, route, token);
+    } finally {
+      this.#count(token.uid, -1);
+    }
+  }
+
+  async #relay(response: ServerResponse, route: UploadRoute, token: UploadToken): Promise<void> {
+    const { api, log, workerPort: port } = this.#options;
+    const request = response.req;
+    const fields = { namespace: token.namespace, pvc: token.name, method: request.method };
+    const gone = new AbortController();
+    if (response.closed) return;
+    response.once("close", () => gone.abort());
+    try {
+      const destination = await findDestination(api, token, gone.signal);
+      const isArchive = destination.isArchive && route.kind === "body" && request.method === "POST";
+      const path = isArchive ? "/v1beta1/upload-archive" : requestPath(request);
+      const upstream = { ...destination, port, path, secureContext: this.#credentials.clientContext };
+      const { status, text, headers } = await forward(request, upstream, gone.signal);
+      if (request.method === "POST" || status >= 400) log.info("forwarded a request", { ...fields, status });
+      reply(response, status, text, headers);
+    } catch (error) {
+      if (gone.signal.aborted) return log.info("the client disconnected", fields);
+      const refusal = error instanceof HttpError ? error : new HttpError(503, "the PVC cannot be read");
+      const cause = refusal === error ? (refusal.cause ?? refusal.message) : error;
+      log.warn("refused a request", {
+        ...fields,
+        status: refusal.status,
+        error: cause instanceof Error ? cause.message : cause,
+      });
+      throw refusal;
+    }
+  }
+
+  #count(uid: string, change: number): void {
+    const count = (this.#running.get(uid) ?? 0) + change;
+    if (count === 0) this.#running.delete(uid);
+    else this.#running.set(uid, count);
+  }
+}

@@ -1,0 +1,129 @@
+# The upload proxy faces the network, so it has its own account, which can only read PVCs.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: decant-upload-proxy
+  namespace: decant
+  labels:
+    app.kubernetes.io/name: decant
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: decant-upload-proxy
+  labels:
+    app.kubernetes.io/name: decant
+rules:
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: decant-upload-proxy
+  labels:
+    app.kubernetes.io/name: decant
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: decant-upload-proxy
+subjects:
+  - kind: ServiceAccount
+    name: decant-upload-proxy
+    namespace: decant
+---
+apiVersion: v1
+kind: Service
+metadata:
+  # CDI's name, which existing Ingresses and scripts use.
+  name: cdi-uploadproxy
+  namespace: decant
+  labels:
+    app.kubernetes.io/name: decant
+    app.kubernetes.io/component: upload-proxy
+spec:
+  selector:
+    app.kubernetes.io/name: decant
+    app.kubernetes.io/component: upload-proxy
+  ports:
+    - port: 443
+      targetPort: 8443
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: decant-upload-proxy
+  namespace: decant
+  labels:
+    app.kubernetes.io/name: decant
+    app.kubernetes.io/component: upload-proxy
+spec:
+  # It keeps no state, so any number works.
+  replicas: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: decant
+      app.kubernetes.io/component: upload-proxy
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: decant
+        app.kubernetes.io/component: upload-proxy
+    spec:
+      serviceAccountName: decant-upload-proxy
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: upload-proxy
+          image: decant
+          command: [/usr/bin/decant, upload-proxy]
+          ports:
+            - name: https
+              containerPort: 8443
+          livenessProbe:
+            httpGet:
+              scheme: HTTPS
+              path: /healthz
+              port: https
+            periodSeconds: 10
+            timeoutSeconds: 5
+          readinessProbe:
+            httpGet:
+              scheme: HTTPS
+              path: /healthz
+              port: https
+            periodSeconds: 2
+            timeoutSeconds: 5
+          resources:
+            requests:
+              cpu: 50m
+              memory: 96Mi
+            limits:
+              memory: 512Mi
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - name: tls
+              mountPath: /etc/tls
+              readOnly: true
+            - name: serving-tls
+              mountPath: /etc/serving-tls
+              readOnly: true
+      volumes:
+        # The controller creates and rotates it.
+        - name: tls
+          secret:
+            secretName: decant-upload-proxy
+        # Your own certificate for clients, of type kubernetes.io/tls.
+        - name: serving-tls
+          secret:
+            secretName: decant-upload-proxy-tls
+            optional: true

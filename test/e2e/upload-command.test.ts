@@ -1,0 +1,235 @@
+/**
+ * `decant upload` against a real proxy and real workers.
+ */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
+import { describe, it } from "node:test";
+import zlib from "node:zlib";
+import { ANNOTATIONS } from "../../controller/api/names.ts";
+import { buildQcow2 } from "../support/build-qcow2.ts";
+import { buildTar } from "../support/build-tar.ts";
+import { makeAuthority } from "../support/certificates.ts";
+import { sampleBytes } from "../support/images.ts";
+import { noise } from "../support/noise.ts";
+import { makeSparseDisk } from "../support/sparse-disk.ts";
+import { until } from "../support/start-decant.ts";
+import { withRelay } from "../support/tcp-relay.ts";
+import type { Relay, RelayOptions } from "../support/tcp-relay.ts";
+import { requireTools } from "../support/tools.ts";
+import { assertUploaded } from "../support/transfer-workers.ts";
+import { NAME, withUploadCluster } from "../support/upload-cluster.ts";
+import type { UploadCluster } from "../support/upload-cluster.ts";
+import { leftIn } from "../support/worker.ts";
+
+const MIB = 1024 * 1024;
+const image = sampleBytes("qcow2/zlib.qcow2");
+const patterned = sampleBytes("raw/patterned.raw");
+
+function fileOf(cluster: UploadCluster, bytes: Uint8Array): string {
+  const file = path.join(cluster.site.directory(), "image");
+  fs.writeFileSync(file, bytes);
+  return file;
+}
+
+async function uploaded(
+  cluster: UploadCluster,
+  file: string,
+  ...flags: string[]
+): Promise<{ bytesSent: number; resumes: number }> {
+  const { status, stdout, stderr } = await cluster.decant("upload", "--json", ...flags, file, NAME).ended;
+  assert.equal(status, 0, stdout + stderr);
+  assert.ok(cluster.tokens.every((token) => !(stdout + stderr).includes(token)));
+  return JSON.parse(stdout) as { bytesSent: number; resumes: number };
+}
+
+async function fails(cluster: UploadCluster, args: readonly string[], exit: number, cause: RegExp): Promise<void> {
+  const { status, stderr } = await cluster.decant("upload", ...args, NAME).ended;
+  assert.equal(status, exit, stderr);
+  assert.match(stderr, cause);
+}
+
+async function withCuts(
+  cluster: UploadCluster,
+  options: Partial<RelayOptions>,
+  use: (relay: Relay) => Promise<void>,
+): Promise<void> {
+  await withRelay({ port: () => cluster.proxyPort, counts: "to-server", ...options }, async (relay) => {
+    cluster.uploadProxyURL = `https://127.0.0.1:${relay.port}`;
+    await use(relay);
+  });
+}
+
+describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () => {
+  it("sends at most 1.1 times the image with 20 cuts and a restarted proxy", async (test) => {
+    await withUploadCluster(async (cluster) => {
+      const disk = noise(0, 96 * MIB);
+      const cuts = Array.from({ length: 20 }, (_, index) => Math.floor(((index + 0.7) * disk.length) / 20));
+      let restart: Promise<void> | undefined;
+      const onCut = (index: number): void => {
+        if (index !== 9) return;
+        cluster.proxy.child.kill("SIGKILL");
+        restart = cluster.proxy.ended.then(() => cluster.startProxy());
+      };
+      await withCuts(cluster, { cuts, onCut }, async (relay) => {
+        const { resumes } = await uploaded(cluster, fileOf(cluster, disk));
+        await restart;
+        test.diagnostic(`sent ${(relay.forwarded() / disk.length).toFixed(3)} times the image`);
+        assert.deepEqual([relay.cuts(), resumes >= 20], [20, true]);
+        assert.ok(relay.forwarded() <= 1.1 * disk.length, String(relay.forwarded()));
+      });
+      await assertUploaded(cluster.worker, disk);
+    });
+  });
+
+  it("creates a DataVolume of the image's size, once", async () => {
+    await withUploadCluster(async (cluster) => {
+      const file = fileOf(cluster, image);
+      const checksum = createHash("sha256").update(image).digest("hex");
+      await uploaded(cluster, file, "--storage-class", "fast", "--checksum", checksum);
+      await assertUploaded(cluster.worker, patterned);
+      const storage = {
+        resources: { requests: { storage: `${Math.ceil(patterned.length / MIB)}Mi` } },
+        storageClassName: "fast",
+      };
+      assert.deepEqual(cluster.dataVolume?.["spec"], { source: { upload: {} }, storage });
+      assert.deepEqual(cluster.dataVolume["metadata"].annotations, { [ANNOTATIONS.immediateBind]: "true" });
+      await fails(cluster, [file], 2, /images\/disk is already populated/);
+    });
+  });
+
+  it("goes through the API server if there is no URL, and sizes a compressed raw disk", async () => {
+    await withUploadCluster(async (cluster) => {
+      const disk = Buffer.concat([noise(0, MIB)], 5 * MIB + 512);
+      const file = fileOf(cluster, zlib.gzipSync(disk));
+      cluster.uploadProxyURL = "";
+      cluster.allowsServiceProxy = false;
+      await fails(cluster, [file], 1, /may not reach the upload proxy through the API server.*--proxy-url/);
+      cluster.allowsServiceProxy = true;
+      await uploaded(cluster, file);
+      await assertUploaded(cluster.worker, disk);
+      assert.equal(cluster.dataVolume?.["spec"].storage.resources.requests.storage, "6Mi");
+    });
+  });
+
+  it("does not send holes", async () => {
+    await withUploadCluster(async (cluster) => {
+      const file = path.join(cluster.site.directory(), "sparse");
+      makeSparseDisk(file, { virtualSize: 512 * MIB, dataBytes: 8 * MIB });
+      await withCuts(cluster, {}, async (relay) => {
+        await uploaded(cluster, file);
+        assert.ok(relay.forwarded() < 1.02 * 8 * MIB);
+      });
+      execFileSync("cmp", [file, path.join(cluster.worker.place.data, "disk.img")]);
+    });
+  });
+
+  it("prints why an upload fails, leaves nothing, and then takes a good one", async () => {
+    await withUploadCluster(async (cluster) => {
+      const [good, gzip] = [noise(0, 8 * MIB), zlib.gzipSync(noise(0, 2 * MIB))];
+      await fails(cluster, [fileOf(cluster, sampleBytes("qcow2/backing-file.qcow2"))], 3, /backing file/);
+      assert.equal(cluster.dataVolume, undefined);
+      const worker = await cluster.startWorker({ IMPORTER_IMAGE_SIZE: "8Mi" });
+      const failures: [args: string[], exit: number, cause: RegExp][] = [
+        [[fileOf(cluster, buildQcow2({ size: 1024 * MIB }))], 4, /1086Mi would work/],
+        [[fileOf(cluster, noise(0, 40 * MIB))], 4, /43Mi would work/],
+        [[fileOf(cluster, gzip.fill(0, gzip.length - 99, gzip.length - 90))], 3, /gzip.*FORMAT_CORRUPT/],
+        [["--checksum", "0".repeat(64), fileOf(cluster, good)], 6, /sha256 is/],
+      ];
+      for (const [args, exit, cause] of failures) {
+        await fails(cluster, args, exit, cause);
+        assert.deepEqual(leftIn(worker.place), []);
+      }
+      await uploaded(cluster, fileOf(cluster, good));
+      await assertUploaded(worker, good);
+    });
+  });
+
+  it("resumes when it is run again, and notices a file that changed under the same date", async () => {
+    await withUploadCluster(async (cluster) => {
+      const disk = noise(0, 48 * MIB);
+      const file = fileOf(cluster, disk);
+      const rewrite = (bytes: Buffer): void => {
+        fs.writeFileSync(file, bytes);
+        fs.utimesSync(file, 1_700_000_000, 1_700_000_000);
+      };
+      const worker = await cluster.startWorker();
+      const interrupt = async (): Promise<void> => {
+        await withCuts(cluster, { cuts: [40 * MIB] }, () =>
+          fails(cluster, ["--wait", "0", file], 1, /connection .* failed/),
+        );
+        cluster.uploadProxyURL = `https://127.0.0.1:${cluster.proxyPort}`;
+      };
+      rewrite(noise(1, disk.length));
+      await interrupt();
+      rewrite(disk);
+      await fails(cluster, [file], 5, /changed in transit/);
+      assert.deepEqual(leftIn(worker.place), []);
+      await interrupt();
+      assert.ok((await uploaded(cluster, file)).bytesSent < 16 * MIB);
+      await assertUploaded(worker, disk);
+    });
+  });
+
+  it("starts again after a worker restart, and renews a refused token", async () => {
+    await withUploadCluster(async (cluster) => {
+      const disk = noise(0, 40 * MIB);
+      const first = await cluster.startWorker();
+      const onCut = (): void => {
+        first.child.kill("SIGKILL");
+        cluster.createClaim();
+        void first.ended.then(() => cluster.startWorker({}, first.place));
+      };
+      await withCuts(
+        cluster,
+        { cuts: [36 * MIB], onCut },
+        async () => void (await uploaded(cluster, fileOf(cluster, disk))),
+      );
+      assert.equal(cluster.tokens.length, 2);
+      await assertUploaded(cluster.worker, disk);
+    });
+  });
+
+  it("does not report success for a PVC that somebody else filled", async () => {
+    await withUploadCluster(async (cluster) => {
+      await cluster.startWorker();
+      const onCut = (): void =>
+        void Object.assign(cluster.claim?.metadata.annotations ?? {}, { [ANNOTATIONS.podPhase]: "Succeeded" });
+      await withCuts(cluster, { cuts: [MIB], onCut }, () =>
+        fails(cluster, [fileOf(cluster, noise(0, 4 * MIB))], 1, /did not confirm/),
+      );
+    });
+  });
+
+  it("uploads an archive, to a proxy with its own certificate", async () => {
+    await withUploadCluster(async (cluster) => {
+      const authority = makeAuthority(cluster.site.directory(), "the administrator's CA");
+      const { key, cert } = authority.issue("IP:127.0.0.1");
+      fs.writeFileSync(path.join(cluster.servingDir, "tls.key"), key);
+      fs.writeFileSync(path.join(cluster.servingDir, "tls.crt"), cert);
+      await until(() => cluster.proxy.log().includes("reloaded"));
+      cluster.onDataVolume = () => cluster.startWorker({ IMPORTER_CONTENTTYPE: "archive" });
+      const file = fileOf(cluster, buildTar([{ name: "file", content: image }]));
+      await fails(cluster, ["--archive", "--size", "1Gi", file], 1, /certificate.*--cacert/);
+      await uploaded(cluster, file, "--archive", "--cacert", fileOf(cluster, Buffer.from(authority.certificate)));
+      assert.equal(cluster.dataVolume?.["spec"].contentType, "archive");
+      assert.ok(fs.readFileSync(path.join(cluster.worker.place.data, "file")).equals(image));
+    });
+  });
+
+  it("reports what stands in its way", async () => {
+    await withUploadCluster(async (cluster) => {
+      const file = fileOf(cluster, image);
+      await fails(cluster, ["--context", "other", file], 1, /cannot read disk.*TARGET_DENIED/);
+      await fails(cluster, ["--proxy-url", "http://127.0.0.1", file], 2, /must be https/);
+      await fails(cluster, ["--link"], 2, /--size is required/);
+      cluster.dataVolume = { spec: { source: { blank: {} } } };
+      await fails(cluster, ["--context", "other", "-n", "images", file], 2, /is not an upload target/);
+      const conditions = [{ status: "False", reason: "ErrClaimNotValid", message: "no \u001B[2Jsuch class" }];
+      cluster.dataVolume = { spec: { source: { upload: {} } }, status: { conditions } };
+      await fails(cluster, [file], 1, /not ready for the upload: Pending; no +\[2Jsuch class/);
+    });
+  });
+});

@@ -1,0 +1,231 @@
+/**
+ * The upload proxy as a process, between a plain HTTPS client and real workers.
+ */
+import assert from "node:assert/strict";
+import { generateKeyPairSync } from "node:crypto";
+import { once } from "node:events";
+import fs from "node:fs";
+import type { RequestListener } from "node:http";
+import https from "node:https";
+import net from "node:net";
+import path from "node:path";
+import { describe, it } from "node:test";
+import tls from "node:tls";
+import { ANNOTATIONS } from "../../controller/api/names.ts";
+import { PROXY_IDENTITY, workerIdentity } from "../../importer/contract/transfer.ts";
+import { buildTar } from "../support/build-tar.ts";
+import { makeAuthority } from "../support/certificates.ts";
+import { sampleBytes } from "../support/images.ts";
+import { noise } from "../support/noise.ts";
+import { until } from "../support/start-decant.ts";
+import { requireTools } from "../support/tools.ts";
+import { assertUploaded, openRequest, send, write } from "../support/transfer-workers.ts";
+import { withUploadCluster } from "../support/upload-cluster.ts";
+import type { UploadCluster } from "../support/upload-cluster.ts";
+import { leftIn } from "../support/worker.ts";
+
+const MIB = 1024 * 1024;
+const raw = noise(0, 4 * MIB);
+const READY = { [ANNOTATIONS.podReady]: "true", [ANNOTATIONS.uploadAddress]: "127.0.0.1" };
+
+function post(cluster: UploadCluster, token: string, headers = {}): https.RequestOptions {
+  const all = { authorization: `Bearer ${token}`, ...headers };
+  return { ...cluster.endpoint, method: "POST", path: "/v1beta1/upload-async", headers: all };
+}
+
+/** Runs `use` while a server with a worker's certificate listens in the worker's place. */
+async function withStubWorker(
+  cluster: UploadCluster,
+  uid: string,
+  serve: RequestListener,
+  use: () => Promise<void>,
+): Promise<void> {
+  const server = https.createServer(cluster.site.identity(workerIdentity("receiver", uid)), serve);
+  await once(server.listen(cluster.workerPort, "127.0.0.1"), "listening");
+  try {
+    await use();
+  } finally {
+    server.closeAllConnections();
+    await once(server.close(), "close");
+  }
+}
+
+describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, () => {
+  it("closes silent connections, bounds headers, and dials no host name", async () => {
+    await withUploadCluster(async (cluster) => {
+      cluster.createClaim({ ...READY, [ANNOTATIONS.uploadAddress]: "localhost" });
+      const sockets = [
+        net.connect(cluster.proxyPort, "127.0.0.1"),
+        tls.connect(cluster.endpoint as tls.ConnectionOptions),
+      ];
+      const closed = sockets.map(
+        (socket) => new Promise((resolve) => socket.on("error", resolve).on("close", resolve).resume()),
+      );
+      assert.equal((await send(post(cluster, "x".repeat(17_000)))).status, 431);
+      const { status, text } = await send(post(cluster, await cluster.token()));
+      assert.deepEqual([status, text], [503, "the PVC is not ready for an upload"]);
+      await Promise.all(closed);
+    });
+  });
+
+  it("refuses every token but the right one, and logs none", async () => {
+    await withUploadCluster(async (cluster) => {
+      cluster.createClaim();
+      const ofDeletedClaim = await cluster.token();
+      cluster.createClaim();
+      const worker = await cluster.startWorker();
+      const good = await cluster.token();
+      const [, payload] = good.split(".");
+      const refused = [
+        ofDeletedClaim,
+        await cluster.token(new Date(Date.now() - 320_000)),
+        await cluster.token(new Date(), generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey),
+        await cluster.token(new Date(), cluster.keys.privateKey, "another"),
+        `${Buffer.from('{"alg":"none"}').toString("base64url")}.${payload}.`,
+        "nonsense",
+      ];
+      for (const token of refused) assert.equal((await send(post(cluster, token), raw)).status, 401);
+      assert.equal((await send({ ...post(cluster, good), headers: {} }, raw)).status, 400);
+      assert.equal((await send({ ...post(cluster, good), path: "/v1beta1/tus/../../healthz" })).status, 404);
+      assert.doesNotMatch(worker.log(), /an upload starts/);
+
+      assert.equal((await send({ ...post(cluster, good), method: "HEAD" })).status, 200);
+      assert.equal((await send(post(cluster, good), sampleBytes("qcow2/zlib.qcow2"))).status, 200);
+      await assertUploaded(worker, sampleBytes("raw/patterned.raw"));
+      assert.equal((await send(post(cluster, good), raw)).status, 409);
+      const logs = cluster.proxy.log() + worker.log();
+      assert.ok(cluster.tokens.every((token) => !logs.includes(token.slice(-40))));
+    });
+  });
+
+  it("passes on a cut, a second upload's 503 and an early refusal", async () => {
+    await withUploadCluster(async (cluster) => {
+      const worker = await cluster.startWorker({ IMPORTER_IMAGE_SIZE: "4Mi" });
+      const token = await cluster.token();
+      for (const [index, headers] of [{}, { "content-length": raw.length }].entries()) {
+        const { request } = openRequest(post(cluster, token, headers));
+        await write(request, raw.subarray(0, 3 * MIB));
+        await until(() => leftIn(worker.place).length > 0);
+        assert.equal((await send(post(cluster, token), raw)).status, 503);
+        request.destroy();
+        await until(() => worker.log().split("was cut off").length > index + 1);
+        assert.deepEqual(leftIn(worker.place), []);
+      }
+      const large = openRequest(post(cluster, token, { "content-length": 1024 * MIB }));
+      large.request.write(noise(0, 32 * MIB));
+      const { status, text, headers } = await large.reply;
+      assert.deepEqual([status, headers["x-decant-error"]], [400, "TARGET_TOO_SMALL"]);
+      assert.match(text, /1086Mi would work/);
+      assert.equal((await send(post(cluster, token), raw)).status, 200);
+      await assertUploaded(worker, raw);
+    });
+  });
+
+  it("sends archives to the archive route, and finishes an upload after SIGTERM", async () => {
+    await withUploadCluster(async (cluster) => {
+      cluster.createClaim({ [ANNOTATIONS.contentType]: "archive" });
+      const worker = await cluster.startWorker({ IMPORTER_CONTENTTYPE: "archive" });
+      const tar = buildTar([{ name: "file", content: raw }]);
+      const { request, reply } = openRequest(post(cluster, await cluster.token()));
+      await write(request, tar.subarray(0, MIB));
+      await until(() => worker.log().includes("an upload starts"));
+      cluster.proxy.child.kill();
+      request.end(tar.subarray(MIB));
+      assert.equal((await reply).status, 200);
+      assert.equal((await cluster.proxy.ended).status, 0);
+      assert.ok(fs.readFileSync(path.join(worker.place.data, "file")).equals(raw));
+    });
+  });
+
+  it("gives one answer for a closed port and another PVC's worker, and sends that nothing", async () => {
+    await withUploadCluster(async (cluster) => {
+      cluster.createClaim(READY);
+      const upload = async (): Promise<void> => {
+        const { status, text } = await send(post(cluster, await cluster.token()), raw);
+        assert.deepEqual([status, text], [503, "the upload worker cannot be reached"]);
+      };
+      await upload();
+      await withStubWorker(cluster, "another", (_, response) => response.end(), upload);
+    });
+  });
+
+  it("shows a worker no token, and a client only plain text and known headers", async () => {
+    await withUploadCluster(async (cluster) => {
+      const { uid } = cluster.createClaim(READY).metadata;
+      const token = await cluster.token();
+      let seen: string[] = [];
+      const serve: RequestListener = (request, response) => {
+        seen = request.rawHeaders;
+        const headers = {
+          "content-type": "text/html",
+          "set-cookie": "a=b",
+          location: "//127.0.0.2/",
+          "upload-offset": "7",
+        };
+        response.writeHead(201, headers).end(request.url?.endsWith("async") ? "<b>" : raw);
+      };
+      await withStubWorker(cluster, uid, serve, async () => {
+        const { headers } = await send(post(cluster, token, { "x-upload-token": token, "upload-offset": "3" }));
+        assert.deepEqual([seen.includes("upload-offset"), seen.join().includes(token)], [true, false]);
+        assert.deepEqual(
+          [headers["content-type"], headers["set-cookie"], headers.location, headers["upload-offset"]],
+          ["text/plain; charset=utf-8", undefined, undefined, "7"],
+        );
+        assert.equal((await send({ ...post(cluster, token), path: "/v1beta1/upload" })).status, 503);
+      });
+    });
+  });
+
+  it("limits the requests for one PVC, and answers a preflight", async () => {
+    await withUploadCluster(async (cluster) => {
+      const { uid } = cluster.createClaim(READY).metadata;
+      const options = post(cluster, await cluster.token());
+      const waiting: (() => void)[] = [];
+      await withStubWorker(
+        cluster,
+        uid,
+        (_, response) => waiting.push(() => response.end()),
+        async () => {
+          const replies = Array.from({ length: 8 }, () => send(options));
+          await until(() => waiting.length === 8);
+          assert.match((await send(options)).text, /too many requests/);
+          for (const end of waiting) end();
+          assert.ok((await Promise.all(replies)).every(({ status }) => status === 200));
+        },
+      );
+      const { status, headers } = await send({
+        ...options,
+        method: "OPTIONS",
+        headers: { "access-control-request-method": "POST" },
+      });
+      assert.deepEqual([status, headers["access-control-allow-origin"]], [204, "*"]);
+      assert.match(headers["access-control-allow-headers"] ?? "", /authorization/);
+    });
+  });
+
+  it("reloads its token key and an administrator's certificate", async () => {
+    await withUploadCluster(async (cluster) => {
+      cluster.createClaim({ [ANNOTATIONS.podPhase]: "Succeeded" });
+      const old = await cluster.token();
+      const authority = makeAuthority(cluster.site.directory(), "the administrator's CA");
+      const { key, cert } = authority.issue("DNS:upload.test", "IP:127.0.0.1");
+      fs.writeFileSync(path.join(cluster.servingDir, "tls.crt"), cert);
+      await until(() => cluster.proxy.log().includes("ignoring invalid credentials"));
+      assert.equal((await send(post(cluster, old))).status, 409);
+
+      fs.writeFileSync(path.join(cluster.servingDir, "tls.key"), key);
+      cluster.keys = generateKeyPairSync("ec", { namedCurve: "P-256" });
+      cluster.publishTokenKey();
+      await until(() => cluster.proxy.log().split("reloaded the credentials").length > 2);
+      assert.equal((await send(post(cluster, old))).status, 401);
+      const fresh = post(cluster, await cluster.token());
+      for (const [servername, ca] of [
+        ["upload.test", authority.certificate],
+        ["", authority.certificate],
+        [PROXY_IDENTITY, cluster.identity.ca],
+      ]) {
+        assert.equal((await send({ ...fresh, servername, ca })).status, 409);
+      }
+    });
+  });
+});
