@@ -12,6 +12,7 @@ resources:
   - user-roles.yaml
   - deployment.yaml
   - api.yaml
+  - upload-proxy.yaml
 # Where you have pushed the image to. Worker pods are started from the image that the controller's pod has, so an overlay's
 # `images:` reaches them.
 images:

@@ -101,7 +101,7 @@ export class ProxyClient {
         });
       });
       const { statusCode: status = 0 } = response;
-      const text = await readText({ status, body: response, drop: () => void response.destroy() }, MAX_RESPONSE_LENGTH);
+      const text = await readText({ body: response, drop: () => void response.destroy() }, MAX_RESPONSE_LENGTH);
       return { status, headers: response.headers, text: describe(response, text) };
     } catch (error) {
       if (error instanceof Outage) throw error;

@@ -6,7 +6,7 @@ import https from "node:https";
 import tls from "node:tls";
 import type { CdiConfig } from "../../controller/api/cdi.ts";
 import { CACHED_KINDS } from "../../controller/api/kinds.ts";
-import { CONFIG_NAME } from "../../controller/api/names.ts";
+import { ANNOTATIONS, CONFIG_NAME, UPLOAD_PROXY_SERVICE } from "../../controller/api/names.ts";
 import { ApiClient } from "../../controller/kube/api-client.ts";
 import type { Access, Connection } from "../../controller/kube/cluster.ts";
 import { PROXY_IDENTITY } from "../../importer/contract/transfer.ts";
@@ -27,18 +27,15 @@ export interface ProxyRoute {
   access(): Promise<Access>;
 }
 
-const NAMESPACE_ANNOTATION = "decant.dev/namespace";
-const SERVICE = "https:cdi-uploadproxy:443";
+const SERVICE = `https:${UPLOAD_PROXY_SERVICE}:443`;
 
 export async function findProxy(connection: Connection, flags: ProxyFlags, env: CommandIo["env"]): Promise<ProxyRoute> {
   const config = (await new ApiClient(connection)
     .get(CACHED_KINDS.CDIConfig, CONFIG_NAME)
-    .catch((error: unknown) => Promise.reject(clusterError("read decant's CDIConfig", error)))) as CdiConfig & {
-    readonly status?: { readonly uploadProxyCA?: string };
-  };
+    .catch((error: unknown) => Promise.reject(clusterError("read decant's CDIConfig", error)))) as CdiConfig;
   const url = flags.proxyUrl || config.spec.uploadProxyURLOverride || config.status?.uploadProxyURL;
   if (!url) {
-    const namespace = encodeURIComponent(config.metadata.annotations?.[NAMESPACE_ANNOTATION] ?? "decant");
+    const namespace = encodeURIComponent(config.metadata.annotations?.[ANNOTATIONS.namespace] ?? "decant");
     const path = `/api/v1/namespaces/${namespace}/services/${SERVICE}/proxy`;
     return { url: connection.server + path, isDirect: false, access: () => connection.access() };
   }

@@ -66,7 +66,7 @@ export async function forward(request: IncomingMessage, to: Upstream, signal: Ab
     });
     const { statusCode: status = 0 } = response;
     if (![2, 4, 5].includes(Math.floor(status / 100))) throw new Error(`unexpected status ${status}`);
-    const text = await readText({ status, body: response, drop: () => void response.destroy() }, MAX_RESPONSE_LENGTH);
+    const text = await readText({ body: response, drop: () => void response.destroy() }, MAX_RESPONSE_LENGTH);
     return { status, text, headers: pick(response.headers, RESPONSE_HEADERS, RESPONSE_VALUE) };
   } catch (cause) {
     throw Object.assign(new HttpError(503, "the upload worker cannot be reached"), { cause });
