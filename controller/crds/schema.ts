@@ -9,7 +9,7 @@
 /** Limits of names in Kubernetes. */
 export const MAX_NAME = 253;
 export const MAX_LABEL = 63;
-/** Longer than any URL that servers take. */
+/** Room for presigned URLs with session tokens. */
 export const MAX_URL = 16_384;
 const MAX_TEXT = 4096;
 

@@ -12,7 +12,6 @@ import { CSI_CLASS, LOCAL_CLASS, NAMESPACE } from "../support/observed-import.ts
 import { startController, until } from "../support/run-controller.ts";
 
 const CDI = { apiGroup: "cdi.kubevirt.io", name: "there" };
-const PLACE = { namespace: "golden", name: "fedora" };
 const VDDK = { url: "https://vcenter.example.org", uuid: "u", backingFile: "f", thumbprint: "t", secretRef: "s" };
 const HTTP = { source: { http: { url: "http://images.example.org/disk.qcow2" } } };
 const STAGES = [{ previous: "", current: "one" }];
@@ -29,7 +28,7 @@ const SOURCES = [
   {
     name: "stages",
     spec: { source: { imageio: IMAGEIO }, checkpoints: STAGES, targetClaim: "claim-of-stages" },
-    says: /several stages/,
+    says: /Multi-stage/,
   },
 ];
 
@@ -42,66 +41,25 @@ interface Row {
 
 const ROWS: readonly Row[] = [
   ...[CSI_CLASS, LOCAL_CLASS].flatMap((storageClass) => [
-    rowOf(`an upload, ${storageClass}`, { source: { upload: {} } }, /the source upload/, storageClass),
-    rowOf(`a copy of a claim, ${storageClass}`, { source: { pvc: PLACE } }, /the source pvc/, storageClass),
-    rowOf(
-      `a copy of a snapshot, ${storageClass}`,
-      { source: { snapshot: PLACE } },
-      /the source snapshot/,
-      storageClass,
-    ),
-    rowOf(
-      `a DataSource, ${storageClass}`,
-      { sourceRef: { kind: "DataSource", name: "fedora" } },
-      /the source sourceRef/,
-      storageClass,
-    ),
     rowOf(`VMware, ${storageClass}`, { source: { vddk: VDDK } }, /VMware/, storageClass),
     rowOf(
       `an import in stages, ${storageClass}`,
       { source: { imageio: IMAGEIO }, checkpoints: STAGES },
-      /several stages/,
+      /Multi-stage/,
       storageClass,
     ),
   ]),
   {
-    what: "a copy without a size",
-    object: dataVolume("no-size", { source: { pvc: PLACE }, storage: {} }),
+    what: "a DataVolume whose claim names a DataSource",
+    object: dataVolume("names-data-source", { pvc: { ...CLAIM, dataSourceRef: { ...CDI, kind: "DataSource" } } }),
     reason: "SourceNotSupported",
-    says: /the source pvc/,
-  },
-  ...["VolumeUploadSource", "VolumeCloneSource"].map((kind) => ({
-    what: `a DataVolume whose claim names a ${kind}`,
-    object: dataVolume(`names-${kind.toLowerCase()}`, { pvc: { ...CLAIM, dataSourceRef: { ...CDI, kind } } }),
-    reason: "SourceNotSupported",
-    says: new RegExp(kind),
-  })),
-  ...["VolumeUploadSource", "VolumeCloneSource"].map((kind) => ({
-    what: `a claim that names a ${kind}`,
-    object: claim(`claim-${kind.toLowerCase()}`, { spec: { dataSourceRef: { ...CDI, kind } } }),
-    reason: "SourceNotSupported",
-    says: new RegExp(kind),
-  })),
-  {
-    what: "a claim that is to be uploaded into, as virtctl makes it",
-    object: claim("virtctl", {
-      annotations: { "cdi.kubevirt.io/storage.upload.target": "" },
-      labels: { "cdi.kubevirt.io/applyStorageProfile": "true" },
-    }),
-    reason: "SourceNotSupported",
-    says: /uploads/,
+    says: /DataSource cannot populate/,
   },
   {
-    what: "a claim that asks for a copy by an annotation",
-    object: claim("clone-request", { annotations: { "k8s.io/CloneRequest": "golden/fedora" } }),
+    what: "a claim that names a source in another namespace",
+    object: claim("elsewhere", { spec: { dataSourceRef: { ...CDI, kind: "VolumeCloneSource", namespace: "golden" } } }),
     reason: "SourceNotSupported",
-    says: /copies of claims/,
-  },
-  {
-    what: "a claim that asks for the webhook",
-    object: claim("webhook", { labels: { "cdi.kubevirt.io/applyStorageProfile": "true" } }),
-    reason: "StorageProfileNotApplied",
-    says: /has no effect here/,
+    says: /use a DataVolume/,
   },
   ...SOURCES.map(({ name, says }) => ({
     what: `a claim that names a VolumeImportSource with ${name}`,
@@ -109,17 +67,6 @@ const ROWS: readonly Row[] = [
     reason: "SourceNotSupported",
     says,
   })),
-  {
-    what: "a DataImportCron",
-    object: {
-      apiVersion: "cdi.kubevirt.io/v1beta1",
-      kind: "DataImportCron",
-      metadata: { namespace: NAMESPACE, name: "fedora-cron" },
-      spec: { schedule: "", managedDataSource: "fedora", template: {} },
-    } as KubeObject,
-    reason: "NotSupported",
-    says: /does not look for new images/,
-  },
 ];
 
 describe("whoever asks for what is not supported is told", () => {
@@ -166,39 +113,13 @@ describe("whoever asks for what is not supported is told", () => {
       assert.match(events[0]?.["message"], says);
       assert.deepEqual(made, [], "nothing is made for it");
       if (object.kind === "PersistentVolumeClaim") return;
-      const type = object.kind === "DataVolume" ? "Bound" : "UpToDate";
-      const condition = conditions.find((one) => one["type"] === type);
+      const condition = conditions.find((one) => one["type"] === "Bound");
       assert.deepEqual([condition?.["status"], condition?.["reason"]], ["False", reason]);
       assert.match(condition?.["message"], says);
     });
   }
 
   it("and is told once", () => assert.deepEqual(writes, []));
-});
-
-describe("a claim with the label for the webhook", () => {
-  it("is imported into all the same, and told of it once", async () => {
-    await withFakeCluster(async ({ server }) => {
-      const controller = startController(server.connect());
-      await controller.started;
-      server.create(importSource("there", HTTP));
-      const object = claim("labelled", {
-        labels: { "cdi.kubevirt.io/applyStorageProfile": "true" },
-        spec: { dataSourceRef: { ...CDI, kind: "VolumeImportSource" } },
-      });
-      server.create(object);
-      await until(
-        () => server.find("PersistentVolumeClaim", "labelled", NAMESPACE)?.["status"].phase === "Bound",
-        () => JSON.stringify(server.all("PersistentVolumeClaim")),
-      );
-      await controller.stop();
-      const warnings = eventsOf(server, object).filter(({ type }) => type === "Warning");
-      assert.deepEqual(
-        warnings.map(({ reason }) => reason),
-        ["StorageProfileNotApplied"],
-      );
-    });
-  });
 });
 
 describe("a DataVolume whose claim names a VolumeImportSource", () => {

@@ -1,15 +1,16 @@
 /**
  * A cluster in memory, as small as an import can live in: an API server with UIDs, resource versions and preconditions, and
  * the parts of Kubernetes that an import waits for (contract 10.3): provisioners, the binder of claims, the scheduler, a
- * kubelet whose workers succeed at once, protection of claims in use, and the garbage collector.
+ * snapshotter, a resizer, a kubelet whose workers succeed at once, protection of claims in use, and the garbage collector.
  *
  * It knows what is on each disk, and what became of disks that are gone: that is what its tests are about.
  */
-import type { Claim, KubeObject, Pod, StorageClass, Volume } from "../../controller/api/kube.ts";
-import { applyPatch, onlyChanges } from "../../controller/api/merge-patch.ts";
-import { ANNOTATIONS } from "../../controller/api/names.ts";
-import { hasEnded, isWorker, mountedClaims } from "../../controller/api/pods.ts";
 import type { Action, ObjectKey } from "../../controller/api/action.ts";
+import type { Claim, KubeObject, Pod, Snapshot, StorageClass, Volume } from "../../controller/api/kube.ts";
+import { applyPatch, onlyChanges } from "../../controller/api/merge-patch.ts";
+import { ANNOTATIONS, LABELS } from "../../controller/api/names.ts";
+import { hasEnded, isWorker, mountedClaims, POD_ROLES, writtenClaims } from "../../controller/api/pods.ts";
+import { capacityOf, requestedBytes } from "../../controller/plan/target/claim-size.ts";
 import { workerStatus } from "../../controller/plan/worker/running-state.ts";
 import { CSI_PROVISIONER } from "./observed-import.ts";
 
@@ -64,9 +65,14 @@ export class ClusterModel {
     return volumeName === undefined ? undefined : this.#disks.get(volumeName);
   }
 
+  /** As a guest does. */
+  write(volumeName: string, content: Content): void {
+    this.#disks.set(volumeName, content);
+  }
+
   /** @throws Conflict where a precondition does not hold */
   do(change: Change): void {
-    if (change.do === "create") return this.#create(change.object);
+    if (change.do === "create" || change.do === "issue") return this.#create(change.object);
     const found = this.#objects.get(keyText(change.object));
     if (change.do === "delete") {
       if (found?.metadata.uid !== change.uid) return;
@@ -92,7 +98,16 @@ export class ClusterModel {
   /** Lets everybody but the controller do one thing; false: nobody has anything to do. */
   step(): boolean {
     this.now = new Date(this.now.getTime() + 1000);
-    return this.#bind() || this.#provision() || this.#schedule() || this.#run() || this.#collect() || this.#reclaim();
+    return (
+      this.#bind() ||
+      this.#snapshot() ||
+      this.#provision() ||
+      this.#resize() ||
+      this.#schedule() ||
+      this.#run() ||
+      this.#collect() ||
+      this.#reclaim()
+    );
   }
 
   #create(object: KubeObject): void {
@@ -144,7 +159,10 @@ export class ClusterModel {
       const reserved = this.#volumes().find((volume) => volume.spec.claimRef?.uid === metadata.uid);
       if (status?.phase !== "Pending" || reserved === undefined || metadata.deletionTimestamp !== undefined) continue;
       this.#patch(reserved, { status: { phase: "Bound" } });
-      return this.#patch(claim, { spec: { volumeName: reserved.metadata.name }, status: { phase: "Bound" } });
+      return this.#patch(claim, {
+        spec: { volumeName: reserved.metadata.name },
+        status: { phase: "Bound", capacity: reserved.spec.capacity },
+      });
     }
     return false;
   }
@@ -156,21 +174,74 @@ export class ClusterModel {
       const { provisioner, volumeBindingMode } = this.#classOf(claim);
       const node = metadata.annotations?.[ANNOTATIONS.selectedNode];
       if (status?.phase !== "Pending" || metadata.deletionTimestamp !== undefined) continue;
-      if (provisioner === CSI_PROVISIONER && spec.dataSourceRef !== undefined) continue;
+      const content = provisioner === CSI_PROVISIONER ? this.#contentFor(claim) : "empty";
+      if (content === undefined) continue;
       if (volumeBindingMode === "WaitForFirstConsumer" && node === undefined) continue;
       const name = `pvc-${metadata.uid}`;
       if (this.find("PersistentVolume", name) !== undefined) continue;
       const { namespace = "", uid = "" } = metadata;
       const claimRef = { apiVersion: "v1", kind: claim.kind, namespace, name: metadata.name, uid };
-      this.#disks.set(name, "empty");
+      this.#disks.set(name, content);
       const made: Volume = {
         apiVersion: "v1",
         kind: "PersistentVolume",
         metadata: { name },
-        spec: { claimRef, persistentVolumeReclaimPolicy: "Delete" },
+        spec: {
+          claimRef,
+          persistentVolumeReclaimPolicy: "Delete",
+          capacity: spec.resources?.requests,
+          csi: { driver: provisioner },
+        },
       };
       this.#create(made);
       return true;
+    }
+    return false;
+  }
+
+  /** Undefined while a CSI provisioner would not make a volume. */
+  #contentFor({ spec: { dataSourceRef: from } }: Claim): Content | undefined {
+    if (from === undefined) return "empty";
+    const source = this.find<any>(from.kind, from.name);
+    if (source === undefined || source.metadata.deletionTimestamp !== undefined) return undefined;
+    if (from.kind === "PersistentVolumeClaim") return this.contentOf(source.spec.volumeName);
+    return from.kind === "VolumeSnapshot" ? this.contentOf(source.status?.boundVolumeSnapshotContentName) : undefined;
+  }
+
+  #snapshot(): boolean {
+    for (const snapshot of this.#ofKind<Snapshot>("VolumeSnapshot")) {
+      const claim = this.find<Claim>("PersistentVolumeClaim", snapshot.spec.source?.persistentVolumeClaimName ?? "");
+      if (snapshot.status !== undefined || claim?.status?.phase !== "Bound") continue;
+      const name = `content-${snapshot.metadata.uid}`;
+      const spec = { driver: CSI_PROVISIONER, sourceVolumeMode: claim.spec.volumeMode };
+      this.#disks.set(name, this.contentOf(claim.spec.volumeName));
+      this.#create({
+        apiVersion: snapshot.apiVersion,
+        kind: "VolumeSnapshotContent",
+        metadata: { name },
+        spec,
+      } as KubeObject);
+      return this.#patch(snapshot, {
+        status: {
+          readyToUse: true,
+          boundVolumeSnapshotContentName: name,
+          restoreSize: claim.status.capacity?.["storage"],
+        },
+      });
+    }
+    return false;
+  }
+
+  /** The volume grows at once, and its filesystem when a pod mounts it. */
+  #resize(): boolean {
+    for (const claim of this.#claims()) {
+      if (claim.status?.phase !== "Bound" || capacityOf(claim) >= requestedBytes(claim.spec)) continue;
+      const capacity = claim.spec.resources?.requests;
+      if (claim.status.conditions === undefined) {
+        this.#patch(this.find("PersistentVolume", claim.spec.volumeName), { spec: { capacity } });
+        return this.#patch(claim, { status: { conditions: [{ type: "FileSystemResizePending", status: "True" }] } });
+      }
+      if (this.#isUsed(claim)) return this.#patch(claim, { status: { capacity, conditions: null } });
     }
     return false;
   }
@@ -197,15 +268,20 @@ export class ClusterModel {
         return true;
       }
       if (phase === "Pending" && this.#canStart(pod)) {
-        if (isWorker(pod)) this.#write(pod, "half");
-        return this.#patch(pod, { status: { phase: "Running", containerStatuses: [container({ running: {} })] } });
+        if (writes(pod)) this.#write(pod, "half");
+        const containerStatuses = [{ ...container({ running: {} }), ready: true }];
+        return this.#patch(pod, {
+          status: { phase: "Running", podIP: `ip-of-${pod.metadata.uid}`, containerStatuses },
+        });
       }
       // It may take days: whoever deletes its claim does not want to wait for it.
       const isWanted = this.#claimsOf(pod).every(({ metadata }) => metadata.deletionTimestamp === undefined);
-      if (phase === "Running" && isWorker(pod) && isWanted) {
+      if (phase === "Running" && writes(pod) && isWanted) {
         if (workerStatus(pod)?.state?.terminated !== undefined)
           return this.#patch(pod, { status: { phase: "Succeeded" } });
-        this.#write(pod, "image");
+        const content = this.#read(pod);
+        if (content === undefined) continue;
+        this.#write(pod, content);
         const terminated = { ...DONE, finishedAt: this.now.toISOString() };
         return this.#patch(pod, { status: { containerStatuses: [container({ terminated })] } });
       }
@@ -214,7 +290,19 @@ export class ClusterModel {
   }
 
   #write(pod: Pod, content: Content): void {
-    for (const claim of this.#claimsOf(pod)) this.#disks.set(claim.spec.volumeName ?? "", content);
+    for (const claim of this.#claimsOf(pod)) {
+      if (writtenClaims(pod).includes(claim.metadata.name)) this.#disks.set(claim.spec.volumeName ?? "", content);
+    }
+  }
+
+  /** What a worker gets; undefined while its sender does not answer. */
+  #read(pod: Pod): Content | undefined {
+    if (pod.spec.containers[0]?.command?.[2] !== "clone") return "image";
+    const address = pod.metadata.annotations?.[ANNOTATIONS.sender];
+    const reader = address === undefined ? pod : this.#pods().find(({ status }) => status?.podIP === address);
+    const source =
+      reader && this.#claimsOf(reader).find(({ metadata }) => !writtenClaims(reader).includes(metadata.name));
+    return this.contentOf(source?.spec.volumeName);
   }
 
   #collect(): boolean {
@@ -255,6 +343,8 @@ export class ClusterModel {
 
   #canStart(pod: Pod): boolean {
     const claims = this.#claimsOf(pod);
+    const secrets = pod.spec.volumes?.flatMap(({ secret }) => secret?.secretName ?? []) ?? [];
+    if (secrets.some((name) => this.find("Secret", name) === undefined)) return false;
     return claims.length === mountedClaims(pod).length && claims.every(({ status }) => status?.phase === "Bound");
   }
 
@@ -270,6 +360,10 @@ export class ClusterModel {
   #classOf({ spec }: Claim): Partial<StorageClass> {
     return this.find<StorageClass>("StorageClass", spec.storageClassName ?? "") ?? {};
   }
+}
+
+function writes(pod: Pod): boolean {
+  return isWorker(pod) || pod.metadata.labels?.[LABELS.workerRole] === POD_ROLES.receiver;
 }
 
 function isOnNode(pod: Pod): boolean {

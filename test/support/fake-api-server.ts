@@ -13,7 +13,7 @@ import type { Kind } from "../../controller/api/kinds.ts";
 import type { KubeObject, ObjectMeta } from "../../controller/api/kube.ts";
 import { applyPatch } from "../../controller/api/merge-patch.ts";
 import type { Connection } from "../../controller/kube/cluster.ts";
-import { KINDS } from "../inputs/cases.ts";
+import { KINDS } from "../../controller/api/kinds.ts";
 
 /** Anything: tests look into objects of all kinds. */
 export type Stored = KubeObject & Record<string, any>;

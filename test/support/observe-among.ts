@@ -10,9 +10,9 @@ import { NAME, NAMESPACE, settings } from "./observed-import.ts";
 
 export const NO_ASIDES: Asides = { pending: undefined, rejected: undefined, progress: undefined };
 
-export function observeAmong(objects: readonly KubeObject[], now: Date): ObservedImport {
+export function observeAmong(objects: readonly KubeObject[], now: Date, asides: Partial<Asides> = {}): ObservedImport {
   const cache = new ClusterCache();
   for (const object of objects) cache.apply(object);
   const facts = clusterFacts(cache, settings());
-  return observe(cache, { namespace: NAMESPACE, name: NAME, now, asides: NO_ASIDES, facts });
+  return observe(cache, { namespace: NAMESPACE, name: NAME, now, asides: { ...NO_ASIDES, ...asides }, facts });
 }

@@ -46,6 +46,11 @@ export function isFinished(object: DataVolume | Snapshot): boolean {
   return object.kind === "DataVolume" ? object.status?.phase === "Succeeded" : object.status?.readyToUse === true;
 }
 
+export function newestFirst(a: KubeObject, b: KubeObject): number {
+  const lastUse = (object: KubeObject): string => annotationsOf(object)[ANNOTATIONS.lastUseTime] ?? "";
+  return lastUse(b).localeCompare(lastUse(a));
+}
+
 /** What the cron makes goes with it only if its retention policy says so. */
 export function cronMetadata({ cron, cluster }: ObservedCron, name: string, labels: StringMap = {}): ObjectMeta {
   const ownerReferences =
@@ -123,11 +128,10 @@ export function collectGarbage(
     kept.some((source) => source && sourceKey(source) === sourceKey(sourceOfImport(object)));
   const hasSnapshot = ({ kind, metadata }: KubeObject): boolean =>
     kind === "DataVolume" && finished.some((other) => other.kind !== kind && other.metadata.name === metadata.name);
-  const lastUse = (object: KubeObject): string => annotationsOf(object)[ANNOTATIONS.lastUseTime] ?? "";
-  const newestFirst = finished
+  const ranked = finished
     .filter((object) => !hasSnapshot(object))
-    .sort((a, b) => Number(isKept(b)) - Number(isKept(a)) || lastUse(b).localeCompare(lastUse(a)));
-  const outdated = garbageCollect === "Never" ? [] : newestFirst.slice(importsToKeep);
+    .sort((a, b) => Number(isKept(b)) - Number(isKept(a)) || newestFirst(a, b));
+  const outdated = garbageCollect === "Never" ? [] : ranked.slice(importsToKeep);
 
   for (const object of [...finished.filter(hasSnapshot), ...outdated]) {
     if (isKept(object)) continue;

@@ -28,6 +28,7 @@ import {
   importSnapshot,
   importsOf,
   isFinished,
+  newestFirst,
   sourceOfImport,
 } from "./cron-imports.ts";
 import type { ObservedCron } from "./observed-cron.ts";
@@ -59,7 +60,14 @@ export function planCron(observed: ObservedCron): readonly Action[] {
   const source = finished && sourceOfImport(finished);
 
   const dataSource = lookup.get("DataSource", cron.metadata.namespace, cron.spec.managedDataSource);
-  const unmanaged = updateDataSource(list, observed, dataSource, source);
+  // An import that finished after the digest had moved on is still better than an older one.
+  const usable =
+    finished ??
+    importsOf(observed)
+      .filter(isFinished)
+      .filter((object) => isOfFormat(object, sourceFormat))
+      .sort(newestFirst)[0];
+  const unmanaged = updateDataSource(list, observed, dataSource, usable && sourceOfImport(usable));
   const isNew = finished !== undefined && cron.status?.lastImportedPVC?.name !== name;
   if (isNew) list.annotate(finished, { [ANNOTATIONS.lastUseTime]: timeText(now) });
   // Only while the newest image is good: until then the old ones are what consumers have.
@@ -134,6 +142,10 @@ function planImportOf(
   const created = importDataVolume(observed, name, digest);
   const blocker = create(list, observed, created);
   return blocker === undefined ? { blocker: importState(created), running: created } : { blocker };
+}
+
+function isOfFormat({ kind }: Import, format: "snapshot" | "pvc"): boolean {
+  return kind === (format === "pvc" ? "DataVolume" : "VolumeSnapshot");
 }
 
 function create(list: ActionList, observed: ObservedCron, object: Import): Blocker | undefined {

@@ -75,7 +75,9 @@ function mirrored(text: string | undefined): string | undefined {
 function isTooEarly({ worker, pending, dataVolume }: ObservedImport, prime: StringMap, target: StringMap): boolean {
   const { podPhase, running } = ANNOTATIONS;
   const isNews = [podPhase, running].some((name) => prime[name] !== undefined || target[name] !== undefined);
-  if (worker === undefined || isNews || target[ANNOTATIONS.prime] !== undefined) return false;
+  // A pinned worker is created once the prime is bound.
+  const isComing = worker !== undefined || prime[ANNOTATIONS.selectedNode] !== undefined;
+  if (!isComing || isNews || target[ANNOTATIONS.prime] !== undefined) return false;
   return pending === undefined || dataVolume !== undefined;
 }
 

@@ -126,7 +126,8 @@ function pendingPhase(view: ImportView, before: DataVolumePhase | undefined): Da
   if (claim === undefined || annotations[ANNOTATIONS.volumeList] !== undefined) return "Pending";
   if (!waitsForFirstConsumer(findClass(now.cluster, claim.spec.storageClassName))) return "Pending";
   const isImmediate = bindsImmediately(claim);
-  if (view.usesPopulator && !view.isPrePopulated) {
+  // Nothing binds a restored PVC at once, whatever its annotations ask for.
+  if (view.usesPopulator && !(view.isPrePopulated && isImmediate)) {
     if (!isImmediate && annotations[ANNOTATIONS.selectedNode] === undefined) return "PendingPopulation";
     return before === "PendingPopulation" ? before : "Pending";
   }

@@ -20,6 +20,7 @@ const DEPLOYMENT = `/apis/apps/v1/namespaces/${CONTROLLER_NAMESPACE}/deployments
 const CONFIG = "/apis/cdi.kubevirt.io/v1beta1/cdiconfigs/config";
 /** Says of which sources the running one is made: the image's name is always the same. */
 const SOURCES_ANNOTATION = "test.decant/sources";
+export const TOKEN_API = "apiservice/v1beta1.upload.cdi.kubevirt.io";
 const READY = "180s";
 
 /**
@@ -73,7 +74,7 @@ export async function untilRolledOut(cluster: Cluster): Promise<void> {
   await cluster.kubectl(["rollout", "status", ...what, `--timeout=${READY}`]);
 }
 
-async function deployController(cluster: Cluster): Promise<void> {
+export async function deployController(cluster: Cluster): Promise<void> {
   const sources = await cluster.loadDecantImage();
   await withTemporaryFolder(async (folder) => {
     const deploy = path.join(folder, "deploy");
@@ -88,4 +89,7 @@ async function deployController(cluster: Cluster): Promise<void> {
   // Ready is also who waits for its turn.
   const isThere = (profile: object | undefined): boolean => profile !== undefined;
   await cluster.api.until("/apis/cdi.kubevirt.io/v1beta1/storageprofiles/csi-immediate", isThere);
+  // Until then no namespace can be deleted.
+  await cluster.kubectl(["wait", "--for=condition=Available", TOKEN_API, `--timeout=${READY}`]);
+  await cluster.kubectl(["wait", "--for=jsonpath={.spec.caBundle}", TOKEN_API, `--timeout=${READY}`]);
 }

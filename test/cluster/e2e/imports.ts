@@ -7,6 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Condition, DataVolume, DataVolumeSource } from "../../../controller/api/cdi.ts";
 import type { Claim, KubeObject, Pod, StringMap, VolumeMode } from "../../../controller/api/kube.ts";
 import { API_VERSION, primeName } from "../../../controller/api/names.ts";
+import { addressOf, KINDS } from "../../../controller/api/kinds.ts";
 import type { Cluster } from "../cluster.ts";
 import { runPod } from "../objects.ts";
 import type { VolumeObject } from "../objects.ts";
@@ -15,7 +16,7 @@ import { CSI_IMMEDIATE } from "../storage.ts";
 export interface ImportOptions {
   /** Default: csi-immediate. */
   readonly storageClass?: string;
-  /** Of the disk; default: 32Mi. */
+  /** Of the disk; default: 32Mi. Empty: none is requested. */
   readonly size?: string;
   /** Default: Filesystem. */
   readonly volumeMode?: VolumeMode;
@@ -46,14 +47,14 @@ export class Imports {
     this.namespace = namespace;
   }
 
-  async start(name: string, source: DataVolumeSource, options: ImportOptions = {}): Promise<void> {
+  async start(name: string, source: DataVolumeSource | undefined, options: ImportOptions = {}): Promise<void> {
     const { storageClass = CSI_IMMEDIATE, size = "32Mi", volumeMode = "Filesystem", spec } = options;
     const { annotations = {}, labels = {} } = options;
     const storage = {
       storageClassName: storageClass,
       accessModes: ["ReadWriteOnce"],
       volumeMode,
-      resources: { requests: { storage: size } },
+      ...(size === "" ? {} : { resources: { requests: { storage: size } } }),
     };
     await this.#cluster.api.request("POST", this.#folder("datavolumes"), {
       apiVersion: API_VERSION,
@@ -107,6 +108,15 @@ export class Imports {
   /** The same of Running. */
   async untilStopped(name: string, reason: string, message: RegExp): Promise<DataVolume> {
     return await this.untilSays(name, "Running", reason, message);
+  }
+
+  /** Until any kind of object exists and is as it should be. */
+  async untilObject<T extends KubeObject>(plural: string, name: string, isReached: (object: T) => boolean): Promise<T> {
+    return await this.#cluster.api.until<T>(
+      this.#place(plural, name),
+      (found) => found !== undefined && isReached(found),
+      PATIENCE_MS,
+    );
   }
 
   async claim(name: string): Promise<Claim> {
@@ -189,9 +199,8 @@ export class Imports {
   }
 
   #folder(plural: string): string {
-    const isOurs = plural === "datavolumes" || plural === "volumeimportsources";
-    const group = isOurs ? `/apis/${API_VERSION}` : "/api/v1";
-    return `${group}/namespaces/${this.namespace}/${plural}`;
+    const kind = KINDS.find((one) => one.plural === plural);
+    return kind === undefined ? `/api/v1/namespaces/${this.namespace}/${plural}` : addressOf(kind, this.namespace);
   }
 }
 

@@ -14,7 +14,13 @@ import { settings } from "../../support/observed-import.ts";
 import { startController } from "../../support/run-controller.ts";
 import type { StartedController } from "../../support/run-controller.ts";
 import type { Cluster } from "../cluster.ts";
-import { clusterWithController, CONTROLLER_NAME, CONTROLLER_NAMESPACE, untilRolledOut } from "./controller.ts";
+import {
+  clusterWithController,
+  CONTROLLER_NAME,
+  CONTROLLER_NAMESPACE,
+  deployController,
+  TOKEN_API,
+} from "./controller.ts";
 
 /** A call that the controller is about to make. */
 export interface Call extends CallSubject {
@@ -30,13 +36,12 @@ const SHOWN_LINES = 20;
 
 /** For a `describe`: the running cluster, with CRDs and rights but no controller, which is back after the last test. */
 export function clusterWithoutController(): Cluster {
-  const cluster = clusterWithController(async () => {
-    await scale(cluster, 2);
-    await untilRolledOut(cluster);
-  });
+  const cluster = clusterWithController(deployController);
   before(async () => {
+    // An APIService without a backend keeps namespaces from being deleted.
+    await cluster.kubectl(["delete", TOKEN_API]);
     await scale(cluster, 0);
-    const pods = `/api/v1/namespaces/${CONTROLLER_NAMESPACE}/pods`;
+    const pods = `/api/v1/namespaces/${CONTROLLER_NAMESPACE}/pods?labelSelector=app.kubernetes.io/component%3Dcontroller`;
     const isEmpty = (list: { readonly items: readonly object[] } | undefined): boolean => list?.items.length === 0;
     await cluster.api.until(pods, isEmpty, PATIENCE_MS);
   });

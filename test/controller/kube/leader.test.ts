@@ -5,10 +5,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { LEASE } from "../../../controller/api/kinds.ts";
 import type { KubeObject } from "../../../controller/api/kube.ts";
+import { ANNOTATIONS } from "../../../controller/api/names.ts";
 import type { FakeApiServer } from "../../support/fake-api-server.ts";
-import { isWrite, withFakeCluster } from "../../support/fake-cluster.ts";
+import { isWrite, shownCall, withFakeCluster } from "../../support/fake-cluster.ts";
 import { handClock } from "../../support/hand-clock.ts";
 import type { HandClock } from "../../support/hand-clock.ts";
+import { cdiConfig } from "../../support/observed-import.ts";
 import { startController, until } from "../../support/run-controller.ts";
 
 /** So little at a time that a call is answered before it counts as silence. */
@@ -44,7 +46,7 @@ describe("a controller whose cache is not filled yet", () => {
         await asked;
         assert.equal(await controller.stop(), "stopped");
         assert.equal(holder(server), "");
-        assert.deepEqual(server.calls.filter(isWrite), []);
+        assert.deepEqual(server.calls.filter(isWrite).map(shownCall), ["create Secret decant-ca"]);
       });
     }
   });
@@ -78,7 +80,9 @@ describe("a controller that holds the Lease", () => {
 
 describe("a controller that is not alone", () => {
   for (const [name, namespace, isCompany] of [
-    ["decant-controller", "elsewhere", true],
+    ["decant-controller", "installed-before", true],
+    ["decant-controller", "tenant", false],
+    ["cdi-controller-leader-election-helper", "tenant", false],
     ["cdi-controller-leader-election-helper", "cdi", true],
     ["cdi-controller-leader-election-helper", "decant", true],
     ["another-controller", "elsewhere", false],
@@ -86,11 +90,16 @@ describe("a controller that is not alone", () => {
     it(`${isCompany ? "refuses to work beside" : "does not mind"} the Lease ${namespace}/${name}`, async () => {
       await withFakeCluster(async ({ server }) => {
         server.create(leaseOf(namespace, name, new Date()));
+        const config = cdiConfig();
+        server.create({
+          ...config,
+          metadata: { name: "config", annotations: { [ANNOTATIONS.namespace]: "installed-before" } },
+        });
         const controller = startController(server.connect());
         if (isCompany) {
           await assert.rejects(controller.ended, new RegExp(`it holds the Lease ${namespace}/${name}; stop it first$`));
           assert.deepEqual(
-            server.calls.filter(({ verb }) => verb !== "list"),
+            server.calls.filter(({ verb }) => verb !== "list" && verb !== "get"),
             [],
           );
         } else {
@@ -101,9 +110,24 @@ describe("a controller that is not alone", () => {
     });
   }
 
+  it("stops when CDI is started later", async () => {
+    await withFakeCluster(async ({ server }) => {
+      const clock = handClock();
+      const controller = startController(server.connect(), { clock });
+      await controller.started;
+      server.create(leaseOf("cdi", "cdi-controller-leader-election-helper", new Date("2099-01-01")));
+      await passTimeUntil(
+        controller.ended.catch(() => undefined),
+        server,
+        clock,
+      );
+      await assert.rejects(controller.ended, /it holds the Lease cdi\/cdi-controller/);
+    });
+  });
+
   it("does not mind one that has gone without a word", async () => {
     await withFakeCluster(async ({ server }) => {
-      server.create(leaseOf("elsewhere", "decant-controller", new Date(Date.now() - 60_000)));
+      server.create(leaseOf("cdi", "decant-controller", new Date(Date.now() - 60_000)));
       const controller = startController(server.connect());
       await controller.started;
       await controller.stop();

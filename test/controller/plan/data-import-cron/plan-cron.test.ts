@@ -1,59 +1,155 @@
-/**
- * A DataImportCron is told that nobody acts on it, once; what others say of it stays.
- */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { DataImportCron } from "../../../../controller/api/cdi.ts";
-import { applyPatch } from "../../../../controller/api/merge-patch.ts";
+import { keyOf } from "../../../../controller/api/action.ts";
+import { ANNOTATIONS, API_VERSION, LABELS } from "../../../../controller/api/names.ts";
+import { POD_ROLES } from "../../../../controller/api/pods.ts";
+import { ClusterCache } from "../../../../controller/kube/cache.ts";
+import { findCondition } from "../../../../controller/plan/condition-times.ts";
 import { planCron } from "../../../../controller/plan/data-import-cron/plan-cron.ts";
-import { outline } from "../../../support/observed-import.ts";
+import { clusterFacts, observeCron } from "../../../../controller/reconcile/observe.ts";
+import { ClusterModel } from "../../../support/cluster-model.ts";
+import { NAME, NAMESPACE, claim, dataVolume, facts, settings } from "../../../support/observed-import.ts";
 
-const NOW = new Date("2026-09-01T12:00:00Z");
-const CRON: DataImportCron = {
-  apiVersion: "cdi.kubevirt.io/v1beta1",
-  kind: "DataImportCron",
-  metadata: { namespace: "golden", name: "fedora", uid: "cron-uid" },
-};
+const digest = (digit) => `sha256:${String(digit).repeat(64)}`;
+const nameOf = (digit) => `os-${String(digit).repeat(12)}`;
+const REGISTRY = { registry: { url: "docker://registry.example.org:5000/os/disk:latest" } };
+
+/** A cron in the cluster model. `settle` runs its plans, each killed after one change if `crashes`. */
+function cronCluster(spec = {}, { crashes = false, objects = [] } = {}) {
+  const template = { spec: { source: REGISTRY, pvc: dataVolume().spec.pvc } };
+  const cron = {
+    apiVersion: API_VERSION,
+    kind: "DataImportCron",
+    metadata: { namespace: NAMESPACE, name: "cron" },
+    spec: { template, schedule: "", managedDataSource: "os", ...spec },
+  };
+  const model = new ClusterModel([cron, ...facts().storageClasses, ...objects]);
+  const patch = (kind, name, change) => {
+    const object = model.find(kind, name);
+    model.do({ do: "patch", object: keyOf(object), uid: object.metadata.uid, patch: change });
+  };
+  const settle = () => {
+    for (let passes = 0; passes < 50; passes++) {
+      const cache = new ClusterCache();
+      for (const object of model.all()) cache.apply(object);
+      const rest = { now: model.now, rejected: undefined, cluster: clusterFacts(cache, settings()) };
+      const changes = planCron(observeCron(cache, cache.crons.get(NAMESPACE, "cron"), rest)).filter(
+        (action) => "object" in action,
+      );
+      if (changes.length === 0) return;
+      for (const change of changes.slice(0, crashes ? 1 : undefined)) model.do(change);
+    }
+    assert.fail("it does not come to rest");
+  };
+  const publish = (digit, status = { phase: "Succeeded" }) => {
+    model.now = new Date(model.now.getTime() + 1000);
+    patch("DataImportCron", "cron", { metadata: { annotations: { [ANNOTATIONS.desiredDigest]: digest(digit) } } });
+    settle();
+    if (model.find("DataVolume", nameOf(digit))) patch("DataVolume", nameOf(digit), { status });
+    settle();
+  };
+  return {
+    model,
+    patch,
+    settle,
+    publish,
+    names: (kind = "DataVolume") =>
+      model
+        .all()
+        .filter((one) => one.kind === kind)
+        .map(({ metadata }) => metadata.name),
+    source: () => model.find("DataSource", "os").spec.source,
+    upToDate: () => findCondition(model.find("DataImportCron", "cron").status.conditions, "UpToDate"),
+  };
+}
 
 describe("planCron", () => {
-  it("says so in both conditions and an event, and says it once", () => {
-    const [patch, ...others] = planCron(CRON, NOW);
-    assert.deepEqual(outline(others), ["event NotSupported"]);
-    assert.ok(patch?.do === "patch");
-    const told = applyPatch(CRON, patch.patch);
-    assert.deepEqual(
-      told.status?.conditions?.map(({ type, status, reason }) => [type, status, reason]),
-      [
-        ["Progressing", "False", "NotSupported"],
-        ["UpToDate", "False", "NotSupported"],
-      ],
-    );
-    assert.deepEqual(planCron(told, new Date(NOW.getTime() + 60_000)), []);
+  for (const crashes of [false, true]) {
+    it(`imports each digest once and keeps the newest${crashes ? ", killed after every change" : ""}`, () => {
+      const { model, publish, names, source, upToDate } = cronCluster({ importsToKeep: 2 }, { crashes });
+      for (const digit of [1, 2, 1, 3]) publish(digit);
+      assert.deepEqual(names(), [nameOf(1), nameOf(3)]);
+      assert.equal(model.created.filter((line) => line.startsWith("DataVolume")).length, 3);
+      assert.equal(
+        model.find("DataVolume", nameOf(3)).spec.source.registry.url,
+        `docker://registry.example.org:5000/os/disk@${digest(3)}`,
+      );
+      assert.deepEqual([source().pvc.name, upToDate().status], [nameOf(3), "True"]);
+      assert.deepEqual(names("Pod"), [], "an empty schedule does not poll");
+    });
+  }
+
+  it("keeps the last good import while a new one fails, and replaces the failed one", () => {
+    const { publish, names, source, upToDate } = cronCluster({ importsToKeep: 0 });
+    publish(1);
+    publish(2, {
+      phase: "ImportInProgress",
+      conditions: [{ type: "Running", status: "False", reason: "Error", message: "damaged" }],
+    });
+    assert.deepEqual([source().pvc.name, upToDate().message], [nameOf(1), `DataVolume ${nameOf(2)}: damaged`]);
+    publish(3);
+    assert.deepEqual(names(), [nameOf(3)]);
   });
 
-  it("takes the place of what was true before, and leaves the rest", () => {
-    const conditions = [
-      { type: "UpToDate", status: "True", reason: "UpToDate", lastTransitionTime: "2026-01-01T00:00:00Z" },
-      { type: "Approved", status: "True" },
-    ] as const;
-    const [patch] = planCron({ ...CRON, status: { conditions } }, NOW);
-    assert.ok(patch?.do === "patch");
-    const told = applyPatch<DataImportCron>(CRON, patch.patch).status?.conditions ?? [];
-    assert.deepEqual(
-      told.map(({ type, status }) => [type, status]),
-      [
-        ["Progressing", "False"],
-        ["UpToDate", "False"],
-        ["Approved", "True"],
-      ],
-    );
-    assert.equal(told[1]?.lastTransitionTime, "2026-09-01T12:00:00Z");
+  it("publishes an import that was running when the digest changed again", () => {
+    const { publish, patch, settle, names, source } = cronCluster();
+    publish(1, { phase: "ImportInProgress", conditions: [{ type: "Running", status: "True" }] });
+    publish(2);
+    assert.deepEqual(names(), [nameOf(1)]);
+    patch("DataVolume", nameOf(1), { status: { phase: "Succeeded" } });
+    settle();
+    assert.deepEqual([names(), source().pvc.name], [[nameOf(1), nameOf(2)], nameOf(1)]);
   });
 
-  it("leaves alone what is going, or not there yet", () => {
-    const { uid: _, ...unborn } = CRON.metadata;
-    for (const metadata of [{ ...CRON.metadata, deletionTimestamp: "2026-09-01T12:00:00Z" }, unborn]) {
-      assert.deepEqual(planCron({ ...CRON, metadata }, NOW), []);
-    }
+  it("collects neither an import that is being cloned nor a stranger with its label", () => {
+    const stranger = dataVolume({
+      name: "mine",
+      uid: "mine",
+      labels: { [LABELS.dataImportCron]: "cron" },
+      status: { phase: "Succeeded" },
+    });
+    const reader = claim({ annotations: { [ANNOTATIONS.cloneSource]: `pvc/${NAMESPACE}/${nameOf(1)}` } });
+    const { publish, patch, settle, names } = cronCluster({ importsToKeep: 1 }, { objects: [stranger, reader] });
+    for (const digit of [1, 2, 3]) publish(digit);
+    assert.deepEqual(names(), ["mine", nameOf(1), nameOf(3)]);
+    patch("PersistentVolumeClaim", NAME, { metadata: { annotations: { [ANNOTATIONS.podPhase]: "Succeeded" } } });
+    settle();
+    assert.deepEqual(names(), ["mine", nameOf(3)]);
+  });
+
+  it("collects nothing where it is told not to", () => {
+    const { publish, names } = cronCluster({ importsToKeep: 1, garbageCollect: "Never" });
+    for (const digit of [1, 2]) publish(digit);
+    assert.equal(names().length, 2);
+  });
+
+  it("leaves a DataSource alone that lacks its label", () => {
+    const foreign = {
+      apiVersion: API_VERSION,
+      kind: "DataSource",
+      metadata: { namespace: NAMESPACE, name: "os" },
+      spec: { source: {} },
+    };
+    const { publish, source, upToDate } = cronCluster({}, { objects: [foreign] });
+    publish(1);
+    assert.deepEqual([source(), upToDate().reason], [{}, "DataSourceNotManaged"]);
+  });
+
+  it("polls when its schedule is due, and again soon after a failure", () => {
+    const { model, patch, settle, names, upToDate } = cronCluster({ schedule: "0 0 * * *" });
+    const endPoll = (terminated) => {
+      settle();
+      patch("Pod", names("Pod")[0], {
+        status: { containerStatuses: [{ name: POD_ROLES.poll, state: { terminated } }] },
+      });
+      settle();
+      assert.deepEqual(names("Pod"), []);
+      return model.find("DataImportCron", "cron").metadata.annotations[ANNOTATIONS.nextCronTime];
+    };
+    assert.equal(endPoll({ exitCode: 1, message: "denied" }), "2026-09-01T12:01:00Z");
+    assert.deepEqual([upToDate().reason, upToDate().message], ["PollFailed", "denied"]);
+    model.now = new Date("2026-09-01T12:01:00Z");
+    assert.equal(endPoll({ exitCode: 0, message: JSON.stringify({ message: digest(1) }) }), "2026-09-02T00:00:00Z");
+    assert.deepEqual(names(), [nameOf(1)]);
   });
 });

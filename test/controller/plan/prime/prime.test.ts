@@ -13,6 +13,7 @@ import {
   LOCAL_CLASS,
   observed,
   outline,
+  pod,
   populatedClaim,
   primeOf,
   unborn,
@@ -113,8 +114,8 @@ describe("planPrime", () => {
       { target: claim({ spec: { dataSourceRef: { ...ownDataSource, apiGroup: "example.org" } } }) },
     ],
     [
-      "its data source is to be uploaded",
-      { target: claim({ spec: { dataSourceRef: { ...ownDataSource, kind: "VolumeUploadSource" } } }) },
+      "its data source is of an unknown kind",
+      { target: claim({ spec: { dataSourceRef: { ...ownDataSource, kind: "DataSource" } } }) },
     ],
     ["its data source has no name", { target: claim({ spec: { dataSourceRef: { ...ownDataSource, name: "" } } }) }],
     [
@@ -146,11 +147,21 @@ describe("planPrime, where the provisioner has taken the node back", () => {
   });
 
   const immediate = populatedClaim({ ...waiting, annotations: { ...node, [ANNOTATIONS.immediateBind]: "" } });
+
+  it("does so for a target that binds at once, if no scheduler sees its worker", () => {
+    const actions = actionsOf({
+      target: immediate,
+      prime: primeOf(immediate),
+      worker: pod({ spec: { nodeName: "node-1" } }),
+    });
+    assert.equal(actions[0], "delete PersistentVolumeClaim prime-target-uid");
+  });
+
   const idle: readonly [string, Parts][] = [
     ["it has not", { target: placed, prime: primeOf(placed, { annotations: node }) }],
     ["the volume is there", { target: placed, prime: primeOf(placed, { status: { phase: "Bound" } }) }],
     ["the volume is about to be bound", { target: placed, prime: primeOf(placed, { spec: { volumeName: "pvc-1" } }) }],
-    ["the worker is the first consumer", { target: immediate, prime: primeOf(immediate) }],
+    ["the worker is the first consumer", { target: immediate, prime: primeOf(immediate), worker: pod() }],
     ["the class does not wait", { target: populatedClaim({ annotations: node }), prime: primeOf(placed) }],
     ["the target's is gone, too", { target: populatedClaim(waiting), prime: primeOf(placed) }],
     [

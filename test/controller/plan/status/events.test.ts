@@ -30,7 +30,7 @@ type Row = readonly [name: string, before: DataVolumeStatus, seen: Seen, events:
 
 const ROWS: readonly Row[] = [
   ["nothing yet", {}, {}, []],
-  ["a pending claim", {}, { target: ownClaim() }, []],
+  ["a pending claim", {}, { target: ownClaim() }, ["Normal Pending: PVC fedora Pending"]],
   ["a bound claim", PENDING, bound(), ["Normal Bound: PVC fedora Bound"]],
   [
     "a bound claim whose pod is on its way",

@@ -41,7 +41,8 @@ const ROWS: readonly Row[] = [
   ["nothing yet", {}, undefined, "Pending"],
   ["no claim can be rendered", {}, undefined, "", { reason: "ErrClaimNotValid", message: "no class", phase: "" }],
   ["a quota refuses the claim", {}, undefined, "Pending", { reason: "ErrExceededQuota", message: "too much" }],
-  ["the claim is gone: as it was", {}, "Succeeded", "Succeeded"],
+  ["the claim is gone: as it was", {}, "ImportInProgress", "ImportInProgress"],
+  ["the claim is gone: never Succeeded", {}, "Succeeded", "Pending"],
   ["the claim is foreign", { target: claim({ status: BOUND }) }, undefined, "Pending"],
   ["the claim was just made", { target: ownClaim({ status: {} }) }, undefined, "Pending"],
   [
@@ -146,6 +147,17 @@ const ROWS: readonly Row[] = [
     "an adopted claim that waits for a consumer",
     { target: adopted({ spec: { storageClassName: LOCAL_CLASS } }) },
     "",
+    "WaitForFirstConsumer",
+  ],
+  [
+    "a restored CSI claim that asks to bind at once",
+    {
+      target: adopted({
+        spec: { storageClassName: WAITING_CSI_CLASS },
+        annotations: { [ANNOTATIONS.usePopulator]: "true", [ANNOTATIONS.immediateBind]: "" },
+      }),
+    },
+    undefined,
     "WaitForFirstConsumer",
   ],
   [

@@ -32,7 +32,7 @@ const ROWS: readonly [name: string, Seen, DataVolumePhase, before: string | unde
     { target: ownClaim({ annotations: { [ANNOTATIONS.populatedFor]: "fedora" } }) },
     "Succeeded",
     "N/A",
-    "100.0%",
+    "N/A",
   ],
   [
     "filled by another controller in its own way",

@@ -10,7 +10,7 @@ import { PHASES } from "../../../../controller/plan/status/phase.ts";
 const ROOT = path.join(import.meta.dirname, "../../../..");
 const page = readFileSync(path.join(ROOT, "docs/data-volume-status.md"), "utf8");
 const sources = globSync("controller/plan/**/*.ts", { cwd: ROOT }).filter(
-  (file) => !/cdi-config|storage-profile|data-import-cron/.test(file),
+  (file) => !/cdi-config|storage-profile|data-import-cron|data-source/.test(file),
 );
 const code = sources.map((file) => readFileSync(path.join(ROOT, file), "utf8")).join("\n");
 

@@ -14,6 +14,7 @@ import {
   CSI_CLASS,
   dataVolume,
   LOCAL_CLASS,
+  outline,
   pod,
   primeOf,
   WAITING_CSI_CLASS,
@@ -110,43 +111,43 @@ describe("sequences", () => {
       populator(CSI_CLASS),
       {},
       ["Pending", "ImportScheduled", "ImportInProgress", "Succeeded"],
-      IMPORTED,
+      ["Normal Pending", ...IMPORTED],
     ],
     [
       "populator, waits for a consumer",
       populator(WAITING_CSI_CLASS),
       HONORED,
       ["PendingPopulation", "ImportScheduled", "ImportInProgress", "Succeeded"],
-      IMPORTED,
+      ["Normal Pending", ...IMPORTED],
     ],
     [
       "legacy, binds at once",
       legacy(CSI_CLASS),
       HONORED,
       ["Pending", "PVCBound", "ImportScheduled", "ImportInProgress", "Succeeded"],
-      ["Normal Bound", ...IMPORTED],
+      ["Normal Pending", "Normal Bound", ...IMPORTED],
     ],
     [
       "legacy, waits for a consumer",
       legacy(LOCAL_CLASS),
       HONORED,
       ["WaitForFirstConsumer", "PVCBound", "ImportScheduled", "ImportInProgress", "Succeeded"],
-      ["Normal Bound", ...IMPORTED],
+      ["Normal Pending", "Normal Bound", ...IMPORTED],
     ],
     [
       "legacy, waits for a consumer, and nobody honours it",
       legacy(LOCAL_CLASS),
       { config: cdiConfig() },
       ["Pending", "PVCBound", "ImportScheduled", "ImportInProgress", "Succeeded"],
-      ["Normal Bound", ...IMPORTED],
+      ["Normal Pending", "Normal Bound", ...IMPORTED],
     ],
-    ["no claim, then one", [{}, { target: ownClaim({ status: {} }) }], {}, ["Pending"], []],
+    ["no claim, then one", [{}, { target: ownClaim({ status: {} }) }], {}, ["Pending"], ["Normal Pending"]],
     [
       "the claim is deleted when all is done, and made again",
       [{ target: ownClaim({ annotations: ENDED, status: BOUND }) }, {}, { target: ownClaim() }],
       {},
       ["Succeeded", "Pending"],
-      ["Normal ImportSucceeded"],
+      ["Normal ImportSucceeded", "Normal Pending"],
     ],
   ];
   for (const [name, steps, cluster, phases, events] of ROWS) {
@@ -161,7 +162,7 @@ describe("sequences", () => {
     assert.equal(tell(populator(CSI_CLASS)).patches, 6);
     assert.equal(tell(legacy(CSI_CLASS)).patches, 6);
     const quick = tell(populator(CSI_CLASS).filter((_, at) => [0, 1, 2, 3, 4, 8, 9, 10].includes(at)));
-    assert.deepEqual([quick.patches, quick.events], [3, ["Normal ImportSucceeded"]]);
+    assert.deepEqual([quick.patches, quick.events], [3, ["Normal Pending", "Normal ImportSucceeded"]]);
   });
 });
 
@@ -200,7 +201,7 @@ describe("planStatus", () => {
     assert.ok(patch?.do === "patch");
     assert.equal(patch.subresource, "status");
     assert.deepEqual(Object.keys(patch.patch), ["status"]);
-    assert.deepEqual(rest, []);
+    assert.deepEqual(outline(rest), ["event Pending"]);
   });
 
   it("patches what is different, and the conditions only if one of them is", () => {

@@ -37,7 +37,7 @@ describe("capabilitiesOf", () => {
   });
 
   it("knows nothing of another provisioner", () => {
-    assert.equal(capabilitiesOf("rancher.io/local-path"), undefined);
+    assert.equal(capabilitiesOf("example.org/unknown"), undefined);
     assert.equal(capabilitiesOf("toString"), undefined);
   });
 });

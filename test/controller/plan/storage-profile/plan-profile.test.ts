@@ -50,7 +50,7 @@ function snapshotClass(name: string, driver: string, more: Partial<SnapshotClass
 }
 
 const CEPH = "rbd.csi.ceph.com";
-const LOCAL = "rancher.io/local-path";
+const LOCAL = "example.org/unknown";
 
 describe("planProfile", () => {
   it("makes the profile of a class, with its labels and the class's smallest size", () => {

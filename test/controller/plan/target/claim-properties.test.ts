@@ -25,11 +25,18 @@ type Row = [
 
 const ROWS: readonly Row[] = [
   ["nothing given: the first set", [], undefined, "kubevirt", SETS, ["ReadWriteMany", "Block"]],
-  ["nothing given, nothing there", [], undefined, "kubevirt", [], /StorageProfile fast has none/],
-  ["nothing given, a set without modes", [], undefined, "kubevirt", [{ volumeMode: "Block" }], /has none/],
+  ["nothing given, nothing there", [], undefined, "kubevirt", [], /no accessMode specified in StorageProfile fast/],
+  [
+    "nothing given, a set without modes",
+    [],
+    undefined,
+    "kubevirt",
+    [{ volumeMode: "Block" }],
+    /no accessMode specified/,
+  ],
   ["nothing given, no profile", [], undefined, "kubevirt", undefined, /no StorageProfile for storage class fast yet/],
   ["a volume mode: its first set", [], "Filesystem", "kubevirt", SETS, ["ReadWriteOnce", "Filesystem"]],
-  ["a volume mode that no set has", [], "Filesystem", "kubevirt", BLOCK_ONLY, /none with volumeMode Filesystem/],
+  ["a volume mode that no set has", [], "Filesystem", "kubevirt", BLOCK_ONLY, /fast with volumeMode Filesystem/],
   ["an access mode: its first set", ["ReadWriteOnce"], undefined, "kubevirt", SETS, ["ReadWriteOnce", "Block"]],
   ["an access mode that no set has", ["ReadOnlyMany"], undefined, "kubevirt", SETS, ["ReadOnlyMany", undefined]],
   ["an access mode, no sets", ["ReadWriteOnce"], undefined, "kubevirt", [], ["ReadWriteOnce", undefined]],
@@ -38,7 +45,7 @@ const ROWS: readonly Row[] = [
   ["both, no profile", ["ReadOnlyMany"], "Block", "kubevirt", undefined, ["ReadOnlyMany", "Block"]],
   ["an archive: a filesystem", [], undefined, "archive", SETS, ["ReadWriteOnce", "Filesystem"]],
   ["an archive with an access mode", ["ReadWriteMany"], undefined, "archive", SETS, ["ReadWriteMany", "Filesystem"]],
-  ["an archive without any filesystem", [], undefined, "archive", BLOCK_ONLY, /none with volumeMode Filesystem/],
+  ["an archive without any filesystem", [], undefined, "archive", BLOCK_ONLY, /fast with volumeMode Filesystem/],
   ["an archive on a device", ["ReadWriteOnce"], "Block", "archive", SETS, /archive needs volumeMode Filesystem/],
 ];
 

@@ -102,7 +102,10 @@ describe("the class of a storage spec", () => {
   });
 
   it("none, without access modes", () => {
-    assert.match(refusal(rendered({}, { storageClasses: [] })), /no accessModes are given, and there is no default/);
+    assert.match(
+      refusal(rendered({}, { storageClasses: [] })),
+      /PVC spec is missing accessMode and no storageClass to choose profile: there is no default/,
+    );
   });
 });
 

@@ -10,7 +10,15 @@ import { workerEnvironment } from "../../../../controller/plan/worker/environmen
 import { readRequest } from "../../../../controller/plan/worker/worker-request.ts";
 import { readConfig } from "../../../../importer/contract/config.ts";
 import type { WorkerConfig } from "../../../../importer/contract/config.ts";
-import { cdiConfig, claim, dataVolume, facts, populatedClaim, primeOf } from "../../../support/observed-import.ts";
+import {
+  cdiConfig,
+  claim,
+  dataVolume,
+  facts,
+  populatedClaim,
+  primeOf,
+  settings,
+} from "../../../support/observed-import.ts";
 
 /** The variables in the contract's section 13, which are there even when empty. */
 const ALWAYS = `
@@ -51,13 +59,23 @@ describe("the environment of a worker", () => {
   it("has every variable of the contract, and ours", () => {
     const blank = claim({ annotations: { [ANNOTATIONS.importSource]: "none" } });
     assert.deepEqual(
-      environmentOf(blank).map(({ name }) => name),
-      [...ALWAYS, "DECANT_CONTROLLER"],
+      environmentOf(blank)
+        .map(({ name }) => name)
+        .sort(),
+      [...ALWAYS, "DECANT_CONTROLLER"].sort(),
     );
     const config = configOf(blank);
     assert.equal(config.source, "none");
     assert.equal(config.endpoint, "");
     assert.equal(config.ownController, true);
+  });
+
+  it("restarts after terminal errors where the controller is told to", () => {
+    const cluster = facts({ settings: settings({ restartsTerminalErrors: true }) });
+    assert.equal(
+      configOf(claim({ annotations: { [ANNOTATIONS.importSource]: "none" } }), cluster).ownController,
+      false,
+    );
   });
 
   it("arrives as it was asked for: http", () => {

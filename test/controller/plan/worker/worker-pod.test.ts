@@ -54,6 +54,7 @@ describe("the worker pod", () => {
           "app.kubernetes.io/managed-by": "cdi-controller",
           "cdi.kubevirt.io": "importer",
           "prometheus.cdi.kubevirt.io": "true",
+          "velero.io/exclude-from-backup": "true",
           tier: "vm",
         },
         annotations: {
@@ -86,13 +87,13 @@ describe("the worker pod", () => {
     });
   });
 
-  it("writes a device, and asks for no group where nothing is mounted", () => {
+  it("writes a device, and has a directory for its resume checkpoint", () => {
     const { spec } = podFor(legacyTarget({ spec: { volumeMode: "Block" } }));
     assert.deepEqual(spec.containers[0]?.volumeDevices, [
       { name: "cdi-data-vol", devicePath: "/dev/cdi-block-volume" },
     ]);
-    assert.equal(spec.containers[0]?.volumeMounts, undefined);
-    assert.deepEqual(spec.securityContext, { seccompProfile: { type: "RuntimeDefault" } });
+    assert.deepEqual(spec.containers[0]?.volumeMounts, [{ name: "decant-state", mountPath: "/state" }]);
+    assert.ok(spec.containers[0]?.env.some(({ name, value }) => name === "DECANT_STATE_DIR" && value === "/state"));
   });
 
   it("mounts what its source needs", () => {
@@ -109,7 +110,7 @@ describe("the worker pod", () => {
       },
     });
     const { spec } = podFor(filled);
-    assert.deepEqual(spec.volumes?.slice(1), [
+    assert.deepEqual(spec.volumes?.slice(1, -1), [
       { name: "cdi-scratch-vol", persistentVolumeClaim: { claimName: "fedora-scratch" } },
       { name: "cdi-cert-vol", configMap: { name: "ca" } },
       { name: "cdi-secret-vol", secret: { secretName: "google" } },
@@ -119,7 +120,7 @@ describe("the worker pod", () => {
     ]);
     assert.deepEqual(
       spec.containers[0]?.volumeMounts?.map(({ mountPath }) => mountPath),
-      ["/scratch", "/certs", "/google", "/extraheaders/0", "/extraheaders/1", "/extraheaders/2"],
+      ["/scratch", "/certs", "/google", "/extraheaders/0", "/extraheaders/1", "/extraheaders/2", "/state"],
     );
     assert.equal(spec.securityContext?.["fsGroup"], 107);
   });
@@ -168,6 +169,7 @@ describe("the worker pod", () => {
       "app.kubernetes.io/part-of": "installer",
       "cdi.kubevirt.io": "importer",
       "prometheus.cdi.kubevirt.io": "true",
+      "velero.io/exclude-from-backup": "true",
       "istio.io/dataplane-mode": "ambient",
     });
   });
@@ -239,7 +241,7 @@ describe("the worker pod", () => {
       image: "registry.example.org:5000/vm/fedora:40@sha256:12",
       command: "/shared/server -p 8100 -image-dir /disk -ready-file /shared/ready -done-file /shared/done".split(" "),
     });
-    assert.deepEqual(spec.containers[0]?.volumeMounts, [{ name: "shared-volume", mountPath: "/shared" }]);
+    assert.deepEqual(spec.containers[0]?.volumeMounts?.[0], { name: "shared-volume", mountPath: "/shared" });
     assert.deepEqual(spec.volumes?.[1], { name: "shared-volume", emptyDir: {} });
     assert.deepEqual(spec.nodeSelector, { disk: "ssd", "kubernetes.io/arch": "arm64" });
     assert.equal(spec.securityContext?.["fsGroup"], 107);

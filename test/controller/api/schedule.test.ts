@@ -1,0 +1,21 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { nextRun } from "../../../controller/api/schedule.ts";
+
+describe("nextRun", () => {
+  const now = new Date("2026-09-01T12:07:30Z");
+  for (const [schedule, expected] of [
+    ["0 */12 * * *", "2026-09-02T00:00:00"],
+    ["15 6/12 * * *", "2026-09-01T18:15:00"],
+    ["0 0 ? * MON", "2026-09-07T00:00:00"],
+    ["@daily", "2026-09-02T00:00:00"],
+    ["@every 1h30m", "2026-09-01T13:37:30"],
+    ["CRON_TZ=Asia/Tokyo 0 0 * * *", "2026-09-01T15:00:00"],
+    ["61 * * * *", undefined],
+    ["0 0 30 2 *", undefined],
+    ["TZ=Nowhere/Land 0 0 * * *", undefined],
+    ["@every 0s", undefined],
+  ]) {
+    it(schedule, () => assert.equal(nextRun(schedule, now)?.toISOString().slice(0, 19), expected));
+  }
+});

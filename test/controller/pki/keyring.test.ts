@@ -1,0 +1,103 @@
+import assert from "node:assert/strict";
+import { X509Certificate, generateKeyPairSync } from "node:crypto";
+import { describe, it } from "node:test";
+import { ANNOTATIONS } from "../../../controller/api/names.ts";
+import { ApiClient } from "../../../controller/kube/api-client.ts";
+import { expiryOf } from "../../../controller/pki/certificates.ts";
+import { signGrant, verifyGrant } from "../../../controller/pki/clone-grants.ts";
+import { Keyring } from "../../../controller/pki/keyring.ts";
+import { signUploadToken } from "../../../controller/pki/tokens.ts";
+import { isWrite, shownCall, withFakeCluster } from "../../support/fake-cluster.ts";
+import { NAME, NAMESPACE, dataVolume } from "../../support/observed-import.ts";
+
+const DAY_MS = 24 * 60 * 60 * 1000;
+const certificatesIn = (bundle) =>
+  bundle.match(/-----BEGIN[^]*?END CERTIFICATE-----/g).map((pem) => new X509Certificate(pem));
+const trusts = (bundle, cert) => certificatesIn(bundle).some((ca) => new X509Certificate(cert).verify(ca.publicKey));
+
+async function withKeyring(use) {
+  await withFakeCluster(async ({ server }) => {
+    const clock = { now: Date.now() };
+    const open = () =>
+      new Keyring({ client: new ApiClient(server.connect()), namespace: "decant", now: () => clock.now });
+    await use({ open, clock, server });
+  });
+}
+
+describe("Keyring", () => {
+  it("is shared by replicas, and writes nothing while it is good", async () => {
+    await withKeyring(async ({ open, server }) => {
+      const [first, second] = [open(), open()];
+      for (const keyring of [first, second, first]) await keyring.refresh();
+      assert.equal(first.keys.bundle, second.keys.bundle);
+      assert.deepEqual(server.calls.filter(isWrite).map(shownCall), ["create Secret decant-ca"]);
+    });
+  });
+
+  it("rotates for twelve years without a break, and keeps the token key", async () => {
+    await withKeyring(async ({ open, clock }) => {
+      const keyring = open();
+      await keyring.refresh();
+      const { verifyingKey } = keyring.keys;
+      const history = [];
+      for (let serving; history.length < 12 * 6; clock.now += 59 * DAY_MS) {
+        await keyring.refresh();
+        serving = await keyring.servingCertificate(serving, ["decant.test"]);
+        const { bundle, ca } = keyring.keys;
+        history.push({ bundle, ca: ca.cert, cert: serving.cert });
+        assert.ok(expiryOf(serving.cert) > clock.now + 29 * DAY_MS);
+        const longAgo = history.at(-6) ?? history[0];
+        assert.ok(
+          trusts(longAgo.bundle, serving.cert) && trusts(bundle, longAgo.cert),
+          `after ${history.length} steps`,
+        );
+        assert.ok(certificatesIn(bundle).length <= 2);
+      }
+      assert.ok(new Set(history.map(({ ca }) => ca)).size >= 3);
+      assert.ok(keyring.keys.verifyingKey.equals(verifyingKey));
+    });
+  });
+
+  it("recovers after everything has expired", async () => {
+    await withKeyring(async ({ open, clock }) => {
+      await open().refresh();
+      clock.now += 4000 * DAY_MS;
+      const keyring = open();
+      await keyring.refresh();
+      assert.deepEqual(
+        certificatesIn(keyring.keys.bundle).map(({ validToDate }) => validToDate.getTime() > clock.now),
+        [true],
+      );
+    });
+  });
+});
+
+describe("a clone grant", () => {
+  const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+  const grant = { namespace: "golden" };
+  const created = new Date(dataVolume().metadata.creationTimestamp);
+  const target = { namespace: NAMESPACE, name: NAME };
+  const verify = async (token, metadata = {}) =>
+    await verifyGrant(
+      dataVolume({ annotations: { [ANNOTATIONS.cloneGrant]: token }, metadata }),
+      publicKey,
+      new Date("2036-01-01"),
+    );
+
+  it("outlasts any wait, for its own DataVolume only", async () => {
+    const token = await signGrant(grant, target, privateKey, created);
+    assert.deepEqual(await verify(token), grant);
+    for (const other of [{ name: "other" }, { namespace: "other" }, { creationTimestamp: "2026-09-01T11:06:00Z" }]) {
+      assert.equal(await verify(token, other), undefined);
+    }
+    const renewed = await signGrant(grant, { ...target, uid: "dv-uid" }, privateKey, new Date());
+    assert.deepEqual([await verify(renewed), await verify(renewed, { uid: "other" })], [grant, undefined]);
+  });
+
+  it("cannot be forged, or replaced by an upload token", async () => {
+    const stranger = generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey;
+    const upload = await signUploadToken({ ...target, uid: "dv-uid" }, privateKey, new Date("2036-01-01"));
+    for (const token of [await signGrant(grant, target, stranger, created), upload, "", "a.b.c"])
+      assert.equal(await verify(token), undefined);
+  });
+});

@@ -1,0 +1,71 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { applyPatch } from "../../../../controller/api/merge-patch.ts";
+import { API_VERSION, LABELS } from "../../../../controller/api/names.ts";
+import { ClusterCache } from "../../../../controller/kube/cache.ts";
+import { snapshotOf } from "../../../../controller/plan/clone/storage-clone.ts";
+import { planDataSource } from "../../../../controller/plan/data-source/plan-data-source.ts";
+import { NAME, NAMESPACE, claim, dataVolume } from "../../../support/observed-import.ts";
+
+const place = (name, namespace = NAMESPACE) => ({ namespace, name });
+const dataSource = (name, source) => ({
+  apiVersion: API_VERSION,
+  kind: "DataSource",
+  metadata: { namespace: NAMESPACE, name, uid: `${name}-uid` },
+  spec: { source },
+});
+const snapshot = (readyToUse) => ({
+  ...snapshotOf({ ...place("snap"), uid: "snap-uid" }, NAME, undefined),
+  status: { readyToUse },
+});
+const PVC = { pvc: place(NAME) };
+const NEXT = { dataSource: place("next") };
+
+function planned(source, ...objects) {
+  const cache = new ClusterCache();
+  for (const object of objects) cache.apply(object);
+  const before = { ...dataSource("os", source), status: { source: { snapshot: place("written-by-a-tenant") } } };
+  const after = planDataSource(before, cache, new Date()).reduce(
+    (object, { patch }) => applyPatch(object, patch),
+    before,
+  );
+  assert.deepEqual(planDataSource(after, cache, new Date()), [], "a second plan changes nothing");
+  return after;
+}
+
+describe("planDataSource", () => {
+  for (const [name, source, objects, reason, resolved] of [
+    ["a PVC", PVC, [claim()], "Ready", PVC],
+    ["a PVC in the empty namespace", { pvc: place(NAME, "") }, [claim()], "Ready", PVC],
+    ["a finished DataVolume", PVC, [claim(), dataVolume({ status: { phase: "Succeeded" } })], "Ready", PVC],
+    [
+      "an unfinished DataVolume",
+      PVC,
+      [claim(), dataVolume({ status: { phase: "ImportInProgress" } })],
+      "ImportInProgress",
+    ],
+    ["a missing PVC", PVC, [], "NotFound"],
+    ["a snapshot", { snapshot: place("snap") }, [snapshot(true)], "Ready", { snapshot: place("snap") }],
+    ["an unfinished snapshot", { snapshot: place("snap") }, [snapshot(false)], "SnapshotNotReady"],
+    ["nothing", {}, [], "NoSource"],
+    ["another DataSource", NEXT, [claim(), dataSource("next", PVC)], "Ready", PVC],
+    ["a longer chain", NEXT, [dataSource("next", { dataSource: place("os") })], "MaxReferenceDepthReached"],
+    ["itself", { dataSource: place("os") }, [], "SelfReference"],
+    ["a DataSource elsewhere", { dataSource: place("next", "other") }, [], "CrossNamespaceReference"],
+  ]) {
+    it(`${name}: ${reason}`, () => {
+      const { status } = planned(source, ...objects);
+      assert.deepEqual([status.conditions[0].reason, status.source], [reason, resolved]);
+    });
+  }
+
+  it("copies KubeVirt's labels, but none from another namespace", () => {
+    const described = { "instancetype.kubevirt.io/default-preference": "fedora" };
+    const labels = { ...described, team: "a", [LABELS.dataImportCron]: "other" };
+    assert.deepEqual(planned(PVC, claim({ labels })).metadata.labels, described);
+    assert.equal(
+      planned({ pvc: place(NAME, "other") }, claim({ labels, metadata: { namespace: "other" } })).metadata.labels,
+      undefined,
+    );
+  });
+});
