@@ -22,7 +22,15 @@ const IMPORTER_LAYERS = [
   ["api", "worker"],
   ["index.ts"],
 ];
-const CONTROLLER_LAYERS = [["api"], ["kube", "plan"], ["pki"], ["reconcile"], ["server"], ["crds"], ["run.ts"]];
+const CONTROLLER_LAYERS = [
+  ["api"],
+  ["kube", "plan"],
+  ["pki"],
+  ["reconcile"],
+  ["server"],
+  ["crds"],
+  ["doctor", "run.ts"],
+];
 
 const NATIVE: Ban = {
   group: ["koffi", "@ronomon/*"],

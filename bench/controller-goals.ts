@@ -16,31 +16,32 @@ export interface ControllerGoal {
 /** 2,000 in 200 s. */
 const SECONDS_EACH = 0.1;
 /** With events, half of the imports by a prime and half in place. */
-const WRITES_EACH = 15;
+const WRITES_EACH = 20;
+const WRITES_EACH_CLONE = 25;
 const RESIDENT_MB = 200;
 const IDLE_WRITES = 0;
 /** From the end of a worker's container until its DataVolume has Succeeded, where nothing else is to be done. */
 const END_SECONDS = 1;
 
-export function controllerGoals(found: ManyImports): readonly ControllerGoal[] {
+export function controllerGoals(found: ManyImports, clones = false): readonly ControllerGoal[] {
   const goal = (name: string, unit: string, value: number, atMost: number): ControllerGoal => {
     return { name, unit, value, atMost, held: value <= atMost };
   };
   return [
-    goal("until the last has Succeeded", "s", found.seconds, found.count * SECONDS_EACH),
-    goal("API writes of each", "", found.writesEach, WRITES_EACH),
+    ...(clones ? [] : [goal("until the last has Succeeded", "s", found.seconds, found.count * SECONDS_EACH)]),
+    goal("API writes of each", "", found.writesEach, clones ? WRITES_EACH_CLONE : WRITES_EACH),
     goal("memory, the most ever", "MB", found.peakMb, RESIDENT_MB),
     goal("API writes while idle", "", found.idleWrites, IDLE_WRITES),
     goal("from a worker's end to Succeeded", "s", found.endSeconds, END_SECONDS),
   ];
 }
 
-export function controllerTable(found: ManyImports): string {
-  const rows = controllerGoals(found).map(({ name, unit, value, atMost, held }) => {
+export function controllerTable(found: ManyImports, clones = false): string {
+  const rows = controllerGoals(found, clones).map(({ name, unit, value, atMost, held }) => {
     return [name, shown(value, unit), `<= ${shown(atMost, unit)}`, held ? "yes" : "NO"];
   });
   const calls = Object.entries(found.callsEach).map(([call, each]) => ["", call, shown(each, "")]);
-  const title = `${found.count} imports, ${shown(found.cpuSeconds, "s")} of CPU, ${shown(found.readsEach, "")} reads each`;
+  const title = `${found.count} ${clones ? "clones" : "imports"}, ${shown(found.cpuSeconds, "s")} of CPU, ${shown(found.readsEach, "")} reads each`;
   const table = alignColumns([["", "found", "goal", ""], ...rows]).join("\n");
   return `${title}\n\n${table}\n\n${alignColumns([["", "call", "each"], ...calls]).join("\n")}\n`;
 }

@@ -33,6 +33,7 @@ const USAGE = `Usage: npm run bench:controller -- [options]
 Imports many DataVolumes at once, and says which goals hold. The cluster's etcd is in memory (/dev/shm) if there is room.
 
   --count 2000    so many, half of them by a prime and half in place
+  --clones        copy one DataSource that many times instead
   --idle 60       so many seconds afterwards in which nothing is to be written
 `;
 
@@ -41,6 +42,7 @@ if (settings !== undefined) await main(settings);
 
 interface Settings {
   readonly count: number;
+  readonly clones: boolean;
   readonly idleSeconds: number;
 }
 
@@ -50,6 +52,7 @@ async function settingsOrHelp(): Promise<Settings | undefined> {
     const { values } = parseArgs({
       options: {
         count: { type: "string", default: "2000" },
+        clones: { type: "boolean", default: false },
         idle: { type: "string", default: "60" },
         help: { type: "boolean", short: "h", default: false },
       },
@@ -61,7 +64,7 @@ async function settingsOrHelp(): Promise<Settings | undefined> {
     const [count, idleSeconds] = [wholeNumber("--count", values.count), wholeNumber("--idle", values.idle)];
     const reason = await requireControlPlane();
     if (reason !== false) throw new Error(reason);
-    return { count, idleSeconds };
+    return { count, idleSeconds, clones: values.clones };
   } catch (error) {
     process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n\n${USAGE}`);
     process.exitCode = 2;
@@ -74,7 +77,7 @@ function wholeNumber(option: string, text: string): number {
   return Number(text);
 }
 
-async function main({ count, idleSeconds }: Settings): Promise<void> {
+async function main({ count, idleSeconds, clones }: Settings): Promise<void> {
   const started = new Date().toISOString();
   const machine = describeMachine(undefined);
   // As in the image: reading TypeScript takes 30 MB more, and the launcher knows how to save memory.
@@ -86,7 +89,7 @@ async function main({ count, idleSeconds }: Settings): Promise<void> {
   process.once("SIGINT", () => process.exit(consequences.INTERRUPTED.exit));
   process.once("SIGTERM", () => process.exit(consequences.INTERRUPTED.exit));
   const command = [path.join(ROOT, "bin/decant")] as const;
-  const found = await importMany({ count, idleSeconds, settleMs: SETTLE_MS, place, command });
+  const found = await importMany({ count, clones, idleSeconds, settleMs: SETTLE_MS, place, command });
   const report = {
     started,
     revision: revision(),
@@ -94,8 +97,8 @@ async function main({ count, idleSeconds }: Settings): Promise<void> {
     etcdIn: parent,
     idleSeconds,
     found,
-    goals: controllerGoals(found),
+    goals: controllerGoals(found, clones),
   };
-  const file = writeResults(path.join(ROOT, "bench/results"), "controller", report);
-  process.stdout.write(`${controllerTable(found)}\netcd in ${parent}; ${path.relative(ROOT, file)}\n`);
+  const file = writeResults(path.join(ROOT, "bench/results"), clones ? "clones" : "controller", report);
+  process.stdout.write(`${controllerTable(found, clones)}\netcd in ${parent}; ${path.relative(ROOT, file)}\n`);
 }

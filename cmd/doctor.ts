@@ -5,21 +5,22 @@ import fs from "node:fs";
 import path from "node:path";
 import { listDecoders } from "../formats/codecs/system/inventory.ts";
 import { decoderChoice } from "../importer/api/defaults.ts";
-import { canAlignBuffers } from "../importer/system/direct-io.ts";
+import { EXIT_OK } from "../importer/contract/outcome.ts";
 import { UsageError } from "../importer/errors.ts";
 import { parseProxy, proxySettings } from "../importer/http/proxies.ts";
 import { systemBundle } from "../importer/http/tls-trust.ts";
+import { openUnnamed } from "../importer/io/temporary-file.ts";
+import { canAlignBuffers } from "../importer/system/direct-io.ts";
 import { deviceGeometry, loadKernel } from "../importer/system/kernel.ts";
 import type { Kernel } from "../importer/system/kernel.ts";
-import { EXIT_OK } from "../importer/contract/outcome.ts";
-import { openUnnamed } from "../importer/io/temporary-file.ts";
-import type { CommandIo } from "./output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import { exitCodesHelp } from "./options/image-options.ts";
+import type { KubectlFlags } from "./options/kubectl-options.ts";
+import type { CommandIo } from "./output/command-io.ts";
 import { showBytes } from "./output/units.ts";
 
-const HELP = `With a folder or a block device: also what can be done there. A folder is tried with a file without a name; a
-device is only asked.
+const HELP = `Shows the decoders and kernel features in use. A directory is tested with a temporary file; a device is only queried.
+--cluster changes nothing, marks each problem with ! and exits with 1 if there is one.
 
 bzip2, lzma, lz4 and 7z need their system libraries. The other libraries only add speed.
 
@@ -27,12 +28,20 @@ ${exitCodesHelp()}`;
 
 type Row = readonly [name: string, value: string];
 
-export function run(args: readonly string[], io: CommandIo): Promise<number> {
-  const command = newCommand("doctor", "Shows which decoders and kernel features are in use.", HELP, io).argument(
-    "[place]",
-    "target directory or block device to check",
-  );
-  if (parseCommand(command, args) === HELP_SHOWN) return Promise.resolve(EXIT_OK);
+export async function run(args: readonly string[], io: CommandIo): Promise<number> {
+  const command = newCommand("doctor", "Checks this machine, or a cluster.", HELP, io)
+    .argument("[place]", "target directory or block device to check")
+    .option("--cluster", "check a cluster instead: installation, storage, and what blocks a switch from CDI")
+    .option("--context <name>", "kubeconfig context; default: the current one")
+    .option("--kubeconfig <file>", "default: $KUBECONFIG, else ~/.kube/config");
+  if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
+  const flags = command.opts<KubectlFlags & { readonly cluster?: true }>();
+  if (flags.cluster) {
+    if (command.args.length > 0) throw new UsageError("--cluster takes no directory or device");
+    return await (await import("./doctor-cluster.ts")).doctorCluster(flags, io);
+  }
+  if ((flags.context ?? flags.kubeconfig) !== undefined)
+    throw new UsageError("--context and --kubeconfig need --cluster");
   const kernel = loadKernel();
   const [place] = command.args;
   const sections: [string, Row[]][] = [
@@ -44,7 +53,7 @@ export function run(args: readonly string[], io: CommandIo): Promise<number> {
   for (const [title, rows] of sections) {
     io.stdout.write(`${title}\n${rows.map(([name, value]) => `  ${name.padEnd(42)}${value}\n`).join("")}`);
   }
-  return Promise.resolve(EXIT_OK);
+  return EXIT_OK;
 }
 
 function programRows(kernel: Kernel | undefined): Row[] {

@@ -1,18 +1,15 @@
 /**
  * decant upload: sends a local image to a PVC, through the upload proxy.
  */
-import { existsSync } from "node:fs";
-import os from "node:os";
-import path from "node:path";
 import { Option } from "commander";
-import { connect } from "../../controller/kube/cluster.ts";
 import type { Connection } from "../../controller/kube/cluster.ts";
 import { EXIT_OK } from "../../importer/contract/outcome.ts";
-import { Interrupted, UsageError, asError } from "../../importer/errors.ts";
+import { Interrupted, UsageError } from "../../importer/errors.ts";
 import { parseChecksum, withAlgorithm } from "../../importer/io/checksum.ts";
 import { orInterrupted } from "../../importer/system/or-interrupted.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "../options/command-line.ts";
 import { exitCodesHelp, formatOption, memberOption, quantityArgument } from "../options/image-options.ts";
+import { connectAsKubectl } from "../options/kubectl-options.ts";
 import type { CommandIo } from "../output/command-io.ts";
 import { progressDisplay } from "../output/progress-display.ts";
 import type { ProgressStyle } from "../output/progress-display.ts";
@@ -137,17 +134,6 @@ async function upload(
   if (flags.json)
     io.stdout.write(`${JSON.stringify({ namespace, name, storedSize: image.size, bytesSent, resumes })}\n`);
   else io.stderr.write(`Uploaded to ${namespace}/${name}: sent ${showBytes(bytesSent)} of ${showBytes(image.size)}\n`);
-}
-
-async function connectAsKubectl({ kubeconfig, context }: UploadFlags, { env }: CommandIo): Promise<Connection> {
-  const home = path.join(env["HOME"] ?? os.homedir(), ".kube", "config");
-  // kubectl skips the files of $KUBECONFIG that do not exist.
-  const found = (env["KUBECONFIG"] || home).split(path.delimiter).filter((file) => existsSync(file));
-  try {
-    return await connect({ kubeconfig: kubeconfig ?? found.join(path.delimiter), context, env });
-  } catch (error) {
-    throw new UsageError(asError(error).message);
-  }
 }
 
 function checksumArgument(text: string): string {

@@ -189,7 +189,10 @@ export const VOLUME_IMPORT_SOURCE = "VolumeImportSource";
 
 export const SNAPSHOT_GROUP = "snapshot.storage.k8s.io";
 
-/** The Service of the upload proxy. */
+/** Objects in deploy/: the webhook configuration, the APIService, the Service of both, and that of the upload proxy. */
+export const WEBHOOKS = "decant";
+export const TOKEN_API = `v1beta1.upload.${GROUP}`;
+export const API_SERVICE_NAME = "decant-api";
 export const UPLOAD_PROXY_SERVICE = "cdi-uploadproxy";
 
 /** @param targetUid of the claim that the user wants */

@@ -47,7 +47,7 @@ const ASK_MS = 2_000;
 const LONGEST_LEASE_SECONDS = 3600;
 
 /** The Lease of KubeVirt CDI's own controller, in whatever namespace it was installed. */
-const CDI_LEASE_NAME = "cdi-controller-leader-election-helper";
+export const CDI_LEASE_NAME = "cdi-controller-leader-election-helper";
 
 /**
  * Two controllers that fill the same claims would fight over them: CDI's, or another installation of this one. Replicas of one
@@ -61,15 +61,20 @@ export async function findOtherController(options: LeaderOptions): Promise<strin
   const trusted = [namespace, ...peerNamespaces, config?.metadata.annotations?.[ANNOTATIONS.namespace]];
   for (const name of [CDI_LEASE_NAME, LEASE_NAME]) {
     const { items } = await client.list(LEASE, { fieldSelector: `metadata.name=${name}`, signal });
-    const held = (items as readonly Lease[]).find(({ metadata, spec }) => {
+    const held = items.find((lease) => {
+      const { metadata } = lease;
       if (!trusted.includes(metadata.namespace) || (name === LEASE_NAME && metadata.namespace === namespace))
         return false;
-      const renewed = Date.parse(spec?.renewTime ?? "");
-      return isHeld(spec) && Number.isFinite(renewed) && renewed + durationMs(spec) > now();
+      return isLive(lease, now());
     });
     if (held !== undefined) return `${held.metadata.namespace}/${held.metadata.name}`;
   }
   return undefined;
+}
+
+/** By the holder's own clock, which is good enough to tell whether another installation runs. */
+export function isLive({ spec }: Lease, now: number): boolean {
+  return isHeld(spec) && Date.parse(spec?.renewTime ?? "") + durationMs(spec) > now;
 }
 
 /** Waits until this replica holds the Lease. Rejects only if the signal is aborted. */

@@ -8,7 +8,7 @@ import { keyOf } from "../api/action.ts";
 import { API_SERVICE, INGRESS, SECRET, VOLUME_POPULATOR, WEBHOOK_CONFIGURATION } from "../api/kinds.ts";
 import type { Ingress, KubeObject, Secret } from "../api/kube.ts";
 import type { MergePatch } from "../api/merge-patch.ts";
-import { CONFIG_NAME, GROUP, POPULATOR_KINDS, UPLOAD_PROXY_SERVICE } from "../api/names.ts";
+import { CONFIG_NAME, GROUP, POPULATOR_KINDS, TOKEN_API, UPLOAD_PROXY_SERVICE, WEBHOOKS } from "../api/names.ts";
 import type { ApiClient } from "../kube/api-client.ts";
 import { ApiError } from "../kube/api-error.ts";
 import type { ClusterCache } from "../kube/cache.ts";
@@ -18,8 +18,6 @@ import type { Keyring } from "../pki/keyring.ts";
 import type { Installation } from "../plan/cdi-config/plan-config.ts";
 
 const PROXY_SECRET = "decant-upload-proxy";
-const WEBHOOKS = "decant";
-const TOKEN_API = "v1beta1.upload.cdi.kubevirt.io";
 
 export interface InstallationOptions {
   readonly client: ApiClient;

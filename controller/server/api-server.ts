@@ -4,6 +4,7 @@
 import type { IncomingMessage } from "node:http";
 import https from "node:https";
 import { SERVER_LIMITS, listen, requestPath } from "../../importer/contract/upload-http.ts";
+import { API_SERVICE_NAME } from "../api/names.ts";
 import { AnswerTooLarge, readText } from "../kube/http-exchange.ts";
 import type { Log } from "../kube/log.ts";
 import { serviceNames } from "../pki/certificates.ts";
@@ -14,7 +15,6 @@ import { DISCOVERY, authenticate, createToken, readFrontProxy, tokenNamespace } 
 import type { FrontProxy } from "./token-api.ts";
 import { review } from "./webhook.ts";
 
-const SERVICE = "decant-api";
 const WEBHOOK_PATH = "/admit";
 
 /** An AdmissionReview holds two objects of at most 3 MiB each. */
@@ -57,7 +57,7 @@ export class ApiServer {
   /** Renews the certificate when it is due, and follows the API server's CA. @throws ApiError */
   async refresh(): Promise<void> {
     const { keyring, client, namespace } = this.#options;
-    const certificate = await keyring.servingCertificate(this.#certificate, serviceNames(SERVICE, namespace));
+    const certificate = await keyring.servingCertificate(this.#certificate, serviceNames(API_SERVICE_NAME, namespace));
     const frontProxy = await readFrontProxy(client);
     if (certificate !== this.#certificate || frontProxy?.ca !== this.#frontProxy?.ca) {
       this.#server.setSecureContext({ ...certificate, ca: frontProxy?.ca ?? [] });

@@ -23,7 +23,7 @@ describe("controllerGoals", () => {
     };
     assert.deepEqual(held({}), [true, true, false, true, true]);
     assert.deepEqual(held({ count: 200, peakMb: 200 }), [false, true, true, true, true]);
-    assert.deepEqual(held({ writesEach: 15.1, idleWrites: 1, endSeconds: 1.1 }), [true, false, false, false, false]);
+    assert.deepEqual(held({ writesEach: 20.1, idleWrites: 1, endSeconds: 1.1 }), [true, false, false, false, false]);
   });
 
   it("is a table, with what each import asked for", () => {

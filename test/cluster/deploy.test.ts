@@ -9,12 +9,13 @@ import { describe, it } from "node:test";
 import { CACHED_KINDS } from "../../controller/api/kinds.ts";
 import { allCrds } from "../../controller/crds/all-crds.ts";
 import { withTemporaryFolder } from "../support/temporary-folder.ts";
+import { askKubectl, provideApiServer } from "./api-server.ts";
 import { ApiError, openApi } from "./api.ts";
 import type { Api } from "./api.ts";
-import { askKubectl, provideApiServer } from "./api-server.ts";
 import { requireControlPlane } from "./control-plane.ts";
 import type { ControlPlane } from "./control-plane.ts";
 import { createCrds } from "./crds/good-objects.ts";
+import { eventually } from "./e2e/eventually.ts";
 
 const skip = await requireControlPlane();
 
@@ -41,6 +42,10 @@ const ALLOWED = [
   "create configmaps",
   "patch configmaps",
   "patch dataimportcrons cdi.kubevirt.io",
+  "create datavolumes cdi.kubevirt.io",
+  "delete datavolumes cdi.kubevirt.io",
+  "create secrets",
+  "create volumesnapshots snapshot.storage.k8s.io",
 ];
 const DENIED = [
   "get secrets",
@@ -51,8 +56,10 @@ const DENIED = [
   "get namespaces",
   "delete persistentvolumes",
   "create pods/exec",
-  "create datavolumes cdi.kubevirt.io",
-  "delete datavolumes cdi.kubevirt.io",
+  "patch secrets",
+  "create datavolumes/source cdi.kubevirt.io",
+  "delete cdis cdi.kubevirt.io",
+  "patch mutatingwebhookconfigurations admissionregistration.k8s.io",
   "patch pods",
   "patch cdis cdi.kubevirt.io",
   "create dataimportcrons cdi.kubevirt.io",
@@ -193,9 +200,19 @@ describe("deploy/", { skip }, () => {
     }
   });
 
-  it("the API server takes every example", () => {
+  it("only what needs the webhook is refused while it is down", () => {
+    const create = (file: string) => kubectl("create", "--dry-run=server", "-f", path.join(DEPLOY, "examples", file));
+    for (const file of ["http.yaml", "clone.yaml", "data-source-ref.yaml"]) assert.match(create(file), /created/);
+    assert.throws(() => create("golden-image.yaml"), /failed calling webhook/);
+  });
+
+  it("the API server takes every example", async () => {
+    kubectl("delete", "mutatingwebhookconfiguration", "decant");
+    await eventually(
+      async () => void kubectl("create", "--dry-run=server", "-f", path.join(DEPLOY, "examples/golden-image.yaml")),
+    );
     const said = kubectl("create", "--dry-run=server", "--validate=strict", "-f", path.join(DEPLOY, "examples"));
-    assert.equal(said.match(/^datavolume\.\S+ created/gm)?.length, 5);
+    assert.equal(said.match(/^datavolume\.\S+ created/gm)?.length, 7);
     assert.match(said, /^pod\/consumer created/m);
     assert.equal(said.match(/^persistentvolumeclaim\/\S+ created/gm)?.length, 2);
   });

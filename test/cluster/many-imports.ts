@@ -8,6 +8,9 @@ import fs from "node:fs";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { DataVolume } from "../../controller/api/cdi.ts";
+import { CACHED_KINDS, addressOf } from "../../controller/api/kinds.ts";
+import type { Claim } from "../../controller/api/kube.ts";
+import { API_VERSION } from "../../controller/api/names.ts";
 import { ROOT } from "../support/run-decant.ts";
 import { freePort } from "../support/server-process.ts";
 import { withTemporaryFolder } from "../support/temporary-folder.ts";
@@ -42,6 +45,8 @@ export interface ManyImports {
 
 export interface ManyImportsOptions {
   readonly count: number;
+  /** Copies of one DataSource, each by two pods and a temporary PVC, instead of imports. */
+  readonly clones?: boolean;
   readonly idleSeconds: number;
   /** How long the cluster stands before. Default: 0. */
   readonly settleMs?: number;
@@ -80,6 +85,7 @@ async function importOn(
   {
     count,
     idleSeconds,
+    clones = false,
     settleMs = 0,
     command = [process.execPath, path.join(ROOT, "cmd/decant.ts")],
   }: ManyImportsOptions,
@@ -99,21 +105,23 @@ async function importOn(
   try {
     await makeClasses(api);
     await untilReady(controller, async () => await knowsClasses(port), PATIENCE_MS);
+    if (clones) await createDataSource(api);
+    const make = clones ? cloneOf : dataVolumeOf;
     await sleep(settleMs);
     const before = await countCalls(port);
     const startedAt = performance.now();
-    await createAll(api, count);
+    await createAll(api, count, make);
     await untilAllSucceeded(port, count, stub.failures);
     const seconds = (performance.now() - startedAt) / 1000;
     // Clean-up after the last one is work, too.
-    await untilNothingIsLeft(port, count);
+    await untilNothingIsLeft(port, clones ? count + 1 : count);
     await untilQuiet(port);
     const after = await countCalls(port);
     const memory = memoryOf(controller.pid);
     const cpuSeconds = valueOf(await metrics(port), "process_cpu_seconds_total") ?? 0;
     await sleep(idleSeconds * 1000);
     const idle = await countCalls(port);
-    const endSeconds = await longestEnd(api, count, stub);
+    const endSeconds = await longestEnd(api, count, stub, make);
     return {
       count,
       seconds,
@@ -152,21 +160,21 @@ async function knowsClasses(port: number): Promise<boolean> {
   return ok && objectsOn(await metrics(port), "StorageProfile") === CLASSES.length;
 }
 
-async function createAll(api: Api, count: number): Promise<void> {
+async function createAll(api: Api, count: number, make: typeof dataVolumeOf): Promise<void> {
   let next = 0;
   const create = async (): Promise<void> => {
     for (let number = next++; number < count; number = next++) {
-      const dataVolume = dataVolumeOf(number);
+      const dataVolume = make(number);
       await api.request("POST", DATA_VOLUMES, dataVolume);
     }
   };
   await Promise.all(Array.from({ length: CREATORS }, create));
 }
 
-async function longestEnd(api: Api, firstNumber: number, stub: StubNodes): Promise<number> {
+async function longestEnd(api: Api, firstNumber: number, stub: StubNodes, make: typeof dataVolumeOf): Promise<number> {
   let longestMs = 0;
   for (let number = firstNumber; number < firstNumber + LONE_IMPORTS; number++) {
-    const dataVolume = dataVolumeOf(number);
+    const dataVolume = make(number);
     await api.request("POST", DATA_VOLUMES, dataVolume);
     const deadline = performance.now() + PATIENCE_MS;
     while (!(await hasSucceeded(api, dataVolume))) {
@@ -197,6 +205,26 @@ function dataVolumeOf(number: number): DataVolume {
       pvc: { storageClassName, accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } },
     },
   };
+}
+
+function cloneOf(number: number): DataVolume {
+  const { spec, ...rest } = dataVolumeOf(number);
+  const pvc = { ...spec.pvc, storageClassName: CLASSES[0].name };
+  return { ...rest, spec: { sourceRef: { kind: "DataSource", name: "golden" }, pvc } };
+}
+
+async function createDataSource(api: Api): Promise<void> {
+  const metadata = { name: "golden" };
+  const claims = addressOf(CACHED_KINDS.PersistentVolumeClaim, NAMESPACE);
+  await api.request("POST", claims, { metadata, spec: cloneOf(0).spec.pvc });
+  await api.until<Claim>(`${claims}/golden`, (claim) => claim?.status?.phase === "Bound");
+  const spec = { source: { pvc: { namespace: NAMESPACE, ...metadata } } };
+  await api.request("POST", addressOf(CACHED_KINDS.DataSource, NAMESPACE), {
+    apiVersion: API_VERSION,
+    kind: "DataSource",
+    metadata,
+    spec,
+  });
 }
 
 async function untilAllSucceeded(port: number, count: number, failures: readonly unknown[]): Promise<void> {

@@ -7,8 +7,8 @@ import { setTimeout as pause } from "node:timers/promises";
 import { ApiClient } from "../../controller/kube/api-client.ts";
 import type { CachedKind } from "../../controller/api/kinds.ts";
 import type { Claim, KubeObject, Pod } from "../../controller/api/kube.ts";
-import { ANNOTATIONS } from "../../controller/api/names.ts";
-import { mountedClaims } from "../../controller/api/pods.ts";
+import { ANNOTATIONS, LABELS } from "../../controller/api/names.ts";
+import { mountedClaims, POD_ROLES } from "../../controller/api/pods.ts";
 import { ClusterCache } from "../../controller/kube/cache.ts";
 import { connect } from "../../controller/kube/cluster.ts";
 import { keyOf } from "../../controller/api/action.ts";
@@ -106,7 +106,13 @@ export async function startStubNodes(kubeconfig: string): Promise<StubNodes> {
     const containerStatuses = [
       { name: "importer", image: "", imageID: "", ready: false, restartCount: 0, state: { terminated } },
     ];
-    const status = { phase: "Running", containerStatuses };
+    // A clone's sender stays until it is deleted.
+    const sending = {
+      podIP: "127.0.0.1",
+      containerStatuses: [{ ...containerStatuses[0], ready: true, state: { running: {} } }],
+    };
+    const isSender = pod.metadata.labels?.[LABELS.workerRole] === POD_ROLES.sender;
+    const status = { phase: "Running", containerStatuses, ...(isSender ? sending : {}) };
     await client.patch(keyOf(pod), { status }, { uid: pod.metadata.uid ?? "" }, "status");
   }
 

@@ -13,6 +13,7 @@ import {
   assertFilled,
   IMMEDIATE,
   isWrite,
+  shownCall,
   storageDataVolume,
   untilSucceeded,
   withFakeCluster,
@@ -22,7 +23,7 @@ import { CSI_CLASS, LOCAL_CLASS, NAME, NAMESPACE } from "../support/observed-imp
 import { startController, until } from "../support/run-controller.ts";
 
 /** For a real import, with events; and from the end of its worker until it has Succeeded, where each is a round trip. */
-const MAX_WRITES = 22;
+const MAX_WRITES = 23;
 const MAX_WRITES_AFTER_END = 7;
 
 const SOURCE: KubeObject = {
@@ -78,7 +79,8 @@ describe("the writes of an import", () => {
       assert.ok(untilSuccess - untilEnd <= MAX_WRITES_AFTER_END, `${untilSuccess - untilEnd} after the worker's end`);
       const empty = writes.filter(({ isEmpty }) => isEmpty === true);
       assert.deepEqual(empty, []);
-      assert.deepEqual(reads, []);
+      // A prime's events are copied to its target.
+      assert.deepEqual(reads.map(shownCall), name.includes("in place") ? [] : ["list Event "]);
     });
   }
 });

@@ -73,7 +73,7 @@ export function checkPermission(
     return { reason, message: "Only a DataVolume can clone from another namespace" };
   }
   if (covers(grant, source)) return undefined;
-  const remedy = "A user who may clone it has to delete this DataVolume and create it again";
+  const remedy = `A user who has that permission can set the annotation ${ANNOTATIONS.cloneGrant} to "renew"`;
   return {
     reason,
     message: `This DataVolume has no permission to clone from namespace ${source.namespace}. ${remedy}`,

@@ -74,6 +74,7 @@ describe("imports from a web server", { skip }, () => {
           assert.equal(history.conditions("disk", "Running").at(-1), "False Completed");
           const events = history.events("DataVolume", "disk");
           const told = [
+            "Normal Pending: PVC disk Pending",
             "Normal ImportScheduled: Import into disk scheduled",
             "Normal ImportInProgress: Import into disk in progress",
             "Normal ImportSucceeded: Successfully imported into PVC disk",

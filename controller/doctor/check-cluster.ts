@@ -1,0 +1,231 @@
+/**
+ * Read-only checks of a cluster, for `decant doctor --cluster`.
+ */
+import type { Cdi, CdiConfig, Condition, DataImportCron, DataVolume, StorageProfile } from "../api/cdi.ts";
+import { directSource, referencedDataSource } from "../api/clone-source.ts";
+import { API_SERVICE, CACHED_KINDS, CUSTOM_RESOURCE_DEFINITION, LEASE, WEBHOOK_CONFIGURATION } from "../api/kinds.ts";
+import type { Kind } from "../api/kinds.ts";
+import type { KubeObject, StorageClass } from "../api/kube.ts";
+import { ANNOTATIONS, API_SERVICE_NAME, GROUP, TOKEN_API, WEBHOOKS } from "../api/names.ts";
+import { allCrds } from "../crds/all-crds.ts";
+import { OWNER, OWNER_LABEL } from "../crds/definition.ts";
+import type { ApiClient, ListOptions } from "../kube/api-client.ts";
+import { ApiError } from "../kube/api-error.ts";
+import { CDI_LEASE_NAME, isLive } from "../kube/leader.ts";
+import { findCondition } from "../plan/condition-times.ts";
+import { annotationsOf } from "../plan/draft.ts";
+import { unsupportedSource } from "../plan/target/unsupported.ts";
+
+export interface Check {
+  readonly name: string;
+  readonly found: string;
+  /** Present if this is a problem. */
+  readonly remedy?: string | undefined;
+}
+
+export interface CheckSection {
+  readonly title: string;
+  readonly checks: readonly Check[];
+}
+
+type Client = Pick<ApiClient, "list" | "find">;
+
+const DEPLOYMENT: Kind = { apiVersion: "apps/v1", kind: "Deployment", plural: "deployments", namespaced: true };
+const VALIDATING_WEBHOOKS: Kind = {
+  ...WEBHOOK_CONFIGURATION,
+  kind: "ValidatingWebhookConfiguration",
+  plural: "validatingwebhookconfigurations",
+};
+const APPLY = "Run kubectl apply -k deploy/";
+const MAX_NAMES = 10;
+
+interface ApiService extends KubeObject {
+  readonly spec: { readonly service?: { readonly name?: string } };
+  readonly status?: { readonly conditions?: readonly Condition[] };
+}
+
+interface Webhooks extends KubeObject {
+  readonly webhooks?: readonly { readonly name: string; readonly clientConfig: { readonly caBundle?: string } }[];
+}
+
+export async function checkCluster(client: Client, now: Date): Promise<readonly CheckSection[]> {
+  const sections = {
+    Installation: async () => await checkInstallation(client),
+    Storage: async () => await checkStorage(client),
+    "Switching from CDI": async () => await checkSwitch(client, now),
+  };
+  const results: CheckSection[] = [];
+  for (const [title, check] of Object.entries(sections))
+    results.push({ title, checks: await check().catch(notPermitted) });
+  return results;
+}
+
+function notPermitted(error: unknown): readonly Check[] {
+  if (!(error instanceof ApiError && error.status === 403)) throw error;
+  return [{ name: "not checked", found: error.message, remedy: "Run this as a cluster administrator" }];
+}
+
+/** A kind that is not installed has no objects. */
+async function all<T extends KubeObject>(client: Client, kind: Kind, options: ListOptions = {}): Promise<readonly T[]> {
+  try {
+    return (await client.list(kind, options)).items as readonly T[];
+  } catch (error) {
+    if (error instanceof ApiError && error.isNotFound) return [];
+    throw error;
+  }
+}
+
+async function checkInstallation(client: Client): Promise<readonly Check[]> {
+  const [config] = await all<CdiConfig>(client, CACHED_KINDS.CDIConfig);
+  const namespace = config?.metadata.annotations?.[ANNOTATIONS.namespace] ?? "decant";
+  const logs = `See kubectl -n ${namespace} get pods, and their logs`;
+  const deployment = async (name: string): Promise<Check> => {
+    const found = (await client.find(DEPLOYMENT, name, namespace)) as
+      | { readonly status?: { readonly readyReplicas?: number } }
+      | undefined;
+    const ready = found?.status?.readyReplicas ?? 0;
+    return found === undefined
+      ? { name, found: "not installed", remedy: APPLY }
+      : { name, found: `${ready} ready`, remedy: ready > 0 ? undefined : logs };
+  };
+  const service = (await client.find(API_SERVICE, TOKEN_API)) as ApiService | undefined;
+  const available = findCondition(service?.status?.conditions, "Available");
+  const hooks = ((await client.find(WEBHOOK_CONFIGURATION, WEBHOOKS)) as Webhooks | undefined)?.webhooks;
+  // The API server's health check of the token API covers the webhook too: they share a port.
+  const apiTrouble =
+    service?.spec.service?.name !== API_SERVICE_NAME
+      ? "not installed"
+      : available?.status === "True"
+        ? undefined
+        : `unreachable: ${available?.message}`;
+  const hookTrouble =
+    hooks === undefined
+      ? "not installed"
+      : hooks.every(({ clientConfig }) => clientConfig.caBundle)
+        ? apiTrouble
+        : "has no CA bundle yet";
+  const served = (name: string, trouble: string | undefined): Check => {
+    const remedy = trouble === "not installed" ? APPLY : `${logs}. The API server must reach them on port 8443`;
+    return { name, found: trouble ?? "available", remedy: trouble && remedy };
+  };
+  const cdis = await all(client, CACHED_KINDS.CDI);
+  return [
+    await deployment("decant-controller"),
+    served("admission webhook", hookTrouble),
+    served("upload token API", apiTrouble),
+    await deployment("decant-upload-proxy"),
+    { name: "upload proxy URL", found: config?.status?.uploadProxyURL ?? "not set; virtctl needs --uploadproxy-url" },
+    {
+      name: "CDI objects",
+      found: String(cdis.length),
+      remedy: cdis.length > 1 ? "KubeVirt ignores CDIConfig unless there is exactly one: delete the others" : undefined,
+    },
+  ];
+}
+
+async function checkStorage(client: Client): Promise<readonly Check[]> {
+  const classes = await all<StorageClass>(client, CACHED_KINDS.StorageClass);
+  const profiles = await all<StorageProfile>(client, CACHED_KINDS.StorageProfile);
+  const drivers = await all(client, CACHED_KINDS.CSIDriver);
+  const override = (await all<Cdi>(client, CACHED_KINDS.CDI)).find(({ spec }) => spec.cloneStrategyOverride)?.spec
+    .cloneStrategyOverride;
+  const checks = classes.map((storageClass): Check => {
+    const { name } = storageClass.metadata;
+    const status = profiles.find(({ metadata }) => metadata.name === name)?.status;
+    if (status === undefined)
+      return { name, found: "no StorageProfile", remedy: "The controller creates it once it runs" };
+    const isCsi = drivers.some(({ metadata }) => metadata.name === storageClass.provisioner);
+    const preferred = override ?? status.cloneStrategy ?? "snapshot";
+    const fallback = isCsi
+      ? status.snapshotClass === undefined && preferred !== "csi-clone"
+        ? "copy (no VolumeSnapshotClass)"
+        : undefined
+      : "copy (no CSIDriver)";
+    const [set] = status.claimPropertySets ?? [];
+    const defaults = set === undefined ? "no default access mode" : `${set.accessModes?.join(",")} ${set.volumeMode}`;
+    const found = `${defaults}; binding ${storageClass.volumeBindingMode ?? "Immediate"}; clones by ${fallback ?? preferred}`;
+    return {
+      name,
+      found,
+      remedy: set
+        ? undefined
+        : `Set spec.claimPropertySets with kubectl edit storageprofile ${name}, or give accessModes in each DataVolume`,
+    };
+  });
+  const hasDefault = classes.some((one) =>
+    [ANNOTATIONS.defaultClass, ANNOTATIONS.defaultVirtClass].some((name) => annotationsOf(one)[name] === "true"),
+  );
+  return [
+    ...checks,
+    ...(hasDefault ? [] : [{ name: "default class", found: "none; each DataVolume must name its class" }]),
+  ];
+}
+
+async function checkSwitch(client: Client, now: Date): Promise<readonly Check[]> {
+  const crds = (
+    await Promise.all(
+      allCrds().map(async ({ metadata }) => await client.find(CUSTOM_RESOURCE_DEFINITION, metadata.name)),
+    )
+  ).filter((crd) => crd !== undefined);
+  const foreign = crds.filter(({ metadata }) => metadata.labels?.[OWNER_LABEL] !== OWNER);
+  const leases = (await all(client, LEASE, { fieldSelector: `metadata.name=${CDI_LEASE_NAME}` })).filter((lease) =>
+    isLive(lease, now.getTime()),
+  );
+  const hooks = [
+    ...(await all<Webhooks>(client, WEBHOOK_CONFIGURATION)),
+    ...(await all<Webhooks>(client, VALIDATING_WEBHOOKS)),
+  ];
+  const dataVolumes = (await all<DataVolume>(client, CACHED_KINDS.DataVolume)).filter(
+    ({ status }) => status?.phase !== "Succeeded",
+  );
+  const crons = await all<DataImportCron>(client, CACHED_KINDS.DataImportCron);
+  const lacksGrant = (dataVolume: DataVolume): boolean => {
+    const from =
+      (directSource(dataVolume) ?? referencedDataSource(dataVolume))?.namespace ?? dataVolume.metadata.namespace;
+    return from !== dataVolume.metadata.namespace && annotationsOf(dataVolume)[ANNOTATIONS.cloneGrant] === undefined;
+  };
+  const rows: readonly (readonly [string, readonly KubeObject[], string])[] = [
+    ["CDI's controller is running", leases, "Scale all Deployments in that namespace to 0, the operator first"],
+    [
+      "CRDs of another installation",
+      foreign,
+      `Once CDI is stopped, label each with ${OWNER_LABEL}=${OWNER}. Never delete them`,
+    ],
+    [
+      "CDI's webhooks",
+      hooks.filter(({ webhooks }) => webhooks?.some(({ name }) => name.endsWith(GROUP))),
+      "Delete these webhook configurations once CDI is stopped",
+    ],
+    [
+      "unfinished DataVolumes",
+      foreign.length > 0 ? dataVolumes : [],
+      "Wait for those that are running; the others continue after the switch",
+    ],
+    [
+      "clones without a grant",
+      dataVolumes.filter(lacksGrant),
+      `After the switch, a user who may clone their source runs kubectl annotate dv NAME ${ANNOTATIONS.cloneGrant}=renew`,
+    ],
+    [
+      "VMware or multi-stage imports",
+      dataVolumes.filter(({ spec }) => unsupportedSource(spec) !== undefined),
+      "Let CDI finish them",
+    ],
+    [
+      "crons of image streams",
+      crons.filter(({ spec }) => spec.template.spec.source?.registry?.imageStream),
+      "Create them again with the registry's URL",
+    ],
+  ];
+  const checks = rows
+    .filter(([, objects]) => objects.length > 0)
+    .map(([name, objects, remedy]) => ({ name, found: namesOf(objects), remedy }));
+  return checks.length > 0 ? checks : [{ name: "obstacles", found: "none" }];
+}
+
+function namesOf(objects: readonly KubeObject[]): string {
+  const names = objects
+    .slice(0, MAX_NAMES)
+    .map(({ metadata: { namespace, name } }) => (namespace === undefined ? name : `${namespace}/${name}`));
+  return objects.length > MAX_NAMES ? `${names.join(", ")} and ${objects.length - MAX_NAMES} more` : names.join(", ");
+}

@@ -1,0 +1,75 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { LEASE, WEBHOOK_CONFIGURATION } from "../../../controller/api/kinds.ts";
+import { GROUP } from "../../../controller/api/names.ts";
+import { checkCluster } from "../../../controller/doctor/check-cluster.ts";
+import { ApiClient } from "../../../controller/kube/api-client.ts";
+import { CDI_LEASE_NAME } from "../../../controller/kube/leader.ts";
+import { WRITES, withFakeCluster } from "../../support/fake-cluster.ts";
+import { CSI_CLASS, LOCAL_CLASS, dataVolume } from "../../support/observed-import.ts";
+import { startController } from "../../support/run-controller.ts";
+
+async function problemsOf(server) {
+  const before = server.calls.length;
+  const sections = await checkCluster(new ApiClient(server.connect()), new Date());
+  assert.deepEqual(
+    server.calls.slice(before).filter(({ verb }) => WRITES.has(verb)),
+    [],
+  );
+  const checks = sections.flatMap((section) => section.checks);
+  return {
+    checks,
+    problems: Object.fromEntries(checks.filter(({ remedy }) => remedy).map(({ name, found }) => [name, found])),
+  };
+}
+
+describe("checkCluster", () => {
+  it("names what blocks a switch from CDI", async () => {
+    await withFakeCluster(async ({ server }) => {
+      server.update(server.find("CustomResourceDefinition", `datavolumes.${GROUP}`), { metadata: { labels: null } });
+      const spec = { holderIdentity: "cdi", renewTime: new Date().toISOString(), leaseDurationSeconds: 600 };
+      server.create({
+        apiVersion: LEASE.apiVersion,
+        kind: "Lease",
+        metadata: { namespace: "cdi", name: CDI_LEASE_NAME },
+        spec,
+      });
+      const { apiVersion, kind } = WEBHOOK_CONFIGURATION;
+      server.create({
+        apiVersion,
+        kind,
+        metadata: { name: "cdi-mutate" },
+        webhooks: [{ name: `datavolume-mutate.${GROUP}` }],
+      });
+      server.create(dataVolume({ spec: { source: { pvc: { namespace: "golden", name: "os" } } } }));
+      const { problems } = await problemsOf(server);
+      assert.equal(problems["CDI's controller is running"], `cdi/${CDI_LEASE_NAME}`);
+      assert.equal(problems["CRDs of another installation"], `datavolumes.${GROUP}`);
+      assert.equal(problems["CDI's webhooks"], "cdi-mutate");
+      assert.equal(problems["unfinished DataVolumes"], "images/fedora");
+      assert.equal(problems["clones without a grant"], "images/fedora");
+      assert.equal(problems["admission webhook"], "not installed");
+    });
+  });
+
+  it("says how each class clones, and which needs a profile", async () => {
+    await withFakeCluster(async ({ server }) => {
+      const controller = startController(server.connect());
+      await controller.started;
+      await controller.stop();
+      const { checks, problems } = await problemsOf(server);
+      assert.equal(
+        problems[CSI_CLASS],
+        "no default access mode; binding Immediate; clones by copy (no VolumeSnapshotClass)",
+      );
+      assert.deepEqual(
+        checks.find(({ name }) => name === LOCAL_CLASS),
+        {
+          name: LOCAL_CLASS,
+          found: "ReadWriteOnce Filesystem; binding Immediate; clones by copy (no CSIDriver)",
+          remedy: undefined,
+        },
+      );
+    });
+  });
+});
