@@ -35,7 +35,8 @@ async function main(args: readonly string[]): Promise<number> {
     await prepare();
   }
   // Only a running cluster routes its range locally.
-  const usesCluster = files.map(tierOf).includes("cluster") && readState()?.running !== undefined;
+  const usesCluster =
+    files.map(tierOf).some((tier) => tier === "cluster" || tier === "virtctl") && readState()?.running !== undefined;
   const subnets = usesCluster ? [...LOOPBACK, CLUSTER_RANGE] : LOOPBACK;
   const { status, signal, error } = withNetworkGuard(subnets, (env) =>
     spawnSync(process.execPath, [...nodeOptions(args), ...files], { stdio: "inherit", env }),

@@ -57,7 +57,7 @@ export function fixturesOf(file: string): [name: string, prepare: () => unknown]
   ]);
   if (source.includes("buildImageServer(")) fixtures.push(["Go", goToolchain]);
   if (source.includes("fetchRealImages(")) fixtures.push(["sample images from Debian", fetchRealImages]);
-  if (/^test\/(?:image|cluster\/e2e)\//.test(file)) {
+  if (/^test\/(?:image|cluster\/e2e|virtctl)\//.test(file)) {
     fixtures.push(["the container image", async () => (await requireImageBase()) || (await decantTarball())]);
   }
   return fixtures;

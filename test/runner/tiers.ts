@@ -3,7 +3,7 @@
  */
 import path from "node:path";
 
-export const TIERS = ["fast", "integration", "cluster", "slow"] as const;
+export const TIERS = ["fast", "integration", "cluster", "slow", "virtctl"] as const;
 
 export type Tier = (typeof TIERS)[number];
 
@@ -11,6 +11,7 @@ export type Tier = (typeof TIERS)[number];
 const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   ["test/cluster/**", "cluster"],
   ["test/slow/**", "slow"],
+  ["test/virtctl/**", "virtctl"],
   // A sample of whole processes, so that the fast tier covers the command line and the worker.
   ["test/e2e/{urls,interrupted,threads}.test.ts", "fast"],
   ["test/worker/{formats,archive,progress,signals,transfer-sample}.test.ts", "fast"],

@@ -6,8 +6,10 @@ import net from "node:net";
 import type { AddressInfo } from "node:net";
 
 export interface RelayOptions {
-  /** The server's port, asked for each connection. */
-  readonly port: () => number;
+  /** The server's; default: loopback. */
+  readonly host?: string;
+  /** Asked for each connection; undefined drops it. */
+  readonly port: () => number | undefined;
   /** Which direction is counted. */
   readonly counts: "to-server" | "to-client";
   /** Ascending byte counts, summed over all connections. */
@@ -26,7 +28,9 @@ export async function withRelay<T>(options: RelayOptions, use: (relay: Relay) =>
   let forwarded = 0;
   let cuts = 0;
   const server = net.createServer({ noDelay: true }, (client) => {
-    const upstream = net.connect({ port: options.port(), host: "127.0.0.1", noDelay: true });
+    const port = options.port();
+    if (port === undefined) return void client.destroy();
+    const upstream = net.connect({ port, host: options.host ?? "127.0.0.1", noDelay: true });
     for (const [socket, other] of [
       [client, upstream],
       [upstream, client],
