@@ -129,7 +129,7 @@ async function upload(
   const display = progressDisplay(flags.json && flags.progress === "auto" ? "none" : flags.progress, io);
   const proxy = new ProxyClient(route, () => target.newToken(), signal);
   const transfer = new ResumableUpload(proxy, image, { ...patience, onProgress: display?.update });
-  const { bytesSent, resumes } = await transfer.run().finally(display?.stop);
+  const { bytesSent, resumes } = await orInterrupted(transfer.run(), signal).finally(display?.stop);
   await target.untilSucceeded();
   if (flags.json)
     io.stdout.write(`${JSON.stringify({ namespace, name, storedSize: image.size, bytesSent, resumes })}\n`);

@@ -117,7 +117,7 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
   it("does not send holes", async () => {
     await withUploadCluster(async (cluster) => {
       const file = path.join(cluster.site.directory(), "sparse");
-      makeSparseDisk(file, { virtualSize: 512 * MIB, dataBytes: 8 * MIB });
+      makeSparseDisk(file, { virtualSize: 256 * MIB, dataBytes: 8 * MIB });
       await withCuts(cluster, {}, async (relay) => {
         await uploaded(cluster, file);
         assert.ok(relay.forwarded() < 1.02 * 8 * MIB);

@@ -32,7 +32,11 @@ interface Launched {
   readonly log: () => string;
 }
 
-/** It has one PVC, `NAMESPACE/NAME`. */
+interface StubClaim {
+  readonly metadata: { readonly name: string; readonly uid: string; readonly annotations: Record<string, string> };
+}
+
+/** Its worker and DataVolume are those of the PVC `NAME`. */
 export class UploadCluster {
   readonly site: TransferSite;
   readonly identity: Identity;
@@ -40,7 +44,7 @@ export class UploadCluster {
   /** Every token that was issued. */
   readonly tokens: string[] = [];
   keys = generateKeyPairSync("ec", { namedCurve: "P-256" });
-  claim: { metadata: { name: string; uid: string; annotations: Record<string, string> } } | undefined;
+  readonly #claims = new Map<string, StubClaim>();
   dataVolume: Record<string, any> | undefined;
   /** Called when a client has created the DataVolume. */
   onDataVolume: () => Promise<unknown> = () => this.startWorker();
@@ -59,6 +63,10 @@ export class UploadCluster {
     this.identity = site.identity(PROXY_IDENTITY);
     this.servingDir = site.directory();
     this.#kubeconfig = path.join(site.folder, "kubeconfig");
+  }
+
+  get claim(): StubClaim | undefined {
+    return this.#claims.get(NAME);
   }
 
   /** For a client of the proxy. */
@@ -98,9 +106,10 @@ export class UploadCluster {
     this.uploadProxyURL ??= `https://127.0.0.1:${this.proxyPort}`;
   }
 
-  createClaim(annotations: Record<string, string> = {}): NonNullable<UploadCluster["claim"]> {
-    const metadata = { name: NAME, uid: randomUUID(), annotations: { [ANNOTATIONS.uploadTarget]: "", ...annotations } };
-    return (this.claim = { metadata });
+  createClaim(annotations: Record<string, string> = {}, name = NAME): StubClaim {
+    const metadata = { name, uid: randomUUID(), annotations: { [ANNOTATIONS.uploadTarget]: "", ...annotations } };
+    this.#claims.set(name, { metadata });
+    return { metadata };
   }
 
   /** Annotates the PVC as the controller does. */
@@ -117,7 +126,11 @@ export class UploadCluster {
   }
 
   async token(now = new Date(), key = this.keys.privateKey, name = NAME): Promise<string> {
-    const token = await signUploadToken({ namespace: NAMESPACE, name, uid: this.claim?.metadata.uid ?? "" }, key, now);
+    const token = await signUploadToken(
+      { namespace: NAMESPACE, name, uid: (this.#claims.get(name) ?? this.claim)?.metadata.uid ?? "" },
+      key,
+      now,
+    );
     this.tokens.push(token);
     return token;
   }
@@ -157,9 +170,10 @@ export class UploadCluster {
       const status = { uploadProxyURL: this.uploadProxyURL, uploadProxyCA: this.identity.ca };
       return send({ metadata: { annotations: { "decant.dev/namespace": "decant-system" } }, spec: {}, status });
     }
+    const asked = this.#claims.get(path.basename(url));
     switch (`${method} ${url.split(`/namespaces/${NAMESPACE}/`)[1]}`) {
-      case `GET persistentvolumeclaims/${NAME}`:
-        return send(claim && { ...claim, spec: {}, status: { phase: "Bound" } });
+      case `GET persistentvolumeclaims/${asked?.metadata.name}`:
+        return send({ ...asked, spec: {}, status: { phase: "Bound" } });
       case `GET datavolumes/${NAME}`:
         return send(dataVolume && { status: { phase }, ...dataVolume });
       case "POST datavolumes":

@@ -144,7 +144,7 @@ describe("a clone", { skip: requireTools("openssl"), concurrency: 2 }, () => {
     await withTransferSite(async (site) => {
       const [source, place, dataBytes] = [site.directory(), site.place(), 16 * MIB];
       const [from, to] = [path.join(source, "disk.img"), path.join(place.data, "disk.img")];
-      makeSparseDisk(from, { virtualSize: 1024 * MIB, dataBytes });
+      makeSparseDisk(from, { virtualSize: 256 * MIB, dataBytes });
       const result = await overTls(site, source, "disk", place);
       assertEnding(result, CLONE_COMPLETE);
       assert.ok(loggedNumber(result.log, "bytesReceived") < 1.01 * dataBytes);

@@ -1,0 +1,35 @@
+/**
+ * `npm run bench:transfer [-- clone|upload]`: the data paths of clone and upload, as real processes on loopback. Prints its
+ * figures and writes them to bench/results. Needs socat, nginx and curl, and 4 GB in /dev/shm so that no disk hides the cost.
+ */
+import { execFileSync } from "node:child_process";
+import path from "node:path";
+import { describeMachine } from "../cmd/bench/machine.ts";
+import { ROOT } from "../test/support/run-decant.ts";
+import { memoryFolder } from "../test/support/temporary-folder.ts";
+import { revision, writeResults } from "./result-file.ts";
+import { benchmarkClone } from "./transfer/clone.ts";
+import { benchmarkUpload } from "./transfer/upload.ts";
+
+const BENCHMARKS = { clone: benchmarkClone, upload: benchmarkUpload };
+
+process.env["PATH"] = [process.env["PATH"], "/usr/sbin"].join(path.delimiter);
+const asked = process.argv.slice(2);
+const unknown = asked.find((name) => !Object.hasOwn(BENCHMARKS, name));
+if (unknown !== undefined) throw new Error(`there is no benchmark ${unknown}: choose clone or upload`);
+
+execFileSync(process.execPath, [path.join(ROOT, "bin", "bundle.ts")], { stdio: "inherit" });
+const place = memoryFolder(4e9);
+const found: Record<string, object> = {};
+const report = {
+  started: new Date().toISOString(),
+  revision: revision(),
+  machine: describeMachine(undefined),
+  place,
+  found,
+};
+for (const [name, benchmark] of Object.entries(BENCHMARKS)) {
+  if (asked.length === 0 || asked.includes(name)) found[name] = await benchmark(place);
+}
+const file = writeResults(path.join(ROOT, "bench", "results"), "transfer", report);
+process.stdout.write(`${JSON.stringify(found, undefined, 2)}\n${path.relative(ROOT, file)}\n`);
