@@ -192,6 +192,19 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
     });
   });
 
+  it("ends with 130 on Ctrl-C, and reports progress as JSON", async () => {
+    await withUploadCluster(async (cluster) => {
+      const worker = await cluster.startWorker();
+      const client = cluster.decant("upload", "--progress", "json", fileOf(cluster, noise(0, 64 * MIB)), NAME);
+      client.child.stderr?.on("data", () => void (client.log().includes('"done"') && worker.child.kill("SIGSTOP")));
+      await until(() => client.log().includes('"done"'));
+      client.child.kill("SIGINT");
+      const { status, stderr } = await client.ended;
+      assert.equal(status, 130);
+      assert.match(stderr, /^\{"phase":"Transfer","done":\d+,"total":67108864\}$[^]*the same command resumes/m);
+    });
+  });
+
   it("does not report success for a PVC that somebody else filled", async () => {
     await withUploadCluster(async (cluster) => {
       await cluster.startWorker();
