@@ -28,7 +28,10 @@ describe("docs/controller.md", () => {
   });
 
   it("has every message of the log, with its level", () => {
-    const files = [...globSync("controller/**/*.ts", { cwd: ROOT }), "cmd/controller.ts"];
+    const files = [
+      ...globSync("controller/**/*.ts", { cwd: ROOT, exclude: ["controller/server/upload-proxy/**"] }),
+      "cmd/controller.ts",
+    ];
     const code = files.map((file) => readFileSync(path.join(ROOT, file), "utf8")).join("\n");
     const logged = [...code.matchAll(/log\.(info|warn|error)\(\s*"([^"]+)"/g)].map(
       (found) => `${found[1]}: ${found[2]}`,

@@ -119,10 +119,14 @@ export async function stayLeader(options: LeaderOptions): Promise<"lost" | "stop
       const askedAt = now();
       const timeoutMs = Math.min(RENEW_TIMEOUT_MS, renewedAt + GIVE_UP_MS - askedAt);
       const waiting = sleep(Math.max(0, timeoutMs)).then(() => "silent" as const);
-      const renewal = await Promise.race([renew(options), waiting]);
+      // A renewal that succeeds after its timeout still counts.
+      const renewing = renew(options).then((result) => {
+        if (result === "renewed") renewedAt = Math.max(renewedAt, askedAt);
+        return result;
+      });
+      const renewal = await Promise.race([renewing, waiting]);
       if (signal.aborted) return "stopped";
       if (renewal === "taken") return "lost";
-      if (renewal === "renewed") renewedAt = askedAt;
     } catch (error) {
       if (signal.aborted) return "stopped";
       log.warn("cannot renew the lease", { error });

@@ -4,11 +4,12 @@
  * namespace; so they are asked for only when an object has been Pending for some seconds, then less and less often, and never
  * for many at once.
  */
-import type { ApiClient } from "../kube/api-client.ts";
+import { cutText } from "../api/cut-text.ts";
 import { EVENT } from "../api/kinds.ts";
 import type { Claim, KubeObject, Pod } from "../api/kube.ts";
+import { ANNOTATIONS } from "../api/names.ts";
+import type { ApiClient } from "../kube/api-client.ts";
 import type { Log } from "../kube/log.ts";
-import { cutText } from "../api/cut-text.ts";
 
 export interface PendingEventsOptions {
   readonly client: Pick<ApiClient, "list">;
@@ -30,6 +31,13 @@ interface Answer {
   readonly waitMs: number;
   readonly newest: Said | undefined;
   readonly newestWarning: Said | undefined;
+}
+
+interface Copies {
+  readonly fresh: Said[];
+  /** Messages. */
+  readonly seen: Set<string>;
+  isFinal: boolean;
 }
 
 /** What is done within this time needs no explanation. */
@@ -61,7 +69,7 @@ export class PendingEvents {
   /** By the object's UID. */
   readonly #answers = new Map<string, Answer>();
   /** By the UID of a prime: its events, and which of them were taken. */
-  readonly #copies = new Map<string, { fresh: Said[]; readonly seen: Set<string>; isFinal: boolean }>();
+  readonly #copies = new Map<string, Copies>();
   /** When the last of the questions so far is paid for. */
   #paidUntil = 0;
   /** For each question. */
@@ -107,8 +115,7 @@ export class PendingEvents {
    */
   async takeNew(prime: Claim): Promise<readonly Said[]> {
     const { uid = "" } = prime.metadata;
-    const copies = this.#copies.get(uid) ?? { fresh: [], seen: new Set(), isFinal: false };
-    this.#copies.set(uid, copies);
+    const copies = this.#copiesOf(uid);
     if (prime.status?.phase === "Bound" && !copies.isFinal) {
       copies.isFinal = true;
       if (!this.#options.isCrowded()) await this.#ask(prime, uid);
@@ -122,7 +129,22 @@ export class PendingEvents {
     this.#answers.delete(uid);
   }
 
-  async #ask({ metadata: { namespace, name } }: KubeObject, uid: string): Promise<void> {
+  #copiesOf(uid: string): Copies {
+    const copies = this.#copies.get(uid) ?? { fresh: [], seen: new Set(), isFinal: false };
+    this.#copies.set(uid, copies);
+    return copies;
+  }
+
+  #noteForCopying(uid: string, events: readonly Said[]): void {
+    const { seen, fresh } = this.#copiesOf(uid);
+    for (const event of events) {
+      if (seen.size >= MAX_COPIES || seen.has(event.message)) continue;
+      seen.add(event.message);
+      fresh.push(event);
+    }
+  }
+
+  async #ask({ metadata: { namespace, name, annotations } }: KubeObject, uid: string): Promise<void> {
     const { client, log, now } = this.#options;
     const before = this.#answers.get(uid);
     const waitMs = before === undefined ? FIRST_WAIT_MS : Math.min(before.waitMs * 2, LAST_WAIT_MS);
@@ -133,12 +155,7 @@ export class PendingEvents {
       const events = newestFirst(items);
       answer.newest = events[0];
       answer.newestWarning = events.find(({ isWarning }) => isWarning);
-      const copies = this.#copies.get(uid);
-      for (const event of events.toReversed()) {
-        if (copies === undefined || copies.seen.size >= MAX_COPIES || copies.seen.has(event.message)) continue;
-        copies.seen.add(event.message);
-        copies.fresh.push(event);
-      }
+      if (annotations?.[ANNOTATIONS.populatorKind] !== undefined) this.#noteForCopying(uid, events.toReversed());
     } catch (error) {
       log.warn("cannot list the events of an object", { namespace, name, error });
     }

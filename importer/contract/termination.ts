@@ -32,6 +32,8 @@ export interface TerminationMessage {
   readonly code?: ErrorCode | undefined;
   /** No restart will help. */
   readonly terminal?: true | undefined;
+  /** In bytes; only if the filesystem had too little room for the requested size. */
+  readonly diskSize?: number | undefined;
 }
 
 export interface ImportResult {
@@ -39,6 +41,7 @@ export interface ImportResult {
   readonly preallocationApplied: boolean;
   readonly labels?: Readonly<Record<string, string>>;
   readonly vddkInfo?: TerminationMessage["vddkInfo"];
+  readonly diskSize?: number | undefined;
 }
 
 /** Of a termination message, in bytes: the kubelet's. */
@@ -48,8 +51,15 @@ const COMPLETE = "Import Complete";
 
 export const ELLIPSIS = "…";
 
-export function successEnding({ preallocationApplied, labels, vddkInfo }: ImportResult): Ending {
-  return jsonEnding({ scratchSpaceRequired: false, preallocationApplied, vddkInfo, labels, message: COMPLETE });
+export function successEnding({ preallocationApplied, labels, vddkInfo, diskSize }: ImportResult): Ending {
+  return jsonEnding({
+    scratchSpaceRequired: false,
+    preallocationApplied,
+    vddkInfo,
+    labels,
+    diskSize,
+    message: COMPLETE,
+  });
 }
 
 /** Asks to be started again with a scratch volume. */
@@ -113,6 +123,7 @@ function serialise(fields: TerminationMessage, message: string): string {
     preallocationApplied,
     deadlinePassed,
     vddkInfo,
+    diskSize: fields.diskSize,
     labels,
     message: message === "" ? undefined : message,
     code,

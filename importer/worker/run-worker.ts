@@ -13,30 +13,31 @@ import {
   unpacksArchive,
 } from "../contract/config.ts";
 import type { Environment, WorkerConfig } from "../contract/config.ts";
-import type { ImportAttempts } from "../processor/attempts.ts";
 import type { FailureSite, Stage } from "../contract/failure-text.ts";
-import { systemPace } from "../http/pace.ts";
-import { orInterrupted } from "../system/or-interrupted.ts";
 import { errorCode, EXIT_OK } from "../contract/outcome.ts";
-import type { PhaseRecord } from "../phases.ts";
-import type { Source } from "../sources/source.ts";
-import { ScratchNeeded } from "../engine/spill-file.ts";
 import { blankDiskSize, sizeWarning } from "../contract/target-size.ts";
 import type { Volume } from "../contract/target-size.ts";
 import { blankEnding, failureEnding, scratchEnding, successEnding } from "../contract/termination.ts";
 import type { Ending } from "../contract/termination.ts";
+import { ScratchNeeded } from "../engine/spill-file.ts";
+import { systemPace } from "../http/pace.ts";
+import type { PhaseRecord } from "../phases.ts";
+import type { ImportAttempts } from "../processor/attempts.ts";
+import type { Source } from "../sources/source.ts";
+import { orInterrupted } from "../system/or-interrupted.ts";
 import { makeBlankDisk } from "./blank-disk.ts";
 import { askLabels } from "./image-labels.ts";
+import { importInto, logReport } from "./import-image.ts";
+import type { EngineChoice } from "./import-image.ts";
 import type { Log } from "./log.ts";
 import { startMetricsServer } from "./metrics-server.ts";
 import type { MetricsServer } from "./metrics-server.ts";
 import { openWorkerSource } from "./open-worker-source.ts";
 import type { ImageSourceKind } from "./open-worker-source.ts";
 import type { WorkerPaths } from "./paths.ts";
-import { importInto, logReport } from "./import-image.ts";
-import type { EngineChoice } from "./import-image.ts";
 import { makeDoneFile, waitForReadyFile } from "./ready-file.ts";
 import { readSecretHeaders } from "./secret-headers.ts";
+import { shortDiskSize } from "./short-disk.ts";
 import { syncDisk } from "./sync-disk.ts";
 import { writeTerminationLog } from "./termination-log.ts";
 import { probeVolume, removeLeftovers, volumeKind } from "./volume.ts";
@@ -186,7 +187,8 @@ class Attempt {
     await this.#pour(opened.source, volume, config);
     this.#sync(volume, config);
     const labels = await askLabels(opened.labels, log, signal);
-    return successEnding({ preallocationApplied: config.preallocation && !unpacksArchive(config), labels });
+    const diskSize = shortDiskSize(volume, this.#worker.paths, config);
+    return successEnding({ preallocationApplied: config.preallocation && !unpacksArchive(config), labels, diskSize });
   }
 
   async #pour(source: Source, volume: Volume, config: WorkerConfig): Promise<void> {

@@ -5,13 +5,16 @@
  * A write that says nothing new is not made, and what passes in a moment is not written: a pod that is starting, as all do, is
  * mentioned when it takes long.
  */
+import { usableSpace } from "../../../importer/contract/target-size.ts";
 import type { Claim, Pod } from "../../api/kube.ts";
 import { ANNOTATIONS, APP, LABELS } from "../../api/names.ts";
 import type { MapChange } from "../action-list.ts";
 import { tell } from "../claim-events.ts";
 import { operationOfFilled } from "../claim-to-fill.ts";
+import { overheadOf } from "../config-values.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft } from "../draft.ts";
+import { requestedBytes } from "../target/claim-size.ts";
 import { WORDING } from "../wording.ts";
 import { endingOf } from "./ending.ts";
 import type { Ending } from "./ending.ts";
@@ -34,6 +37,7 @@ const SCHEDULER_REASON = "FailedScheduling";
 /** The kubelet's, when it has heard of the pod before it hears that the claim is bound. */
 const NOT_YET_BOUND_TEXT = "PVC is not bound";
 
+const MIB = 1024 * 1024;
 const STARTING = ["ContainerCreating", "PodInitializing"];
 
 const LEGACY_PREALLOCATION_TEXT = "Preallocation applied";
@@ -150,7 +154,24 @@ function reportSuccess(draft: ImportDraft, claim: Claim, pod: Pod): void {
   const labels = Object.entries(said?.labels ?? {});
   draft.label(claim, Object.fromEntries(labels.filter(([name]) => claim.metadata.labels?.[name] === undefined)));
   tellSuccess(draft, claim);
+  if (said?.diskSize !== undefined) tellShortDisk(draft, claim, said.diskSize);
   removeEndedWorker(draft, pod);
+}
+
+/** A higher overhead would not help: it enlarges the PVC and is then taken from the free space again. */
+function tellShortDisk(draft: ImportDraft, claim: Claim, diskSize: number): void {
+  const { dataVolume, target, cluster } = draft.now;
+  const expected = usableSpace(Number(overheadOf(cluster, claim.spec)), requestedBytes(claim.spec));
+  if (diskSize >= expected) return;
+  const requested = requestedBytes(dataVolume?.spec.storage ?? claim.spec);
+  const enough = Math.ceil((requested * expected) / diskSize / MIB) + 1;
+  const sizes = `The disk has ${diskSize} bytes instead of ${expected}, because the filesystem takes part of the volume`;
+  draft.event(
+    dataVolume ?? target ?? claim,
+    "Normal",
+    "DiskSmallerThanRequested",
+    `${sizes}. For the full size, request ${enough}Mi of storage`,
+  );
 }
 
 /** Whatever the pod is doing. */

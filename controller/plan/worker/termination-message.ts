@@ -21,13 +21,14 @@ export function parseTermination(text: string | undefined): TerminationMessage |
   if (text === undefined || Buffer.byteLength(text) > MAX_MESSAGE_LENGTH) return undefined;
   const parsed = parseObject(text);
   if (parsed === undefined) return undefined;
-  const { scratchSpaceRequired, preallocationApplied, labels, message, code, terminal } = parsed;
+  const { scratchSpaceRequired, preallocationApplied, labels, message, code, terminal, diskSize } = parsed;
   return {
     scratchSpaceRequired: scratchSpaceRequired === true,
     preallocationApplied: preallocationApplied === true,
     labels: readLabels(labels),
     message: typeof message === "string" ? message : undefined,
     code: isCode(code) ? code : undefined,
+    ...(typeof diskSize === "number" && Number.isSafeInteger(diskSize) && diskSize > 0 ? { diskSize } : {}),
     ...(terminal === true ? { terminal } : {}),
   };
 }

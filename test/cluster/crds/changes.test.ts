@@ -74,6 +74,7 @@ const CASES: readonly Case[] = [
       { spec: { storage: { storageClassName: "fast" } } },
       { spec: { storage: { storageClassName: "" } } },
       { spec: { storage: { volumeMode: "Block" } } },
+      { spec: { storage: { resources: { limits: { storage: "1Ti" } } } } },
       { spec: { storage: { selector: { matchLabels: { os: "fedora" } } } } },
       { spec: { storage: null, pvc: { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } } } },
       { spec: { source: { http: { url: "https://images.example.org/debian.qcow2" } } } },

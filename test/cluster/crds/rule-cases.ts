@@ -316,7 +316,7 @@ const otherCases: readonly RuleCase[] = [
   },
   {
     kind: "DataImportCron",
-    says: "give the template a source: registry or pvc",
+    says: "give the template a source: registry, pvc, http, s3 or gcs",
     good: [template({ source: { registry: null, ...CLONE } })],
     bad: [template({ source: { registry: null, blank: {} } })],
   },

@@ -101,6 +101,33 @@ describe("ApiClient and a server that misbehaves", () => {
     });
   }
 
+  it("tries again as often as Retry-After asks, up to a limit", async () => {
+    for (const [throttled, calls] of [
+      [2, 3],
+      [Infinity, 10],
+    ]) {
+      let seen = 0;
+      const answer = (response) =>
+        seen++ < throttled ? response.writeHead(429, { "retry-after": "0" }).end() : response.end("{}");
+      await withServer(answer, async (client) => {
+        const status = await client.get(CLAIM, "a", NAMESPACE).then(
+          () => 200,
+          (error) => error.status,
+        );
+        assert.deepEqual([status, seen], [throttled === Infinity ? 429 : 200, calls]);
+      });
+    }
+  });
+
+  it("passes on a bookmark, which has no name", async () => {
+    const bookmark = { type: "BOOKMARK", object: { metadata: { resourceVersion: "999" } } };
+    await withServer(
+      (response) => response.end(`${JSON.stringify(bookmark)}\n`),
+      async (client) =>
+        assert.deepEqual(await Array.fromAsync(client.watch(CLAIM, "1", new AbortController().signal)), [bookmark]),
+    );
+  });
+
   it("asks for smaller pages when one is too large, and gives up at one object", async () => {
     const limits: (string | null)[] = [];
     await withServer(

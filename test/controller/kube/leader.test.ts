@@ -66,6 +66,19 @@ describe("a controller whose cache is not filled yet", () => {
 });
 
 describe("a controller that holds the Lease", () => {
+  it("keeps it when one request is not answered", async () => {
+    await withFakeCluster(async ({ server }) => {
+      const clock = handClock();
+      const controller = startController(server.connect(), { clock });
+      await controller.started;
+      let held = 0;
+      server.hold = async (method) =>
+        method === "PATCH" && held++ === 0 ? await new Promise(() => undefined) : undefined;
+      await passTime(server, clock, () => renewals(server) >= 2 * RENEWALS);
+      assert.equal(await controller.stop(), "stopped");
+    });
+  });
+
   it("ends when the API server is silent for too long", async () => {
     await withFakeCluster(async ({ server }) => {
       const clock = handClock();

@@ -20,6 +20,11 @@ describe("reflect", () => {
     assert.deepEqual(asked.slice(0, 3), ["list", "watch 10", "watch 20"]);
   });
 
+  it("does not list again when it is throttled", async () => {
+    const { asked } = await reflectWith(() => new ApiError(429, "TooManyRequests", "busy"), [event]);
+    assert.deepEqual(asked.slice(0, 3), ["list", "watch 10", "watch 20"]);
+  });
+
   it("lists again where the watch has expired, later and later", async () => {
     const { asked, pauses } = await reflectWith(() => new ApiError(410, "Expired", "too old"));
     assert.deepEqual(asked.slice(0, 4), ["list", "watch 10", "list", "watch 10"]);

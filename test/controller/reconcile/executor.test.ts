@@ -11,7 +11,7 @@ import type { Action } from "../../../controller/api/action.ts";
 import type { Rejection } from "../../../controller/plan/observed.ts";
 import { FakeApiServer } from "../../support/fake-api-server.ts";
 import type { Stored } from "../../support/fake-api-server.ts";
-import { NAMESPACE } from "../../support/observed-import.ts";
+import { dataVolume, NAME, NAMESPACE } from "../../support/observed-import.ts";
 import { silentLog } from "../../support/silent-log.ts";
 
 const REFUSAL = { status: 403, reason: "Forbidden", message: "exceeded quota" };
@@ -48,6 +48,29 @@ describe("execute", () => {
     return { ...execution, made: server.calls.slice(from).map(({ verb, kind }) => `${verb} ${kind}`) };
   };
   const cache = new ClusterCache();
+
+  it("keeps a late status off a new object of the same name", async () => {
+    const old = server.create(dataVolume());
+    cache.apply(old);
+    server.delete(old);
+    server.create(dataVolume());
+    const { end } = await run([annotate(old, { subresource: "status", patch: { status: { phase: "Succeeded" } } })]);
+    assert.deepEqual([end, server.find("DataVolume", NAME, NAMESPACE)["status"]], ["outdated", undefined]);
+  });
+
+  it("creates nothing in a namespace that is being deleted", async () => {
+    cache.apply({
+      apiVersion: "v1",
+      kind: "Namespace",
+      metadata: { name: "leaving", uid: "ns", deletionTimestamp: "2026-09-01T12:00:00Z" },
+    });
+    const object = { ...claim(), metadata: { namespace: "leaving", name: "new" } };
+    const { end, made } = await run([
+      { do: "event", on: object, type: "Normal", reason: "A", message: "b" },
+      { do: "create", object },
+    ]);
+    assert.deepEqual([end, made], ["rejected", []]);
+  });
 
   it("puts what the API server answers into the cache at once", async () => {
     const object = claim();

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Claim } from "../../../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../../../controller/api/names.ts";
-import { claim, dataVolume, populatedClaim } from "../../../support/observed-import.ts";
+import { claim, dataVolume, populatedClaim, volumeOf } from "../../../support/observed-import.ts";
 import { exitedWith, legacyTarget, planWith, populatorPair, workerIn, workerOf } from "../../../support/worker-plan.ts";
 
 const RUNNING = { state: { running: {} } };
@@ -242,5 +242,31 @@ describe("the worker of an import", () => {
     const ended = workerIn(prime, "Succeeded", exitedWith({ message: "Import Complete" }));
     const { actions } = planWith({ target, prime, worker: ended });
     assert.equal(actions.filter((action) => action.do === "patch").length, 1);
+  });
+});
+
+describe("a worker whose node is decided by its volume", () => {
+  const target = legacyTarget({ spec: { volumeName: "pvc-1" } });
+  const onHost = { matchExpressions: [{ key: "kubernetes.io/hostname", operator: "In", values: ["tainted"] }] };
+  const volume = volumeOf(target, { spec: { nodeAffinity: { required: { nodeSelectorTerms: [onHost] } } } });
+  const status = { phase: "Pending", conditions: [{ type: "PodScheduled", status: "False", reason: "Unschedulable" }] };
+
+  it("tolerates that node's taints, and other workers do not", () => {
+    assert.deepEqual(planWith({ target, volume }).after.worker.spec.tolerations, [{ operator: "Exists" }]);
+    assert.equal(planWith({ target, volume: volumeOf(target) }).after.worker.spec.tolerations, undefined);
+  });
+
+  it("replaces an unschedulable one that was placed otherwise, once", () => {
+    assert.deepEqual(planWith({ target, volume, worker: workerOf(target, { status }) }).outline, [
+      "delete Pod importer-fedora",
+    ]);
+    const { annotations } = planWith({ target, volume }).after.worker.metadata;
+    assert.ok(planWith({ target, volume, worker: workerOf(target, { status, annotations }) }).after.worker);
+  });
+
+  it("is created once its prime is bound", () => {
+    const annotations = { [ANNOTATIONS.selectedNode]: "node-1" };
+    assert.deepEqual(planWith(populatorPair({ annotations, status: { phase: "Pending" } })).outline, []);
+    assert.equal(planWith(populatorPair({ annotations })).after.worker.spec.nodeName, "node-1");
   });
 });

@@ -375,3 +375,15 @@ describe("what a claim says of its worker", () => {
     assert.deepEqual(after.target?.metadata.labels, { tier: "vm", app: "containerized-data-importer" });
   });
 });
+
+describe("a disk that is smaller than requested", () => {
+  it("is announced with a request that is enough", () => {
+    const filled = legacyTarget({ annotations: RUNS, spec: { resources: { requests: { storage: "11381663335" } } } });
+    const owner = dataVolume({ spec: { storage: { resources: { requests: { storage: "10Gi" } } } } });
+    const worker = workerIn(filled, "Running", exitedWith({ message: "Import Complete", diskSize: 9943 * 1024 ** 2 }));
+    const event = planWith({ dataVolume: owner, target: filled, worker }).actions.find(
+      (action) => action.do === "event",
+    );
+    assert.match(event.message, /has 10425991168 bytes instead of 10737418240.* request 10547Mi/);
+  });
+});
