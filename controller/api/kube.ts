@@ -281,3 +281,19 @@ export interface Ingress extends KubeObject {
 interface IngressBackend {
   readonly service?: { readonly name?: string };
 }
+
+/** How the API server reaches an extension. */
+export interface ClientConfig {
+  /** Base64. */
+  readonly caBundle?: string;
+  readonly service?: { readonly namespace?: string; readonly name?: string };
+}
+
+export interface WebhookConfiguration extends KubeObject {
+  readonly webhooks?: readonly { readonly name: string; readonly clientConfig: ClientConfig }[];
+}
+
+export interface ApiService extends KubeObject {
+  readonly spec: ClientConfig;
+  readonly status?: { readonly conditions?: readonly PodCondition[] };
+}

@@ -1,18 +1,17 @@
 /**
  * Read-only checks of a cluster, for `decant doctor --cluster`.
  */
-import type { Cdi, CdiConfig, Condition, DataImportCron, DataVolume, StorageProfile } from "../api/cdi.ts";
+import type { Cdi, CdiConfig, DataImportCron, DataVolume, StorageProfile } from "../api/cdi.ts";
 import { directSource, referencedDataSource } from "../api/clone-source.ts";
 import { API_SERVICE, CACHED_KINDS, CUSTOM_RESOURCE_DEFINITION, LEASE, WEBHOOK_CONFIGURATION } from "../api/kinds.ts";
 import type { Kind } from "../api/kinds.ts";
-import type { KubeObject, StorageClass } from "../api/kube.ts";
+import type { ApiService, KubeObject, StorageClass, WebhookConfiguration } from "../api/kube.ts";
 import { ANNOTATIONS, API_SERVICE_NAME, GROUP, TOKEN_API, WEBHOOKS } from "../api/names.ts";
 import { allCrds } from "../crds/all-crds.ts";
 import { OWNER, OWNER_LABEL } from "../crds/definition.ts";
 import type { ApiClient, ListOptions } from "../kube/api-client.ts";
 import { ApiError } from "../kube/api-error.ts";
 import { CDI_LEASE_NAME, isLive } from "../kube/leader.ts";
-import { findCondition } from "../plan/condition-times.ts";
 import { annotationsOf } from "../plan/draft.ts";
 import { unsupportedSource } from "../plan/target/unsupported.ts";
 
@@ -38,15 +37,6 @@ const VALIDATING_WEBHOOKS: Kind = {
 };
 const APPLY = "Run kubectl apply -k deploy/";
 const MAX_NAMES = 10;
-
-interface ApiService extends KubeObject {
-  readonly spec: { readonly service?: { readonly name?: string } };
-  readonly status?: { readonly conditions?: readonly Condition[] };
-}
-
-interface Webhooks extends KubeObject {
-  readonly webhooks?: readonly { readonly name: string; readonly clientConfig: { readonly caBundle?: string } }[];
-}
 
 export async function checkCluster(client: Client, now: Date): Promise<readonly CheckSection[]> {
   const sections = {
@@ -89,8 +79,9 @@ async function checkInstallation(client: Client): Promise<readonly Check[]> {
       : { name, found: `${ready} ready`, remedy: ready > 0 ? undefined : logs };
   };
   const service = (await client.find(API_SERVICE, TOKEN_API)) as ApiService | undefined;
-  const available = findCondition(service?.status?.conditions, "Available");
-  const hooks = ((await client.find(WEBHOOK_CONFIGURATION, WEBHOOKS)) as Webhooks | undefined)?.webhooks;
+  const available = service?.status?.conditions?.find(({ type }) => type === "Available");
+  const configuration: WebhookConfiguration | undefined = await client.find(WEBHOOK_CONFIGURATION, WEBHOOKS);
+  const hooks = configuration?.webhooks;
   // The API server's health check of the token API covers the webhook too: they share a port.
   const apiTrouble =
     service?.spec.service?.name !== API_SERVICE_NAME
@@ -172,8 +163,8 @@ async function checkSwitch(client: Client, now: Date): Promise<readonly Check[]>
     isLive(lease, now.getTime()),
   );
   const hooks = [
-    ...(await all<Webhooks>(client, WEBHOOK_CONFIGURATION)),
-    ...(await all<Webhooks>(client, VALIDATING_WEBHOOKS)),
+    ...(await all<WebhookConfiguration>(client, WEBHOOK_CONFIGURATION)),
+    ...(await all<WebhookConfiguration>(client, VALIDATING_WEBHOOKS)),
   ];
   const dataVolumes = (await all<DataVolume>(client, CACHED_KINDS.DataVolume)).filter(
     ({ status }) => status?.phase !== "Succeeded",

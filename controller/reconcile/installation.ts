@@ -6,7 +6,7 @@ import net from "node:net";
 import { PROXY_IDENTITY } from "../../importer/contract/transfer.ts";
 import { keyOf } from "../api/action.ts";
 import { API_SERVICE, INGRESS, SECRET, VOLUME_POPULATOR, WEBHOOK_CONFIGURATION } from "../api/kinds.ts";
-import type { Ingress, KubeObject, Secret } from "../api/kube.ts";
+import type { ApiService, ClientConfig, Ingress, KubeObject, Secret, WebhookConfiguration } from "../api/kube.ts";
 import type { MergePatch } from "../api/merge-patch.ts";
 import { CONFIG_NAME, GROUP, POPULATOR_KINDS, TOKEN_API, UPLOAD_PROXY_SERVICE, WEBHOOKS } from "../api/names.ts";
 import type { ApiClient } from "../kube/api-client.ts";
@@ -24,11 +24,6 @@ export interface InstallationOptions {
   readonly cache: ClusterCache;
   readonly keyring: Keyring;
   readonly namespace: string;
-}
-
-interface ClientConfig {
-  readonly caBundle?: string;
-  readonly service?: { readonly namespace?: string };
 }
 
 /** @throws ApiError */
@@ -111,14 +106,12 @@ async function publishBundle({ client, namespace }: InstallationOptions, caBundl
       resourceVersion: object.metadata.resourceVersion,
     });
 
-  const hooks = (await client.find(WEBHOOK_CONFIGURATION, WEBHOOKS)) as
-    | (KubeObject & { webhooks?: { clientConfig: ClientConfig }[] })
-    | undefined;
+  const hooks: WebhookConfiguration | undefined = await client.find(WEBHOOK_CONFIGURATION, WEBHOOKS);
   if (hooks?.webhooks?.some(({ clientConfig }) => isStale(clientConfig)) === true) {
     await patch(hooks, {
       webhooks: hooks.webhooks.map((hook) => ({ ...hook, clientConfig: { ...hook.clientConfig, caBundle } })),
     });
   }
-  const service = (await client.find(API_SERVICE, TOKEN_API)) as (KubeObject & { spec: ClientConfig }) | undefined;
+  const service = (await client.find(API_SERVICE, TOKEN_API)) as ApiService | undefined;
   if (service !== undefined && isStale(service.spec)) await patch(service, { spec: { caBundle } });
 }

@@ -103,6 +103,11 @@ export class FakeApiServer {
     return this.#store("ADDED", object);
   }
 
+  /** Stores an object with its own UID and status, as a restored etcd would have it. */
+  load(object: Stored): void {
+    this.#store("ADDED", object);
+  }
+
   /** @throws Refused for a precondition that does not hold */
   patch(found: Stored, patch: Record<string, unknown>, subresource?: string): Stored {
     const wanted = (patch["metadata"] ?? {}) as Partial<ObjectMeta>;

@@ -131,7 +131,7 @@ export function checkPopulated(source: ClaimSource, lookup: Lookup): Blocker | u
   return { reason: "ImportPVCNotReady", message: `The source ${describeSource(source)} is not ${state} yet` };
 }
 
-export function isAwaitingData(claim: Claim): boolean {
+function isAwaitingData(claim: Claim): boolean {
   if (operationOf(claim) === undefined || annotationsOf(claim)[ANNOTATIONS.populatedFor] !== undefined) return false;
   return !isFilled(claim) && !isCloned(claim);
 }

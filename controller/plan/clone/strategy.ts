@@ -48,7 +48,7 @@ export function chooseStrategy(source: FoundSource, target: Claim, facts: Cluste
   return reaches(capacityOf(source.object)) ? { strategy } : copy("NoVolumeExpansion");
 }
 
-export function preferredStrategy(className: string | undefined, facts: ClusterFacts): CloneStrategy {
+function preferredStrategy(className: string | undefined, facts: ClusterFacts): CloneStrategy {
   return facts.cdi?.spec.cloneStrategyOverride ?? profileOf(className, facts)?.status?.cloneStrategy ?? "snapshot";
 }
 

@@ -2,7 +2,8 @@
  * Creating, watching and removing a clone's temporary objects.
  */
 import type { Placement } from "../../api/cdi.ts";
-import { cloneObjectNames, cloneTargetUid } from "../../api/clone-objects.ts";
+import { cloneTargetUid } from "../../api/clone-objects.ts";
+import type { cloneObjectNames } from "../../api/clone-objects.ts";
 import type { Blocker } from "../../api/clone-source.ts";
 import { defined } from "../../api/defined.ts";
 import type { Claim, DataReference, KubeObject, ObjectMeta, Pod } from "../../api/kube.ts";

@@ -26,9 +26,6 @@ export function planHandover(draft: ImportDraft): void {
   if (target?.metadata.uid === undefined || target.metadata.deletionTimestamp !== undefined) return;
   if (fillPath(target) !== "populator" || target.status?.phase === "Lost") return;
   const prime = claimToFill(draft.now);
-  for (const { isWarning, reason, message } of prime === undefined ? [] : (draft.now.primeEvents ?? [])) {
-    draft.event(target, isWarning ? "Warning" : "Normal", reason, `[${prime?.metadata.name}] : ${message}`);
-  }
   if (target.status?.phase === "Bound") {
     if (prime?.metadata.uid !== undefined && !holdsSame(target, prime)) warnOfOtherVolume(draft, target, prime);
     else arrive(draft, target, prime);

@@ -10,7 +10,7 @@ import type { Claim, StringMap } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import type { MapChange } from "../action-list.ts";
 import { tell } from "../claim-events.ts";
-import { isFilled, operationOf } from "../claim-to-fill.ts";
+import { claimToFill, isFilled, operationOf } from "../claim-to-fill.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft } from "../draft.ts";
 import type { ObservedImport } from "../observed.ts";
@@ -115,4 +115,14 @@ function boundCondition({ dataVolume, pending, prime }: ObservedImport, before: 
     [ANNOTATIONS.boundReason]: undefined,
     [ANNOTATIONS.boundMessage]: undefined,
   };
+}
+
+/** The first step of a plan: these events are handed over only once, so no failed action may come before them. */
+export function copyPrimeEvents(draft: ImportDraft): void {
+  const { target, primeEvents = [] } = draft.now;
+  const prime = claimToFill(draft.now);
+  if (target === undefined || prime === undefined) return;
+  for (const { isWarning, reason, message } of primeEvents) {
+    draft.event(target, isWarning ? "Warning" : "Normal", reason, `[${prime.metadata.name}] : ${message}`);
+  }
 }

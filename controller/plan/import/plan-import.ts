@@ -10,6 +10,7 @@ import { planSizeDetection } from "../clone/size-detection.ts";
 import { removeTemporaryObjects } from "../clone/temporary-objects.ts";
 import { ImportDraft } from "../draft.ts";
 import { planHandover } from "../handover/handover.ts";
+import { copyPrimeEvents } from "../handover/mirror.ts";
 import type { ObservedImport } from "../observed.ts";
 import { planPrime } from "../prime/prime.ts";
 import { planStatus } from "../status/status.ts";
@@ -19,6 +20,7 @@ import { planWorker } from "../worker/plan-worker.ts";
 
 /** Each looks at what the ones before it leave behind. */
 const STEPS: readonly ((draft: ImportDraft) => void)[] = [
+  copyPrimeEvents,
   planTarget,
   planFill,
   planHandover,

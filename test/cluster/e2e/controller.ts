@@ -69,7 +69,7 @@ async function set(cluster: Cluster, settings: object): Promise<void> {
 }
 
 /** Returns when all replicas that the Deployment is to have are ready. */
-export async function untilRolledOut(cluster: Cluster): Promise<void> {
+async function untilRolledOut(cluster: Cluster): Promise<void> {
   const what = ["-n", CONTROLLER_NAMESPACE, `deployment/${CONTROLLER_NAME}`];
   await cluster.kubectl(["rollout", "status", ...what, `--timeout=${READY}`]);
 }

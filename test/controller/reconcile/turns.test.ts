@@ -29,7 +29,7 @@ describe("Turns", () => {
     ["a worker between two crashes", pod({ labels, owner: claim(), status: crashing }), NOW, 0],
     ["a pod that only has the label", pod({ labels, status: running }), NOW, 0],
     ["a pod with another name", pod({ name: "mine", labels, owner: claim(), status: running }), NOW, 0],
-  ]) {
+  ] as const) {
     it(`counts ${name} as ${total}`, () => assert.equal(turnsAmong([claim(), worker], now).counts.total, total));
   }
 

@@ -48,7 +48,7 @@ describe("a clone from another namespace", () => {
       "with a grant for a snapshot of that name",
       { namespace: SOURCE_NAMESPACE, source: { kind: "snapshot", ...FOREIGN.pvc } },
     ],
-  ]) {
+  ] as const) {
     it(`does not start ${what}`, () => {
       const cluster = clusterWithSource(SOURCE_NAMESPACE);
       create(cluster, transferInto(CSI_CLASS, FOREIGN));

@@ -24,7 +24,7 @@ function choose({
   driver = CSI_PROVISIONER,
   profiles = {},
   expands = false,
-  snapshot = undefined,
+  snapshot,
   ...cluster
 }) {
   const object = claim({
@@ -93,7 +93,7 @@ describe("chooseStrategy", () => {
       { snapshot: {}, target: { volumeMode: "Block" } },
       "copy IncompatibleVolumeModes",
     ],
-  ]) {
+  ] as const) {
     it(`${name}: ${expected}`, () => assert.equal(choose(given), expected));
   }
 });
@@ -104,7 +104,7 @@ describe("before a strategy is chosen", () => {
     ["an empty class is an error", { storageClassName: "" }, /no storage class/],
     ["an unknown class is an error", { storageClassName: "unknown" }, /does not exist/],
     ["a smaller target is an error", { resources: { requests: { storage: "1Mi" } } }, /1048576 < 1073741824 bytes/],
-  ]) {
+  ] as const) {
     it(name, () => {
       const cluster = clusterWithSource(NAMESPACE);
       const annotations = { [ANNOTATIONS.cloneSource]: `pvc/${NAMESPACE}/source` };

@@ -52,7 +52,7 @@ describe("planDataSource", () => {
     ["a longer chain", NEXT, [dataSource("next", { dataSource: place("os") })], "MaxReferenceDepthReached"],
     ["itself", { dataSource: place("os") }, [], "SelfReference"],
     ["a DataSource elsewhere", { dataSource: place("next", "other") }, [], "CrossNamespaceReference"],
-  ]) {
+  ] as const) {
     it(`${name}: ${reason}`, () => {
       const { status } = planned(source, ...objects);
       assert.deepEqual([status.conditions[0].reason, status.source], [reason, resolved]);

@@ -1,0 +1,45 @@
+import assert from "node:assert/strict";
+import path from "node:path";
+import { describe, it } from "node:test";
+import { runCommand } from "../../support/command-io.ts";
+import { ROOT } from "../../support/run-decant.ts";
+import { requireTools } from "../../support/tools.ts";
+import { requireRunningCluster } from "../cluster.ts";
+import { CSI_WAIT } from "../storage.ts";
+import { assertHoldsGuestDisk, startSource, untilTidy } from "./clones.ts";
+import { clusterWithController, deployController } from "./controller.ts";
+import { withServedImages } from "./served-images.ts";
+
+/**
+ * The documented uninstall, and what decant doctor says before and after it.
+ */ import { run as doctor } from "../../../cmd/doctor.ts";
+
+const skip = requireRunningCluster() || requireTools("nginx");
+
+describe("kubectl delete -k deploy/", { skip }, () => {
+  const cluster = clusterWithController(deployController);
+  const report = async () => (await runCommand(doctor, ["--cluster", "--kubeconfig", cluster.kubeconfig])).stdout;
+
+  it("leaves the disks, and nothing that blocks the cluster", async () => {
+    await withServedImages(cluster, async (served) => {
+      const { imports } = served;
+      const source = await startSource(served, "source", { volumeMode: "Block" });
+      await imports.start("waiting", source, { storageClass: CSI_WAIT, volumeMode: "Block" });
+      await imports.untilSucceeded("source");
+      await untilTidy(imports, "source", "waiting");
+      const healthy = await report();
+      assert.match(healthy, /^ {2}admission webhook +available$/m);
+      assert.match(healthy, /^! csi-wait +no default access mode; binding WaitForFirstConsumer; clones by snapshot$/m);
+
+      await cluster.kubectl(["delete", "-k", path.join(ROOT, "deploy")]);
+      assert.doesNotMatch(
+        await cluster.kubectl(["get", "apiservices,mutatingwebhookconfigurations", "-o", "name"]),
+        /upload\.cdi|decant/,
+      );
+      assert.match(await report(), /^! upload token API +not installed$/m);
+      await cluster.kubectl(["delete", "dv", "--all", "-n", imports.namespace, "--cascade=orphan"]);
+      await assertHoldsGuestDisk(cluster, imports, "source");
+      // Leaving this block deletes the namespace and waits for it, with no controller running.
+    });
+  });
+});

@@ -1,0 +1,59 @@
+/**
+ * stored-by-0.1.0.jsonl holds the objects that the 0.1.0 controller left in a fake cluster. It must never be regenerated.
+ */
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { describe, it } from "node:test";
+import { ANNOTATIONS } from "../../controller/api/names.ts";
+import { isWrite, shownCall, withFakeCluster } from "../support/fake-cluster.ts";
+import { NAMESPACE } from "../support/observed-import.ts";
+import { startController, until } from "../support/run-controller.ts";
+
+const STORED = fs
+  .readFileSync(path.join(import.meta.dirname, "stored-by-0.1.0.jsonl"), "utf8")
+  .trim()
+  .split("\n")
+  .map((line) => JSON.parse(line));
+
+describe("an upgrade from 0.1.0", () => {
+  it("finishes running and waiting imports, and changes no finished disk or edited setting", async () => {
+    await withFakeCluster(async ({ server, nodes }) => {
+      for (const object of STORED) server.load(object);
+      const controller = startController(server.connect());
+      const statusOf = (name) => server.find("DataVolume", name, NAMESPACE)["status"];
+      const succeed = async (...names) =>
+        await until(
+          () => names.every((name) => statusOf(name).phase === "Succeeded"),
+          () => JSON.stringify(names.map(statusOf)),
+        );
+      await succeed("finished", "finished-in-place", "running", "running-in-place");
+      await until(
+        () => JSON.stringify(statusOf("foreign-clone")).includes("CloneUnauthorized"),
+        () => JSON.stringify(statusOf("foreign-clone")),
+      );
+      assert.equal(statusOf("waiting").phase, "PendingPopulation");
+      server.update(server.find("PersistentVolumeClaim", "waiting", NAMESPACE), {
+        metadata: { annotations: { [ANNOTATIONS.selectedNode]: "node-1" } },
+      });
+      await succeed("waiting");
+      await controller.stop();
+
+      const writes = server.calls.filter(isWrite);
+      assert.deepEqual(writes.filter(({ name }) => name.startsWith("finished")).map(shownCall), []);
+      assert.equal(
+        writes.filter(({ verb, name }) => verb === "create" && name.startsWith("importer-")).length,
+        1,
+        "running workers stay",
+      );
+      assert.ok(server.find("PersistentVolumeClaim", "clone", NAMESPACE), "a clone within its namespace starts");
+      assert.equal(server.find("PersistentVolumeClaim", "foreign-clone", NAMESPACE), undefined);
+      assert.deepEqual(nodes.destroyed, []);
+      for (const { kind, metadata, spec } of STORED.filter((object) =>
+        ["CDIConfig", "StorageProfile"].includes(object.kind),
+      )) {
+        assert.deepEqual(server.find(kind, metadata.name)["spec"], spec);
+      }
+    });
+  });
+});
