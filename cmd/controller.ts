@@ -27,17 +27,17 @@ Examples:
 Environment:
   KUBECONFIG                    the same as --kubeconfig
   DECANT_WORKER_IMAGE           the same as --worker-image
-  POD_NAMESPACE, POD_NAME       the pod that this runs in: without --worker-image, workers have its image
-  INSTALLER_PART_OF_LABEL       for the label app.kubernetes.io/part-of of what it makes
-  INSTALLER_VERSION_LABEL       for the label app.kubernetes.io/version
+  POD_NAMESPACE, POD_NAME       this pod, whose image workers use by default
+  INSTALLER_PART_OF_LABEL       the label app.kubernetes.io/part-of of created objects
+  INSTALLER_VERSION_LABEL       the label app.kubernetes.io/version
 
 Ports:
   /healthz, /readyz and /metrics, on --metrics-port
 
 Exit codes:
-  0    told to stop
-  1    the Lease was lost, or there is no cluster, or another controller works in it
-  2    wrong usage
+  0    stopped by a signal
+  1    the Lease was lost, there is no cluster, or another controller is running
+  2    usage error
 `;
 
 const EXIT_FAILED = 1;
@@ -73,11 +73,11 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
         `pull policy of worker pods: ${PULL_POLICIES.join(", ")}`,
         PULL_POLICIES[0],
       )
-      .option("--max-imports <n>", "worker pods at a time; 0 sets no limit", "0")
-      .option("--max-imports-per-node <n>", "the same for one node", "0")
+      .option("--max-imports <n>", "limit on importer pods; 0 sets none", "0")
+      .option("--max-imports-per-node <n>", "the same per node", "0")
       .option(
         "--metrics-port <port>",
-        "port of /healthz, /readyz and /metrics; 0 takes a free one",
+        "port of /healthz, /readyz and /metrics; 0 picks a free one",
         `${DEFAULT_METRICS_PORT}`,
       )
       .option("--api-port <port>", "port of the admission webhook and the upload token API (default: not served)")
@@ -87,7 +87,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
         PEER_NAMESPACES,
       )
       .option("--restart-terminal-errors", "restart importers after errors that a retry cannot fix, as CDI does")
-      .option("--kubeconfig <file>", "outside a pod: how to reach the cluster")
+      .option("--kubeconfig <file>", "for running outside the cluster")
       .option("-v, --verbosity <n>", "log verbosity of the controller and its workers: 0 to 9", "1");
     if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
     return await control(command.opts<ControllerOptions>(), io);

@@ -193,7 +193,7 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
 
 function refuseCompany(other: string | undefined): void {
   if (other === undefined) return;
-  throw new Refusal(`another controller fills claims in this cluster: it holds the Lease ${other}; stop it first`);
+  throw new Refusal(`another controller is running in this cluster: it holds the Lease ${other}; stop it first`);
 }
 
 interface Parts extends RunOptions {

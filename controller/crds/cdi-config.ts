@@ -16,13 +16,13 @@ const importProxy = object(
   {
     HTTPProxy: text("For http://, as http://user:password@host:port.", { maxLength: MAX_URL }),
     HTTPSProxy: text("For https://, as http://user:password@host:port.", { maxLength: MAX_URL }),
-    noProxy: text("Hosts and networks without a proxy, with commas between them.", { maxLength: 65_536 }),
-    trustedCAProxy: nameOf("A ConfigMap with the authority of the proxy, in the controller's namespace."),
+    noProxy: text("Comma-separated hosts and networks that bypass the proxy.", { maxLength: 65_536 }),
+    trustedCAProxy: nameOf("A ConfigMap in the controller's namespace with the proxy's CA certificates."),
   },
   { description: "The proxy that worker pods use." },
 );
 
-const share = text("A number from 0 to 1, with at most three places.", {
+const share = text("A number from 0 to 1 with at most three decimals.", {
   maxLength: 8,
   pattern: "^(0(?:\\.\\d{1,3})?|1)$",
 });
@@ -30,38 +30,42 @@ const share = text("A number from 0 to 1, with at most three places.", {
 const filesystemOverhead = object(
   {
     global: share,
-    storageClass: map(share, "For each storage class.", { maxProperties: MAX_CLASSES }),
+    storageClass: map(share, "Overrides per storage class.", { maxProperties: MAX_CLASSES }),
   },
-  { description: "How much of a volume its filesystem takes for itself, as in 0.06." },
+  { description: "The share of a volume that is reserved for its filesystem, such as 0.06." },
 );
 
 const imagePullSecrets = list(
   object({ name: nameOf("A Secret.") }, { "x-kubernetes-map-type": "atomic" }),
-  "Secrets with which worker pods pull their image.",
+  "Image pull secrets of worker pods.",
   { maxItems: MAX_ENTRIES },
 );
 
-const preallocation = flag("Whole volumes are allocated, unless a DataVolume says otherwise.");
+const preallocation = flag("Whether disks are preallocated by default.");
 
 const configSpec: Schema = object(
   {
-    uploadProxyURLOverride: text("The URL that clients send disks to; nothing here takes them yet.", {
+    uploadProxyURLOverride: text("The external URL of the upload proxy.", {
       maxLength: MAX_URL,
     }),
     importProxy,
     scratchSpaceStorageClass: nameOf("The storage class of scratch space."),
     podResourceRequirements: podResources,
-    featureGates: list(text("A gate."), "What is switched on.", { maxItems: MAX_ENTRIES }),
-    webhookPvcRendering: oneOf(["Enabled", "Disabled"], "Not used: claims with the label for it stay as they are."),
+    featureGates: list(text("A feature gate."), "The enabled feature gates.", { maxItems: MAX_ENTRIES }),
+    webhookPvcRendering: oneOf(["Enabled", "Disabled"], "Whether PVCs labelled applyStorageProfile are completed."),
     filesystemOverhead,
     preallocation,
-    insecureRegistries: list(text("As host:port."), "Registries without TLS, or with a certificate nobody checks.", {
-      maxItems: MAX_ENTRIES,
-    }),
-    dataVolumeTTLSeconds: whole("Not used."),
-    tlsSecurityProfile: opaque("Not used."),
+    insecureRegistries: list(
+      text("As host:port."),
+      "Registries that use plain HTTP, or whose certificates are not verified.",
+      {
+        maxItems: MAX_ENTRIES,
+      },
+    ),
+    dataVolumeTTLSeconds: whole("Ignored."),
+    tlsSecurityProfile: opaque("Ignored."),
     imagePullSecrets,
-    logVerbosity: whole("Not used: the controller's own -v is passed on."),
+    logVerbosity: whole("Ignored: workers use the controller's verbosity."),
   },
   { description: "The settings." },
 );
@@ -70,14 +74,14 @@ export const cdiConfigDefinition = define({
   kind: "CDIConfig",
   plural: "cdiconfigs",
   scope: "Cluster",
-  description: "The settings of the whole cluster, in the one object of the name config.",
+  description: "Cluster-wide settings. Only the object named config is read.",
   spec: configSpec,
   status: object(
     {
-      uploadProxyURL: text("As uploadProxyURLOverride says; nothing else is known to take uploads.", {
+      uploadProxyURL: text("The URL of the upload proxy: the override, or the host of its Ingress.", {
         maxLength: MAX_URL,
       }),
-      uploadProxyCA: text("Not used.", { maxLength: 1_048_576 }),
+      uploadProxyCA: text("Ignored.", { maxLength: 1_048_576 }),
       importProxy,
       scratchSpaceStorageClass: nameOf("The storage class of scratch space."),
       defaultPodResourceRequirements: podResources,
@@ -85,14 +89,14 @@ export const cdiConfigDefinition = define({
       preallocation,
       imagePullSecrets,
     },
-    { description: "What holds." },
+    { description: "The effective settings." },
   ),
 });
 
 const placement = {
-  nodeSelector: map(text("A label's value."), "Labels of the nodes.", { maxProperties: MAX_ENTRIES }),
-  affinity: opaque("Affinity, as a pod has it."),
-  tolerations: list(opaque("A toleration, as a pod has it."), "Taints that do not matter.", { maxItems: MAX_ENTRIES }),
+  nodeSelector: map(text("A label's value."), "A node selector.", { maxProperties: MAX_ENTRIES }),
+  affinity: opaque("Affinity, as in a pod's spec."),
+  tolerations: list(opaque("A toleration, as in a pod's spec."), "Tolerations.", { maxItems: MAX_ENTRIES }),
 };
 
 const certificate = object({ duration: text("As in 48h."), renewBefore: text("As in 24h.") });
@@ -101,43 +105,43 @@ export const cdiDefinition = define({
   kind: "CDI",
   plural: "cdis",
   scope: "Cluster",
-  description: "Settings of an installation. It is optional: config and workload are honoured.",
+  description: "Optional installation settings. Only config, workload and cloneStrategyOverride are read.",
   shortNames: ["cdi", "cdis"],
   olderVersion: "v1alpha1",
   columns: [AGE, { name: "Phase", type: "string", jsonPath: ".status.phase" }],
   spec: object(
     {
-      imagePullPolicy: oneOf(["Always", "IfNotPresent", "Never"], "Not used."),
-      uninstallStrategy: oneOf(["RemoveWorkloads", "BlockUninstallIfWorkloadsExist"], "Not used."),
+      imagePullPolicy: oneOf(["Always", "IfNotPresent", "Never"], "Ignored."),
+      uninstallStrategy: oneOf(["RemoveWorkloads", "BlockUninstallIfWorkloadsExist"], "Ignored."),
       infra: object(
         {
           ...placement,
-          deploymentReplicas: whole("Not used."),
-          apiServerReplicas: whole("Not used."),
-          uploadProxyReplicas: whole("Not used."),
+          deploymentReplicas: whole("Ignored."),
+          apiServerReplicas: whole("Ignored."),
+          uploadProxyReplicas: whole("Ignored."),
         },
-        { description: "Not used." },
+        { description: "Ignored." },
       ),
       workload: object(placement, { description: "Where worker pods run." }),
-      customizeComponents: opaque("Not used."),
+      customizeComponents: opaque("Ignored."),
       cloneStrategyOverride: cloneStrategySchema,
       config: configSpec,
       certConfig: object(
         { ca: certificate, server: certificate, client: certificate },
-        { description: "How long certificates are good." },
+        { description: "Certificate lifetimes." },
       ),
-      priorityClass: nameOf("Not used."),
+      priorityClass: nameOf("Ignored."),
     },
     { description: "The settings." },
   ),
   status: object(
     {
-      phase: text("Of the installation."),
+      phase: text("The installation's phase."),
       conditions: conditionsOf("Available, Progressing or Degraded"),
       operatorVersion: text("The operator's version."),
       targetVersion: text("The version that is being installed."),
       observedVersion: text("The version that is installed."),
     },
-    { description: "How far the installation is." },
+    { description: "The installation's status." },
   ),
 });

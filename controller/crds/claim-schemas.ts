@@ -63,14 +63,14 @@ const isLocal: Rule = {
 };
 
 const reference = {
-  apiGroup: text("The API group of what is referred to."),
-  kind: text("The kind of what is referred to.", { minLength: 1 }),
-  name: nameOf("The name of what is referred to.", { minLength: 1 }),
+  apiGroup: text("The API group of the referenced object."),
+  kind: text("The kind of the referenced object.", { minLength: 1 }),
+  name: nameOf("The name of the referenced object.", { minLength: 1 }),
 };
 
 const resources = object({
-  limits: map(quantity, "The most that is asked for.", { maxProperties: MAX_RESOURCES }),
-  requests: map(quantity, "The least that is asked for; storage is the size.", { maxProperties: MAX_RESOURCES }),
+  limits: map(quantity, "Resource limits.", { maxProperties: MAX_RESOURCES }),
+  requests: map(quantity, "Resource requests; storage is the size.", { maxProperties: MAX_RESOURCES }),
 });
 
 /** Worker pods have `claims`, too, which are not for them. */
@@ -78,7 +78,7 @@ export const podResources = { ...resources, description: "The compute resources 
 
 const selector = object(
   {
-    matchLabels: map(text("A label's value."), "Labels that the volume has.", { maxProperties: MAX_SELECTORS }),
+    matchLabels: map(text("A label's value."), "Labels that the volume must have.", { maxProperties: MAX_SELECTORS }),
     matchExpressions: list(
       object(
         {
@@ -88,24 +88,24 @@ const selector = object(
         },
         { required: ["key", "operator"] },
       ),
-      "Expressions that hold for the volume's labels.",
+      "Expressions that the volume's labels must match.",
       { maxItems: MAX_SELECTORS },
     ),
   },
-  { description: "Only volumes with these labels are taken.", "x-kubernetes-map-type": "atomic" },
+  { description: "Selects the volumes that may be bound.", "x-kubernetes-map-type": "atomic" },
 );
 
 const shared = {
-  accessModes: list(oneOf(ACCESS_MODES, "How nodes may mount the volume."), "How nodes may mount the volume.", {
+  accessModes: list(oneOf(ACCESS_MODES, "The access modes of the volume."), "The access modes of the volume.", {
     maxItems: ACCESS_MODES.length,
   }),
   selector: frozen(selector),
   resources: { ...resources, description: "The size of the volume is resources.requests.storage." },
-  volumeName: nameOf("The volume that is taken."),
-  storageClassName: nameOf("The storage class; left out, the default one."),
+  volumeName: nameOf("The PersistentVolume to bind."),
+  storageClassName: nameOf("The storage class; by default the cluster's."),
   volumeMode: oneOf(VOLUME_MODES, "Filesystem, which holds the disk as the file disk.img, or Block."),
   dataSource: object(reference, {
-    description: "What another populator or the storage itself fills the volume with.",
+    description: "A data source for another populator, or for the storage driver.",
     required: ["kind", "name"],
     rules: [hasGroup],
     "x-kubernetes-map-type": "atomic",
@@ -113,7 +113,7 @@ const shared = {
   dataSourceRef: object(
     { ...reference, namespace: text("Not supported.", { maxLength: MAX_NAME }) },
     {
-      description: "What another populator or the storage itself fills the volume with.",
+      description: "A data source for another populator, or for the storage driver.",
       required: ["kind", "name"],
       rules: [hasGroup, isLocal],
     },
@@ -122,13 +122,13 @@ const shared = {
 
 export const pvcSchema: Schema = claim(
   { ...shared, volumeAttributesClassName: nameOf("The volume attributes class.") },
-  "A claim as Kubernetes has it; it is made as it stands.",
+  "A PVC spec, which is used unchanged.",
   [hasOneAccessMode],
 );
 
 export const storageSchema: Schema = claim(
   shared,
-  "A claim whose gaps are filled from the storage profile of its class, and whose size is that of the disk.",
+  "A PVC spec that is completed from the StorageProfile. Its size is that of the disk; filesystem overhead is added.",
 );
 
 function claim(properties: Readonly<Record<string, Schema>>, description: string, rules: readonly Rule[] = []): Schema {

@@ -17,18 +17,18 @@ export const contentTypeSchema = oneOf(
   "kubevirt for the image of a disk, which is the default, or archive for a tar that is unpacked.",
 );
 
-export const preallocationSchema = flag("The whole volume is allocated; left out, as CDIConfig says.");
+export const preallocationSchema = flag("Whether the disk is preallocated; the default is in CDIConfig.");
 
 const checkpoint = object(
   {
-    previous: text("The snapshot before."),
+    previous: text("The previous snapshot."),
     current: text("The snapshot of this stage."),
   },
   { required: ["previous", "current"] },
 );
 
 export const checkpointProperties = {
-  checkpoints: list(checkpoint, "The stages of an import in several.", { maxItems: MAX_CHECKPOINTS }),
+  checkpoints: list(checkpoint, "The stages of a multi-stage import.", { maxItems: MAX_CHECKPOINTS }),
   finalCheckpoint: flag("The last checkpoint ends the import."),
 };
 
@@ -54,10 +54,10 @@ const properties = {
     object(
       {
         kind: oneOf(["DataSource"], "DataSource."),
-        namespace: nameOf("The namespace of the DataSource; left out, that of the DataVolume."),
+        namespace: nameOf("The namespace of the DataSource; by default the DataVolume's."),
         name: nameOf("The name of the DataSource.", { minLength: 1 }),
       },
-      { description: "A DataSource that names the claim or snapshot to copy.", required: ["kind", "name"] },
+      { description: "A DataSource that names the PVC or snapshot to clone.", required: ["kind", "name"] },
     ),
   ),
   pvc: pvcSchema,
@@ -100,24 +100,24 @@ const rules: readonly Rule[] = [
 /** Of a DataVolume, and of the template in a DataImportCron. */
 export const dataVolumeSpecSchema: Schema = object(
   { ...properties, ...checkpointProperties },
-  { description: "The claim, and where its data comes from.", rules },
+  { description: "The PVC, and the source of its data.", rules },
 );
 
 export const dataVolumeStatusSchema: Schema = object(
   {
-    claimName: text("The claim, which has the name of the DataVolume."),
-    phase: text("How far it is."),
-    progress: text("How much has come, in percent, or N/A."),
-    restartCount: whole("How often the worker started again."),
+    claimName: text("The name of the PVC, which is the DataVolume's."),
+    phase: text("The current phase."),
+    progress: text("Progress in percent, or N/A."),
+    restartCount: whole("How often the worker has restarted."),
     conditions: conditionsOf("Ready, Bound or Running"),
   },
-  { description: "How far it is, and what is in its way." },
+  { description: "The phase, progress and conditions." },
 );
 
 export const dataVolumeDefinition = define({
   kind: "DataVolume",
   plural: "datavolumes",
-  description: "A claim that is filled with the disk of a virtual machine.",
+  description: "A PVC that is populated with a virtual machine's disk.",
   shortNames: ["dv", "dvs"],
   inAll: true,
   statusSubresource: true,

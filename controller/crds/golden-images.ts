@@ -23,13 +23,13 @@ const references = { ...places, dataSource: placeOf("a DataSource", 0) };
 export const dataSourceDefinition = define({
   kind: "DataSource",
   plural: "datasources",
-  description: "A name for a claim or volume snapshot that DataVolumes copy.",
+  description: "A stable name for a PVC or VolumeSnapshot that DataVolumes clone.",
   shortNames: ["das"],
   inAll: true,
   spec: object(
     {
       source: object(references, {
-        description: "What is copied; nothing, as long as it is not there.",
+        description: "The source to clone; empty while there is none.",
         rules: [
           {
             rule: `${countOf(Object.keys(references))} <= 1`,
@@ -38,11 +38,14 @@ export const dataSourceDefinition = define({
         ],
       }),
     },
-    { description: "What is copied.", required: ["source"] },
+    { description: "The source to clone.", required: ["source"] },
   ),
   status: object(
-    { source: object(references, { description: "What is copied now." }), conditions: conditionsOf("Ready") },
-    { description: "Whether it can be copied." },
+    {
+      source: object(references, { description: "The resolved source, while it is ready." }),
+      conditions: conditionsOf("Ready"),
+    },
+    { description: "Whether the source can be cloned." },
   ),
 });
 
@@ -53,25 +56,25 @@ const template = object(
     metadata: frozen(
       object(
         {
-          name: text("Not used."),
-          namespace: text("Not used."),
+          name: text("Ignored."),
+          namespace: text("Ignored."),
           labels: map(text("A value."), "Labels of the DataVolumes.", { maxProperties: MAX_ENTRIES }),
           annotations: map(text("A value.", { maxLength: 262_144 }), "Annotations of the DataVolumes.", {
             maxProperties: MAX_ENTRIES,
           }),
         },
-        { description: "What the DataVolumes have in their metadata." },
+        { description: "Metadata of the DataVolumes." },
       ),
     ),
     spec: dataVolumeSpecSchema,
     status: dataVolumeStatusSchema,
   },
-  { description: "The DataVolumes that are made.", required: ["spec"] },
+  { description: "The template of the DataVolumes.", required: ["spec"] },
 );
 
 const FIELD = "[0-9A-Za-z*/,?#-]+";
 
-const schedule = text("When to look for a new image, as a cron schedule in UTC; empty turns polling off.", {
+const schedule = text("When to poll the source, as a cron schedule in UTC; empty turns polling off.", {
   maxLength: 256,
   rules: [
     {
@@ -85,11 +88,11 @@ const cronProperties = {
   template,
   schedule,
   garbageCollect: oneOf(["Outdated", "Never"], "Whether old images are deleted; Outdated is the default."),
-  importsToKeep: whole("How many images stay; 3 is the default.", { minimum: 0 }),
+  importsToKeep: whole("How many imports are kept; 3 is the default.", { minimum: 0 }),
   managedDataSource: nameOf("The DataSource that names the newest image.", { minLength: 1 }),
-  retentionPolicy: oneOf(["All", "None"], "What stays when this is deleted; All is the default."),
-  serviceAccountName: nameOf("The service account of the pods that look for a new image."),
-  createdBy: text("Who made it.", { maxLength: 65_536 }),
+  retentionPolicy: oneOf(["All", "None"], "Whether imports are kept when this is deleted; All is the default."),
+  serviceAccountName: nameOf("The service account of poll and import pods, and for cloning from another namespace."),
+  createdBy: text("The user who created it.", { maxLength: 65_536 }),
 };
 
 const TEMPLATE = "self.template.spec";
@@ -117,7 +120,7 @@ const cronRules: readonly Rule[] = [
 export const dataImportCronDefinition = define({
   kind: "DataImportCron",
   plural: "dataimportcrons",
-  description: "Looks for new versions of an image, and keeps a DataSource pointed at the newest.",
+  description: "Imports each new version of an image, and points a DataSource at the newest.",
   shortNames: ["dic", "dics"],
   inAll: true,
   columns: [
@@ -125,7 +128,7 @@ export const dataImportCronDefinition = define({
   ],
   rules: [hasShortName],
   spec: object(cronProperties, {
-    description: "Which image, and when to look.",
+    description: "The source and the schedule.",
     required: ["template", "schedule", "managedDataSource"],
     rules: cronRules,
   }),
@@ -133,18 +136,18 @@ export const dataImportCronDefinition = define({
     {
       currentImports: list(
         object(
-          { DataVolumeName: text("The DataVolume."), Digest: text("Of the image.") },
+          { DataVolumeName: text("The DataVolume."), Digest: text("The digest of the image.") },
           { required: ["DataVolumeName", "Digest"] },
         ),
-        "What is being imported.",
+        "The imports in progress.",
         { maxItems: MAX_IMPORTS },
       ),
-      lastImportedPVC: placeOf("the newest image's claim"),
-      lastExecutionTimestamp: moment("When it looked last."),
-      lastImportTimestamp: moment("When it found something last."),
+      lastImportedPVC: placeOf("the newest import's PVC"),
+      lastExecutionTimestamp: moment("The time of the last poll."),
+      lastImportTimestamp: moment("The time of the last finished import."),
       sourceFormat: sourceFormatSchema,
       conditions: conditionsOf("Progressing or UpToDate"),
     },
-    { description: "What it did." },
+    { description: "The state of polling and importing." },
   ),
 });

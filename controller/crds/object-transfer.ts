@@ -13,7 +13,7 @@ export const objectTransferDefinition = define({
   kind: "ObjectTransfer",
   plural: "objecttransfers",
   scope: "Cluster",
-  description: "Moves a claim or DataVolume to another namespace or name. It is deprecated, and nothing acts on it.",
+  description: "Moves a PVC or DataVolume to another namespace or name. Deprecated and ignored.",
   shortNames: ["ot", "ots"],
   statusSubresource: true,
   columns: [AGE, { name: "Phase", type: "string", jsonPath: ".status.phase" }],
@@ -55,10 +55,10 @@ export const objectTransferDefinition = define({
   ),
   status: object(
     {
-      phase: text("How far it is."),
+      phase: text("The current phase."),
       data: map(text("A value.", { maxLength: 262_144 }), "Notes.", { maxProperties: MAX_ENTRIES }),
       conditions: conditionsOf("Complete"),
     },
-    { description: "How far it is." },
+    { description: "The current phase." },
   ),
 });

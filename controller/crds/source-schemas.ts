@@ -11,8 +11,8 @@ const MAX_HEADERS = 64;
 const MAX_HEADER = 8192;
 
 const secretRef = nameOf("A Secret with accessKeyId and secretKey, in the same namespace.");
-const certConfigMap = nameOf("A ConfigMap with certificates of authorities to trust, in the same namespace.");
-const insecureSkipVerify = flag("The server's certificate is not checked.");
+const certConfigMap = nameOf("A ConfigMap in the same namespace with CA certificates to trust.");
+const insecureSkipVerify = flag("Skip TLS certificate verification.");
 
 const isChecksum: Rule = {
   rule: "self == '' || self.matches('(?i)^(md5:[0-9a-f]{32}|sha1:[0-9a-f]{40}|sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$')",
@@ -42,7 +42,7 @@ const http = object(
     secretExtraHeaders: list(nameOf("A Secret."), "Secrets whose values are headers to send.", {
       maxItems: MAX_HEADERS,
     }),
-    checksum: text("What the bytes as served must have: md5, sha1, sha256 or sha512, a colon, and digits.", {
+    checksum: text("The checksum of the file as served: md5, sha1, sha256 or sha512, a colon, and hex digits.", {
       maxLength: 256,
       rules: [isChecksum],
     }),
@@ -53,7 +53,7 @@ const http = object(
 
 const s3 = object(
   { url: url("The object's URL.", ["http", "https", "s3"]), secretRef, certConfigMap },
-  { description: "From a bucket of S3 or the like.", required: ["url"] },
+  { description: "From S3 or a compatible object store.", required: ["url"] },
 );
 
 const gcs = object(
@@ -61,7 +61,7 @@ const gcs = object(
     url: url("The object's URL.", ["http", "https", "gs"]),
     secretRef: nameOf("A Secret with credentials.json, in the same namespace."),
   },
-  { description: "From a bucket of Google Cloud Storage.", required: ["url"] },
+  { description: "From Google Cloud Storage.", required: ["url"] },
 );
 
 const registry = object(
@@ -73,8 +73,8 @@ const registry = object(
     certConfigMap,
     platform: frozen(
       object(
-        { architecture: text("Of the image, as in amd64.") },
-        { description: "Which image of several.", "x-kubernetes-map-type": "atomic" },
+        { architecture: text("The image's architecture, such as amd64.") },
+        { description: "Selects an image from a multi-platform index.", "x-kubernetes-map-type": "atomic" },
       ),
     ),
   },
@@ -118,7 +118,7 @@ const vddk = object(
     url: url("The URL of vCenter or an ESXi host.", ["http", "https"]),
     uuid: text("The virtual machine."),
     backingFile: text("The disk, as in [datastore] folder/disk.vmdk."),
-    thumbprint: text("Of the server's certificate."),
+    thumbprint: text("The thumbprint of the server's certificate."),
     secretRef,
     certConfigMap,
     initImageURL: text("A container image that holds VMware's library.", { maxLength: MAX_URL }),
@@ -132,7 +132,7 @@ const vddk = object(
   },
 );
 
-const upload = object({}, { description: "What a client sends." });
+const upload = object({}, { description: "An upload from a client." });
 
 /** @param minLength of the namespace; 0 where an empty one means the object's own */
 export function placeOf(what: string, minLength = 1): Schema {
@@ -141,12 +141,12 @@ export function placeOf(what: string, minLength = 1): Schema {
       namespace: nameOf(`The namespace of ${what}.`, { minLength }),
       name: nameOf(`The name of ${what}.`, { minLength: 1 }),
     },
-    { description: `A copy of ${what}.`, required: ["namespace", "name"] },
+    { description: `A reference to ${what}.`, required: ["namespace", "name"] },
   );
 }
 
 const importSources = { http, s3, gcs, registry, blank, imageio, vddk };
-const cloneSources = { pvc: placeOf("a claim"), snapshot: placeOf("a volume snapshot") };
+const cloneSources = { pvc: placeOf("a PVC"), snapshot: placeOf("a volume snapshot") };
 
 /** Of a VolumeImportSource. */
 export const importSourceSchema = oneSource(importSources);

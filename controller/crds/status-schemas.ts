@@ -13,12 +13,12 @@ export function conditionsOf(types: string): Schema {
     {
       type: text(`${types}.`),
       status: text("True, False or Unknown."),
-      lastTransitionTime: moment("When status changed last."),
-      lastHeartbeatTime: moment("When anything changed last."),
-      reason: text("One word for a program."),
-      message: text("A sentence for a person.", { maxLength: MAX_MESSAGE }),
+      lastTransitionTime: moment("When the status last changed."),
+      lastHeartbeatTime: moment("When the condition last changed."),
+      reason: text("A machine-readable reason."),
+      message: text("A human-readable message.", { maxLength: MAX_MESSAGE }),
     },
     { required: ["type", "status"] },
   );
-  return list(condition, "What is the case now, and why.", { maxItems: MAX_CONDITIONS });
+  return list(condition, "The current conditions.", { maxItems: MAX_CONDITIONS });
 }

@@ -10,17 +10,20 @@ const MAX_SETS = 8;
 
 export const cloneStrategySchema = oneOf(
   ["copy", "snapshot", "csi-clone"],
-  "How claims are copied: copy by pods, by a snapshot, or by the storage itself.",
+  "The clone strategy: copy by pods, snapshot, or csi-clone.",
 );
 
-export const sourceFormatSchema = oneOf(["snapshot", "pvc"], "What a DataImportCron keeps its images as.");
+export const sourceFormatSchema = oneOf(
+  ["snapshot", "pvc"],
+  "Whether a DataImportCron keeps imports as PVCs or as snapshots.",
+);
 
 const modes = `[${ACCESS_MODES.map((mode) => `'${mode}'`).join(", ")}]`;
 
 const claimPropertySet = object(
   {
     accessModes: {
-      ...list(text("An access mode.", { maxLength: 64 }), "How nodes may mount the volume.", {
+      ...list(text("An access mode.", { maxLength: 64 }), "The access modes of the volume.", {
         maxItems: ACCESS_MODES.length,
       }),
       "x-kubernetes-validations": [
@@ -33,19 +36,23 @@ const claimPropertySet = object(
 );
 
 const properties = {
-  claimPropertySets: list(claimPropertySet, "What goes together, the best first.", { maxItems: MAX_SETS }),
+  claimPropertySets: list(
+    claimPropertySet,
+    "Supported combinations of access and volume modes, in order of preference.",
+    { maxItems: MAX_SETS },
+  ),
   cloneStrategy: cloneStrategySchema,
   dataImportCronSourceFormat: sourceFormatSchema,
-  snapshotClass: nameOf("The class of snapshots."),
+  snapshotClass: nameOf("The VolumeSnapshotClass."),
 };
 
 export const storageProfileDefinition = define({
   kind: "StorageProfile",
   plural: "storageprofiles",
   scope: "Cluster",
-  description: "What claims of the storage class of the same name may ask for.",
+  description: "Defaults and capabilities of the storage class of the same name.",
   statusSubresource: true,
-  spec: object(properties, { description: "What a person knows better." }),
+  spec: object(properties, { description: "Overrides of the detected values." }),
   status: object(
     {
       storageClass: nameOf("The storage class."),
@@ -53,6 +60,6 @@ export const storageProfileDefinition = define({
       ...properties,
       conditions: conditionsOf("Recognized"),
     },
-    { description: "What holds." },
+    { description: "The effective settings." },
   ),
 });

@@ -19,7 +19,7 @@ const importProperties = {
   source: importSourceSchema,
   contentType: contentTypeSchema,
   preallocation: preallocationSchema,
-  targetClaim: nameOf("Only the claim of this name is filled."),
+  targetClaim: nameOf("Only the PVC of this name is populated."),
 };
 
 const importRules: readonly Rule[] = [
@@ -38,7 +38,7 @@ const emptyStatus: Schema = object({}, { description: "Nothing." });
 export const volumeImportSourceDefinition = define({
   kind: "VolumeImportSource",
   plural: "volumeimportsources",
-  description: "A source of data for the claims that name it in their dataSourceRef.",
+  description: "An import source for PVCs that name it in their dataSourceRef.",
   rules: [hasShortName],
   spec: object(
     { ...importProperties, ...checkpointProperties },
@@ -50,10 +50,13 @@ export const volumeImportSourceDefinition = define({
 export const volumeUploadSourceDefinition = define({
   kind: "VolumeUploadSource",
   plural: "volumeuploadsources",
-  description: "The claims that name it in their dataSourceRef are filled with what a client sends.",
+  description: "PVCs that name it in their dataSourceRef wait for an upload.",
   rules: [hasShortName],
   spec: frozen(
-    object({ contentType: contentTypeSchema, preallocation: preallocationSchema }, { description: "What is sent." }),
+    object(
+      { contentType: contentTypeSchema, preallocation: preallocationSchema },
+      { description: "Options of the upload." },
+    ),
   ),
   status: emptyStatus,
 });
@@ -61,20 +64,20 @@ export const volumeUploadSourceDefinition = define({
 export const volumeCloneSourceDefinition = define({
   kind: "VolumeCloneSource",
   plural: "volumeclonesources",
-  description: "The claims that name it in their dataSourceRef become copies.",
+  description: "A clone source for PVCs that name it in their dataSourceRef.",
   spec: object(
     {
       source: object(
         {
-          apiGroup: text("The API group of what is copied."),
-          kind: oneOf(["PersistentVolumeClaim", "VolumeSnapshot"], "The kind of what is copied."),
-          name: nameOf("The name of what is copied, in the same namespace.", { minLength: 1 }),
+          apiGroup: text("The API group of the source."),
+          kind: oneOf(["PersistentVolumeClaim", "VolumeSnapshot"], "The kind of the source."),
+          name: nameOf("The name of the source, in the same namespace.", { minLength: 1 }),
         },
-        { description: "What is copied.", required: ["kind", "name"], "x-kubernetes-map-type": "atomic" },
+        { description: "The source to clone.", required: ["kind", "name"], "x-kubernetes-map-type": "atomic" },
       ),
       preallocation: preallocationSchema,
       priorityClassName: nameOf("The priority class of worker pods."),
     },
-    { description: "What is copied.", required: ["source"] },
+    { description: "The source to clone.", required: ["source"] },
   ),
 });

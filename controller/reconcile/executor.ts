@@ -102,7 +102,7 @@ async function create(object: KubeObject, { client, cache }: ExecutorOptions): P
   const found = await client.get(kindOf(object), metadata.name, metadata.namespace);
   cache.apply(found);
   if (isOfSameOwner(found, object)) return undefined;
-  const message = `${kind} ${metadata.name} exists and is not of this import: delete it, so that it can be made`;
+  const message = `${kind} ${metadata.name} exists and does not belong to this import: delete it`;
   return { do: "create", kind, name: metadata.name, reason: "AlreadyExists", message };
 }
 

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 2-c8bbc1d96a7e
+    decant.dev/schema: 2-37bbbacf3e99
 spec:
   group: cdi.kubevirt.io
   scope: Cluster
@@ -22,7 +22,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: The settings of the whole cluster, in the one object of the name config.
+          description: Cluster-wide settings. Only the object named config is read.
           required:
             - spec
           properties:
@@ -38,7 +38,7 @@ spec:
               properties:
                 uploadProxyURLOverride:
                   type: string
-                  description: The URL that clients send disks to; nothing here takes them yet.
+                  description: The external URL of the upload proxy.
                   maxLength: 16384
                 importProxy:
                   type: object
@@ -54,11 +54,11 @@ spec:
                       maxLength: 16384
                     noProxy:
                       type: string
-                      description: Hosts and networks without a proxy, with commas between them.
+                      description: Comma-separated hosts and networks that bypass the proxy.
                       maxLength: 65536
                     trustedCAProxy:
                       type: string
-                      description: A ConfigMap with the authority of the proxy, in the controller's namespace.
+                      description: A ConfigMap in the controller's namespace with the proxy's CA certificates.
                       maxLength: 253
                 scratchSpaceStorageClass:
                   type: string
@@ -69,7 +69,7 @@ spec:
                   properties:
                     limits:
                       type: object
-                      description: The most that is asked for.
+                      description: Resource limits.
                       maxProperties: 16
                       additionalProperties:
                         anyOf:
@@ -79,7 +79,7 @@ spec:
                         x-kubernetes-int-or-string: true
                     requests:
                       type: object
-                      description: The least that is asked for; storage is the size.
+                      description: Resource requests; storage is the size.
                       maxProperties: 16
                       additionalProperties:
                         anyOf:
@@ -90,43 +90,43 @@ spec:
                   description: The compute resources of worker pods.
                 featureGates:
                   type: array
-                  description: What is switched on.
+                  description: The enabled feature gates.
                   maxItems: 256
                   items:
                     type: string
-                    description: A gate.
+                    description: A feature gate.
                     maxLength: 4096
                   x-kubernetes-list-type: atomic
                 webhookPvcRendering:
                   type: string
-                  description: "Not used: claims with the label for it stay as they are."
+                  description: Whether PVCs labelled applyStorageProfile are completed.
                   enum:
                     - Enabled
                     - Disabled
                 filesystemOverhead:
                   type: object
-                  description: How much of a volume its filesystem takes for itself, as in 0.06.
+                  description: The share of a volume that is reserved for its filesystem, such as 0.06.
                   properties:
                     global:
                       type: string
-                      description: A number from 0 to 1, with at most three places.
+                      description: A number from 0 to 1 with at most three decimals.
                       maxLength: 8
                       pattern: ^(0(?:\.\d{1,3})?|1)$
                     storageClass:
                       type: object
-                      description: For each storage class.
+                      description: Overrides per storage class.
                       maxProperties: 4096
                       additionalProperties:
                         type: string
-                        description: A number from 0 to 1, with at most three places.
+                        description: A number from 0 to 1 with at most three decimals.
                         maxLength: 8
                         pattern: ^(0(?:\.\d{1,3})?|1)$
                 preallocation:
                   type: boolean
-                  description: Whole volumes are allocated, unless a DataVolume says otherwise.
+                  description: Whether disks are preallocated by default.
                 insecureRegistries:
                   type: array
-                  description: Registries without TLS, or with a certificate nobody checks.
+                  description: Registries that use plain HTTP, or whose certificates are not verified.
                   maxItems: 256
                   items:
                     type: string
@@ -136,14 +136,14 @@ spec:
                 dataVolumeTTLSeconds:
                   type: integer
                   format: int32
-                  description: Not used.
+                  description: Ignored.
                 tlsSecurityProfile:
                   type: object
-                  description: Not used.
+                  description: Ignored.
                   x-kubernetes-preserve-unknown-fields: true
                 imagePullSecrets:
                   type: array
-                  description: Secrets with which worker pods pull their image.
+                  description: Image pull secrets of worker pods.
                   maxItems: 256
                   items:
                     type: object
@@ -157,18 +157,18 @@ spec:
                 logVerbosity:
                   type: integer
                   format: int32
-                  description: "Not used: the controller's own -v is passed on."
+                  description: "Ignored: workers use the controller's verbosity."
             status:
               type: object
-              description: What holds.
+              description: The effective settings.
               properties:
                 uploadProxyURL:
                   type: string
-                  description: As uploadProxyURLOverride says; nothing else is known to take uploads.
+                  description: "The URL of the upload proxy: the override, or the host of its Ingress."
                   maxLength: 16384
                 uploadProxyCA:
                   type: string
-                  description: Not used.
+                  description: Ignored.
                   maxLength: 1048576
                 importProxy:
                   type: object
@@ -184,11 +184,11 @@ spec:
                       maxLength: 16384
                     noProxy:
                       type: string
-                      description: Hosts and networks without a proxy, with commas between them.
+                      description: Comma-separated hosts and networks that bypass the proxy.
                       maxLength: 65536
                     trustedCAProxy:
                       type: string
-                      description: A ConfigMap with the authority of the proxy, in the controller's namespace.
+                      description: A ConfigMap in the controller's namespace with the proxy's CA certificates.
                       maxLength: 253
                 scratchSpaceStorageClass:
                   type: string
@@ -199,7 +199,7 @@ spec:
                   properties:
                     limits:
                       type: object
-                      description: The most that is asked for.
+                      description: Resource limits.
                       maxProperties: 16
                       additionalProperties:
                         anyOf:
@@ -209,7 +209,7 @@ spec:
                         x-kubernetes-int-or-string: true
                     requests:
                       type: object
-                      description: The least that is asked for; storage is the size.
+                      description: Resource requests; storage is the size.
                       maxProperties: 16
                       additionalProperties:
                         anyOf:
@@ -220,28 +220,28 @@ spec:
                   description: The compute resources of worker pods.
                 filesystemOverhead:
                   type: object
-                  description: How much of a volume its filesystem takes for itself, as in 0.06.
+                  description: The share of a volume that is reserved for its filesystem, such as 0.06.
                   properties:
                     global:
                       type: string
-                      description: A number from 0 to 1, with at most three places.
+                      description: A number from 0 to 1 with at most three decimals.
                       maxLength: 8
                       pattern: ^(0(?:\.\d{1,3})?|1)$
                     storageClass:
                       type: object
-                      description: For each storage class.
+                      description: Overrides per storage class.
                       maxProperties: 4096
                       additionalProperties:
                         type: string
-                        description: A number from 0 to 1, with at most three places.
+                        description: A number from 0 to 1 with at most three decimals.
                         maxLength: 8
                         pattern: ^(0(?:\.\d{1,3})?|1)$
                 preallocation:
                   type: boolean
-                  description: Whole volumes are allocated, unless a DataVolume says otherwise.
+                  description: Whether disks are preallocated by default.
                 imagePullSecrets:
                   type: array
-                  description: Secrets with which worker pods pull their image.
+                  description: Image pull secrets of worker pods.
                   maxItems: 256
                   items:
                     type: object

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 2-f5216dc7dc1b
+    decant.dev/schema: 2-96419227d5b9
 spec:
   group: cdi.kubevirt.io
   scope: Cluster
@@ -32,7 +32,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: "Settings of an installation. It is optional: config and workload are honoured."
+          description: Optional installation settings. Only config, workload and cloneStrategyOverride are read.
           required:
             - spec
           properties:
@@ -48,24 +48,24 @@ spec:
               properties:
                 imagePullPolicy:
                   type: string
-                  description: Not used.
+                  description: Ignored.
                   enum:
                     - Always
                     - IfNotPresent
                     - Never
                 uninstallStrategy:
                   type: string
-                  description: Not used.
+                  description: Ignored.
                   enum:
                     - RemoveWorkloads
                     - BlockUninstallIfWorkloadsExist
                 infra:
                   type: object
-                  description: Not used.
+                  description: Ignored.
                   properties:
                     nodeSelector:
                       type: object
-                      description: Labels of the nodes.
+                      description: A node selector.
                       maxProperties: 256
                       additionalProperties:
                         type: string
@@ -73,36 +73,36 @@ spec:
                         maxLength: 4096
                     affinity:
                       type: object
-                      description: Affinity, as a pod has it.
+                      description: Affinity, as in a pod's spec.
                       x-kubernetes-preserve-unknown-fields: true
                     tolerations:
                       type: array
-                      description: Taints that do not matter.
+                      description: Tolerations.
                       maxItems: 256
                       items:
                         type: object
-                        description: A toleration, as a pod has it.
+                        description: A toleration, as in a pod's spec.
                         x-kubernetes-preserve-unknown-fields: true
                       x-kubernetes-list-type: atomic
                     deploymentReplicas:
                       type: integer
                       format: int32
-                      description: Not used.
+                      description: Ignored.
                     apiServerReplicas:
                       type: integer
                       format: int32
-                      description: Not used.
+                      description: Ignored.
                     uploadProxyReplicas:
                       type: integer
                       format: int32
-                      description: Not used.
+                      description: Ignored.
                 workload:
                   type: object
                   description: Where worker pods run.
                   properties:
                     nodeSelector:
                       type: object
-                      description: Labels of the nodes.
+                      description: A node selector.
                       maxProperties: 256
                       additionalProperties:
                         type: string
@@ -110,24 +110,24 @@ spec:
                         maxLength: 4096
                     affinity:
                       type: object
-                      description: Affinity, as a pod has it.
+                      description: Affinity, as in a pod's spec.
                       x-kubernetes-preserve-unknown-fields: true
                     tolerations:
                       type: array
-                      description: Taints that do not matter.
+                      description: Tolerations.
                       maxItems: 256
                       items:
                         type: object
-                        description: A toleration, as a pod has it.
+                        description: A toleration, as in a pod's spec.
                         x-kubernetes-preserve-unknown-fields: true
                       x-kubernetes-list-type: atomic
                 customizeComponents:
                   type: object
-                  description: Not used.
+                  description: Ignored.
                   x-kubernetes-preserve-unknown-fields: true
                 cloneStrategyOverride:
                   type: string
-                  description: "How claims are copied: copy by pods, by a snapshot, or by the storage itself."
+                  description: "The clone strategy: copy by pods, snapshot, or csi-clone."
                   enum:
                     - copy
                     - snapshot
@@ -138,7 +138,7 @@ spec:
                   properties:
                     uploadProxyURLOverride:
                       type: string
-                      description: The URL that clients send disks to; nothing here takes them yet.
+                      description: The external URL of the upload proxy.
                       maxLength: 16384
                     importProxy:
                       type: object
@@ -154,11 +154,11 @@ spec:
                           maxLength: 16384
                         noProxy:
                           type: string
-                          description: Hosts and networks without a proxy, with commas between them.
+                          description: Comma-separated hosts and networks that bypass the proxy.
                           maxLength: 65536
                         trustedCAProxy:
                           type: string
-                          description: A ConfigMap with the authority of the proxy, in the controller's namespace.
+                          description: A ConfigMap in the controller's namespace with the proxy's CA certificates.
                           maxLength: 253
                     scratchSpaceStorageClass:
                       type: string
@@ -169,7 +169,7 @@ spec:
                       properties:
                         limits:
                           type: object
-                          description: The most that is asked for.
+                          description: Resource limits.
                           maxProperties: 16
                           additionalProperties:
                             anyOf:
@@ -179,7 +179,7 @@ spec:
                             x-kubernetes-int-or-string: true
                         requests:
                           type: object
-                          description: The least that is asked for; storage is the size.
+                          description: Resource requests; storage is the size.
                           maxProperties: 16
                           additionalProperties:
                             anyOf:
@@ -190,43 +190,43 @@ spec:
                       description: The compute resources of worker pods.
                     featureGates:
                       type: array
-                      description: What is switched on.
+                      description: The enabled feature gates.
                       maxItems: 256
                       items:
                         type: string
-                        description: A gate.
+                        description: A feature gate.
                         maxLength: 4096
                       x-kubernetes-list-type: atomic
                     webhookPvcRendering:
                       type: string
-                      description: "Not used: claims with the label for it stay as they are."
+                      description: Whether PVCs labelled applyStorageProfile are completed.
                       enum:
                         - Enabled
                         - Disabled
                     filesystemOverhead:
                       type: object
-                      description: How much of a volume its filesystem takes for itself, as in 0.06.
+                      description: The share of a volume that is reserved for its filesystem, such as 0.06.
                       properties:
                         global:
                           type: string
-                          description: A number from 0 to 1, with at most three places.
+                          description: A number from 0 to 1 with at most three decimals.
                           maxLength: 8
                           pattern: ^(0(?:\.\d{1,3})?|1)$
                         storageClass:
                           type: object
-                          description: For each storage class.
+                          description: Overrides per storage class.
                           maxProperties: 4096
                           additionalProperties:
                             type: string
-                            description: A number from 0 to 1, with at most three places.
+                            description: A number from 0 to 1 with at most three decimals.
                             maxLength: 8
                             pattern: ^(0(?:\.\d{1,3})?|1)$
                     preallocation:
                       type: boolean
-                      description: Whole volumes are allocated, unless a DataVolume says otherwise.
+                      description: Whether disks are preallocated by default.
                     insecureRegistries:
                       type: array
-                      description: Registries without TLS, or with a certificate nobody checks.
+                      description: Registries that use plain HTTP, or whose certificates are not verified.
                       maxItems: 256
                       items:
                         type: string
@@ -236,14 +236,14 @@ spec:
                     dataVolumeTTLSeconds:
                       type: integer
                       format: int32
-                      description: Not used.
+                      description: Ignored.
                     tlsSecurityProfile:
                       type: object
-                      description: Not used.
+                      description: Ignored.
                       x-kubernetes-preserve-unknown-fields: true
                     imagePullSecrets:
                       type: array
-                      description: Secrets with which worker pods pull their image.
+                      description: Image pull secrets of worker pods.
                       maxItems: 256
                       items:
                         type: object
@@ -257,10 +257,10 @@ spec:
                     logVerbosity:
                       type: integer
                       format: int32
-                      description: "Not used: the controller's own -v is passed on."
+                      description: "Ignored: workers use the controller's verbosity."
                 certConfig:
                   type: object
-                  description: How long certificates are good.
+                  description: Certificate lifetimes.
                   properties:
                     ca:
                       type: object
@@ -297,19 +297,19 @@ spec:
                           maxLength: 4096
                 priorityClass:
                   type: string
-                  description: Not used.
+                  description: Ignored.
                   maxLength: 253
             status:
               type: object
-              description: How far the installation is.
+              description: The installation's status.
               properties:
                 phase:
                   type: string
-                  description: Of the installation.
+                  description: The installation's phase.
                   maxLength: 4096
                 conditions:
                   type: array
-                  description: What is the case now, and why.
+                  description: The current conditions.
                   maxItems: 32
                   items:
                     type: object
@@ -328,20 +328,20 @@ spec:
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: When status changed last.
+                        description: When the status last changed.
                         nullable: true
                       lastHeartbeatTime:
                         type: string
                         format: date-time
-                        description: When anything changed last.
+                        description: When the condition last changed.
                         nullable: true
                       reason:
                         type: string
-                        description: One word for a program.
+                        description: A machine-readable reason.
                         maxLength: 4096
                       message:
                         type: string
-                        description: A sentence for a person.
+                        description: A human-readable message.
                         maxLength: 32768
                   x-kubernetes-list-type: atomic
                 operatorVersion:
@@ -369,7 +369,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: "Settings of an installation. It is optional: config and workload are honoured."
+          description: Optional installation settings. Only config, workload and cloneStrategyOverride are read.
           required:
             - spec
           properties:
@@ -385,24 +385,24 @@ spec:
               properties:
                 imagePullPolicy:
                   type: string
-                  description: Not used.
+                  description: Ignored.
                   enum:
                     - Always
                     - IfNotPresent
                     - Never
                 uninstallStrategy:
                   type: string
-                  description: Not used.
+                  description: Ignored.
                   enum:
                     - RemoveWorkloads
                     - BlockUninstallIfWorkloadsExist
                 infra:
                   type: object
-                  description: Not used.
+                  description: Ignored.
                   properties:
                     nodeSelector:
                       type: object
-                      description: Labels of the nodes.
+                      description: A node selector.
                       maxProperties: 256
                       additionalProperties:
                         type: string
@@ -410,36 +410,36 @@ spec:
                         maxLength: 4096
                     affinity:
                       type: object
-                      description: Affinity, as a pod has it.
+                      description: Affinity, as in a pod's spec.
                       x-kubernetes-preserve-unknown-fields: true
                     tolerations:
                       type: array
-                      description: Taints that do not matter.
+                      description: Tolerations.
                       maxItems: 256
                       items:
                         type: object
-                        description: A toleration, as a pod has it.
+                        description: A toleration, as in a pod's spec.
                         x-kubernetes-preserve-unknown-fields: true
                       x-kubernetes-list-type: atomic
                     deploymentReplicas:
                       type: integer
                       format: int32
-                      description: Not used.
+                      description: Ignored.
                     apiServerReplicas:
                       type: integer
                       format: int32
-                      description: Not used.
+                      description: Ignored.
                     uploadProxyReplicas:
                       type: integer
                       format: int32
-                      description: Not used.
+                      description: Ignored.
                 workload:
                   type: object
                   description: Where worker pods run.
                   properties:
                     nodeSelector:
                       type: object
-                      description: Labels of the nodes.
+                      description: A node selector.
                       maxProperties: 256
                       additionalProperties:
                         type: string
@@ -447,24 +447,24 @@ spec:
                         maxLength: 4096
                     affinity:
                       type: object
-                      description: Affinity, as a pod has it.
+                      description: Affinity, as in a pod's spec.
                       x-kubernetes-preserve-unknown-fields: true
                     tolerations:
                       type: array
-                      description: Taints that do not matter.
+                      description: Tolerations.
                       maxItems: 256
                       items:
                         type: object
-                        description: A toleration, as a pod has it.
+                        description: A toleration, as in a pod's spec.
                         x-kubernetes-preserve-unknown-fields: true
                       x-kubernetes-list-type: atomic
                 customizeComponents:
                   type: object
-                  description: Not used.
+                  description: Ignored.
                   x-kubernetes-preserve-unknown-fields: true
                 cloneStrategyOverride:
                   type: string
-                  description: "How claims are copied: copy by pods, by a snapshot, or by the storage itself."
+                  description: "The clone strategy: copy by pods, snapshot, or csi-clone."
                   enum:
                     - copy
                     - snapshot
@@ -475,7 +475,7 @@ spec:
                   properties:
                     uploadProxyURLOverride:
                       type: string
-                      description: The URL that clients send disks to; nothing here takes them yet.
+                      description: The external URL of the upload proxy.
                       maxLength: 16384
                     importProxy:
                       type: object
@@ -491,11 +491,11 @@ spec:
                           maxLength: 16384
                         noProxy:
                           type: string
-                          description: Hosts and networks without a proxy, with commas between them.
+                          description: Comma-separated hosts and networks that bypass the proxy.
                           maxLength: 65536
                         trustedCAProxy:
                           type: string
-                          description: A ConfigMap with the authority of the proxy, in the controller's namespace.
+                          description: A ConfigMap in the controller's namespace with the proxy's CA certificates.
                           maxLength: 253
                     scratchSpaceStorageClass:
                       type: string
@@ -506,7 +506,7 @@ spec:
                       properties:
                         limits:
                           type: object
-                          description: The most that is asked for.
+                          description: Resource limits.
                           maxProperties: 16
                           additionalProperties:
                             anyOf:
@@ -516,7 +516,7 @@ spec:
                             x-kubernetes-int-or-string: true
                         requests:
                           type: object
-                          description: The least that is asked for; storage is the size.
+                          description: Resource requests; storage is the size.
                           maxProperties: 16
                           additionalProperties:
                             anyOf:
@@ -527,43 +527,43 @@ spec:
                       description: The compute resources of worker pods.
                     featureGates:
                       type: array
-                      description: What is switched on.
+                      description: The enabled feature gates.
                       maxItems: 256
                       items:
                         type: string
-                        description: A gate.
+                        description: A feature gate.
                         maxLength: 4096
                       x-kubernetes-list-type: atomic
                     webhookPvcRendering:
                       type: string
-                      description: "Not used: claims with the label for it stay as they are."
+                      description: Whether PVCs labelled applyStorageProfile are completed.
                       enum:
                         - Enabled
                         - Disabled
                     filesystemOverhead:
                       type: object
-                      description: How much of a volume its filesystem takes for itself, as in 0.06.
+                      description: The share of a volume that is reserved for its filesystem, such as 0.06.
                       properties:
                         global:
                           type: string
-                          description: A number from 0 to 1, with at most three places.
+                          description: A number from 0 to 1 with at most three decimals.
                           maxLength: 8
                           pattern: ^(0(?:\.\d{1,3})?|1)$
                         storageClass:
                           type: object
-                          description: For each storage class.
+                          description: Overrides per storage class.
                           maxProperties: 4096
                           additionalProperties:
                             type: string
-                            description: A number from 0 to 1, with at most three places.
+                            description: A number from 0 to 1 with at most three decimals.
                             maxLength: 8
                             pattern: ^(0(?:\.\d{1,3})?|1)$
                     preallocation:
                       type: boolean
-                      description: Whole volumes are allocated, unless a DataVolume says otherwise.
+                      description: Whether disks are preallocated by default.
                     insecureRegistries:
                       type: array
-                      description: Registries without TLS, or with a certificate nobody checks.
+                      description: Registries that use plain HTTP, or whose certificates are not verified.
                       maxItems: 256
                       items:
                         type: string
@@ -573,14 +573,14 @@ spec:
                     dataVolumeTTLSeconds:
                       type: integer
                       format: int32
-                      description: Not used.
+                      description: Ignored.
                     tlsSecurityProfile:
                       type: object
-                      description: Not used.
+                      description: Ignored.
                       x-kubernetes-preserve-unknown-fields: true
                     imagePullSecrets:
                       type: array
-                      description: Secrets with which worker pods pull their image.
+                      description: Image pull secrets of worker pods.
                       maxItems: 256
                       items:
                         type: object
@@ -594,10 +594,10 @@ spec:
                     logVerbosity:
                       type: integer
                       format: int32
-                      description: "Not used: the controller's own -v is passed on."
+                      description: "Ignored: workers use the controller's verbosity."
                 certConfig:
                   type: object
-                  description: How long certificates are good.
+                  description: Certificate lifetimes.
                   properties:
                     ca:
                       type: object
@@ -634,19 +634,19 @@ spec:
                           maxLength: 4096
                 priorityClass:
                   type: string
-                  description: Not used.
+                  description: Ignored.
                   maxLength: 253
             status:
               type: object
-              description: How far the installation is.
+              description: The installation's status.
               properties:
                 phase:
                   type: string
-                  description: Of the installation.
+                  description: The installation's phase.
                   maxLength: 4096
                 conditions:
                   type: array
-                  description: What is the case now, and why.
+                  description: The current conditions.
                   maxItems: 32
                   items:
                     type: object
@@ -665,20 +665,20 @@ spec:
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: When status changed last.
+                        description: When the status last changed.
                         nullable: true
                       lastHeartbeatTime:
                         type: string
                         format: date-time
-                        description: When anything changed last.
+                        description: When the condition last changed.
                         nullable: true
                       reason:
                         type: string
-                        description: One word for a program.
+                        description: A machine-readable reason.
                         maxLength: 4096
                       message:
                         type: string
-                        description: A sentence for a person.
+                        description: A human-readable message.
                         maxLength: 32768
                   x-kubernetes-list-type: atomic
                 operatorVersion:

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 2-279079aa3374
+    decant.dev/schema: 2-18f5e1e41c7d
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -32,7 +32,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: Looks for new versions of an image, and keeps a DataSource pointed at the newest.
+          description: Imports each new version of an image, and points a DataSource at the newest.
           required:
             - spec
           properties:
@@ -44,7 +44,7 @@ spec:
               type: object
             spec:
               type: object
-              description: Which image, and when to look.
+              description: The source and the schedule.
               required:
                 - template
                 - schedule
@@ -52,7 +52,7 @@ spec:
               properties:
                 template:
                   type: object
-                  description: The DataVolumes that are made.
+                  description: The template of the DataVolumes.
                   required:
                     - spec
                   properties:
@@ -66,15 +66,15 @@ spec:
                       maxLength: 4096
                     metadata:
                       type: object
-                      description: What the DataVolumes have in their metadata.
+                      description: Metadata of the DataVolumes.
                       properties:
                         name:
                           type: string
-                          description: Not used.
+                          description: Ignored.
                           maxLength: 4096
                         namespace:
                           type: string
-                          description: Not used.
+                          description: Ignored.
                           maxLength: 4096
                         labels:
                           type: object
@@ -97,7 +97,7 @@ spec:
                           message: the spec cannot be changed; delete the object and create it anew
                     spec:
                       type: object
-                      description: The claim, and where its data comes from.
+                      description: The PVC, and the source of its data.
                       properties:
                         source:
                           type: object
@@ -122,7 +122,7 @@ spec:
                                   maxLength: 253
                                 certConfigMap:
                                   type: string
-                                  description: A ConfigMap with certificates of authorities to trust, in the same namespace.
+                                  description: A ConfigMap in the same namespace with CA certificates to trust.
                                   maxLength: 253
                                 extraHeaders:
                                   type: array
@@ -144,20 +144,20 @@ spec:
                                   x-kubernetes-list-type: atomic
                                 checksum:
                                   type: string
-                                  description: "What the bytes as served must have: md5, sha1, sha256 or sha512, a colon, and digits."
+                                  description: "The checksum of the file as served: md5, sha1, sha256 or sha512, a colon, and hex digits."
                                   maxLength: 256
                                   x-kubernetes-validations:
                                     - rule: self == '' || self.matches('(?i)^(md5:[0-9a-f]{32}|sha1:[0-9a-f]{40}|sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$')
                                       message: write the checksum as algorithm:digits, with md5 (32 digits), sha1 (40), sha256 (64) or sha512 (128)
                                 insecureSkipVerify:
                                   type: boolean
-                                  description: The server's certificate is not checked.
+                                  description: Skip TLS certificate verification.
                               x-kubernetes-validations:
                                 - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')) && (has(self.certConfigMap) && has(oldSelf.certConfigMap) ? self.certConfigMap == oldSelf.certConfigMap : (!has(self.certConfigMap) || self.certConfigMap == '') && (!has(oldSelf.certConfigMap) || oldSelf.certConfigMap == '')) && (has(self.extraHeaders) && has(oldSelf.extraHeaders) ? self.extraHeaders == oldSelf.extraHeaders : (!has(self.extraHeaders) || size(self.extraHeaders) == 0) && (!has(oldSelf.extraHeaders) || size(oldSelf.extraHeaders) == 0)) && (has(self.secretExtraHeaders) && has(oldSelf.secretExtraHeaders) ? self.secretExtraHeaders == oldSelf.secretExtraHeaders : (!has(self.secretExtraHeaders) || size(self.secretExtraHeaders) == 0) && (!has(oldSelf.secretExtraHeaders) || size(oldSelf.secretExtraHeaders) == 0)) && (has(self.checksum) && has(oldSelf.checksum) ? self.checksum == oldSelf.checksum : (!has(self.checksum) || self.checksum == '') && (!has(oldSelf.checksum) || oldSelf.checksum == '')) && (has(self.insecureSkipVerify) && has(oldSelf.insecureSkipVerify) ? self.insecureSkipVerify == oldSelf.insecureSkipVerify : has(self.insecureSkipVerify) == has(oldSelf.insecureSkipVerify)))"
                                   message: the spec cannot be changed; delete the object and create it anew
                             s3:
                               type: object
-                              description: From a bucket of S3 or the like.
+                              description: From S3 or a compatible object store.
                               required:
                                 - url
                               properties:
@@ -174,14 +174,14 @@ spec:
                                   maxLength: 253
                                 certConfigMap:
                                   type: string
-                                  description: A ConfigMap with certificates of authorities to trust, in the same namespace.
+                                  description: A ConfigMap in the same namespace with CA certificates to trust.
                                   maxLength: 253
                               x-kubernetes-validations:
                                 - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')) && (has(self.certConfigMap) && has(oldSelf.certConfigMap) ? self.certConfigMap == oldSelf.certConfigMap : (!has(self.certConfigMap) || self.certConfigMap == '') && (!has(oldSelf.certConfigMap) || oldSelf.certConfigMap == '')))"
                                   message: the spec cannot be changed; delete the object and create it anew
                             gcs:
                               type: object
-                              description: From a bucket of Google Cloud Storage.
+                              description: From Google Cloud Storage.
                               required:
                                 - url
                               properties:
@@ -227,16 +227,16 @@ spec:
                                   maxLength: 253
                                 certConfigMap:
                                   type: string
-                                  description: A ConfigMap with certificates of authorities to trust, in the same namespace.
+                                  description: A ConfigMap in the same namespace with CA certificates to trust.
                                   maxLength: 253
                                 platform:
                                   type: object
-                                  description: Which image of several.
+                                  description: Selects an image from a multi-platform index.
                                   x-kubernetes-map-type: atomic
                                   properties:
                                     architecture:
                                       type: string
-                                      description: Of the image, as in amd64.
+                                      description: The image's architecture, such as amd64.
                                       maxLength: 4096
                                   x-kubernetes-validations:
                                     - rule: "self == oldSelf || ((has(self.architecture) && has(oldSelf.architecture) ? self.architecture == oldSelf.architecture : (!has(self.architecture) || self.architecture == '') && (!has(oldSelf.architecture) || oldSelf.architecture == '')))"
@@ -277,11 +277,11 @@ spec:
                                   maxLength: 253
                                 certConfigMap:
                                   type: string
-                                  description: A ConfigMap with certificates of authorities to trust, in the same namespace.
+                                  description: A ConfigMap in the same namespace with CA certificates to trust.
                                   maxLength: 253
                                 insecureSkipVerify:
                                   type: boolean
-                                  description: The server's certificate is not checked.
+                                  description: Skip TLS certificate verification.
                               x-kubernetes-validations:
                                 - rule: has(self.secretRef) && self.secretRef != ''
                                   message: give a secretRef with the engine's user and password
@@ -310,7 +310,7 @@ spec:
                                   maxLength: 4096
                                 thumbprint:
                                   type: string
-                                  description: Of the server's certificate.
+                                  description: The thumbprint of the server's certificate.
                                   maxLength: 4096
                                 secretRef:
                                   type: string
@@ -318,7 +318,7 @@ spec:
                                   maxLength: 253
                                 certConfigMap:
                                   type: string
-                                  description: A ConfigMap with certificates of authorities to trust, in the same namespace.
+                                  description: A ConfigMap in the same namespace with CA certificates to trust.
                                   maxLength: 253
                                 initImageURL:
                                   type: string
@@ -343,23 +343,23 @@ spec:
                                   message: the spec cannot be changed; delete the object and create it anew
                             upload:
                               type: object
-                              description: What a client sends.
+                              description: An upload from a client.
                               properties: {}
                             pvc:
                               type: object
-                              description: A copy of a claim.
+                              description: A reference to a PVC.
                               required:
                                 - namespace
                                 - name
                               properties:
                                 namespace:
                                   type: string
-                                  description: The namespace of a claim.
+                                  description: The namespace of a PVC.
                                   maxLength: 253
                                   minLength: 1
                                 name:
                                   type: string
-                                  description: The name of a claim.
+                                  description: The name of a PVC.
                                   maxLength: 253
                                   minLength: 1
                               x-kubernetes-validations:
@@ -367,7 +367,7 @@ spec:
                                   message: the spec cannot be changed; delete the object and create it anew
                             snapshot:
                               type: object
-                              description: A copy of a volume snapshot.
+                              description: A reference to a volume snapshot.
                               required:
                                 - namespace
                                 - name
@@ -392,7 +392,7 @@ spec:
                               message: the spec cannot be changed; delete the object and create it anew
                         sourceRef:
                           type: object
-                          description: A DataSource that names the claim or snapshot to copy.
+                          description: A DataSource that names the PVC or snapshot to clone.
                           required:
                             - kind
                             - name
@@ -404,7 +404,7 @@ spec:
                                 - DataSource
                             namespace:
                               type: string
-                              description: The namespace of the DataSource; left out, that of the DataVolume.
+                              description: The namespace of the DataSource; by default the DataVolume's.
                               maxLength: 253
                             name:
                               type: string
@@ -416,15 +416,15 @@ spec:
                               message: the spec cannot be changed; delete the object and create it anew
                         pvc:
                           type: object
-                          description: A claim as Kubernetes has it; it is made as it stands.
+                          description: A PVC spec, which is used unchanged.
                           properties:
                             accessModes:
                               type: array
-                              description: How nodes may mount the volume.
+                              description: The access modes of the volume.
                               maxItems: 4
                               items:
                                 type: string
-                                description: How nodes may mount the volume.
+                                description: The access modes of the volume.
                                 enum:
                                   - ReadWriteOnce
                                   - ReadOnlyMany
@@ -433,12 +433,12 @@ spec:
                               x-kubernetes-list-type: atomic
                             selector:
                               type: object
-                              description: Only volumes with these labels are taken.
+                              description: Selects the volumes that may be bound.
                               x-kubernetes-map-type: atomic
                               properties:
                                 matchLabels:
                                   type: object
-                                  description: Labels that the volume has.
+                                  description: Labels that the volume must have.
                                   maxProperties: 64
                                   additionalProperties:
                                     type: string
@@ -446,7 +446,7 @@ spec:
                                     maxLength: 4096
                                 matchExpressions:
                                   type: array
-                                  description: Expressions that hold for the volume's labels.
+                                  description: Expressions that the volume's labels must match.
                                   maxItems: 64
                                   items:
                                     type: object
@@ -480,7 +480,7 @@ spec:
                               properties:
                                 limits:
                                   type: object
-                                  description: The most that is asked for.
+                                  description: Resource limits.
                                   maxProperties: 16
                                   additionalProperties:
                                     anyOf:
@@ -490,7 +490,7 @@ spec:
                                     x-kubernetes-int-or-string: true
                                 requests:
                                   type: object
-                                  description: The least that is asked for; storage is the size.
+                                  description: Resource requests; storage is the size.
                                   maxProperties: 16
                                   additionalProperties:
                                     anyOf:
@@ -501,11 +501,11 @@ spec:
                               description: The size of the volume is resources.requests.storage.
                             volumeName:
                               type: string
-                              description: The volume that is taken.
+                              description: The PersistentVolume to bind.
                               maxLength: 253
                             storageClassName:
                               type: string
-                              description: The storage class; left out, the default one.
+                              description: The storage class; by default the cluster's.
                               maxLength: 253
                             volumeMode:
                               type: string
@@ -515,7 +515,7 @@ spec:
                                 - Filesystem
                             dataSource:
                               type: object
-                              description: What another populator or the storage itself fills the volume with.
+                              description: A data source for another populator, or for the storage driver.
                               required:
                                 - kind
                                 - name
@@ -523,16 +523,16 @@ spec:
                               properties:
                                 apiGroup:
                                   type: string
-                                  description: The API group of what is referred to.
+                                  description: The API group of the referenced object.
                                   maxLength: 4096
                                 kind:
                                   type: string
-                                  description: The kind of what is referred to.
+                                  description: The kind of the referenced object.
                                   maxLength: 4096
                                   minLength: 1
                                 name:
                                   type: string
-                                  description: The name of what is referred to.
+                                  description: The name of the referenced object.
                                   maxLength: 253
                                   minLength: 1
                               x-kubernetes-validations:
@@ -540,23 +540,23 @@ spec:
                                   message: give the apiGroup of what is referred to, unless it is a PersistentVolumeClaim
                             dataSourceRef:
                               type: object
-                              description: What another populator or the storage itself fills the volume with.
+                              description: A data source for another populator, or for the storage driver.
                               required:
                                 - kind
                                 - name
                               properties:
                                 apiGroup:
                                   type: string
-                                  description: The API group of what is referred to.
+                                  description: The API group of the referenced object.
                                   maxLength: 4096
                                 kind:
                                   type: string
-                                  description: The kind of what is referred to.
+                                  description: The kind of the referenced object.
                                   maxLength: 4096
                                   minLength: 1
                                 name:
                                   type: string
-                                  description: The name of what is referred to.
+                                  description: The name of the referenced object.
                                   maxLength: 253
                                   minLength: 1
                                 namespace:
@@ -583,15 +583,15 @@ spec:
                               message: the spec cannot be changed; delete the object and create it anew
                         storage:
                           type: object
-                          description: A claim whose gaps are filled from the storage profile of its class, and whose size is that of the disk.
+                          description: A PVC spec that is completed from the StorageProfile. Its size is that of the disk; filesystem overhead is added.
                           properties:
                             accessModes:
                               type: array
-                              description: How nodes may mount the volume.
+                              description: The access modes of the volume.
                               maxItems: 4
                               items:
                                 type: string
-                                description: How nodes may mount the volume.
+                                description: The access modes of the volume.
                                 enum:
                                   - ReadWriteOnce
                                   - ReadOnlyMany
@@ -600,12 +600,12 @@ spec:
                               x-kubernetes-list-type: atomic
                             selector:
                               type: object
-                              description: Only volumes with these labels are taken.
+                              description: Selects the volumes that may be bound.
                               x-kubernetes-map-type: atomic
                               properties:
                                 matchLabels:
                                   type: object
-                                  description: Labels that the volume has.
+                                  description: Labels that the volume must have.
                                   maxProperties: 64
                                   additionalProperties:
                                     type: string
@@ -613,7 +613,7 @@ spec:
                                     maxLength: 4096
                                 matchExpressions:
                                   type: array
-                                  description: Expressions that hold for the volume's labels.
+                                  description: Expressions that the volume's labels must match.
                                   maxItems: 64
                                   items:
                                     type: object
@@ -647,7 +647,7 @@ spec:
                               properties:
                                 limits:
                                   type: object
-                                  description: The most that is asked for.
+                                  description: Resource limits.
                                   maxProperties: 16
                                   additionalProperties:
                                     anyOf:
@@ -657,7 +657,7 @@ spec:
                                     x-kubernetes-int-or-string: true
                                 requests:
                                   type: object
-                                  description: The least that is asked for; storage is the size.
+                                  description: Resource requests; storage is the size.
                                   maxProperties: 16
                                   additionalProperties:
                                     anyOf:
@@ -668,11 +668,11 @@ spec:
                               description: The size of the volume is resources.requests.storage.
                             volumeName:
                               type: string
-                              description: The volume that is taken.
+                              description: The PersistentVolume to bind.
                               maxLength: 253
                             storageClassName:
                               type: string
-                              description: The storage class; left out, the default one.
+                              description: The storage class; by default the cluster's.
                               maxLength: 253
                             volumeMode:
                               type: string
@@ -682,7 +682,7 @@ spec:
                                 - Filesystem
                             dataSource:
                               type: object
-                              description: What another populator or the storage itself fills the volume with.
+                              description: A data source for another populator, or for the storage driver.
                               required:
                                 - kind
                                 - name
@@ -690,16 +690,16 @@ spec:
                               properties:
                                 apiGroup:
                                   type: string
-                                  description: The API group of what is referred to.
+                                  description: The API group of the referenced object.
                                   maxLength: 4096
                                 kind:
                                   type: string
-                                  description: The kind of what is referred to.
+                                  description: The kind of the referenced object.
                                   maxLength: 4096
                                   minLength: 1
                                 name:
                                   type: string
-                                  description: The name of what is referred to.
+                                  description: The name of the referenced object.
                                   maxLength: 253
                                   minLength: 1
                               x-kubernetes-validations:
@@ -707,23 +707,23 @@ spec:
                                   message: give the apiGroup of what is referred to, unless it is a PersistentVolumeClaim
                             dataSourceRef:
                               type: object
-                              description: What another populator or the storage itself fills the volume with.
+                              description: A data source for another populator, or for the storage driver.
                               required:
                                 - kind
                                 - name
                               properties:
                                 apiGroup:
                                   type: string
-                                  description: The API group of what is referred to.
+                                  description: The API group of the referenced object.
                                   maxLength: 4096
                                 kind:
                                   type: string
-                                  description: The kind of what is referred to.
+                                  description: The kind of the referenced object.
                                   maxLength: 4096
                                   minLength: 1
                                 name:
                                   type: string
-                                  description: The name of what is referred to.
+                                  description: The name of the referenced object.
                                   maxLength: 253
                                   minLength: 1
                                 namespace:
@@ -759,10 +759,10 @@ spec:
                             - archive
                         preallocation:
                           type: boolean
-                          description: The whole volume is allocated; left out, as CDIConfig says.
+                          description: Whether the disk is preallocated; the default is in CDIConfig.
                         checkpoints:
                           type: array
-                          description: The stages of an import in several.
+                          description: The stages of a multi-stage import.
                           maxItems: 256
                           items:
                             type: object
@@ -772,7 +772,7 @@ spec:
                             properties:
                               previous:
                                 type: string
-                                description: The snapshot before.
+                                description: The previous snapshot.
                                 maxLength: 4096
                               current:
                                 type: string
@@ -801,27 +801,27 @@ spec:
                           message: the spec cannot be changed; delete the object and create it anew
                     status:
                       type: object
-                      description: How far it is, and what is in its way.
+                      description: The phase, progress and conditions.
                       properties:
                         claimName:
                           type: string
-                          description: The claim, which has the name of the DataVolume.
+                          description: The name of the PVC, which is the DataVolume's.
                           maxLength: 4096
                         phase:
                           type: string
-                          description: How far it is.
+                          description: The current phase.
                           maxLength: 4096
                         progress:
                           type: string
-                          description: How much has come, in percent, or N/A.
+                          description: Progress in percent, or N/A.
                           maxLength: 4096
                         restartCount:
                           type: integer
                           format: int32
-                          description: How often the worker started again.
+                          description: How often the worker has restarted.
                         conditions:
                           type: array
-                          description: What is the case now, and why.
+                          description: The current conditions.
                           maxItems: 32
                           items:
                             type: object
@@ -840,25 +840,25 @@ spec:
                               lastTransitionTime:
                                 type: string
                                 format: date-time
-                                description: When status changed last.
+                                description: When the status last changed.
                                 nullable: true
                               lastHeartbeatTime:
                                 type: string
                                 format: date-time
-                                description: When anything changed last.
+                                description: When the condition last changed.
                                 nullable: true
                               reason:
                                 type: string
-                                description: One word for a program.
+                                description: A machine-readable reason.
                                 maxLength: 4096
                               message:
                                 type: string
-                                description: A sentence for a person.
+                                description: A human-readable message.
                                 maxLength: 32768
                           x-kubernetes-list-type: atomic
                 schedule:
                   type: string
-                  description: When to look for a new image, as a cron schedule in UTC; empty turns polling off.
+                  description: When to poll the source, as a cron schedule in UTC; empty turns polling off.
                   maxLength: 256
                   x-kubernetes-validations:
                     - rule: self.matches('^$|^(TZ=\\S+ +|CRON_TZ=\\S+ +)?(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|@every [0-9a-z.]+|[0-9A-Za-z*/,?#-]+( +[0-9A-Za-z*/,?#-]+){4,6})$')
@@ -872,7 +872,7 @@ spec:
                 importsToKeep:
                   type: integer
                   format: int32
-                  description: How many images stay; 3 is the default.
+                  description: How many imports are kept; 3 is the default.
                   minimum: 0
                 managedDataSource:
                   type: string
@@ -881,17 +881,17 @@ spec:
                   minLength: 1
                 retentionPolicy:
                   type: string
-                  description: What stays when this is deleted; All is the default.
+                  description: Whether imports are kept when this is deleted; All is the default.
                   enum:
                     - All
                     - None
                 serviceAccountName:
                   type: string
-                  description: The service account of the pods that look for a new image.
+                  description: The service account of poll and import pods, and for cloning from another namespace.
                   maxLength: 253
                 createdBy:
                   type: string
-                  description: Who made it.
+                  description: The user who created it.
                   maxLength: 65536
               x-kubernetes-validations:
                 - rule: size(self.managedDataSource) <= 63
@@ -906,11 +906,11 @@ spec:
                   message: the spec cannot be changed; delete the object and create it anew
             status:
               type: object
-              description: What it did.
+              description: The state of polling and importing.
               properties:
                 currentImports:
                   type: array
-                  description: What is being imported.
+                  description: The imports in progress.
                   maxItems: 64
                   items:
                     type: object
@@ -924,45 +924,45 @@ spec:
                         maxLength: 4096
                       Digest:
                         type: string
-                        description: Of the image.
+                        description: The digest of the image.
                         maxLength: 4096
                   x-kubernetes-list-type: atomic
                 lastImportedPVC:
                   type: object
-                  description: A copy of the newest image's claim.
+                  description: A reference to the newest import's PVC.
                   required:
                     - namespace
                     - name
                   properties:
                     namespace:
                       type: string
-                      description: The namespace of the newest image's claim.
+                      description: The namespace of the newest import's PVC.
                       maxLength: 253
                       minLength: 1
                     name:
                       type: string
-                      description: The name of the newest image's claim.
+                      description: The name of the newest import's PVC.
                       maxLength: 253
                       minLength: 1
                 lastExecutionTimestamp:
                   type: string
                   format: date-time
-                  description: When it looked last.
+                  description: The time of the last poll.
                   nullable: true
                 lastImportTimestamp:
                   type: string
                   format: date-time
-                  description: When it found something last.
+                  description: The time of the last finished import.
                   nullable: true
                 sourceFormat:
                   type: string
-                  description: What a DataImportCron keeps its images as.
+                  description: Whether a DataImportCron keeps imports as PVCs or as snapshots.
                   enum:
                     - snapshot
                     - pvc
                 conditions:
                   type: array
-                  description: What is the case now, and why.
+                  description: The current conditions.
                   maxItems: 32
                   items:
                     type: object
@@ -981,20 +981,20 @@ spec:
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: When status changed last.
+                        description: When the status last changed.
                         nullable: true
                       lastHeartbeatTime:
                         type: string
                         format: date-time
-                        description: When anything changed last.
+                        description: When the condition last changed.
                         nullable: true
                       reason:
                         type: string
-                        description: One word for a program.
+                        description: A machine-readable reason.
                         maxLength: 4096
                       message:
                         type: string
-                        description: A sentence for a person.
+                        description: A human-readable message.
                         maxLength: 32768
                   x-kubernetes-list-type: atomic
           x-kubernetes-validations:

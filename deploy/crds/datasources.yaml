@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 2-537e073a64a6
+    decant.dev/schema: 2-a9eb52400572
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -26,7 +26,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: A name for a claim or volume snapshot that DataVolumes copy.
+          description: A stable name for a PVC or VolumeSnapshot that DataVolumes clone.
           required:
             - spec
           properties:
@@ -38,17 +38,17 @@ spec:
               type: object
             spec:
               type: object
-              description: What is copied.
+              description: The source to clone.
               required:
                 - source
               properties:
                 source:
                   type: object
-                  description: What is copied; nothing, as long as it is not there.
+                  description: The source to clone; empty while there is none.
                   properties:
                     pvc:
                       type: object
-                      description: A copy of a PVC.
+                      description: A reference to a PVC.
                       required:
                         - namespace
                         - name
@@ -65,7 +65,7 @@ spec:
                           minLength: 1
                     snapshot:
                       type: object
-                      description: A copy of a volume snapshot.
+                      description: A reference to a volume snapshot.
                       required:
                         - namespace
                         - name
@@ -82,7 +82,7 @@ spec:
                           minLength: 1
                     dataSource:
                       type: object
-                      description: A copy of a DataSource.
+                      description: A reference to a DataSource.
                       required:
                         - namespace
                         - name
@@ -102,15 +102,15 @@ spec:
                       message: give only one of pvc, snapshot and dataSource
             status:
               type: object
-              description: Whether it can be copied.
+              description: Whether the source can be cloned.
               properties:
                 source:
                   type: object
-                  description: What is copied now.
+                  description: The resolved source, while it is ready.
                   properties:
                     pvc:
                       type: object
-                      description: A copy of a PVC.
+                      description: A reference to a PVC.
                       required:
                         - namespace
                         - name
@@ -127,7 +127,7 @@ spec:
                           minLength: 1
                     snapshot:
                       type: object
-                      description: A copy of a volume snapshot.
+                      description: A reference to a volume snapshot.
                       required:
                         - namespace
                         - name
@@ -144,7 +144,7 @@ spec:
                           minLength: 1
                     dataSource:
                       type: object
-                      description: A copy of a DataSource.
+                      description: A reference to a DataSource.
                       required:
                         - namespace
                         - name
@@ -161,7 +161,7 @@ spec:
                           minLength: 1
                 conditions:
                   type: array
-                  description: What is the case now, and why.
+                  description: The current conditions.
                   maxItems: 32
                   items:
                     type: object
@@ -180,19 +180,19 @@ spec:
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: When status changed last.
+                        description: When the status last changed.
                         nullable: true
                       lastHeartbeatTime:
                         type: string
                         format: date-time
-                        description: When anything changed last.
+                        description: When the condition last changed.
                         nullable: true
                       reason:
                         type: string
-                        description: One word for a program.
+                        description: A machine-readable reason.
                         maxLength: 4096
                       message:
                         type: string
-                        description: A sentence for a person.
+                        description: A human-readable message.
                         maxLength: 32768
                   x-kubernetes-list-type: atomic

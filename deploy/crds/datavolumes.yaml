@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 2-6792b6b51ff7
+    decant.dev/schema: 2-a060667e47da
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -45,7 +45,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: A claim that is filled with the disk of a virtual machine.
+          description: A PVC that is populated with a virtual machine's disk.
           required:
             - spec
           properties:
@@ -57,7 +57,7 @@ spec:
               type: object
             spec:
               type: object
-              description: The claim, and where its data comes from.
+              description: The PVC, and the source of its data.
               properties:
                 source:
                   type: object
@@ -82,7 +82,7 @@ spec:
                           maxLength: 253
                         certConfigMap:
                           type: string
-                          description: A ConfigMap with certificates of authorities to trust, in the same namespace.
+                          description: A ConfigMap in the same namespace with CA certificates to trust.
                           maxLength: 253
                         extraHeaders:
                           type: array
@@ -104,20 +104,20 @@ spec:
                           x-kubernetes-list-type: atomic
                         checksum:
                           type: string
-                          description: "What the bytes as served must have: md5, sha1, sha256 or sha512, a colon, and digits."
+                          description: "The checksum of the file as served: md5, sha1, sha256 or sha512, a colon, and hex digits."
                           maxLength: 256
                           x-kubernetes-validations:
                             - rule: self == '' || self.matches('(?i)^(md5:[0-9a-f]{32}|sha1:[0-9a-f]{40}|sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$')
                               message: write the checksum as algorithm:digits, with md5 (32 digits), sha1 (40), sha256 (64) or sha512 (128)
                         insecureSkipVerify:
                           type: boolean
-                          description: The server's certificate is not checked.
+                          description: Skip TLS certificate verification.
                       x-kubernetes-validations:
                         - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')) && (has(self.certConfigMap) && has(oldSelf.certConfigMap) ? self.certConfigMap == oldSelf.certConfigMap : (!has(self.certConfigMap) || self.certConfigMap == '') && (!has(oldSelf.certConfigMap) || oldSelf.certConfigMap == '')) && (has(self.extraHeaders) && has(oldSelf.extraHeaders) ? self.extraHeaders == oldSelf.extraHeaders : (!has(self.extraHeaders) || size(self.extraHeaders) == 0) && (!has(oldSelf.extraHeaders) || size(oldSelf.extraHeaders) == 0)) && (has(self.secretExtraHeaders) && has(oldSelf.secretExtraHeaders) ? self.secretExtraHeaders == oldSelf.secretExtraHeaders : (!has(self.secretExtraHeaders) || size(self.secretExtraHeaders) == 0) && (!has(oldSelf.secretExtraHeaders) || size(oldSelf.secretExtraHeaders) == 0)) && (has(self.checksum) && has(oldSelf.checksum) ? self.checksum == oldSelf.checksum : (!has(self.checksum) || self.checksum == '') && (!has(oldSelf.checksum) || oldSelf.checksum == '')) && (has(self.insecureSkipVerify) && has(oldSelf.insecureSkipVerify) ? self.insecureSkipVerify == oldSelf.insecureSkipVerify : has(self.insecureSkipVerify) == has(oldSelf.insecureSkipVerify)))"
                           message: the spec cannot be changed; delete the object and create it anew
                     s3:
                       type: object
-                      description: From a bucket of S3 or the like.
+                      description: From S3 or a compatible object store.
                       required:
                         - url
                       properties:
@@ -134,14 +134,14 @@ spec:
                           maxLength: 253
                         certConfigMap:
                           type: string
-                          description: A ConfigMap with certificates of authorities to trust, in the same namespace.
+                          description: A ConfigMap in the same namespace with CA certificates to trust.
                           maxLength: 253
                       x-kubernetes-validations:
                         - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')) && (has(self.certConfigMap) && has(oldSelf.certConfigMap) ? self.certConfigMap == oldSelf.certConfigMap : (!has(self.certConfigMap) || self.certConfigMap == '') && (!has(oldSelf.certConfigMap) || oldSelf.certConfigMap == '')))"
                           message: the spec cannot be changed; delete the object and create it anew
                     gcs:
                       type: object
-                      description: From a bucket of Google Cloud Storage.
+                      description: From Google Cloud Storage.
                       required:
                         - url
                       properties:
@@ -187,16 +187,16 @@ spec:
                           maxLength: 253
                         certConfigMap:
                           type: string
-                          description: A ConfigMap with certificates of authorities to trust, in the same namespace.
+                          description: A ConfigMap in the same namespace with CA certificates to trust.
                           maxLength: 253
                         platform:
                           type: object
-                          description: Which image of several.
+                          description: Selects an image from a multi-platform index.
                           x-kubernetes-map-type: atomic
                           properties:
                             architecture:
                               type: string
-                              description: Of the image, as in amd64.
+                              description: The image's architecture, such as amd64.
                               maxLength: 4096
                           x-kubernetes-validations:
                             - rule: "self == oldSelf || ((has(self.architecture) && has(oldSelf.architecture) ? self.architecture == oldSelf.architecture : (!has(self.architecture) || self.architecture == '') && (!has(oldSelf.architecture) || oldSelf.architecture == '')))"
@@ -237,11 +237,11 @@ spec:
                           maxLength: 253
                         certConfigMap:
                           type: string
-                          description: A ConfigMap with certificates of authorities to trust, in the same namespace.
+                          description: A ConfigMap in the same namespace with CA certificates to trust.
                           maxLength: 253
                         insecureSkipVerify:
                           type: boolean
-                          description: The server's certificate is not checked.
+                          description: Skip TLS certificate verification.
                       x-kubernetes-validations:
                         - rule: has(self.secretRef) && self.secretRef != ''
                           message: give a secretRef with the engine's user and password
@@ -270,7 +270,7 @@ spec:
                           maxLength: 4096
                         thumbprint:
                           type: string
-                          description: Of the server's certificate.
+                          description: The thumbprint of the server's certificate.
                           maxLength: 4096
                         secretRef:
                           type: string
@@ -278,7 +278,7 @@ spec:
                           maxLength: 253
                         certConfigMap:
                           type: string
-                          description: A ConfigMap with certificates of authorities to trust, in the same namespace.
+                          description: A ConfigMap in the same namespace with CA certificates to trust.
                           maxLength: 253
                         initImageURL:
                           type: string
@@ -303,23 +303,23 @@ spec:
                           message: the spec cannot be changed; delete the object and create it anew
                     upload:
                       type: object
-                      description: What a client sends.
+                      description: An upload from a client.
                       properties: {}
                     pvc:
                       type: object
-                      description: A copy of a claim.
+                      description: A reference to a PVC.
                       required:
                         - namespace
                         - name
                       properties:
                         namespace:
                           type: string
-                          description: The namespace of a claim.
+                          description: The namespace of a PVC.
                           maxLength: 253
                           minLength: 1
                         name:
                           type: string
-                          description: The name of a claim.
+                          description: The name of a PVC.
                           maxLength: 253
                           minLength: 1
                       x-kubernetes-validations:
@@ -327,7 +327,7 @@ spec:
                           message: the spec cannot be changed; delete the object and create it anew
                     snapshot:
                       type: object
-                      description: A copy of a volume snapshot.
+                      description: A reference to a volume snapshot.
                       required:
                         - namespace
                         - name
@@ -352,7 +352,7 @@ spec:
                       message: the spec cannot be changed; delete the object and create it anew
                 sourceRef:
                   type: object
-                  description: A DataSource that names the claim or snapshot to copy.
+                  description: A DataSource that names the PVC or snapshot to clone.
                   required:
                     - kind
                     - name
@@ -364,7 +364,7 @@ spec:
                         - DataSource
                     namespace:
                       type: string
-                      description: The namespace of the DataSource; left out, that of the DataVolume.
+                      description: The namespace of the DataSource; by default the DataVolume's.
                       maxLength: 253
                     name:
                       type: string
@@ -376,15 +376,15 @@ spec:
                       message: the spec cannot be changed; delete the object and create it anew
                 pvc:
                   type: object
-                  description: A claim as Kubernetes has it; it is made as it stands.
+                  description: A PVC spec, which is used unchanged.
                   properties:
                     accessModes:
                       type: array
-                      description: How nodes may mount the volume.
+                      description: The access modes of the volume.
                       maxItems: 4
                       items:
                         type: string
-                        description: How nodes may mount the volume.
+                        description: The access modes of the volume.
                         enum:
                           - ReadWriteOnce
                           - ReadOnlyMany
@@ -393,12 +393,12 @@ spec:
                       x-kubernetes-list-type: atomic
                     selector:
                       type: object
-                      description: Only volumes with these labels are taken.
+                      description: Selects the volumes that may be bound.
                       x-kubernetes-map-type: atomic
                       properties:
                         matchLabels:
                           type: object
-                          description: Labels that the volume has.
+                          description: Labels that the volume must have.
                           maxProperties: 64
                           additionalProperties:
                             type: string
@@ -406,7 +406,7 @@ spec:
                             maxLength: 4096
                         matchExpressions:
                           type: array
-                          description: Expressions that hold for the volume's labels.
+                          description: Expressions that the volume's labels must match.
                           maxItems: 64
                           items:
                             type: object
@@ -440,7 +440,7 @@ spec:
                       properties:
                         limits:
                           type: object
-                          description: The most that is asked for.
+                          description: Resource limits.
                           maxProperties: 16
                           additionalProperties:
                             anyOf:
@@ -450,7 +450,7 @@ spec:
                             x-kubernetes-int-or-string: true
                         requests:
                           type: object
-                          description: The least that is asked for; storage is the size.
+                          description: Resource requests; storage is the size.
                           maxProperties: 16
                           additionalProperties:
                             anyOf:
@@ -461,11 +461,11 @@ spec:
                       description: The size of the volume is resources.requests.storage.
                     volumeName:
                       type: string
-                      description: The volume that is taken.
+                      description: The PersistentVolume to bind.
                       maxLength: 253
                     storageClassName:
                       type: string
-                      description: The storage class; left out, the default one.
+                      description: The storage class; by default the cluster's.
                       maxLength: 253
                     volumeMode:
                       type: string
@@ -475,7 +475,7 @@ spec:
                         - Filesystem
                     dataSource:
                       type: object
-                      description: What another populator or the storage itself fills the volume with.
+                      description: A data source for another populator, or for the storage driver.
                       required:
                         - kind
                         - name
@@ -483,16 +483,16 @@ spec:
                       properties:
                         apiGroup:
                           type: string
-                          description: The API group of what is referred to.
+                          description: The API group of the referenced object.
                           maxLength: 4096
                         kind:
                           type: string
-                          description: The kind of what is referred to.
+                          description: The kind of the referenced object.
                           maxLength: 4096
                           minLength: 1
                         name:
                           type: string
-                          description: The name of what is referred to.
+                          description: The name of the referenced object.
                           maxLength: 253
                           minLength: 1
                       x-kubernetes-validations:
@@ -500,23 +500,23 @@ spec:
                           message: give the apiGroup of what is referred to, unless it is a PersistentVolumeClaim
                     dataSourceRef:
                       type: object
-                      description: What another populator or the storage itself fills the volume with.
+                      description: A data source for another populator, or for the storage driver.
                       required:
                         - kind
                         - name
                       properties:
                         apiGroup:
                           type: string
-                          description: The API group of what is referred to.
+                          description: The API group of the referenced object.
                           maxLength: 4096
                         kind:
                           type: string
-                          description: The kind of what is referred to.
+                          description: The kind of the referenced object.
                           maxLength: 4096
                           minLength: 1
                         name:
                           type: string
-                          description: The name of what is referred to.
+                          description: The name of the referenced object.
                           maxLength: 253
                           minLength: 1
                         namespace:
@@ -543,15 +543,15 @@ spec:
                       message: the spec cannot be changed; delete the object and create it anew
                 storage:
                   type: object
-                  description: A claim whose gaps are filled from the storage profile of its class, and whose size is that of the disk.
+                  description: A PVC spec that is completed from the StorageProfile. Its size is that of the disk; filesystem overhead is added.
                   properties:
                     accessModes:
                       type: array
-                      description: How nodes may mount the volume.
+                      description: The access modes of the volume.
                       maxItems: 4
                       items:
                         type: string
-                        description: How nodes may mount the volume.
+                        description: The access modes of the volume.
                         enum:
                           - ReadWriteOnce
                           - ReadOnlyMany
@@ -560,12 +560,12 @@ spec:
                       x-kubernetes-list-type: atomic
                     selector:
                       type: object
-                      description: Only volumes with these labels are taken.
+                      description: Selects the volumes that may be bound.
                       x-kubernetes-map-type: atomic
                       properties:
                         matchLabels:
                           type: object
-                          description: Labels that the volume has.
+                          description: Labels that the volume must have.
                           maxProperties: 64
                           additionalProperties:
                             type: string
@@ -573,7 +573,7 @@ spec:
                             maxLength: 4096
                         matchExpressions:
                           type: array
-                          description: Expressions that hold for the volume's labels.
+                          description: Expressions that the volume's labels must match.
                           maxItems: 64
                           items:
                             type: object
@@ -607,7 +607,7 @@ spec:
                       properties:
                         limits:
                           type: object
-                          description: The most that is asked for.
+                          description: Resource limits.
                           maxProperties: 16
                           additionalProperties:
                             anyOf:
@@ -617,7 +617,7 @@ spec:
                             x-kubernetes-int-or-string: true
                         requests:
                           type: object
-                          description: The least that is asked for; storage is the size.
+                          description: Resource requests; storage is the size.
                           maxProperties: 16
                           additionalProperties:
                             anyOf:
@@ -628,11 +628,11 @@ spec:
                       description: The size of the volume is resources.requests.storage.
                     volumeName:
                       type: string
-                      description: The volume that is taken.
+                      description: The PersistentVolume to bind.
                       maxLength: 253
                     storageClassName:
                       type: string
-                      description: The storage class; left out, the default one.
+                      description: The storage class; by default the cluster's.
                       maxLength: 253
                     volumeMode:
                       type: string
@@ -642,7 +642,7 @@ spec:
                         - Filesystem
                     dataSource:
                       type: object
-                      description: What another populator or the storage itself fills the volume with.
+                      description: A data source for another populator, or for the storage driver.
                       required:
                         - kind
                         - name
@@ -650,16 +650,16 @@ spec:
                       properties:
                         apiGroup:
                           type: string
-                          description: The API group of what is referred to.
+                          description: The API group of the referenced object.
                           maxLength: 4096
                         kind:
                           type: string
-                          description: The kind of what is referred to.
+                          description: The kind of the referenced object.
                           maxLength: 4096
                           minLength: 1
                         name:
                           type: string
-                          description: The name of what is referred to.
+                          description: The name of the referenced object.
                           maxLength: 253
                           minLength: 1
                       x-kubernetes-validations:
@@ -667,23 +667,23 @@ spec:
                           message: give the apiGroup of what is referred to, unless it is a PersistentVolumeClaim
                     dataSourceRef:
                       type: object
-                      description: What another populator or the storage itself fills the volume with.
+                      description: A data source for another populator, or for the storage driver.
                       required:
                         - kind
                         - name
                       properties:
                         apiGroup:
                           type: string
-                          description: The API group of what is referred to.
+                          description: The API group of the referenced object.
                           maxLength: 4096
                         kind:
                           type: string
-                          description: The kind of what is referred to.
+                          description: The kind of the referenced object.
                           maxLength: 4096
                           minLength: 1
                         name:
                           type: string
-                          description: The name of what is referred to.
+                          description: The name of the referenced object.
                           maxLength: 253
                           minLength: 1
                         namespace:
@@ -719,10 +719,10 @@ spec:
                     - archive
                 preallocation:
                   type: boolean
-                  description: The whole volume is allocated; left out, as CDIConfig says.
+                  description: Whether the disk is preallocated; the default is in CDIConfig.
                 checkpoints:
                   type: array
-                  description: The stages of an import in several.
+                  description: The stages of a multi-stage import.
                   maxItems: 256
                   items:
                     type: object
@@ -732,7 +732,7 @@ spec:
                     properties:
                       previous:
                         type: string
-                        description: The snapshot before.
+                        description: The previous snapshot.
                         maxLength: 4096
                       current:
                         type: string
@@ -761,27 +761,27 @@ spec:
                   message: the spec cannot be changed; delete the object and create it anew
             status:
               type: object
-              description: How far it is, and what is in its way.
+              description: The phase, progress and conditions.
               properties:
                 claimName:
                   type: string
-                  description: The claim, which has the name of the DataVolume.
+                  description: The name of the PVC, which is the DataVolume's.
                   maxLength: 4096
                 phase:
                   type: string
-                  description: How far it is.
+                  description: The current phase.
                   maxLength: 4096
                 progress:
                   type: string
-                  description: How much has come, in percent, or N/A.
+                  description: Progress in percent, or N/A.
                   maxLength: 4096
                 restartCount:
                   type: integer
                   format: int32
-                  description: How often the worker started again.
+                  description: How often the worker has restarted.
                 conditions:
                   type: array
-                  description: What is the case now, and why.
+                  description: The current conditions.
                   maxItems: 32
                   items:
                     type: object
@@ -800,19 +800,19 @@ spec:
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: When status changed last.
+                        description: When the status last changed.
                         nullable: true
                       lastHeartbeatTime:
                         type: string
                         format: date-time
-                        description: When anything changed last.
+                        description: When the condition last changed.
                         nullable: true
                       reason:
                         type: string
-                        description: One word for a program.
+                        description: A machine-readable reason.
                         maxLength: 4096
                       message:
                         type: string
-                        description: A sentence for a person.
+                        description: A human-readable message.
                         maxLength: 32768
                   x-kubernetes-list-type: atomic

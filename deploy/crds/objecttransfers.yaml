@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 2-61ede9c9a8eb
+    decant.dev/schema: 2-dee539d9b2e3
 spec:
   group: cdi.kubevirt.io
   scope: Cluster
@@ -34,7 +34,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: Moves a claim or DataVolume to another namespace or name. It is deprecated, and nothing acts on it.
+          description: Moves a PVC or DataVolume to another namespace or name. Deprecated and ignored.
           required:
             - spec
           properties:
@@ -116,11 +116,11 @@ spec:
                   message: the spec cannot be changed; delete the object and create it anew
             status:
               type: object
-              description: How far it is.
+              description: The current phase.
               properties:
                 phase:
                   type: string
-                  description: How far it is.
+                  description: The current phase.
                   maxLength: 4096
                 data:
                   type: object
@@ -132,7 +132,7 @@ spec:
                     maxLength: 262144
                 conditions:
                   type: array
-                  description: What is the case now, and why.
+                  description: The current conditions.
                   maxItems: 32
                   items:
                     type: object
@@ -151,19 +151,19 @@ spec:
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: When status changed last.
+                        description: When the status last changed.
                         nullable: true
                       lastHeartbeatTime:
                         type: string
                         format: date-time
-                        description: When anything changed last.
+                        description: When the condition last changed.
                         nullable: true
                       reason:
                         type: string
-                        description: One word for a program.
+                        description: A machine-readable reason.
                         maxLength: 4096
                       message:
                         type: string
-                        description: A sentence for a person.
+                        description: A human-readable message.
                         maxLength: 32768
                   x-kubernetes-list-type: atomic

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 2-d5129b3ed81b
+    decant.dev/schema: 2-b704552d5e66
 spec:
   group: cdi.kubevirt.io
   scope: Cluster
@@ -24,7 +24,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: What claims of the storage class of the same name may ask for.
+          description: Defaults and capabilities of the storage class of the same name.
           required:
             - spec
           properties:
@@ -36,11 +36,11 @@ spec:
               type: object
             spec:
               type: object
-              description: What a person knows better.
+              description: Overrides of the detected values.
               properties:
                 claimPropertySets:
                   type: array
-                  description: What goes together, the best first.
+                  description: Supported combinations of access and volume modes, in order of preference.
                   maxItems: 8
                   items:
                     type: object
@@ -50,7 +50,7 @@ spec:
                     properties:
                       accessModes:
                         type: array
-                        description: How nodes may mount the volume.
+                        description: The access modes of the volume.
                         maxItems: 4
                         items:
                           type: string
@@ -69,24 +69,24 @@ spec:
                   x-kubernetes-list-type: atomic
                 cloneStrategy:
                   type: string
-                  description: "How claims are copied: copy by pods, by a snapshot, or by the storage itself."
+                  description: "The clone strategy: copy by pods, snapshot, or csi-clone."
                   enum:
                     - copy
                     - snapshot
                     - csi-clone
                 dataImportCronSourceFormat:
                   type: string
-                  description: What a DataImportCron keeps its images as.
+                  description: Whether a DataImportCron keeps imports as PVCs or as snapshots.
                   enum:
                     - snapshot
                     - pvc
                 snapshotClass:
                   type: string
-                  description: The class of snapshots.
+                  description: The VolumeSnapshotClass.
                   maxLength: 253
             status:
               type: object
-              description: What holds.
+              description: The effective settings.
               properties:
                 storageClass:
                   type: string
@@ -98,7 +98,7 @@ spec:
                   maxLength: 4096
                 claimPropertySets:
                   type: array
-                  description: What goes together, the best first.
+                  description: Supported combinations of access and volume modes, in order of preference.
                   maxItems: 8
                   items:
                     type: object
@@ -108,7 +108,7 @@ spec:
                     properties:
                       accessModes:
                         type: array
-                        description: How nodes may mount the volume.
+                        description: The access modes of the volume.
                         maxItems: 4
                         items:
                           type: string
@@ -127,24 +127,24 @@ spec:
                   x-kubernetes-list-type: atomic
                 cloneStrategy:
                   type: string
-                  description: "How claims are copied: copy by pods, by a snapshot, or by the storage itself."
+                  description: "The clone strategy: copy by pods, snapshot, or csi-clone."
                   enum:
                     - copy
                     - snapshot
                     - csi-clone
                 dataImportCronSourceFormat:
                   type: string
-                  description: What a DataImportCron keeps its images as.
+                  description: Whether a DataImportCron keeps imports as PVCs or as snapshots.
                   enum:
                     - snapshot
                     - pvc
                 snapshotClass:
                   type: string
-                  description: The class of snapshots.
+                  description: The VolumeSnapshotClass.
                   maxLength: 253
                 conditions:
                   type: array
-                  description: What is the case now, and why.
+                  description: The current conditions.
                   maxItems: 32
                   items:
                     type: object
@@ -163,19 +163,19 @@ spec:
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: When status changed last.
+                        description: When the status last changed.
                         nullable: true
                       lastHeartbeatTime:
                         type: string
                         format: date-time
-                        description: When anything changed last.
+                        description: When the condition last changed.
                         nullable: true
                       reason:
                         type: string
-                        description: One word for a program.
+                        description: A machine-readable reason.
                         maxLength: 4096
                       message:
                         type: string
-                        description: A sentence for a person.
+                        description: A human-readable message.
                         maxLength: 32768
                   x-kubernetes-list-type: atomic

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 2-6eb76136852e
+    decant.dev/schema: 2-91ae1a6a3ab5
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -22,7 +22,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: The claims that name it in their dataSourceRef become copies.
+          description: A clone source for PVCs that name it in their dataSourceRef.
           required:
             - spec
           properties:
@@ -34,13 +34,13 @@ spec:
               type: object
             spec:
               type: object
-              description: What is copied.
+              description: The source to clone.
               required:
                 - source
               properties:
                 source:
                   type: object
-                  description: What is copied.
+                  description: The source to clone.
                   required:
                     - kind
                     - name
@@ -48,22 +48,22 @@ spec:
                   properties:
                     apiGroup:
                       type: string
-                      description: The API group of what is copied.
+                      description: The API group of the source.
                       maxLength: 4096
                     kind:
                       type: string
-                      description: The kind of what is copied.
+                      description: The kind of the source.
                       enum:
                         - PersistentVolumeClaim
                         - VolumeSnapshot
                     name:
                       type: string
-                      description: The name of what is copied, in the same namespace.
+                      description: The name of the source, in the same namespace.
                       maxLength: 253
                       minLength: 1
                 preallocation:
                   type: boolean
-                  description: The whole volume is allocated; left out, as CDIConfig says.
+                  description: Whether the disk is preallocated; the default is in CDIConfig.
                 priorityClassName:
                   type: string
                   description: The priority class of worker pods.

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 2-cbcd83dab3d9
+    decant.dev/schema: 2-caa45618900c
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -22,7 +22,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: A source of data for the claims that name it in their dataSourceRef.
+          description: An import source for PVCs that name it in their dataSourceRef.
           required:
             - spec
           properties:
@@ -59,7 +59,7 @@ spec:
                           maxLength: 253
                         certConfigMap:
                           type: string
-                          description: A ConfigMap with certificates of authorities to trust, in the same namespace.
+                          description: A ConfigMap in the same namespace with CA certificates to trust.
                           maxLength: 253
                         extraHeaders:
                           type: array
@@ -81,20 +81,20 @@ spec:
                           x-kubernetes-list-type: atomic
                         checksum:
                           type: string
-                          description: "What the bytes as served must have: md5, sha1, sha256 or sha512, a colon, and digits."
+                          description: "The checksum of the file as served: md5, sha1, sha256 or sha512, a colon, and hex digits."
                           maxLength: 256
                           x-kubernetes-validations:
                             - rule: self == '' || self.matches('(?i)^(md5:[0-9a-f]{32}|sha1:[0-9a-f]{40}|sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$')
                               message: write the checksum as algorithm:digits, with md5 (32 digits), sha1 (40), sha256 (64) or sha512 (128)
                         insecureSkipVerify:
                           type: boolean
-                          description: The server's certificate is not checked.
+                          description: Skip TLS certificate verification.
                       x-kubernetes-validations:
                         - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')) && (has(self.certConfigMap) && has(oldSelf.certConfigMap) ? self.certConfigMap == oldSelf.certConfigMap : (!has(self.certConfigMap) || self.certConfigMap == '') && (!has(oldSelf.certConfigMap) || oldSelf.certConfigMap == '')) && (has(self.extraHeaders) && has(oldSelf.extraHeaders) ? self.extraHeaders == oldSelf.extraHeaders : (!has(self.extraHeaders) || size(self.extraHeaders) == 0) && (!has(oldSelf.extraHeaders) || size(oldSelf.extraHeaders) == 0)) && (has(self.secretExtraHeaders) && has(oldSelf.secretExtraHeaders) ? self.secretExtraHeaders == oldSelf.secretExtraHeaders : (!has(self.secretExtraHeaders) || size(self.secretExtraHeaders) == 0) && (!has(oldSelf.secretExtraHeaders) || size(oldSelf.secretExtraHeaders) == 0)) && (has(self.checksum) && has(oldSelf.checksum) ? self.checksum == oldSelf.checksum : (!has(self.checksum) || self.checksum == '') && (!has(oldSelf.checksum) || oldSelf.checksum == '')) && (has(self.insecureSkipVerify) && has(oldSelf.insecureSkipVerify) ? self.insecureSkipVerify == oldSelf.insecureSkipVerify : has(self.insecureSkipVerify) == has(oldSelf.insecureSkipVerify)))"
                           message: the spec cannot be changed; delete the object and create it anew
                     s3:
                       type: object
-                      description: From a bucket of S3 or the like.
+                      description: From S3 or a compatible object store.
                       required:
                         - url
                       properties:
@@ -111,14 +111,14 @@ spec:
                           maxLength: 253
                         certConfigMap:
                           type: string
-                          description: A ConfigMap with certificates of authorities to trust, in the same namespace.
+                          description: A ConfigMap in the same namespace with CA certificates to trust.
                           maxLength: 253
                       x-kubernetes-validations:
                         - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')) && (has(self.certConfigMap) && has(oldSelf.certConfigMap) ? self.certConfigMap == oldSelf.certConfigMap : (!has(self.certConfigMap) || self.certConfigMap == '') && (!has(oldSelf.certConfigMap) || oldSelf.certConfigMap == '')))"
                           message: the spec cannot be changed; delete the object and create it anew
                     gcs:
                       type: object
-                      description: From a bucket of Google Cloud Storage.
+                      description: From Google Cloud Storage.
                       required:
                         - url
                       properties:
@@ -164,16 +164,16 @@ spec:
                           maxLength: 253
                         certConfigMap:
                           type: string
-                          description: A ConfigMap with certificates of authorities to trust, in the same namespace.
+                          description: A ConfigMap in the same namespace with CA certificates to trust.
                           maxLength: 253
                         platform:
                           type: object
-                          description: Which image of several.
+                          description: Selects an image from a multi-platform index.
                           x-kubernetes-map-type: atomic
                           properties:
                             architecture:
                               type: string
-                              description: Of the image, as in amd64.
+                              description: The image's architecture, such as amd64.
                               maxLength: 4096
                           x-kubernetes-validations:
                             - rule: "self == oldSelf || ((has(self.architecture) && has(oldSelf.architecture) ? self.architecture == oldSelf.architecture : (!has(self.architecture) || self.architecture == '') && (!has(oldSelf.architecture) || oldSelf.architecture == '')))"
@@ -214,11 +214,11 @@ spec:
                           maxLength: 253
                         certConfigMap:
                           type: string
-                          description: A ConfigMap with certificates of authorities to trust, in the same namespace.
+                          description: A ConfigMap in the same namespace with CA certificates to trust.
                           maxLength: 253
                         insecureSkipVerify:
                           type: boolean
-                          description: The server's certificate is not checked.
+                          description: Skip TLS certificate verification.
                       x-kubernetes-validations:
                         - rule: has(self.secretRef) && self.secretRef != ''
                           message: give a secretRef with the engine's user and password
@@ -247,7 +247,7 @@ spec:
                           maxLength: 4096
                         thumbprint:
                           type: string
-                          description: Of the server's certificate.
+                          description: The thumbprint of the server's certificate.
                           maxLength: 4096
                         secretRef:
                           type: string
@@ -255,7 +255,7 @@ spec:
                           maxLength: 253
                         certConfigMap:
                           type: string
-                          description: A ConfigMap with certificates of authorities to trust, in the same namespace.
+                          description: A ConfigMap in the same namespace with CA certificates to trust.
                           maxLength: 253
                         initImageURL:
                           type: string
@@ -292,14 +292,14 @@ spec:
                     - archive
                 preallocation:
                   type: boolean
-                  description: The whole volume is allocated; left out, as CDIConfig says.
+                  description: Whether the disk is preallocated; the default is in CDIConfig.
                 targetClaim:
                   type: string
-                  description: Only the claim of this name is filled.
+                  description: Only the PVC of this name is populated.
                   maxLength: 253
                 checkpoints:
                   type: array
-                  description: The stages of an import in several.
+                  description: The stages of a multi-stage import.
                   maxItems: 256
                   items:
                     type: object
@@ -309,7 +309,7 @@ spec:
                     properties:
                       previous:
                         type: string
-                        description: The snapshot before.
+                        description: The previous snapshot.
                         maxLength: 4096
                       current:
                         type: string

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 2-a366b0c9c391
+    decant.dev/schema: 2-b8fbbb12d66d
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -22,7 +22,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: The claims that name it in their dataSourceRef are filled with what a client sends.
+          description: PVCs that name it in their dataSourceRef wait for an upload.
           required:
             - spec
           properties:
@@ -34,7 +34,7 @@ spec:
               type: object
             spec:
               type: object
-              description: What is sent.
+              description: Options of the upload.
               properties:
                 contentType:
                   type: string
@@ -45,7 +45,7 @@ spec:
                     - archive
                 preallocation:
                   type: boolean
-                  description: The whole volume is allocated; left out, as CDIConfig says.
+                  description: Whether the disk is preallocated; the default is in CDIConfig.
               x-kubernetes-validations:
                 - rule: "self == oldSelf || ((has(self.contentType) && has(oldSelf.contentType) ? self.contentType == oldSelf.contentType : (!has(self.contentType) || self.contentType == '') && (!has(oldSelf.contentType) || oldSelf.contentType == '')) && (has(self.preallocation) && has(oldSelf.preallocation) ? self.preallocation == oldSelf.preallocation : has(self.preallocation) == has(oldSelf.preallocation)))"
                   message: the spec cannot be changed; delete the object and create it anew

@@ -169,7 +169,7 @@ const ROWS: readonly Row[] = [
     what: "a worker whose message is cut in the middle",
     object: dataVolume("cut"),
     phase: "ImportInProgress",
-    says: /cut off, so that it is not known whether the disk is whole/,
+    says: /cut off, so the disk may be incomplete/,
   },
   { what: "a worker that says something else", object: dataVolume("text"), phase: "Succeeded" },
   { what: "a worker that brings labels of steering", object: dataVolume("labelled"), phase: "Succeeded" },

@@ -31,7 +31,7 @@ describe("an object that exists already", () => {
       if (execution.end !== "rejected") return;
       const { message, ...rejection } = execution.rejection;
       assert.deepEqual(rejection, { do: "create", kind: "Pod", name: WORKER, reason });
-      assert.match(message, /^Pod importer-fedora exists and is not of this import/);
+      assert.match(message, /^Pod importer-fedora exists and does not belong to this import/);
     });
   }
 
@@ -58,7 +58,7 @@ describe("a pod of the worker's name", () => {
         () => running()?.reason === "ErrStartingPod",
         () => JSON.stringify(running()),
       );
-      assert.match(running().message, /Pod importer-fedora exists and is not of this import/);
+      assert.match(running().message, /Pod importer-fedora exists and does not belong to this import/);
       assert.equal(server.find("Pod", WORKER, NAMESPACE)?.metadata.uid, found.metadata.uid);
       server.delete(found);
       await untilSucceeded(server);

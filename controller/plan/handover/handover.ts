@@ -87,7 +87,7 @@ function warnOfOtherVolume(draft: ImportDraft, target: Claim, prime: Claim): voi
   const promised = reservedVolume(target.metadata, draft.now.promised);
   if (promised !== undefined) change(draft, promised, endReservation(promised));
   const { volumeName = "" } = target.spec;
-  const message = `The claim has been bound to volume ${volumeName}, which is not the one that claim ${prime.metadata.name} fills`;
+  const message = `The PVC is bound to volume ${volumeName}, which is not the one that claim ${prime.metadata.name} fills`;
   warnOnce(draft, target, "ErrClaimNotFilled", message);
 }
 

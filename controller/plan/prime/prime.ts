@@ -32,7 +32,7 @@ export function planPrime(draft: ImportDraft): void {
       draft,
       target,
       REASON,
-      `Claim ${prime.metadata.name} has been made by somebody else: delete it to start the import`,
+      `Claim ${prime.metadata.name} was created by somebody else: delete it to start the import`,
     );
     return;
   }
@@ -90,7 +90,7 @@ export function restartElsewhere(draft: ImportDraft, target: Claim, prime: Claim
     target,
     "Warning",
     REASON,
-    `No volume could be made on node ${selectedNode}: another node is to be selected`,
+    `No volume could be provisioned on node ${selectedNode}: another node will be selected`,
   );
 }
 
@@ -123,7 +123,7 @@ export function warnOfEmptyVolume(draft: ImportDraft, target: Claim): void {
   if (!isUnfilled(target, draft.now)) return;
   const readiness = primeReadiness(target, draft.now.cluster);
   if (readiness.is === "refused") {
-    warnOnce(draft, target, REASON, `${readiness.why}. The claim has been bound to a volume that was not filled`);
+    warnOnce(draft, target, REASON, `${readiness.why}. The PVC is bound to a volume that was not filled`);
   } else if (draft.now.dataVolume !== undefined) {
     const cause = `The PVC is bound to the existing volume ${target.spec.volumeName}, which a populator cannot fill`;
     draft.problem(

@@ -28,7 +28,7 @@ export function primeReadiness(target: Claim, cluster: ClusterFacts): Readiness 
   if (storageClassName === "") {
     return {
       is: "refused",
-      why: "The claim asks for no storage class, so that nothing can make the volume to import into",
+      why: "The PVC has no storage class, so no volume can be provisioned for it",
     };
   }
   const found = findClass(cluster, storageClassName);
@@ -37,7 +37,7 @@ export function primeReadiness(target: Claim, cluster: ClusterFacts): Readiness 
   if (driver === undefined) {
     return {
       is: "refused",
-      why: `Storage class ${storageClassName} is of ${found.provisioner}, which is a part of Kubernetes and takes no data source`,
+      why: `Storage class ${storageClassName} is of ${found.provisioner}, which is an in-tree provisioner and takes no data source`,
     };
   }
   if (!cluster.csiDrivers.some(({ metadata }) => metadata.name === driver)) {

@@ -52,7 +52,7 @@ export function boundFinding(view: ImportView, phase: DataVolumePhase): Finding 
 /** A DataVolume that was restored from a backup waits for its claim to come from there. */
 function missingText({ dataVolume, now: { name } }: ImportView): string {
   if (annotationsOf(dataVolume)[ANNOTATIONS.prePopulated] === undefined) return "No PVC found";
-  return `No PVC found: annotation ${ANNOTATIONS.prePopulated} says that PVC ${name} is restored, not made`;
+  return `No PVC found: annotation ${ANNOTATIONS.prePopulated} says that PVC ${name} is restored, not created`;
 }
 
 /** When what a claim waits for will have become worth a word, though nothing changes; undefined: never. */

@@ -25,7 +25,7 @@ export function choosePopulator(dataVolume: DataVolume, spec: ClaimSpec, facts: 
     return { refused: { reason: "ErrClaimNotValid", message } };
   }
   if (!usePopulator || isCsi) return { usePopulator };
-  const message = `Annotation ${ANNOTATIONS.usePopulator} is true, but ${describeClass(spec, facts)}: the claim would be bound to an empty volume`;
+  const message = `Annotation ${ANNOTATIONS.usePopulator} is true, but ${describeClass(spec, facts)}: the PVC would be bound to an empty volume`;
   return { refused: { reason: "NoCSIDriverForPopulator", message } };
 }
 
@@ -39,5 +39,5 @@ export function describeClass({ storageClassName }: ClaimSpec, facts: ClusterFac
   const found = findClass(facts, storageClassName);
   if (found !== undefined) return `storage class ${found.metadata.name} has no CSIDriver ${found.provisioner}`;
   if (storageClassName === undefined) return "there is no default storage class";
-  return storageClassName === "" ? "the claim has no storage class" : `there is no storage class ${storageClassName}`;
+  return storageClassName === "" ? "the PVC has no storage class" : `there is no storage class ${storageClassName}`;
 }

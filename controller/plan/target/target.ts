@@ -56,7 +56,7 @@ export function planTarget(draft: ImportDraft): void {
   }
   const rendered = clone?.rendered ?? asGiven;
   if ("refused" in rendered) {
-    draft.problem("ErrClaimNotValid", `The claim cannot be made: ${rendered.refused}`, { phase: "" });
+    draft.problem("ErrClaimNotValid", `Cannot create the PVC: ${rendered.refused}`, { phase: "" });
     return;
   }
   if (tellRejection(draft)) return;
@@ -95,7 +95,7 @@ function tellDroppedReference(draft: ImportDraft, dataVolume: DataVolume, target
   const reference = externalReference(dataVolume);
   if (reference === undefined || !isOfOthers(reference) || target.spec.dataSourceRef !== undefined) return;
   if (!requiresWork(target, dataVolume, draft.now.cluster)) return;
-  draft.problem("NoAnyVolumeDataSource", "The API server has dropped dataSourceRef: the claim will stay empty");
+  draft.problem("NoAnyVolumeDataSource", "The API server has dropped dataSourceRef: the PVC will stay empty");
 }
 
 /** What a DataVolume without a source of CDI's own is filled from, by others (contract 2.6). */
@@ -120,7 +120,7 @@ function chooseFilling(draft: ImportDraft, dataVolume: DataVolume, spec: ClaimSp
   if (tellUnsupported(draft, dataVolume)) return undefined;
   const external = externalReference(dataVolume);
   if (external === undefined && requestedOperation(dataVolume) === "import" && !isImport(dataVolume.spec.source)) {
-    draft.problem("ErrClaimNotValid", "The claim cannot be made: spec.source names no source", { phase: "" });
+    draft.problem("ErrClaimNotValid", "Cannot create the PVC: spec.source names no source", { phase: "" });
     return undefined;
   }
   const choice = choosePopulator(dataVolume, spec, cluster);
@@ -131,7 +131,7 @@ function chooseFilling(draft: ImportDraft, dataVolume: DataVolume, spec: ClaimSp
   const { usePopulator } = choice;
   if (external === undefined) return { by: usePopulator ? "populator" : "import" };
   if (!usePopulator && external.kind !== "VolumeSnapshot") {
-    const message = `A ${external.kind} can only be the source of a claim of a CSI class, but ${describeClass(spec, cluster)}`;
+    const message = `A ${external.kind} can only be the source of a PVC of a CSI class, but ${describeClass(spec, cluster)}`;
     draft.problem("NoCSIDriverForExternalPopulation", message, { phase: "" });
     return undefined;
   }

@@ -59,7 +59,7 @@ export function hasScratch({ spec }: Pod): boolean {
 
 /** Only whole words are taken for a success. */
 function unclear(words = ""): Ending {
-  const message = `the worker's message is cut off, so that it is not known whether the disk is whole: ${words}`;
+  const message = `the worker's message is cut off, so the disk may be incomplete: ${words}`;
   return { how: "terminal", code: UNKNOWN_CODE, message, isChecksum: words.includes(CHECKSUM_TEXT) };
 }
 

@@ -112,7 +112,7 @@ function waitForScratchName(draft: ImportDraft, claim: Claim, scratch: Claim): v
   draft.again(LEFTOVERS_GONE_AFTER_MS);
   const owner = controllerOf(scratch);
   if (owner?.kind === "Pod" && owner.name === workerName(claim.metadata.name)) return;
-  const message = `PersistentVolumeClaim ${scratchName(claim.metadata.name)} exists and is not of this import`;
+  const message = `PersistentVolumeClaim ${scratchName(claim.metadata.name)} exists and does not belong to this import`;
   noteState(draft, claim, stopped("ErrStartingPod", message), { event: "ErrStartingPod" });
 }
 
@@ -123,6 +123,6 @@ function reportStranger(draft: ImportDraft, claim: Claim, { metadata }: Pod): vo
     return kind === "PersistentVolumeClaim" && name === claim.metadata.name;
   });
   if (isLeftover === true) return;
-  const message = `pod ${metadata.name} exists and is not of this import`;
+  const message = `pod ${metadata.name} exists and does not belong to this import`;
   noteState(draft, claim, stopped("ErrStartingPod", message), { event: "ErrStartingPod" });
 }

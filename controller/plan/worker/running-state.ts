@@ -63,7 +63,7 @@ export function terminatedState(terminated: ContainerTermination): RunningState 
   const said = exitCode === 0 ? parseTermination(message) : undefined;
   // A blank device has nothing to say.
   if (exitCode === 0 && (said !== undefined || message === "")) return stopped(reason, said?.message ?? COMPLETE);
-  if (message === "") return stopped(reason, `the worker ended with exit status ${exitCode} and without a word`);
+  if (message === "") return stopped(reason, `the worker ended with exit status ${exitCode} and no message`);
   return stopped(message.includes(PULL_FAILED_TEXT) ? PULL_FAILED : reason, simplified(message));
 }
 

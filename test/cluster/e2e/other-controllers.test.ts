@@ -39,7 +39,7 @@ describe("a controller beside another one", { skip }, () => {
       const spec = { holderIdentity: "cdi-deployment", leaseDurationSeconds: LEASE_SECONDS, renewTime: time(0) };
       await cluster.api.request("POST", leases, { metadata: { name: CDI_LEASE }, spec });
       await startBlank(imports, "waits");
-      const sentence = `another controller fills claims in this cluster: it holds the Lease ${namespace}/${CDI_LEASE}; stop it first`;
+      const sentence = `another controller is running in this cluster: it holds the Lease ${namespace}/${CDI_LEASE}; stop it first`;
       const ofImports = OF_IMPORTS.map(([version, plural]) => {
         return `/${version === "v1" ? "api" : "apis"}/${version}/namespaces/${namespace}/${plural}`;
       });

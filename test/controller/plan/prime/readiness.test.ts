@@ -63,9 +63,9 @@ describe("primeReadiness of classes", () => {
   });
 
   const refusals: readonly [string, Readonly<Record<string, string>>, RegExp][] = [
-    ["", {}, /asks for no storage class/],
+    ["", {}, /has no storage class/],
     ["nowhere", {}, /^Storage class nowhere does not exist$/],
-    ["old", {}, /kubernetes\.io\/gce-pd, which is a part of Kubernetes/],
+    ["old", {}, /kubernetes\.io\/gce-pd, which is an in-tree provisioner/],
     ["old", { [ANNOTATIONS.migratedTo]: "gone.example.org" }, /gone\.example\.org, for which there is no CSIDriver/],
     [LOCAL_CLASS, {}, /rancher\.io\/local-path, for which there is no CSIDriver: it would .* bind an empty volume/],
     [LOCAL_CLASS, NODE, /no CSIDriver/],

@@ -22,7 +22,7 @@ const ROWS: readonly [string, string | undefined, string | undefined, typeof wit
   ["asked to, without a CSIDriver", "true", LOCAL_CLASS, facts(), /local-path has no CSIDriver rancher.io.local-path/],
   ["asked to, without a class", "true", undefined, facts(), /no default storage class/],
   ["asked to, with a class that is not there", "1", "gone", facts(), /there is no storage class gone/],
-  ["asked to, with an empty class", "1", "", facts(), /the claim has no storage class/],
+  ["asked to, with an empty class", "1", "", facts(), /the PVC has no storage class/],
   ["a word that is none", "yes", CSI_CLASS, facts(), /must be true or false, not yes/],
 ];
 

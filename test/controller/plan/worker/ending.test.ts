@@ -61,9 +61,7 @@ const ROWS: readonly (readonly [string, Pod, Ending | undefined])[] = [
     {
       how: "terminal",
       code: "INTERNAL",
-      message:
-        "the worker's message is cut off, so that it is not known whether the disk is whole: " +
-        '{"message":"the image is too la',
+      message: "the worker's message is cut off, so the disk may be incomplete: " + '{"message":"the image is too la',
       isChecksum: false,
     },
   ],

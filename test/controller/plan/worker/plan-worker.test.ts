@@ -67,7 +67,10 @@ describe("the worker of an import", () => {
     const foreign = workerOf(claim({ name: "other" }), { name: "importer-fedora" });
     const { outline, annotations } = planWith({ target: legacyTarget(), worker: foreign });
     assert.deepEqual(outline, ["again", "patch PersistentVolumeClaim fedora", "event ErrStartingPod"]);
-    assert.equal(annotations[ANNOTATIONS.runningMessage], "pod importer-fedora exists and is not of this import");
+    assert.equal(
+      annotations[ANNOTATIONS.runningMessage],
+      "pod importer-fedora exists and does not belong to this import",
+    );
     assert.deepEqual(planWith({ target: legacyTarget({ annotations }), worker: foreign }).outline, ["again"]);
   });
 
@@ -153,7 +156,7 @@ describe("the worker of an import", () => {
       assert.deepEqual(outline, ["again", "patch PersistentVolumeClaim fedora", "event ErrStartingPod"]);
       assert.equal(
         annotations[ANNOTATIONS.runningMessage],
-        "PersistentVolumeClaim fedora-scratch exists and is not of this import",
+        "PersistentVolumeClaim fedora-scratch exists and does not belong to this import",
       );
     });
 

@@ -73,7 +73,7 @@ const ROWS: readonly (readonly [string, Pod, object | undefined])[] = [
   [
     "failed without a word",
     podWith({ state: { terminated: { exitCode: 137 } } }),
-    stopped("Error", "the worker ended with exit status 137 and without a word"),
+    stopped("Error", "the worker ended with exit status 137 and no message"),
   ],
   [
     "could not pull the image itself",
