@@ -37,7 +37,7 @@ Ports:
 Exit codes:
   0    stopped by a signal
   1    the Lease was lost, there is no cluster, or another controller is running
-  2    usage error
+  2    wrong usage
 `;
 
 const EXIT_FAILED = 1;

@@ -8,12 +8,14 @@ import type { Lookup } from "../../api/kinds.ts";
 import type { ClaimSpec, StringMap } from "../../api/kube.ts";
 import { ANNOTATIONS, INSTANCETYPE_LABELS } from "../../api/names.ts";
 import type { ImportDraft } from "../draft.ts";
-import { capacityOf, requestedBytes } from "../target/claim-size.ts";
+import { capacityOf, requestedBytes, SMALLEST_REQUEST } from "../target/claim-size.ts";
 import { contentTypeOf, renderClaim } from "../target/render-claim.ts";
 import type { RenderedClaim, SourceSize } from "../target/render-claim.ts";
 import { detectSize } from "./size-detection.ts";
 import { checkPopulated, contentOf, findSource, requestedSource, volumeModeOf } from "./source.ts";
 import type { FoundSource } from "./source.ts";
+
+const GIB = 1024 ** 3;
 
 export interface CloneTarget {
   readonly source: FoundSource;
@@ -31,7 +33,8 @@ export function renderCloneTarget(draft: ImportDraft, dataVolume: DataVolume): C
   const { storage } = dataVolume.spec;
   const size = storage !== undefined && requestedBytes(storage) === 0 ? sourceSize(draft, source) : undefined;
   if (size !== undefined && "reason" in size) return size;
-  const rendered = renderClaim(dataVolume, draft.now.cluster, size);
+  const asked = renderClaim(dataVolume, draft.now.cluster, size);
+  const rendered = storage !== undefined && "spec" in asked ? { spec: roundedLike(source, asked.spec) } : asked;
   // A filesystem's request includes overhead, so only the worker can tell whether the disk fits.
   const dropsFilesystem =
     "spec" in rendered && rendered.spec.volumeMode === "Block" && volumeModeOf(source) === "Filesystem";
@@ -70,6 +73,19 @@ export function checkFit(
   if (isPermissive || needed <= available) return undefined;
   const sizes = `target resources requests storage size is smaller than the source: ${available} < ${needed} bytes`;
   return { reason, message: `${sizes}. Request more, or leave the size out of spec.storage` };
+}
+
+/** Drivers round volumes up, so a snapshot is often slightly larger than the very request that its source had. */
+function roundedLike(source: FoundSource, spec: ClaimSpec): ClaimSpec {
+  const request = requestedBytes(spec);
+  const unit = request > GIB ? GIB : SMALLEST_REQUEST;
+  if (
+    source.kind !== "snapshot" ||
+    source.restoreSize <= request ||
+    source.restoreSize > Math.ceil(request / unit) * unit
+  )
+    return spec;
+  return { ...spec, resources: { ...spec.resources, requests: { storage: String(source.restoreSize) } } };
 }
 
 function sourceSize(draft: ImportDraft, source: FoundSource): SourceSize | Blocker {

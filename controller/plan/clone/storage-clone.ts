@@ -27,6 +27,8 @@ import type { Clone, ClonePhase, CloneProgress } from "./temporary-objects.ts";
 /** Taking a snapshot is routine for this long. */
 const SNAPSHOT_PATIENCE_MS = 30_000;
 
+const PRE_RESIZE_CAPACITY = "volume.alpha.kubernetes.io/pre-resize-capacity";
+
 export function planStorageClone(clone: Clone, strategy: "snapshot" | "csi-clone"): CloneProgress {
   const { draft, source } = clone;
   const claim = claimToFill(draft.now);
@@ -95,6 +97,8 @@ function prepare(clone: Clone, claim: Claim, provisioning: ClonePhase): ClonePro
   if (needsPod) return { phase, blocker: createPrepPod(clone, claim) };
   if (!isBound) restartWithoutSnapshot(clone, claim);
   if (!isLargeEnough || isLeaving(claim)) return { phase, blocker: resizeError(claim) };
+  // The resizer removes this a moment later. Until then the binder would give the target the old capacity.
+  if (draft.now.volume !== undefined) draft.annotate(draft.now.volume, { [PRE_RESIZE_CAPACITY]: undefined });
   noteState(draft, claim, stopped("Completed", "Clone Complete"), {
     annotations: { [ANNOTATIONS.podPhase]: "Succeeded" },
   });

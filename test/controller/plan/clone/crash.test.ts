@@ -86,7 +86,7 @@ for (const { name, namespace, make, phases } of [...SCENARIOS, ...UPLOADS]) {
     it("survives the controller's death", () => everywhere(() => true, assertSucceeded));
 
     const temporary = [
-      ...new Set(undisturbed.cluster.created.map((line) => line.replace(/uid-\d+.*?(?=-source-pod|$)|-\w{8}$/, ""))),
+      ...new Set(undisturbed.cluster.created.map((line) => line.replace(/-mt\w{6}$/, "").replace(/uid-\d+/, ""))),
     ].filter((line) => /^(Pod|Secret)| (tmp|prime)-/.test(line));
     for (const prefix of temporary) {
       it(`survives the deletion of ${prefix}`, () => {

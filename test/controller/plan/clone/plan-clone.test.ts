@@ -15,13 +15,14 @@ import {
 } from "../../../support/clone-run.ts";
 import { observeAmong } from "../../../support/observe-among.ts";
 import {
+  claim,
   CSI_CLASS,
+  dataVolume,
   NAME,
   NAMESPACE,
-  WAITING_CSI_CLASS,
-  claim,
   outline,
   pod,
+  WAITING_CSI_CLASS,
 } from "../../../support/observed-import.ts";
 
 const SOURCE = { pvc: { namespace: NAMESPACE, name: "source" } };
@@ -153,6 +154,25 @@ describe("a clone's source", () => {
     assertSucceeded(cluster);
     assert.equal(cluster.created.filter((line) => /^(Pod|Secret)/.test(line)).length, 1);
   });
+
+  for (const [size, restoreSize, request] of [
+    ["30Gi", "32Gi", "34359738368"],
+    ["32Mi", "35569664", "35569664"],
+    ["29Gi", "32Gi", undefined],
+    ["500Mi", "1Gi", undefined],
+  ] as const) {
+    it(`of ${restoreSize} ${request ? "fits" : "does not fit"} a disk of ${size}, if it is a snapshot`, () => {
+      const cluster = clusterWithSource(NAMESPACE);
+      patch(cluster, cluster.find("VolumeSnapshot", "snapshot"), { status: { restoreSize } });
+      const storage = { ...dataVolume().spec.pvc, resources: { requests: { storage: size } } };
+      create(
+        cluster,
+        dataVolume({ spec: { source: { snapshot: { namespace: NAMESPACE, name: "snapshot" } }, storage } }),
+      );
+      runToRest(cluster);
+      assert.equal(cluster.find("PersistentVolumeClaim", NAME)?.spec.resources.requests.storage, request);
+    });
+  }
 
   it("must have the target's content type", () => {
     const cluster = clusterWithSource(NAMESPACE);
