@@ -30,7 +30,7 @@ import { Progress, progressPageOf } from "./reconcile/progress.ts";
 import type { ProgressPage } from "./reconcile/progress.ts";
 import { Reconciler } from "./reconcile/reconciler.ts";
 import { CONFIG_KEY, concernedUnits, isNewUnit, unitOfKey } from "./reconcile/units.ts";
-import { ApiServer } from "./server/api-server.ts";
+import { ExtensionServer } from "./server/extension-server.ts";
 
 export interface RunOptions {
   readonly connection: Connection;
@@ -109,7 +109,8 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
     peerNamespaces: options.peerNamespaces,
   };
   const keyring = new Keyring({ client, namespace, now });
-  const apiServer = options.apiPort === undefined ? undefined : new ApiServer({ ...options, client, keyring, now });
+  const extensionServer =
+    options.apiPort === undefined ? undefined : new ExtensionServer({ ...options, client, keyring, now });
   const parts: Parts = { ...options, client, cache, signal: over, metrics, sleep };
 
   /** Until it is over. */
@@ -160,10 +161,10 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
     refuseCompany(await findOtherController(leader));
     const refreshKeys = async (): Promise<void> => {
       await keyring.refresh();
-      await apiServer?.refresh();
+      await extensionServer?.refresh();
     };
     await repeat("cannot load the keys", parts, refreshKeys, "until it succeeds");
-    await apiServer?.listen(options.apiPort ?? 0);
+    await extensionServer?.listen(options.apiPort ?? 0);
     isReady = true;
     await becomeLeader(leader);
     metrics.setLeading(true);
@@ -185,7 +186,7 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
     throw error;
   } finally {
     ending.abort();
-    apiServer?.close();
+    extensionServer?.close();
     connection.close();
     await health.close();
   }

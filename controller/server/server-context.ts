@@ -14,7 +14,7 @@ export interface ServerContext {
 
 /** A refusal, which the API server passes on to the user. */
 export class Denied extends Error {
-  readonly code: 400 | 401 | 403 | 404 | 413 | 422;
+  readonly code: 400 | 401 | 403 | 404 | 413 | 422 | 429;
 
   constructor(code: Denied["code"], message: string) {
     super(message);

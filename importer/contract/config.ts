@@ -166,6 +166,11 @@ export function hasOwnController(env: Environment): boolean {
   return env["DECANT_CONTROLLER" satisfies SettingName] === "1";
 }
 
+/** Whether an error that no restart can fix is reported with exit status 0. */
+export function reportsTerminalErrors(env: Environment): boolean {
+  return hasOwnController(env) && env["DECANT_RESTART_ERRORS" satisfies SettingName] !== "1";
+}
+
 /** @throws UsageError where archives are asked of a source that has none: the worker exits without a termination message */
 export function refuseContentType({ source, contentType }: WorkerConfig): void {
   if (contentType === "kubevirt" || (source !== "registry" && source !== "imageio")) return;

@@ -69,6 +69,10 @@ export const settings = {
     meaning: "1: decant's controller listens; an error that no restart can mend ends with exit 0",
     default: "any controller",
   },
+  DECANT_RESTART_ERRORS: {
+    meaning: "1: terminal errors exit with a failure even under decant's controller",
+    default: "off",
+  },
   DECANT_FORMAT: { meaning: "the disk format: raw, qcow2, vmdk, vpc, vhdx or vdi", default: "detected" },
   DECANT_MEMBER: { meaning: "the archive member or container image file that holds the disk", default: "detected" },
   DECANT_STALL_SECONDS: {

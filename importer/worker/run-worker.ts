@@ -5,9 +5,9 @@
  * every failure has its message. Nothing here ends the process, and nothing reads it but through its parameters.
  */
 import {
-  hasOwnController,
   readConfig,
   refuseContentType,
+  reportsTerminalErrors,
   requireSource,
   secretsOf,
   unpacksArchive,
@@ -137,7 +137,7 @@ class Attempt {
       return scratchEnding();
     }
     const secrets = this.#config === undefined ? [] : secretsOf(this.#config);
-    const ending = failureEnding(error, this.#site(), { ownController: hasOwnController(env), secrets });
+    const ending = failureEnding(error, this.#site(), { ownController: reportsTerminalErrors(env), secrets });
     if (errorCode(error) === "INTERRUPTED") log.warn("told to stop; what was half done is gone");
     else log.error("the import failed", error, { stage: this.#stage });
     return ending;

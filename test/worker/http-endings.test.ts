@@ -278,6 +278,20 @@ describe("the worker over http", { concurrency: 3 }, () => {
       it(`${row.name}${own ? ", for our own controller" : ""}`, async () => await check(row, own));
     }
   }
+
+  it("fails on a terminal error where our own controller asks for restarts", async () => {
+    await withTemporaryFolder(async (folder) => {
+      const env = {
+        IMPORTER_SOURCE: "http",
+        IMPORTER_ENDPOINT: "",
+        DECANT_CONTROLLER: "1",
+        DECANT_RESTART_ERRORS: "1",
+      };
+      const { status, message } = await runWorker(workerPlace(folder), { env });
+      assert.equal(status, 1);
+      assert.match(message, /^[^{].*\[USAGE\]$/);
+    });
+  });
 });
 
 async function check(row: Row, own: boolean): Promise<void> {

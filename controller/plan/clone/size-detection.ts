@@ -16,7 +16,7 @@ import { sourceAttachment, taskArgs, taskPod } from "../worker/task-pod.ts";
 import type { TaskPod } from "../worker/task-pod.ts";
 import { parseTermination } from "../worker/termination-message.ts";
 import { isLeaving, isWorkerOf, removeWorker } from "../worker/worker-removal.ts";
-import { checkNoWriter, checkNotDeleted } from "./source.ts";
+import { checkNotDeleted, checkNoWriter, claimSource } from "./source.ts";
 import type { ClaimSource } from "./source.ts";
 import { createHelper, podTrouble, readerPlacement } from "./temporary-objects.ts";
 
@@ -50,8 +50,15 @@ export function detectSize(draft: ImportDraft, source: ClaimSource): number | Bl
 /** A step of every PVC's plan. */
 export function planSizeDetection(draft: ImportDraft): void {
   const { target, lookup } = draft.now;
-  const pod = target && lookup.get("Pod", target.metadata.namespace, podName(target));
-  if (target === undefined || pod === undefined || !isWorkerOf(pod, target)) return;
+  if (target?.metadata.uid === undefined) return;
+  // A VM may grow its disk.
+  const isStale =
+    annotationsOf(target)[ANNOTATIONS.virtualSize] !== undefined &&
+    checkNoWriter(claimSource(target, lookup), lookup) !== undefined;
+  if (isStale)
+    draft.annotate(target, { [ANNOTATIONS.virtualSize]: undefined, [ANNOTATIONS.sourceCapacity]: undefined });
+  const pod = lookup.get("Pod", target.metadata.namespace, podName(target));
+  if (pod === undefined || !isWorkerOf(pod, target)) return;
   const terminated = workerStatus(pod)?.state?.terminated;
   const size = terminated?.exitCode === 0 ? (parseTermination(terminated.message)?.message ?? "") : "";
   if (isSize(size) && !isLeaving(pod)) {

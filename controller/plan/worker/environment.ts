@@ -46,7 +46,8 @@ export function targetEnvironment(
     given("FILESYSTEM_OVERHEAD", overheadOf(facts, claim.spec)),
     given("PREALLOCATION", String(request.preallocation)),
     given("CACHE_MODE", request.directIo ? "TRYNONE" : ""),
-    given("DECANT_CONTROLLER", facts.settings.restartsTerminalErrors === true ? "" : "1"),
+    given("DECANT_CONTROLLER", "1"),
+    ...(facts.settings.restartsTerminalErrors === true ? [given("DECANT_RESTART_ERRORS", "1")] : []),
     ...(request.format === undefined ? [] : [given("DECANT_FORMAT", request.format)]),
     ...(request.member === undefined ? [] : [given("DECANT_MEMBER", request.member)]),
   ];

@@ -8,7 +8,7 @@ import { ANNOTATIONS } from "../../../../controller/api/names.ts";
 import type { ClusterFacts } from "../../../../controller/plan/observed.ts";
 import { workerEnvironment } from "../../../../controller/plan/worker/environment.ts";
 import { readRequest } from "../../../../controller/plan/worker/worker-request.ts";
-import { readConfig } from "../../../../importer/contract/config.ts";
+import { readConfig, reportsTerminalErrors } from "../../../../importer/contract/config.ts";
 import type { WorkerConfig } from "../../../../importer/contract/config.ts";
 import {
   cdiConfig,
@@ -72,10 +72,9 @@ describe("the environment of a worker", () => {
 
   it("restarts after terminal errors where the controller is told to", () => {
     const cluster = facts({ settings: settings({ restartsTerminalErrors: true }) });
-    assert.equal(
-      configOf(claim({ annotations: { [ANNOTATIONS.importSource]: "none" } }), cluster).ownController,
-      false,
-    );
+    const reports = (given) =>
+      reportsTerminalErrors(Object.fromEntries(environmentOf(claim(), given).map(({ name, value }) => [name, value])));
+    assert.deepEqual([reports(facts()), reports(cluster)], [true, false]);
   });
 
   it("arrives as it was asked for: http", () => {

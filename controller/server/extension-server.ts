@@ -19,22 +19,28 @@ const WEBHOOK_PATH = "/admit";
 
 /** An AdmissionReview holds two objects of at most 3 MiB each. */
 const MAX_BODY_BYTES = 7 * 1024 * 1024;
+
+/** Any pod can reach this port. Ordinary requests are smaller than this; larger ones share a budget. */
+const SMALL_BODY_BYTES = 64 * 1024;
+const LARGE_BODIES_BYTES = 4 * MAX_BODY_BYTES;
+
 const REQUEST_TIMEOUT_MS = 30_000;
 const MAX_CONNECTIONS = 1024;
 
-export interface ApiServerOptions extends ServerContext {
+export interface ExtensionServerOptions extends ServerContext {
   /** Of the Service. */
   readonly namespace: string;
   readonly log: Log;
 }
 
-export class ApiServer {
-  readonly #options: ApiServerOptions;
+export class ExtensionServer {
+  readonly #options: ExtensionServerOptions;
   readonly #server: https.Server;
+  #reservedBytes = 0;
   #certificate: KeyPair | undefined;
   #frontProxy: FrontProxy | undefined;
 
-  constructor(options: ApiServerOptions) {
+  constructor(options: ExtensionServerOptions) {
     this.#options = options;
     // Webhook calls come without a client certificate.
     const tlsOptions = { requestCert: true, rejectUnauthorized: false };
@@ -71,13 +77,19 @@ export class ApiServer {
   }
 
   async #answer(request: IncomingMessage): Promise<readonly [number, object]> {
+    const declared = Number(request.headers["content-length"] ?? (request.method === "GET" ? 0 : Infinity));
+    const reserved = declared > SMALL_BODY_BYTES ? Math.min(declared, MAX_BODY_BYTES) : 0;
+    this.#reservedBytes += reserved;
     try {
+      if (reserved > 0 && this.#reservedBytes > LARGE_BODIES_BYTES) throw new Denied(429, "too many large requests");
       return await this.#route(request);
     } catch (error) {
       if (!(error instanceof Denied)) this.#options.log.warn("cannot answer the API server", { error });
       const [code, message] =
         error instanceof Denied ? [error.code, error.message] : [500, "internal error: see the controller's log"];
       return [code, { apiVersion: "v1", kind: "Status", status: "Failure", code, message }];
+    } finally {
+      this.#reservedBytes -= reserved;
     }
   }
 

@@ -1,0 +1,109 @@
+/**
+ * The webhook and the token API as a pod that reaches their port sees them. test/cluster has the real API server's calls.
+ */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import https from "node:https";
+import { describe, it } from "node:test";
+import { GROUP } from "../../../controller/api/names.ts";
+import { ApiClient } from "../../../controller/kube/api-client.ts";
+import { readText } from "../../../controller/kube/http-exchange.ts";
+import { createAuthority, issueCertificate } from "../../../controller/pki/certificates.ts";
+import { Keyring } from "../../../controller/pki/keyring.ts";
+import { verifyUploadToken } from "../../../controller/pki/tokens.ts";
+import { ExtensionServer } from "../../../controller/server/extension-server.ts";
+import { withFakeCluster } from "../../support/fake-cluster.ts";
+import { NAME, NAMESPACE, claim, settings } from "../../support/observed-import.ts";
+import { silentLog } from "../../support/silent-log.ts";
+
+const TOKENS = `/apis/upload.${GROUP}/v1beta1/namespaces/${NAMESPACE}/uploadtokenrequests`;
+const TOKEN_REQUEST = JSON.stringify({ spec: { pvcName: NAME } });
+
+async function withServer(use) {
+  await withFakeCluster(async ({ server }) => {
+    const frontCa = await createAuthority(new Date(), 3_600_000);
+    const data = {
+      "requestheader-client-ca-file": frontCa.cert,
+      "requestheader-allowed-names": '["decant"]',
+      "requestheader-username-headers": '["X-Remote-User"]',
+    };
+    server.create({
+      apiVersion: "v1",
+      kind: "ConfigMap",
+      metadata: { namespace: "kube-system", name: "extension-apiserver-authentication" },
+      data,
+    });
+    const client = new ApiClient(server.connect());
+    const create = client.create.bind(client);
+    client.create = async (object) =>
+      object.kind === "SubjectAccessReview"
+        ? { status: { allowed: object.spec.user === "alice" } }
+        : await create(object);
+    const keyring = new Keyring({ client, namespace: "decant", now: Date.now });
+    const api = new ExtensionServer({
+      client,
+      keyring,
+      namespace: "decant",
+      settings: settings(),
+      log: silentLog(),
+      now: Date.now,
+    });
+    await keyring.refresh();
+    await api.refresh();
+    const port = await api.listen(0);
+    const open = (path, options = {}) =>
+      https.request({
+        host: "127.0.0.1",
+        port,
+        path,
+        method: "POST",
+        agent: false,
+        servername: "decant-api.decant.svc",
+        ca: keyring.keys.bundle,
+        ...options,
+      });
+    const post = async (path, body, options) => {
+      const [response] = await once(open(path, options).end(body), "response");
+      return { status: response.statusCode, body: JSON.parse(await readText({ body: response }, 1e6)) };
+    };
+    await use({ server, keyring, frontCa, open, post }).finally(() => api.close());
+  });
+}
+
+describe("ExtensionServer", () => {
+  it("issues tokens only through the API server, to users who may upload", async () => {
+    await withServer(async ({ server, keyring, frontCa, post }) => {
+      const { uid } = server.create(claim()).metadata;
+      const as = async (user, ca) => {
+        const certificate = ca && (await issueCertificate(ca, ["front-proxy"], new Date()));
+        return await post(TOKENS, TOKEN_REQUEST, { ...certificate, headers: { "x-remote-user": user } });
+      };
+      // Tenants hold certificates of decant's own CA.
+      const refused = [await as("alice"), await as("alice", keyring.keys.ca), await as("mallory", frontCa)];
+      assert.deepEqual(
+        refused.map(({ status }) => status),
+        [401, 401, 403],
+      );
+      const { status, body } = await as("alice", frontCa);
+      const token = await verifyUploadToken(body.status.token, keyring.keys.verifyingKey, new Date());
+      assert.deepEqual([status, token.namespace, token.name, token.uid], [201, NAMESPACE, NAME, uid]);
+    });
+  });
+
+  it("refuses what is no AdmissionReview", async () => {
+    await withServer(async ({ post }) => {
+      for (const body of ["", "null", "{", '{"request":{"object":{}}}'])
+        assert.equal((await post("/admit", body)).status, 400, body);
+    });
+  });
+
+  it("bounds the large requests in progress, and still answers small ones", async () => {
+    await withServer(async ({ open, post }) => {
+      const large = Array.from({ length: 5 }, () => open("/admit", { headers: { "content-length": 7 * 1024 * 1024 } }));
+      for (const request of large) request.on("error", () => undefined).flushHeaders();
+      const [refused] = await Promise.any(large.map(async (request) => await once(request, "response")));
+      assert.equal(refused.statusCode, 429);
+      assert.equal((await post("/admit", "{}")).status, 400);
+    });
+  });
+});
