@@ -7,7 +7,6 @@ import type { CachedKind } from "./api/kinds.ts";
 import { installCrds } from "./crds/install-crds.ts";
 import { ApiClient } from "./kube/api-client.ts";
 import type { CallObserver } from "./kube/api-client.ts";
-import { ApiError } from "./kube/api-error.ts";
 import { ClusterCache } from "./kube/cache.ts";
 import type { Connection } from "./kube/cluster.ts";
 import { EventWriter } from "./kube/event-writer.ts";
@@ -17,6 +16,7 @@ import type { LeaderOptions } from "./kube/leader.ts";
 import type { Log } from "./kube/log.ts";
 import { createMetrics } from "./kube/metrics.ts";
 import type { Metrics } from "./kube/metrics.ts";
+import { repeat, sleepOf } from "./kube/periodic.ts";
 import { WorkQueue } from "./kube/queue.ts";
 import type { Clock } from "./kube/queue.ts";
 import { reflect } from "./kube/reflector.ts";
@@ -65,10 +65,6 @@ const CONCURRENT_NEW_UNITS = 4;
 /** Units that wait for their turn. */
 const CROWD = 100;
 const PROGRESS_MS = 2_000;
-
-/** Between two checks of keys, certificates and other controllers; and after a failed one. */
-const UPKEEP_MS = 30_000;
-const UPKEEP_RETRY_MS = 1_000;
 
 /** @throws Refusal if another installation works in this cluster */
 export async function runController(options: RunOptions): Promise<RunEnd> {
@@ -252,33 +248,6 @@ function startQueue({ cache, log, clock, metrics }: Parts, reconciler: Reconcile
   });
 }
 
-/** Runs a task now, and again and again in the background. @returns after the first attempt, or the first success */
-async function repeat(
-  failure: string,
-  { log, sleep, signal }: Parts,
-  task: () => Promise<void>,
-  wait?: "until it succeeds",
-): Promise<void> {
-  const first = Promise.withResolvers<void>();
-  const loop = async (): Promise<void> => {
-    for (let retryMs = UPKEEP_RETRY_MS; !signal.aborted;) {
-      try {
-        await task();
-        first.resolve();
-        retryMs = UPKEEP_RETRY_MS;
-        await sleep(UPKEEP_MS);
-      } catch (error) {
-        const isRace = error instanceof ApiError && (error.isConflict || error.alreadyExists);
-        if (!isRace && !signal.aborted) log.warn(failure, { error });
-        if (wait === undefined) first.resolve();
-        await sleep(retryMs);
-        retryMs = Math.min(retryMs * 2, UPKEEP_MS);
-      }
-    }
-  };
-  await Promise.race([first.promise, loop()]);
-}
-
 async function askForProgress(progress: Progress, { sleep, signal }: Parts): Promise<void> {
   while (!signal.aborted) {
     await progress.askAll();
@@ -323,20 +292,4 @@ function workerPages(cache: ClusterCache): ReadonlyMap<string, ProgressPage> {
 /** `import`, `profile`, `cron`, `datasource`, `config`. */
 function ofKey(key: string): string {
   return key.split("/", 1)[0] ?? key;
-}
-
-/** Resolves after the time, or as soon as the signal is aborted. */
-function sleepOf(clock: Clock, signal: AbortSignal): (ms: number) => Promise<void> {
-  return async (ms) => {
-    if (signal.aborted) return;
-    await new Promise<void>((resolve) => {
-      const end = (): void => {
-        cancel();
-        signal.removeEventListener("abort", end);
-        resolve();
-      };
-      const cancel = clock.after(ms, end);
-      signal.addEventListener("abort", end);
-    });
-  };
 }

@@ -1,0 +1,59 @@
+/**
+ * Waits and periodic background tasks, which end with the controller.
+ */
+import { ApiError } from "./api-error.ts";
+import type { Log } from "./log.ts";
+import type { Clock } from "./queue.ts";
+
+/** Between two runs, and after a first failure. */
+const UPKEEP_MS = 30_000;
+const UPKEEP_RETRY_MS = 1_000;
+
+interface PeriodicOptions {
+  readonly log: Log;
+  readonly sleep: (ms: number) => Promise<void>;
+  readonly signal: AbortSignal;
+}
+
+/** Runs a task now, and again and again in the background. @returns after the first attempt, or the first success */
+export async function repeat(
+  failure: string,
+  { log, sleep, signal }: PeriodicOptions,
+  task: () => Promise<void>,
+  wait?: "until it succeeds",
+): Promise<void> {
+  const first = Promise.withResolvers<void>();
+  const loop = async (): Promise<void> => {
+    for (let retryMs = UPKEEP_RETRY_MS; !signal.aborted;) {
+      try {
+        await task();
+        first.resolve();
+        retryMs = UPKEEP_RETRY_MS;
+        await sleep(UPKEEP_MS);
+      } catch (error) {
+        const isRace = error instanceof ApiError && (error.isConflict || error.alreadyExists);
+        if (!isRace && !signal.aborted) log.warn(failure, { error });
+        if (wait === undefined) first.resolve();
+        await sleep(retryMs);
+        retryMs = Math.min(retryMs * 2, UPKEEP_MS);
+      }
+    }
+  };
+  await Promise.race([first.promise, loop()]);
+}
+
+/** Resolves after the time, or as soon as the signal is aborted. */
+export function sleepOf(clock: Clock, signal: AbortSignal): (ms: number) => Promise<void> {
+  return async (ms) => {
+    if (signal.aborted) return;
+    await new Promise<void>((resolve) => {
+      const end = (): void => {
+        cancel();
+        signal.removeEventListener("abort", end);
+        resolve();
+      };
+      const cancel = clock.after(ms, end);
+      signal.addEventListener("abort", end);
+    });
+  };
+}
