@@ -9,6 +9,7 @@ import { describe, it } from "node:test";
 import { MIB } from "../../formats/bytes.ts";
 import { damaged, dice } from "../support/damage.ts";
 import { sampleBytes, samples } from "../support/images.ts";
+import { MemoryBound } from "../support/memory-bound.ts";
 import { pour } from "../support/pour.ts";
 import type { Poured, PourOptions } from "../support/pour.ts";
 import { bytesReadBy } from "../support/process-work.ts";
@@ -27,16 +28,15 @@ const SECONDS_PER_INPUT = 60;
 /** One input may not make the process read more: the samples are small, and what their tables name is read once or twice. */
 const MOST_READ = 256 * MIB;
 
-/** Nothing that an input says may make the process larger than this; the slabs of streams that wait to be collected are most of it. */
-const MOST_RESIDENT = 1024 * MIB;
-
 const inputs = samples().flatMap((sample) => {
   const bytes = sampleBytes(sample.name);
   return bytes.length <= MOST_SAMPLE ? [[sample.name, bytes] as const] : [];
 });
 
+const memory = new MemoryBound();
+
 describe("damaged images", () => {
-  it("are refused by code, or are a disk", async () => {
+  it("are refused by code, or are a disk", async (context) => {
     const seconds = Number(process.env["FUZZ_SECONDS"] ?? 0);
     const only = process.env["FUZZ_SEED"];
     const until = performance.now() + seconds * 1000;
@@ -57,8 +57,7 @@ describe("damaged images", () => {
     } finally {
       await dog.close();
     }
-    const resident = process.resourceUsage().maxRSS * 1024;
-    assert.ok(resident < MOST_RESIDENT, `the process grew to ${resident} bytes`);
+    context.diagnostic(`${tried} inputs; ${memory.summary}`);
     if (only === undefined) assert.ok(disks > tried / 20 && disks < tried, `${disks} of ${tried} are disks`);
   });
 });
@@ -66,8 +65,8 @@ describe("damaged images", () => {
 /** True if both ways gave a disk. */
 async function tryInput(name: string, bytes: Buffer, options: PourOptions): Promise<boolean> {
   const pieces = (piece: number): number => 1 + ((piece * 7919) % 70_001);
-  const file = await bounded(name, () => pour(bytes, "file", { ...options, keep: false }));
-  const stream = await bounded(name, () => pour(bytes, "stream", { ...options, keep: false, pieces }));
+  const file = await bounded(name, () => memory.pour(name, bytes, "file", { ...options, keep: false }));
+  const stream = await bounded(name, () => memory.pour(name, bytes, "stream", { ...options, keep: false, pieces }));
   for (const { code, error } of [file, stream]) {
     assert.notEqual(code, "INTERNAL", `${name}: ${error instanceof Error ? error.stack : String(error)}`);
   }

@@ -11,6 +11,7 @@ import { exportedVmdk } from "../inputs/cases.ts";
 import { partitionedDisk, skip, workshop } from "../inputs/workshop.ts";
 import { dice } from "../support/damage.ts";
 import type { Dice } from "../support/damage.ts";
+import { MemoryBound } from "../support/memory-bound.ts";
 import { pour } from "../support/pour.ts";
 import { watchdog } from "../support/watchdog.ts";
 
@@ -31,8 +32,11 @@ const IMAGES = [
   "echo a > note; infozip -fd note exported",
   "echo a > note; zip7 -mm=Deflate64 note exported",
   "echo a > note; : > empty; sevenzip -mhc=off -mf=BCJ note empty disk.img",
+  "sevenzip -mhc=off -mx1 -mmt2 disk.img",
   "lz4 -l exported out",
 ];
+
+const memory = new MemoryBound();
 
 describe("path and stream agree", { skip }, () => {
   for (const line of IMAGES) {
@@ -52,14 +56,15 @@ describe("path and stream agree", { skip }, () => {
         const name = `FUZZ_SEED=${seed}: ${line}`;
         dog.feed(name);
         const bytes = mutated(intact, fields, dice(seed));
-        const [byPath, streamed] = [await pour(bytes, "file", { folder }), await pour(bytes, "stream", { folder })];
+        const byPath = await memory.pour(name, bytes, "file", { folder });
+        const streamed = await memory.pour(name, bytes, "stream", { folder });
         for (const { code, error } of [byPath, streamed])
           if (code === "INTERNAL") throw new Error(name, { cause: error });
         if (byPath.report === undefined || streamed.report === undefined) continue;
         assert.equal(streamed.report.virtualSize, byPath.report.virtualSize, name);
         assert.ok(byPath.disk === undefined || streamed.disk?.equals(byPath.disk), name);
       }
-      context.diagnostic(`${count} inputs, peak memory ${process.resourceUsage().maxRSS >> 10} MiB`);
+      context.diagnostic(`${count} inputs; ${memory.summary}`);
     });
   }
 
