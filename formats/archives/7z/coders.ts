@@ -3,21 +3,27 @@
  * @see Methods.txt of the LZMA SDK
  */
 import type { ByteStream } from "../../byte-stream.ts";
+import { MIB } from "../../bytes.ts";
 import { bzip2 } from "../../codecs/bzip2.ts";
 import type { Codec, DecodeOptions } from "../../codecs/codec.ts";
 import { DecodingStream } from "../../codecs/decoding-stream.ts";
 import { decodeDeflate } from "../../codecs/deflate.ts";
 import { decodeDeflate64 } from "../../codecs/deflate64.ts";
 import { lz4 } from "../../codecs/lz4.ts";
+import { lzma2AsXz } from "../../codecs/lzma2-blocks.ts";
 import { singleStream } from "../../codecs/step-decoder.ts";
 import { openRawLzma } from "../../codecs/system/liblzma-raw.ts";
 import type { LzmaFilter } from "../../codecs/system/liblzma-raw.ts";
+import { openLiblzma } from "../../codecs/system/liblzma.ts";
 import { zstd } from "../../codecs/zstd.ts";
 import { extractFirst } from "../compressed-archive.ts";
 import type { Folder } from "./header.ts";
 
 const COPY = "00";
 const AES = "06f10701";
+
+/** LZMA2's property byte for 4 MiB. 7-Zip's blocks are four dictionaries long, and longer ones take too much memory. */
+const MAX_PARALLEL_DICTIONARY = 20;
 
 /** liblzma runs a whole chain of these. */
 const LZMA_FILTERS: Readonly<Record<string, LzmaFilter["name"]>> = {
@@ -59,8 +65,20 @@ export function decodeFolder(folder: Folder, packed: ByteStream, options: Decode
     const names = coders.map((coder) => LZMA_FILTERS[coder.id] ?? METHODS[coder.id]?.name ?? coder.id);
     throw extractFirst(`the 7z archive uses the unsupported method ${names.join(" + ")}`);
   });
-  return new DecodingStream(
-    packed,
-    singleStream("7z", () => openRawLzma(filters, folder.size, options)),
+  const serial = singleStream("7z", () => openRawLzma(filters, folder.size, options));
+  return (
+    (folder.size > MIB ? decodeInParallel(filters, packed, options) : undefined) ?? new DecodingStream(packed, serial)
   );
+}
+
+function decodeInParallel(
+  [filter, ...others]: readonly LzmaFilter[],
+  packed: ByteStream,
+  { decoders, memoryLimit, threads }: DecodeOptions,
+): ByteStream | undefined {
+  if (filter?.name !== "lzma2" || filter.properties.length !== 1 || others.length > 0) return undefined;
+  const [dictionary = Infinity] = filter.properties;
+  if (dictionary > MAX_PARALLEL_DICTIONARY || decoders !== "auto" || threads === 1) return undefined;
+  const decoder = openLiblzma()?.streamDecoder(memoryLimit, threads, "7z");
+  return decoder && new DecodingStream(lzma2AsXz(packed, dictionary), decoder);
 }

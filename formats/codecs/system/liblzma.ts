@@ -65,8 +65,8 @@ interface Functions {
 
 export interface Liblzma {
   readonly version: string;
-  /** Both as in `DecodeOptions`. */
-  streamDecoder(memoryLimit: number, threads?: number): Decoder;
+  /** The first two as in `DecodeOptions`. @param name what errors call the data */
+  streamDecoder(memoryLimit: number, threads?: number, name?: string): Decoder;
 }
 
 /** Undefined where the library or koffi is not installed. */
@@ -87,8 +87,15 @@ export function openLiblzma(): Liblzma | undefined {
   if (functions === undefined) return undefined;
   return {
     version: functions.version(),
-    streamDecoder: (memoryLimit, threads = MAX_THREADS) => new LiblzmaStream(library, functions, memoryLimit, threads),
+    streamDecoder: (memoryLimit, threads = MAX_THREADS, name = "xz") =>
+      new LiblzmaStream(library, functions, { memoryLimit, threads, name }),
   };
+}
+
+interface StreamSettings {
+  readonly memoryLimit: number;
+  readonly threads: number;
+  readonly name: string;
 }
 
 class LiblzmaStream implements Decoder {
@@ -102,6 +109,7 @@ class LiblzmaStream implements Decoder {
   readonly #functions: Functions;
   readonly #memoryLimit: number;
   readonly #threads: number;
+  readonly #name: string;
   readonly #stream = new Uint8Array(new ArrayBuffer(STREAM_LENGTH));
   readonly #fields = viewOf(this.#stream);
   // Walks over what liblzma has taken, for the figure that its multi-threaded decoder does not give (5.4.1 says 32 KiB).
@@ -112,7 +120,8 @@ class LiblzmaStream implements Decoder {
   #isOpen = false;
   #isClosed = false;
 
-  constructor(library: SystemLibrary, functions: Functions, memoryLimit: number, threads: number) {
+  constructor(library: SystemLibrary, functions: Functions, { memoryLimit, threads, name }: StreamSettings) {
+    this.#name = name;
     this.#library = library;
     this.#functions = functions;
     this.#memoryLimit = memoryLimit;
@@ -180,7 +189,7 @@ class LiblzmaStream implements Decoder {
       const allowed = this.#memoryLimit;
       return new FormatError(
         "FORMAT_OUT_OF_BOUNDS",
-        `the xz data needs ${required} bytes of memory to decode, and ${allowed} are allowed`,
+        `the ${this.#name} data needs ${required} bytes of memory to decode, and ${allowed} are allowed`,
         {
           remedy: MEMORY_REMEDY,
           context: { required, allowed },
@@ -200,9 +209,9 @@ class LiblzmaStream implements Decoder {
       return new FormatError("FORMAT_UNSUPPORTED", "the xz data uses a filter or a flag that liblzma does not know");
     }
     if (status === LZMA_MEM_ERROR) {
-      return new FormatError("FORMAT_OUT_OF_BOUNDS", "there is not enough memory to decode the xz data");
+      return new FormatError("FORMAT_OUT_OF_BOUNDS", `there is not enough memory to decode the ${this.#name} data`);
     }
-    return new FormatError("FORMAT_CORRUPT", `the xz data does not decode (liblzma ${status})`);
+    return new FormatError("FORMAT_CORRUPT", `the ${this.#name} data does not decode (liblzma ${status})`);
   }
 }
 
