@@ -7,6 +7,7 @@
 import { quoted } from "../../formats/archives/shown-names.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { errnoName, toTargetError } from "../errors.ts";
+import { refusalOf } from "../targets/refused-attributes.ts";
 import { bytesOf } from "./entry-path.ts";
 import { HeldFolder } from "./held-folder.ts";
 import type { Attributes } from "./held-folder.ts";
@@ -128,13 +129,8 @@ export class FolderWalk {
   #settle({ folder, name, attributes }: Level): void {
     if (this.#options.syncs) folder.sync();
     if (attributes === undefined) return;
-    try {
-      folder.setAttributes(attributes);
-    } catch (error) {
-      // The volume's own folder, or its lost+found, is often root's.
-      if (errnoName(error) !== "EPERM") throw error;
-      this.keptFolders.add(name === "" ? "." : name);
-    }
+    // The volume's own folder, or its lost+found, is often root's.
+    if (refusalOf(() => folder.setAttributes(attributes)) !== undefined) this.keptFolders.add(name === "" ? "." : name);
   }
 }
 

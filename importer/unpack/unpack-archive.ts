@@ -21,6 +21,7 @@ import { isZero } from "../io/zero-search.ts";
 import { errnoName, Interrupted, toTargetError } from "../errors.ts";
 import type { Kernel } from "../system/kernel.ts";
 import { StreamWindow } from "../io/stream-window.ts";
+import { refusalOf } from "../targets/refused-attributes.ts";
 import { WRITE_BEHIND_WINDOW } from "../targets/write-behind.ts";
 import { bytesOf, namesOf } from "./entry-path.ts";
 import { FileWriter } from "./file-writer.ts";
@@ -154,8 +155,10 @@ class Unpacker {
     const fd = createFile(parent, name);
     try {
       const written = await this.#writer.write(fd, entry);
-      fs.fchmodSync(fd, attributes.mode);
-      if (attributes.modifiedAt !== undefined) fs.futimesSync(fd, attributes.modifiedAt, attributes.modifiedAt);
+      this.#setAttributes(() => {
+        fs.fchmodSync(fd, attributes.mode);
+        if (attributes.modifiedAt !== undefined) fs.futimesSync(fd, attributes.modifiedAt, attributes.modifiedAt);
+      });
       this.#contentLength += entry.size;
       this.#settle(fd, written);
     } finally {
@@ -184,7 +187,7 @@ class Unpacker {
     const { parent, name } = this.#place(entry);
     parent.remove(name);
     parent.createSymbolicLink(name, target);
-    parent.setAttributesOf(name, readAttributes(entry));
+    this.#setAttributes(() => parent.setAttributesOf(name, readAttributes(entry)));
   }
 
   /** To what the archive has unpacked before, or what is there; in the folder in any case. */
@@ -223,7 +226,7 @@ class Unpacker {
     const { parent, name } = this.#place(entry);
     parent.remove(name);
     parent.createPipe(name, kernel);
-    parent.setAttributesOf(name, readAttributes(entry));
+    this.#setAttributes(() => parent.setAttributesOf(name, readAttributes(entry)));
   }
 
   #place(entry: TarEntry): { readonly parent: HeldFolder; readonly name: Uint8Array } {
@@ -242,6 +245,12 @@ class Unpacker {
     } catch (error) {
       throw toTargetError(error, "finish", folder);
     }
+  }
+
+  #setAttributes(set: () => void): void {
+    const errno = refusalOf(set);
+    if (errno === undefined || this.#warnings.some(({ code }) => code === "MODE_NOT_SET")) return;
+    this.#warnings.push({ code: "MODE_NOT_SET", message: `cannot set the mode and time of unpacked files (${errno})` });
   }
 
   #warn(message: string): void {

@@ -486,3 +486,18 @@ describe("unpacking onto a full volume", { skip: requireLoopDevices() }, () => {
     });
   });
 });
+
+it("keeps the files on a filesystem that refuses chmod, with one warning", async (context) => {
+  context.mock.method(fs, "fchmodSync", () => {
+    throw Object.assign(new Error("not supported"), { code: "EOPNOTSUPP" });
+  });
+  await withFolder(async (folder) => {
+    const archive = buildTar(["a", "b"].map((name) => ({ name, content: Buffer.from(name) })));
+    const { warnings } = await unpack(archive, folder);
+    assert.deepEqual(
+      warnings.map(({ code }) => code),
+      ["MODE_NOT_SET"],
+    );
+    assert.equal(fs.readFileSync(path.join(folder, "b"), "utf8"), "b");
+  });
+});
