@@ -17,6 +17,8 @@ export interface RegistryReference {
   readonly registry: string;
   /** Host and port where it answers. */
   readonly host: string;
+  /** Named with `http://`: https is not tried. */
+  readonly isPlain?: true;
   readonly repository: string;
   /** Undefined where there is a digest. */
   readonly tag: string | undefined;
@@ -49,7 +51,7 @@ const TAG = /^[A-Za-z0-9_][A-Za-z0-9_.-]{0,127}$/;
 /** @throws UsageError */
 export function parseImageReference(text: string): ImageReference {
   const registry = /^(?:docker|https?):\/\/(.*)$/is.exec(text)?.[1];
-  if (registry !== undefined) return parseRegistry(registry);
+  if (registry !== undefined) return { ...parseRegistry(registry), ...(/^http:/i.test(text) && { isPlain: true }) };
   if (/^oci-archive:/i.test(text)) return parseArchive(text.slice("oci-archive:".length));
   throw new UsageError(`Invalid image name ${quoted(withoutAuth(text))}, unknown transport`, {
     remedy: "Images are named docker://HOST/NAME:TAG or oci-archive:PATH.",

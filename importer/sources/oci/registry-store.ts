@@ -1,7 +1,7 @@
 /**
  * A registry, by the OCI distribution specification ("Pulling manifests", "Pulling blobs").
  *
- * Over https; plain http only for a registry on this machine or one that is called insecure, after https was tried. Blobs are
+ * Over https; plain http only for a registry on this machine or one that is called insecure, after https was tried unless it is named with `http://`. Blobs are
  * often redirected to other hosts, which see no token: redirects.ts has the rule. A blob that breaks off is continued.
  */
 import { createHash } from "node:crypto";
@@ -73,7 +73,7 @@ export class RegistryStore implements ImageStore {
     const auth = new TokenAuth(access, http);
     const client = new HttpClient({ ...http, asRegistry: true }, undefined, auth);
     return await closeOnFailure(client, options.signal, async () => {
-      const scheme = allowsPlain ? await detectScheme(client, reference.host) : "https";
+      const scheme = !allowsPlain ? "https" : reference.isPlain ? "http" : await detectScheme(client, reference.host);
       return new RegistryStore(reference, { client, auth, origin: `${scheme}://${reference.host}`, asOneStream });
     });
   }

@@ -4,8 +4,7 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-
-type Environment = Readonly<Record<string, string | undefined>>;
+import type { Environment } from "../../contract/config.ts";
 
 /** Adds the profile's settings where `env` has none of its own. Keys in `env` mean that no profile is in use. */
 export async function withProfileSettings(env: Environment): Promise<Environment> {
