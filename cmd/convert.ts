@@ -87,6 +87,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     )
     .option("-p", "show progress, as in qemu-img; it is on by default")
     .addOption(new Option("-O <format>", "the output format, as in qemu-img").choices(["raw"]))
+    .option("--resume", "keep a checkpoint, and continue an interrupted import of the same remote image")
     .option("--force", "replace an existing file; it stays until the new one is complete");
   addConnectionOptions(command);
   if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;

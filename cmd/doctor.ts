@@ -59,7 +59,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
 function programRows(kernel: Kernel | undefined): Row[] {
   return [
     ["Node.js", process.versions.node],
-    ["kernel calls (koffi)", kernel === undefined ? "no: zeros are written, nothing is reserved or discarded" : "yes"],
+    ["kernel calls (koffi)", kernel === undefined ? "no: zeros are written, nothing is reserved or unmapped" : "yes"],
     ["O_DIRECT (@ronomon/direct-io)", canAlignBuffers() ? "yes" : "no: --direct writes through the page cache"],
   ];
 }

@@ -93,3 +93,12 @@ const ZEROS: Uint8Array = new Uint8Array(256 * 1024);
 export function fillZeros(into: Uint8Array, start: number, end: number): void {
   for (let at = start; at < end; at += ZEROS.length) into.set(ZEROS.subarray(0, end - at), at);
 }
+
+/**
+ * As `into.set(bytes, at)`, for bytes that do not overlap `into`. Into shared memory `set` copies byte by byte unless both are
+ * aligned alike, which takes twelve times as long as the memcpy behind `Buffer.fill`.
+ */
+export function copyBytes(into: Uint8Array, bytes: Uint8Array, at = 0): void {
+  if (bytes.length < 1024 || at + bytes.length > into.length) into.set(bytes, at);
+  else Buffer.from(into.buffer, into.byteOffset + at, bytes.length).fill(bytes);
+}

@@ -1,6 +1,7 @@
 /**
  * Reads an archive forward, with a position and a bounded look-ahead.
  */
+import { copyBytes } from "../bytes.ts";
 import type { ByteStream } from "../byte-stream.ts";
 import { corruptData, trailingData, truncatedData } from "../codecs/errors.ts";
 import { InputWindow } from "../codecs/input-window.ts";
@@ -37,7 +38,7 @@ export class ArchiveReader {
   /** Copies at least one byte. @throws FormatError FORMAT_CORRUPT at the end of the input */
   async read(into: Uint8Array): Promise<number> {
     const bytes = await this.#next(into.length);
-    into.set(bytes);
+    copyBytes(into, bytes);
     return bytes.length;
   }
 

@@ -30,6 +30,8 @@ export interface ArchiveContext {
 
 export interface CompressedArchive {
   readonly name: "zip" | "7z";
+  /** As of a codec. */
+  readonly isSlow?: true;
   /** @param head the first 64 KiB of the file, or all of it */
   probe(head: Uint8Array): boolean;
   /**

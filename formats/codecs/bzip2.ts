@@ -11,6 +11,7 @@ const END_MAGIC = [0x17, 0x72, 0x45, 0x38, 0x50, 0x90]; // and of its root: a fi
 
 export const bzip2: Codec = {
   name: "bzip2",
+  isSlow: true,
   probe(head) {
     if (!hasMagic(head, "BZh")) return false;
     const level = head[3] ?? 0;

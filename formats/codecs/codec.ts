@@ -30,6 +30,8 @@ export const DEFAULT_DECODING: DecodeOptions = { decoders: "auto", memoryLimit: 
 
 export interface Codec {
   readonly name: "gzip" | "zstd" | "xz" | "bzip2" | "lzma" | "lz4";
+  /** It decodes so slowly that threads for writing would only take memory. */
+  readonly isSlow?: true;
   /** @param head the first bytes of the stream: up to 64 KiB, fewer only if it ends before */
   probe(head: Uint8Array): boolean;
   /**

@@ -5,6 +5,7 @@
  * inside one. The caller frames the data; this only moves bytes, at most two chunks ahead.
  */
 import zlib from "node:zlib";
+import { copyBytes } from "../bytes.ts";
 import { FormatError } from "../errors.ts";
 import type { Inflater } from "./backends.ts";
 import type { InputWindow } from "./input-window.ts";
@@ -70,7 +71,7 @@ export class NodePump {
     for (;;) {
       if (this.#output.length > 0) {
         const count = Math.min(this.#output.length, into.length);
-        into.set(this.#output.subarray(0, count));
+        copyBytes(into, this.#output.subarray(0, count));
         this.#output = this.#output.subarray(count);
         return count;
       }

@@ -7,6 +7,7 @@
  * refused by name before it sees them.
  */
 import { createRequire } from "node:module";
+import { copyBytes } from "../bytes.ts";
 import { FormatError } from "../errors.ts";
 import type { Decoder } from "./decoding-stream.ts";
 import { MEMORY_REMEDY } from "./errors.ts";
@@ -102,7 +103,7 @@ export class PortableXz implements Decoder {
     const end = fields[OUTPUT_POSITION] ?? 0;
     const count = Math.min(end - this.#outputAt, into.length);
     if (count > 0) {
-      into.set(new Uint8Array(exports.memory.buffer, address + this.#outputAt, count));
+      copyBytes(into, new Uint8Array(exports.memory.buffer, address + this.#outputAt, count));
       this.#outputAt += count;
     }
     if (this.#outputAt === end) {

@@ -14,6 +14,7 @@ import { PortableXz } from "./portable-xz.ts";
 
 export const xz: Codec = {
   name: "xz",
+  isSlow: true,
   probe: (head) => hasMagic(head, "\u00fd7zXZ\0"),
   decode(input: ByteStream, options: DecodeOptions): ByteStream {
     const native =

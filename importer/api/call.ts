@@ -52,7 +52,7 @@ export class Call {
   readonly decoding: DecodeOptions;
   /** About the settings, such as a world-readable netrc file. */
   readonly warnings: Warning[] = [];
-  readonly #env: Environment;
+  readonly env: Environment;
   readonly #http: HttpOptions;
   readonly #cancel = new AbortController();
 
@@ -65,9 +65,9 @@ export class Call {
     // A dependent signal adds no listener to the caller's, which many calls may share.
     this.signal = AbortSignal.any([this.#cancel.signal, ...(options.signal === undefined ? [] : [options.signal])]);
     // oxlint-disable-next-line node/no-process-env -- the documented default of the option
-    this.#env = options.env ?? process.env;
-    this.#http = httpOptionsOf(options, this.#env);
-    this.decoding = { decoders: decoderChoice(this.#env), memoryLimit: options.memoryLimit ?? memoryLimit() };
+    this.env = options.env ?? process.env;
+    this.#http = httpOptionsOf(options, this.env);
+    this.decoding = { decoders: decoderChoice(this.env), memoryLimit: options.memoryLimit ?? memoryLimit() };
   }
 
   get isReconnecting(): boolean {
@@ -83,7 +83,7 @@ export class Call {
     if (typeof pending !== "string") return pending;
     const { service, netrcFile, region, architecture, member } = this.options;
     const { signal, decoding } = this;
-    const env = this.#env;
+    const env = this.env;
     const type = sourceTypeOf(pending, service);
     await checkCertificates(this.#http.trust);
     const auth = type === "http" ? netrcCredentials(pending, netrcFile, env, this.warnings) : undefined;

@@ -69,6 +69,7 @@ export const CONVERT_RULES: Rules<ConvertOptions> = {
   assumeZero: FLAG,
   strict: FLAG,
   force: FLAG,
+  resume: FLAG,
   scratch: TEXT,
   onProgress: ["a function", (value) => typeof value === "function"],
 };

@@ -46,7 +46,13 @@ export async function convert(
   const runOptions = toRunOptions(targetName, options, call);
   // With a checksum it matters less who serves the bytes.
   const opened = await call.open(pending, { allowsDowngrade: options.checksum !== undefined });
-  const places = openPlaces(opened, targetName, options);
+  const places = openPlaces(opened, targetName, options, call);
+  if (options.resume === true && places.target.kind === "block-device" && places.target.checkpoints === undefined) {
+    call.warnings.push({
+      code: "NO_CHECKPOINT",
+      message: "--resume has no effect on a device without DECANT_STATE_DIR",
+    });
+  }
   const attempts = new ImportAttempts(places, runOptions, call.signal);
   const { onProgress } = options;
   const report = await (onProgress === undefined ? attempts.run() : runWithProgress(attempts, call, onProgress));
@@ -72,16 +78,18 @@ export async function convert(
   };
 }
 
-function openPlaces(source: Source, targetName: string, options: ConvertOptions): ImportPlaces {
+function openPlaces(source: Source, targetName: string, options: ConvertOptions, { env }: Call): ImportPlaces {
   if (source.path !== undefined && isSameStorage(source.path, targetName)) {
     throw new UsageError(`${targetName} is the source itself`);
   }
-  const { force = false, preallocate = "off", direct = false, assumeZero = false } = options;
+  const { force = false, preallocate = "off", direct = false, assumeZero = false, resume = false } = options;
+  const stateFolder = env["DECANT_STATE_DIR"] || undefined;
+  const settings = { force, preallocate, direct, resume, stateFolder };
   return {
     source,
-    target: openTarget(targetName, { force, preallocate, direct, assumeZero }),
+    target: openTarget(targetName, { ...settings, assumeZero }),
     // After a failed attempt the device no longer reads as zeros.
-    reopenTarget: () => openTarget(targetName, { force, preallocate, direct }),
+    reopenTarget: () => openTarget(targetName, settings),
   };
 }
 
@@ -116,6 +124,9 @@ function toRunOptions(targetName: string, options: ConvertOptions, { decoding, w
   }
   if (options.follow === true && options.checksum !== undefined) {
     throw new UsageError("--follow and --checksum exclude each other: one checksum cannot cover several files");
+  }
+  if (options.resume === true && options.assumeZero === true) {
+    throw new UsageError("--resume and --assume-zero exclude each other: an interrupted run leaves data on the device");
   }
   if (NOT_RAW_SUFFIX.test(targetName)) {
     warnings.push({

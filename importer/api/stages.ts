@@ -9,7 +9,7 @@ type Timed = Pick<Report, "totals" | "waitedForSourceMs" | "unwrapMs" | "flushMs
 /** @param isLocal the source is a file here: to wait for it is to read it */
 export function stagesOf({ totals, waitedForSourceMs, unwrapMs, flushMs }: Timed, isLocal: boolean): Stages {
   return {
-    sourceWaitMs: rounded(totals.waitMs + (isLocal ? 0 : waitedForSourceMs)),
+    sourceWaitMs: rounded(isLocal ? 0 : waitedForSourceMs),
     readMs: rounded(totals.readMs + (isLocal ? waitedForSourceMs : 0)),
     unwrapMs: rounded(unwrapMs),
     decodeMs: rounded(totals.decodeMs),

@@ -16,7 +16,7 @@ type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined };
 export type CommonOptions = Optional<{
   /** Cancels the call, which cleans up and rejects with `Interrupted`. */
   signal: AbortSignal;
-  /** Proxies, credentials and `DECANT_DECODERS`. Default: `process.env`. */
+  /** Proxies, credentials, `DECANT_DECODERS` and `DECANT_STATE_DIR`. Default: `process.env`. */
   env: Readonly<Record<string, string | undefined>>;
   /** The service behind an http(s) URL. Default: `http`. */
   service: "http" | "s3" | "gcs" | "registry";
@@ -76,6 +76,8 @@ export type ConvertOptions = ImageOptions &
     strict: boolean;
     /** Replaces an existing file once the new one is complete. */
     force: boolean;
+    /** Keeps a checkpoint, and continues an interrupted import of the same remote image. A device needs `DECANT_STATE_DIR`. */
+    resume: boolean;
     /** Directory for the spill file of a badly ordered stream. Default: the target's. */
     scratch: string;
     /** Called at the start, every 100 ms, and after success. An exception from it rejects the call. */

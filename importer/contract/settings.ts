@@ -80,6 +80,10 @@ export const settings = {
     default: "60",
   },
   DECANT_OUTAGE_SECONDS: { meaning: "how long to keep retrying a server that goes away mid-transfer", default: "300" },
+  DECANT_STATE_DIR: {
+    meaning: "directory for the checkpoint of a block volume",
+    default: "no resume on a block volume",
+  },
   DECANT_NBDKIT_SOCKET: { meaning: "vddk: where an nbdkit of yours serves the disk, a Unix socket", default: "none" },
   DECANT_DATA_DIR: { meaning: "for other runtimes: folder of the filesystem volume", default: "/data" },
   DECANT_BLOCK_DEVICE: { meaning: "for other runtimes: the block volume", default: "/dev/cdi-block-volume" },

@@ -8,6 +8,7 @@ import { extentsAhead } from "../io/extents-ahead.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 import type { DiskOutlet } from "./disk-outlet.ts";
+import { JobDownload } from "./download-jobs.ts";
 import { JobPlanner, REMOTE_RUN_LENGTH, RUN_LENGTH } from "./planner.ts";
 
 /**
@@ -27,17 +28,23 @@ export async function copyDisk(
   const planner = new JobPlanner(file.size, isRemote ? REMOTE_RUN_LENGTH : RUN_LENGTH);
   // Over the network data is fetched as soon as some is known: the rest of the tables is round trips away.
   let isFirst = isRemote;
+  const download = file.downloader && new JobDownload(file.downloader, outlet);
+  const runBatch = async (): Promise<void> => {
+    await outlet.settle();
+    if (download !== undefined) return await download.run(planner.jobs());
+    for (const job of planner.jobs()) await outlet.pool.submit(job, (result) => outlet.jobDone(result));
+  };
   const holes = dataRanges(file);
   for await (const extents of extentsAhead(image, file)) {
     for (const extent of extents) {
       for (const part of holes.split(extent)) {
-        if (planner.isFull) await runBatch(planner, outlet);
+        if (planner.isFull) await runBatch();
         plan(part, planner, outlet);
       }
     }
     if (isFirst && !planner.isEmpty) {
       isFirst = false;
-      await runBatch(planner, outlet);
+      await runBatch();
     }
     await outlet.settle();
     const turn = turns.due();
@@ -46,8 +53,9 @@ export async function copyDisk(
     await turn;
     if (signal?.aborted === true) throw new Interrupted();
   }
-  await runBatch(planner, outlet);
+  await runBatch();
   await outlet.pool.drain();
+  await outlet.ledger?.finish();
 }
 
 function plan(extent: Extent, planner: JobPlanner, outlet: DiskOutlet): void {
@@ -57,9 +65,4 @@ function plan(extent: Extent, planner: JobPlanner, outlet: DiskOutlet): void {
     if (extent.stored.encoding !== "plain") outlet.pool.expectDecoding();
     planner.add({ offset: extent.offset, length: extent.length, stored: extent.stored });
   }
-}
-
-async function runBatch(planner: JobPlanner, outlet: DiskOutlet): Promise<void> {
-  await outlet.settle();
-  for (const job of planner.jobs()) await outlet.pool.submit(job, (result) => outlet.jobDone(result));
 }

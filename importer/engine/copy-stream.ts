@@ -8,7 +8,7 @@
  */
 import { aliasCheck } from "../../formats/alias-check.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
-import { hex } from "../../formats/bytes.ts";
+import { copyBytes, hex } from "../../formats/bytes.ts";
 import type { DiskImage, Extent, Need, Parsing } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { Interrupted } from "../errors.ts";
@@ -272,7 +272,7 @@ export class StreamCopier {
       return this.#renewStaging().then(() => this.#stage(extent, bytes));
     }
     const storedAt = this.#slab.positionOf(this.#staging.number) + this.#staging.filled;
-    this.#slab.bytes.set(bytes, storedAt);
+    copyBytes(this.#slab.bytes, bytes, storedAt);
     this.#staging.filled += bytes.length;
     return this.#appendRow(extent, storedAt, bytes.length);
   }

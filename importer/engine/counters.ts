@@ -5,8 +5,6 @@
 const COUNTERS = [
   "bytesRead",
   "reads",
-  /** Requests that were made again because an answer broke off or stalled. */
-  "retries",
   "bytesDecoded",
   "bytesWritten",
   /** Those of `bytesWritten` that are blocks of the image file too. */
@@ -15,8 +13,6 @@ const COUNTERS = [
   "bytesZeroed",
   /** Reading local files. */
   "readMs",
-  /** How long a thread had nothing to do because the bytes of its next job were still on their way over the network. */
-  "waitMs",
   "decodeMs",
   "zeroSearchMs",
   "writeMs",

@@ -3,12 +3,15 @@
  */
 import { TargetError } from "../errors.ts";
 import type { Target } from "../targets/target.ts";
+import type { JobLedger } from "./job-ledger.ts";
 import type { JobPool } from "./job-pool.ts";
 import type { JobResult } from "./job.ts";
 import type { ZeroRanges } from "./zero-ranges.ts";
 
 export interface DiskOutlet {
   readonly pool: JobPool;
+  /** Of an import that can be resumed. */
+  readonly ledger?: JobLedger | undefined;
   /**
    * Called with the end of each range whose place is known: zeros past a device's end would else go unnoticed, and for a
    * stream of unknown length all of it would be read first.

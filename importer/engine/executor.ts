@@ -7,24 +7,23 @@ import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import { createBlockDecoder } from "../../formats/codecs/block-decoder.ts";
 import type { BlockDecoder } from "../../formats/codecs/block-decoder.ts";
 import { FormatError } from "../../formats/errors.ts";
-import { alignUp, hex } from "../../formats/bytes.ts";
-import { openRandomAccess } from "../sources/read-spec.ts";
+import { alignUp, hex, MIB } from "../../formats/bytes.ts";
+import { openRandomAccess } from "../io/read-spec.ts";
 import { loadKernel } from "../system/kernel.ts";
 import { pageAligned } from "../system/page-aligned.ts";
-import type { RandomAccess, ReadSpec } from "../io/random-access.ts";
+import type { ReadSpec, SyncAccess } from "../io/random-access.ts";
 import { PositionedWriter } from "../targets/positioned-writer.ts";
 import type { WriterSpec } from "../targets/positioned-writer.ts";
 import { Counters } from "./counters.ts";
 import { ITEM, ITEM_FIELDS, itemEncoding, itemField, PLAIN } from "./job.ts";
 import type { Job, JobInput, JobResult } from "./job.ts";
-import { REMOTE_RUN_LENGTH } from "./planner.ts";
 import { openReflink } from "./reflink.ts";
 import type { Reflink } from "./reflink.ts";
 import { splitZeros } from "../io/zero-search.ts";
 
 /** Plain data: what an executor is made from, in whichever thread. */
 export interface ExecutorSpec {
-  /** The image file, for jobs that read; undefined while a stream passes. */
+  /** A local image file, for jobs that read. */
   readonly read: ReadSpec | undefined;
   readonly slab: SharedArrayBuffer | undefined;
   /** Undefined: decode and throw away. */
@@ -40,11 +39,9 @@ export interface ExecutorSpec {
 }
 
 /** The bytes that a job works on, and which offset of its items their first one has. */
-export interface LoadedInput {
+interface LoadedInput {
   readonly bytes: Uint8Array;
   readonly base: number;
-  /** To be used for another job's bytes once this one is done. */
-  readonly buffer: Buffer | undefined;
 }
 
 /** Decoded clusters that follow each other on the disk are gathered up to this length before they are written. */
@@ -56,15 +53,13 @@ export const MIN_ZERO_RANGE = 64 * 1024;
 export class JobExecutor {
   readonly counters: Counters;
   readonly #spec: ExecutorSpec;
-  readonly #file: RandomAccess | undefined;
+  readonly #file: SyncAccess | undefined;
   readonly #slab: Uint8Array | undefined;
   readonly #writer: PositionedWriter | undefined;
   readonly #reflink: Reflink | undefined;
   readonly #decoder: BlockDecoder;
   readonly #stopped: Int32Array | undefined;
-  /** Those that no job uses: one for a local file, one more for every job that is fetched ahead. */
-  readonly #readBuffers: Buffer[] = [];
-  #retries = 0;
+  #readBuffer = Buffer.alloc(0);
   #gathered = Buffer.alloc(0);
   #gatheredLength = 0;
   #gatheredOffset = 0;
@@ -81,43 +76,10 @@ export class JobExecutor {
     this.#stopped = spec.stopped === undefined ? undefined : new Int32Array(spec.stopped);
   }
 
-  /** Reading takes time that other jobs can use. */
-  get loadsEarly(): boolean {
-    return this.#spec.read?.remote !== undefined;
-  }
-
-  /** What the job reads or was given. Several may be loaded at once. @throws SourceError */
-  load(input: JobInput): LoadedInput | Promise<LoadedInput> {
-    if (input.kind === "bytes") return { bytes: input.bytes, base: 0, buffer: undefined };
-    if (input.kind === "slab") {
-      if (this.#slab === undefined) throw new Error("job without a slab");
-      return { bytes: this.#slab, base: 0, buffer: undefined };
-    }
-    if (this.#file === undefined) throw new Error("job without a file");
-    const buffer = this.#takeBuffer(input.length);
-    const started = performance.now();
-    const answer = this.#file.readAt(buffer.subarray(0, input.length), input.offset);
-    const loaded = (count: number): LoadedInput => {
-      this.counters.add("bytesRead", count);
-      this.counters.add("reads", 1);
-      const { retries = 0 } = this.#file ?? {};
-      this.counters.add("retries", retries - this.#retries);
-      this.#retries = retries;
-      return { bytes: buffer.subarray(0, count), base: input.offset, buffer };
-    };
-    // Requests overlap each other and the work on other jobs: how long they take is not time that anybody lost.
-    if (typeof answer !== "number") return answer.then(loaded);
-    this.counters.add("readMs", performance.now() - started);
-    return loaded(answer);
-  }
-
-  /**
-   * @param input as `load` gave it; its buffer is used again afterwards
-   * @throws FormatError FORMAT_CORRUPT where the bytes do not decode; TargetError from writing
-   */
-  run(job: Job, input: LoadedInput): JobResult {
+  /** @throws FormatError FORMAT_CORRUPT where the bytes do not decode; SourceError; TargetError */
+  run(job: Job): JobResult {
     this.#zeroRanges = [];
-    const { bytes, base } = input;
+    const { bytes, base } = this.#load(job.input);
     const isInFile = job.input.kind === "file";
     const rows = job.items.length / ITEM_FIELDS;
     for (let row = 0; row < rows; row++) {
@@ -130,24 +92,33 @@ export class JobExecutor {
       else this.#encoded(job.items, row, stored);
     }
     this.#flush();
-    if (input.buffer !== undefined) this.#readBuffers.push(input.buffer);
     return { zeroRanges: Float64Array.from(this.#zeroRanges) };
-  }
-
-  /** Ends reads that wait for the network; they reject. */
-  stop(): void {
-    this.#file?.close();
   }
 
   close(): void {
     this.#decoder.close();
   }
 
-  #takeBuffer(length: number): Buffer {
-    const buffer = this.#readBuffers.pop();
-    if (buffer !== undefined && buffer.length >= length) return buffer;
+  #load(input: JobInput): LoadedInput {
+    if (input.kind === "bytes") return { bytes: input.bytes, base: 0 };
+    if (input.kind === "slab") {
+      if (this.#slab === undefined) throw new Error("job without a slab");
+      return { bytes: this.#slab, base: 0 };
+    }
+    const bytes = input.kind === "downloaded" ? input.bytes : this.#read(input.offset, input.length);
+    this.counters.add("bytesRead", bytes.length);
+    this.counters.add("reads", 1);
+    return { bytes, base: input.offset };
+  }
+
+  #read(offset: number, length: number): Uint8Array {
+    if (this.#file === undefined) throw new Error("job without a file");
     // Rounded up: jobs differ by a few bytes, and each larger buffer left an old one to the garbage collector.
-    return pageAligned(alignUp(length, REMOTE_RUN_LENGTH));
+    if (this.#readBuffer.length < length) this.#readBuffer = pageAligned(alignUp(length, MIB));
+    const started = performance.now();
+    const count = this.#file.readAt(this.#readBuffer.subarray(0, length), offset);
+    this.counters.add("readMs", performance.now() - started);
+    return this.#readBuffer.subarray(0, count);
   }
 
   #plain(items: Float64Array, row: number, stored: Uint8Array, hostOffset: number | undefined): void {

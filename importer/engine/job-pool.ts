@@ -25,21 +25,13 @@ export interface JobPool {
 const JOBS_PER_THREAD = 2;
 
 /**
- * Over the network those that wait are being fetched: two threads have 16 MiB on their way. At a round trip of 20 ms a plain
- * qcow2 of 929 MiB took 4.3 s with 4 (into memory 4.7), 3.1 s with 6, 2.7 s (3.1) with 8, and 2.9 s with 16, where a single
- * stream takes 1.5 s. Each is a MiB of memory in each thread.
- */
-export const REMOTE_JOBS_PER_THREAD = 8;
-
-/**
  * Out of a stream a decoder hands out several at a time, and goes on while they are done; their bytes are in the slab, which
  * bounds them. A zlib qcow2 in a gzip layer of a registry took 5.8 s with 2, 5.3 with 4, 4.5 with 8 and 4.9 with 16, a plain
  * one 5.1, 4.7, 4.1 and 4.1.
  */
 const STREAM_JOBS_PER_THREAD = 8;
 
-/** Those at work and those that wait for it, or for their bytes. */
-export function jobsPerThread({ read, slab }: PoolSpec): number {
-  if (slab !== undefined) return STREAM_JOBS_PER_THREAD;
-  return read?.remote === undefined ? JOBS_PER_THREAD : REMOTE_JOBS_PER_THREAD;
+/** Those at work and those that wait. Downloads arrive in bursts, like a stream's jobs. */
+export function jobsPerThread({ read }: PoolSpec): number {
+  return read === undefined ? STREAM_JOBS_PER_THREAD : JOBS_PER_THREAD;
 }

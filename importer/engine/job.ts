@@ -35,6 +35,8 @@ export const ENCODINGS: readonly ("plain" | EncodedStored["encoding"])[] = [
 export type JobInput =
   /** Read [offset, offset + length) of the image file. */
   | { readonly kind: "file"; readonly offset: number; readonly length: number }
+  /** The image file's bytes from `offset` on, in shared memory. */
+  | { readonly kind: "downloaded"; readonly offset: number; readonly bytes: Uint8Array }
   /** Bytes in the slab that all threads share; positions count from its start. */
   | { readonly kind: "slab" }
   /** Bytes of the job's own, handed over. */
@@ -45,7 +47,11 @@ export interface Job {
   readonly items: Float64Array;
 }
 
-/** As it is sent to a thread, which may end a later one first. */
+export interface FileJob extends Job {
+  readonly input: Extract<JobInput, { kind: "file" }>;
+}
+
+/** As it is sent to a thread. */
 export interface NumberedJob {
   readonly number: number;
   readonly job: Job;

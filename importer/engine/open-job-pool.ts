@@ -7,10 +7,7 @@ import type { JobPool, PoolSpec } from "./job-pool.ts";
 import { OwnThread } from "./own-thread.ts";
 import { WorkerPool } from "./worker-pool.ts";
 
-/**
- * @param startsLate the caller's own thread does the jobs of a local file until it learns that something is encoded: for files so
- *                   small that other threads are not worth their start
- */
+/** @param startsLate the caller's thread does the jobs until one is encoded, where other threads are not worth their start */
 export function openJobPool(spec: PoolSpec, threads: number, startsLate = false): JobPool {
   return threads === 1 ? new OwnThread(spec) : new WorkerPool(spec, threads, startsLate);
 }

@@ -6,7 +6,7 @@
  */
 import type { Stored } from "../../formats/disk-format.ts";
 import { ITEM, ITEM_FIELDS, PLAIN, setItem } from "./job.ts";
-import type { Job } from "./job.ts";
+import type { FileJob } from "./job.ts";
 
 /** At most this many extents are held before they become jobs: 3.5 MiB of numbers. */
 export const MAX_BATCH = 65_536;
@@ -14,7 +14,7 @@ export const MAX_BATCH = 65_536;
 /** The most bytes one job reads, unless a single extent's encoded bytes are more. */
 export const RUN_LENGTH = 2 * 1024 * 1024;
 
-/** Over the network, where every thread has several on their way: half as much memory, and as fast on loopback. */
+/** Over the network, where every connection holds one too. */
 export const REMOTE_RUN_LENGTH = 1024 * 1024;
 
 /** The same for encoded extents, whose decoding takes far longer than a second read: it is memory of every thread. */
@@ -58,7 +58,7 @@ export class JobPlanner {
   }
 
   /** The jobs of the batch, in host order; afterwards the planner is empty. */
-  *jobs(): Generator<Job> {
+  *jobs(): Generator<FileJob> {
     const order = this.#hostOrder();
     let run = new Run(this.#hostSize, this.#runLength);
     for (const row of order) {
@@ -142,7 +142,7 @@ class Run {
     this.#rows.push(item);
   }
 
-  job(): Job {
+  job(): FileJob {
     const items = new Float64Array(this.#rows.length * ITEM_FIELDS);
     for (const [row, values] of this.#rows.entries()) items.set(values, row * ITEM_FIELDS);
     const end = Math.min(this.#end, this.#hostSize);

@@ -4,6 +4,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import { asError, Interrupted } from "../errors.ts";
+import { ChangeSignal } from "../system/change-signal.ts";
 import { Counters, sumTotals } from "./counters.ts";
 import type { Totals } from "./counters.ts";
 import type { ExecutorSpec } from "./executor.ts";
@@ -17,9 +18,6 @@ import type { WorkerAnswer } from "./worker-thread.ts";
 
 // The heap of a worker holds messages of a few kilobytes; V8's defaults would let each grow by tens of megabytes.
 const WORKER_HEAP = { maxYoungGenerationSizeMb: 2, maxOldGenerationSizeMb: 64 } as const;
-
-/** Google's library warns when it finds no metadata service. */
-const THREAD_FLAGS = ["--disable-warning=MetadataLookupWarning"];
 
 /** How long a thread may take to end by itself. */
 const END_GRACE_MS = 10_000;
@@ -41,7 +39,7 @@ export class WorkerPool implements JobPool {
   #standIn: OwnThread | undefined;
   #submitted = 0;
   #error: Error | undefined;
-  #wake: (() => void) | undefined;
+  readonly #changed = new ChangeSignal();
   readonly #stopped = new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT);
   readonly #spec: PoolSpec;
   readonly #threads: number;
@@ -52,7 +50,7 @@ export class WorkerPool implements JobPool {
     this.#spec = spec;
     this.#threads = threads;
     this.#jobsPerThread = jobsPerThread(spec);
-    if (spec.read !== undefined && spec.read.remote === undefined) {
+    if (spec.read !== undefined || startsLate) {
       this.#standIn = new OwnThread(spec);
       this.#counters.push(this.#standIn.counters);
     }
@@ -69,7 +67,7 @@ export class WorkerPool implements JobPool {
     // The flags of a host program (--input-type, --import, --inspect) are not meant for these threads.
     const worker = new Worker(new URL(workerFile(), import.meta.url), {
       workerData,
-      execArgv: THREAD_FLAGS,
+      execArgv: [],
       resourceLimits: WORKER_HEAP,
     });
     const slot: Slot = { worker, pending: new Map() };
@@ -91,7 +89,7 @@ export class WorkerPool implements JobPool {
         return;
       }
       if (this.#standIn === undefined || !isPlain(job)) {
-        await this.#change();
+        await this.#changed.next();
         continue;
       }
       await this.#standIn.submit(job, done).catch((error: unknown) => this.#fail(asError(error)));
@@ -110,7 +108,7 @@ export class WorkerPool implements JobPool {
   async oneDone(): Promise<boolean> {
     this.#throwIfFailed();
     if (this.#slots.every((slot) => slot.pending.size === 0)) return false;
-    await this.#change();
+    await this.#changed.next();
     this.#throwIfFailed();
     return true;
   }
@@ -142,12 +140,14 @@ export class WorkerPool implements JobPool {
       this.#fail(reviveError(answer.error));
       return;
     }
+    // A stopped thread gives up in the middle of a job.
+    if (this.#error !== undefined) return;
     try {
       done?.(answer.result);
     } catch (error) {
       this.#fail(asError(error));
     }
-    this.#wake?.();
+    this.#changed.notify();
   }
 
   #standDown(): void {
@@ -157,16 +157,7 @@ export class WorkerPool implements JobPool {
 
   #fail(error: Error): void {
     this.#error ??= error;
-    this.#wake?.();
-  }
-
-  #change(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#wake = () => {
-        this.#wake = undefined;
-        resolve();
-      };
-    });
+    this.#changed.notify();
   }
 }
 

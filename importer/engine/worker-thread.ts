@@ -5,7 +5,6 @@ import { parentPort, workerData } from "node:worker_threads";
 import { JobExecutor } from "./executor.ts";
 import type { ExecutorSpec } from "./executor.ts";
 import { STOP } from "./job.ts";
-import { JobLine } from "./job-line.ts";
 import type { JobResult, NumberedJob } from "./job.ts";
 import { describeError } from "./thread-error.ts";
 import type { ThreadError } from "./thread-error.ts";
@@ -17,20 +16,21 @@ export type WorkerAnswer = {
 
 if (parentPort === null) throw new Error("runs in a worker thread only");
 const port = parentPort;
-let line: JobLine | undefined;
+let executor: JobExecutor | undefined;
 
 port.on("message", (message: NumberedJob | typeof STOP) => {
   if (message === STOP) {
-    void Promise.resolve(line?.close()).then(() => port.close());
+    executor?.close();
+    port.close();
     return;
   }
-  void answer(message).then((reply) => port.postMessage(reply));
+  port.postMessage(answer(message));
 });
 
-async function answer({ number, job }: NumberedJob): Promise<WorkerAnswer> {
+function answer({ number, job }: NumberedJob): WorkerAnswer {
   try {
-    line ??= new JobLine(new JobExecutor(workerData as ExecutorSpec));
-    return { number, result: await line.push(job) };
+    executor ??= new JobExecutor(workerData as ExecutorSpec);
+    return { number, result: executor.run(job) };
   } catch (error) {
     return { number, error: describeError(error) };
   }

@@ -20,6 +20,8 @@ export class ZeroRanges {
   /** The disk reads as zeros up to here, but for what was written. */
   #zeroUntil: number;
   #ranges: [start: number, end: number][] = [];
+  #applying = Promise.resolve();
+  #isClosed = false;
   /** Bytes that were written as zeros because the target had no other way. */
   writtenZeros = 0;
   /** Bytes that the target made read as zeros. */
@@ -57,7 +59,18 @@ export class ZeroRanges {
    * Zeroes all that was gathered. Ranges are disjoint, and none overlaps data that is written.
    * @throws TargetError, Interrupted
    */
-  async apply(): Promise<void> {
+  apply(): Promise<void> {
+    // In turn, so that a checkpoint also waits for ranges that an earlier call has taken.
+    return (this.#applying = this.#applying.then(() => this.#applyGathered()));
+  }
+
+  /** Ends what is being zeroed. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  async #applyGathered(): Promise<void> {
+    if (this.#isClosed) throw new Interrupted();
     const ranges = this.#ranges.sort((a, b) => a[0] - b[0]);
     this.#ranges = [];
     let start = 0;
@@ -95,6 +108,6 @@ export class ZeroRanges {
   /** Lets signals through. */
   async #turn(): Promise<void> {
     await nextTurn();
-    if (this.#signal?.aborted === true) throw new Interrupted();
+    if (this.#isClosed || this.#signal?.aborted === true) throw new Interrupted();
   }
 }

@@ -26,7 +26,7 @@ export interface AgentSettings {
   readonly tunnelUserAgent?: string | undefined;
 }
 
-/** Eight threads read ranges in parallel, each with few connections at once; idle ones beyond this are closed. */
+/** The most connections of a download; idle ones beyond this are closed. */
 const KEPT_ALIVE = 16;
 
 export class Agents {
@@ -61,14 +61,14 @@ export class Agents {
   #make(isSecure: boolean, proxy: URL | undefined): http.Agent {
     const kept = { keepAlive: true, maxFreeSockets: KEPT_ALIVE, ...CONNECT_OPTIONS };
     if (proxy === undefined)
-      return isSecure ? new https.Agent({ ...kept, ...this.#tlsOptions() }) : new http.Agent(kept);
+      return isSecure ? new https.Agent({ ...kept, ...this.tlsOptions() }) : new http.Agent(kept);
     const settings = {
       ...kept,
-      ...(isSecure || proxy.protocol === "https:" ? this.#tlsOptions() : {}),
+      ...(isSecure || proxy.protocol === "https:" ? this.tlsOptions() : {}),
       headers: this.#proxyHeaders(proxy, isSecure),
     };
     const bare = withoutAuth(proxy);
-    return isSecure ? tunnel(bare, settings, this.#tlsOptions()) : new HttpProxyAgent(bare, settings);
+    return isSecure ? tunnel(bare, settings, this.tlsOptions()) : new HttpProxyAgent(bare, settings);
   }
 
   /** Given as a header, not in the URL: the agents show the URL to whoever listens. */
@@ -79,7 +79,7 @@ export class Agents {
     return auth === undefined ? headers : { ...headers, "Proxy-Authorization": basicHeader(auth) };
   }
 
-  #tlsOptions(): tls.ConnectionOptions {
+  tlsOptions(): tls.ConnectionOptions {
     if (this.#tls !== undefined) return this.#tls;
     const { options, warnings } = trustedConnection(this.#settings.trust);
     this.#warnings = warnings;

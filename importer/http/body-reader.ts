@@ -1,18 +1,10 @@
 /**
- * The body of an answer, read into the consumer's buffers.
- *
- * The pieces that the socket gives are kept as they are until they are copied, once, to where they are wanted; the socket
- * waits while enough of them lie here. (Reading the Node.js stream with `read()` or `for await` would join them first.)
+ * The body of a response, with its stall timeout and rate limit.
  */
-import type { Readable } from "node:stream";
+import { Readable } from "node:stream";
 import type { ByteStream } from "../../formats/byte-stream.ts";
+import { ReadableBody } from "./readable-body.ts";
 import type { StallWatch } from "./stall.ts";
-
-/** Bytes that lie here before the socket has to wait: four pieces of 64 KiB. */
-const ENOUGH = 256 * 1024;
-
-/** A body that ended before its end, as Node.js calls it. */
-const PREMATURE = "ERR_STREAM_PREMATURE_CLOSE";
 
 /** Holds a reader back to a pace. */
 export interface Throttle {
@@ -23,25 +15,15 @@ export interface Throttle {
 }
 
 export class BodyReader implements ByteStream {
-  readonly #stream: Readable;
+  readonly #body: ByteStream;
   readonly #watch: StallWatch;
   readonly #throttle: Throttle | undefined;
-  readonly #pieces: Buffer[] = [];
-  #queued = 0;
-  #taken = 0;
-  #isPaused = false;
-  #end: { readonly error: Error | undefined } | undefined;
-  #wake: (() => void) | undefined;
 
-  /** @param watch aborts the request; its timer runs while somebody waits here */
-  constructor(stream: Readable, watch: StallWatch, throttle?: Throttle) {
-    this.#stream = stream;
+  /** @param watch aborts the request; its timer runs while a read waits */
+  constructor(body: Readable | ByteStream, watch: StallWatch, throttle?: Throttle) {
+    this.#body = body instanceof Readable ? new ReadableBody(body) : body;
     this.#watch = watch;
     this.#throttle = throttle;
-    stream.on("data", (piece: Buffer) => this.#add(piece));
-    stream.on("end", () => this.#finish(undefined));
-    stream.on("error", (error) => this.#finish(error));
-    stream.on("close", () => this.#finish(Object.assign(new Error("closed"), { code: PREMATURE })));
   }
 
   get stalled(): boolean {
@@ -53,6 +35,12 @@ export class BodyReader implements ByteStream {
     return this.#throttle === undefined ? this.#readNow(into) : this.#readSlowly(into, this.#throttle);
   }
 
+  /** Ends the request; a body that was read to its end leaves its connection to the next one. */
+  close(): void {
+    void this.#body.close();
+    this.#watch.abort();
+  }
+
   async #readSlowly(into: Uint8Array, throttle: Throttle): Promise<number> {
     const count = await this.#readNow(into.subarray(0, throttle.pieceLength));
     if (count > 0) await throttle.taken(count, this.#watch.signal);
@@ -60,74 +48,9 @@ export class BodyReader implements ByteStream {
   }
 
   #readNow(into: Uint8Array): number | Promise<number> {
-    if (this.#queued > 0) return this.#take(into);
-    if (this.#end !== undefined) return this.#ended(this.#end.error);
-    return this.#waitAndTake(into);
-  }
-
-  /** Ends the request; a body that was read to its end leaves its connection to the next one. */
-  close(): void {
-    this.#pieces.length = 0;
-    this.#queued = 0;
-    this.#watch.abort();
-  }
-
-  async #waitAndTake(into: Uint8Array): Promise<number> {
+    const count = this.#body.read(into);
+    if (typeof count === "number") return count;
     this.#watch.start();
-    await new Promise<void>((resolve) => {
-      this.#wake = resolve;
-    });
-    this.#watch.stop();
-    if (this.#queued > 0) return this.#take(into);
-    return this.#ended(this.#end?.error);
-  }
-
-  #ended(error: Error | undefined): number {
-    if (error !== undefined) throw error;
-    return 0;
-  }
-
-  #take(into: Uint8Array): number {
-    let filled = 0;
-    while (filled < into.length && this.#queued > 0) {
-      const [piece] = this.#pieces;
-      if (piece === undefined) break;
-      const count = Math.min(piece.length - this.#taken, into.length - filled);
-      into.set(piece.subarray(this.#taken, this.#taken + count), filled);
-      filled += count;
-      this.#taken += count;
-      this.#queued -= count;
-      if (this.#taken < piece.length) break;
-      this.#pieces.shift();
-      this.#taken = 0;
-    }
-    if (this.#isPaused && this.#queued < ENOUGH / 2) {
-      this.#isPaused = false;
-      this.#stream.resume();
-    }
-    return filled;
-  }
-
-  #add(piece: Buffer): void {
-    if (piece.length === 0 || this.#end !== undefined) return;
-    this.#pieces.push(piece);
-    this.#queued += piece.length;
-    if (this.#queued >= ENOUGH) {
-      this.#isPaused = true;
-      this.#stream.pause();
-    }
-    this.#wakeReader();
-  }
-
-  #finish(error: Error | undefined): void {
-    if (this.#end !== undefined) return;
-    this.#end = { error };
-    this.#wakeReader();
-  }
-
-  #wakeReader(): void {
-    const wake = this.#wake;
-    this.#wake = undefined;
-    wake?.();
+    return count.finally(() => this.#watch.stop());
   }
 }

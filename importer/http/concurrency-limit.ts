@@ -4,14 +4,30 @@
  */
 
 /** What a server answers that has too much to do. */
-export function isRefusal(status: number): boolean {
+export function isRefusal(status: unknown): boolean {
   return status === 429 || status === 503;
 }
+
+/** After this many successes in a row one more request is allowed at once. */
+const SUCCESSES_TO_WIDEN = 16;
 
 export class ConcurrencyLimit {
   #most = Infinity;
   #busy = 0;
+  #successes = 0;
   readonly #waiting: (() => void)[] = [];
+
+  get isAlone(): boolean {
+    return this.#busy <= 1;
+  }
+
+  /** To be called by work that the server accepted. */
+  widen(): void {
+    this.#successes += 1;
+    if (this.#successes % SUCCESSES_TO_WIDEN !== 0) return;
+    this.#most += 1;
+    this.#waiting.shift()?.();
+  }
 
   /** Runs `work` once there is a lane for it. Settles as it does. */
   async run<T>(work: () => Promise<T>): Promise<T> {
@@ -31,6 +47,7 @@ export class ConcurrencyLimit {
    * @returns false if there is a single lane, and that is too many
    */
   narrow(): boolean {
+    this.#successes = 0;
     if (this.#busy > this.#most) return true;
     if (this.#busy <= 1) return false;
     this.#most = Math.floor(this.#busy / 2);

@@ -1,18 +1,20 @@
 /**
- * Requests over `node-fetch` with agents of our own: redirects, credentials, retries, stalls, and errors that hold no secret.
+ * The HTTP client: redirects, credentials, retries, stalls, and errors that hold no secret.
  *
  * A request that fails for a passing reason before its body began is made again, with growing pauses. What happens to a body
- * that breaks off is decided by those who read it (`resuming-stream.ts`, `range-reader.ts`). The options are plain data: each
- * worker thread makes its own client from them.
+ * that breaks off is decided by those who read it (`resuming-stream.ts`, `range-stream.ts`).
  */
+import type { Agent } from "node:http";
 import type { Readable } from "node:stream";
-import fetch from "node-fetch";
+import type { ByteStream } from "../../formats/byte-stream.ts";
 import { Interrupted, UsageError } from "../errors.ts";
+import type { SourceError } from "../errors.ts";
 import { Agents } from "./agents.ts";
 import { authorizerFor } from "./authorization.ts";
 import type { Authorizer, Method } from "./authorization.ts";
 import { BodyReader } from "./body-reader.ts";
 import type { Throttle } from "./body-reader.ts";
+import { BulkTransport } from "./bulk-transport.ts";
 import { connectionFailure, stallFailure, statusFailure } from "./failure.ts";
 import type { Failure } from "./failure.ts";
 import type { HttpOptions } from "./http-options.ts";
@@ -25,7 +27,7 @@ import { book, pieceLength } from "./rate-limit.ts";
 import { isRedirect, nextHop } from "./redirects.ts";
 import type { Hop } from "./redirects.ts";
 import type { AnswerHeaders } from "./representation.ts";
-import { checkHeaders, requestHeaders } from "./request-headers.ts";
+import { checkHeaders, isHeader, requestHeaders } from "./request-headers.ts";
 import { MAX_ATTEMPTS, retryDelayMs } from "./retry-delay.ts";
 import { StallWatch } from "./stall.ts";
 
@@ -37,14 +39,16 @@ export interface GetRequest {
   readonly signal?: AbortSignal;
   /** Data has come before, so an outage is worth waiting out. */
   readonly isContinuation?: boolean;
+  /** The body is an image: without a proxy it is received into fixed buffers. */
+  readonly isBulk?: boolean;
+  /** Whether it is made again after a transient failure. Default: yes, except for a POST, which may have had its effect. */
+  readonly repeats?: boolean | ((error: SourceError) => boolean);
 }
 
 export interface SendRequest extends GetRequest {
   readonly method: Method;
   /** Its type is one of the headers. */
   readonly body?: string;
-  /** Whether it is made again after a passing failure. Unsaid: yes, but for POST, which may have been heard before it failed. */
-  readonly repeats?: boolean;
 }
 
 export interface Answer {
@@ -54,6 +58,8 @@ export interface Answer {
   readonly body: BodyReader;
 }
 
+type Response = Omit<Answer, "body"> & { readonly body: Readable | ByteStream };
+
 /** A transient failure is first retried in place: another mirror may have another ETag, which restarts the import. */
 const ATTEMPTS_AT_PINNED_URL = 3;
 
@@ -61,6 +67,7 @@ export class HttpClient {
   readonly options: HttpOptions;
   readonly pace: Pace;
   readonly #agents: Agents;
+  readonly #bulk = new BulkTransport();
   readonly #authorizer: Authorizer;
   readonly #throttle: Throttle | undefined;
   readonly #closing = new AbortController();
@@ -106,7 +113,8 @@ export class HttpClient {
       // 429 is no outage: the caller answers it with fewer requests.
       const limitMs = outcome.error.context["status"] === 429 ? 0 : (outage?.limitMs ?? 0);
       const isExhausted = attempt >= MAX_ATTEMPTS && Number(this.pace.ticks() - started) / 1e6 >= limitMs;
-      if (!outcome.mayRetry || !repeats || isExhausted) throw outcome.error;
+      const isWanted = typeof repeats === "boolean" ? repeats : repeats(outcome.error);
+      if (!outcome.mayRetry || !isWanted || isExhausted) throw outcome.error;
       await this.wait(attempt, outcome.retryAfterMs, signal);
       outcome = await this.#try(place, request, signal, attempt + 1);
     }
@@ -127,6 +135,7 @@ export class HttpClient {
   close(): void {
     this.#closing.abort();
     this.#agents.close();
+    this.#bulk.close();
   }
 
   /** A redirect's target may have expired, with any status, or gone away: then the named URL is followed again. */
@@ -177,17 +186,9 @@ export class HttpClient {
     const watch = new StallWatch(this.options.stallMs, signal);
     watch.start();
     try {
-      const response = await fetch(hop.url, {
-        agent: this.#agents.for(hop.url),
-        method: request.method,
-        body: request.body ?? null,
-        headers,
-        redirect: "manual",
-        compress: false,
-        signal: watch.signal,
-      });
+      const response = await this.#exchange(hop.url, request, headers, watch.signal);
       watch.stop();
-      const body = new BodyReader(response.body as Readable, watch, this.#throttle);
+      const body = new BodyReader(response.body, watch, this.#throttle);
       return { status: response.status, headers: response.headers, body };
     } catch (error) {
       const { stalled, limitMs } = watch;
@@ -198,6 +199,29 @@ export class HttpClient {
         ? stallFailure(place, limitMs)
         : connectionFailure(error, place, proxyFor(hop.url, this.options.proxies));
     }
+  }
+
+  async #exchange(url: URL, request: SendRequest, headers: [string, string][], signal: AbortSignal): Promise<Response> {
+    let agent: Agent | undefined;
+    // node-fetch reports an invalid header.
+    const isValid = headers.every(([name, value]) => isHeader(name, value));
+    if (request.isBulk === true && isValid && proxyFor(url, this.options.proxies) === undefined) {
+      const tls = url.protocol === "https:" ? this.#agents.tlsOptions() : undefined;
+      const response = await this.#bulk.get({ url, headers, tls, signal });
+      if ("head" in response) return { ...response.head, body: response.body };
+      agent = response.replay;
+    }
+    const { default: fetch } = await import("node-fetch");
+    const response = await fetch(url, {
+      agent: agent ?? this.#agents.for(url),
+      method: request.method,
+      body: request.body ?? null,
+      headers,
+      redirect: "manual",
+      compress: false,
+      signal,
+    });
+    return { status: response.status, headers: response.headers, body: response.body as Readable };
   }
 }
 

@@ -23,6 +23,16 @@ export function plainText(text: string): string {
 /** What `node-fetch` puts before the reason; a URL holds no blank, so the first one is its own. */
 const REASON = ", reason: ";
 
+/** A socket's error, which knows no URL, so that its message may be shown. */
+export class SocketError extends Error {
+  readonly code: string | undefined;
+
+  constructor(error: Error) {
+    super(error.message);
+    this.code = codeOf(error);
+  }
+}
+
 /** Why a request failed, in the words of the system, without the URL. */
 export function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return "unknown";
@@ -40,5 +50,5 @@ export function codeOf(error: unknown): string | undefined {
 }
 
 function systemText(error: Error, code: string): string {
-  return "syscall" in error || error.message === "aborted" ? error.message : code;
+  return "syscall" in error || error instanceof SocketError || error.message === "aborted" ? error.message : code;
 }

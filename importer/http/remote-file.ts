@@ -1,120 +1,102 @@
 /**
- * A file that is read in ranges over HTTP, each range by a request of its own. The client is loaded with the first read: a
- * local conversion never pays for it.
+ * A file that is read in ranges over HTTP: tables with a request each, data through its downloader.
  */
-import { Interrupted, SourceError } from "../errors.ts";
-import type { Authorizer } from "./authorization.ts";
-import type { DirectRanges } from "./direct-ranges.ts";
-import type { HttpClient } from "./http-client.ts";
-import { isRefusal, ConcurrencyLimit } from "./concurrency-limit.ts";
-import type { HttpOptions } from "./http-options.ts";
-import { Place } from "./place.ts";
-import type { RangeReader, RangeSpec } from "./range-reader.ts";
+import { readFully } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { SourceError } from "../errors.ts";
+import { Downloader } from "../io/downloader.ts";
+import type { RangeServer } from "../io/downloader.ts";
 import type { RandomAccess, ReadSpec } from "../io/random-access.ts";
+import { endOf } from "../io/response-cursor.ts";
+import type { Span } from "../io/response-cursor.ts";
+import { ConcurrencyLimit, isRefusal } from "./concurrency-limit.ts";
+import type { HttpClient } from "./http-client.ts";
+import type { HttpOptions } from "./http-options.ts";
+import { RangeReader } from "./range-reader.ts";
+import type { RangeSpec } from "./range-reader.ts";
+import type { RangeStream } from "./range-stream.ts";
 
-/** Plain data for worker threads. Holds secrets. */
+/** Holds secrets. */
 export interface HttpRanges {
   readonly http: HttpOptions;
   readonly spec: RangeSpec;
 }
 
-export class RemoteFile implements RandomAccess {
+export class RemoteFile implements RandomAccess, RangeServer {
   readonly spec: ReadSpec;
   readonly size: number;
-  readonly #ranges: HttpRanges;
-  readonly #authorizer: Authorizer | undefined;
-  readonly #closing = new AbortController();
-  #reader: Promise<RangeReader> | undefined;
+  readonly downloader = new Downloader(this);
+  readonly #client: HttpClient;
+  readonly #reader: RangeReader;
   readonly #limit = new ConcurrencyLimit();
-  #direct: Promise<DirectRanges | undefined> | undefined;
-  readonly #place: Place;
-  #isProbe: boolean;
-  #cuts = 0;
-  #client: HttpClient | undefined;
-  #opened: RangeReader | undefined;
+  /** Until a range has come, ranges may not work at all, and no outage is waited out. */
+  #isProved = false;
 
-  /**
-   * @param authorizer replaces `ranges.http.auth`
-   * @param isProbe the first read finds out whether ranges work at all, and does not wait out an outage
-   */
-  constructor(spec: ReadSpec, ranges: HttpRanges, authorizer?: Authorizer, isProbe = false) {
-    this.#isProbe = isProbe;
-    this.#place = Place.fromSpec(ranges.spec.place);
-    this.#authorizer = authorizer;
-    this.spec = spec;
-    this.size = spec.size;
-    this.#ranges = ranges;
-  }
-
-  async readAt(into: Uint8Array, offset: number): Promise<number> {
-    const wanted = Math.max(0, Math.min(into.length, this.size - offset));
-    if (wanted === 0) return 0;
-    this.#direct ??= this.#openDirect();
-    const done = await this.#readDirectly(await this.#direct, into.subarray(0, wanted), offset);
-    if (done > 0 && done < wanted) this.#cuts += 1;
-    if (done < wanted) await this.#readRest(into.subarray(done, wanted), offset + done);
-    this.#isProbe = false;
-    return wanted;
+  /** @param client closed with the file */
+  constructor(name: string, spec: RangeSpec, client: HttpClient) {
+    this.size = spec.representation.size;
+    this.spec = { name, size: this.size, remote: true };
+    this.#client = client;
+    this.#reader = new RangeReader(client, spec);
   }
 
   get retries(): number {
-    return this.#cuts + (this.#opened?.retries ?? 0);
+    return this.#reader.retries;
   }
 
-  close(): void {
-    this.#closing.abort();
-    // Where it could not be opened, the reads have failed already.
-    this.#direct?.then((direct) => direct?.close()).catch(() => undefined);
-    this.#client?.close();
+  async readAt(into: Uint8Array, offset: number): Promise<number> {
+    const length = Math.max(0, Math.min(into.length, this.size - offset));
+    if (length > 0)
+      await this.withRange({ offset, length }, async (body) => void (await readFully(body, into.subarray(0, length))));
+    return length;
   }
 
-  async #readDirectly(direct: DirectRanges | undefined, into: Uint8Array, offset: number): Promise<number> {
-    if (direct === undefined) return 0;
-    return await this.#limit.run(async () => await direct.read(into, offset, () => void this.#limit.narrow()));
+  open(span: Span): RangeStream {
+    return this.#reader.open(span.offset, endOf(span));
   }
 
-  async #readRest(into: Uint8Array, offset: number): Promise<void> {
-    while (!(await this.#limit.run(() => this.#readPatiently(into, offset))));
-  }
-
-  /**
-   * By the client that knows what else a server may answer, and says what is wrong.
-   * @returns false: another time, with fewer requests under way
-   */
-  async #readPatiently(into: Uint8Array, offset: number): Promise<boolean> {
-    if (this.#closing.signal.aborted) throw new Interrupted();
-    this.#reader ??= this.#open();
-    const reader = await this.#reader;
-    try {
-      await reader.readInto(into, offset, this.#closing.signal, !this.#isProbe);
+  async withRange(span: Span, use: (body: ByteStream) => Promise<void>): Promise<void> {
+    const body = this.open(span);
+    const attempt = async (): Promise<boolean> => {
+      if (!(await this.#request(body))) return false;
+      await use(body);
       return true;
-    } catch (error) {
-      if (!isRefused(error)) throw error;
-      if (this.#limit.narrow()) return false;
-      const { code, message, remedy, context, cause } = error;
-      throw new SourceError(code, message, {
-        ...(remedy === undefined ? {} : { remedy }),
-        context: { ...context, ranges: "unusable" },
-        cause,
-      });
+    };
+    try {
+      while (!(await this.#limit.run(attempt)));
+    } finally {
+      body.close();
     }
   }
 
-  async #openDirect(): Promise<DirectRanges | undefined> {
-    const { DirectRanges } = await import("./direct-ranges.ts");
-    return DirectRanges.open(this.#ranges.http, this.#ranges.spec, this.#authorizer, this.#place);
+  async tryRange(span: Span): Promise<ByteStream> {
+    const body = this.open(span);
+    await body.request({ repeats: false });
+    this.#isProved = true;
+    return body;
   }
 
-  async #open(): Promise<RangeReader> {
-    const { HttpClient } = await import("./http-client.ts");
-    const { RangeReader } = await import("./range-reader.ts");
-    this.#client = new HttpClient(this.#ranges.http, undefined, this.#authorizer);
-    this.#opened = new RangeReader(this.#client, this.#ranges.spec, this.#place);
-    return this.#opened;
+  close(): void {
+    this.downloader.close();
+    this.#client.close();
   }
-}
 
-/** The server has too much to do, after all the patience of one request. */
-function isRefused(error: unknown): error is SourceError {
-  return error instanceof SourceError && isRefusal(Number(error.context["status"]));
+  /** @returns false if the server wants fewer requests at once, and the limit was lowered */
+  async #request(body: RangeStream): Promise<boolean> {
+    const refusals: SourceError[] = [];
+    const repeats = (error: SourceError): boolean => {
+      if (isRefusal(error.context["status"]) && !this.#limit.isAlone) refusals.push(error);
+      return refusals.length === 0;
+    };
+    try {
+      await body.request({ isContinuation: this.#isProved, repeats });
+    } catch (error) {
+      if (refusals.length === 0) throw error;
+      this.#limit.narrow();
+      return false;
+    }
+    this.#isProved = true;
+    this.#limit.widen();
+    return true;
+  }
 }

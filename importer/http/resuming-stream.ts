@@ -174,6 +174,7 @@ export class ResumingStream implements ByteStream {
       headers: rangeHeaders(range, this.#whole),
       statuses: RANGE_STATUSES,
       isContinuation: true,
+      isBulk: true,
       signal: this.#closing.signal,
     });
     this.#body = answer.body;
@@ -231,14 +232,14 @@ export class ResumingStream implements ByteStream {
 /** For everything, or for its start where that is enough for now and the server understands. */
 async function ask(client: HttpClient, place: Place, signal?: AbortSignal): Promise<Answer> {
   const { firstLength } = client.options;
-  const aborted = signal === undefined ? {} : { signal };
+  const common = { isBulk: true, ...(signal && { signal }) };
   if (firstLength !== undefined) {
     const headers = { Range: `bytes=0-${firstLength - 1}` };
-    const answer = await client.get(place, { headers, statuses: [200, 206, 416], ...aborted });
+    const answer = await client.get(place, { headers, statuses: [200, 206, 416], ...common });
     const range = parseContentRange(answer.headers.get("content-range"));
     const isStart = range?.start === 0 && range.total !== undefined && (range.end ?? 0) <= firstLength;
     if (answer.status === 200 || (answer.status === 206 && isStart)) return answer;
     answer.body.close();
   }
-  return await client.get(place, { statuses: [200], ...aborted });
+  return await client.get(place, { statuses: [200], ...common });
 }

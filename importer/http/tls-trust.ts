@@ -10,7 +10,6 @@ import path from "node:path";
 import tls from "node:tls";
 import { decodeText } from "../../formats/text.ts";
 
-/** Plain data, so that a worker thread can make its own client. */
 export interface TrustSettings {
   readonly folders: readonly string[];
   /** Certificates in files of their own. */
@@ -60,15 +59,25 @@ export function tlsOptions(settings: TrustSettings, own: readonly string[]): tls
   return { secureContext, checkServerIdentity };
 }
 
-/** The same with the certificates that the settings name. @returns besides, what was left out of them */
-export function trustedConnection(settings: TrustSettings): {
+interface TrustedConnection {
   readonly options: tls.ConnectionOptions;
+  /** Certificates that were left out. */
   readonly warnings: readonly string[];
-} {
+}
+
+/** The clients of one import share their settings, and with them the parsed certificates. */
+const connections = new WeakMap<TrustSettings, TrustedConnection>();
+
+/** The same with the certificates that the settings name. */
+export function trustedConnection(settings: TrustSettings): TrustedConnection {
+  const known = connections.get(settings);
+  if (known !== undefined) return known;
   const { certificates, warnings } = settings.insecure
     ? { certificates: [], warnings: [] }
     : readOwnCertificates(settings);
-  return { options: tlsOptions(settings, certificates), warnings };
+  const connection = { options: tlsOptions(settings, certificates), warnings };
+  connections.set(settings, connection);
+  return connection;
 }
 
 /** The machine's own authorities: the file that they are read from; undefined where there is none. */

@@ -35,6 +35,10 @@ export class CachedAccess implements RandomAccess {
     return this.#file.spec;
   }
 
+  get downloader(): RandomAccess["downloader"] {
+    return this.#file.downloader;
+  }
+
   get retries(): number {
     return this.#file.retries ?? 0;
   }

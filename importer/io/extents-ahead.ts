@@ -12,8 +12,8 @@ import type { RandomAccess } from "./random-access.ts";
 /** Windows that are parsed at once over the network. */
 const WINDOWS = 8;
 
-/** The first window, parsed alone, tells how dense the tables are. 256 MiB are half a table of a qcow2 as qemu-img makes it. */
-const FIRST_LENGTH = 256 * 1024 * 1024;
+/** Until the density of the tables is known: one table of a qcow2 as qemu-img makes it. */
+const FIRST_LENGTH = 512 * 1024 * 1024;
 
 /** Extents that a window is meant to have, 150 bytes each: 5 MB of all that wait. */
 const EXTENTS_PER_WINDOW = 4096;
@@ -28,7 +28,7 @@ interface Window {
 
 /**
  * @param image       its virtual size is known
- * @param firstLength of the first window over the network; a power of two
+ * @param firstLength of the first windows over the network; a power of two
  * @returns the extents as the parser answers, table by table; contiguous, ascending, up to the virtual size
  */
 export async function* extentsAhead(
@@ -44,14 +44,17 @@ export async function* extentsAhead(
   const windows: Window[] = [];
   let length = isRemote ? firstLength : size;
   let launched = 0;
-  for (let offset = 0; offset < size;) {
-    for (const most = offset === 0 || !isRemote ? 1 : WINDOWS; windows.length < most && launched < size;) {
+  const launch = (most: number): void => {
+    while (windows.length < most && launched < size) {
       const end = Math.min(size, launched + length);
       const extents = parse(launched, end);
       extents.catch(() => undefined); // thrown when its turn comes
       windows.push({ end, extents });
       launched = end;
     }
+  };
+  for (let offset = 0; offset < size;) {
+    launch(isRemote ? WINDOWS : 1);
     const window = windows.shift();
     if (window === undefined) throw new Error(`no extents at ${offset}`);
     let count = 0;

@@ -1,6 +1,7 @@
 /**
  * A stream whose first bytes were looked at and still come.
  */
+import { copyBytes } from "../../formats/bytes.ts";
 import { readFully, readSparse } from "../../formats/byte-stream.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 
@@ -23,7 +24,7 @@ export class PeekedStream implements ByteStream {
   read(into: Uint8Array): number | Promise<number> {
     if (this.#peeked.length === 0) return this.#stream.read(into);
     const count = Math.min(into.length, this.#peeked.length);
-    into.set(this.#peeked.subarray(0, count));
+    copyBytes(into, this.#peeked.subarray(0, count));
     this.#peeked = this.#peeked.subarray(count);
     return count;
   }

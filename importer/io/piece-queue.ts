@@ -1,6 +1,7 @@
 /**
  * Ranges of a file or disk of which several are on their way at once, taken in order: what streams over a network are made of.
  */
+import { copyBytes } from "../../formats/bytes.ts";
 import { Interrupted } from "../errors.ts";
 
 /** `[start, end)`. */
@@ -80,7 +81,7 @@ export class PieceQueue {
   #copy(piece: Piece, bytes: Uint8Array, into: Uint8Array, at: number): number {
     const rest = bytes.subarray(at - piece.start);
     const count = Math.min(rest.length, into.length);
-    into.set(rest.subarray(0, count));
+    copyBytes(into, rest.subarray(0, count));
     if (at + count === piece.end) {
       this.#pieces.shift();
       this.#source.taken?.(bytes);

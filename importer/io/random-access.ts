@@ -3,13 +3,14 @@
  * archive that lies in one.
  *
  * A RandomAccess is made from a ReadSpec, plain data that crosses to worker threads. Threads share the process's file
- * descriptors and read with positions, so none of them seeks and none opens a path a second time; over the network each has
- * connections of its own.
+ * descriptors and read with positions, so none of them seeks and none opens a path a second time. A remote file stays
+ * in the main thread.
  */
 import fs from "node:fs";
 import type { FileSpan } from "../../formats/linked-image.ts";
 import { partitionPoint } from "../../formats/partition-point.ts";
 import { SourceError } from "../errors.ts";
+import type { Downloader } from "./downloader.ts";
 
 export interface RandomAccess {
   readonly size: number;
@@ -22,11 +23,13 @@ export interface RandomAccess {
   readonly spec: ReadSpec;
   /** How often the network broke off and was asked again so far. */
   readonly retries?: number;
+  /** Of a remote file: reads its data in long responses. */
+  readonly downloader?: Downloader | undefined;
   /** Ends what is on its way. Whoever opened a descriptor closes it. */
   close(): void;
 }
 
-/** Plain data. Over the network it holds secrets. */
+/** Plain data. */
 export type ReadSpec = ReadPlace & {
   /** Safe to show. */
   readonly name: string;
@@ -41,8 +44,7 @@ export type ReadSpec = ReadPlace & {
 type ReadPlace =
   | { readonly fd: number; readonly remote?: undefined; readonly parts?: undefined }
   | { readonly fd?: undefined; readonly remote?: undefined; readonly parts: readonly FilePart[] }
-  /** `remote` is opaque in this layer: sources/read-spec.ts opens it. */
-  | { readonly fd?: undefined; readonly remote: object; readonly parts?: undefined };
+  | { readonly fd?: undefined; readonly remote: true; readonly parts?: undefined };
 
 /** One of several files that lie end to end. */
 export interface FilePart extends FileSpan {
@@ -52,8 +54,11 @@ export interface FilePart extends FileSpan {
 export type LocalSpec = Extract<ReadSpec, { readonly fd: number }>;
 
 /** Answers at once. */
-export interface LocalAccess extends RandomAccess {
+export interface SyncAccess extends RandomAccess {
   readAt(into: Uint8Array, offset: number): number;
+}
+
+export interface LocalAccess extends SyncAccess {
   readonly spec: LocalSpec;
 }
 

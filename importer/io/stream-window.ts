@@ -1,6 +1,7 @@
 /**
  * A stream with positions: looks ahead, skips, and reads on, always forward. What was looked at still comes.
  */
+import { copyBytes } from "../../formats/bytes.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 
@@ -38,7 +39,7 @@ export class StreamWindow {
   async read(into: Uint8Array): Promise<number> {
     let count = Math.min(into.length, this.#ahead.length);
     if (count > 0) {
-      into.set(this.#ahead.subarray(0, count));
+      copyBytes(into, this.#ahead.subarray(0, count));
       this.#ahead = this.#ahead.subarray(count);
     } else if (!this.#ended) {
       count = await this.#pull(into);

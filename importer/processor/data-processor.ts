@@ -11,6 +11,7 @@ import { Resources } from "../system/resources.ts";
 import { Meter } from "./meter.ts";
 import type { Completion, Report } from "./report.ts";
 import { reportOf } from "./report.ts";
+import { settleCheckpoint } from "./resume.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { Source } from "../sources/source.ts";
 import { ScratchNeeded } from "../engine/spill-file.ts";
@@ -79,6 +80,7 @@ export class DataProcessor {
       // A stream may wait for bytes that never come. A file stays open while a step may read it.
       if (source.file === undefined) source.close();
       await settled(work, STOP_GRACE_MS);
+      settleCheckpoint(target, error);
       target.abort();
       await source.finish?.(false);
       throw error;
@@ -92,6 +94,7 @@ export class DataProcessor {
     if (leadsTo("Convert", state)) state = await this.#step("Convert", convert, state);
     if (leadsTo("Resize", state)) state = await this.#step("Resize", resize, state);
     const started = performance.now();
+    this.#context.options.onPhase?.("Complete");
     const completion = await complete(this.#context, state);
     this.#record("Complete", undefined, started);
     return completion;
@@ -104,6 +107,7 @@ export class DataProcessor {
   ): Promise<To> {
     const started = performance.now();
     throwIfInterrupted(this.#context.signal);
+    this.#context.options.onPhase?.(phase);
     try {
       const next = await step(this.#context, state);
       this.#record(phase, next.outcome, started);

@@ -3,7 +3,6 @@
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { DiskOutlet } from "../engine/disk-outlet.ts";
-import type { JobPool } from "../engine/job-pool.ts";
 import { CountedStream } from "../io/counted-stream.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { Phase, Progress } from "../phases.ts";
@@ -14,7 +13,7 @@ export class Meter {
   #counted: CountedStream | undefined;
   #remote: RandomAccess | undefined;
   #image: { readonly timed: CountedStream; readonly waitedBeforeMs: number } | undefined;
-  #disk: { readonly pool: JobPool; dataBytes: number } | undefined;
+  #disk: { readonly outlet: DiskOutlet; dataBytes: number } | undefined;
 
   constructor(source: Source) {
     this.#source = source;
@@ -37,7 +36,7 @@ export class Meter {
 
   /** From now on progress counts bytes of the disk, less the holes that go through the returned outlet. */
   countDisk(outlet: DiskOutlet, virtualSize: number): DiskOutlet {
-    const disk = (this.#disk = { pool: outlet.pool, dataBytes: virtualSize });
+    const disk = (this.#disk = { outlet, dataBytes: virtualSize });
     return {
       ...outlet,
       zero(offset, length) {
@@ -51,9 +50,10 @@ export class Meter {
     if (this.#disk === undefined) {
       return { phase, done: this.streamedBytes ?? 0, total: this.#source.transferred?.().total ?? this.#source.size };
     }
-    const { bytesWritten, bytesZeroed } = this.#disk.pool.totals();
+    const { pool, ledger } = this.#disk.outlet;
+    const { bytesWritten, bytesZeroed } = pool.totals();
     const total = Math.max(0, this.#disk.dataBytes);
-    return { phase, done: Math.min(total, bytesWritten + bytesZeroed), total };
+    return { phase, done: Math.min(total, bytesWritten + bytesZeroed + (ledger?.skippedBytes ?? 0)), total };
   }
 
   get readsRanges(): boolean {
@@ -65,13 +65,12 @@ export class Meter {
     return this.#source.transferred?.().bytes ?? this.#counted?.bytes;
   }
 
-  /** In the main thread. */
   get resumes(): number {
     return (this.#source.resumes?.() ?? 0) + (this.#remote?.retries ?? 0);
   }
 
   get sourceWaitMs(): number {
-    return this.#source.transferred?.().waitedMs ?? this.#counted?.waitedMs ?? 0;
+    return this.#source.transferred?.().waitedMs ?? this.#counted?.waitedMs ?? this.#remote?.downloader?.waitedMs ?? 0;
   }
 
   get unwrapMs(): number {

@@ -23,6 +23,8 @@ export interface Report {
   readonly bytesZeroed: number;
   /** Bytes that had to wait in a spill file. */
   readonly spilledBytes: number;
+  /** Bytes of the disk that were kept from an earlier run. */
+  readonly resumedBytes: number;
   /** How often the source was continued after a cut. */
   readonly resumes: number;
   readonly warnings: readonly Warning[];
@@ -46,6 +48,7 @@ export type Completion = Pick<
   | "virtualSize"
   | "bytesWritten"
   | "spilledBytes"
+  | "resumedBytes"
   | "warnings"
   | "notes"
   | "size"
@@ -59,18 +62,20 @@ export function reportOf(
   completion: Completion,
   phases: readonly PhaseRecord[],
 ): Report {
-  const { totals, virtualSize, bytesWritten, warnings } = completion;
+  const { totals, virtualSize, bytesWritten, resumedBytes, warnings, notes } = completion;
+  const resumed = { code: "RESUMED", message: `kept ${resumedBytes} bytes of the disk from an earlier run` };
   const targetNotes = [...target.notes, ...reflinkNotes(options, totals)];
   return {
     ...completion,
     bytesRead: meter.streamedBytes ?? totals.bytesRead,
-    bytesZeroed: Math.max(0, virtualSize - bytesWritten),
-    resumes: meter.resumes + totals.retries,
+    bytesZeroed: Math.max(0, virtualSize - bytesWritten - resumedBytes),
+    resumes: meter.resumes,
     warnings: [
       ...(source.warnings?.() ?? []),
       ...warnings,
       ...targetNotes.map((message) => ({ code: "TARGET_NOTE", message })),
     ],
+    notes: resumedBytes === 0 ? notes : [resumed, ...notes],
     phases,
     waitedForSourceMs: meter.sourceWaitMs,
     unwrapMs: meter.unwrapMs,

@@ -4,6 +4,7 @@
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import type { DiskFormat } from "../../formats/disk-format.ts";
 import type { Checksum } from "../io/checksum.ts";
+import type { Phase } from "../phases.ts";
 import type { SpillPlace } from "../engine/spill-file.ts";
 
 export interface RunOptions {
@@ -28,6 +29,8 @@ export interface RunOptions {
   readonly follow?: boolean;
   /** Ranges have failed. */
   readonly asOneStream?: boolean;
+  /** Called when a phase starts. */
+  readonly onPhase?: (phase: Phase) => void;
   readonly threads: number;
   readonly decoders: DecoderChoice;
   /** Warnings are errors. */

@@ -4,10 +4,13 @@
 import { GIB, MIB } from "../../formats/bytes.ts";
 import { TAIL_LENGTH } from "../../formats/disk-format.ts";
 import { diskOutlet } from "../engine/disk-outlet.ts";
+import { JobLedger } from "../engine/job-ledger.ts";
+import type { JobPool } from "../engine/job-pool.ts";
 import { openJobPool } from "../engine/open-job-pool.ts";
 import { ZeroRanges } from "../engine/zero-ranges.ts";
 import { throwIfInterrupted } from "../system/or-interrupted.ts";
 import { EarlyFlush } from "../targets/early-flush.ts";
+import { resumeKey } from "./resume.ts";
 import type { Context, Input, Output, StateOf } from "./state.ts";
 
 /** Smaller image files are converted on the main thread: starting workers takes 50 ms. */
@@ -20,29 +23,43 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
   const { target, options, signal, activities } = context;
   const { virtualSize } = state.input.image;
   if (virtualSize === undefined) checkMinimumSize(context, state.input);
+  const key = target.checkpoints && resumeKey(context, state);
+  const store = key === undefined ? undefined : target.checkpoints;
+  const restored = key === undefined ? undefined : store?.restore(key, virtualSize ?? 0);
   target.begin(virtualSize === undefined ? undefined : options.finalSize(virtualSize));
-  const earlyFlush = target.writer && new EarlyFlush(target.writer, context.fail);
+  // Checkpoints flush as well, and the kernel reports a write error to only one of two flushes.
+  const earlyFlush = store !== undefined ? undefined : target.writer && new EarlyFlush(target.writer, context.fail);
   // Its errors reach the run through `fail`, and an interrupt must not wait for a slow flush.
   activities.use({ close: () => void earlyFlush?.close().catch(() => undefined) });
-  const zeros = new ZeroRanges(target, signal);
+  const zeros = activities.use(new ZeroRanges(target, signal));
+  const ledger = store && new JobLedger({ store, restored, virtualSize: virtualSize ?? 0, zeros, fail: context.fail });
   // A scan does not report holes, so a device is zeroed first. Raw streams have neither holes nor a known size.
   const zeroesFirst = state.outcome === "stream" && virtualSize !== undefined && !target.startsZeroed;
   if (zeroesFirst) await zeros.zeroFirst(virtualSize);
   throwIfInterrupted(signal);
+  const pool = startPool(context, state, target.startsZeroed || zeroesFirst);
+  return { outlet: { ...diskOutlet(target, activities.use(pool), zeros), ledger }, zeros, earlyFlush };
+}
+
+function startPool(
+  { target, options }: Context,
+  state: StateOf<"stream" | "random-access">,
+  startsZeroed: boolean,
+): JobPool {
   const file = state.outcome === "random-access" ? state.file : undefined;
-  const pool = openJobPool(
+  const local = file?.spec.remote === undefined ? file : undefined;
+  return openJobPool(
     {
-      read: file?.spec,
+      read: local?.spec,
       slab: state.outcome === "stream" ? state.copier.slab : undefined,
       writer: target.writer,
-      startsZeroed: target.startsZeroed || zeroesFirst,
+      startsZeroed,
       reflink: options.reflink === true,
       decoders: options.decoders,
     },
     file !== undefined && file.size < SMALL_IMAGE ? 1 : options.threads,
-    file !== undefined && file.spec.remote === undefined && file.size < SMALL_PLAIN_IMAGE,
+    local === undefined ? state.input.unwrapped.isSlow === true : local.size < SMALL_PLAIN_IMAGE,
   );
-  return { outlet: diskOutlet(target, activities.use(pool), zeros), zeros, earlyFlush };
 }
 
 /** An unwrapped raw stream is as long as the server says, less a possible VHD footer. */

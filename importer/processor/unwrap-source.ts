@@ -1,18 +1,22 @@
 /**
- * Takes the wrappers off a source by the best way that it has: a local file in place, a file that its server gives in ranges
- * in parallel (several at once and in order, if what is in it is compressed as a whole), all else as one stream.
+ * Takes the wrappers off a source by the best way that it has: a local file in place, a bare image on a server with
+ * ranges by random access, all else as a stream.
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
+import { MIB } from "../../formats/bytes.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import { mayExpire } from "../http/signed-url.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
-import { inOrder, MIN_LENGTH_FOR_RANGES, proveRanges, readAhead } from "../sources/range-probe.ts";
+import { inOrder, MIN_LENGTH_FOR_RANGES, proveRanges } from "../sources/range-probe.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { RemoteRanges, Source } from "../sources/source.ts";
 import { followReferences } from "../unwrap/follow.ts";
 import type { FollowOptions } from "../unwrap/image-directory.ts";
 import { unwrapFile, unwrapStream, wrapperOf } from "../unwrap/unwrap.ts";
 import type { Unwrapped, UnwrapOptions } from "../unwrap/unwrap.ts";
+
+/** Usually holds the first tables, each of which would cost a round trip. */
+const REMOTE_HEAD_LENGTH = MIB / 2;
 
 export interface UnwrapSourceOptions extends UnwrapOptions {
   /** All bytes have to pass, in order, for a checksum of them. */
@@ -30,11 +34,9 @@ export interface UnwrapSourceOptions extends UnwrapOptions {
 /** @throws FormatError, SourceError */
 export async function unwrapSource(source: Source, given: UnwrapSourceOptions): Promise<Unwrapped> {
   const options = { ...given, name: source.name, verbatim: source.isGuestDisk === true };
-  const { asOneStream, passing } = options;
-  let remote: RandomAccess | undefined;
-  const opened = (file: RandomAccess | undefined): void => options.opened((remote = file));
+  const { asOneStream, passing, opened } = options;
   const randomAccess = async (): Promise<RandomAccess | undefined> =>
-    source.file ?? remote ?? (await proveRanges(source, { head: new Uint8Array(0), ahead: false, opened }))?.file;
+    source.file ?? (await proveRanges(source, new Uint8Array(0), opened));
   const streamed = (stream: ByteStream): Promise<Unwrapped> =>
     unwrapStream(passing(stream), options, asOneStream ? undefined : randomAccess);
 
@@ -48,13 +50,17 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
   if (asOneStream || source.ranges === undefined || (source.size ?? 0) < MIN_LENGTH_FOR_RANGES)
     return await streamed(source.stream());
   if (outlivesUrl(source.ranges)) return await streamed(source.stream());
-  if (options.inOrder) return await streamed(await inOrder(source, source.stream(), opened));
-  const { head, stream } = await PeekedStream.peek(source.stream(), HEAD_LENGTH);
-  const wrapped = wrapperOf(head, options) !== undefined;
-  const proved = await proveRanges(source, { head, ahead: wrapped, opened });
-  if (proved === undefined) return await streamed(stream);
-  await stream.close();
-  return await (wrapped ? streamed(readAhead(source, proved.file)) : unwrapFile(proved.file, options));
+  const { unchecked = source.stream(), check = (bytes: ByteStream) => bytes } = source.integrity ?? {};
+  if (options.inOrder) return await streamed(check(await inOrder(source, unchecked, opened)));
+  const isPartial = source.ranges.http.firstLength !== undefined;
+  const { head, stream } = await PeekedStream.peek(unchecked, HEAD_LENGTH);
+  if (wrapperOf(head, options) !== undefined) return await streamed(check(await inOrder(source, stream, opened)));
+  const first = isPartial ? { head, stream } : await PeekedStream.peek(stream, REMOTE_HEAD_LENGTH);
+  const file = await proveRanges(source, first.head, opened);
+  if (file === undefined) return await streamed(check(first.stream));
+  if (isPartial) await stream.close();
+  else file.downloader?.adopt(first.stream);
+  return await unwrapFile(file, options);
 }
 
 /** Nothing can renew a URL that the user signed, so the first request has to bring everything. */

@@ -1,84 +1,74 @@
 /**
- * What a server says of ranges, proved before its stream is given up: until a second connection has answered with a range of
- * the same bytes, the first GET stays open, and the image may still come by it without another request.
+ * Opens a source's ranges. The first GET stays open and carries as much of the image as it can.
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
-import { HEAD_LENGTH, TAIL_LENGTH } from "../../formats/disk-format.ts";
-import { CachedAccess } from "../io/cached-access.ts";
+import { TAIL_LENGTH } from "../../formats/disk-format.ts";
 import { SourceError } from "../errors.ts";
-import { PeekedStream } from "../io/peeked-stream.ts";
+import type { RemoteFile } from "../http/remote-file.ts";
+import { CachedAccess } from "../io/cached-access.ts";
+import { DownloadStream } from "../io/download-stream.ts";
 import type { RandomAccess } from "../io/random-access.ts";
-import { ReadAheadStream } from "../io/read-ahead-stream.ts";
-import { openRandomAccess } from "./read-spec.ts";
 import type { RemoteRanges, Source } from "./source.ts";
 
 /** A shorter file has come by its first GET before ranges of it would. */
 export const MIN_LENGTH_FOR_RANGES = 4 * 1024 * 1024;
 
-type RangedSource = Pick<Source, "name" | "ranges" | "checked">;
+type RangedSource = Pick<Source, "name" | "ranges">;
 
-export interface ProvedFile {
-  readonly file: RandomAccess;
-}
+/** Told about a file that has to be closed, and with undefined when it is given up. */
+type OnOpened = (remote: RandomAccess | undefined) => void;
 
-export interface Trial {
-  /** The file's first bytes. */
-  readonly head: Uint8Array;
-  /**
-   * To be read ahead: not through a proxy or with a limit of the rate, where one GET does as well and for a proxy that keeps
-   * files better, and not by those who look at the start only.
-   */
-  readonly ahead: boolean;
-  readonly opened: (remote: RandomAccess | undefined) => void;
-}
-
-/** Undefined: the server does not serve ranges, not of these bytes, or nothing to a second request. Its stream still comes. */
+/**
+ * @param head the file's first bytes
+ * @returns undefined if the server does not serve ranges of these bytes to a second request; its stream still comes
+ */
 export async function proveRanges(
-  { name, ranges: remote }: RangedSource,
-  trial: Trial,
-): Promise<ProvedFile | undefined> {
-  if (remote === undefined || (trial.ahead && !(await mayReadAhead(remote)))) return undefined;
-  const { size } = remote.spec.representation;
-  const file = new CachedAccess(openRandomAccess({ remote, name, size }, { isProbe: true }), trial.head);
-  trial.opened(file);
-  const tail = new Uint8Array(Math.min(TAIL_LENGTH, size));
+  { name, ranges }: RangedSource,
+  head: Uint8Array,
+  opened: OnOpened,
+): Promise<RandomAccess | undefined> {
+  if (ranges === undefined) return undefined;
+  const file = new CachedAccess(await openRemoteFile(name, ranges), head);
+  opened(file);
+  const tail = new Uint8Array(Math.min(TAIL_LENGTH, file.size));
   try {
-    await file.readAt(tail, size - tail.length);
-    return { file };
+    await file.readAt(tail, file.size - tail.length);
+    return file;
   } catch (error) {
     file.close();
-    trial.opened(undefined);
+    opened(undefined);
     if (error instanceof SourceError) return undefined;
     throw error;
   }
 }
 
-async function mayReadAhead({ http, spec }: RemoteRanges): Promise<boolean> {
-  if (http.firstLength !== undefined) return false;
-  const { DirectRanges } = await import("../http/direct-ranges.ts");
-  return DirectRanges.reaches(http, spec);
-}
-
 /**
- * A file in order: several ranges at once, or the stream of its first GET.
- * @param stream of the first GET; closed if it is not needed
- * @throws SourceError as the stream does
+ * A file in order: by its first GET, or over several connections once they prove faster.
+ * @param stream of the first GET
  */
 export async function inOrder(
-  source: RangedSource,
+  { name, ranges }: RangedSource,
   stream: ByteStream,
-  opened: (remote: RandomAccess | undefined) => void,
+  opened: OnOpened,
 ): Promise<ByteStream> {
-  if ((source.ranges?.spec.representation.size ?? 0) < MIN_LENGTH_FOR_RANGES) return stream;
-  const peeked = await PeekedStream.peek(stream, HEAD_LENGTH);
-  const proved = await proveRanges(source, { head: peeked.head, ahead: true, opened });
-  if (proved === undefined) return peeked.stream;
-  await stream.close();
-  return readAhead(source, proved.file);
+  if (ranges === undefined || !(await mayAddConnections(ranges))) return stream;
+  const file = await openRemoteFile(name, ranges);
+  opened(file);
+  file.downloader.adopt(stream);
+  return new DownloadStream(file);
 }
 
-/** All of a file in order, several ranges at once, with what its source checks. */
-export function readAhead(source: RangedSource, file: RandomAccess): ByteStream {
-  const bytes = new ReadAheadStream(file);
-  return source.checked?.(bytes) ?? bytes;
+/** Not to look at the start only, not under a rate limit, and not through a proxy, which caches a whole GET best. */
+async function mayAddConnections({ http, spec }: RemoteRanges): Promise<boolean> {
+  if (spec.representation.size < MIN_LENGTH_FOR_RANGES) return false;
+  if (http.firstLength !== undefined || http.rateLimit !== undefined) return false;
+  const { proxyFor } = await import("../http/proxies.ts");
+  return proxyFor(new URL(spec.place.current), http.proxies) === undefined;
+}
+
+/** Loaded here, so that a local conversion never pays for HTTP. */
+export async function openRemoteFile(name: string, { http, spec, credentials }: RemoteRanges): Promise<RemoteFile> {
+  const { clientFor } = await import("./http.ts");
+  const { RemoteFile } = await import("../http/remote-file.ts");
+  return new RemoteFile(name, spec, clientFor({ http, service: credentials }));
 }

@@ -2,6 +2,7 @@
  * A caller's Node.js stream, web stream or async iterable as a source.
  */
 import { Readable } from "node:stream";
+import { copyBytes } from "../../formats/bytes.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { asError, Interrupted, SourceError, UsageError } from "../errors.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";
@@ -49,7 +50,7 @@ class ReadableBytes implements ByteStream {
       this.#rest = value;
     }
     const count = Math.min(into.length, this.#rest.length);
-    into.set(this.#rest.subarray(0, count));
+    copyBytes(into, this.#rest.subarray(0, count));
     this.#rest = this.#rest.subarray(count);
     return count;
   }

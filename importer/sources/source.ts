@@ -7,7 +7,7 @@ import type { HttpRanges } from "../http/remote-file.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { ServiceCredentials } from "./service-credentials.ts";
 
-/** An image that can be read in ranges over the network. Plain data for worker threads. It holds secrets. */
+/** An image that can be read in ranges over the network. It holds secrets. */
 export interface RemoteRanges extends HttpRanges {
   /** Replace `http.auth`. */
   readonly credentials?: ServiceCredentials | undefined;
@@ -46,8 +46,8 @@ export interface Source {
    * itself vouches for its bytes (a layer's digest) and they are others.
    */
   stream(): ByteStream;
-  /** The same check around all of the bytes where they come in order by `ranges`; undefined: it has none. */
-  checked?(bytes: ByteStream): ByteStream;
+  /** The two parts of `stream()`, for bytes that come partly by `ranges`; undefined: it has no check. */
+  readonly integrity?: { readonly unchecked: ByteStream; readonly check: (bytes: ByteStream) => ByteStream };
   /** Called before the disk is committed: confirms that the transfer was complete. @throws SourceError */
   verify?(): Promise<void>;
   /** Opens the same source once more, when this one is closed; undefined: it passes once. @throws as opening it did */

@@ -31,8 +31,6 @@ export interface Kernel {
   fallocate(fd: number, mode: FallocateMode, offset: number, length: number): Errno | undefined;
   /** Makes a device's range read as zeros; the kernel writes them where the device has no command for it. Unmaps nothing. */
   blockZeroOut(fd: number, offset: number, length: number): Errno | undefined;
-  /** Tells a device that a range is not needed. What it reads as afterwards is the device's choice. */
-  blockDiscard(fd: number, offset: number, length: number): Errno | undefined;
   deviceGeometry(fd: number): DeviceGeometry | Errno;
   /** Lets a range of one file share the blocks of another's. Whole blocks; a length of 0 means up to the end of `fromFd`. */
   cloneRange(fromFd: number, fromOffset: number, fd: number, offset: number, length: number): Errno | undefined;
@@ -71,7 +69,6 @@ const FALLOCATE_MODES: Readonly<Record<FallocateMode, number>> = {
 
 // linux/fs.h; the same numbers on x86-64 and arm64
 const BLKSSZGET = 0x1268;
-const BLKDISCARD = 0x1277;
 const BLKPBSZGET = 0x127b;
 const BLKZEROOUT = 0x127f;
 const BLKGETSIZE64 = 0x80081272;
@@ -207,7 +204,6 @@ function bindCalls(koffi: Koffi): Kernel {
   return {
     fallocate: (fd, mode, offset, length) => failure(() => fallocate(fd, FALLOCATE_MODES[mode], offset, length)),
     blockZeroOut: (fd, offset, length) => rangeIoctl(fd, BLKZEROOUT, offset, length),
-    blockDiscard: (fd, offset, length) => rangeIoctl(fd, BLKDISCARD, offset, length),
     cloneRange: (fromFd, fromOffset, fd, offset, length) =>
       rangeIoctl(fd, FICLONERANGE, fromFd, fromOffset, length, offset),
     deviceGeometry(fd) {

@@ -5,17 +5,21 @@
  * MiB waits in memory until commit, so that a run that ends in any other way, killed or without power, leaves nothing that
  * boots. After a commit what lies behind a shorter disk is as it was. All writes are whole logical sectors.
  */
+import { randomBytes } from "node:crypto";
 import fs from "node:fs";
-import { alignUp, MIB } from "../../formats/bytes.ts";
+import path from "node:path";
+import { alignUp } from "../../formats/bytes.ts";
 import { canAlignBuffers } from "../system/direct-io.ts";
 import { errnoName, TargetError, toTargetError } from "../errors.ts";
 import { deviceGeometry } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
+import { CheckpointStore } from "./checkpoint-store.ts";
 import { deviceUse } from "./device-use.ts";
 import { DeviceZeroing } from "./device-zeroing.ts";
 import { PositionedWriter, readFully } from "./positioned-writer.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
 import { allocateLocks } from "./shared-locks.ts";
+import { BOOT_AREA } from "./target.ts";
 import type { Preallocation, Target } from "./target.ts";
 import { writeBehindSpec } from "./write-behind.ts";
 
@@ -23,12 +27,16 @@ export interface BlockDeviceOptions {
   readonly preallocate: Preallocation;
   readonly direct: boolean;
   readonly assumeZero: boolean;
+  /** Keep a checkpoint in this directory, and continue from one. */
+  readonly stateFolder?: string | undefined;
   /** Undefined: no kernel calls. */
   readonly kernel: Kernel | undefined;
 }
 
-/** Bytes at either end of a disk without which nothing boots: partition tables, boot sectors, and the copy of a GPT. */
-const BOOT_AREA = MIB;
+/** Until the commit a resumable disk starts with a random mark. Any other use of the device overwrites it, and so voids the checkpoint. */
+function newMark(): string {
+  return `decant-partial ${randomBytes(16).toString("hex")}`;
+}
 
 const { O_DIRECT, O_EXCL, O_RDWR } = fs.constants;
 
@@ -75,6 +83,8 @@ class BlockDeviceTarget implements Target {
   readonly capacity: number;
   readonly writer: WriterSpec;
   readonly notes: readonly string[];
+  readonly checkpoints: CheckpointStore | undefined;
+  #mark = "";
   readonly #fd: number;
   readonly #direct: boolean;
   readonly #head: Uint8Array;
@@ -120,21 +130,34 @@ class BlockDeviceTarget implements Target {
     });
     this.#zeroing = new DeviceZeroing({
       fd,
-      rdev,
       sectorSize: this.sectorSize,
       capacity: this.capacity,
       preallocate,
       kernel: options.kernel,
       writeZeros: (offset, length) => this.#writer.zeroes(offset, length),
-      readAt: (into, offset) => this.readAt(into, offset),
+    });
+    if (options.stateFolder === undefined) return;
+    this.#mark = Buffer.from(this.#readBefore(0, newMark().length)).toString("latin1");
+    const file = path.join(options.stateFolder, `device-${rdev}.decant-resume`);
+    this.checkpoints = new CheckpointStore(file, {
+      name,
+      fd,
+      length: this.capacity,
+      id: () => `${this.#mark} ${options.preallocate}`,
+      notes,
     });
   }
 
   begin(virtualSize: number | undefined): void {
     if (virtualSize !== undefined) this.#fits(virtualSize);
+    if (this.checkpoints?.isRestored === false) {
+      this.#discardCheckpoint();
+      this.#mark = newMark();
+    }
     this.#begun = true;
     this.#oldEnds = this.#ends().map(([offset, length]) => ({ offset, bytes: this.#readBefore(offset, length) }));
     this.#zeroEnds();
+    if (this.checkpoints?.isInUse === true) this.#writeMark();
     // On the disk before any data is: a node that loses power now must not boot what was there before.
     this.flush();
   }
@@ -185,6 +208,7 @@ class BlockDeviceTarget implements Target {
 
   commit(): void {
     this.flush();
+    this.#discardCheckpoint();
     const end = alignUp(this.#size ?? this.capacity, this.sectorSize);
     for (const { offset, bytes } of this.#oldEnds) {
       const behind = Math.max(0, end - offset);
@@ -207,6 +231,7 @@ class BlockDeviceTarget implements Target {
       if (this.#begun) {
         this.#zeroEnds();
         this.#zeroDiskTail();
+        if (this.checkpoints?.exists === true) this.#writeMark();
         fs.fsyncSync(this.#fd);
       }
     } catch {
@@ -216,6 +241,18 @@ class BlockDeviceTarget implements Target {
       fs.closeSync(this.#fd);
     } catch {
       // nothing more can be done
+    }
+  }
+
+  #writeMark(): void {
+    this.#unheld.write(Buffer.from(this.#mark, "latin1"), 0);
+  }
+
+  #discardCheckpoint(): void {
+    try {
+      this.checkpoints?.discard();
+    } catch (error) {
+      throw toTargetError(error, "remove the checkpoint of", this.name);
     }
   }
 

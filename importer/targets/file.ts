@@ -12,10 +12,13 @@ import { canAlignBuffers } from "../system/direct-io.ts";
 import { errnoName, TargetError, toTargetError, UsageError } from "../errors.ts";
 import { isUnsupported, kernelError } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
-import { createPartial, leadsTo, partialPath } from "./partial-file.ts";
+import { CheckpointStore, removeCheckpoint } from "./checkpoint-store.ts";
+import { checkpointPath, createPartial, leadsTo, partialPath, reopenPartial } from "./partial-file.ts";
 import { PositionedWriter, readFully } from "./positioned-writer.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
+import { refusalOf } from "./refused-attributes.ts";
 import { allocateLocks } from "./shared-locks.ts";
+import { syncFolder } from "./sync-folder.ts";
 import type { Preallocation, Target } from "./target.ts";
 import { writeBehindSpec } from "./write-behind.ts";
 
@@ -24,6 +27,8 @@ export interface FileOptions {
   /** Replace the file that has the name at commit. */
   readonly force: boolean;
   readonly direct: boolean;
+  /** Keep a checkpoint beside the partial file, and continue from one. */
+  readonly resume?: boolean;
   /** Of the finished file. */
   readonly mode: number;
   /** Who the finished file should belong to; tried, not enforced. */
@@ -47,7 +52,11 @@ export function openFileTarget(name: string, place: string, options: FileOptions
   const direct = options.direct && directNote(notes);
   try {
     refuseFolder(name, place);
-    const { fd, isDirect } = openPartial(partial, direct, options.kernel);
+    const flags = direct ? fs.constants.O_DIRECT : 0;
+    const kept = options.resume === true ? reopenPartial(partial, options.kernel, flags) : undefined;
+    const { fd, isDirect } =
+      kept === undefined ? openPartial(partial, direct, options.kernel) : { fd: kept, isDirect: direct };
+    if (kept === undefined) removeCheckpoint(checkpointPath(place));
     if (direct && !isDirect)
       notes.push(`the filesystem of ${name} refuses O_DIRECT, so it is written through the page cache`);
     return new FileTarget({ name, place, partial, fd }, { ...options, direct: isDirect }, notes);
@@ -98,6 +107,7 @@ class FileTarget implements Target {
   readonly capacity = undefined;
   readonly writer: WriterSpec;
   readonly notes: string[];
+  readonly checkpoints: CheckpointStore | undefined;
   readonly #place: string;
   readonly #partial: string;
   readonly #options: FileOptions;
@@ -127,6 +137,10 @@ class FileTarget implements Target {
       writeBehind: options.direct ? undefined : writeBehindSpec(fd, options.kernel !== undefined),
     };
     this.#writer = new PositionedWriter(this.writer);
+    if (options.resume !== true) return;
+    const { ino, birthtimeNs, size } = fs.fstatSync(fd, { bigint: true });
+    const id = (): string => `${ino} ${birthtimeNs} ${options.preallocate}`;
+    this.checkpoints = new CheckpointStore(checkpointPath(place), { name, fd, id, length: Number(size), notes });
   }
 
   get startsZeroed(): boolean {
@@ -134,6 +148,12 @@ class FileTarget implements Target {
   }
 
   begin(virtualSize: number | undefined): void {
+    if (this.checkpoints?.isRestored === false) {
+      this.#try("empty", () => {
+        this.checkpoints?.discard();
+        fs.ftruncateSync(this.#fd, 0);
+      });
+    }
     if (virtualSize === undefined) return; // a stream's end will tell; resize does the rest
     this.#setLength(virtualSize);
     this.#reserve(virtualSize);
@@ -182,6 +202,7 @@ class FileTarget implements Target {
       if (this.#size !== undefined) fs.ftruncateSync(this.#fd, this.#size);
       this.#adopt();
       fs.fsyncSync(this.#fd);
+      this.checkpoints?.discard();
       this.#rename();
       // From here on the disk is whole and in its place: abort must not touch it.
       this.#open = false;
@@ -194,7 +215,7 @@ class FileTarget implements Target {
     if (!this.#open) return;
     this.#open = false;
     try {
-      if (leadsTo(this.#partial, this.#fd)) fs.unlinkSync(this.#partial);
+      if (this.checkpoints?.exists !== true && leadsTo(this.#partial, this.#fd)) fs.unlinkSync(this.#partial);
     } catch {
       // The hidden name is found and removed by the next run.
     }
@@ -250,17 +271,10 @@ class FileTarget implements Target {
         // Only root gives files away; the disk is then its maker's, as a new file would be.
       }
     }
-    try {
-      fs.fchmodSync(this.#fd, mode);
-    } catch (error) {
-      // On SMB and FAT the mount decides the mode.
-      const errno = errnoName(error) ?? "";
-      if (!["EPERM", "EACCES", "ENOTSUP", "EOPNOTSUPP", "ENOSYS"].includes(errno)) throw error;
-      this.warnings.push({
-        code: "MODE_NOT_SET",
-        message: `cannot set the mode of ${this.name} to ${mode.toString(8)} (${errno})`,
-      });
-    }
+    const errno = refusalOf(() => fs.fchmodSync(this.#fd, mode));
+    if (errno === undefined) return;
+    const message = `cannot set the mode of ${this.name} to ${mode.toString(8)} (${errno})`;
+    this.warnings.push({ code: "MODE_NOT_SET", message });
   }
 
   #rename(): void {
@@ -293,15 +307,4 @@ class FileTarget implements Target {
 
 export function targetExists(name: string, cause?: unknown): UsageError {
   return new UsageError(`${name} exists`, { remedy: "Use --force to replace it.", context: { path: name }, cause });
-}
-
-function syncFolder(folder: string): void {
-  const fd = fs.openSync(folder, "r");
-  try {
-    fs.fsyncSync(fd);
-  } catch (error) {
-    if (errnoName(error) !== "EINVAL") throw error; // some filesystems in user space cannot
-  } finally {
-    fs.closeSync(fd);
-  }
 }

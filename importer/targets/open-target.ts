@@ -22,6 +22,10 @@ export interface TargetOptions {
   readonly direct?: boolean;
   /** A device reads as zeros already, on the user's word. Default: never assumed. */
   readonly assumeZero?: boolean;
+  /** Keep a checkpoint, and continue from one. */
+  readonly resume?: boolean;
+  /** Holds the checkpoint of a device, which has none without it. */
+  readonly stateFolder?: string | undefined;
   /** What a new file's mode is cut by. Default: the process's. */
   readonly umask?: number;
   /** Default true. False: writes and truncation only, as without koffi. */
@@ -44,13 +48,23 @@ export function openTarget(name: string, options: TargetOptions = {}): Target {
     });
   }
   const kernel = options.kernelCalls === false ? undefined : loadKernel();
-  const { preallocate = "off", direct = false, assumeZero = false, force = false } = options;
+  const { preallocate = "off", direct = false, assumeZero = false, force = false, resume = false } = options;
+  const stateFolder = resume ? options.stateFolder : undefined;
   const stat = statTarget(name);
-  if (stat?.isBlockDevice() === true) return openBlockDevice(name, { preallocate, direct, assumeZero, kernel });
+  if (stat?.isBlockDevice() === true)
+    return openBlockDevice(name, { preallocate, direct, assumeZero, stateFolder, kernel });
   if (stat === undefined) {
     checkFolder(name);
     const mode = NEW_FILE_MODE & ~(options.umask ?? process.umask());
-    return openFileTarget(name, path.resolve(name), { preallocate, force, direct, mode, owner: undefined, kernel });
+    return openFileTarget(name, path.resolve(name), {
+      preallocate,
+      force,
+      direct,
+      resume,
+      mode,
+      owner: undefined,
+      kernel,
+    });
   }
   if (stat.isDirectory()) throw new UsageError(`${name} is a directory`, { remedy: "Name a file in it." });
   if (!stat.isFile()) {
@@ -63,6 +77,7 @@ export function openTarget(name: string, options: TargetOptions = {}): Target {
     preallocate,
     force,
     direct,
+    resume,
     mode: stat.mode & PERMISSION_BITS,
     owner: { uid: stat.uid, gid: stat.gid },
     kernel,

@@ -18,6 +18,8 @@ const { O_CREAT, O_EXCL, O_NOFOLLOW, O_RDWR } = fs.constants;
 const PARTIAL_MODE = 0o600;
 
 const SUFFIX = ".decant-partial";
+/** Shorter than SUFFIX, which leaves room for the name of its next version. */
+const CHECKPOINT_SUFFIX = ".decant-resume";
 const NAME_MAX = 255; // linux/limits.h, bytes
 
 /** Others may take a leftover away at the same time; so often is it tried again. */
@@ -25,11 +27,19 @@ const MAX_TRIES = 16;
 
 /** @param finalPath where the disk will be */
 export function partialPath(finalPath: string): string {
+  return hiddenPath(finalPath, SUFFIX);
+}
+
+export function checkpointPath(finalPath: string): string {
+  return hiddenPath(finalPath, CHECKPOINT_SUFFIX);
+}
+
+function hiddenPath(finalPath: string, suffix: string): string {
   const name = path.basename(finalPath);
-  const partial = `.${name}${SUFFIX}`;
-  if (Buffer.byteLength(partial) <= NAME_MAX) return path.join(path.dirname(finalPath), partial);
+  const partial = `.${name}${suffix}`;
+  if (Buffer.byteLength(`.${name}${SUFFIX}`) <= NAME_MAX) return path.join(path.dirname(finalPath), partial);
   const short = createHash("sha256").update(name).digest("hex").slice(0, 32);
-  return path.join(path.dirname(finalPath), `.${short}${SUFFIX}`);
+  return path.join(path.dirname(finalPath), `.${short}${suffix}`);
 }
 
 /**
@@ -49,6 +59,24 @@ export function createPartial(partial: string, kernel: Kernel | undefined, flags
     fs.closeSync(fd);
   }
   throw busy(partial);
+}
+
+/**
+ * Opens and locks a partial file that this user left behind.
+ * @returns undefined if there is none, or it is not fit to be continued
+ */
+export function reopenPartial(partial: string, kernel: Kernel | undefined, flags = 0): number | undefined {
+  let fd: number;
+  try {
+    fd = fs.openSync(partial, O_RDWR | O_NOFOLLOW | flags);
+  } catch {
+    return undefined; // createPartial reports what is wrong
+  }
+  const stat = fs.fstatSync(fd);
+  const isOurs = stat.isFile() && stat.nlink === 1 && stat.uid === process.geteuid?.();
+  if (isOurs && isLockedHere(fd, kernel) && !isOpenElsewhere(fd) && leadsTo(partial, fd)) return fd;
+  fs.closeSync(fd);
+  return undefined;
 }
 
 /** True if `path` is a name of the open file. */

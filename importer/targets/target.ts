@@ -6,8 +6,13 @@
  * commit has returned nothing is in place: a file has a hidden name, a device no first MiB. All offsets and lengths are
  * bytes of the disk; ranges of zeros and writes are disjoint.
  */
+import { MIB } from "../../formats/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
+import type { CheckpointStore } from "./checkpoint-store.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
+
+/** Bytes at either end of a disk without which nothing boots: partition tables, boot sectors, and the copy of a GPT. */
+export const BOOT_AREA = MIB;
 
 /** qemu-img's words. `falloc`: the space is reserved. `full`: zeros are written like data. */
 export type Preallocation = "off" | "falloc" | "full";
@@ -26,6 +31,8 @@ export interface Target {
   readonly writer: WriterSpec | undefined;
   /** Sentences about what was asked for and could not be done as asked, for the log. */
   readonly notes: readonly string[];
+  /** Where resuming was asked for. `begin` keeps earlier data only if a checkpoint was restored, `abort` only if one exists. */
+  readonly checkpoints?: CheckpointStore | undefined;
 
   /**
    * The image is known and nothing is written yet: compares sizes, sets the length, reserves space, makes a device's first

@@ -46,6 +46,8 @@ export type Unwrapped = Detected &
 interface Findings {
   /** From the outside in: `gzip`, `tar`. */
   readonly wrappers: string[];
+  /** One of them has a slow decoder. */
+  isSlow?: true;
   readonly warnings: Warning[];
   readonly notes: Warning[];
   /** Disk sizes that OVF descriptors state. */
@@ -149,7 +151,9 @@ function innermost(
   };
 }
 
-function addWrapper({ wrappers }: Findings, wrapper: Wrapper): void {
+function addWrapper(found: Findings, wrapper: Wrapper): void {
+  const { wrappers } = found;
+  if ("isSlow" in wrapper) found.isSlow = true;
   if (wrappers.length === MAX_WRAPPERS) {
     throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the image is wrapped more than ${MAX_WRAPPERS} times`, {
       context: { wrappers: [...wrappers] },

@@ -70,6 +70,7 @@ function runOptions(source: Source, { config, volume, paths, engine, log }: Impo
     member: config.member,
     archives: config.ownController || config.member !== undefined,
     checksum: requireChecksum(config),
+    onPhase: (phase) => log.info("phase started", { phase }),
     verify: false,
     digest: false,
     strict: false,

@@ -13,6 +13,8 @@ export interface WorkerPaths {
   readonly device: string;
   /** Folder of a scratch volume, where one was given. */
   readonly scratch: string;
+  /** Outlives the container, and holds the checkpoint of a block volume. */
+  readonly state: string | undefined;
   readonly terminationLog: string;
   /** Folder of secret headers, one in each file. */
   readonly extraHeaders: string;
@@ -29,6 +31,7 @@ export function workerPaths(env: Environment): WorkerPaths {
     data: named(env, "DECANT_DATA_DIR"),
     device: named(env, "DECANT_BLOCK_DEVICE"),
     scratch: named(env, "DECANT_SCRATCH_DIR"),
+    state: env["DECANT_STATE_DIR"] || undefined,
     terminationLog: named(env, "DECANT_TERMINATION_LOG"),
     extraHeaders: named(env, "DECANT_EXTRA_HEADERS_DIR"),
     metricsPort: readPort(named(env, "DECANT_METRICS_PORT")),

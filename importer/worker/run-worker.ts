@@ -94,6 +94,11 @@ export async function serveMetrics(
   }
 }
 
+/** Other controllers may expect a volume to be empty after a failure. */
+function resumes(config: WorkerConfig): boolean {
+  return config.ownController && config.source !== "none" && !unpacksArchive(config);
+}
+
 class Attempt {
   readonly #worker: Worker;
   #stage: Stage = "start-up";
@@ -163,7 +168,8 @@ class Attempt {
     // A folder that cannot be written is worth a message to whoever looks at the pod, unlike one that is not there.
     this.#stage = "choice";
     const keepsDisk = unpacksArchive(config) || config.checkpoint.previous !== undefined;
-    for (const path of removeLeftovers(paths, keepsDisk)) log.info("removed what an earlier attempt left", { path });
+    for (const path of removeLeftovers(paths, keepsDisk, resumes(config)))
+      log.info("removed what an earlier attempt left", { path });
     this.#stage = "start-up";
   }
 
@@ -195,7 +201,12 @@ class Attempt {
     const { paths, engine, log, signal } = this.#worker;
     this.#stage = "Transfer";
     const settings = { config, volume, paths, engine, log };
-    this.#attempts = importInto(() => openWorkerTarget(volume.kind, paths, config), source, settings, signal);
+    this.#attempts = importInto(
+      () => openWorkerTarget(volume.kind, paths, config, resumes(config)),
+      source,
+      settings,
+      signal,
+    );
     try {
       logReport(await this.#attempts.run(), source, config, log);
     } finally {

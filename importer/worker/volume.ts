@@ -10,7 +10,8 @@ import type { WorkerConfig } from "../contract/config.ts";
 import { errnoName, TargetError, toTargetError } from "../errors.ts";
 import { deviceSize, loadKernel } from "../system/kernel.ts";
 import type { Volume } from "../contract/target-size.ts";
-import { partialPath, removeLeftover } from "../targets/partial-file.ts";
+import { removeCheckpoint } from "../targets/checkpoint-store.ts";
+import { checkpointPath, partialPath, removeLeftover } from "../targets/partial-file.ts";
 import { TEMPORARY_NAME } from "../io/temporary-file.ts";
 import { DISK_NAME } from "./paths.ts";
 import type { WorkerPaths } from "./paths.ts";
@@ -28,17 +29,21 @@ export function volumeKind(paths: WorkerPaths): Volume["kind"] {
 /**
  * Removes what earlier attempts left on a filesystem volume and in the scratch folder.
  * @param keepsDisk the disk in place is no leftover: it is continued, or belongs to an archive's tree
+ * @param resumes a partial disk with a checkpoint is no leftover
  * @returns the removed files, for the log
  * @throws TargetError TARGET_BUSY if a process is at work there, else by errno
  */
-export function removeLeftovers(paths: WorkerPaths, keepsDisk: boolean): readonly string[] {
+export function removeLeftovers(paths: WorkerPaths, keepsDisk: boolean, resumes = false): readonly string[] {
   const disk = path.join(paths.data, DISK_NAME);
   const partial = partialPath(disk);
   const temporary = [paths.data, paths.scratch].flatMap(temporaryFilesIn);
-  const leftovers = [...(keepsDisk ? [] : [disk]), partial, ...temporary].filter(isFileOrLink);
+  const checkpoint = checkpointPath(disk);
+  const unfinished = resumes && isFileOrLink(checkpoint) ? [] : [partial, checkpoint];
+  const leftovers = [...(keepsDisk ? [] : [disk]), ...unfinished, ...temporary].filter(isFileOrLink);
   for (const name of leftovers) {
     try {
       if (name === partial) removeLeftover(partial, loadKernel());
+      else if (name === checkpoint) removeCheckpoint(checkpoint);
       else fs.rmSync(name, { force: true });
     } catch (error) {
       throw toTargetError(error, "remove what an earlier attempt left in", name);
@@ -53,7 +58,15 @@ export function removeLeftovers(paths: WorkerPaths, keepsDisk: boolean): readonl
  */
 export function probeVolume(kind: Volume["kind"], paths: WorkerPaths, config: WorkerConfig): Volume {
   if (kind === "block") return { kind, capacity: probeDevice(paths.device) };
-  return { kind, free: freeSpace(paths.data), requested: config.imageSize, overhead: config.filesystemOverhead };
+  // A partial disk that was kept for resuming becomes the disk, or is emptied.
+  const partial = partialPath(path.join(paths.data, DISK_NAME));
+  const free = freeSpace(paths.data) + (isFileOrLink(partial) ? fs.lstatSync(partial).blocks * 512 : 0);
+  return {
+    kind,
+    free,
+    requested: config.imageSize,
+    overhead: config.filesystemOverhead,
+  };
 }
 
 /** What an ordinary user may still write to the folder's filesystem, bytes. @throws TargetError */

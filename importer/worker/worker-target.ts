@@ -24,13 +24,19 @@ export function diskPath(kind: Volume["kind"], paths: WorkerPaths, config: Worke
 }
 
 /** @throws TargetError */
-export function openWorkerTarget(kind: Volume["kind"], paths: WorkerPaths, config: WorkerConfig): Target {
+export function openWorkerTarget(
+  kind: Volume["kind"],
+  paths: WorkerPaths,
+  config: WorkerConfig,
+  resume = false,
+): Target {
   if (unpacksArchive(config)) return openForTree(kind);
   const place = diskPath(kind, paths, config);
   const kernel = loadKernel();
   const common = { preallocate: config.preallocation ? "falloc" : "off", direct: config.directIo, kernel } as const;
-  if (kind === "block") return openBlockDevice(place, { ...common, assumeZero: false });
-  return openFileTarget(place, place, { ...common, force: true, mode: DISK_MODE, owner: undefined });
+  if (kind === "block")
+    return openBlockDevice(place, { ...common, assumeZero: false, stateFolder: resume ? paths.state : undefined });
+  return openFileTarget(place, place, { ...common, force: true, resume, mode: DISK_MODE, owner: undefined });
 }
 
 /** A tree of files is unpacked beside the engine. */

@@ -37,7 +37,7 @@ describe("decant convert s3://", { skip: versitygw.skip || qemuImg }, () => {
         const { status, stderr } = await runDecant(["convert", "s3://images/disk.qcow2", target], { env });
         assert.equal(status, 0, stderr);
         assert.ok(fs.readFileSync(target).equals(DISK));
-        assert.ok((await statuses(4)).includes(206), "ranges, each of them signed");
+        assert.ok((await statuses(3)).includes(206), "ranges, each of them signed");
         const checked = path.join(folder, "checked.raw");
         const checksum = ["--checksum", "md5:00000000000000000000000000000000"];
         const wrong = await runDecant(["convert", ...checksum, "s3://images/disk.qcow2", checked], { env });

@@ -182,7 +182,7 @@ describe("decant convert docker://", { skip }, () => {
     });
   });
 
-  it("R07: pours artifacts, also packed, and in ranges where they are large", async () => {
+  it("R07: pours artifacts, also packed", async () => {
     const blob = (bytes: Buffer, title: string): BuiltLayer => {
       return {
         bytes,
@@ -196,11 +196,10 @@ describe("decant convert docker://", { skip }, () => {
       "zstd:v1": buildArtifact([blob(zlib.zstdCompressSync(DISK), "disk.raw.zst")]),
       "two:v1": buildArtifact([blob(qcow2, "disk.qcow2"), blob(Buffer.from("read me"), "README")]),
     };
-    await withImages(images, {}, async ({ host, log }) => {
+    await withImages(images, {}, async ({ host }) => {
       for (const name of ["raw:v1", "zstd:v1"]) await pours(`docker://${host}/${name}`);
       await refuses(`docker://${host}/two:v1`, 3, /the artifact holds 2 files: "disk.qcow2", "README"/);
       await pours(`docker://${host}/two:v1`, ["--member", "disk.qcow2"]);
-      assert.match(log(), /http.response.status=206/);
       await pours(`docker://${host}/raw@${images["raw:v1"].digest}`);
     });
   });

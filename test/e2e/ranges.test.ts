@@ -34,8 +34,8 @@ const BODY_BUFFER = 256 * 1024;
 /** What the kernels may hold of a connection that is given up: their largest buffers for loopback, of both ends. */
 const SOCKET_BUFFERS = 12 * MIB;
 
-/** What one range is at most that a thread asks for. */
-const RANGE_LENGTH = 2 * MIB;
+/** Pauses after cuts look like a slow network: probes, and long responses that are given up for more connections. */
+const TUNING = 3 * SOCKET_BUFFERS;
 
 /** Every rejection that nobody handles ends the program. */
 const STRICT = { NODE_OPTIONS: "--unhandled-rejections=strict" };
@@ -46,15 +46,11 @@ interface Cutting {
   readonly left: () => number;
 }
 
-/**
- * Cuts at `CUTS` places of chance, each once.
- * @param applies to which requests
- */
-function cutting(size: number, seed: number, resets: boolean, applies: (request: IncomingMessage) => boolean): Cutting {
+/** Cuts at `CUTS` places of chance, each once. */
+function cutting(size: number, seed: number, resets: boolean): Cutting {
   const random = randomNumbers(seed);
   const places = new Set(Array.from({ length: CUTS }, () => Math.floor(random() * size)));
   const misdeed = (_: number, request: IncomingMessage): Misdeed | undefined => {
-    if (!applies(request)) return undefined;
     const [start = 0, last = size - 1] = (/(\d+)-(\d*)/.exec(request.headers.range ?? "")?.slice(1) ?? [])
       .filter((text) => text !== "")
       .map(Number);
@@ -90,9 +86,9 @@ async function converting(
   });
 }
 
-/** Of what is reset its first bytes may be lost as well, and then the request is made again and nothing is continued. */
-function assertResumes({ resumes }: ConvertJson, resets: boolean): void {
-  assert.ok(resets ? resumes > CUTS / 2 && resumes <= CUTS : resumes === CUTS, `${resumes} resumes`);
+/** A reset may take the response's head with it, and a cut may hit a response that is given up anyway. */
+function assertResumes({ resumes }: ConvertJson): void {
+  assert.ok(resumes > CUTS / 2 && resumes <= CUTS, `${resumes} resumes`);
 }
 
 function sha256(bytes: Uint8Array): string {
@@ -119,21 +115,21 @@ describe("300 MB whose connection is cut at 20 places", () => {
   });
 
   it("in ranges: hardly a byte is asked for again", async () => {
-    const { settings, left } = cutting(size, 1, false, hasRange);
+    const { settings, left } = cutting(size, 1, false);
     await converting({ bytes, etag: '"v1"', ...settings }, [], digest, ({ result, server }) => {
       assert.equal(left(), 0);
-      assertResumes(result, false);
+      assertResumes(result);
       assert.deepEqual([result.bytesRead, result.spilled, result.warnings], [size, false, []]);
       assert.equal(server.requests.filter((request) => !hasRange(request)).length, 1);
-      assert.ok(server.served() <= size + SOCKET_BUFFERS, `${server.served() - size} bytes too many`);
-      assert.ok(server.requests.length < 400, `${server.requests.length} requests`);
+      assert.ok(server.served() <= size + TUNING, `${server.served() - size} bytes too many`);
+      assert.ok(server.requests.length < 150, `${server.requests.length} requests`);
       assert.ok(result.maxRssBytes < 300 * MIB, `${result.maxRssBytes} bytes of memory`);
     });
   });
 
   it("as one stream: at most what lay in its buffer is asked for again", async () => {
     const gz = zlib.gzipSync(bytes, { level: 0 });
-    const { settings, left } = cutting(gz.length, 2, false, () => true);
+    const { settings, left } = cutting(gz.length, 2, false);
     const args = ["--limit-rate", "100G"]; // what is limited and compressed comes by one GET
     await converting({ bytes: gz, etag: '"v1"', ...settings }, args, digest, ({ result, server }) => {
       assert.equal(left(), 0);
@@ -148,11 +144,11 @@ describe("300 MB whose connection is cut at 20 places", () => {
 describe("ranges that are reset at 20 places", () => {
   it("are asked for again from where the reset took the bytes away", async () => {
     const bytes = noise(48 * MIB);
-    const { settings, left } = cutting(bytes.length, 4, true, hasRange);
+    const { settings, left } = cutting(bytes.length, 4, true);
     await converting({ bytes, etag: '"v1"', ...settings }, [], sha256(bytes), ({ result, server }) => {
       assert.equal(left(), 0);
-      assertResumes(result, true);
-      const lost = SOCKET_BUFFERS + CUTS * RANGE_LENGTH;
+      assertResumes(result);
+      const lost = SOCKET_BUFFERS + CUTS * SOCKET_BUFFERS;
       assert.ok(server.served() <= bytes.length + lost, `${server.served() - bytes.length} bytes too many`);
     });
   });
@@ -164,16 +160,16 @@ describe("a stream that is cut at 20 places", { concurrency: true }, () => {
 
   for (const [what, resets, etag, lost] of [
     ["in ranges, ended", false, '"v1"', 0],
-    ["in ranges, reset", true, '"v1"', RANGE_LENGTH],
+    ["in ranges, reset", true, '"v1"', SOCKET_BUFFERS],
     ["ended, with nothing to vouch for the file", false, undefined, OVERLAP_LENGTH],
   ] as const) {
     it(`in gzip, ${what}: at most one buffer is fetched again for each`, async () => {
-      const { settings, left } = cutting(gz.length, 3, resets, etag === undefined ? () => true : hasRange);
+      const { settings, left } = cutting(gz.length, 3, resets);
       await converting({ bytes: gz, etag, ...settings }, [], sha256(plain), ({ result, server }) => {
         assert.equal(left(), 0);
-        assertResumes(result, resets);
+        assertResumes(result);
         assert.deepEqual([result.bytesRead, result.spilled, result.wrappers], [gz.length, false, ["gzip"]]);
-        const first = etag === undefined ? 0 : SOCKET_BUFFERS; // of the first GET, which is given up
+        const first = etag === undefined ? 0 : TUNING;
         assert.ok(server.served() <= gz.length + first + CUTS * lost, `${server.served() - gz.length} bytes too many`);
       });
     });
@@ -190,12 +186,12 @@ describe("every format from a URL", { skip: requireTools("qemu-img", "xz", "zstd
   for (const row of EVERY_FORMAT) {
     const { name, format } = row;
 
-    it(`${name}, bare: in ranges, with no file but the disk`, async () => {
+    it(`${name}, bare: in a few requests, with no file but the disk`, async () => {
       const { image, raw } = imageIn(row, large);
       await convertFromServer([], image, raw, ({ result, server }) => {
         const [first, ...others] = server.requests;
         assert.equal(first?.headers.range, undefined);
-        assert.ok(others.length > 4 && others.every(hasRange), `${others.length} more requests`);
+        assert.ok(others.length <= 8 && others.every(hasRange), `${others.length} more requests`);
         assert.deepEqual([result.format, result.wrappers, result.resumes], [format, [], 0]);
         assert.ok(server.served() < image.length + SOCKET_BUFFERS);
       });
@@ -222,15 +218,35 @@ describe("every format from a URL", { skip: requireTools("qemu-img", "xz", "zstd
         const { status, stderr } = await runDecant(["convert", "--json", url, target], { env: STRICT });
         assert.equal(status, 0, stderr);
         assert.ok(fs.readFileSync(target).equals(large));
-        await until(() => log().length > 5);
+        await until(() => log().length > 1);
         const ranged = log().filter((line) => line.includes("bytes="));
         assert.ok(
-          ranged.length > 4 && ranged.every((line) => line.startsWith("GET /disk.qcow2 206 ")),
+          ranged.length > 0 && ranged.every((line) => line.startsWith("GET /disk.qcow2 206 ")),
           log().join("\n"),
         );
       });
     });
   });
+});
+
+describe("nginx that limits the rate of each connection", { skip: requireTools("nginx") }, () => {
+  const disk = noise(40 * MIB);
+  for (const [name, bytes] of Object.entries({ raw: disk, gzip: zlib.gzipSync(disk, { level: 0 }) })) {
+    it(`is read over several connections: ${name}`, async () => {
+      await withFolder(async (folder) => {
+        fs.writeFileSync(path.join(folder, "image"), bytes);
+        await withNginx(folder, { directives: "limit_rate 1m;" }, async ({ port, log }) => {
+          const target = path.join(folder, "disk.raw");
+          const { status, stderr } = await runDecant(["convert", `http://127.0.0.1:${port}/image`, target], {
+            env: STRICT,
+          });
+          assert.equal(status, 0, stderr);
+          assert.ok(fs.readFileSync(target).equals(disk));
+          assert.ok(log().filter((line) => line.includes(" 206 ")).length >= 4, log().join("\n"));
+        });
+      });
+    });
+  }
 });
 
 describe("nginx that lets an address have few connections", { skip: requireTools("nginx") }, () => {
@@ -286,12 +302,15 @@ describe("a server that is silent", () => {
 
   for (const threads of ["1", "2"]) {
     it(`within its ranges: the first signal ends the program of ${threads} thread(s)`, async () => {
-      const misdeed = (number: number): Misdeed | undefined => (number > 4 ? { stallAfter: 1000 } : undefined);
+      const misdeed = (number: number): Misdeed | undefined => ({
+        ...(number === 1 && { cutAfter: 3 * MIB }),
+        ...(number > 2 && { stallAfter: 1000 }),
+      });
       await withFolder(async (folder) => {
         await withServer({ bytes, etag: '"v1"', misdeed }, async (server) => {
           const args = ["convert", "--threads", threads, `${server.origin}/disk`, "disk.raw"];
           const decant = startDecant(args, { cwd: folder, env: STRICT });
-          await until(() => server.requests.length >= 5);
+          await until(() => server.requests.length >= 3);
           decant.child.kill("SIGTERM");
           const { status, stderr } = await decant.ended;
           assert.deepEqual([status, stderr], [130, "decant: interrupted [INTERRUPTED]\n"]);
@@ -302,7 +321,7 @@ describe("a server that is silent", () => {
   }
 
   it("is given up after the time that was asked for, and the rest comes by another connection", async () => {
-    const misdeed = (number: number): Misdeed | undefined => (number === 4 ? { stallAfter: 1000 } : undefined);
+    const misdeed = (number: number): Misdeed | undefined => (number === 1 ? { stallAfter: 3 * MIB } : undefined);
     await converting({ bytes, etag: '"v1"', misdeed }, ["--stall-timeout", "1"], sha256(bytes), ({ result }) => {
       assert.ok(result.resumes >= 1);
     });

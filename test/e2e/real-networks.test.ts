@@ -16,12 +16,16 @@ import { parseS3Object, urlOf } from "../../importer/sources/s3/s3-object.ts";
 import { makeAuthority } from "../support/certificates.ts";
 import { withServer } from "../support/misbehaving-server.ts";
 import type { MisbehavingServer, Misdeed } from "../support/misbehaving-server.ts";
+import { withRawServer } from "../support/raw-server.ts";
 import { requireTools } from "../support/tools.ts";
 
 const DISK = randomBytes(24 << 20).fill(0, 0, 512);
 const KEYS = { AWS_ACCESS_KEY_ID: "key", AWS_SECRET_ACCESS_KEY: "secret" };
 const folder = fs.mkdtempSync(path.join(os.tmpdir(), "decant-networks-"));
 after(() => fs.rmSync(folder, { recursive: true }));
+
+/** Makes an import need several requests. */
+const CUT = { cutAfter: 4 << 20 };
 
 const redirect = (location: string) => ({ status: 302, headers: { location } });
 
@@ -54,7 +58,7 @@ describe("redirects", () => {
           if (url === "/") return redirect(`/link${number}`);
           const count = (uses.get(url) ?? 0) + 1;
           uses.set(url, count);
-          return count > 3 ? { status } : undefined;
+          return count > 3 ? { status } : CUT;
         };
         await serve(
           respond,
@@ -72,7 +76,7 @@ describe("redirects", () => {
     it(`leaves a mirror that fails after request ${goodUntil}`, async () => {
       const respond = (url: string, number: number) => {
         if (url === "/") return redirect(number === 1 ? "/bad" : "/good");
-        return url === "/bad" && number > goodUntil ? { status: 502 } : undefined;
+        return url === "/bad" && number > goodUntil ? { status: 502 } : CUT;
       };
       await serve(respond, ({ origin }) => assertImports(origin));
     });
@@ -101,7 +105,7 @@ describe("a transfer", () => {
   it("says in its progress that the server is away", async () => {
     let isReported = false;
     await serve(
-      (_, number) => (number > 4 && !isReported ? { status: 522 } : undefined),
+      (_, number) => (number > 4 && !isReported ? { status: 522 } : CUT),
       ({ origin }) =>
         assertImports(origin, { onProgress: ({ reconnecting = false }) => void (isReported ||= reconnecting) }),
     );
@@ -181,6 +185,16 @@ it("an insecure registry without https is asked on port 80", async () => {
       assert.equal(requests.at(-1)?.path, "http://registry.test/v2/a/b/manifests/1");
     },
   );
+});
+
+it("a registry that is named with http:// is not asked with https", async () => {
+  await withRawServer({ answer: (socket) => void socket.end("HTTP/1.1 404 Not Found\r\n\r\n") }, async (server) => {
+    await assert.rejects(inspect(`${server.origin}/a/b:1`, { service: "registry", env: {} }), {
+      code: "SOURCE_NOT_FOUND",
+    });
+    assert.match(server.requests[0] ?? "", /^GET \/v2\/a\/b\/manifests\/1 /);
+    assert.equal(server.connections(), 1);
+  });
 });
 
 describe("https", { skip: requireTools("openssl") }, () => {

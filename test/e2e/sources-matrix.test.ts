@@ -140,7 +140,7 @@ for (const [s, { name: sourceName, serve }] of SOURCES.entries()) {
           assert.equal(wrappers.length, variant === "bare" ? 0 : 1);
           if (named.requests === undefined) return;
           const ranges = named.requests.filter(({ headers }) => headers.range !== undefined).length;
-          assert.ok(ranges > 0, "no request for a range");
+          assert.ok(ranges <= (variant === "bare" ? 8 : 0), `${ranges} range requests`);
         });
       });
     }

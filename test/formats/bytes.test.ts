@@ -5,6 +5,7 @@ import {
   alignDown,
   alignUp,
   ascii,
+  copyBytes,
   hasMagic,
   hex,
   isAligned,
@@ -83,5 +84,18 @@ describe("text in bytes", () => {
   it("may lie inside a larger buffer", () => {
     const view = viewOf(new Uint8Array(Uint8Array.of(9, 9, 1, 2, 9).buffer, 2, 2));
     assert.deepEqual([view.byteLength, view.getUint16(0)], [2, 0x0102]);
+  });
+});
+
+describe("copyBytes", () => {
+  it("does what set does, at any alignment and length", () => {
+    const bytes = Uint8Array.from({ length: 5003 }, (_, at) => at % 251);
+    for (const length of [0, 1, 1023, 1024, 5000]) {
+      const [into, expected] = [new Uint8Array(new SharedArrayBuffer(6001)).subarray(1), new Uint8Array(6000)];
+      copyBytes(into, bytes.subarray(3, 3 + length), 7);
+      expected.set(bytes.subarray(3, 3 + length), 7);
+      assert.deepEqual([...into], [...expected]);
+      assert.throws(() => copyBytes(into.subarray(0, 2000), bytes), RangeError);
+    }
   });
 });

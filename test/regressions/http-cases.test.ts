@@ -85,7 +85,7 @@ describe("reported cases of HTTP", { skip: requireTools("nginx", "openssl", "qem
       assertSame(await pour(`${server.origin}/latest`));
       const asked = server.requests.map(({ path: name }) => name);
       assert.equal(asked.filter((name) => name === "/latest").length, 1);
-      assert.ok(asked.length > 3, "there were ranges");
+      assert.ok(asked.length > 2, "there were ranges");
     });
   });
 
@@ -103,9 +103,7 @@ describe("reported cases of HTTP", { skip: requireTools("nginx", "openssl", "qem
       );
       assert.equal(server.served(), bytes.length, "no byte twice");
     });
-    // In ranges the first GET is given up, and the second one proves them.
-    const inRanges = (number: number): Misdeed | undefined =>
-      number >= 3 && number <= 5 ? { cutAfter: 300_000 } : undefined;
+    const inRanges = (number: number): Misdeed | undefined => (number <= 3 ? { cutAfter: 300_000 } : undefined);
     await withServer({ bytes, etag: '"v1"', misdeed: inRanges }, async ({ origin }) => {
       const poured = await pour(`${origin}/disk.raw.gz`);
       assertSame(poured);

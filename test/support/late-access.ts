@@ -2,8 +2,7 @@
  * Bytes in memory that are read as if over the network: every answer comes later, those under way in an order of chance.
  */
 import { SourceError } from "../../importer/errors.ts";
-import { defaultHttpOptions } from "../../importer/http/http-options.ts";
-import type { RandomAccess, ReadSpec } from "../../importer/io/random-access.ts";
+import type { RandomAccess } from "../../importer/io/random-access.ts";
 
 export interface LateAccess extends RandomAccess {
   /** What was asked for so far. */
@@ -31,7 +30,7 @@ export function lateAccess(
   };
   return {
     size: bytes.length,
-    spec: remoteSpec(bytes.length),
+    spec: { name: "late bytes", size: bytes.length, remote: true },
     asked,
     inFlight: () => waiting.length,
     mostInFlight: () => most,
@@ -55,21 +54,6 @@ export function lateAccess(
     },
     close: () => undefined,
   };
-}
-
-/** Of a file that nobody serves. */
-function remoteSpec(size: number): ReadSpec {
-  const representation = {
-    size,
-    validator: undefined,
-    etag: undefined,
-    lastModified: undefined,
-    ranges: "bytes",
-    contentType: undefined,
-  } as const;
-  const nowhere = "http://127.0.0.1:9/";
-  const place = { first: nowhere, auth: undefined, current: nowhere, isTrusted: true };
-  return { name: "late bytes", size, remote: { http: defaultHttpOptions, spec: { place, representation } } };
 }
 
 /** In [0, 1); the same for the same seed. (Park and Miller's generator.) */

@@ -4,15 +4,9 @@
 import { defaultHttpOptions } from "../../importer/http/http-options.ts";
 import type { HttpOptions } from "../../importer/http/http-options.ts";
 import { Place } from "../../importer/http/place.ts";
-import type { ReadSpec } from "../../importer/io/random-access.ts";
 import type { RemoteRanges } from "../../importer/sources/source.ts";
 
 /** Of a server that says `etag: "one"`. */
-export function remoteSpec(url: string, size: number, options: Partial<HttpOptions> = {}): ReadSpec {
-  return { name: url, size, remote: remoteRanges(url, size, options) };
-}
-
-/** The same, apart from the file. */
 export function remoteRanges(url: string, size: number, options: Partial<HttpOptions> = {}): RemoteRanges {
   const representation = {
     size,

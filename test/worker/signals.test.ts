@@ -56,9 +56,12 @@ const STAGES: readonly Stage[] = [
   },
   {
     name: "while ranges come",
-    server: { bytes: disk, misdeed: (number) => (number > 3 ? { stallAfter: 1000 } : undefined) },
+    server: {
+      bytes: disk,
+      misdeed: (number) => (number === 1 ? { cutAfter: 2 * MIB } : number > 2 ? { stallAfter: 1000 } : undefined),
+    },
     env: web,
-    reached: ({ requests }) => requests.length > 4,
+    reached: ({ requests }) => requests.length > 2,
   },
   {
     name: "while a container image is asked for",

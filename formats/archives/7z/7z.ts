@@ -35,6 +35,7 @@ interface HeaderLocation {
 
 export const sevenZip: CompressedArchive = {
   name: "7z",
+  isSlow: true,
   probe: (head) => hasMagic(head, "7z\xbc\xaf\x27\x1c"),
   async *entries(input, context) {
     const outer = new ArchiveReader("7z", input, context);

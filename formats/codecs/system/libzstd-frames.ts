@@ -9,6 +9,7 @@
  * and the last `windowLength` bytes that it gave where it put them.
  * @see zstd.h of libzstd, "Buffer-less streaming decompression"; RFC 8878, 3.1.1.2
  */
+import { copyBytes } from "../../bytes.ts";
 import { FormatError } from "../../errors.ts";
 import type { FrameDecoder } from "../backends.ts";
 import type { InputWindow } from "../input-window.ts";
@@ -89,7 +90,7 @@ export class LibzstdFrames implements FrameDecoder {
     const from = this.#at - this.#left;
     this.#left -= count;
     if (this.#areZeros) return -count;
-    into.set(this.#ring.subarray(from, from + count));
+    copyBytes(into, this.#ring.subarray(from, from + count));
     return count;
   }
 

@@ -62,7 +62,7 @@ async function openAs(token: GoogleToken | undefined, object: GcsObject, options
   if (expected === undefined) return named;
   const checked = (bytes: ByteStream): ByteStream => new Crc32cStream(bytes, expected, object.name);
   const stream = checked(source.stream());
-  return { ...named, checked, stream: () => stream };
+  return { ...named, integrity: { unchecked: source.stream(), check: checked }, stream: () => stream };
 }
 
 /**

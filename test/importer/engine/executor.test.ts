@@ -24,18 +24,11 @@ function execute(image: Uint8Array, job: Job, options: PlacesOptions = {}): Prom
   return withJobPlaces(image, options, (places) => {
     const executor = newExecutor(places);
     try {
-      return { result: runJob(executor, job), totals: executor.counters.totals(), target: places.target() };
+      return { result: executor.run(job), totals: executor.counters.totals(), target: places.target() };
     } finally {
       executor.close();
     }
   });
-}
-
-/** As a thread does it: loads, then runs. The input is there at once. */
-function runJob(executor: JobExecutor, job: Job): JobResult {
-  const input = executor.load(job.input);
-  assert.ok(!(input instanceof Promise));
-  return executor.run(job, input);
 }
 
 function newExecutor({ spec }: JobPlaces): JobExecutor {
@@ -183,8 +176,8 @@ describe("JobExecutor", () => {
     const image = Buffer.alloc(128 * KIB);
     await withJobPlaces(image, { startsZeroed: false }, (places) => {
       const executor = newExecutor(places);
-      assert.equal(runJob(executor, whole(image, [plain(0, image.length, 0)])).zeroRanges.length, 2);
-      assert.equal(runJob(executor, whole(image, [plain(0, 512, 0)])).zeroRanges.length, 0);
+      assert.equal(executor.run(whole(image, [plain(0, image.length, 0)])).zeroRanges.length, 2);
+      assert.equal(executor.run(whole(image, [plain(0, 512, 0)])).zeroRanges.length, 0);
       executor.close();
     });
   });
@@ -225,7 +218,7 @@ describe("JobExecutor", () => {
     const { image, extents } = deflated(clusters(1));
     await withJobPlaces(image, {}, ({ spec, target }) => {
       const executor = new JobExecutor({ ...spec, writer: undefined, counters: new Counters().shared });
-      runJob(executor, whole(image, extents));
+      executor.run(whole(image, extents));
       executor.close();
       assert.equal(executor.counters.totals().bytesDecoded, CLUSTER);
       assert.equal(target().length, 0);

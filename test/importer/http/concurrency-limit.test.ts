@@ -60,6 +60,16 @@ describe("ConcurrencyLimit", () => {
     assert.equal(lanes.narrow(), false, "it is the only one");
   });
 
+  it("recover after a refusal as requests succeed", () => {
+    const lanes = new ConcurrencyLimit();
+    const { underWay, start } = worksOn(lanes);
+    start(2);
+    lanes.narrow();
+    for (let i = 0; i < 64; i++) lanes.widen();
+    start(8);
+    assert.equal(underWay(), 5);
+  });
+
   it("hand on what work gives or throws, and its lane", async () => {
     const lanes = new ConcurrencyLimit();
     assert.equal(await lanes.run(() => Promise.resolve(7)), 7);

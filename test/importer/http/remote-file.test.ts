@@ -1,18 +1,17 @@
 /**
- * A file over HTTP, read at random: by kept sockets as long as those do, by the patient client for the rest.
+ * A file over HTTP, read at random.
  */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
 import { describe, it } from "node:test";
-import { Interrupted, SourceError, UsageError } from "../../../importer/errors.ts";
+import { Interrupted, SourceError } from "../../../importer/errors.ts";
 import type { HttpOptions } from "../../../importer/http/http-options.ts";
 import { newRateLimit } from "../../../importer/http/rate-limit.ts";
 import type { RandomAccess } from "../../../importer/io/random-access.ts";
-import { openRandomAccess } from "../../../importer/sources/read-spec.ts";
+import { openRemoteFile } from "../../../importer/sources/range-probe.ts";
 import { baseDisk } from "../../support/base-disk.ts";
 import { withServer } from "../../support/misbehaving-server.ts";
 import type { MisbehavingServer, Misdeed, ServerSettings } from "../../support/misbehaving-server.ts";
-import { remoteSpec } from "../../support/remote-ranges.ts";
+import { remoteRanges } from "../../support/remote-ranges.ts";
 import { until } from "../../support/start-decant.ts";
 
 const BYTES = baseDisk(1_000_003);
@@ -25,7 +24,7 @@ async function withFile<T>(
 ): Promise<T> {
   const { options, ...others } = settings;
   return await withServer({ bytes: BYTES, etag: '"one"', ...others }, async (server) => {
-    const file = openRandomAccess(remoteSpec(`${server.origin}/disk`, BYTES.length, options));
+    const file = await openRemoteFile("disk", remoteRanges(`${server.origin}/disk`, BYTES.length, options));
     try {
       return await use(file, server);
     } finally {
@@ -105,7 +104,7 @@ describe("RemoteFile", () => {
     });
   });
 
-  it("counts the cuts of the patient client too", async () => {
+  it("counts every cut", async () => {
     const misdeed = (number: number): Misdeed | undefined => (number <= 2 ? { cutAfter: 70_000 } : undefined);
     await withFile({ misdeed }, async (file, server) => {
       await read(file, 0, 200_000);
@@ -122,17 +121,17 @@ describe("RemoteFile", () => {
     });
   });
 
-  it("reads from a server that the kept sockets leave", async () => {
+  it("reads from a server that sends no length", async () => {
     for (const misdeed of [{ framing: "chunked" }, { framing: "until-closed" }] as const) {
       await withFile({ misdeed: () => misdeed }, async (file, server) => {
         for (let i = 0; i < 6; i++) await read(file, i * 1000, 100_000);
-        assert.equal(server.requests.length, 3 + 6);
+        assert.equal(server.requests.length, 6);
         assert.equal(file.retries, 0);
       });
     }
   });
 
-  it("reads by the patient client alone where a pace is to be kept", async () => {
+  it("reads under a rate limit", async () => {
     await withFile({ options: { rateLimit: newRateLimit(1e9) } }, async (file, server) => {
       await read(file, 5, 100_000);
       assert.equal(server.requests.length, 1);
@@ -182,36 +181,5 @@ describe("RemoteFile", () => {
         assert.ok(only.status === "fulfilled" || only.reason instanceof Interrupted);
       });
     }
-  });
-
-  it("is closed in peace where it could not be opened", async () => {
-    const proxies = { http: "socks5://proxy.example", https: undefined, except: "" };
-    const file = openRandomAccess(remoteSpec("http://images.example/disk", 1000, { proxies }));
-    await assert.rejects(async () => await file.readAt(new Uint8Array(10), 0), UsageError);
-    file.close();
-    // A rejection that nobody handles ends this process.
-    await new Promise((resolve) => setImmediate(resolve));
-  });
-
-  it("keeps no process alive once all is read", async () => {
-    await withServer(
-      { bytes: BYTES, etag: '"one"', misdeed: (number) => (number === 2 ? { cutAfter: 5 } : undefined) },
-      async (server) => {
-        const spec = remoteSpec(`${server.origin}/disk`, BYTES.length);
-        const program = `
-        import { openRandomAccess } from ${JSON.stringify(new URL("../../../importer/sources/read-spec.ts", import.meta.url).href)};
-        const file = openRandomAccess(${JSON.stringify(spec)});
-        const counts = await Promise.all([0, 1, 2].map((i) => file.readAt(new Uint8Array(50_000), i)));
-        console.log(counts.join(), file.retries);
-        file.close();
-      `;
-        const args = ["--unhandled-rejections=strict", "--input-type=module", "-e", program];
-        const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"], timeout: 20_000 });
-        let stdout = "";
-        child.stdout.on("data", (text: Buffer) => (stdout += text.toString()));
-        assert.equal(await new Promise((resolve) => child.on("close", resolve)), 0);
-        assert.equal(stdout, "50000,50000,50000 1\n");
-      },
-    );
   });
 });

@@ -106,10 +106,11 @@ function firstByte({ headers }: IncomingMessage): number | undefined {
   return headers.range === undefined ? undefined : Number(/\d+/.exec(headers.range)?.[0]);
 }
 
-/** What is done wrong with ranges in the middle of the disk; its end and start are served well. */
+/** What is done wrong with the range that continues the first GET, which is cut in the middle of the disk. */
 function inTheMiddle(misdeed: Misdeed): Pick<ServerSettings, "misdeed"> {
   return {
-    misdeed: (_, request) => {
+    misdeed: (number, request) => {
+      if (number === 1) return { cutAfter: 6 * MIB };
       const at = firstByte(request) ?? 0;
       return at > 5 * MIB && at < 11 * MIB ? misdeed : undefined;
     },
@@ -129,7 +130,7 @@ describe("ImportAttempts", () => {
     const { report, disk, server, attempts } = await importing({ options: { threads: 2 } });
     assert.ok(disk.equals(DISK));
     assert.deepEqual([report.warnings, report.resumes, wholeGets(server)], [[], 0, 1]);
-    assert.ok(server.requests.length > 4, "in ranges");
+    assert.equal(server.requests.length, 2, "the first GET, and the end of the file");
     assert.equal(attempts.phases, report.phases);
     assert.equal(attempts.progress.phase, "Complete");
   });
@@ -206,9 +207,9 @@ describe("ImportAttempts", () => {
     const misdeed = (_: number, request: IncomingMessage): Misdeed | undefined => {
       const at = firstByte(request);
       if (at === undefined) whole += 1;
-      if (whole === 1) return at !== undefined && at > 5 * MIB && at < 11 * MIB ? { ignoresRange: true } : undefined;
+      if (whole === 1 && at !== undefined) return at > 5 * MIB && at < 11 * MIB ? { ignoresRange: true } : undefined;
       // As a stream it is cut, and has changed when it is continued.
-      return at === undefined ? { cutAfter: 3 * MIB } : { headers: { etag: '"two"' } };
+      return at === undefined ? { cutAfter: 6 * MIB } : { headers: { etag: '"two"' } };
     };
     await assert.rejects(importing({ misdeed }), (error) => {
       return error instanceof SourceError && error.code === "SOURCE_CHANGED";
@@ -246,7 +247,7 @@ describe("ImportAttempts", () => {
 
   it("says why the source could not be opened again", async () => {
     const misdeed = (number: number, request: IncomingMessage): Misdeed | undefined => {
-      if (firstByte(request) === undefined) return number === 1 ? undefined : { status: 403 };
+      if (firstByte(request) === undefined) return number === 1 ? { cutAfter: 6 * MIB } : { status: 403 };
       return inTheMiddle({ status: 416 }).misdeed?.(number, request);
     };
     await assert.rejects(importing({ misdeed }), (error) => {
@@ -308,7 +309,7 @@ describe("ImportAttempts", () => {
   it("is interrupted while the source is opened again", async () => {
     const stop = new AbortController();
     const misdeed = (number: number, request: IncomingMessage): Misdeed | undefined => {
-      if (firstByte(request) === undefined) return number === 1 ? undefined : { stallAfter: 0 };
+      if (firstByte(request) === undefined) return number === 1 ? { cutAfter: 6 * MIB } : { stallAfter: 0 };
       return inTheMiddle({ status: 416 }).misdeed?.(number, request);
     };
     const whileRunning = async (_: ImportAttempts, server: MisbehavingServer): Promise<void> => {

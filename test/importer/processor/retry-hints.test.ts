@@ -43,13 +43,4 @@ describe("what is loaded", () => {
       [],
     );
   });
-
-  it("by a thread that reads ranges over its own sockets is no HTTP client", () => {
-    const loaded = loadedBy("importer/engine/executor.ts", "importer/http/direct-ranges.ts");
-    assert.ok(loaded.includes("tls"));
-    assert.deepEqual(
-      loaded.filter((name) => name.includes("undici") || name === "_http_agent"),
-      [],
-    );
-  });
 });

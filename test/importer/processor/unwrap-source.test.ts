@@ -3,8 +3,6 @@
  * ranges have been proved.
  */
 import assert from "node:assert/strict";
-import type { IncomingMessage } from "node:http";
-import type { Socket } from "node:net";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import type { ByteStream } from "../../../formats/byte-stream.ts";
@@ -13,8 +11,6 @@ import { FormatError } from "../../../formats/errors.ts";
 import { CountedStream } from "../../../importer/io/counted-stream.ts";
 import { SourceError } from "../../../importer/errors.ts";
 import type { HttpOptions } from "../../../importer/http/http-options.ts";
-import type { RandomAccess } from "../../../importer/io/random-access.ts";
-import { newRateLimit } from "../../../importer/http/rate-limit.ts";
 import { openHttp } from "../../../importer/sources/http.ts";
 import type { Source } from "../../../importer/sources/source.ts";
 import { unwrapSource } from "../../../importer/processor/unwrap-source.ts";
@@ -27,7 +23,6 @@ import { sampleBytes } from "../../support/images.ts";
 import { withStored } from "../../support/job-places.ts";
 import { withServer } from "../../support/misbehaving-server.ts";
 import type { MisbehavingServer, Misdeed, ServerSettings } from "../../support/misbehaving-server.ts";
-import { until } from "../../support/start-decant.ts";
 
 const MIB = 1024 * 1024;
 const DISK = baseDisk(5 * MIB);
@@ -99,32 +94,12 @@ function onRanges(misdeed: Misdeed): Pick<ServerSettings, "misdeed"> {
 }
 
 describe("unwrapSource", () => {
-  it("proves a range before it gives up the first answer", async () => {
-    let first: Socket | undefined;
-    let wasOpen: boolean | undefined;
-    const misdeed = (number: number, request: IncomingMessage): undefined => {
-      if (number === 1) first = request.socket;
-      else wasOpen ??= first?.destroyed === false;
-    };
-    const bytes = baseDisk(40 * MIB); // more than sockets take on the way
-    await unwrapping({ bytes, misdeed }, async ({ unwrapped, server, hasPassed }) => {
-      assert.equal(unwrapped.stream, undefined);
-      assert.equal(wasOpen, true, "while the range was asked for");
-      await until(() => first?.destroyed === true);
-      assert.equal(hasPassed, false);
-      const { file } = unwrapped;
-      assert.ok(file !== undefined);
-      assert.equal(file.size, bytes.length);
-      assert.notEqual(file.spec.remote, undefined);
+  it("opens a bare image for random access with one more request", async () => {
+    await unwrapping({}, async ({ unwrapped: { file, format, wrappers }, server, hasPassed }) => {
+      assert.deepEqual([format.name, wrappers, hasPassed, server.requests.length], ["raw", [], false, 2]);
       const into = Buffer.alloc(100_000);
-      assert.equal(await file.readAt(into, 20 * MIB), into.length);
-      assert.ok(into.equals(bytes.subarray(20 * MIB, 20 * MIB + into.length)));
-      assert.deepEqual([unwrapped.format.name, unwrapped.wrappers, unwrapped.head.length], ["raw", [], 64 * 1024]);
-      assert.deepEqual(
-        server.requests.map(({ headers }) => headers.range !== undefined),
-        [false, true, true],
-      );
-      assert.ok(server.served() < bytes.length);
+      assert.equal(await file?.readAt(into, 2 * MIB), into.length);
+      assert.ok(into.equals(DISK.subarray(2 * MIB, 2 * MIB + into.length)));
     });
   });
 
@@ -138,15 +113,14 @@ describe("unwrapSource", () => {
   });
 
   for (const [what, misdeed, ranges] of [
-    // The kept sockets ask, and then the client that says what is wrong.
-    ["ignores ranges", { ignoresRange: true }, 2],
-    ["has no such range", { status: 416 }, 2],
-    ["has a new file by now", { headers: { etag: '"two"' }, ignoresIfRange: true }, 2],
-    ["serves all of a new file", { headers: { etag: '"two"' } }, 2],
-    ["serves another range", { headers: { "content-range": `bytes 0-511/${DISK.length}` } }, 2],
-    ["serves a longer file", { bytes: Buffer.alloc(6 * MIB) }, 2],
-    ["answers once only (a ticket, a signed URL)", { status: 403 }, 2],
-    ["has forgotten it", { status: 404 }, 2],
+    ["ignores ranges", { ignoresRange: true }, 1],
+    ["has no such range", { status: 416 }, 1],
+    ["has a new file by now", { headers: { etag: '"two"' }, ignoresIfRange: true }, 1],
+    ["serves all of a new file", { headers: { etag: '"two"' } }, 1],
+    ["serves another range", { headers: { "content-range": `bytes 0-511/${DISK.length}` } }, 1],
+    ["serves a longer file", { bytes: Buffer.alloc(6 * MIB) }, 1],
+    ["answers once only (a ticket, a signed URL)", { status: 403 }, 1],
+    ["has forgotten it", { status: 404 }, 1],
   ] as const) {
     it(`takes the first answer where the server ${what}`, async () => {
       await unwrapping(onRanges(misdeed), async (way) => await assertOneGet(way, DISK, ranges));
@@ -174,48 +148,13 @@ describe("unwrapSource", () => {
     ["is compressed", zlib.gzipSync(DISK, { level: 0 })],
     ["lies in an archive", buildTar([{ name: "disk.raw", content: DISK }])],
   ] as const) {
-    it(`reads several ranges at once, in order, of an image that ${what}`, async () => {
-      let remote: RandomAccess | undefined;
-      const options = { opened: (file: RandomAccess | undefined) => (remote = file) };
-      await unwrapping({ bytes: Buffer.from(bytes), options }, async ({ unwrapped, server, hasPassed }) => {
-        assert.ok(hasPassed && unwrapped.file === undefined && unwrapped.stream !== undefined);
-        assert.ok((await readAll(unwrapped.stream)).equals(DISK));
-        const [first, ...others] = server.requests.map(({ headers }) => headers.range !== undefined);
-        assert.equal(first, false);
-        // One for the end, which proved them, and one for each piece.
-        assert.deepEqual(
-          others,
-          Array.from({ length: 1 + Math.ceil(bytes.length / (2 * MIB)) }, () => true),
-        );
-        assert.ok(remote !== undefined);
-        remote.close();
-      });
+    it(`stays on the first GET for an image that ${what}`, async () => {
+      await unwrapping({ bytes: Buffer.from(bytes) }, async (way) => await assertOneGet(way, DISK, 0));
     });
-
-    it(`asks once where the rate is limited and the image ${what}`, async () => {
-      const http = { rateLimit: newRateLimit(1e9) };
-      await unwrapping({ bytes: Buffer.from(bytes), http }, async (way) => await assertOneGet(way, DISK, 0));
-    });
-
-    for (const [how, misdeed] of [
-      ["ignores ranges", { ignoresRange: true }],
-      ["answers once only", { status: 403 }],
-    ] as const) {
-      it(`takes the first answer where the image ${what} and the server ${how}`, async () => {
-        const settings = { bytes: Buffer.from(bytes), ...onRanges(misdeed) };
-        await unwrapping(settings, async (way) => await assertOneGet(way, DISK, 2));
-      });
-    }
   }
 
-  it("reads several ranges at once, and in order, of what has to pass in order", async () => {
-    await unwrapping({ options: { inOrder: true } }, async ({ unwrapped, server, hasPassed }) => {
-      assert.ok(hasPassed && unwrapped.file === undefined && unwrapped.stream !== undefined);
-      assert.ok((await readAll(unwrapped.stream)).equals(DISK));
-      assert.equal(server.requests.filter(({ headers }) => headers.range === undefined).length, 1);
-      assert.equal(server.requests.length, 2 + Math.ceil(DISK.length / (2 * MIB)));
-      await unwrapped.stream.close();
-    });
+  it("stays on the first GET for what has to pass in order", async () => {
+    await unwrapping({ options: { inOrder: true } }, async (way) => await assertOneGet(way, DISK, 0));
   });
 
   it("asks for ranges of an image that is just long enough", async () => {

@@ -81,7 +81,6 @@ describe("kernel calls", { skip }, () => {
       assert.equal(calls.fallocate(fd, "allocate", 0, 0), "EINVAL");
       assert.equal(calls.fallocate(-1, "allocate", 0, 1), "EBADF");
       assert.equal(calls.blockZeroOut(fd, 0, 4096), "ENOTTY");
-      assert.equal(calls.blockDiscard(fd, 0, 4096), "ENOTTY");
       assert.equal(calls.deviceGeometry(fd), "ENOTTY");
       assert.equal(calls.waitAndStartWriteback(-1), "EBADF");
     });

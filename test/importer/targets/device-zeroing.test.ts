@@ -9,7 +9,7 @@ import { loadKernel } from "../../../importer/system/kernel.ts";
 import type { Kernel } from "../../../importer/system/kernel.ts";
 import { DeviceZeroing } from "../../../importer/targets/device-zeroing.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
-import { readFully, writeFully } from "../../../importer/targets/positioned-writer.ts";
+import { writeFully } from "../../../importer/targets/positioned-writer.ts";
 import { withExt2, withLoopDevice } from "../../support/loop-device.ts";
 import { requireLoopDevices, requireTools } from "../../support/tools.ts";
 import { assertSame, DISK_SIZE, pour } from "../../suites/target.ts";
@@ -26,15 +26,11 @@ const LENGTH = 3 * MIB + 5000;
 type Calls = string[];
 
 /** The real kernel, which logs its zeroing calls and answers some of them itself. */
-function kernelWith(
-  calls: Calls,
-  answers: Partial<Pick<Kernel, "fallocate" | "blockDiscard" | "blockZeroOut">>,
-): Kernel {
+function kernelWith(calls: Calls, answers: Partial<Pick<Kernel, "fallocate" | "blockZeroOut">>): Kernel {
   const real = { ...(kernel as Kernel), ...answers };
   return {
     ...real,
     fallocate: (fd, mode, offset, length) => log(mode, offset, length, real.fallocate(fd, mode, offset, length)),
-    blockDiscard: (fd, offset, length) => log("discard", offset, length, real.blockDiscard(fd, offset, length)),
     blockZeroOut: (fd, offset, length) => log("zero-out", offset, length, real.blockZeroOut(fd, offset, length)),
   };
   function log(call: string, offset: number, length: number, answer: string | undefined): string | undefined {
@@ -68,13 +64,11 @@ async function zeroRange(kernelFor: (calls: Calls) => Kernel | undefined, option
       const calls: Calls = [];
       const zeroing = new DeviceZeroing({
         fd,
-        rdev: fs.fstatSync(fd).rdev,
         sectorSize,
         capacity: DISK_SIZE,
         preallocate,
         kernel: kernelFor(calls),
         writeZeros: (offset, count) => writeFully(fd, new Uint8Array(count), offset),
-        readAt: (into, offset) => readFully(fd, into, offset),
       });
       // Dirty pages at both edges, which dropping the cache must not lose.
       const before = Buffer.alloc(8 * KIB, 0x11);
@@ -122,39 +116,20 @@ describe("device zeroing", { skip }, () => {
     assertSame(after, expected);
   });
 
-  it("discards where holes cannot be punched, reads all of it back, and does not try holes again", async () => {
-    const refuse = { fallocate: () => "EOPNOTSUPP" };
-    const result = await zeroRange((log) => kernelWith(log, refuse), { times: 2 });
+  it("lets the kernel write zeros where holes cannot be punched, and does not try holes again", async () => {
+    const result = await zeroRange((log) => kernelWith(log, { fallocate: () => "EOPNOTSUPP" }), { times: 2 });
     assert.deepEqual(
       result.calls.map((call) => call.split(" ")[0]),
-      ["punch-hole", "discard", "discard"],
+      ["punch-hole", "zero-out", "zero-out"],
     );
-    assertSame(result.after, result.expected);
-  });
-
-  it("does not believe a discard after which one byte is left", async () => {
-    const leaky = {
-      fallocate: () => "EOPNOTSUPP",
-      blockDiscard(fd: number, offset: number, length: number) {
-        kernel?.blockDiscard(fd, offset, length);
-        writeFully(fd, Buffer.of(1), offset + length - 1);
-        return undefined;
-      },
-    };
-    const result = await zeroRange((log) => kernelWith(log, leaky), { times: 2 });
-    assert.deepEqual(
-      result.calls.map((call) => call.split(" ")[0]),
-      ["punch-hole", "discard", "zero-out", "zero-out"],
-    );
-    assert.deepEqual(result.methods, ["zero-out"]);
     assertSame(result.after, result.expected);
   });
 
   it("declines, and remembers it, where nothing works", async () => {
-    const none = { fallocate: () => "EOPNOTSUPP", blockDiscard: () => "EOPNOTSUPP", blockZeroOut: () => "ENOTTY" };
+    const none = { fallocate: () => "EOPNOTSUPP", blockZeroOut: () => "ENOTTY" };
     const result = await zeroRange((log) => kernelWith(log, none), { times: 3 });
     assert.equal(result.answer, false);
-    assert.equal(result.calls.length, 3);
+    assert.equal(result.calls.length, 2);
     assert.deepEqual(result.methods, []);
   });
 

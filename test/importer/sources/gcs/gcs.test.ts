@@ -125,7 +125,7 @@ describe("source: GCS", () => {
       [large, large, true],
       [large, packed, true],
     ] as const) {
-      const misdeed = () => ({ headers: { "x-goog-hash": hashOf(told) } });
+      const misdeed = () => ({ headers: { "x-goog-hash": hashOf(told) }, cutAfter: 3_000_000 });
       await withServer({ bytes, etag: '"one"', misdeed }, async (server) => {
         const source = await openGcs(`${server.origin}/b/k`, options());
         const { stream } = await unwrapSource(source, { ...unwrapping, inOrder });
@@ -135,7 +135,7 @@ describe("source: GCS", () => {
           await assert.rejects(readAll(stream), (error) => {
             return error instanceof SourceError && error.code === "SOURCE_CHANGED";
           });
-        assert.equal(server.requests.filter(({ headers }) => headers.range !== undefined).length, 4);
+        assert.equal(server.requests.filter(({ headers }) => headers.range !== undefined).length, 1);
         await stream.close();
         source.close();
       });

@@ -1,0 +1,108 @@
+/**
+ * A connection that receives into one fixed ring buffer.
+ *
+ * Node.js's HTTP client allocates a buffer per 64 KiB. Collecting them took six times the CPU of a whole 1 GB import.
+ */
+import net from "node:net";
+import tls from "node:tls";
+import { copyBytes } from "../../formats/bytes.ts";
+import type { ByteStream } from "../../formats/byte-stream.ts";
+import { CONNECT_OPTIONS } from "./local-lookup.ts";
+import { SocketError } from "./redact.ts";
+
+/** The socket pauses while this much is unread. */
+const HIGH_WATER = 256 * 1024;
+const READ_LENGTH = 256 * 1024;
+/** TLS still delivers the records it has received when it is paused, about 80 KiB. */
+const RING_LENGTH = HIGH_WATER + READ_LENGTH + 256 * 1024;
+
+export class BufferedSocket implements ByteStream {
+  readonly #socket: net.Socket;
+  readonly #ring = Buffer.allocUnsafeSlow(RING_LENGTH);
+  /** Bytes since the connection began. */
+  #received = 0;
+  #taken = 0;
+  #isPaused = false;
+  #end: { readonly error: Error | undefined } | undefined;
+  #wake: (() => void) | undefined;
+
+  /** @param security for https */
+  constructor(url: URL, security: tls.ConnectionOptions | undefined) {
+    const host = url.hostname.replace(/^\[|\]$/g, "");
+    const port = Number(url.port) || (url.protocol === "https:" ? 443 : 80);
+    const onread = { buffer: () => this.#free(), callback: (count: number) => this.#add(count) };
+    const options = { host, port, ...CONNECT_OPTIONS, onread };
+    this.#socket =
+      security === undefined
+        ? net.connect(options)
+        : tls.connect({ ...security, ...options, ...(net.isIP(host) === 0 ? { servername: host } : {}) });
+    this.#socket.setNoDelay(true);
+    this.#socket.on("error", (error) => this.#finish(new SocketError(error)));
+    this.#socket.on("end", () => this.#finish(undefined));
+  }
+
+  /** Open, with nothing unread. */
+  get isIdle(): boolean {
+    return this.#end === undefined && this.#received === this.#taken;
+  }
+
+  /** @throws the socket's error, after the bytes that came before it */
+  read(into: Uint8Array): number | Promise<number> {
+    if (this.#received > this.#taken) return this.#take(into);
+    if (this.#end?.error !== undefined) throw this.#end.error;
+    if (this.#end !== undefined) return 0;
+    return new Promise<void>((resolve) => (this.#wake = resolve)).then(() => this.read(into));
+  }
+
+  send(request: string): void {
+    this.#socket.ref();
+    this.#socket.write(request, "latin1");
+  }
+
+  /** Until the next request it keeps no process alive. */
+  park(): void {
+    this.#socket.unref();
+  }
+
+  close(): void {
+    this.#taken = this.#received;
+    this.#finish(prematureClose());
+  }
+
+  #free(): Uint8Array {
+    const start = this.#received % RING_LENGTH;
+    const room = RING_LENGTH - (this.#received - this.#taken);
+    return this.#ring.subarray(start, start + Math.min(READ_LENGTH, room));
+  }
+
+  /** False pauses the socket. */
+  #add(count: number): boolean {
+    this.#received += count;
+    this.#isPaused ||= this.#received - this.#taken >= HIGH_WATER;
+    this.#wake?.();
+    return !this.#isPaused;
+  }
+
+  #take(into: Uint8Array): number {
+    const start = this.#taken % RING_LENGTH;
+    const bytes = this.#ring.subarray(start, start + Math.min(into.length, this.#received - this.#taken));
+    copyBytes(into, bytes);
+    this.#taken += bytes.length;
+    if (this.#isPaused && this.#received - this.#taken < HIGH_WATER && this.#end === undefined) {
+      this.#isPaused = false;
+      this.#socket.resume();
+    }
+    return bytes.length;
+  }
+
+  #finish(error: Error | undefined): void {
+    this.#end ??= { error };
+    this.#socket.destroy();
+    this.#wake?.();
+  }
+}
+
+/** With the code that Node.js's client gives it. */
+export function prematureClose(): Error {
+  return Object.assign(new Error("the connection was closed"), { code: "ERR_STREAM_PREMATURE_CLOSE" });
+}

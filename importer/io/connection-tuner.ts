@@ -1,0 +1,46 @@
+/**
+ * Decides how many connections a download uses: one, and more only while they raise the rate.
+ */
+
+/** What a download did in a period. */
+export interface RateSample {
+  readonly bytesPerMs: number;
+  /** The share of the time in which only the network was waited for. */
+  readonly starved: number;
+}
+
+export interface TunedDownload {
+  connections: number;
+  /** Rejects once the download is closed. */
+  sample(ms: number): Promise<RateSample>;
+  /** The rate with one more connection, whose bytes are dropped: the first response cannot be split on trial. */
+  probe(ms: number): Promise<number>;
+}
+
+const STEPS = [4, 8, 16];
+const MIN_GAIN = 1.2;
+const MIN_STARVED = 0.5;
+const SAMPLE_MS = 500;
+/** After a step without gain. Limits change, and a refusing server recovers. */
+const REST_MS = 30_000;
+
+/** Runs until a sample rejects. */
+export async function tuneConnections(download: TunedDownload): Promise<never> {
+  for (;;) {
+    const before = await download.sample(SAMPLE_MS);
+    const more = STEPS.find((step) => step > download.connections);
+    if (more === undefined || before.starved < MIN_STARVED || before.bytesPerMs === 0) continue;
+    if (!(await tryConnections(download, more, before.bytesPerMs * MIN_GAIN))) await download.sample(REST_MS);
+  }
+}
+
+async function tryConnections(download: TunedDownload, more: number, wantedRate: number): Promise<boolean> {
+  const { connections } = download;
+  if (connections === 1 && (await download.probe(SAMPLE_MS)) < wantedRate) return false;
+  download.connections = more;
+  // Handshakes and slow start.
+  await download.sample(SAMPLE_MS);
+  if ((await download.sample(2 * SAMPLE_MS)).bytesPerMs >= wantedRate) return true;
+  download.connections = connections;
+  return false;
+}

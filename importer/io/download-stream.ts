@@ -1,0 +1,87 @@
+/**
+ * A whole remote file in order. Pieces that arrive early wait in a bounded window.
+ */
+import type { ByteStream } from "../../formats/byte-stream.ts";
+import { copyBytes, MIB } from "../../formats/bytes.ts";
+import { asError, Interrupted } from "../errors.ts";
+import { ChangeSignal } from "../system/change-signal.ts";
+import type { Downloader, PieceSink } from "./downloader.ts";
+import { endOf } from "./response-cursor.ts";
+import type { Span } from "./response-cursor.ts";
+
+const PIECE_LENGTH = MIB / 2;
+const WINDOW = 16 * MIB;
+/** One connection reads ahead in the kernel's buffer. */
+const SINGLE_WINDOW = 2 * PIECE_LENGTH;
+
+export interface DownloadableFile {
+  readonly size: number;
+  readonly downloader: Downloader;
+  close(): void;
+}
+
+export class DownloadStream implements ByteStream {
+  readonly #file: DownloadableFile;
+  /** By offset. */
+  readonly #arrived = new Map<number, Uint8Array>();
+  readonly #spare: Uint8Array[] = [];
+  readonly #changed = new ChangeSignal();
+  #position = 0;
+  #failure: Error | undefined;
+
+  constructor(file: DownloadableFile) {
+    this.#file = file;
+    file.downloader.download(piecesOf(file.size), this.#sink()).catch((error: unknown) => this.#fail(asError(error)));
+  }
+
+  /** @throws SourceError; Interrupted once it is closed */
+  read(into: Uint8Array): number | Promise<number> {
+    if (this.#position === this.#file.size) return 0;
+    const skip = this.#position % PIECE_LENGTH;
+    const piece = this.#arrived.get(this.#position - skip);
+    if (piece === undefined) {
+      if (this.#failure !== undefined) throw this.#failure;
+      return this.#changed.next().then(() => this.read(into));
+    }
+    const part = piece.subarray(skip, skip + into.length);
+    copyBytes(into, part);
+    if (skip + part.length === piece.length) {
+      this.#arrived.delete(this.#position - skip);
+      if (piece.length === PIECE_LENGTH) this.#spare.push(piece);
+      this.#changed.notify();
+    }
+    this.#position += part.length;
+    return part.length;
+  }
+
+  close(): void {
+    this.#arrived.clear();
+    this.#file.close();
+    this.#fail(new Interrupted());
+  }
+
+  #fail(error: Error): void {
+    this.#failure ??= error;
+    this.#changed.notify();
+  }
+
+  #sink(): PieceSink<Span> {
+    const { downloader } = this.#file;
+    return {
+      window: WINDOW,
+      admits: (piece) => endOf(piece) - this.#position <= (downloader.connections === 1 ? SINGLE_WINDOW : WINDOW),
+      progress: () => this.#changed.next(),
+      take: async ({ offset, length }, fill) => {
+        const piece = (this.#spare.pop() ?? Buffer.allocUnsafeSlow(PIECE_LENGTH)).subarray(0, length);
+        await fill(piece);
+        this.#arrived.set(offset, piece);
+        this.#changed.notify();
+      },
+    };
+  }
+}
+
+function* piecesOf(size: number): Generator<Span> {
+  for (let offset = 0; offset < size; offset += PIECE_LENGTH)
+    yield { offset, length: Math.min(PIECE_LENGTH, size - offset) };
+}

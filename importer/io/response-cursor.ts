@@ -1,0 +1,97 @@
+/**
+ * Reads ascending pieces of a file from one long response: skips short gaps, and repeats bytes that two pieces share.
+ */
+import type { ByteStream } from "../../formats/byte-stream.ts";
+import { MIB } from "../../formats/bytes.ts";
+import type { RateMeter } from "./rate-meter.ts";
+
+/** A longer gap is worth a new request. */
+const MAX_GAP = MIB;
+
+/** The part of the wanted bytes that may be downloaded in vain, so that a scattered image is not fetched many times over. */
+const MAX_WASTE = 1 / 4;
+
+/** Compressed clusters share their last sector, also with a piece that is not known yet. */
+const MIN_KEPT = 512;
+
+export interface Span {
+  readonly offset: number;
+  readonly length: number;
+}
+
+export function endOf({ offset, length }: Span): number {
+  return offset + length;
+}
+
+/** Decides which gaps one response reads through. */
+export class GapBudget {
+  #left: number;
+
+  constructor(initial: number) {
+    this.#left = initial;
+  }
+
+  allows(gap: number): boolean {
+    return gap <= Math.min(MAX_GAP, this.#left);
+  }
+
+  record(gap: number, wanted: number): void {
+    this.#left = Math.max(0, this.#left - Math.max(0, gap)) + wanted * MAX_WASTE;
+  }
+}
+
+export class ResponseCursor {
+  readonly #body: ByteStream;
+  readonly #end: number;
+  readonly #meter: RateMeter;
+  /** Headers and tables precede the first data. */
+  readonly #gaps = new GapBudget(MAX_GAP);
+  #position: number;
+  /** The bytes just before the position. */
+  #kept: Uint8Array = new Uint8Array(0);
+  #skipped: Uint8Array | undefined;
+
+  constructor(body: ByteStream, span: Span, meter: RateMeter) {
+    this.#body = body;
+    this.#position = span.offset;
+    this.#end = endOf(span);
+    this.#meter = meter;
+  }
+
+  covers(span: Span): boolean {
+    const gap = span.offset - this.#position;
+    return gap >= -this.#kept.length && this.#gaps.allows(gap) && endOf(span) <= this.#end;
+  }
+
+  /** @param nextOffset where the next piece begins, if that is known; not before `offset` */
+  async fill(into: Uint8Array, offset: number, nextOffset = Infinity): Promise<void> {
+    if (offset < this.#position - this.#kept.length) throw new Error(`the response has passed ${offset}`);
+    this.#gaps.record(offset - this.#position, into.length);
+    while (this.#position < offset) {
+      this.#kept = new Uint8Array(0);
+      this.#skipped ??= new Uint8Array(64 * 1024);
+      await this.#read(this.#skipped.subarray(0, offset - this.#position));
+    }
+    const repeated = this.#kept.subarray(this.#kept.length - (this.#position - offset)).subarray(0, into.length);
+    into.set(repeated);
+    if (repeated.length === into.length) return;
+    await this.#read(into.subarray(repeated.length));
+    const keptLength = Math.max(MIN_KEPT, this.#position - nextOffset);
+    this.#kept = new Uint8Array(into.subarray(Math.max(0, into.length - keptLength)));
+  }
+
+  close(): void {
+    void this.#body.close();
+  }
+
+  async #read(into: Uint8Array): Promise<void> {
+    for (let filled = 0; filled < into.length;) {
+      const answer = this.#body.read(into.subarray(filled));
+      const count = typeof answer === "number" ? answer : await answer;
+      if (count === 0) throw new Error(`a response ended at ${this.#position} without an error`);
+      filled += count;
+      this.#position += count;
+      this.#meter.bytes += count;
+    }
+  }
+}

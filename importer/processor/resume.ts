@@ -1,0 +1,30 @@
+/**
+ * Decides whether an import can be resumed, and what a checkpoint of it is tied to.
+ */
+import { createHash } from "node:crypto";
+import { Interrupted, SourceError } from "../errors.ts";
+import type { Target } from "../targets/target.ts";
+import { mayRestart } from "./retry-hints.ts";
+import type { Context, StateOf } from "./state.ts";
+
+/**
+ * Only a remote image with random access has one. It is a hash because the URL may be signed.
+ */
+export function resumeKey({ source }: Context, state: StateOf<"stream" | "random-access">): string | undefined {
+  if (state.outcome === "stream" || source.ranges === undefined) return undefined;
+  const { place, representation } = source.ranges.spec;
+  const { image, unwrapped } = state.input;
+  const facts = [place.first, representation.validator, representation.size, image.format, image.virtualSize];
+  return createHash("sha256").update(JSON.stringify(facts)).update(unwrapped.head).digest("hex");
+}
+
+/** Called before the target is aborted: only an interrupt or a failing source leaves something worth continuing. */
+export function settleCheckpoint({ checkpoints }: Target, error: unknown): void {
+  checkpoints?.close();
+  if (error instanceof Interrupted || (error instanceof SourceError && !mayRestart(error))) return;
+  try {
+    checkpoints?.discard();
+  } catch {
+    // The abort removes what the checkpoint refers to.
+  }
+}

@@ -1,0 +1,141 @@
+/**
+ * The checkpoint of an unfinished disk: a small JSON file that says which jobs are on stable storage.
+ *
+ * Anything doubtful about it means that there is none. Its format is described in docs/sources.md.
+ */
+import fs from "node:fs";
+import path from "node:path";
+import { promisify } from "node:util";
+import { errnoName, toTargetError } from "../errors.ts";
+import { syncFolder } from "./sync-folder.ts";
+
+/** Raise it when a field or the meaning of a job changes. */
+const VERSION = 1;
+const MAX_LENGTH = 4096;
+
+const fdatasync = promisify(fs.fdatasync);
+
+export interface Checkpoint {
+  /** The number of leading jobs that are done. */
+  readonly jobs: number;
+  /** A hash of those jobs. */
+  readonly plan: string;
+}
+
+export interface CheckpointedTarget {
+  readonly name: string;
+  readonly fd: number;
+  /** As it was found. */
+  readonly length: number;
+  /** Tells this unfinished disk from any other in the same place. */
+  readonly id: () => string;
+  readonly notes: string[];
+}
+
+export class CheckpointStore {
+  readonly #file: string;
+  readonly #target: CheckpointedTarget;
+  #stored: (Checkpoint & { readonly source: string }) | undefined;
+  #source: string | undefined;
+  #isClosed = false;
+
+  constructor(file: string, target: CheckpointedTarget) {
+    this.#file = file;
+    this.#target = target;
+    this.#stored = readCheckpoint(file, target.id());
+  }
+
+  /** There is a checkpoint of this target, which therefore outlives an abort. */
+  get exists(): boolean {
+    return this.#stored !== undefined;
+  }
+
+  /** `restore` was called: the import can be resumed. */
+  get isInUse(): boolean {
+    return this.#source !== undefined;
+  }
+
+  /** What the target holds belongs to this import. */
+  get isRestored(): boolean {
+    return this.isInUse && this.#stored?.source === this.#source;
+  }
+
+  /** Called before the target's `begin`. @param source a hash of everything that decides the disk's content */
+  restore(source: string, virtualSize: number): Checkpoint | undefined {
+    this.#source = source;
+    if (this.#target.length < virtualSize) this.#stored = undefined;
+    return this.isRestored ? this.#stored : undefined;
+  }
+
+  /** Syncs the target, then records the checkpoint. One at a time. @throws TargetError if the sync fails */
+  async save({ jobs, plan }: Checkpoint): Promise<void> {
+    const { name, fd, id, notes } = this.#target;
+    const source = this.#source;
+    if (source === undefined || this.#isClosed) return;
+    await fdatasync(fd).catch((error: unknown) => {
+      this.close();
+      throw toTargetError(error, "flush", name);
+    });
+    try {
+      if (await this.#replace({ version: VERSION, target: id(), source, jobs, plan }))
+        this.#stored = { source, jobs, plan };
+    } catch (error) {
+      // The import does not depend on it, and an older checkpoint stays true.
+      this.close();
+      notes.push(`cannot write the checkpoint ${this.#file} (${errnoName(error)})`);
+    }
+  }
+
+  /** Removes the checkpoint durably. @throws what node:fs does */
+  discard(): void {
+    this.#stored = undefined;
+    removeCheckpoint(this.#file);
+  }
+
+  /** A save that is under way records nothing. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  async #replace(content: object): Promise<boolean> {
+    if (this.#isClosed) return false;
+    const next = nextPath(this.#file);
+    fs.rmSync(next, { force: true });
+    const fd = fs.openSync(next, "wx", 0o600);
+    try {
+      fs.writeFileSync(fd, `${JSON.stringify(content)}\n`);
+      await fdatasync(fd);
+    } finally {
+      fs.closeSync(fd);
+    }
+    if (!this.#isClosed) fs.renameSync(next, this.#file);
+    return !this.#isClosed;
+  }
+}
+
+/** @throws what node:fs does */
+export function removeCheckpoint(file: string): void {
+  const found = [file, nextPath(file)].filter((name) => fs.lstatSync(name, { throwIfNoEntry: false }) !== undefined);
+  for (const name of found) fs.rmSync(name, { force: true });
+  if (found.length > 0) syncFolder(path.dirname(file));
+}
+
+function nextPath(file: string): string {
+  return `${file}~`;
+}
+
+function readCheckpoint(file: string, id: string): (Checkpoint & { readonly source: string }) | undefined {
+  try {
+    const stat = fs.lstatSync(file);
+    if (!stat.isFile() || stat.size > MAX_LENGTH || stat.uid !== process.geteuid?.()) return undefined;
+    const { version, target, source, jobs, plan } = JSON.parse(fs.readFileSync(file, "utf8")) as Record<
+      string,
+      unknown
+    >;
+    if (version !== VERSION || target !== id || typeof source !== "string" || typeof plan !== "string")
+      return undefined;
+    return typeof jobs === "number" && Number.isSafeInteger(jobs) && jobs > 0 ? { source, jobs, plan } : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,16 @@
+/**
+ * Makes the names in a directory durable.
+ */
+import fs from "node:fs";
+import { errnoName } from "../errors.ts";
+
+export function syncFolder(folder: string): void {
+  const fd = fs.openSync(folder, "r");
+  try {
+    fs.fsyncSync(fd);
+  } catch (error) {
+    if (errnoName(error) !== "EINVAL") throw error; // some filesystems in user space cannot
+  } finally {
+    fs.closeSync(fd);
+  }
+}

@@ -1,0 +1,219 @@
+/**
+ * Imports that are stopped and resumed. RESUME_KILLS=30 kills at so many places.
+ */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { createHash, randomBytes } from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
+import { describe, it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { MIB } from "../../formats/bytes.ts";
+import { convert } from "../../importer/index.ts";
+import type { ConvertOptions } from "../../importer/index.ts";
+import { dice } from "../support/damage.ts";
+import { isolatedEnv } from "../support/isolation.ts";
+import { withLoopDevice } from "../support/loop-device.ts";
+import { withServer } from "../support/misbehaving-server.ts";
+import type { MisbehavingServer, Misdeed } from "../support/misbehaving-server.ts";
+import { startDecant } from "../support/start-decant.ts";
+import { memoryFolder, withTemporaryFolder } from "../support/temporary-folder.ts";
+import { requireLoopDevices, requireTools } from "../support/tools.ts";
+import { startWorker, workerPlace } from "../support/worker.ts";
+
+const CHECKPOINT = ".disk.raw.decant-resume";
+const KILLS = Number(process.env["RESUME_KILLS"] ?? 2);
+
+/** No two blocks are equal, and every tenth MiB is zeros. */
+function diskOf(mebibytes: number): Buffer {
+  const disk = Buffer.alloc(mebibytes * MIB, randomBytes(MIB + 4099));
+  for (let at = 5 * MIB; at < disk.length; at += 10 * MIB) disk.fill(0, at, at + MIB);
+  return disk.fill(0, 0, 512);
+}
+
+const DISK = diskOf(48);
+const inFolder = (use: (folder: string) => Promise<void>) => withTemporaryFolder(use, memoryFolder(2 ** 31));
+
+async function when(claim: () => boolean, ended: Promise<unknown>): Promise<void> {
+  const state = { hasEnded: false };
+  void ended.catch(() => undefined).then(() => (state.hasEnded = true));
+  while (!claim() && !state.hasEnded) await sleep(2);
+}
+
+interface Stage {
+  readonly folder: string;
+  readonly server: MisbehavingServer;
+  /** What the server does from now on. */
+  readonly serve: (misdeed: Misdeed) => void;
+}
+
+/** The server stalls at 40 MiB until it is told otherwise. */
+function withStage(use: (stage: Stage) => Promise<void>): Promise<void> {
+  let misdeed: Misdeed = { stallAfter: 40 * MIB };
+  const settings = { bytes: DISK, etag: '"1"', misdeed: () => misdeed };
+  return inFolder((folder) =>
+    withServer(settings, (server) => use({ folder, server, serve: (next) => (misdeed = next) })),
+  );
+}
+
+const urlOf = ({ server }: Stage) => `${server.origin}/disk?signature=hunter2`;
+
+function run(stage: Stage, target: string, options: ConvertOptions = {}, url = urlOf(stage)) {
+  return convert(url, target, {
+    resume: true,
+    threads: 1,
+    env: { ...isolatedEnv(), DECANT_STATE_DIR: stage.folder },
+    ...options,
+  });
+}
+
+/** Leaves a checkpoint; the result is its path. */
+async function interrupt(stage: Stage, target: string): Promise<string> {
+  const stop = new AbortController();
+  const running = run(stage, target, { signal: stop.signal });
+  const find = () => fs.readdirSync(stage.folder).find((name) => name.endsWith(".decant-resume"));
+  await when(() => find() !== undefined, running);
+  stop.abort();
+  await assert.rejects(running, { name: "Interrupted" });
+  stage.serve({});
+  return path.join(stage.folder, find() ?? "none");
+}
+
+const codesOf = ({ notes }: { notes: readonly { code: string }[] }) => notes.map(({ code }) => code);
+
+describe("--resume", () => {
+  it("continues after an interrupt and a failing source, and leaves only the disk", () =>
+    withStage(async (stage) => {
+      const target = path.join(stage.folder, "disk.raw");
+      const checkpoint = await interrupt(stage, target);
+      assert.deepEqual(
+        fs.readdirSync(stage.folder).filter((name) => !name.startsWith(".")),
+        [],
+      );
+      assert.doesNotMatch(fs.readFileSync(checkpoint, "utf8"), /hunter2|127\.0/);
+      stage.serve({ status: 404 });
+      await assert.rejects(run(stage, target), { code: "SOURCE_NOT_FOUND" });
+      stage.serve({});
+      const result = await run(stage, target, { size: 64 * MIB });
+      assert.deepEqual(codesOf(result), ["RESUMED", "DISK_GROWN"]);
+      assert.ok(result.bytesRead <= 25 * MIB, `${result.bytesRead} bytes read`);
+      assert.ok(fs.readFileSync(target).equals(Buffer.concat([DISK], 64 * MIB)));
+      assert.deepEqual(fs.readdirSync(stage.folder), ["disk.raw"]);
+    }));
+
+  // Holes where the first disk has data, and the same head: whatever is kept by mistake shows.
+  const other = Buffer.from(DISK).fill(0, 2 * MIB, 20 * MIB);
+  const edited = (change: object) => (_: Stage, file: string) =>
+    fs.writeFileSync(file, JSON.stringify({ ...(JSON.parse(fs.readFileSync(file, "utf8")) as object), ...change }));
+  const doubts: Record<string, (stage: Stage, file: string) => { url?: string; options?: ConvertOptions } | void> = {
+    "another ETag": ({ serve }) => serve({ bytes: other, headers: { etag: '"2"' } }),
+    "another query": (stage) => ({ url: `${urlOf(stage)}2` }),
+    "a server without ranges": ({ serve }) => serve({ bytes: other, ignoresRange: true }),
+    "a checksum": () => ({ options: { checksum: createHash("sha256").update(other).digest("hex") } }),
+    "no --resume": () => ({ options: { resume: false } }),
+    "a torn checkpoint": (_, file) => fs.truncateSync(file, 50),
+    "a newer checkpoint version": edited({ version: 2 }),
+    "a wrong job count": edited({ jobs: 30 }),
+    "too many jobs": edited({ jobs: 1000 }),
+    "a missing partial file": ({ folder }) => fs.rmSync(path.join(folder, ".disk.raw.decant-partial")),
+    "a truncated partial file": ({ folder }) => fs.truncateSync(path.join(folder, ".disk.raw.decant-partial"), 3 * MIB),
+  };
+  for (const [what, doubt] of Object.entries(doubts)) {
+    it(`starts from zero with ${what}`, () =>
+      withStage(async (stage) => {
+        const target = path.join(stage.folder, "disk.raw");
+        const checkpoint = await interrupt(stage, target);
+        stage.serve({ bytes: other });
+        const { url, options } = doubt(stage, checkpoint) ?? {};
+        assert.deepEqual(codesOf(await run(stage, target, options, url)), []);
+        assert.ok(fs.readFileSync(target).equals(other));
+        assert.deepEqual(fs.readdirSync(stage.folder), ["disk.raw"]);
+      }));
+  }
+
+  for (const isOverwritten of [false, true]) {
+    it(`on a device that was ${isOverwritten ? "overwritten" : "left alone"}`, { skip: requireLoopDevices() }, () =>
+      withStage((stage) =>
+        withLoopDevice({ size: DISK.length }, async (device) => {
+          await interrupt(stage, device);
+          assert.ok(
+            fs
+              .readFileSync(device)
+              .subarray(64, MIB)
+              .every((byte) => byte === 0),
+            "nothing boots",
+          );
+          if (isOverwritten) await convert("blank:16Mi", device);
+          assert.deepEqual(codesOf(await run(stage, device)), isOverwritten ? [] : ["RESUMED"]);
+          assert.ok(fs.readFileSync(device).equals(DISK));
+          assert.deepEqual(fs.readdirSync(stage.folder), []);
+        }),
+      ),
+    );
+  }
+
+  it(
+    `survives ${KILLS} kills, and fetches at most 128 MiB again for each`,
+    { skip: requireTools("qemu-img") },
+    (context) =>
+      inFolder(async (folder) => {
+        const disk = diskOf(200 + 20 * KILLS);
+        const [raw, image, target] = ["raw", "image", "disk.raw"].map((name) => path.join(folder, name)) as [
+          string,
+          string,
+          string,
+        ];
+        fs.writeFileSync(raw, disk);
+        execFileSync("qemu-img", ["convert", "-f", "raw", "-O", "qcow2", raw, image]);
+        const bytes = fs.readFileSync(image);
+        const roll = dice(20);
+        const places = Array.from({ length: KILLS }, () => roll(bytes.length - 10 * MIB)).sort((a, b) => a - b);
+        await withServer({ bytes, etag: '"1"' }, async (server) => {
+          const start = () =>
+            startDecant(["convert", "--resume", "--force", "--json", `${server.origin}/image`, target]);
+          // A job is a MiB of the image.
+          const saved = () => Number(/"jobs":(\d+)/.exec(readOrNothing(path.join(folder, CHECKPOINT)))?.[1] ?? 0) * MIB;
+          let mostLost = 0;
+          for (const place of places) {
+            const [servedBefore, savedBefore] = [server.served(), saved()];
+            const { child, ended } = start();
+            await when(() => server.served() - servedBefore >= Math.max(MIB, place - savedBefore), ended);
+            child.kill("SIGKILL");
+            assert.equal((await ended).signal, "SIGKILL");
+            assert.ok(!fs.existsSync(target));
+            mostLost = Math.max(mostLost, server.served() - servedBefore - (saved() - savedBefore));
+          }
+          const { status, stdout } = await start().ended;
+          assert.equal(status, 0, stdout);
+          assert.ok(fs.readFileSync(target).equals(disk));
+          assert.ok(mostLost <= 128 * MIB, `${mostLost} bytes lost`);
+          assert.ok(server.served() <= bytes.length + KILLS * 128 * MIB);
+          context.diagnostic(
+            `at most ${mostLost >> 20} MiB lost; ${Math.round((server.served() - bytes.length) / KILLS / MIB)} MiB fetched again per kill`,
+          );
+        });
+      }),
+  );
+});
+
+it("the worker resumes under decant's controller, and logs its phases", () =>
+  withStage(async (stage) => {
+    const place = workerPlace(stage.folder);
+    const env = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: urlOf(stage), DECANT_CONTROLLER: "1" };
+    const first = startWorker(place, { env });
+    await when(() => fs.existsSync(path.join(place.data, ".disk.img.decant-resume")), first.ended);
+    first.child.kill("SIGKILL");
+    await first.ended;
+    stage.serve({});
+    const { status, log } = await startWorker(place, { env, args: [] }).ended;
+    assert.equal(status, 0, log);
+    assert.match(log, /"RESUMED"/);
+    const phases = [...log.matchAll(/"phase":"(\w+)"/g)].map(([, phase]) => phase);
+    assert.deepEqual(phases, ["Info", "Convert", "Resize", "Complete"]);
+    assert.ok(fs.readFileSync(path.join(place.data, "disk.img")).equals(DISK));
+    assert.deepEqual(fs.readdirSync(place.data), ["disk.img"]);
+  }));
+
+function readOrNothing(file: string): string {
+  return fs.existsSync(file) ? fs.readFileSync(file, "utf8") : "";
+}

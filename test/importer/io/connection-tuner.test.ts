@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { tuneConnections } from "../../../importer/io/connection-tuner.ts";
+
+/** The connections during each of the first samples. */
+async function tuned(rateOf: (connections: number, ms: number) => number, starved = 1): Promise<number[]> {
+  const seen: number[] = [];
+  let now = 0;
+  const download = {
+    connections: 1,
+    probe: () => Promise.resolve(rateOf(2, now)),
+    sample(ms: number) {
+      now += ms;
+      if (seen.push(download.connections) > 20) return Promise.reject(new Error("closed"));
+      return Promise.resolve({ bytesPerMs: rateOf(download.connections, now), starved });
+    },
+  };
+  await assert.rejects(tuneConnections(download), /closed/);
+  return seen.filter((count, index) => count !== seen[index - 1]);
+}
+
+describe("tuneConnections", () => {
+  it("stays with one connection on a full line, and when the network is not the limit", async () => {
+    assert.deepEqual(await tuned(() => 100), [1]);
+    assert.deepEqual(await tuned((connections) => connections, 0.1), [1]);
+  });
+
+  it("adds connections while they raise the rate, and takes back a step that does not", async () => {
+    assert.deepEqual(await tuned((connections) => connections), [1, 4, 8, 16]);
+    assert.deepEqual((await tuned((connections) => Math.min(connections, 4))).slice(0, 4), [1, 4, 8, 4]);
+  });
+
+  it("tries again later", async () => {
+    assert.deepEqual(await tuned((connections, ms) => (ms < 10_000 ? 1 : connections)), [1, 4, 8, 16]);
+  });
+});
