@@ -7,9 +7,8 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { digestContent } from "../cmd/bench/content-digest.ts";
-import { makeFilesystem, makeFilled } from "./disks.ts";
-import { DISKS, EMPTY, recipesFor } from "./recipes.ts";
-import type { Recipe } from "./recipes.ts";
+import { makeFilesystem } from "./disks.ts";
+import { DISKS, EMPTY, RECIPES } from "./recipes.ts";
 
 export interface CorpusSize {
   readonly name: "full" | "quick";
@@ -17,30 +16,25 @@ export interface CorpusSize {
   readonly virtualSize: number;
   /** Bytes of files on it. */
   readonly contentBytes: number;
-  /** Of each disk that is filled to some share. */
-  readonly filledSize: number;
 }
 
 export const FULL: CorpusSize = {
   name: "full",
-  virtualSize: 10 * 2 ** 30,
-  contentBytes: 750e6,
-  filledSize: 2 ** 30,
+  virtualSize: 4 * 2 ** 30,
+  contentBytes: 600e6,
 };
-export const QUICK: CorpusSize = { name: "quick", virtualSize: 2 ** 30, contentBytes: 75e6, filledSize: 2 ** 28 };
+export const QUICK: CorpusSize = { name: "quick", virtualSize: 2 ** 30, contentBytes: 75e6 };
 
 export class Corpus {
   readonly folder: string;
   readonly #size: CorpusSize;
-  readonly #recipes: Readonly<Record<string, Recipe>>;
   readonly #say: (text: string) => void;
   readonly #digests = new Map<string, Promise<string>>();
 
   /** @param cache the folder that holds caches, as XDG_CACHE_HOME does */
   constructor(size: CorpusSize, cache: string, say: (text: string) => void) {
-    this.folder = path.join(cache, "decant-bench", size.name);
+    this.folder = path.join(cache, "decant-bench", `${size.name}-${size.contentBytes}`);
     this.#size = size;
-    this.#recipes = recipesFor(size.name);
     this.#say = say;
     fs.mkdirSync(this.folder, { recursive: true });
   }
@@ -50,7 +44,7 @@ export class Corpus {
     const file = path.join(this.folder, name);
     if (fs.existsSync(file)) return file;
     const unfinished = `${file}.part`;
-    const recipe = this.#recipes[name];
+    const recipe = RECIPES[name];
     const from = recipe?.from === undefined ? "" : this.make(recipe.from);
     this.#say(`making ${file}`);
     fs.rmSync(unfinished, { force: true });
@@ -63,14 +57,14 @@ export class Corpus {
 
   /** The disk that an image was made of, or the disk itself; undefined: it was not kept. */
   diskOf(name: string): string | undefined {
-    const recipe = this.#recipes[name];
+    const recipe = RECIPES[name];
     const disk = recipe === undefined ? name : recipe.disk;
     return disk === undefined || disk === EMPTY ? undefined : this.make(disk);
   }
 
   /** What an image must decode to, decant included; undefined: nobody knows better than its readers. */
   async digestOf(name: string): Promise<string | undefined> {
-    if (this.#recipes[name]?.disk === EMPTY) return await digestContent(this.make(name), 0);
+    if (RECIPES[name]?.disk === EMPTY) return await digestContent(this.make(name), 0);
     const disk = this.diskOf(name);
     if (disk === undefined) return undefined;
     const digest = this.#digests.get(disk) ?? digestContent(disk, Infinity);
@@ -79,12 +73,9 @@ export class Corpus {
   }
 
   #makeDisk(name: string, file: string): void {
-    const { virtualSize, contentBytes, filledSize } = this.#size;
-    const [filesystem, half, full] = DISKS;
-    if (name === filesystem) makeFilesystem(file, virtualSize, contentBytes);
-    else if (name === half) makeFilled(file, filledSize, 0.5);
-    else if (name === full) makeFilled(file, filledSize, 1);
-    else throw new Error(`no recipe makes ${name}`);
+    const share = DISKS[name];
+    if (share === undefined) throw new Error(`no recipe makes ${name}`);
+    makeFilesystem(file, this.#size.virtualSize * share, this.#size.contentBytes * share);
   }
 }
 

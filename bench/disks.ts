@@ -1,9 +1,7 @@
 /**
- * The disks that the corpus is made of: a filesystem with real files of this machine, and disks that are filled to some
- * share. Of the latter a quarter is noise, which no program can compress, and the rest programs and texts.
+ * The disks that the corpus is made of: filesystems with real files of this machine.
  */
 import { execFileSync } from "node:child_process";
-import { randomFillSync } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 
@@ -16,11 +14,6 @@ export interface FileFound {
 const CONTENT_FOLDERS = ["/usr/bin", "/usr/lib", "/usr/share"];
 /** No single file makes up more of the content than this. */
 const MAX_SHARE = 0.05;
-
-/** What is filled is filled in pieces of this. */
-const PIECE = 2 ** 20;
-/** At the beginning of each piece. */
-const NOISE = PIECE / 4;
 
 /** mke2fs fills the filesystem from a folder, so that neither root nor a mount is needed. */
 export function makeFilesystem(disk: string, virtualSize: number, contentBytes: number): void {
@@ -37,39 +30,6 @@ export function makeFilesystem(disk: string, virtualSize: number, contentBytes: 
   } finally {
     fs.rmSync(tree, { recursive: true, force: true });
   }
-}
-
-/** @param share of its pieces, from 0 to 1; the others are holes, evenly between them */
-export function makeFilled(disk: string, virtualSize: number, share: number): void {
-  const content = contentOf(chooseFiles(CONTENT_FOLDERS.flatMap(findFiles), virtualSize * share));
-  const piece = Buffer.alloc(PIECE);
-  const fd = fs.openSync(disk, "w");
-  try {
-    for (const at of filledPieces(virtualSize / PIECE, share)) {
-      randomFillSync(piece, 0, NOISE);
-      for (let filled = NOISE; filled < PIECE;) {
-        const bytes = content.next().value;
-        filled += bytes.copy(piece, filled);
-      }
-      fs.writeSync(fd, piece, 0, PIECE, at * PIECE);
-    }
-    fs.ftruncateSync(fd, virtualSize);
-  } finally {
-    fs.closeSync(fd);
-  }
-}
-
-/** Which of `count` pieces are filled. */
-export function filledPieces(count: number, share: number): number[] {
-  const all = Array.from({ length: count }, (_, at) => at);
-  return all.filter((at) => Math.floor((at + 1) * share) > Math.floor(at * share));
-}
-
-/** Beginnings of files, without end. */
-function* contentOf(files: readonly FileFound[]): Generator<Buffer, never> {
-  const usable = files.filter(({ size }) => size >= 4096);
-  if (usable.length === 0) throw new Error(`${CONTENT_FOLDERS.join(", ")} hold too little to fill a disk with`);
-  for (let at = 0; ; at = (at + 1) % usable.length) yield fs.readFileSync(usable[at]?.path ?? "");
 }
 
 /**

@@ -2,8 +2,8 @@
  * What decant is to show: the works, whom each is compared with, and by how much decant is to be faster. `npm run bench` races
  * every row and says which goals hold.
  */
-export const PLACES = ["local", "http", "http 20 ms", "registry"] as const;
-/** Where the image lies; `http 20 ms`: so long takes a question with its answer. */
+export const PLACES = ["local", "http", "http 100 ms", "https", "https 750m", "registry"] as const;
+/** Where the image lies; `100 ms`: each response starts that late; `750m`: under that CPU limit. */
 export type Place = (typeof PLACES)[number];
 
 export interface Row {
@@ -30,8 +30,8 @@ export const DATA_ALONE = "decant over the data alone";
 const SAME_TIME = 1.2;
 
 const LOCAL = "qemu-img -W -m 16";
-const HTTP = "nbdkit + qemu-img -W -m 16";
-const FAR = "nbdkit + qemu-img";
+const HTTP = `curl; ${LOCAL}`;
+export const HTTP_CHECKSUM = `curl; openssl; ${LOCAL}`;
 const REGISTRY = "skopeo + tar + qemu-img -W -m 16";
 
 const CPU_LOCAL = 1;
@@ -54,7 +54,7 @@ function row(when: QuickOrNot, image: string, place: Place, goal: number | Goal,
   return {
     image,
     place,
-    line: { local: LOCAL, http: HTTP, "http 20 ms": FAR, registry: REGISTRY }[place],
+    line: place === "local" ? LOCAL : place === "registry" ? REGISTRY : HTTP,
     goal: typeof goal === "number" ? { ratio: goal } : goal,
     cpuAtMost: place === "local" ? CPU_LOCAL : CPU_NETWORK,
     window: 0,
@@ -64,49 +64,33 @@ function row(when: QuickOrNot, image: string, place: Place, goal: number | Goal,
 }
 
 export const ROWS: readonly Row[] = [
-  row("quick", "plain.qcow2", "local", 1.2),
-  row("full", "plain-2m.qcow2", "local", 1.2),
-  row("full", "half.qcow2", "local", 1.2),
-  row("full", "full.qcow2", "local", 1.2),
+  row("quick", "plain.qcow2", "http 100 ms", 1),
+  row("quick", "zlib.qcow2", "http 100 ms", 2),
+  row("full", "zlib.qcow2", "http 100 ms", 2, { line: HTTP_CHECKSUM }),
+  row("quick", "raw.zst", "http 100 ms", 1, { line: "curl | zstd --sparse", window: WINDOW }),
+  row("quick", "plain.qcow2", "https", 1.2),
+  row("quick", "zlib.qcow2", "https", 2),
+  row("full", "plain.qcow2", "https 750m", 1),
+  row("full", "zlib.qcow2", "https 750m", 1.6),
+  row("quick", "plain.qcow2", "local", 1),
   row("quick", "zlib.qcow2", "local", 2.5),
-  row("full", "zlib-2m.qcow2", "local", 2.5),
-  row("full", "half-zlib.qcow2", "local", 2.5),
-  row("full", "full-zlib.qcow2", "local", 2.5),
-  row("quick", "zstd.qcow2", "local", 1.5),
-  row("full", "zstd-2m.qcow2", "local", 1.5),
+  row("quick", "zstd.qcow2", "local", 1.2),
   row("quick", "stream-optimized.vmdk", "local", 2.5),
-  row("quick", "sparse.vmdk", "local", 1.2),
-  row("quick", "dynamic.vhdx", "local", 1.2),
-  row("quick", "dynamic.vhd", "local", 1.2),
-  row("quick", "dynamic.vdi", "local", 1.2),
-  row("full", "qcow2.bz2", "local", 1, { line: `bzip2; ${LOCAL}` }),
-  row("full", "qcow2.lzma", "local", 1, { line: `lzma; ${LOCAL}`, window: WINDOW }),
+  row("quick", "raw.gz", "http", 2, { line: "curl | igzip | dd conv=sparse" }),
+  row("quick", "blocks.raw.xz", "http", 1.3, { line: "curl | xz", window: WINDOW }),
+  row("quick", "zlib.qcow2", "registry", 3),
+  row("full", "small.qcow2.bz2", "local", 1, { line: `bzip2; ${LOCAL}` }),
+  row("full", "small.qcow2.lzma", "local", 1, { line: `lzma; ${LOCAL}`, window: WINDOW }),
   row("full", "qcow2.lz4", "local", 1, { line: `lz4; ${LOCAL}` }),
-  row("full", "qcow2.zip", "local", 1, { line: `unzip; ${LOCAL}` }),
-  row("full", "qcow2.7z", "local", 1, { line: `7zz; ${LOCAL}`, window: 2 * WINDOW }),
-  row("quick", "plain.qcow2", "http", 1.5),
-  row("quick", "zlib.qcow2", "http", 3),
-  row("quick", "zstd.qcow2", "http", 2),
-  row("quick", "disk.raw", "http", 2, { line: "nbdkit + nbdcopy" }),
-  row("quick", "raw.gz", "http", 3, { line: "curl | igzip | dd conv=sparse" }),
-  row("quick", "raw.zst", "http", 1.2, { line: "curl | zstd --sparse", window: WINDOW }),
-  row("quick", "qcow2.xz", "http", 1, { line: "curl | xz to nothing", window: WINDOW }),
-  row("quick", "blocks.qcow2.xz", "http", 1.8, { line: "curl | xz to nothing", window: WINDOW }),
-  row("quick", "plain.qcow2", "http 20 ms", 5),
-  row("full", "zlib.qcow2", "http 20 ms", 5),
-  row("full", "zstd.qcow2", "http 20 ms", 5),
-  row("full", "stream-optimized.vmdk", "http 20 ms", 5),
-  row("full", "sparse.vmdk", "http 20 ms", 5),
-  row("quick", "plain.qcow2", "registry", 3),
-  row("full", "zlib.qcow2", "registry", 3),
-  row("full", "empty.qcow2", "local", { seconds: 1 }),
+  row("full", "small.qcow2.zip", "local", 1, { line: `unzip; ${LOCAL}` }),
+  row("full", "small.qcow2.7z", "local", 1, { line: `7zz; ${LOCAL}` }),
   row("quick", "empty-15t.qcow2", "local", { seconds: 1 }),
   row("quick", "spread-1t.qcow2", "local", 1 / SAME_TIME, { line: DATA_ALONE, cpuAtMost: SAME_TIME }),
 ];
 
 /** As `--only` and the tables have it. */
-export function nameOf({ image, place }: Pick<Row, "image" | "place">): string {
-  return `${image} ${place}`;
+export function nameOf({ image, place, line }: Pick<Row, "image" | "place" | "line">): string {
+  return `${image} ${place}${line === HTTP_CHECKSUM ? " checksum" : ""}`;
 }
 
 /** @param threads decant's */

@@ -7,7 +7,7 @@
  */
 import { decantWith } from "../cmd/bench/decant-contender.ts";
 import type { Contender } from "../cmd/bench/peers.ts";
-import { DATA_ALONE } from "./goals.ts";
+import { DATA_ALONE, HTTP_CHECKSUM } from "./goals.ts";
 import type { Row } from "./goals.ts";
 
 /** As `peer` of an entry. */
@@ -17,9 +17,12 @@ export const LIMIT = "limit";
 const DECODERS: Readonly<Record<string, string>> = {
   "raw.gz": "igzip -dc",
   "raw.zst": "zstd -dc",
-  "blocks.qcow2.xz": "xz -T0 -dc",
-  "qcow2.xz": "xz -dc",
+  "blocks.raw.xz": "xz -T0 -dc",
 };
+
+const CHECKSUM_LINE =
+  `curl -sSfg --url "$SOURCE" -o "$SCRATCH/image" && openssl sha256 "$SCRATCH/image" && ` +
+  `qemu-img convert -W -m 16 -f qcow2 -O raw "$SCRATCH/image" "$TARGET" && sync "$TARGET"`;
 
 export interface BesideOptions {
   /** decant's. */
@@ -34,8 +37,10 @@ export interface BesideOptions {
 export function contendersBeside(row: Row, options: BesideOptions): Contender[] {
   const { threads, isDiskKept, withLimits } = options;
   const found: Contender[] = [];
-  if (isCompressed(row.image)) found.push(decantWith(threads, "file", "portable"));
+  if (withLimits && isCompressed(row.image)) found.push(decantWith(threads, "file", "portable"));
   if (row.line === DATA_ALONE) found.push(limit(DATA_ALONE, poured(`"$ALONE" "$TARGET"`, threads)));
+  if (row.line === HTTP_CHECKSUM)
+    found.push({ ...limit(HTTP_CHECKSUM, CHECKSUM_LINE), peer: "curl", writesDisk: true });
   return withLimits ? [...found, ...limits(row, threads, isDiskKept)] : found;
 }
 

@@ -14,8 +14,8 @@ export interface RunSettings {
   readonly size: CorpusSize;
   /** Rounds that count. */
   readonly runs: number;
-  /** The folder that is written to; undefined: beside the corpus. */
-  readonly to: string | undefined;
+  /** The folder that is written to. */
+  readonly to: string;
   /** decant's. */
   readonly threads: number;
   /** As it is shown. */
@@ -52,7 +52,7 @@ export class Results {
     const { name, ...corpus } = size;
     const header = { command, started: this.#started, revision: this.#revision, corpus, threads, runs };
     const found = { startUp: this.#startUp, verdicts: this.verdicts, works: this.#works };
-    const results = { ...this.#first, ...header, sink: to ?? "a file beside the corpus", ...found };
+    const results = { ...this.#first, ...header, sink: to, ...found };
     return writeResults(this.#folder, name, results);
   }
 }

@@ -3,11 +3,13 @@
  * `npm run bench -- --help` says what it takes. Prints the tables; every figure goes to bench/results as JSON, after each work.
  * Needs a quiet machine: no test depends on it.
  */
+import { hash } from "node:crypto";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { parseArgs } from "node:util";
 import { benchmark } from "../cmd/bench/benchmark.ts";
+import type { BenchSource } from "../cmd/bench/benchmark.ts";
 import { processIo } from "../cmd/output/command-io.ts";
 import type { CommandIo } from "../cmd/output/command-io.ts";
 import { defaultThreads } from "../importer/api/defaults.ts";
@@ -15,8 +17,9 @@ import { Interrupted } from "../importer/errors.ts";
 import { consequences } from "../importer/contract/outcome.ts";
 import { NO_CLOUD_METADATA } from "../test/support/isolation.ts";
 import { cacheFolder, Corpus, FULL, QUICK } from "./corpus.ts";
+import { openCpuQuota } from "./cpu-quota.ts";
 import { goalTable, limitTable } from "./goal-table.ts";
-import { chooseRows, DATA_ALONE, nameOf, ROWS } from "./goals.ts";
+import { chooseRows, DATA_ALONE, HTTP_CHECKSUM, nameOf, ROWS } from "./goals.ts";
 import type { Row } from "./goals.ts";
 import { contendersBeside } from "./limits.ts";
 import { pushDisk } from "./registry-image.ts";
@@ -31,14 +34,14 @@ const ROOT = path.dirname(import.meta.dirname);
 const STARTS = 20;
 const USAGE = `Usage: npm run bench -- [options]
 
-Races decant with what else pours images, and says which goals hold.
+Benchmarks decant against the fastest other tools, and reports which goals hold.
 
-  (no option)           a disk of 10 GiB, and others; an hour and more
-  --quick               a disk of 1 GiB, fewer works, two minutes
-  --only zlib,registry  works of these names, or else whose name contains one of these
-  --runs 5              so many rounds that count instead of 3 (quick: 2); save from far away one more comes first
-  --limits              with --quick too: what disk, decoder and network take by themselves
-  --to /dev/shm         write there, where no disk hides what decant costs; default: beside the corpus
+  (no option)           a 4 GiB disk with 600 MB of files; about 15 minutes
+  --quick               a 1 GiB disk and fewer rows; two minutes
+  --only zlib,registry  the rows of these names, or whose names contain one of them
+  --runs 3              counted rounds, after one to warm up; default 5, quick 2
+  --limits              also the portable decoders, and disk, decoder and network alone
+  --to /var/tmp         the directory of the target; default /dev/shm, where no disk hides the cost
 `;
 
 interface Settings extends RunSettings {
@@ -75,18 +78,18 @@ function readSettings(args: readonly string[]): Settings {
       quick: { type: "boolean", default: false },
       only: { type: "string", default: "" },
       runs: { type: "string" },
-      to: { type: "string" },
+      to: { type: "string", default: "/dev/shm" },
       limits: { type: "boolean" },
     },
   });
   const isQuick = values.quick;
-  const runs = Number(values.runs ?? (isQuick ? 2 : 3));
+  const runs = Number(values.runs ?? (isQuick ? 2 : 5));
   if (!Number.isInteger(runs) || runs < 1) throw new Error("--runs is a whole number");
   const rows = chooseRows(ROWS, isQuick, values.only.split(","));
   if (rows.length === 0) throw new Error(`no work is called ${values.only}: ${ROWS.map(nameOf).join(", ")}`);
   const command = ["npm run bench --", ...args].join(" ");
-  const to = values.to === undefined ? undefined : path.resolve(values.to);
-  const withLimits = values.limits ?? !isQuick;
+  const to = path.resolve(values.to);
+  const withLimits = values.limits === true;
   return { size: isQuick ? QUICK : FULL, rows, runs, to, withLimits, threads: defaultThreads(), command };
 }
 
@@ -98,10 +101,12 @@ async function main(settings: Settings): Promise<void> {
   const startUp = measureStartUp(path.join(ROOT, "bin", "decant"), STARTS);
   const results = new Results(path.join(ROOT, "bench", "results"), settings, startUp);
   process.chdir(corpus.folder); // so that files have short names
-  const target = fs.mkdtempSync(path.join(to ?? corpus.folder, "decant-bench-"));
+  const target = fs.mkdtempSync(path.join(to, "decant-bench-"));
   try {
     const registry = path.join(corpus.folder, "registry");
     await withServers(corpus.folder, registry, new Set(rows.map(({ place }) => place)), async (servers) => {
+      // decant and curl both read it.
+      if (servers.caFile !== undefined) process.env["SSL_CERT_FILE"] = servers.caFile;
       const stage: Stage = { settings, corpus, servers, registry, target: path.join(target, "target.raw"), io };
       const sources: string[] = []; // all that must be pushed, before anything is measured
       for (const row of rows) sources.push(await sourceOf(row, stage));
@@ -141,26 +146,16 @@ async function sourceOf({ image, place }: Row, { corpus, servers, registry }: St
 
 /** @throws Interrupted */
 async function raceRow(row: Row, name: string, stage: Stage, results: Results): Promise<void> {
-  const { corpus, target, io } = stage;
-  const { size, threads, runs, withLimits, command } = stage.settings;
-  const isFar = row.place === "http 20 ms"; // a peer takes minutes
-  const disk = corpus.diskOf(row.image);
+  const { runs, command } = stage.settings;
+  const hasQuota = row.place === "https 750m";
+  // decant's default under that limit.
+  const threads = hasQuota ? 1 : stage.settings.threads;
   const conditions = { threads, load: os.loadavg()[0] ?? 0 };
-  const source = {
-    name,
-    expected: await corpus.digestOf(row.image),
-    lines: size === QUICK || isFar ? [row.line] : undefined,
-    more: contendersBeside(row, { threads, isDiskKept: disk !== undefined, withLimits }),
-    variables: {
-      FILE: corpus.make(row.image),
-      DISK: disk ?? "",
-      ALONE: row.line === DATA_ALONE ? corpus.make("plain.qcow2") : "",
-    },
-  };
-  const warmup = isFar ? 0 : 1;
-  const options = { sources: [source], to: target, runs, warmup, threads: [threads], peers: undefined, command };
   try {
-    const report = await benchmark(options, io, say);
+    using quota = hasQuota ? openCpuQuota(0.75) : undefined;
+    const sources = [await benchSource(row, name, stage, { threads, cpuGroup: quota?.door ?? "" })];
+    const options = { sources, to: stage.target, runs, warmup: 1, threads: [threads], peers: undefined, command };
+    const report = await benchmark(options, stage.io, say);
     const [work] = report.works;
     if (work === undefined) throw new Error("a benchmark of one source has one work");
     results.add(judge(row, work, conditions), work, report);
@@ -168,6 +163,28 @@ async function raceRow(row: Row, name: string, stage: Stage, results: Results): 
     if (error instanceof Interrupted) throw error;
     results.add(cannotBegin(row, error instanceof Error ? error.message : String(error), conditions));
   }
+}
+
+async function benchSource(
+  row: Row,
+  name: string,
+  { corpus, settings }: Stage,
+  { threads, cpuGroup }: { readonly threads: number; readonly cpuGroup: string },
+): Promise<BenchSource> {
+  const [file, disk] = [corpus.make(row.image), corpus.diskOf(row.image)];
+  return {
+    name,
+    expected: await corpus.digestOf(row.image),
+    lines: [row.line],
+    more: contendersBeside(row, { threads, isDiskKept: disk !== undefined, withLimits: settings.withLimits }),
+    decantFlags: row.line === HTTP_CHECKSUM ? `--checksum ${hash("sha256", fs.readFileSync(file))} ` : "",
+    variables: {
+      FILE: file,
+      DISK: disk ?? "",
+      ALONE: row.line === DATA_ALONE ? corpus.make("plain.qcow2") : "",
+      CPU_GROUP: cpuGroup,
+    },
+  };
 }
 
 function say(text: string): void {

@@ -1,29 +1,31 @@
 /**
- * The servers that a benchmark reads from, on free ports of the loopback interface: nginx, nginx from far away, and a
- * registry. They are those of the tests, and each is started only where a work asks for it.
+ * The servers that a benchmark reads from, on free loopback ports: nginx with and without TLS or a delay, and a registry.
+ * Each is started only if a row needs it.
  */
+import { once } from "node:events";
 import fs from "node:fs";
-import { goProgram } from "../test/support/go-programs.ts";
+import http from "node:http";
+import type { AddressInfo } from "node:net";
+import path from "node:path";
+import { makeAuthority } from "../test/support/certificates.ts";
 import { withDockerRegistry } from "../test/support/docker-registry.ts";
-import { withNginx } from "../test/support/nginx.ts";
-import { withLatency } from "../test/support/toxiproxy.ts";
+import { tlsDirectives, withNginx } from "../test/support/nginx.ts";
+import { withTemporaryFolder } from "../test/support/temporary-folder.ts";
 import type { Place } from "./goals.ts";
 
-/** In each direction: 20 ms for question and answer. */
-const LATENCY_MS = 10;
+/** An object store's time to the first byte. */
+const DELAY_MS = 100;
 
-/**
- * Nothing of this keeps nginx from what it can do; its log would be written to the disk that is measured. No `tcp_nopush`,
- * though Debian sets it: it holds up whoever asks for small ranges one by one. nbdkit and qemu-img took 24 s for a zlib qcow2
- * with it and 9 s without, in the same CPU time.
- */
+/** No log, which would go to the measured disk, and no `tcp_nopush`, which holds up small ranges. */
 const DIRECTIVES = "sendfile on; keepalive_requests 1000000; access_log off;";
 
 export interface Servers {
   /** The URL of a file in the folder. @throws Error for a server that was not asked for */
-  readonly urlOf: (file: string, place: "http" | "http 20 ms") => string;
+  readonly urlOf: (file: string, place: Exclude<Place, "local" | "registry">) => string;
   /** `127.0.0.1:port`. @throws Error as above */
   readonly registry: () => string;
+  /** The CA certificate of https, if that was asked for. */
+  readonly caFile: string | undefined;
 }
 
 /**
@@ -37,18 +39,20 @@ export async function withServers<T>(
   places: ReadonlySet<Place>,
   use: (servers: Servers) => Promise<T>,
 ): Promise<T> {
-  const isFar = places.has("http 20 ms");
-  return await optional(places.has("http") || isFar, nginxOver(folder), async (nginx) => {
-    return await optional(isFar, farFrom(nginx ?? 0), async (far) => {
-      return await optional(places.has("registry"), registryOver(registryFolder), async (registry) => {
-        const ports = { http: nginx, "http 20 ms": far };
-        return await use({
-          urlOf: (file, place) => `http://127.0.0.1:${started(ports[place])}/${encodeURIComponent(file)}`,
-          registry: () => started(registry),
-        });
-      });
-    });
-  });
+  return await optional(places.has("http"), plainNginx(folder), (plain) =>
+    optional(places.has("http 100 ms"), lateNginx(folder), (late) =>
+      optional(places.has("https") || places.has("https 750m"), secureNginx(folder), (secure) =>
+        optional(places.has("registry"), registryOver(registryFolder), (registry) => {
+          const origins = { http: plain, "http 100 ms": late, https: secure?.origin, "https 750m": secure?.origin };
+          return use({
+            urlOf: (file, place) => `${started(origins[place])}/${encodeURIComponent(file)}`,
+            registry: () => started(registry),
+            caFile: secure?.caFile,
+          });
+        }),
+      ),
+    ),
+  );
 }
 
 /** Starts something, and hands on what tells where it is. */
@@ -63,16 +67,30 @@ function started<P>(where: P | undefined): P {
   return where;
 }
 
-function nginxOver(folder: string): Start<number> {
-  return async (use) => await withNginx(folder, { directives: DIRECTIVES }, async ({ port }) => await use(port));
+function plainNginx(folder: string, directives = ""): Start<string> {
+  return (use) =>
+    withNginx(folder, { directives: DIRECTIVES + directives }, ({ port }) => use(`http://127.0.0.1:${port}`));
 }
 
-function farFrom(upstream: number): Start<number> {
+/** nginx waits for a subrequest, so that the bodies pass through no proxy. */
+function lateNginx(folder: string): Start<string> {
   return async (use) => {
-    const { skip, path } = await goProgram("toxiproxy-server");
-    if (skip !== false) throw new Error(`no server is far away: ${skip}`);
-    return await withLatency(path, upstream, LATENCY_MS, use);
+    await using delay = http.createServer((_, response) => setTimeout(() => response.end(), DELAY_MS));
+    await once(delay.listen(0, "127.0.0.1"), "listening");
+    const { port } = delay.address() as AddressInfo;
+    const directives = `auth_request /.delay; location = /.delay { internal; proxy_pass http://127.0.0.1:${port}; }`;
+    return await plainNginx(folder, directives)(use);
   };
+}
+
+function secureNginx(folder: string): Start<{ readonly origin: string; readonly caFile: string }> {
+  return (use) =>
+    withTemporaryFolder((keys) => {
+      const directives = DIRECTIVES + tlsDirectives(keys, makeAuthority(keys).issue("IP:127.0.0.1"));
+      return withNginx(folder, { directives, listen: "ssl" }, ({ port }) =>
+        use({ origin: `https://127.0.0.1:${port}`, caFile: path.join(keys, "ca.pem") }),
+      );
+    });
 }
 
 function registryOver(folder: string): Start<string> {

@@ -41,6 +41,8 @@ export interface BenchSource {
   readonly lines?: readonly string[] | undefined;
   /** Who else takes part, behind the peers. */
   readonly more?: readonly Contender[];
+  /** For decant's line, each followed by a space. */
+  readonly decantFlags?: string;
   /** What the lines of those refer to. */
   readonly variables?: Readonly<Record<string, string>>;
 }

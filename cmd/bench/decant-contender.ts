@@ -11,11 +11,12 @@ import type { SinkKind } from "./sink.ts";
 /**
  * Where nothing is kept, nobody sees from outside how far it is, so it has to say so.
  * @param decoders `portable`: without the system's libraries
+ * @param flags each followed by a space
  */
-export function decantWith(threads: number, sink: SinkKind, decoders: DecoderChoice = "auto"): Contender {
+export function decantWith(threads: number, sink: SinkKind, decoders: DecoderChoice = "auto", flags = ""): Contender {
   const choice = decoders === "portable" ? "DECANT_DECODERS=portable " : "";
   const line = (options: string): string =>
-    `${choice}"$DECANT" convert --json${options} --threads ${threads} "$SOURCE" "$TARGET"`;
+    `${choice}"$DECANT" convert --json${options} ${flags}--threads ${threads} "$SOURCE" "$TARGET"`;
   const name = `decant, ${threads === 1 ? "1 thread" : `${threads} threads`}${choice === "" ? "" : ", portable"}`;
   const ownLine = line(sink === "null" ? " --progress json" : "");
   return { peer: "decant", name, line: ownLine, fileLine: line(""), writesDisk: true };

@@ -71,6 +71,7 @@ const END_GRACE_MS = 5000;
  * Debian 12's sh cannot tell and bash can.
  */
 const WRAPPER = `[ -z "$GROUP" ] || echo $$ > "$GROUP"
+[ -z "$CPU_GROUP" ] || echo $$ > "$CPU_GROUP" || exit
 command -v bash > /dev/null && set -- bash -o pipefail || set -- sh
 "$@" -c "$LINE"
 status=$?; times >&3; exit $status`;
@@ -80,7 +81,7 @@ const SHELLS = ["sh", "dash", "bash"];
 
 /**
  * @param line for `sh`
- * @param variables what the line refers to
+ * @param variables what the line refers to; CPU_GROUP: a further control group to join
  * @throws LineFailed with what it said on standard error; Interrupted once all that it started is gone
  */
 export async function measure(

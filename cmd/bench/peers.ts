@@ -44,12 +44,13 @@ const CURL = `curl -sSfgL --proto =http,https --url "$SOURCE"`;
 
 const PEERS: Readonly<Record<string, Peer>> = {
   "qemu-img": { tools: QEMU_IMG, lines: qemuImgLines },
+  curl: { tools: { curl: "curl", ...QEMU_IMG }, lines: curlLines },
   nbdkit: { tools: { ...NBDKIT, ...QEMU_IMG }, lines: nbdkitLines },
   nbdcopy: { tools: { nbdcopy: "libnbd-bin", ...NBDKIT }, lines: nbdcopyLines },
   igzip: { tools: { igzip: "isal" }, lines: decoderLines("igzip", "gzip") },
   gzip: { tools: { gzip: "gzip" }, lines: decoderLines("gzip", "gzip") },
   zstd: { tools: { zstd: "zstd" }, lines: decoderLines("zstd", "zstd") },
-  xz: { tools: { xz: "xz-utils" }, lines: decoderLines("xz", "xz") },
+  xz: { tools: { xz: "xz-utils" }, lines: decoderLines("xz", "xz", "-T0 -dc") },
   bzip2: { tools: { bzip2: "bzip2" }, lines: decoderLines("bzip2", "bzip2") },
   lzma: { tools: { lzma: "xz-utils" }, lines: decoderLines("lzma", "lzma") },
   lz4: { tools: { lz4: "lz4" }, lines: decoderLines("lz4", "lz4") },
@@ -131,6 +132,14 @@ function qemuImgLines(subject: Subject, sink: SinkKind): readonly Line[] | strin
   return qemuImgTwice("qemu-img", "qemu-img", (line) => line, convert);
 }
 
+function curlLines(subject: Subject, sink: SinkKind): readonly Line[] | string {
+  if (subject.place !== "http") return "for web servers";
+  if (subject.wrappers.length > 0) return "unpacks nothing";
+  const image = `"$SCRATCH/image"`;
+  const download = (line: string): string => `${CURL} -o ${image} && ${line}`;
+  return qemuImgTwice("curl", "curl; qemu-img", download, qemuConvert(subject, sink, image)).slice(1);
+}
+
 function nbdkitLines(subject: Subject, sink: SinkKind): readonly Line[] | string {
   if (subject.place !== "http") return "for web servers";
   if (subject.wrappers.length > 0) return "unpacks nothing";
@@ -174,7 +183,7 @@ function decoderLines(tool: string, wrapper: string, flags = "-dc"): Peer["lines
   };
 }
 
-/** zstd leaves out what is zero, as decant does; for others dd does. A device keeps what was there, so it gets all. */
+/** zstd and xz leave out what is zero, as decant does; for others dd does. A device keeps what was there, so it gets all. */
 function writeRaw(tool: string, name: string, from: string, sink: SinkKind): Line {
   if (sink === "null") return contender(tool, name, `${from} > /dev/null`);
   if (tool === "zstd") {
@@ -182,6 +191,7 @@ function writeRaw(tool: string, name: string, from: string, sink: SinkKind): Lin
     const line = from.replace("zstd -dc", `zstd -q -d ${sparse} -c`);
     return contender(tool, `${name} ${sparse}`, `${line} > "$TARGET" && sync "$TARGET"`);
   }
+  if (tool === "xz" && sink === "file") return contender(tool, name, `${from} > "$TARGET" && sync "$TARGET"`);
   const sparse = sink === "file" ? " conv=sparse" : "";
   const write = `dd of="$TARGET" bs=64K iflag=fullblock${sparse} status=none`;
   return contender(tool, `${name} | dd${sparse}`, `${from} | ${write} && sync "$TARGET"`);

@@ -40,6 +40,7 @@ export interface Racer {
   readonly leftOut: readonly LeftOut[];
   /** Each is decant once more. */
   readonly threads: readonly number[];
+  readonly decantFlags?: string;
 }
 
 /** What a row can show of the words of a program that failed. */
@@ -47,9 +48,10 @@ const MAX_FAILURE = 200;
 
 /** @throws Interrupted */
 export async function race(racer: Racer, options: RaceOptions): Promise<Work> {
-  const lanes = [...racer.threads.map((count) => decantWith(count, options.sink.kind)), ...racer.peers].map(
-    (contender) => new Lane(contender),
-  );
+  const lanes = [
+    ...racer.threads.map((count) => decantWith(count, options.sink.kind, "auto", racer.decantFlags)),
+    ...racer.peers,
+  ].map((contender) => new Lane(contender));
   const course = new Course(racer, options);
   if (options.sink.kind === "null") await course.compareInFiles(lanes);
   for (let round = -options.warmup; round < options.runs; round++) {

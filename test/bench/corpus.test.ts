@@ -4,7 +4,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { cacheFolder, Corpus } from "../../bench/corpus.ts";
 import type { CorpusSize } from "../../bench/corpus.ts";
-import { DISKS, recipesFor } from "../../bench/recipes.ts";
+import { DISKS, RECIPES } from "../../bench/recipes.ts";
 import { digestContent } from "../../cmd/bench/content-digest.ts";
 import { openFile } from "../../importer/sources/file.ts";
 import { baseDisk } from "../support/base-disk.ts";
@@ -13,7 +13,7 @@ import { withTemporaryFolder } from "../support/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
 
 const MIB = 2 ** 20;
-const TINY: CorpusSize = { name: "quick", virtualSize: 8 * MIB, contentBytes: MIB, filledSize: 2 * MIB };
+const TINY: CorpusSize = { name: "quick", virtualSize: 8 * MIB, contentBytes: MIB };
 
 const SPREAD = "spread-1t.qcow2";
 
@@ -23,7 +23,7 @@ describe("Corpus", { skip }, () => {
   it("makes every image, and each decodes to the disk that it says", async () => {
     await withTemporaryFolder(async (folder) => {
       const corpus = tinyCorpus(folder, []);
-      for (const image of Object.keys(recipesFor("quick"))) {
+      for (const image of Object.keys(RECIPES)) {
         const disk = await pourTo(folder, corpus.make(image));
         const expected = await corpus.digestOf(image);
         if (expected === undefined) assert.equal(image, SPREAD);
@@ -54,10 +54,10 @@ describe("Corpus", { skip }, () => {
     await withTemporaryFolder((folder) => {
       const said: string[] = [];
       const corpus = tinyCorpus(folder, said);
-      corpus.make("qcow2.xz");
-      corpus.make("qcow2.xz");
+      corpus.make("qcow2.lz4");
+      corpus.make("qcow2.lz4");
       const made = said.map((text) => path.basename(text));
-      assert.deepEqual(made, ["plain.qcow2", "qcow2.xz"]);
+      assert.deepEqual(made, ["plain.qcow2", "qcow2.lz4"]);
       return Promise.resolve();
     });
   });
@@ -81,17 +81,6 @@ describe("Corpus", { skip }, () => {
   });
 });
 
-describe("recipesFor", () => {
-  it("has the same files in both sizes, from disks and each other", () => {
-    const [full, quick] = [recipesFor("full"), recipesFor("quick")];
-    assert.deepEqual(Object.keys(full), Object.keys(quick));
-    for (const [name, { from }] of Object.entries(full)) {
-      const isKnown = from === undefined || DISKS.some((disk) => disk === from) || full[from]?.from === "disk.raw";
-      assert.ok(isKnown, `${name} is made of ${from}`);
-    }
-  });
-});
-
 describe("cacheFolder", () => {
   it("is where the environment says, else in the home folder", () => {
     assert.equal(cacheFolder({ XDG_CACHE_HOME: "/somewhere" }), "/somewhere");
@@ -102,7 +91,7 @@ describe("cacheFolder", () => {
 /** With disks that are quicker to make than those of the corpus. */
 function tinyCorpus(folder: string, said: string[]): Corpus {
   const corpus = new Corpus(TINY, folder, (text) => said.push(text));
-  for (const disk of DISKS) fs.writeFileSync(path.join(corpus.folder, disk), baseDisk(TINY.virtualSize));
+  for (const disk of Object.keys(DISKS)) fs.writeFileSync(path.join(corpus.folder, disk), baseDisk(TINY.virtualSize));
   return corpus;
 }
 

@@ -1,11 +1,6 @@
 import assert from "node:assert/strict";
-import fs from "node:fs";
-import path from "node:path";
 import { describe, it } from "node:test";
-import { chooseFiles, filledPieces, makeFilled } from "../../bench/disks.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
-
-const MIB = 2 ** 20;
+import { chooseFiles } from "../../bench/disks.ts";
 
 const files = Array.from({ length: 1000 }, (_, at) => ({ path: `/${at}`, size: 1 + ((at * 37) % 900) }));
 const bytesOf = (list: readonly { readonly size: number }[]): number => list.reduce((sum, { size }) => sum + size, 0);
@@ -37,31 +32,5 @@ describe("chooseFiles", () => {
 
   it("gives the same for the same list", () => {
     assert.deepEqual(chooseFiles(files, 50_000), chooseFiles(files, 50_000));
-  });
-});
-
-describe("filledPieces", () => {
-  it("is as many as the share says, evenly over the disk", () => {
-    assert.deepEqual(filledPieces(8, 0.5), [1, 3, 5, 7]);
-    assert.deepEqual(filledPieces(8, 1), [0, 1, 2, 3, 4, 5, 6, 7]);
-    assert.deepEqual(filledPieces(8, 0), []);
-  });
-});
-
-describe("makeFilled", () => {
-  it("leaves holes where nothing is filled, and fills with what differs", async () => {
-    await withTemporaryFolder((folder) => {
-      const disk = path.join(folder, "half.raw");
-      makeFilled(disk, 8 * MIB, 0.5);
-      const bytes = fs.readFileSync(disk);
-      assert.equal(bytes.length, 8 * MIB);
-      const pieces = Array.from({ length: 8 }, (_, at) => bytes.subarray(at * MIB, (at + 1) * MIB));
-      assert.deepEqual(
-        pieces.map((piece) => piece.some((byte) => byte !== 0)),
-        [false, true, false, true, false, true, false, true],
-      );
-      assert.notDeepEqual(pieces[1], pieces[3]);
-      return Promise.resolve();
-    });
   });
 });

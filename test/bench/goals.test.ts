@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { chooseRows, memoryBound, nameOf, PLACES, ROWS } from "../../bench/goals.ts";
 import type { Row } from "../../bench/goals.ts";
 import { contendersBeside } from "../../bench/limits.ts";
-import { DISKS, recipesFor } from "../../bench/recipes.ts";
+import { DISKS, RECIPES } from "../../bench/recipes.ts";
 import { choosePeers } from "../../cmd/bench/peers.ts";
 import type { Subject } from "../../cmd/bench/peers.ts";
 
@@ -25,9 +25,8 @@ function subjectOf({ image, place }: Row): Subject {
   const parts = image.split(".");
   const wrappers = parts.flatMap((part) => WRAPPERS[part] ?? []);
   const format = parts.find((part) => ["qcow2", "vmdk", "vhdx", "vdi"].includes(part)) ?? "raw";
-  const places = { local: "file", http: "http", "http 20 ms": "http", registry: "registry" } as const;
   return {
-    place: places[place],
+    place: place === "local" ? "file" : place === "registry" ? place : "http",
     isLoopback: true,
     wrappers,
     format: image.endsWith(".vhd") ? "vpc" : format,
@@ -46,7 +45,7 @@ describe("ROWS", () => {
   });
 
   it("names files that the corpus has", () => {
-    const known = [...DISKS, ...Object.keys(recipesFor("full"))];
+    const known = Object.keys({ ...DISKS, ...RECIPES });
     assert.deepEqual(
       ROWS.map(({ image }) => image).filter((image) => !known.includes(image)),
       [],
@@ -57,15 +56,15 @@ describe("ROWS", () => {
     assert.equal(new Set(ROWS.map(nameOf)).size, ROWS.length);
   });
 
-  it("has every place in the quick works, too", () => {
+  it("has every place that needs no root in the quick works, too", () => {
     const places = new Set(chooseRows(ROWS, true, [""]).map(({ place }) => place));
-    assert.deepEqual([...places], [...PLACES]);
+    assert.deepEqual(places, new Set(PLACES.filter((place) => place !== "https 750m")));
   });
 });
 
 describe("chooseRows", () => {
   it("takes a whole name for its row alone, though it is a part of another", () => {
-    assert.deepEqual(chooseRows(ROWS, false, ["zlib.qcow2 http"]).map(nameOf), ["zlib.qcow2 http"]);
+    assert.deepEqual(chooseRows(ROWS, false, ["zlib.qcow2 https"]).map(nameOf), ["zlib.qcow2 https"]);
   });
 
   it("takes all, or those that are quick", () => {
@@ -77,9 +76,9 @@ describe("chooseRows", () => {
   });
 
   it("takes what is named by a part, quick or not", () => {
-    assert.deepEqual(chooseRows(ROWS, true, ["zlib.qcow2 registry", "vhdx"]).map(nameOf), [
-      "dynamic.vhdx local",
+    assert.deepEqual(chooseRows(ROWS, true, ["zlib.qcow2 registry", "lz4"]).map(nameOf), [
       "zlib.qcow2 registry",
+      "qcow2.lz4 local",
     ]);
     assert.deepEqual(chooseRows(ROWS, false, ["nothing"]), []);
   });

@@ -6,15 +6,12 @@ import { describe, it } from "node:test";
 import { promisify } from "node:util";
 import { pushDisk } from "../../bench/registry-image.ts";
 import { withServers } from "../../bench/servers.ts";
-import { goProgram } from "../support/go-programs.ts";
 import { runDecant } from "../support/run-decant.ts";
 import { isListening } from "../support/server-process.ts";
 import { withTemporaryFolder } from "../support/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
 
 const CONTENT = Buffer.from("\0the bytes of an image ".repeat(1000));
-
-const toxiproxy = await goProgram("toxiproxy-server");
 
 /** With an image in the folder `images`. */
 async function withImage(use: (images: string, registry: string) => Promise<void>): Promise<void> {
@@ -30,12 +27,12 @@ async function fetched(url: string): Promise<Buffer> {
   return Buffer.from(await (await fetch(url)).arrayBuffer());
 }
 
-describe("withServers", { skip: requireTools("nginx") || toxiproxy.skip }, () => {
+describe("withServers", { skip: requireTools("nginx") }, () => {
   it("serves a folder, near and far, until it is done", async () => {
     const ports: number[] = [];
     await withImage(async (images, registry) => {
-      await withServers(images, registry, new Set(["http 20 ms"]), async ({ urlOf }) => {
-        const urls = (["http", "http 20 ms"] as const).map((place) => urlOf("disk.raw", place));
+      await withServers(images, registry, new Set(["http", "http 100 ms"]), async ({ urlOf }) => {
+        const urls = (["http", "http 100 ms"] as const).map((place) => urlOf("disk.raw", place));
         assert.notEqual(urls[0], urls[1]);
         for (const url of urls) {
           assert.ok((await fetched(url)).equals(CONTENT), url);

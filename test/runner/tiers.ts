@@ -16,7 +16,7 @@ const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   ["test/e2e/{urls,interrupted,threads}.test.ts", "fast"],
   ["test/worker/{formats,archive,progress,signals,transfer-sample}.test.ts", "fast"],
   ["test/{e2e,worker,image,package,companions}/**", "integration"],
-  // They need a Go program or a browser.
+  // They need a Go program, a registry or a browser.
   ["test/{importer/sources/s3/s3,importer/sources/gcs/gcs,bench/servers,cmd/bench/result-page}.test.ts", "integration"],
   // Exhaustive, and slow for that.
   ["test/oracle/{convert,streams,builders}.test.ts", "integration"],

@@ -16,7 +16,6 @@ import { requireTools, TEST_CACHE } from "./tools.ts";
 /** Where each program comes from. */
 const PROGRAMS: Readonly<Record<string, string>> = {
   "fake-gcs-server": "github.com/fsouza/fake-gcs-server@v1.56.1",
-  "toxiproxy-server": "github.com/Shopify/toxiproxy/v2/cmd/server@v2.5.0",
   versitygw: "github.com/versity/versitygw/cmd/versitygw@v1.8.0",
 };
 

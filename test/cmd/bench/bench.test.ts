@@ -274,7 +274,7 @@ describe("decant bench refuses", { skip }, () => {
     await refuses(["--runs", "0", source], 2, /whole number from 1 to 1000/);
     await refuses(["--warmup", "-1", source], 2, /whole number from 0 to 1000/);
     await refuses(["--threads", "1,,2", source], 2, /whole numbers from 1 to 64/);
-    await refuses(["--peers", "cp", source], 2, /"cp" is none of qemu-img, nbdkit/);
+    await refuses(["--peers", "cp", source], 2, /"cp" is none of qemu-img, curl, nbdkit/);
     await refuses(["--json", "/nowhere/at/all.json", source], 2, /there is no directory/);
     await refuses(["--to", source, path.join(folder, "raw.gz")], 2, /exists/);
     await refuses(["--to", source, source], 2, /is one of the sources/);

@@ -41,9 +41,9 @@ const WRAPPERS: Readonly<Record<string, string>> = { gz: "gzip", zst: "zstd", xz
 
 /** How many lines each image has as a file, and from a web server. */
 const LINES: Readonly<Record<string, readonly [file: number, http: number]>> = {
-  "disk.raw": [3, 3], // qemu-img twice, nbdcopy
-  "zlib.qcow2": [2, 2],
-  "disk.vmdk": [2, 2],
+  "disk.raw": [3, 4], // qemu-img twice, nbdcopy; curl
+  "zlib.qcow2": [2, 3],
+  "disk.vmdk": [2, 3],
   "raw.gz": [2, 2], // igzip, gzip
   "raw.zst": [1, 1],
   "raw.xz": [1, 1],
