@@ -250,12 +250,12 @@ describe("nginx that limits the rate of each connection", { skip: requireTools("
 });
 
 describe("nginx that lets an address have few connections", { skip: requireTools("nginx") }, () => {
-  for (const most of [4, 1]) {
+  for (const most of [2, 1]) {
     it(`${most} at once: it is asked for less, and the disk is there`, async () => {
       await withFolder(async (folder) => {
         const disk = randomFillSync(Buffer.alloc(24 * MIB));
         fs.writeFileSync(path.join(folder, "disk.qcow2"), imageOf(disk, "qcow2"));
-        const directives = `limit_conn all ${most}; limit_rate 4m; limit_rate_after 256k;`;
+        const directives = `limit_conn all ${most}; limit_rate ${most === 1 ? 4 : 1}m; limit_rate_after 256k;`;
         const zone = "limit_conn_zone $binary_remote_addr zone=all:1m;";
         await withNginx(folder, { directives, zone }, async ({ port, log }) => {
           const target = path.join(folder, "disk.raw");

@@ -7,6 +7,7 @@ describe("workerPaths", () => {
     data: "/data",
     device: "/dev/cdi-block-volume",
     scratch: "/scratch",
+    state: undefined,
     terminationLog: "/dev/termination-log",
     extraHeaders: "/extraheaders",
     metricsPort: 8443,
@@ -22,10 +23,11 @@ describe("workerPaths", () => {
       DECANT_DATA_DIR: "/a",
       DECANT_BLOCK_DEVICE: "/b",
       DECANT_SCRATCH_DIR: "/c",
+      DECANT_STATE_DIR: "/s",
       DECANT_TERMINATION_LOG: "/d",
       DECANT_EXTRA_HEADERS_DIR: "/e",
       DECANT_METRICS_PORT: "0",
     };
-    assert.deepEqual(Object.values(workerPaths(env)), ["/a", "/b", "/c", "/d", "/e", 0]);
+    assert.deepEqual(Object.values(workerPaths(env)), ["/a", "/b", "/c", "/s", "/d", "/e", 0]);
   });
 });

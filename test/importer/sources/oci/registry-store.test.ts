@@ -217,18 +217,15 @@ describe("RegistryStore", () => {
     });
   });
 
-  it("reads a large blob in several ranges at once and in order, or as one stream where that failed before", async () => {
+  it("reads a large blob by its first GET, whether or not ranges have failed before", async () => {
     const large = randomBytes(5 * 1024 * 1024 + 77);
     const artifact = buildArtifact([{ bytes: large, diffId: "", mediaType: "application/x-disk" }]);
     await withStubRegistry({ images: { "a/b:v1": artifact } }, async ({ host, requests }) => {
-      for (const [asOneStream, ranges] of [
-        [false, 4],
-        [true, 0],
-      ] as const) {
+      for (const asOneStream of [false, true]) {
         const before = requests.length;
         assert.ok((await readLayer(`${host}/a/b:v1`, { asOneStream })).equals(large));
         const blobs = requests.slice(before).filter((request) => request.path.includes("/blobs/"));
-        assert.equal(blobs.filter(({ headers }) => headers.range !== undefined).length, ranges);
+        assert.equal(blobs.filter(({ headers }) => headers.range !== undefined).length, 0);
       }
     });
   });
