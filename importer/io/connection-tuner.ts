@@ -21,16 +21,21 @@ const STEPS = [4, 8, 16];
 const MIN_GAIN = 1.2;
 const MIN_STARVED = 0.5;
 const SAMPLE_MS = 500;
-/** After a step without gain. Limits change, and a refusing server recovers. */
-const REST_MS = 30_000;
+/** After steps without gain. A sample can mislead, limits change, and a refusing server recovers. */
+const FIRST_REST_MS = 2000;
+const MAX_REST_MS = 32_000;
 
 /** Runs until a sample rejects. */
 export async function tuneConnections(download: TunedDownload): Promise<never> {
-  for (;;) {
+  // What was buffered, and a server's initial burst, say nothing about the rate.
+  await download.sample(SAMPLE_MS / 2);
+  for (let restMs = FIRST_REST_MS; ;) {
     const before = await download.sample(SAMPLE_MS);
     const more = STEPS.find((step) => step > download.connections);
     if (more === undefined || before.starved < MIN_STARVED || before.bytesPerMs === 0) continue;
-    if (!(await tryConnections(download, more, before.bytesPerMs * MIN_GAIN))) await download.sample(REST_MS);
+    if (await tryConnections(download, more, before.bytesPerMs * MIN_GAIN)) continue;
+    await download.sample(restMs);
+    restMs = Math.min(MAX_REST_MS, restMs * 4);
   }
 }
 

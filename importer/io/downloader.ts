@@ -17,6 +17,8 @@ import type { Span } from "./response-cursor.ts";
 /** Pieces that are planned at once. */
 const MAX_PLANNED = 1024;
 
+const MIN_SEGMENT = 2 * MIB;
+
 /** The most that a probe downloads in vain, and the least that has to be left to be worth one. */
 const PROBE_LENGTH = 4 * MIB;
 
@@ -88,7 +90,7 @@ export class Downloader implements TunedDownload {
     };
     for (let queue = take(pieces); queue.length > 0; queue = queue.length > 0 ? queue : take(pieces)) {
       if (failure !== undefined || this.#closing.signal.aborted) throw failure ?? new Interrupted();
-      const count = this.connections === 1 ? 1 : runLength(queue, sink.window / this.connections);
+      const count = this.connections === 1 ? 1 : runLength(queue, this.#segmentLength(queue, sink));
       if (active.size >= this.connections) await wait();
       else if (!sink.admits(queue[count - 1] as P)) await wait(sink.progress());
       else {
@@ -125,6 +127,12 @@ export class Downloader implements TunedDownload {
   close(): void {
     this.#closing.abort();
     for (const cursor of [this.#idleCursor, ...this.#busyCursors]) cursor?.close();
+  }
+
+  /** Shorter towards the end, so that all connections have work until then. */
+  #segmentLength(queue: readonly Span[], { window }: Pick<PieceSink<Span>, "window">): number {
+    const left = queue.reduce((sum, { length }) => sum + length, 0);
+    return Math.min(window / this.connections, Math.max(MIN_SEGMENT, left / (2 * this.connections)));
   }
 
   /** Fetches the first `count` pieces, and removes them from the queue at once. */

@@ -30,6 +30,11 @@ describe("tuneConnections", () => {
     assert.deepEqual((await tuned((connections) => Math.min(connections, 4))).slice(0, 4), [1, 4, 8, 4]);
   });
 
+  it("is not misled by an initial burst", async () => {
+    const seen = await tuned((connections, ms) => (ms > 5000 ? 1 : ms <= 250 ? 100 : connections));
+    assert.deepEqual(seen.slice(0, 3), [1, 4, 8]);
+  });
+
   it("tries again later", async () => {
     assert.deepEqual(await tuned((connections, ms) => (ms < 10_000 ? 1 : connections)), [1, 4, 8, 16]);
   });
