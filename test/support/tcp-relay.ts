@@ -29,7 +29,10 @@ export async function withRelay<T>(options: RelayOptions, use: (relay: Relay) =>
   let cuts = 0;
   const server = net.createServer({ noDelay: true }, (client) => {
     const port = options.port();
-    if (port === undefined) return void client.destroy();
+    if (port === undefined) {
+      client.destroy();
+      return;
+    }
     const upstream = net.connect({ port, host: options.host ?? "127.0.0.1", noDelay: true });
     for (const [socket, other] of [
       [client, upstream],
