@@ -31,7 +31,8 @@ const report = {
   found,
 };
 for (const [name, benchmark] of Object.entries(BENCHMARKS)) {
-  if (asked.length === 0 || asked.includes(name)) found[name] = await benchmark(place);
+  if (asked.length > 0 && !asked.includes(name)) continue;
+  found[name] = await benchmark(place);
+  const file = writeResults(path.join(ROOT, "bench", "results"), "transfer", report);
+  process.stdout.write(`${name}: ${JSON.stringify(found[name], undefined, 2)}\n${path.relative(ROOT, file)}\n`);
 }
-const file = writeResults(path.join(ROOT, "bench", "results"), "transfer", report);
-process.stdout.write(`${JSON.stringify(found, undefined, 2)}\n${path.relative(ROOT, file)}\n`);
