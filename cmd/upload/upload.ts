@@ -34,7 +34,7 @@ interface UploadFlags extends ImageFlags, ProxyFlags, StorageFlags {
 }
 
 const HELP = `It creates the DataVolume unless one, or a PVC, of that name already waits for an upload. After an interruption the same
-command resumes. Holes and zeros are not sent, and a SHA-256 of the transfer is verified before the disk is committed.
+command resumes. Holes and zeros are not sent, and a digest of the transfer is verified before the disk is committed.
 
 Examples:
   decant upload disk.qcow2 my-disk

@@ -2,11 +2,11 @@
  * The sparse encoding in which clones and `decant upload` send a byte stream without its zeros.
  *
  * A frame starts with a 16-bit type and a 48-bit length, big-endian. Data frames carry their bytes and zero frames none. The
- * end frame carries the SHA-256 of everything before it. An error frame carries the sender's message.
+ * end frame carries a digest of everything before it. An error frame carries the sender's message.
  */
 import { readFully } from "../../formats/byte-stream.ts";
 import { MIB } from "../../formats/bytes.ts";
-import { createHash } from "node:crypto";
+import { createCipheriv } from "node:crypto";
 import { splitZeros } from "./zero-search.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { asRead } from "../../formats/byte-stream.ts";
@@ -17,17 +17,34 @@ export type SparseChunk = Uint8Array | number;
 
 const FRAME = { data: 1, zeros: 2, end: 3, error: 4 } as const;
 const HEADER_LENGTH = 8;
-const DIGEST_LENGTH = 32;
+const DIGEST_LENGTH = 16;
 const MAX_ERROR_LENGTH = 2048;
 
 /** Longer runs are split, so that the receiver sees progress while a device's zeros are read. */
 const MAX_ZERO_RUN = 64 * MIB;
 
+/**
+ * GMAC with a fixed key, as a 128-bit checksum against faults; TLS deals with attackers. On a processor without SHA
+ * instructions, SHA-256 took more time than all the rest of a clone.
+ */
+class Gmac {
+  readonly #cipher = createCipheriv("aes-128-gcm", Buffer.alloc(16), Buffer.alloc(12));
+
+  update(bytes: Uint8Array): void {
+    this.#cipher.setAAD(bytes);
+  }
+
+  digest(): Buffer {
+    this.#cipher.final();
+    return this.#cipher.getAuthTag();
+  }
+}
+
 /** Yields the frames of each chunk as one batch, which is valid until the next is requested. */
 export async function* encodeSparse(
   chunks: AsyncIterable<SparseChunk> | Iterable<SparseChunk>,
 ): AsyncGenerator<Uint8Array[]> {
-  const hash = createHash("sha256");
+  const hash = new Gmac();
   const batch: Uint8Array[] = [];
   let offset = 0;
   let zeros = 0;
@@ -79,7 +96,7 @@ export class SparseDecoder implements ByteStream {
   /** Decoded bytes so far. */
   position = 0;
   readonly #wire: ByteStream;
-  readonly #hash = createHash("sha256");
+  readonly #hash = new Gmac();
   #type: number | undefined;
   #left = 0;
 
@@ -117,8 +134,8 @@ export class SparseDecoder implements ByteStream {
       this.#left = length;
     } else if (type === FRAME.end && length === DIGEST_LENGTH) {
       const expected = (await this.#fill(Buffer.alloc(length))).toString("hex");
-      const actual = this.#hash.digest("hex");
-      if (actual !== expected) throw damaged(`its SHA-256 is ${actual}, and the sender's is ${expected}`);
+      const actual = this.#hash.digest().toString("hex");
+      if (actual !== expected) throw damaged(`its digest is ${actual}, and the sender's is ${expected}`);
     } else if (type === FRAME.error && length <= MAX_ERROR_LENGTH) {
       throw new SourceError("SOURCE_UNAVAILABLE", (await this.#fill(Buffer.alloc(length))).toString());
     } else throw damaged(`invalid frame after ${this.position} bytes`);

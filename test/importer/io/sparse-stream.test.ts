@@ -36,7 +36,7 @@ describe("the sparse encoding", () => {
   it("encodes a hole and written zeros alike, and 1 TiB of them in 128 KiB", async () => {
     const data = noise(0, 4096);
     assert.deepEqual(await encode([data, 2 * MIB, data]), await encode([data, Buffer.alloc(MIB), MIB, data]));
-    assert.equal((await encode([MIB * MIB])).length, 128 * 1024 + 40);
+    assert.equal((await encode([MIB * MIB])).length, 128 * 1024 + 24);
   });
 
   it("never ends well after a cut or a changed bit", async () => {
