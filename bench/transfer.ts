@@ -3,7 +3,6 @@
  * figures and writes them to bench/results. Needs socat, nginx and curl, and 4 GB in /dev/shm so that no disk hides the cost.
  */
 import { execFileSync } from "node:child_process";
-import os from "node:os";
 import path from "node:path";
 import { describeMachine } from "../cmd/bench/machine.ts";
 import { ROOT } from "../test/support/run-decant.ts";
@@ -26,7 +25,6 @@ const report = {
   started: new Date().toISOString(),
   revision: revision(),
   machine: describeMachine(undefined),
-  load: os.loadavg(),
   place,
   found,
 };
