@@ -2,7 +2,7 @@
  * KubeVirt's own virtctl, taken from PATH, against the test cluster: `npm run test:virtctl`. CI does not run it.
  */
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { after, before, describe, it } from "node:test";
 import type { DataSource } from "../../controller/api/cdi.ts";
 import { requireRunningCluster } from "../cluster/cluster.ts";
 import { assertSucceeds, clusterWithProxy, nodePortUrl, withUploader } from "../cluster/e2e/uploads.ts";
@@ -30,6 +30,20 @@ function storage(storageClass: string, volumeMode = "filesystem"): string[] {
 
 describe("virtctl image-upload", { skip }, () => {
   const cluster = clusterWithProxy();
+
+  // virtctl reads the class that --storage-class names, which the role `edit` does not allow.
+  const role = "test-read-storage-classes";
+  before(async () => {
+    await cluster.kubectl(["create", "clusterrole", role, "--verb=get", "--resource=storageclasses"]);
+    await cluster.kubectl([
+      "create",
+      "clusterrolebinding",
+      role,
+      `--clusterrole=${role}`,
+      "--group=system:serviceaccounts",
+    ]);
+  });
+  after(async () => void (await cluster.kubectl(["delete", "clusterrolebinding,clusterrole", role])));
 
   async function virtctl(user: Uploader, ...args: string[]): Promise<Outcome> {
     return await user.run(
