@@ -25,7 +25,9 @@ import { startBinder } from "./stub-nodes.ts";
 const reason = await requireControlPlane();
 const { skip } = reason === false ? await clusterProgram("kube-controller-manager") : { skip: reason };
 
-const page = readFileSync(path.join(ROOT, "docs/controller.md"), "utf8");
+const page = ["controller", "switching-from-cdi"]
+  .map((name) => readFileSync(path.join(ROOT, `docs/${name}.md`), "utf8"))
+  .join("\n");
 const CLAIMS = "/api/v1/namespaces/default/persistentvolumeclaims";
 const CRDS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 const DEPLOYMENT = "/apis/apps/v1/namespaces/decant/deployments/decant-controller";
@@ -34,7 +36,7 @@ interface Found {
   readonly metadata: { readonly uid: string; readonly ownerReferences?: readonly object[] };
 }
 
-describe("the commands of docs/controller.md", { skip }, () => {
+describe("the commands for installing, switching and uninstalling", { skip }, () => {
   it("hand CDI's CRDs over, and uninstall without the loss of a claim", async () => {
     await withCluster(async (run, api) => {
       for (const { metadata } of allCrds()) {
@@ -42,7 +44,7 @@ describe("the commands of docs/controller.md", { skip }, () => {
       }
       run(commandsUnder("Installing").filter((line) => line.includes("apply -k")));
       assert.equal(ensureCrds(allCrds(), await observedCrds(api)).kind, "refused");
-      run(commandsUnder("From KubeVirt's CDI"));
+      run(commandsUnder("Steps"));
       assert.deepEqual(ensureCrds(allCrds(), await observedCrds(api)), {
         kind: "accepted",
         actions: [],

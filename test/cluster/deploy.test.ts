@@ -128,7 +128,7 @@ describe("deploy/", { skip }, () => {
         new Set(text.match(/^.*\bnamespace: .*$/gm)?.map((line) => line.trim())),
         new Set(["namespace: elsewhere"]),
       );
-      assert.deepEqual(text.match(/\bimage: .*$/gm), ["image: mirror.example.org/decant:2"]);
+      assert.deepEqual(text.match(/\bimage: .*$/gm), Array(2).fill("image: mirror.example.org/decant:2"));
     });
   });
 
