@@ -11,7 +11,7 @@ interface Setting {
 
 export const settings = {
   IMPORTER_SOURCE: { meaning: "http, s3, gcs, registry, imageio, vddk or none (a blank disk)", default: "refused" },
-  IMPORTER_ENDPOINT: { meaning: "URL or image reference", default: "refused, but for a blank disk" },
+  IMPORTER_ENDPOINT: { meaning: "URL or image reference", default: "refused, except for a blank disk" },
   IMPORTER_CONTENTTYPE: {
     meaning: "kubevirt (a disk) or archive (a tar that is unpacked)",
     default: "a disk over http, s3, gcs, vddk",
@@ -23,21 +23,21 @@ export const settings = {
   OWNER_UID: { meaning: "label of the progress metric", default: "no progress metric" },
   FILESYSTEM_OVERHEAD: {
     meaning: "share of the volume that its filesystem takes, 0.06 for instance",
-    default: "0, also where malformed",
+    default: "0, also if malformed",
   },
-  INSECURE_TLS: { meaning: "no certificate is verified", default: "false, also where malformed" },
+  INSECURE_TLS: { meaning: "no certificate is verified", default: "false, also if malformed" },
   PREALLOCATION: { meaning: "reserve the whole disk: true or false; malformed: exit 1", default: "exit 1" },
   CACHE_MODE: {
-    meaning: "TRYNONE: write past the page cache where the target can",
+    meaning: "TRYNONE: bypass the page cache where the target allows it",
     default: "through the page cache, bounded",
   },
   IMPORTER_ACCESS_KEY_ID: { meaning: "user name or access key", default: "none" },
   IMPORTER_SECRET_KEY: { meaning: "password or secret key", default: "none" },
   IMPORTER_SESSION_TOKEN: { meaning: "s3: session token of the access key", default: "none" },
   GOOGLE_APPLICATION_CREDENTIALS: { meaning: "file with a service account's JSON", default: "anonymous" },
-  IMPORTER_CERT_DIR: { meaning: "folder of certificates to trust besides the system's", default: "none" },
+  IMPORTER_CERT_DIR: { meaning: "directory of certificates to trust besides the system's", default: "none" },
   IMPORTER_PROXY_CERT_DIR: {
-    meaning: "folder of certificates to trust for proxies and servers",
+    meaning: "directory of certificates to trust for proxies and servers",
     default: "/proxycerts/",
   },
   http_proxy: { meaning: "proxy for http; HTTP_PROXY wins", default: "none" },
@@ -57,7 +57,7 @@ export const settings = {
     default: "pulled by the worker",
   },
   IMPORTER_READY_FILE: { meaning: "file to wait for; its content names the disk's file", default: "no waiting" },
-  IMPORTER_DONE_FILE: { meaning: "file to make when done", default: "none" },
+  IMPORTER_DONE_FILE: { meaning: "file to create when done", default: "none" },
   IMPORTER_DISK_ID: { meaning: "imageio: the disk", default: "none" },
   IMPORTER_UUID: { meaning: "vddk: the virtual machine", default: "none" },
   IMPORTER_BACKING_FILE: { meaning: "vddk: path of the disk", default: "none" },
@@ -66,7 +66,7 @@ export const settings = {
   IMPORTER_PREVIOUS_CHECKPOINT: { meaning: "imageio, vddk: its parent, or a change id", default: "none" },
   IMPORTER_FINAL_CHECKPOINT: { meaning: "imageio, vddk: whether this copy is the last", default: "none" },
   DECANT_CONTROLLER: {
-    meaning: "1: decant's controller listens; an error that no restart can mend ends with exit 0",
+    meaning: "1: run by decant's controller; terminal errors exit with 0",
     default: "any controller",
   },
   DECANT_RESTART_ERRORS: {
@@ -76,7 +76,7 @@ export const settings = {
   DECANT_FORMAT: { meaning: "the disk format: raw, qcow2, vmdk, vpc, vhdx or vdi", default: "detected" },
   DECANT_MEMBER: { meaning: "the archive member or container image file that holds the disk", default: "detected" },
   DECANT_STALL_SECONDS: {
-    meaning: "how long no byte may come before a connection is given up and made again",
+    meaning: "seconds of silence before a connection is reopened",
     default: "60",
   },
   DECANT_OUTAGE_SECONDS: { meaning: "how long to keep retrying a server that goes away mid-transfer", default: "300" },
@@ -84,12 +84,12 @@ export const settings = {
     meaning: "directory for the checkpoint of a block volume",
     default: "no resume on a block volume",
   },
-  DECANT_NBDKIT_SOCKET: { meaning: "vddk: where an nbdkit of yours serves the disk, a Unix socket", default: "none" },
-  DECANT_DATA_DIR: { meaning: "for other runtimes: folder of the filesystem volume", default: "/data" },
+  DECANT_NBDKIT_SOCKET: { meaning: "vddk: Unix socket of your nbdkit", default: "none" },
+  DECANT_DATA_DIR: { meaning: "for other runtimes: directory of the filesystem volume", default: "/data" },
   DECANT_BLOCK_DEVICE: { meaning: "for other runtimes: the block volume", default: "/dev/cdi-block-volume" },
-  DECANT_SCRATCH_DIR: { meaning: "for other runtimes: folder of the scratch volume", default: "/scratch" },
+  DECANT_SCRATCH_DIR: { meaning: "for other runtimes: directory of the scratch volume", default: "/scratch" },
   DECANT_TERMINATION_LOG: { meaning: "for other runtimes: the termination message", default: "/dev/termination-log" },
-  DECANT_EXTRA_HEADERS_DIR: { meaning: "for other runtimes: folder of secret headers", default: "/extraheaders" },
+  DECANT_EXTRA_HEADERS_DIR: { meaning: "for other runtimes: directory of secret headers", default: "/extraheaders" },
   DECANT_METRICS_PORT: { meaning: "for other runtimes: port of the metrics page; 0: any", default: "8443" },
 } as const satisfies Readonly<Record<string, Setting>>;
 
