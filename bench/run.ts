@@ -105,8 +105,8 @@ async function main(settings: Settings): Promise<void> {
   try {
     const registry = path.join(corpus.folder, "registry");
     await withServers(corpus.folder, registry, new Set(rows.map(({ place }) => place)), async (servers) => {
-      // decant and curl both read it.
-      if (servers.caFile !== undefined) process.env["SSL_CERT_FILE"] = servers.caFile;
+      const { caFile } = servers;
+      if (caFile !== undefined) Object.assign(process.env, { SSL_CERT_FILE: caFile, CURL_CA_BUNDLE: caFile });
       const stage: Stage = { settings, corpus, servers, registry, target: path.join(target, "target.raw"), io };
       const sources: string[] = []; // all that must be pushed, before anything is measured
       for (const row of rows) sources.push(await sourceOf(row, stage));
