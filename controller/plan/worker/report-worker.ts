@@ -22,6 +22,7 @@ import { podNameAnnotation } from "./object-name.ts";
 import { noteState } from "./running-note.ts";
 import { COMPLETE, runningState, simplified, stopped, terminatedState, workerStatus } from "./running-state.ts";
 import type { RunningState } from "./running-state.ts";
+import { TLS_VOLUME } from "./task-pod.ts";
 import { parseTermination } from "./termination-message.ts";
 import { isLeaving, removeEndedWorker, removeWorker } from "./worker-removal.ts";
 
@@ -206,6 +207,8 @@ function stateWithWarning({ now: { workerWarning } }: ImportDraft, pod: Pod): Ru
   const state = runningState(pod);
   if (workerWarning === undefined || pod.status?.phase !== "Pending") return state;
   if (workerWarning.reason === SCHEDULER_REASON || workerWarning.message.includes(NOT_YET_BOUND_TEXT)) return state;
+  // A worker's certificate is created a moment after its pod; a refusal of that is reported on its own.
+  if (workerWarning.message.includes(`volume "${TLS_VOLUME}"`)) return state;
   if (state === undefined || state.message !== "") return state;
   return stopped(state.reason, workerWarning.message);
 }

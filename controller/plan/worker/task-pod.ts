@@ -20,7 +20,7 @@ import { workerStatus } from "./running-state.ts";
 import type { Mount } from "./worker-pod.ts";
 import { isLeaving } from "./worker-removal.ts";
 
-const TLS_VOLUME = "tls-config";
+export const TLS_VOLUME = "tls-config";
 const PROBE_SECONDS = 2;
 
 /** A Secret that was deleted before its pod started is replaced within this time. */

@@ -24,7 +24,7 @@ import {
   withStrategyClasses,
 } from "./clones.ts";
 import { createConsumer, untilRunning } from "./consumer.ts";
-import { clusterWithController } from "./controller.ts";
+import { clusterHonoringConsumers } from "./controller.ts";
 import { Imports } from "./imports.ts";
 import { withServedImages } from "./served-images.ts";
 
@@ -33,7 +33,7 @@ const MIB = 1024 * 1024;
 const BLOCK = { volumeMode: "Block" } as const;
 
 describe("a clone", { skip, concurrency: 3 }, () => {
-  const cluster = clusterWithController();
+  const cluster = clusterHonoringConsumers();
   withStrategyClasses(cluster);
 
   it("by each strategy, within and across namespaces, equals its source and leaves nothing behind", async () => {

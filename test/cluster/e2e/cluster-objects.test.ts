@@ -3,6 +3,7 @@
  * classes; and what they ask of a claim that is there already.
  */
 import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { CdiConfig, StorageProfile } from "../../../controller/api/cdi.ts";
@@ -49,7 +50,9 @@ describe("what clients look for", { skip }, () => {
     );
     const storageClass = Object.fromEntries(items.map(({ metadata }) => [metadata.name, "0.06"]));
     const { status } = await cluster.api.get<CdiConfig>(CONFIG);
-    assert.deepEqual(status, {
+    const { uploadProxyCA, ...settings } = status;
+    assert.ok(new X509Certificate(uploadProxyCA).ca);
+    assert.deepEqual(settings, {
       importProxy: { HTTPProxy: "", HTTPSProxy: "", noProxy: "", trustedCAProxy: "" },
       scratchSpaceStorageClass: "",
       defaultPodResourceRequirements: {
@@ -61,13 +64,12 @@ describe("what clients look for", { skip }, () => {
     });
   });
 
-  // KubeVirt CDI does not know it either: a DataVolume has to say how it wants its claim.
-  it("each class has a profile, which says what it lacks", async () => {
+  it("a known provisioner without CSI has a profile with defaults", async () => {
     const { spec, status } = await cluster.api.get<StorageProfile>(`${PLACE}/storageprofiles/${LOCAL_PATH}`);
     assert.deepEqual(spec, {});
     const { conditions, ...known } = status ?? {};
     assert.deepEqual(known, {
-      claimPropertySets: [],
+      claimPropertySets: [{ accessModes: ["ReadWriteOnce"], volumeMode: "Filesystem" }],
       cloneStrategy: "copy",
       dataImportCronSourceFormat: "pvc",
       provisioner: "rancher.io/local-path",
@@ -75,7 +77,7 @@ describe("what clients look for", { skip }, () => {
     });
     assert.deepEqual(
       conditions?.map(({ type, status: is, reason }) => [type, is, reason]),
-      [["Recognized", "False", "UnrecognizedProvisioner"]],
+      [["Recognized", "True", "RecognizedProvisioner"]],
     );
   });
 

@@ -7,6 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, before } from "node:test";
 import type { CdiConfig } from "../../../controller/api/cdi.ts";
+import { GATE_HONOR_WAIT_FOR_FIRST_CONSUMER } from "../../../controller/api/names.ts";
 import { ROOT } from "../../support/run-decant.ts";
 import { withTemporaryFolder } from "../../support/temporary-folder.ts";
 import { openCluster } from "../cluster.ts";
@@ -34,6 +35,13 @@ export function clusterWithController(atEnd?: (cluster: Cluster) => Promise<void
     await atEnd?.(cluster);
     cluster.close();
   });
+  return cluster;
+}
+
+/** The same with the feature gate HonorWaitForFirstConsumer, which earlier tests may have turned off. */
+export function clusterHonoringConsumers(): Cluster {
+  const cluster = clusterWithController(async () => await set(cluster, { featureGates: null }));
+  before(async () => await set(cluster, { featureGates: [GATE_HONOR_WAIT_FOR_FIRST_CONSUMER] }));
   return cluster;
 }
 

@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
 import path from "node:path";
 import { describe, it } from "node:test";
+import { ANNOTATIONS } from "../../../controller/api/names.ts";
 import { runCommand } from "../../support/command-io.ts";
 import { ROOT } from "../../support/run-decant.ts";
 import { requireTools } from "../../support/tools.ts";
 import { requireRunningCluster } from "../cluster.ts";
-import { CSI_WAIT } from "../storage.ts";
-import { assertHoldsGuestDisk, startSource, untilTidy } from "./clones.ts";
+import { LOCAL_PATH } from "../storage.ts";
+import { assertHoldsGuestDisk, startSource } from "./clones.ts";
 import { clusterWithController, deployController } from "./controller.ts";
 import { withServedImages } from "./served-images.ts";
 
@@ -24,9 +25,9 @@ describe("kubectl delete -k deploy/", { skip }, () => {
     await withServedImages(cluster, async (served) => {
       const { imports } = served;
       const source = await startSource(served, "source", { volumeMode: "Block" });
-      await imports.start("waiting", source, { storageClass: CSI_WAIT, volumeMode: "Block" });
-      await imports.untilSucceeded("source");
-      await untilTidy(imports, "source", "waiting");
+      const annotations = { [ANNOTATIONS.placementNodeSelector]: '{"no": "node"}', [ANNOTATIONS.immediateBind]: "" };
+      await imports.start("unfinished", source, { storageClass: LOCAL_PATH, annotations });
+      await imports.untilSays("unfinished", "Running", "Unschedulable", /node/);
       const healthy = await report();
       assert.match(healthy, /^ {2}admission webhook +available$/m);
       assert.match(healthy, /^! csi-wait +no default access mode; binding WaitForFirstConsumer; clones by snapshot$/m);

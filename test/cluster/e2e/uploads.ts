@@ -11,7 +11,7 @@ import { ROOT } from "../../support/run-decant.ts";
 import { withTemporaryFolder } from "../../support/temporary-folder.ts";
 import type { Cluster } from "../cluster.ts";
 import { volumeFile } from "../objects.ts";
-import { CONTROLLER_NAMESPACE, clusterWithController } from "./controller.ts";
+import { clusterHonoringConsumers, CONTROLLER_NAMESPACE } from "./controller.ts";
 import { eventually } from "./eventually.ts";
 import { assertDisk } from "./import-objects.ts";
 import { Imports } from "./imports.ts";
@@ -31,7 +31,7 @@ export interface Outcome {
 export function clusterWithProxy(): Cluster {
   const nodePort = ["-f", path.join(EXAMPLES, "node-port.yaml")];
   after(async () => void (await cluster.kubectl(["delete", "--ignore-not-found", ...nodePort])));
-  const cluster = clusterWithController();
+  const cluster = clusterHonoringConsumers();
   before(async () => {
     const annotations = { "test.decant/sources": await cluster.loadDecantImage() };
     await cluster.kubectl([

@@ -81,7 +81,8 @@ const SCENARIOS: readonly Scenario[] = [
   {
     name: "populator, waiting for a consumer",
     objects: [importInto(WAITING_CSI_CLASS), consumer],
-    changes: 15,
+    // The status says ImportScheduled when the pinned worker is created, which is after its prime is bound.
+    changes: 16,
     paces: LAZY,
   },
   {

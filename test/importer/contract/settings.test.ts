@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { readConfig } from "../../../importer/contract/config.ts";
+import { readConfig, reportsTerminalErrors } from "../../../importer/contract/config.ts";
 import { settings } from "../../../importer/contract/settings.ts";
 import { workerPaths } from "../../../importer/worker/paths.ts";
 
@@ -11,7 +11,7 @@ describe("settings", () => {
   it("are all read, and nothing else is", () => {
     const read = new Set<string>();
     const env = new Proxy<Record<string, string>>(
-      { PREALLOCATION: "true", IMPORTER_EXTRA_HEADER_0: "a: b" },
+      { PREALLOCATION: "true", IMPORTER_EXTRA_HEADER_0: "a: b", DECANT_CONTROLLER: "1" },
       {
         get: (variables, name) => {
           read.add(String(name));
@@ -21,6 +21,7 @@ describe("settings", () => {
     );
     readConfig(env);
     workerPaths(env);
+    reportsTerminalErrors(env);
     const upperCase = ["HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"];
     for (const name of upperCase) assert.ok(read.delete(name), name);
     assert.ok(read.delete("IMPORTER_EXTRA_HEADER_0"));

@@ -387,3 +387,19 @@ describe("a disk that is smaller than requested", () => {
     assert.match(event.message, /has 10425991168 bytes instead of 10737418240.* request 10547Mi/);
   });
 });
+
+describe("a kubelet's warning", () => {
+  it("about a worker's own certificate is not passed on", () => {
+    const said = (volume) => {
+      const workerWarning = {
+        reason: "FailedMount",
+        message: `MountVolume.SetUp failed for volume "${volume}" : not found`,
+      };
+      return planWith({ target, worker: workerIn(target, "Pending", CREATING), workerWarning }).annotations[
+        ANNOTATIONS.runningMessage
+      ];
+    };
+    assert.equal(said("tls-config"), "");
+    assert.match(said("cdi-cert-vol"), /not found/);
+  });
+});
