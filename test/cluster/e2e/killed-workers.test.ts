@@ -40,8 +40,8 @@ describe("a worker that is killed", { skip, concurrency: true }, () => {
   });
 
   it("by its node, which has no room for its log: replaced until there is", async () => {
-    const disk = baseDisk(8 * MIB);
-    // Of each connection; a node looks at its logs every ten seconds.
+    const disk = baseDisk(MIB);
+    // Half a minute on one connection: the kubelet checks log sizes every ten seconds.
     const slow = slowly(32 * 1024);
     await withServedImages(
       cluster,

@@ -20,6 +20,7 @@ export const LABELS_OF_WORKER = {
   [GROUP]: "importer",
   [`prometheus.${GROUP}`]: "true",
   "istio.io/dataplane-mode": "none",
+  "velero.io/exclude-from-backup": "true",
 };
 /** Annotations that the contract has where nobody asks for others. */
 export const NO_MESH = { "sidecar.istio.io/inject": "false", "linkerd.io/inject": "disabled" };

@@ -18,6 +18,7 @@ import { clusterWithoutController, startInProcess, whileControlled } from "./kil
 
 const skip = requireRunningCluster();
 const CDI_LEASE = "cdi-controller-leader-election-helper";
+const CDI_NAMESPACE = "cdi";
 const LEASE_SECONDS = 60;
 const CRDS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 const FOREIGN_CRD = "datasources.cdi.kubevirt.io";
@@ -31,15 +32,20 @@ const OF_IMPORTS = [
 describe("a controller beside another one", { skip }, () => {
   const cluster = clusterWithoutController();
 
-  it("does not work while KubeVirt CDI's Lease is held, and does when that has expired or is gone", async () => {
+  it("does not work while KubeVirt CDI's Lease is held, and does when that has expired or is gone", async (t) => {
+    await cluster.kubectl(["create", "namespace", CDI_NAMESPACE]);
+    t.after(async () => await cluster.kubectl(["delete", "namespace", CDI_NAMESPACE]));
     await cluster.withNamespace(async (namespace) => {
       const imports = new Imports(cluster, namespace);
-      const leases = `/apis/${LEASE.apiVersion}/namespaces/${namespace}/leases`;
-      const ownLeases = `/apis/${LEASE.apiVersion}/namespaces/${CONTROLLER_NAMESPACE}/leases`;
+      const leases = leasesOf(CDI_NAMESPACE);
+      const ownLeases = leasesOf(CONTROLLER_NAMESPACE);
       const spec = { holderIdentity: "cdi-deployment", leaseDurationSeconds: LEASE_SECONDS, renewTime: time(0) };
       await cluster.api.request("POST", leases, { metadata: { name: CDI_LEASE }, spec });
+      // A tenant's Lease of the same name must not stop the controller.
+      const forged = { ...spec, leaseDurationSeconds: 3600 };
+      await cluster.api.request("POST", leasesOf(namespace), { metadata: { name: CDI_LEASE }, spec: forged });
       await startBlank(imports, "waits");
-      const sentence = `another controller is running in this cluster: it holds the Lease ${namespace}/${CDI_LEASE}; stop it first`;
+      const sentence = `another controller is running in this cluster: it holds the Lease ${CDI_NAMESPACE}/${CDI_LEASE}; stop it first`;
       const ofImports = OF_IMPORTS.map(([version, plural]) => {
         return `/${version === "v1" ? "api" : "apis"}/${version}/namespaces/${namespace}/${plural}`;
       });
@@ -75,6 +81,10 @@ describe("a controller beside another one", { skip }, () => {
     }
   });
 });
+
+function leasesOf(namespace: string): string {
+  return `/apis/${LEASE.apiVersion}/namespaces/${namespace}/leases`;
+}
 
 /** A device that stays empty needs no worker. */
 async function startBlank(imports: Imports, name: string): Promise<void> {
