@@ -25,6 +25,7 @@ import { goProgram } from "../support/go-programs.ts";
 import { withServer } from "../support/misbehaving-server.ts";
 import type { SeenRequest } from "../support/misbehaving-server.ts";
 import { withStubRegistry } from "../support/stub-registry.ts";
+import { withRelay } from "../support/tcp-relay.ts";
 import { withTemporaryFolder } from "../support/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
 import { withVersitygw } from "../support/versitygw.ts";
@@ -239,7 +240,7 @@ describe("a real service gives", { skip }, () => {
     });
   });
 
-  it("a qcow2 in gz, and a vdi in ranges: docker-registry", { skip: requireTools("docker-registry") }, async () => {
+  it("a qcow2 in gz, and a vdi after a cut: docker-registry", { skip: requireTools("docker-registry") }, async () => {
     await withTemporaryFolder(async (folder) => {
       await withDockerRegistry(folder, {}, async ({ host, log }) => {
         const qcow2 = formatNamed("qcow2 with zstd");
@@ -249,7 +250,11 @@ describe("a real service gives", { skip }, () => {
         const vdi = formatNamed("vdi");
         const asBlob = imageOfDisk(vdi);
         await pushImage(host, "b", "v1", artifact(asBlob.image));
-        await pours({ source: `docker://${host}/b:v1` }, asBlob.raw, vdi);
+        const port = Number(new URL(`http://${host}`).port);
+        await withRelay({ port: () => port, counts: "to-client", cuts: [MIB] }, async (relay) => {
+          await pours({ source: `docker://127.0.0.1:${relay.port}/b:v1` }, asBlob.raw, vdi);
+          assert.equal(relay.cuts(), 1);
+        });
         assert.match(log(), /http.response.status=206/);
       });
     });

@@ -16,6 +16,7 @@ import { withVersitygw } from "../../support/versitygw.ts";
 import { requireRunningCluster } from "../cluster.ts";
 import { LOCAL_PATH } from "../storage.ts";
 import { clusterWithController } from "./controller.ts";
+import { eventually } from "./eventually.ts";
 import { withGuestRegistry } from "./guest-registry.ts";
 import { conditionOf, Imports } from "./imports.ts";
 import type { EventObject } from "./imports.ts";
@@ -96,8 +97,12 @@ describe("a disk from", { skip, concurrency: 4 }, () => {
         }
         assert.doesNotMatch(JSON.stringify(await imports.get("denied")), /hunter2/);
         const { metadata } = await imports.untilWorker("denied");
-        const log = await cluster.kubectl(["logs", "-n", imports.namespace, metadata.name, "-c", "importer"]);
-        assert.match(log, /SOURCE_DENIED/);
+        // The container keeps restarting, so its newest log may not have reached the error yet.
+        let log = "";
+        await eventually(async () => {
+          log += await cluster.kubectl(["logs", "-n", imports.namespace, metadata.name, "-c", "importer"]);
+          assert.ok(log.includes("SOURCE_DENIED"), "the log does not show the error");
+        });
         assert.doesNotMatch(log, /hunter2/);
       },
       { directives: directives.replace("$a {b}", "plain") },
