@@ -54,7 +54,7 @@ describe("a controller beside another one", { skip }, () => {
       const calls: string[] = [];
       const controller = await startInProcess(cluster, ({ verb, kind }) => calls.push(`${verb} ${kind}`));
       await assert.rejects(controller.ended, { message: sentence });
-      assert.deepEqual(calls, ["list Lease"]);
+      assert.deepEqual(calls, ["get CDIConfig", "list Lease"]);
 
       const expired = { spec: { renewTime: time(-2 * LEASE_SECONDS) } };
       await cluster.api.request("PATCH", `${leases}/${CDI_LEASE}`, expired);
