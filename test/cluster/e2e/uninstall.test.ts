@@ -1,6 +1,10 @@
+/**
+ * The documented uninstall, and what decant doctor says before and after it.
+ */
 import assert from "node:assert/strict";
 import path from "node:path";
 import { describe, it } from "node:test";
+import * as doctor from "../../../cmd/doctor.ts";
 import { ANNOTATIONS } from "../../../controller/api/names.ts";
 import { runCommand } from "../../support/command-io.ts";
 import { ROOT } from "../../support/run-decant.ts";
@@ -10,10 +14,6 @@ import { LOCAL_PATH } from "../storage.ts";
 import { assertHoldsGuestDisk, startSource } from "./clones.ts";
 import { clusterWithController, deployController } from "./controller.ts";
 import { withServedImages } from "./served-images.ts";
-
-/**
- * The documented uninstall, and what decant doctor says before and after it.
- */ import { run as doctor } from "../../../cmd/doctor.ts";
 
 const skip = requireRunningCluster() || requireTools("nginx");
 
