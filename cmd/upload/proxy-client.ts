@@ -31,6 +31,7 @@ export class Silence extends Outage {}
 
 /** Tokens last five minutes. */
 const TOKEN_RENEWAL_MS = 180_000;
+const CONNECT_TIMEOUT_MS = 15_000;
 const IDLE_TIMEOUT_MS = 60_000;
 const PIECE_LENGTH = 256 * 1024;
 const MAX_RESPONSE_LENGTH = 64 * 1024;
@@ -88,6 +89,7 @@ export class ProxyClient {
         },
       });
       request = sending;
+      limitConnectTime(sending);
       let sent = 0;
       const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
         sending.on("response", resolve).on("error", reject);
@@ -113,6 +115,18 @@ export class ProxyClient {
       if (request?.writableFinished === false) request.destroy();
     }
   }
+}
+
+/** Packets to a pod that was just replaced are dropped, and only a new connection finds its successor. */
+function limitConnectTime(request: http.ClientRequest): void {
+  request.once("socket", (socket) => {
+    if (!socket.connecting) return;
+    const giveUp = (): void => void request.destroy(new Error(`not established within ${CONNECT_TIMEOUT_MS / 1000} s`));
+    const timer = setTimeout(giveUp, CONNECT_TIMEOUT_MS);
+    for (const event of ["close", request.protocol === "https:" ? "secureConnect" : "connect"]) {
+      socket.once(event, () => clearTimeout(timer));
+    }
+  });
 }
 
 function writeBody(request: http.ClientRequest, body: Uint8Array, onSent: (length: number) => void): void {
