@@ -23,6 +23,13 @@ export interface StorageFlags {
   readonly archive?: true;
 }
 
+/** On volumes of a few GiB or less, the journal and inode tables take more than the cluster's percentage of overhead. */
+const FILESYSTEM_HEADROOM = 128 * MIB;
+
+export function defaultSize(virtualSize: number | undefined, { volumeMode }: StorageFlags): number | undefined {
+  return virtualSize === undefined || volumeMode === "Block" ? virtualSize : virtualSize + FILESYSTEM_HEADROOM;
+}
+
 export interface Patience {
   readonly waitMs: number;
   /** Tells the user why nothing moves. */

@@ -20,7 +20,7 @@ import { ProxyClient } from "./proxy-client.ts";
 import { findProxy } from "./proxy-route.ts";
 import type { ProxyFlags } from "./proxy-route.ts";
 import { ResumableUpload } from "./resumable-upload.ts";
-import { UploadTarget } from "./upload-target.ts";
+import { defaultSize, UploadTarget } from "./upload-target.ts";
 import type { StorageFlags } from "./upload-target.ts";
 
 interface UploadFlags extends ImageFlags, ProxyFlags, StorageFlags {
@@ -52,7 +52,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .option("-n, --namespace <name>", "default: the context's")
     .option("--context <name>", "kubeconfig context; default: the current one")
     .option("--kubeconfig <file>", "default: $KUBECONFIG, else ~/.kube/config")
-    .option("--size <size>", "size of a new DataVolume; default: the image's virtual size", quantityArgument)
+    .option("--size <size>", "size of a new DataVolume; default: fits the image", quantityArgument)
     .option("--storage-class <name>", "of a new DataVolume")
     .addOption(
       choice("--access-mode <mode>", "of a new DataVolume", "ReadWriteOnce", "ReadWriteMany", "ReadWriteOncePod"),
@@ -115,7 +115,7 @@ async function upload(
     });
   }
   if (!(await target.exists(flags))) {
-    const size = flags.size ?? (await image?.virtualSize(notify, signal));
+    const size = flags.size ?? defaultSize(await image?.virtualSize(notify, signal), flags);
     if (size === undefined) throw new UsageError(`--size is required to create the DataVolume ${name}`);
     await target.create({ ...flags, size });
   }

@@ -84,15 +84,16 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
     });
   });
 
-  it("creates a DataVolume of the image's size, once", async () => {
+  it("creates a block DataVolume of the image's size, once", async () => {
     await withUploadCluster(async (cluster) => {
       const file = fileOf(cluster, image);
       const checksum = createHash("sha256").update(image).digest("hex");
-      await uploaded(cluster, file, "--storage-class", "fast", "--checksum", checksum);
+      await uploaded(cluster, file, "--storage-class", "fast", "--volume-mode", "Block", "--checksum", checksum);
       await assertUploaded(cluster.worker, patterned);
       const storage = {
         resources: { requests: { storage: `${Math.ceil(patterned.length / MIB)}Mi` } },
         storageClassName: "fast",
+        volumeMode: "Block",
       };
       assert.deepEqual(cluster.dataVolume?.["spec"], { source: { upload: {} }, storage });
       assert.deepEqual(cluster.dataVolume["metadata"].annotations, { [ANNOTATIONS.immediateBind]: "true" });
@@ -110,7 +111,7 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
       cluster.allowsServiceProxy = true;
       await uploaded(cluster, file);
       await assertUploaded(cluster.worker, disk);
-      assert.equal(cluster.dataVolume?.["spec"].storage.resources.requests.storage, "6Mi");
+      assert.equal(cluster.dataVolume?.["spec"].storage.resources.requests.storage, "134Mi");
     });
   });
 
