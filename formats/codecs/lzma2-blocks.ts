@@ -3,11 +3,13 @@
  * its threads compress; each part becomes an xz block with its sizes in the header, which liblzma's threads require.
  * @see "The .xz File Format" 1.2.0
  */
-import { crc32 } from "node:zlib";
 import { readFully } from "../byte-stream.ts";
 import type { ByteStream } from "../byte-stream.ts";
 import { MIB } from "../bytes.ts";
 import { corruptData, trailingData, truncatedData } from "./errors.ts";
+import { generatedStream } from "./generated-stream.ts";
+import { indexAndFooter, paddingOf, streamHeader, varint, withCrc } from "./xz-framing.ts";
+import type { XzRecord } from "./xz-framing.ts";
 
 /** Decoded bytes. Shorter parts are joined, which bounds the index. */
 const MIN_BLOCK = MIB;
@@ -22,36 +24,20 @@ const LZMA = 0x80;
 const LZMA_WITH_PROPERTIES = 0xc0;
 const LZMA_WITH_RESET = 0xe0;
 
-/** No check: the archive has its own CRC. */
-const STREAM_FLAGS = [0, 0];
+/** The archive has its own CRC. */
+const NO_CHECK = 0;
 
 /** @param dictionary LZMA2's property byte */
 export function lzma2AsXz(input: ByteStream, dictionary: number): ByteStream {
-  const frames = xzFrames(input, dictionary);
-  let pending: Uint8Array = new Uint8Array(0);
-  return {
-    async read(into) {
-      while (pending.length === 0) {
-        const next = await frames.next();
-        if (next.done === true) return 0;
-        pending = next.value;
-      }
-      const part = pending.subarray(0, into.length);
-      into.set(part);
-      pending = pending.subarray(part.length);
-      return part.length;
-    },
-    close: () => input.close(),
-  };
+  return generatedStream(xzFrames(input, dictionary), input);
 }
 
 async function* xzFrames(input: ByteStream, dictionary: number): AsyncGenerator<Uint8Array> {
-  yield Buffer.concat([Buffer.from("\xfd7zXZ\0", "latin1"), withCrc(STREAM_FLAGS)]);
+  yield streamHeader(NO_CHECK);
   const buffer = Buffer.allocUnsafeSlow(MAX_BLOCK + MAX_CHUNK);
-  const records: number[] = [];
-  let blocks = 0;
+  const records: XzRecord[] = [];
   let control = await readControl(input);
-  for (; control !== END; blocks++) {
+  while (control !== END) {
     let header: Uint8Array | undefined;
     let [held, packed, decoded] = [0, 1, 0];
     do {
@@ -69,10 +55,10 @@ async function* xzFrames(input: ByteStream, dictionary: number): AsyncGenerator<
     yield buffer.subarray(0, held);
     // LZMA2's end marker, and the block's padding.
     yield new Uint8Array(1 + paddingOf(packed));
-    records.push(...varint(header.length + packed), ...varint(decoded));
+    records.push({ packed: header.length + packed, decoded });
   }
   if ((await readFully(input, new Uint8Array(1))) > 0) throw trailingData("7z");
-  yield indexAndFooter([0, ...varint(blocks), ...records]);
+  yield indexAndFooter(records, NO_CHECK);
 }
 
 function resetsDictionary(control: number): boolean {
@@ -113,28 +99,6 @@ function blockHeader(dictionary: number, sizes: readonly number[]): Uint8Array {
   return withCrc(fields);
 }
 
-function indexAndFooter(fields: readonly number[]): Uint8Array {
-  const index = withCrc(padded(fields));
-  const footer = Buffer.from([0, 0, 0, 0, 0, 0, 0, 0, ...STREAM_FLAGS, 0x59, 0x5a]);
-  footer.writeUInt32LE(index.length / 4 - 1, 4);
-  footer.writeUInt32LE(crc32(footer.subarray(4, 10)));
-  return Buffer.concat([index, footer]);
-}
-
-function withCrc(fields: readonly number[]): Uint8Array {
-  const bytes = Buffer.from([...fields, 0, 0, 0, 0]);
-  bytes.writeUInt32LE(crc32(bytes.subarray(0, fields.length)), fields.length);
-  return bytes;
-}
-
 function padded(fields: readonly number[]): number[] {
   return [...fields, ...new Uint8Array(paddingOf(fields.length))];
-}
-
-function paddingOf(length: number): number {
-  return (4 - (length % 4)) % 4;
-}
-
-function varint(value: number): number[] {
-  return value < 0x80 ? [value] : [0x80 + (value % 0x80), ...varint(Math.floor(value / 0x80))];
 }

@@ -1,13 +1,16 @@
 /**
- * Walks the structure of an xz file: streams, block headers, LZMA2 chunks, index. No decoding.
+ * Walks the structure of an xz file without decoding it: streams, block headers, LZMA2 chunks, index and footer.
  *
- * It runs ahead of the portable decoder, in pieces of any size, to know what each block asks for before anything is spent
- * on it: the dictionary, the filters and the check. What it does not verify (contents, index) the decoder does.
+ * It takes input in pieces of any size, and verifies everything except the blocks' contents, padding and check values.
  * @see "The .xz File Format" 1.2.0
  */
+import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
-import { ascii, viewOf } from "../bytes.ts";
+import { hasMagic, viewOf } from "../bytes.ts";
 import { FormatError } from "../errors.ts";
+import { corruptData, trailingData } from "./errors.ts";
+import { INDEX_INDICATOR, indexHead, indexRecord, paddingOf, streamTail, XZ_MAGIC } from "./xz-framing.ts";
+import type { XzRecord } from "./xz-framing.ts";
 
 export interface XzBlock {
   /** Of the integrity check, as the stream header has it: 0 none, 1 CRC32, 4 CRC64, 10 SHA-256. */
@@ -18,117 +21,158 @@ export interface XzBlock {
   readonly dictionaryLength: number;
 }
 
+/** The end of a stream header, of a block with its check value, or of a stream's footer. */
+export type XzEnd =
+  | { readonly of: "header"; readonly checkId: number }
+  | { readonly of: "block"; readonly record: XzRecord }
+  | { readonly of: "stream" };
+
 export const LZMA2_FILTER = 0x21;
 
 const STREAM_HEADER_LENGTH = 12;
-const STREAM_FOOTER_LENGTH = 12;
-const STREAM_MAGIC = "\u00fd7zXZ\0";
-const INDEX_INDICATOR = 0;
 const MAX_VLI_LENGTH = 9;
 const MAX_CHECK_ID = 15;
+const MAX_TAKE = 1024;
 
-/** Asks for the next bytes, in one piece (`take`, at most 1024) or to be stepped over (`skip`). */
+/** A request for the next bytes, in one piece (`take`) or to be skipped (`skip`). */
 type Ask = { readonly take: number } | { readonly skip: number };
 type Walk<T> = Generator<Ask, T, Uint8Array>;
 
+interface Listener {
+  block(block: XzBlock): void;
+  end(end: XzEnd): void;
+  mayEnd(value: boolean): void;
+}
+
 export class XzWalker {
-  /** True where the file may end: behind a stream and whole groups of padding. */
+  /** True where the file may end: after a stream and whole groups of padding. */
   mayEnd = false;
   readonly #walk: Walk<never>;
+  readonly #taken = new Uint8Array(MAX_TAKE);
   #ask: Ask;
-  #taken: Uint8Array = new Uint8Array(1024);
   #done = 0; // bytes of the current ask
+  #end: XzEnd | undefined;
 
-  /** @param onBlock is called with each block before any of its data is walked over; may throw to refuse it */
+  /** @param onBlock is called with each block before its data; may throw to refuse it */
   constructor(onBlock: (block: XzBlock) => void) {
-    this.#walk = walkFile(onBlock, (mayEnd) => {
-      this.mayEnd = mayEnd;
+    this.#walk = walkFile({
+      block: onBlock,
+      end: (end) => (this.#end = end),
+      mayEnd: (value) => (this.mayEnd = value),
     });
     this.#ask = this.#walk.next().value;
   }
 
   /** @throws FormatError FORMAT_CORRUPT where the structure is wrong, FORMAT_UNSUPPORTED, and what onBlock throws */
   walk(bytes: Uint8Array): void {
+    for (let at = 0; at < bytes.length;) at += this.walkPart(bytes.subarray(at)).length;
+  }
+
+  /** Like `walk`, but stops at the first `XzEnd`. */
+  walkPart(bytes: Uint8Array): { readonly length: number; readonly end: XzEnd | undefined } {
     let at = 0;
-    while (at < bytes.length) {
+    this.#end = undefined;
+    while (at < bytes.length && this.#end === undefined) {
       const wanted = "take" in this.#ask ? this.#ask.take : this.#ask.skip;
       const step = Math.min(wanted - this.#done, bytes.length - at);
       if ("take" in this.#ask) this.#taken.set(bytes.subarray(at, at + step), this.#done);
       at += step;
       this.#done += step;
-      if (this.#done < wanted) return;
+      if (this.#done < wanted) break;
       this.#done = 0;
       this.#ask = this.#walk.next(this.#taken.subarray(0, wanted)).value;
     }
+    return { length: at, end: this.#end };
   }
 }
 
-function* walkFile(onBlock: (block: XzBlock) => void, mayEnd: (value: boolean) => void): Walk<never> {
+function* walkFile(listener: Listener): Walk<never> {
   let word = yield { take: 4 };
   for (;;) {
-    mayEnd(false);
-    yield* walkStream(word.slice(), onBlock);
-    mayEnd(true);
+    listener.mayEnd(false);
+    yield* walkStream(word.slice(), listener);
+    listener.mayEnd(true);
     do word = yield { take: 4 };
     while (word.every((byte) => byte === 0)); // padding, in groups of four
   }
 }
 
 /** @param start the stream's first four bytes */
-function* walkStream(start: Uint8Array, onBlock: (block: XzBlock) => void): Walk<void> {
+function* walkStream(start: Uint8Array, listener: Listener): Walk<void> {
   const header = new Uint8Array(STREAM_HEADER_LENGTH);
   header.set(start);
   header.set(yield { take: STREAM_HEADER_LENGTH - start.length }, start.length);
-  if (ascii(header, 0, 6) !== STREAM_MAGIC) throw corrupt("there is junk after an xz stream");
+  if (!hasMagic(header, XZ_MAGIC)) throw trailingData("xz");
   checkCrc(header.subarray(6, 8), viewOf(header).getUint32(8, true), "stream header");
   const checkId = header[7] ?? 0;
   if (header[6] !== 0 || checkId > MAX_CHECK_ID) throw unsupported("an xz stream header has unknown flags");
+  listener.end({ of: "header", checkId });
+  const index = new ExpectedIndex();
   for (;;) {
     const size = (yield { take: 1 })[0] ?? 0;
     if (size === INDEX_INDICATOR) break;
-    const block = readBlockHeader(size, yield { take: (size + 1) * 4 - 1 }, checkId);
-    onBlock(block);
-    const length = yield* walkLzma2();
-    yield* skip(((4 - (length % 4)) % 4) + checkLength(checkId));
+    const headerLength = (size + 1) * 4;
+    listener.block(readBlockHeader(size, yield { take: headerLength - 1 }, checkId));
+    const { packed, decoded } = yield* walkLzma2();
+    yield* skip(paddingOf(packed) + checkLength(checkId));
+    const record = { packed: headerLength + packed + checkLength(checkId), decoded };
+    index.add(record);
+    listener.end({ of: "block", record });
   }
-  yield* walkIndex();
-  yield { skip: STREAM_FOOTER_LENGTH };
+  yield* index.verify(checkId);
+  listener.end({ of: "stream" });
 }
 
-/** LZMA2 chunks up to the end marker; answers the length of them all. */
-function* walkLzma2(): Walk<number> {
-  let length = 0;
+/** LZMA2 chunks up to the end marker; returns their total sizes. */
+function* walkLzma2(): Walk<XzRecord> {
+  let [packed, decoded] = [0, 0];
   for (;;) {
     const control = (yield { take: 1 })[0] ?? 0;
-    length += 1;
-    if (control === 0) return length;
+    packed += 1;
+    if (control === 0) return { packed, decoded };
     if (control > 2 && control < 0x80) throw corrupt(`an LZMA2 chunk has the control byte ${control}`);
     const isCompressed = control >= 0x80;
     const headerLength = isCompressed ? 4 : 2;
     const sizes = viewOf(yield { take: headerLength });
+    decoded += (isCompressed ? (control & 0x1f) << 16 : 0) + sizes.getUint16(0) + 1;
     const content = sizes.getUint16(isCompressed ? 2 : 0) + 1 + (control >= 0xc0 ? 1 : 0); // and a byte of properties
     yield { skip: content };
-    length += headerLength + content;
+    packed += headerLength + content;
   }
 }
 
-/** The index behind its indicator: its records are for the decoder to verify, only its length matters here. */
-function* walkIndex(): Walk<void> {
-  const [records, length] = yield* takeVli();
-  let total = 1 + length;
-  for (let left = records * 2; left > 0; left--) total += (yield* takeVli())[1];
-  yield* skip(((4 - (total % 4)) % 4) + 4); // padding and CRC32
+/** The blocks determine every byte of the index and the footer. The records are kept as a hash, so memory is constant. */
+class ExpectedIndex {
+  readonly #records = createHash("sha256");
+  #count = 0;
+  #length = 0;
+
+  add(record: XzRecord): void {
+    const bytes = indexRecord(record);
+    this.#records.update(bytes);
+    this.#count += 1;
+    this.#length += bytes.length;
+  }
+
+  /** Starts after the index indicator. */
+  *verify(checkId: number): Walk<void> {
+    const head = indexHead(this.#count);
+    expectEqual(yield { take: head.length - 1 }, head.subarray(1));
+    const records = createHash("sha256");
+    let crc = crc32(head);
+    for (let left = this.#length; left > 0; left -= MAX_TAKE) {
+      const bytes = yield { take: Math.min(left, MAX_TAKE) };
+      records.update(bytes);
+      crc = crc32(bytes, crc);
+    }
+    expectEqual(records.digest(), this.#records.digest());
+    const tail = streamTail(head.length + this.#length, crc, checkId);
+    expectEqual(yield { take: tail.length }, tail);
+  }
 }
 
-/** A variable-length integer, and how many bytes it took. */
-function* takeVli(): Walk<[number, number]> {
-  let value = 0;
-  for (let length = 1; length <= MAX_VLI_LENGTH; length++) {
-    const byte = (yield { take: 1 })[0] ?? 0;
-    value += (byte & 0x7f) * 2 ** (7 * (length - 1));
-    if (byte < 0x80) return [value, length];
-  }
-  throw corrupt("a number in an xz index is longer than nine bytes");
+function expectEqual(actual: Uint8Array, expected: Uint8Array): void {
+  if (Buffer.compare(actual, expected) !== 0) throw corrupt("the index or footer does not match the blocks");
 }
 
 function* skip(length: number): Walk<void> {
@@ -175,11 +219,11 @@ class FieldReader {
       value += (byte & 0x7f) * 2 ** (7 * i);
       if (byte < 0x80) return value;
     }
-    throw corrupt("a number in an xz block header is longer than nine bytes");
+    throw corrupt("an integer in a block header is longer than nine bytes");
   }
 
   bytes(length: number): Uint8Array {
-    if (length > this.#bytes.length - this.#at) throw corrupt("a field leaves the xz block header");
+    if (length > this.#bytes.length - this.#at) throw corrupt("a field extends past its block header");
     this.#at += length;
     return this.#bytes.subarray(this.#at - length, this.#at);
   }
@@ -188,7 +232,7 @@ class FieldReader {
 function dictionaryLengthOf(properties: Uint8Array): number {
   const bits = properties[0];
   if (properties.length !== 1 || bits === undefined || bits > 40)
-    throw corrupt("the LZMA2 properties of an xz block are invalid");
+    throw corrupt("the LZMA2 properties of a block are invalid");
   return bits === 40 ? 0xffff_ffff : (2 + (bits % 2)) * 2 ** (Math.floor(bits / 2) + 11);
 }
 
@@ -197,11 +241,11 @@ function checkLength(id: number): number {
 }
 
 function checkCrc(bytes: Uint8Array, expected: number, where: string, start = 0): void {
-  if (crc32(bytes, start) !== expected) throw corrupt(`the CRC-32 of an xz ${where} differs`);
+  if (crc32(bytes, start) !== expected) throw corrupt(`CRC-32 mismatch in a ${where}`);
 }
 
 function corrupt(message: string): FormatError {
-  return new FormatError("FORMAT_CORRUPT", message);
+  return corruptData("xz", message);
 }
 
 function unsupported(message: string): FormatError {

@@ -1,8 +1,8 @@
 /**
- * xz: streams one after the other, padding between and behind them.
+ * xz: concatenated streams with optional padding.
  *
- * The memory that a file asks for is compared with the limit from its headers, before it is spent: by liblzma, or by the
- * walker that runs ahead of the portable decoder.
+ * The memory that a block needs is compared with the limit before it is allocated: by liblzma, or by the walker that runs ahead
+ * of the portable decoder.
  * @see "The .xz File Format" 1.2.0
  */
 import type { ByteStream } from "../byte-stream.ts";
@@ -11,6 +11,7 @@ import type { Codec, DecodeOptions } from "./codec.ts";
 import { DecodingStream } from "./decoding-stream.ts";
 import { openLiblzma } from "./system/liblzma.ts";
 import { PortableXz } from "./portable-xz.ts";
+import { skipZeroBlocks } from "./xz-zero-blocks.ts";
 
 export const xz: Codec = {
   name: "xz",
@@ -19,6 +20,6 @@ export const xz: Codec = {
   decode(input: ByteStream, options: DecodeOptions): ByteStream {
     const native =
       options.decoders === "auto" ? openLiblzma()?.streamDecoder(options.memoryLimit, options.threads) : undefined;
-    return new DecodingStream(input, native ?? new PortableXz(options.memoryLimit));
+    return skipZeroBlocks(input, (kept) => new DecodingStream(kept, native ?? new PortableXz(options.memoryLimit)));
   },
 };

@@ -10,7 +10,7 @@
 import { viewOf } from "../../bytes.ts";
 import { FormatError } from "../../errors.ts";
 import type { Decoder } from "../decoding-stream.ts";
-import { MEMORY_REMEDY } from "../errors.ts";
+import { corruptData, MEMORY_REMEDY, truncatedData } from "../errors.ts";
 import type { InputWindow } from "../input-window.ts";
 import { XzWalker } from "../xz-walker.ts";
 import { bindOr, openLibrary } from "./koffi.ts";
@@ -197,21 +197,19 @@ class LiblzmaStream implements Decoder {
       );
     }
     if (status === LZMA_BUF_ERROR) {
-      return new FormatError("FORMAT_CORRUPT", "the xz data ends inside a stream, or has junk behind its last one", {
-        remedy: "The file is cut short; fetch it again.",
-      });
+      return truncatedData(this.#name);
     }
     if (status === LZMA_UNSUPPORTED_CHECK) {
       const check = this.#functions.check(this.#stream);
-      return new FormatError("FORMAT_UNSUPPORTED", `the xz data is protected by the unknown check number ${check}`);
+      return new FormatError("FORMAT_UNSUPPORTED", `the xz data uses the unsupported integrity check ${check}`);
     }
     if (status === LZMA_OPTIONS_ERROR) {
-      return new FormatError("FORMAT_UNSUPPORTED", "the xz data uses a filter or a flag that liblzma does not know");
+      return new FormatError("FORMAT_UNSUPPORTED", "the xz data uses a filter or a flag that liblzma does not support");
     }
     if (status === LZMA_MEM_ERROR) {
       return new FormatError("FORMAT_OUT_OF_BOUNDS", `there is not enough memory to decode the ${this.#name} data`);
     }
-    return new FormatError("FORMAT_CORRUPT", `the ${this.#name} data does not decode (liblzma ${status})`);
+    return corruptData(this.#name, `liblzma error ${status}`);
   }
 }
 

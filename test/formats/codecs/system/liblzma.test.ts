@@ -18,7 +18,7 @@ it("liblzma names a filter and a check that it does not know", { skip }, async (
   const check = Buffer.from(file);
   check[7] = 2;
   check.set(crc(check.subarray(6, 8)), 8);
-  await assertCode(decode(check), "FORMAT_UNSUPPORTED", /check number 2/);
+  await assertCode(decode(check), "FORMAT_UNSUPPORTED", /integrity check 2/);
   const filter = Buffer.from(file);
   filter[14] = 0x22;
   filter.set(crc(filter.subarray(12, 20)), 20);
