@@ -4,7 +4,7 @@
  */
 import { alignUp, hex } from "./bytes.ts";
 import type { DiskImage, Extent } from "./disk-format.ts";
-import { FormatError } from "./errors.ts";
+import { FormatError, REMEDY } from "./errors.ts";
 
 const PAGE_BITS = 32_768;
 /** 8 MiB, which covers 4 TiB of 64 KiB blocks. Beyond that the check starts afresh. */
@@ -46,9 +46,7 @@ export function aliasCheck({ exclusiveBlockSize: blockSize, virtualSize = 0 }: D
 function aliased(hostOffset: number): FormatError {
   return new FormatError(
     "FORMAT_CORRUPT",
-    `several table entries of the image point to the same place, ${hex(hostOffset)}`,
-    {
-      remedy: "The image is damaged; get another copy.",
-    },
+    `several table entries of the image point to the same host offset, ${hex(hostOffset)}`,
+    { remedy: REMEDY.corrupt },
   );
 }

@@ -12,6 +12,6 @@ export type Asking<T> = Generator<Need, T, Uint8Array | undefined>;
 /** Yields `need` and returns the bytes, which are valid until the next yield only. */
 export function* ask(need: Need): Asking<Uint8Array> {
   const bytes = yield need;
-  if (bytes === undefined) throw new Error(`a need at ${need.offset} was answered with nothing`);
+  if (bytes === undefined) throw new Error(`a read request at offset ${need.offset} got no answer`);
   return bytes;
 }

@@ -40,7 +40,10 @@ export function u64be(view: DataView, at: number, field: string): number {
 
 function join(high: number, low: number, field: string): number {
   if (high > MAX_HIGH_HALF) {
-    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `${field} is ${hex64(high, low)}, above the limit of 2^53 - 1`);
+    throw new FormatError(
+      "FORMAT_OUT_OF_BOUNDS",
+      `${field} is ${hex64(high, low)}, which exceeds the limit of 2^53 - 1`,
+    );
   }
   return high * TWO_32 + low;
 }

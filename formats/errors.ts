@@ -29,6 +29,14 @@ export interface ErrorDetails {
   readonly cause?: unknown;
 }
 
+/** Remedies that several formats share. */
+export const REMEDY = {
+  /** For messages that already say "truncated". */
+  truncated: "Download the file again.",
+  corrupt: "The file is corrupt; download it again.",
+  truncatedOrCorrupt: "The file is truncated or corrupt; download it again.",
+} as const;
+
 export class FormatError extends Error {
   readonly code: FormatErrorCode;
   readonly remedy: string | undefined;

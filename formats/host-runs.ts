@@ -90,8 +90,11 @@ export class HostRuns {
     if (this.#size >= MAX_RUNS) {
       throw new FormatError(
         "FORMAT_OUT_OF_BOUNDS",
-        `the disk lies in more than ${MAX_RUNS} pieces in the image file, too many to place in a single pass`,
-        { remedy: "Convert it from a local file or from a server that answers ranges.", context: { limit: MAX_RUNS } },
+        `the image has more than ${MAX_RUNS} fragments, too many to convert as a stream`,
+        {
+          remedy: "Convert it from a local file or from a server that supports range requests.",
+          context: { limit: MAX_RUNS },
+        },
       );
     }
     this.#blocks = doubled(this.#blocks);

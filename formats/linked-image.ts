@@ -6,7 +6,7 @@
 import { aliasCheck } from "./alias-check.ts";
 import { MAX_ANNOUNCED } from "./disk-format.ts";
 import type { DiskImage, Extent, Parsing } from "./disk-format.ts";
-import { FormatError } from "./errors.ts";
+import { FormatError, REMEDY } from "./errors.ts";
 import { partitionPoint } from "./partition-point.ts";
 
 /** The random-access half of a DiskImage, with host offsets in the common address space. */
@@ -51,7 +51,9 @@ export function viewOfImage(image: DiskImage, span: FileSpan, depth: number): Di
         if (stored.encoding === "inline") return { ...extent, depth };
         const storedLength = Math.min(stored.length, span.size - stored.offset);
         if (storedLength < (stored.encoding === "plain" ? extent.length : 1)) {
-          throw new FormatError("FORMAT_CORRUPT", "data of the disk lies beyond the end of one of its files");
+          throw new FormatError("FORMAT_CORRUPT", "disk data lies beyond the end of one of the image's files", {
+            remedy: REMEDY.truncatedOrCorrupt,
+          });
         }
         return { ...extent, depth, stored: { ...stored, offset: span.start + stored.offset, length: storedLength } };
       });

@@ -11,7 +11,7 @@
 import { ask } from "./ask.ts";
 import { alignUp, hex, isAligned, isPowerOfTwo, KIB, MIB, u64le, viewOf } from "./bytes.ts";
 import type { DiskFormat, DiskImage, Extent, Need, Parsing } from "./disk-format.ts";
-import { FormatError } from "./errors.ts";
+import { FormatError, REMEDY } from "./errors.ts";
 import { ExtentList, plainExtent } from "./extent-list.ts";
 import { announce, HostRuns } from "./host-runs.ts";
 import { PagedTable } from "./paged-table.ts";
@@ -58,6 +58,7 @@ export const vdi: DiskFormat = {
       throw new FormatError(
         "FORMAT_INVALID",
         `the block map ends at ${hex(mapEnd)}, outside the file (${hex(hostSize)})`,
+        { remedy: REMEDY.truncatedOrCorrupt },
       );
     }
     return new VdiImage(header, hostSize);
@@ -134,7 +135,7 @@ class VdiImage implements DiskImage {
     if (end > (this.#hostSize ?? Number.MAX_SAFE_INTEGER)) {
       const size = this.#hostSize === undefined ? "of any possible size" : `(${hex(this.#hostSize)})`;
       throw new FormatError("FORMAT_CORRUPT", `block ${entry} ends at ${hex(end)}, outside the file ${size}`, {
-        remedy: "The file is cut short or damaged: fetch it again.",
+        remedy: REMEDY.truncatedOrCorrupt,
         context: { format: "vdi", block: entry },
       });
     }
@@ -149,7 +150,7 @@ function decodeHeader(bytes: Uint8Array): VdiHeader {
   if (u32(68) !== VERSION_1_1) {
     throw new FormatError(
       "FORMAT_UNSUPPORTED",
-      `VDI version ${u32(68) >>> 16}.${u32(68) & 0xffff} is not read, only 1.1`,
+      `VDI version ${u32(68) >>> 16}.${u32(68) & 0xffff} is not supported, only 1.1`,
       {
         remedy: "Copy the image with VirtualBox: VBoxManage clonemedium disk <this image> <new image>.",
       },
@@ -158,9 +159,9 @@ function decodeHeader(bytes: Uint8Array): VdiHeader {
   const type = u32(76);
   checkType(type, bytes.subarray(424, 456));
   if (u32(360) !== SECTOR)
-    throw new FormatError("FORMAT_UNSUPPORTED", `VDI sector size ${u32(360)} is not read, only 512`);
+    throw new FormatError("FORMAT_UNSUPPORTED", `VDI sector size ${u32(360)} is not supported, only 512`);
   if (u32(380) !== 0)
-    throw new FormatError("FORMAT_UNSUPPORTED", `VDI with ${u32(380)} extra bytes per block is not read`);
+    throw new FormatError("FORMAT_UNSUPPORTED", `a VDI with ${u32(380)} extra bytes per block is not supported`);
   const header = {
     type,
     blockMapOffset: u32(340),
@@ -180,10 +181,10 @@ function checkType(type: number, links: Uint8Array): void {
     throw new FormatError("FORMAT_UNSUPPORTED", `this VDI is ${name} image: it needs its parent`, { remedy: MERGE });
   }
   if (type !== TYPE_DYNAMIC && type !== TYPE_STATIC) {
-    throw new FormatError("FORMAT_UNSUPPORTED", `VDI image type ${type} is not known`);
+    throw new FormatError("FORMAT_UNSUPPORTED", `VDI image type ${type} is not supported`);
   }
   if (links.some((byte) => byte !== 0)) {
-    throw new FormatError("FORMAT_UNSUPPORTED", "this VDI names a parent image: it does not stand alone", {
+    throw new FormatError("FORMAT_UNSUPPORTED", "this VDI refers to a parent image, which is not supported", {
       remedy: MERGE,
     });
   }
@@ -197,7 +198,7 @@ function checkLayout({ blockMapOffset, dataOffset, virtualSize, blockSize, block
     );
   }
   if (blockCount > MAX_BLOCKS) {
-    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `VDI block count ${blockCount} is above the limit of ${MAX_BLOCKS}`);
+    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `VDI block count ${blockCount} exceeds the limit of ${MAX_BLOCKS}`);
   }
   if (virtualSize > blockCount * blockSize) {
     throw new FormatError(
@@ -206,10 +207,10 @@ function checkLayout({ blockMapOffset, dataOffset, virtualSize, blockSize, block
     );
   }
   if (blockMapOffset < HEADER_LENGTH || !isAligned(blockMapOffset, SECTOR)) {
-    throw new FormatError("FORMAT_INVALID", `the VDI's block map offset ${hex(blockMapOffset)} is impossible`);
+    throw new FormatError("FORMAT_INVALID", `the VDI's block map offset ${hex(blockMapOffset)} is invalid`);
   }
   // Blocks after their map: a single pass forgets the map once it has read it.
   if (dataOffset < blockMapOffset + blockCount * 4 || !isAligned(dataOffset, SECTOR)) {
-    throw new FormatError("FORMAT_INVALID", `the VDI's data offset ${hex(dataOffset)} is impossible`);
+    throw new FormatError("FORMAT_INVALID", `the VDI's data offset ${hex(dataOffset)} is invalid`);
   }
 }

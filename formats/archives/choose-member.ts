@@ -49,7 +49,7 @@ export interface ChosenMember {
 /** Names are kept until the archive's end, for a descriptor that comes last: 65,536 names of 128 characters. */
 const MAX_NAMES_LENGTH = 8 * 1024 * 1024;
 
-const NAME_IT = "Name the one to take with --member NAME.";
+const NAME_IT = "Select one with --member NAME.";
 
 /** What the archivers of macOS add beside each file. */
 const MACOS_METADATA = /(?:^|\/)(?:\._[^/]*|\.DS_Store)$/;
@@ -160,9 +160,9 @@ export class MemberChoice {
 
   /** What a stream's driver throws where the choice does not stand and the source cannot be read again. */
   tooLate(chosen: ChosenMember): FormatError {
-    const message = `the disk is ${quoted(chosen.name)}, which had gone by before the archive said so`;
+    const message = `the disk ${quoted(chosen.name)} was identified only after the stream had passed it`;
     return new FormatError("FORMAT_UNSUPPORTED", message, {
-      remedy: `Ask for it with --member ${quoted(chosen.name)}.`,
+      remedy: `Select it with --member ${quoted(chosen.name)}.`,
     });
   }
 
@@ -174,7 +174,7 @@ export class MemberChoice {
     }
     if (!this.#members.has(name)) this.#namesLength += name.length;
     if (this.#namesLength > MAX_NAMES_LENGTH) {
-      const message = `the names in the archive have more than ${MAX_NAMES_LENGTH} characters`;
+      const message = `the file names in the archive exceed the limit of ${MAX_NAMES_LENGTH} characters in total`;
       throw new FormatError("FORMAT_OUT_OF_BOUNDS", message, { remedy: NAME_IT });
     }
     this.#members.set(name, member);
@@ -208,11 +208,11 @@ export class MemberChoice {
       const found = names.find((name) => this.#ova.refersTo(href, name));
       if (found !== undefined) return found;
       throw new FormatError("FORMAT_INVALID", `the OVA's disk ${quoted(href)} is not in the archive`, {
-        remedy: "Get the OVA again; its descriptor names a file that is missing.",
+        remedy: "Download or export the OVA again; its descriptor refers to a missing file.",
       });
     }
     const [first, ...others] = names;
-    if (first === undefined) throw new FormatError("FORMAT_INVALID", "the archive holds no regular file");
+    if (first === undefined) throw new FormatError("FORMAT_INVALID", "the archive contains no regular file");
     if (others.length === 0) return first;
     const members = [...this.#members].map(([name, { kind, minSize, member }]) => ({
       name,
@@ -223,16 +223,17 @@ export class MemberChoice {
     const disks = members.filter(mayBeDisk);
     if (disks.length > 1)
       throw ambiguous(
-        `the archive holds ${disks.length} disks`,
+        `the archive contains ${disks.length} disks`,
         disks.map(({ name }) => name),
       );
     const [disk] = disks;
-    if (disk === undefined) throw ambiguous(`none of the ${names.length} files in the archive starts as a disk`, names);
+    if (disk === undefined)
+      throw ambiguous(`none of the ${names.length} files in the archive looks like a disk image`, names);
     const doubt = doubtAbout(
       disk,
       members.filter((member) => member !== disk),
     );
-    if (doubt !== undefined) throw ambiguous(`${doubt}; it holds`, names);
+    if (doubt !== undefined) throw ambiguous(`${doubt}; it contains`, names);
     return disk.name;
   }
 
@@ -242,23 +243,23 @@ export class MemberChoice {
     const [first, ...others] = this.#members.keys();
     if (first === undefined) {
       const more = this.#count > this.#others.length ? " and more" : "";
-      const message = `the archive holds no file ${quoted(member)}, but ${listed(this.#others) || "none"}${more}`;
+      const message = `the archive has no file ${quoted(member)}; it contains ${listed(this.#others) || "no files"}${more}`;
       throw new FormatError("FORMAT_UNRECOGNISED", message, { context: { members: this.#others } });
     }
     if (others.length > 0)
-      throw ambiguous(`${others.length + 1} files are called ${quoted(member)}`, [first, ...others]);
+      throw ambiguous(`${others.length + 1} files are named ${quoted(member)}`, [first, ...others]);
     return first;
   }
 
   #warnings(name: string, size: number, digest: ManifestDigest | undefined): Warning[] {
     const warnings: Warning[] = [];
     if (this.#ova.hasManifest && digest === undefined) {
-      const message = `the OVA's manifest does not name ${quoted(name)}, so its content is not checked`;
+      const message = `the OVA's manifest does not list ${quoted(name)}, so its checksum is not verified`;
       warnings.push({ code: "OVA_DISK_NOT_IN_MANIFEST", message });
     }
     const declared = this.#options.member === undefined ? this.#ova.onlyDisk().fileSize : undefined;
     if (declared !== undefined && declared !== size) {
-      const message = `${quoted(name)} has ${size} bytes, the OVF descriptor says ${declared}`;
+      const message = `${quoted(name)} is ${size} bytes, but the OVF descriptor says ${declared}`;
       warnings.push({ code: "OVA_SIZE_DIFFERS", message });
     }
     return warnings;
@@ -275,8 +276,8 @@ export function checkDigest(chosen: ChosenMember, digests: ReadonlyMap<DigestAlg
   const { algorithm, hex } = chosen.digest;
   const actual = digests.get(algorithm);
   if (actual === undefined) {
-    const message = `the OVA's manifest comes after the disk and has a ${algorithm}, which was not computed in passing`;
-    throw new FormatError("FORMAT_UNSUPPORTED", message, { remedy: "Download the OVA and convert the file." });
+    const message = `the OVA's manifest follows the disk and uses ${algorithm}, which is not computed while streaming`;
+    throw new FormatError("FORMAT_UNSUPPORTED", message, { remedy: "Download the OVA and convert the local file." });
   }
   if (actual !== hex) throw digestDiffers(chosen.name, algorithm);
 }

@@ -46,20 +46,23 @@ export function parseManifest(text: Uint8Array): Map<string, ManifestDigest> {
     if (line.trim() === "") continue;
     const [word, name, hex] = parseLine(line.trim());
     if (word === undefined || name === undefined || hex === undefined) {
-      throw new FormatError("FORMAT_INVALID", `line ${index + 1} of the OVA's manifest is no digest`);
+      throw new FormatError("FORMAT_INVALID", `line ${index + 1} of the OVA's manifest is not a valid checksum line`);
     }
     const algorithm = Object.hasOwn(ALGORITHMS, word.toUpperCase()) ? ALGORITHMS[word.toUpperCase()] : undefined;
     if (algorithm === undefined) {
       throw new FormatError(
         "FORMAT_UNSUPPORTED",
-        `the OVA's manifest uses ${quoted(word)}, not SHA1, SHA256 or SHA512`,
+        `the OVA's manifest uses the unsupported algorithm ${quoted(word)} (supported: SHA1, SHA256, SHA512)`,
         {
-          remedy: "Unpack the OVA and convert its disk.",
+          remedy: "Extract the OVA and convert its disk.",
         },
       );
     }
     if (hex.length !== HEX_LENGTH[algorithm] || differs(digests.get(name), { algorithm, hex: hex.toLowerCase() })) {
-      throw new FormatError("FORMAT_INVALID", `line ${index + 1} of the OVA's manifest has a wrong digest`);
+      throw new FormatError(
+        "FORMAT_INVALID",
+        `line ${index + 1} of the OVA's manifest has a malformed or conflicting digest`,
+      );
     }
     digests.set(name, { algorithm, hex: hex.toLowerCase() });
   }
@@ -82,5 +85,5 @@ function differs(known: ManifestDigest | undefined, other: ManifestDigest): bool
 /** The manifest is longer than what is read of one. */
 export function manifestTooLong(length: number): FormatError {
   const limit = MAX_MANIFEST_LENGTH;
-  return new FormatError("FORMAT_OUT_OF_BOUNDS", `the OVA's manifest has ${length} bytes, above the limit of ${limit}`);
+  return new FormatError("FORMAT_OUT_OF_BOUNDS", `the OVA's manifest of ${length} bytes exceeds the limit of ${limit}`);
 }

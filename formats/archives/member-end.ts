@@ -6,7 +6,7 @@
  * also those it did not read.
  */
 import type { Member } from "./archive.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 
 /** Where the last byte of the member's content ends in the outer file; 0 if nothing of it is stored. */
 export function memberEnd(member: Member): number {
@@ -21,8 +21,12 @@ export function memberEnd(member: Member): number {
 export function checkMemberEnd(member: Member, fileLength: number): void {
   const end = memberEnd(member);
   if (end <= fileLength) return;
-  throw new FormatError("FORMAT_CORRUPT", `the archive ends at ${fileLength}, inside a member that ends at ${end}`, {
-    remedy: "Get the archive again; it is cut short.",
-    context: { member: member.name, offset: fileLength },
-  });
+  throw new FormatError(
+    "FORMAT_CORRUPT",
+    `the archive is truncated at offset ${fileLength}, inside a member that ends at ${end}`,
+    {
+      remedy: REMEDY.truncated,
+      context: { member: member.name, offset: fileLength },
+    },
+  );
 }

@@ -15,7 +15,7 @@ import { listed, quoted } from "./shown-names.ts";
 /** The digest of bytes in lower-case hex: formats/ does not compute it, as it imports zlib and nothing else of Node. */
 export type HashBytes = (algorithm: DigestAlgorithm, bytes: Uint8Array) => string;
 
-const NAME_IT = "Name the one to take with --member NAME.";
+const NAME_IT = "Select one with --member NAME.";
 
 /** Manifests that are kept until the descriptor tells which one counts; 1 MiB each. */
 const MAX_MANIFESTS = 4;
@@ -49,7 +49,7 @@ export class OvaPackage {
     const disks = (this.#descriptor?.disks ?? []).filter(hasFile);
     const [disk, ...others] = disks;
     if (disk === undefined) {
-      throw new FormatError("FORMAT_UNSUPPORTED", "the OVF descriptor has no disk with a file", { remedy: NAME_IT });
+      throw new FormatError("FORMAT_UNSUPPORTED", "the OVF descriptor lists no disk file", { remedy: NAME_IT });
     }
     if (others.some((other) => other.href !== disk.href)) {
       const names = [...new Set(disks.map((each) => each.href))];
@@ -59,11 +59,13 @@ export class OvaPackage {
       });
     }
     if (disk.chunkSize !== undefined) {
-      const message = `the OVA's disk ${quoted(disk.href)} is stored in pieces of ${disk.chunkSize} bytes (ovf:chunkSize)`;
-      throw new FormatError("FORMAT_UNSUPPORTED", message, { remedy: "Unpack the OVA and join the pieces first." });
+      const message = `the OVA's disk ${quoted(disk.href)} is split into chunks of ${disk.chunkSize} bytes (ovf:chunkSize)`;
+      throw new FormatError("FORMAT_UNSUPPORTED", message, {
+        remedy: "Extract the OVA and concatenate the chunks first.",
+      });
     }
     if (disk.parent !== undefined) {
-      const message = `the OVA's disk ${quoted(disk.href)} holds only the differences from ${quoted(disk.parent)}`;
+      const message = `the OVA's disk ${quoted(disk.href)} is a delta disk that needs its parent ${quoted(disk.parent)}`;
       throw new FormatError("FORMAT_UNSUPPORTED", message, { remedy: "Export the virtual machine without snapshots." });
     }
     return disk;
@@ -111,9 +113,13 @@ export class OvaPackage {
 }
 
 export function digestDiffers(name: string, algorithm: DigestAlgorithm): FormatError {
-  return new FormatError("FORMAT_CORRUPT", `the ${algorithm} of ${quoted(name)} is not the one in the OVA's manifest`, {
-    remedy: "Get the OVA again; it was changed or damaged after its export.",
-  });
+  return new FormatError(
+    "FORMAT_CORRUPT",
+    `the ${algorithm} checksum of ${quoted(name)} does not match the OVA's manifest`,
+    {
+      remedy: "Download the OVA again; it was modified or corrupted after its export.",
+    },
+  );
 }
 
 function hasFile(disk: OvfDisk): disk is OvfDisk & { readonly href: string } {

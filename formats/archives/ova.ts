@@ -67,7 +67,7 @@ function toDisk(disk: XmlNode, files: ReadonlyMap<string, XmlNode>): OvfDisk {
   if (fileRef !== undefined && file === undefined) {
     throw new FormatError(
       "FORMAT_INVALID",
-      `disk ${quoted(id)} of the OVF descriptor refers to no file: ${quoted(fileRef)}`,
+      `disk ${quoted(id)} of the OVF descriptor refers to the undefined file ${quoted(fileRef)}`,
     );
   }
   return {
@@ -87,9 +87,9 @@ function compressionOf(id: string, value: string | undefined): OvfDisk["compress
   if (value === "gzip") return "gzip";
   throw new FormatError(
     "FORMAT_UNSUPPORTED",
-    `disk ${quoted(id)} of the OVF descriptor has the compression ${quoted(value)}`,
+    `disk ${quoted(id)} of the OVF descriptor uses the unsupported compression ${quoted(value)}`,
     {
-      remedy: "Unpack the OVA and decompress the disk first.",
+      remedy: "Extract the OVA and decompress the disk first.",
     },
   );
 }
@@ -100,10 +100,7 @@ function capacityOf(disk: XmlNode): number | undefined {
   const units = unitsOf(attribute(disk, "capacityAllocationUnits") ?? "byte");
   if (capacity === undefined || units === undefined) return undefined;
   if (Number.isSafeInteger(capacity * units)) return capacity * units;
-  throw new FormatError(
-    "FORMAT_OUT_OF_BOUNDS",
-    "the OVF descriptor has a disk with a capacity above the limit of 2^53 - 1",
-  );
+  throw new FormatError("FORMAT_OUT_OF_BOUNDS", "a disk capacity in the OVF descriptor exceeds the limit of 2^53 - 1");
 }
 
 /** The names that OVF 0.9 used before units were formulas. */
@@ -130,7 +127,7 @@ function wholeNumber(text: string | undefined): number | undefined {
 function required(node: XmlNode, name: string, element: string): string {
   const value = attribute(node, name);
   if (value !== undefined && value !== "") return value;
-  throw new FormatError("FORMAT_INVALID", `the OVF descriptor has a ${element} without ${name}`);
+  throw new FormatError("FORMAT_INVALID", `a ${element} element of the OVF descriptor has no ${name} attribute`);
 }
 
 function bounded(nodes: XmlNode[]): XmlNode[] {
@@ -142,6 +139,6 @@ function bounded(nodes: XmlNode[]): XmlNode[] {
 export function tooLong(length: number): FormatError {
   return new FormatError(
     "FORMAT_OUT_OF_BOUNDS",
-    `the OVF descriptor has ${length} bytes, above the limit of ${MAX_OVF_LENGTH}`,
+    `the OVF descriptor of ${length} bytes exceeds the limit of ${MAX_OVF_LENGTH}`,
   );
 }

@@ -42,7 +42,10 @@ export function parseXml(xml: Uint8Array): XmlNode {
   }
   const text = decodeText(xml).trimStart();
   if (/<!(?:DOCTYPE|ENTITY)/i.test(text)) {
-    throw new FormatError("FORMAT_UNSUPPORTED", "the OVF descriptor declares a document type");
+    throw new FormatError(
+      "FORMAT_UNSUPPORTED",
+      "the OVF descriptor has a DOCTYPE or ENTITY declaration, which is not allowed",
+    );
   }
   const { XMLParser, XMLValidator } = loadParser();
   try {

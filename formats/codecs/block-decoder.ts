@@ -12,7 +12,7 @@
 import zlib from "node:zlib";
 import { viewOf } from "../bytes.ts";
 import type { EncodedStored } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import type { DecoderChoice } from "./codec.ts";
 import { openLibdeflate } from "./system/libdeflate.ts";
 import type { Libdeflate } from "./system/libdeflate.ts";
@@ -127,7 +127,10 @@ function grainData(input: Uint8Array): Uint8Array {
   }
   const length = viewOf(input).getUint32(8, true);
   if (length === 0 || length > input.length - GRAIN_MARKER_LENGTH) {
-    throw new FormatError("FORMAT_CORRUPT", `a grain marker announces ${length} bytes of ${input.length}`);
+    throw new FormatError(
+      "FORMAT_CORRUPT",
+      `a grain marker declares ${length} bytes of data, but the stored grain has ${input.length}`,
+    );
   }
   return input.subarray(GRAIN_MARKER_LENGTH, GRAIN_MARKER_LENGTH + length);
 }
@@ -154,7 +157,8 @@ function unendedOptions(output: Uint8Array, excess: number): zlib.ZlibOptions {
 function frameLength(frame: ZstdFrame, bytes: Uint8Array): number {
   const walker = new FrameWalker(frame);
   const length = walker.walk(bytes);
-  if (!walker.done) throw new FormatError("FORMAT_CORRUPT", "a zstd cluster ends before its frame does");
+  if (!walker.done)
+    throw new FormatError("FORMAT_CORRUPT", "a zstd cluster is truncated inside its frame", { remedy: REMEDY.corrupt });
   return length;
 }
 
@@ -168,10 +172,17 @@ function attempt(encoding: string, decode: () => Uint8Array): Uint8Array {
   try {
     return decode();
   } catch (cause) {
-    throw new FormatError("FORMAT_CORRUPT", `a compressed cluster does not decode (${encoding})`, { cause });
+    throw new FormatError("FORMAT_CORRUPT", `a compressed cluster cannot be decompressed (${encoding})`, {
+      remedy: REMEDY.corrupt,
+      cause,
+    });
   }
 }
 
 function tooShort(length: number, needed: number): FormatError {
-  return new FormatError("FORMAT_CORRUPT", `a compressed cluster decodes to ${length} bytes, not ${needed}`);
+  return new FormatError(
+    "FORMAT_CORRUPT",
+    `a compressed cluster decompresses to ${length} bytes instead of ${needed}`,
+    { remedy: REMEDY.corrupt },
+  );
 }

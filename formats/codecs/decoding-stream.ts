@@ -97,7 +97,7 @@ export class DecodingStream implements ByteStream {
       this.#decoder.close();
       return 0;
     }
-    if (this.#window.ended) throw new Error("a decoder asks for input after the end of it");
+    if (this.#window.ended) throw new Error("a decoder requested input after the end of the stream");
     this.#wantsInput = true;
     return undefined;
   }

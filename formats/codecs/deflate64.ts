@@ -57,7 +57,8 @@ function openStream(wasm: Inflate9): Stepper {
   const stream = wasm.inflate9_new();
   const inputAt = wasm.malloc(2 * CHUNK_LENGTH);
   const outputAt = inputAt + CHUNK_LENGTH;
-  if (inputAt === 0 || wasm.inflate9_init_raw(stream) !== 0) throw new Error("the deflate64 decoder does not start");
+  if (inputAt === 0 || wasm.inflate9_init_raw(stream) !== 0)
+    throw new Error("the deflate64 decoder failed to initialize");
   return {
     step(input, output) {
       const chunk = input.subarray(0, CHUNK_LENGTH);

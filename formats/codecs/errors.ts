@@ -17,12 +17,12 @@ export function corruptData(name: string, detail: string): FormatError {
 }
 
 export function trailingData(name: string): FormatError {
-  return corruptData(name, "unexpected bytes follow its end");
+  return corruptData(name, "trailing data follows the end of the stream");
 }
 
 /** @param library the Debian package */
 export function missingLibrary(name: string, library: string): FormatError {
-  return new FormatError("FORMAT_UNSUPPORTED", `decoding ${name} needs the system library ${library}`, {
+  return new FormatError("FORMAT_UNSUPPORTED", `decompressing ${name} needs the system library ${library}`, {
     remedy:
       "Install it and leave DECANT_DECODERS unset (decant doctor shows what is in use), or decompress the file first.",
   });

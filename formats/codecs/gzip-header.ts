@@ -4,7 +4,7 @@
  */
 import { crc32 } from "node:zlib";
 import { viewOf } from "../bytes.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 
 /** CRC32 and ISIZE. */
 export const GZIP_TRAILER_LENGTH = 8;
@@ -33,7 +33,7 @@ export function isGzipMagic(bytes: Uint8Array): boolean {
 export function gzipHeaderLength(bytes: Uint8Array): number | undefined {
   const length = findEnd(bytes);
   if (length === undefined && bytes.length >= MAX_HEADER_LENGTH) {
-    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `a gzip header is longer than ${MAX_HEADER_LENGTH} bytes`);
+    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `a gzip header exceeds the limit of ${MAX_HEADER_LENGTH} bytes`);
   }
   return length;
 }
@@ -42,7 +42,7 @@ function findEnd(bytes: Uint8Array): number | undefined {
   if (bytes.length < FIXED_LENGTH) return undefined;
   const flags = bytes[3] ?? 0;
   if ((flags & FLAGS_RESERVED) !== 0) {
-    throw new FormatError("FORMAT_UNSUPPORTED", `a gzip header has the reserved flags 0x${flags.toString(16)}`);
+    throw new FormatError("FORMAT_UNSUPPORTED", `a gzip header has reserved flags set (0x${flags.toString(16)})`);
   }
   const view = viewOf(bytes);
   let at: number | undefined = FIXED_LENGTH;
@@ -56,7 +56,9 @@ function findEnd(bytes: Uint8Array): number | undefined {
   if ((flags & FLAG_HCRC) !== 0) {
     if (bytes.length < at + 2) return undefined;
     if (view.getUint16(at, true) !== (crc32(bytes.subarray(0, at)) & 0xffff)) {
-      throw new FormatError("FORMAT_CORRUPT", "the checksum of a gzip header differs");
+      throw new FormatError("FORMAT_CORRUPT", "the checksum of a gzip header does not match", {
+        remedy: REMEDY.corrupt,
+      });
     }
     at += 2;
   }
@@ -79,9 +81,13 @@ function behindZero(bytes: Uint8Array, at: number | undefined): number | undefin
 export function checkGzipTrailer(trailer: Uint8Array, crc: number, size: number): void {
   const view = viewOf(trailer);
   if (view.getUint32(0, true) !== crc) {
-    throw new FormatError("FORMAT_CORRUPT", "the CRC-32 of a gzip member differs from that of its content");
+    throw new FormatError("FORMAT_CORRUPT", "the CRC-32 of a gzip member does not match its content", {
+      remedy: REMEDY.corrupt,
+    });
   }
   if (view.getUint32(4, true) !== size % 0x1_0000_0000) {
-    throw new FormatError("FORMAT_CORRUPT", "the length in a gzip member's trailer differs from that of its content");
+    throw new FormatError("FORMAT_CORRUPT", "the length in a gzip member's trailer does not match its content", {
+      remedy: REMEDY.corrupt,
+    });
   }
 }

@@ -13,6 +13,7 @@ import type { Codec, DecodeOptions } from "./codec.ts";
 import { DecodingStream } from "./decoding-stream.ts";
 import type { Decoder } from "./decoding-stream.ts";
 import { openInflater } from "./deflate.ts";
+import { truncatedData } from "./errors.ts";
 import { checkGzipTrailer, GZIP_TRAILER_LENGTH, gzipHeaderLength, isGzipMagic } from "./gzip-header.ts";
 import type { Crc32, InputWindow } from "./input-window.ts";
 import { isOpenWrtTrailer, MAX_OPENWRT_LENGTH } from "./openwrt-trailer.ts";
@@ -73,7 +74,7 @@ class GzipDecoder implements Decoder {
       this.#crc = inflater.crc ?? this.#crc;
       this.#state = "trailer";
     } else if (produced === 0 && window.ended) {
-      throw truncated();
+      throw truncatedData("gzip");
     }
   }
 
@@ -93,7 +94,7 @@ class GzipDecoder implements Decoder {
     if (bytes.length >= 3 && !isGzipMagic(bytes)) return this.#appended(window);
     const length = gzipHeaderLength(bytes);
     if (length === undefined) {
-      if (window.ended) throw truncated();
+      if (window.ended) throw truncatedData("gzip");
       return false;
     }
     window.consume(length);
@@ -109,7 +110,7 @@ class GzipDecoder implements Decoder {
 
   #trailer(window: InputWindow): boolean {
     if (window.length < GZIP_TRAILER_LENGTH) {
-      if (window.ended) throw truncated();
+      if (window.ended) throw truncatedData("gzip");
       return false;
     }
     checkGzipTrailer(window.bytes().subarray(0, GZIP_TRAILER_LENGTH), this.#crc, this.#size);
@@ -136,7 +137,7 @@ class GzipDecoder implements Decoder {
     if (!window.ended || !isOpenWrtTrailer(window.bytes(), window.consumedCrc(), this.#paddingLength)) {
       throw new FormatError(
         "FORMAT_CORRUPT",
-        "there are bytes after the last gzip member that are neither padding nor an intact OpenWrt signature",
+        "the last gzip member is followed by trailing data that is neither padding nor an intact OpenWrt signature",
       );
     }
     const message =
@@ -145,10 +146,4 @@ class GzipDecoder implements Decoder {
     this.finished = true;
     return false;
   }
-}
-
-function truncated(): FormatError {
-  return new FormatError("FORMAT_CORRUPT", "the gzip data ends before its last member does", {
-    remedy: "The file is cut short; fetch it again.",
-  });
 }

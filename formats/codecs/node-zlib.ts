@@ -6,7 +6,7 @@
  */
 import zlib from "node:zlib";
 import { copyBytes } from "../bytes.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import type { Inflater } from "./backends.ts";
 import type { InputWindow } from "./input-window.ts";
 
@@ -148,7 +148,7 @@ export class NodeInflater implements Inflater {
 }
 
 function rethrowCorrupt(cause: unknown): never {
-  throw new FormatError("FORMAT_CORRUPT", "the deflate data does not decode", { cause });
+  throw new FormatError("FORMAT_CORRUPT", "the deflate data cannot be decompressed", { remedy: REMEDY.corrupt, cause });
 }
 
 /** A zstd decoder that takes frame after frame, if each write stays inside one. */

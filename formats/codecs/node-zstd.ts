@@ -1,5 +1,5 @@
 /** zstd frames through node:zlib, which is shown one frame at a time. */
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import type { FrameDecoder } from "./backends.ts";
 import type { InputWindow } from "./input-window.ts";
 import { createZstdPump } from "./node-zlib.ts";
@@ -41,7 +41,7 @@ export class NodeZstd implements FrameDecoder {
   #settle(walker: FrameWalker, window: InputWindow, produced: number): number {
     if (produced > 0) return produced;
     if (this.#pump.ended) {
-      throw new FormatError("FORMAT_CORRUPT", "a zstd frame decodes to its end before its blocks end");
+      throw new FormatError("FORMAT_CORRUPT", "a zstd frame ends before its last block");
     }
     window.consume(this.#lent);
     this.#lent = 0;
@@ -52,5 +52,5 @@ export class NodeZstd implements FrameDecoder {
 
 function rethrowCorrupt(cause: unknown): never {
   if (cause instanceof FormatError) throw cause;
-  throw new FormatError("FORMAT_CORRUPT", "a zstd frame does not decode", { cause });
+  throw new FormatError("FORMAT_CORRUPT", "a zstd frame cannot be decompressed", { remedy: REMEDY.corrupt, cause });
 }

@@ -8,7 +8,7 @@
  */
 import { createRequire } from "node:module";
 import { copyBytes } from "../bytes.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import type { Decoder } from "./decoding-stream.ts";
 import { MEMORY_REMEDY } from "./errors.ts";
 import type { InputWindow } from "./input-window.ts";
@@ -90,7 +90,7 @@ export class PortableXz implements Decoder {
     const { XzReadableStream } = createRequire(import.meta.url)("xz-decompress") as XzPackage;
     await XzReadableStream._getModuleInstance();
     const exports = XzReadableStream._moduleInstance?.exports;
-    if (exports === undefined) throw new Error("xz-decompress is not the version that it is pinned to");
+    if (exports === undefined) throw new Error("the installed xz-decompress is not the pinned version");
     if (this.#closed) throw new Error("the stream was closed while it was read");
     this.#exports = exports;
     this.#context = exports.create_context();
@@ -130,11 +130,13 @@ export class PortableXz implements Decoder {
       return;
     }
     if (window.ended && window.length === 0 && !this.#walker.mayEnd) {
-      throw new FormatError("FORMAT_CORRUPT", "the xz data ends inside a stream, or has junk behind its last one", {
-        remedy: "The file is cut short; fetch it again.",
+      throw new FormatError("FORMAT_CORRUPT", "the xz data is truncated or has trailing data", {
+        remedy: REMEDY.truncatedOrCorrupt,
       });
     }
-    throw new FormatError("FORMAT_CORRUPT", `the xz data does not decode (xz-embedded ${result})`);
+    throw new FormatError("FORMAT_CORRUPT", `the xz data cannot be decompressed (xz-embedded error ${result})`, {
+      remedy: REMEDY.corrupt,
+    });
   }
 
   #fields(exports: Exports): Uint32Array {
@@ -148,7 +150,7 @@ function checkBlock(block: XzBlock, memoryLimit: number): void {
   if (required > memoryLimit) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",
-      `the xz data needs ${required} bytes of memory to decode, and ${memoryLimit} are allowed`,
+      `the xz data needs ${required} bytes of memory to decompress, which exceeds the limit of ${memoryLimit}`,
       {
         remedy: MEMORY_REMEDY,
         context: { required, allowed: memoryLimit },
@@ -160,7 +162,7 @@ function checkBlock(block: XzBlock, memoryLimit: number): void {
   }
   if (!SUPPORTED_CHECKS.has(block.checkId)) {
     const name = block.checkId === SHA256_CHECK ? "SHA-256" : `number ${block.checkId}`;
-    throw onlyLiblzma(`the xz data is protected by the check ${name}`);
+    throw onlyLiblzma(`the xz data uses the integrity check ${name}`);
   }
   if (block.dictionaryLength > MAX_DICTIONARY) {
     throw onlyLiblzma(`the xz data has a dictionary of ${block.dictionaryLength} bytes`);
@@ -168,7 +170,7 @@ function checkBlock(block: XzBlock, memoryLimit: number): void {
 }
 
 function onlyLiblzma(what: string): FormatError {
-  return new FormatError("FORMAT_UNSUPPORTED", `${what}, which the portable decoder does not read`, {
-    remedy: "Install liblzma5, which is then used instead.",
+  return new FormatError("FORMAT_UNSUPPORTED", `${what}, which the portable decoder does not support`, {
+    remedy: "Install liblzma5 and leave DECANT_DECODERS unset.",
   });
 }

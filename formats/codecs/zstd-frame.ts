@@ -104,7 +104,7 @@ export function checkWindow(frame: ZstdFrame, limit: number): void {
   if (frame.windowLength <= allowed) return;
   throw new FormatError(
     "FORMAT_OUT_OF_BOUNDS",
-    `the zstd frame needs a window of ${frame.windowLength} bytes, and ${allowed} are allowed`,
+    `the zstd frame needs a window of ${frame.windowLength} bytes, which exceeds the limit of ${allowed}`,
     {
       remedy: MEMORY_REMEDY,
       context: { required: frame.windowLength, allowed },
@@ -126,8 +126,9 @@ export function readBlockHeader(bytes: Uint8Array): BlockHeader | undefined {
 function blockHeaderOf(header: number): BlockHeader {
   const type = (header >> 1) & 3;
   const size = header >> 3;
-  if (type === BLOCK_RESERVED) throw new FormatError("FORMAT_CORRUPT", "a zstd block is of the reserved type 3");
-  if (size > MAX_BLOCK_LENGTH) throw new FormatError("FORMAT_CORRUPT", `a zstd block has a length of ${size} bytes`);
+  if (type === BLOCK_RESERVED) throw new FormatError("FORMAT_CORRUPT", "a zstd block has the reserved type 3");
+  if (size > MAX_BLOCK_LENGTH)
+    throw new FormatError("FORMAT_CORRUPT", `a zstd block of ${size} bytes exceeds the maximum block size`);
   return { type, storedLength: type === BLOCK_RLE ? 1 : size, isLast: (header & 1) !== 0 };
 }
 
@@ -209,6 +210,6 @@ function notAFrame(magic: number): FormatError {
   }
   return new FormatError(
     "FORMAT_CORRUPT",
-    `no zstd frame begins with ${hex(magic)}: there is junk between or after frames`,
+    `the zstd data has trailing data or garbage between frames (magic number ${hex(magic)})`,
   );
 }

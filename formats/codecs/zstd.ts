@@ -7,11 +7,12 @@
  * @see RFC 8878
  */
 import type { ByteStream } from "../byte-stream.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import type { FrameDecoder } from "./backends.ts";
 import type { Codec, DecodeOptions } from "./codec.ts";
 import { DecodingStream } from "./decoding-stream.ts";
 import type { Decoder } from "./decoding-stream.ts";
+import { truncatedData } from "./errors.ts";
 import type { InputWindow } from "./input-window.ts";
 import { NodeZstd } from "./node-zstd.ts";
 import { openLibzstd } from "./system/libzstd.ts";
@@ -76,7 +77,7 @@ class ZstdDecoder implements Decoder {
       if (contentSize !== undefined && contentSize !== this.#size) throw wrongSize(contentSize, this.#size);
       this.#frame = undefined;
     } else if (produced === 0 && window.ended) {
-      throw truncated();
+      throw truncatedData("zstd");
     } else if (contentSize !== undefined && this.#size > contentSize) {
       throw wrongSize(contentSize, this.#size);
     }
@@ -88,7 +89,7 @@ class ZstdDecoder implements Decoder {
       const step = Math.min(this.#skip, window.length);
       window.consume(step);
       this.#skip -= step;
-      if (this.#skip > 0 && window.ended) throw truncated();
+      if (this.#skip > 0 && window.ended) throw truncatedData("zstd");
       return this.#skip === 0;
     }
     if (window.length === 0 && window.ended && this.#frames > 0) {
@@ -97,7 +98,7 @@ class ZstdDecoder implements Decoder {
     }
     const frame = readFrameHeader(window.bytes());
     if (frame === undefined) {
-      if (window.ended) throw truncated();
+      if (window.ended) throw truncatedData("zstd");
       return false;
     }
     this.#frames++;
@@ -118,12 +119,8 @@ class ZstdDecoder implements Decoder {
   }
 }
 
-function truncated(): FormatError {
-  return new FormatError("FORMAT_CORRUPT", "the zstd data ends before its last frame does", {
-    remedy: "The file is cut short; fetch it again.",
-  });
-}
-
 function wrongSize(declared: number, actual: number): FormatError {
-  return new FormatError("FORMAT_CORRUPT", `a zstd frame of ${declared} bytes gave ${actual}`);
+  return new FormatError("FORMAT_CORRUPT", `a zstd frame declares ${declared} bytes but decompresses to ${actual}`, {
+    remedy: REMEDY.corrupt,
+  });
 }

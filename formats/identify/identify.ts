@@ -60,7 +60,7 @@ export function identifyFile(head: Uint8Array, tail: Uint8Array, size: number): 
   const [wrapper] = WRAPPER_MAGICS.find(([, magic]) => nearlyMatches(head, magic)) ?? [];
   if (wrapper === undefined)
     return isBrotliStream(head) ? BROTLI_STREAM : match(UNALIGNED_TAIL_SIGNATURES, latin1(tail));
-  return { name: `a damaged or truncated ${wrapper} file`, remedy: "Download it again.", mayHoldDisk: true };
+  return { name: `a corrupt or truncated ${wrapper} file`, remedy: "Download it again.", mayHoldDisk: true };
 }
 
 /** @throws FormatError if there is a type */

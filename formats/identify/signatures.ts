@@ -131,8 +131,8 @@ export const TAIL_SIGNATURES: readonly Signature[] = [
 
 /** In the last 512 bytes of a file whose length no disk has. */
 export const UNALIGNED_TAIL_SIGNATURES: readonly Signature[] = [
-  archive("a split, self-extracting or damaged zip archive", /PK\x05\x06.\0.\0.{14}/s),
-  other("an xz file without its start", /\0[\0\x01\x04\x0a]YZ$/, "Download the whole file again."),
+  archive("a split, self-extracting or corrupt zip archive", /PK\x05\x06.\0.\0.{14}/s),
+  other("an xz file without its start", /\0[\0\x01\x04\x0a]YZ$/, "an xz file whose beginning is missing"),
 ];
 
 /** Only for a start that is text throughout, after leading white space. */

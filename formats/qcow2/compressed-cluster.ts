@@ -6,7 +6,7 @@
  * is an upper bound, which may reach beyond the end of the file.
  */
 import { hex } from "../bytes.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import type { ExtentList } from "../extent-list.ts";
 import type { Geometry } from "./geometry.ts";
 import { MAX_HIGH_HALF, TWO_32 } from "./host-cluster.ts";
@@ -26,12 +26,13 @@ export function addCompressed(high: number, low: number, offset: number, geometr
   const hostHigh = fields & (2 ** offsetBitsInHigh - 1);
   const host = hostHigh * TWO_32 + low;
   if (hostHigh > MAX_HIGH_HALF) {
-    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `${describe(offset, host)}, above the limit of 2^53 - 1`);
+    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `${describe(offset, host)}, which exceeds the limit of 2^53 - 1`);
   }
   if (host >= geometry.hostEnd) {
     throw new FormatError(
       "FORMAT_CORRUPT",
       `${describe(offset, host)}, beyond the end of the file at ${hex(geometry.hostEnd)}`,
+      { remedy: REMEDY.truncatedOrCorrupt },
     );
   }
   const sectors = (fields >>> offsetBitsInHigh) + 1;

@@ -5,7 +5,7 @@
  * of the L2 table for [i * tableCoverage, (i + 1) * tableCoverage).
  */
 import { alignDown } from "../bytes.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import type { Header } from "./header.ts";
 
 export interface Geometry {
@@ -54,7 +54,9 @@ export function geometryOf(header: Header, hostSize: number | undefined): Geomet
   const hostEnd = hostSize ?? Infinity;
   const l1End = header.l1TableOffset + l1Entries * L1_ENTRY_SIZE;
   if (l1Entries > 0 && l1End > hostEnd) {
-    throw new FormatError("FORMAT_CORRUPT", `the L1 table ends at ${l1End}, beyond the end of the file at ${hostEnd}`);
+    throw new FormatError("FORMAT_CORRUPT", `the L1 table ends at ${l1End}, beyond the end of the file at ${hostEnd}`, {
+      remedy: REMEDY.truncatedOrCorrupt,
+    });
   }
   return {
     version: header.version,

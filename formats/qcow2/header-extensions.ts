@@ -43,7 +43,7 @@ export function parseHeaderExtensions(head: Uint8Array, from: number, clusterSiz
     const start = at + 8;
     if (type === END_OF_EXTENSIONS) break;
     if (start + length > clusterSize) {
-      throw new FormatError("FORMAT_INVALID", `the header extension at ${at} leaves the first cluster`);
+      throw new FormatError("FORMAT_INVALID", `the header extension at ${at} extends beyond the first cluster`);
     }
     const content = head.subarray(start, start + length);
     if (type === FEATURE_NAME_TABLE) collectNames(content, incompatibleNames);

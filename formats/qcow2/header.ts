@@ -6,7 +6,7 @@
  */
 import { hasMagic, hex, KIB, MIB, u64be, viewOf } from "../bytes.ts";
 import type { Parsing } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import { parseHeaderExtensions } from "./header-extensions.ts";
 import type { HeaderExtensions } from "./header-extensions.ts";
 import { refuseBackingFile, refuseEncryption, refuseIncompatible, refuseVersion } from "./refusals.ts";
@@ -66,7 +66,7 @@ const LAZY_REFCOUNTS = 1;
 export function* readHeader(allowsBacking = false): Parsing<Header> {
   const first = new Uint8Array(yield { offset: 0, length: V2_LENGTH, shortAtEnd: true });
   if (!hasMagic(first, QCOW2_MAGIC)) {
-    throw new FormatError("FORMAT_UNRECOGNISED", "the file does not begin as a qcow2 image");
+    throw new FormatError("FORMAT_UNRECOGNISED", "the file is not a qcow2 image");
   }
   requireLength(first, V2_LENGTH);
   const version = viewOf(first).getUint32(4);
@@ -120,7 +120,10 @@ function parseHeader(
   }
   const extendedL2 = (incompatible & EXTENDED_L2) !== 0;
   if (extendedL2 && clusterBits < MIN_EXTENDED_CLUSTER_BITS) {
-    throw new FormatError("FORMAT_INVALID", `extended L2 entries need clusters of 16 KiB, not of ${clusterSize} bytes`);
+    throw new FormatError(
+      "FORMAT_INVALID",
+      `extended L2 entries need a cluster size of at least 16 KiB, not ${clusterSize} bytes`,
+    );
   }
   return {
     version,
@@ -144,7 +147,11 @@ function parseHeader(
 
 function requireLength(bytes: Uint8Array, length: number): void {
   if (bytes.length < length) {
-    throw new FormatError("FORMAT_INVALID", `the file ends at ${bytes.length}, inside the qcow2 header`);
+    throw new FormatError(
+      "FORMAT_INVALID",
+      `the file is truncated at offset ${bytes.length}, inside the qcow2 header`,
+      { remedy: REMEDY.truncated },
+    );
   }
 }
 
@@ -173,7 +180,7 @@ function readL1TableOffset(view: DataView, l1Size: number, clusterSize: number):
   if (l1Size !== 0 && (offset === 0 || offset % clusterSize !== 0)) {
     throw new FormatError(
       "FORMAT_INVALID",
-      `l1_table_offset is ${hex(offset)}, not a multiple of the cluster size after the header`,
+      `l1_table_offset is ${hex(offset)}, not a nonzero multiple of the cluster size`,
     );
   }
   return offset;
@@ -183,14 +190,14 @@ function readL1TableOffset(view: DataView, l1Size: number, clusterSize: number):
 function readCompression(bytes: Uint8Array, headerLength: number, flagged: boolean): "zlib" | "zstd" {
   const type = headerLength > V3_LENGTH ? (bytes[V3_LENGTH] ?? 0) : 0;
   if (type > 1) {
-    throw new FormatError("FORMAT_UNSUPPORTED", `compression type ${type} is not known`, {
+    throw new FormatError("FORMAT_UNSUPPORTED", `compression type ${type} is not supported`, {
       remedy: "Convert the image with qemu-img convert -O qcow2 -o compression_type=zstd first.",
     });
   }
   if ((type !== 0) !== flagged) {
     throw new FormatError(
       "FORMAT_INVALID",
-      `compression type ${type} and its incompatible feature bit contradict each other`,
+      `compression type ${type} does not match the compression type bit in incompatible_features`,
     );
   }
   return type === 0 ? "zlib" : "zstd";

@@ -4,7 +4,7 @@
  * The two halves of a 64-bit entry are joined by the callers, without an object or a BigInt for each of millions.
  */
 import { hex } from "../bytes.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import { NOWHERE } from "../extent-list.ts";
 import type { Geometry } from "./geometry.ts";
 
@@ -26,10 +26,10 @@ export function hostOffsetOf(high: number, low: number, offset: number, geometry
   if (hostHigh === 0 && hostLow === 0) return NOWHERE;
   const host = hostHigh * TWO_32 + hostLow;
   if (hostHigh > MAX_HIGH_HALF) {
-    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `${describe(offset, host)}, above the limit of 2^53 - 1`);
+    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `${describe(offset, host)}, which exceeds the limit of 2^53 - 1`);
   }
   if ((hostLow & (geometry.clusterSize - 1)) !== 0) {
-    throw new FormatError("FORMAT_CORRUPT", `${describe(offset, host)}, which is not the start of a cluster`);
+    throw new FormatError("FORMAT_CORRUPT", `${describe(offset, host)}, which is not cluster-aligned`);
   }
   return host;
 }
@@ -44,7 +44,9 @@ export function hostOffsetOf(high: number, low: number, offset: number, geometry
 export function checkInFile(host: number, offset: number, length: number, geometry: Geometry): void {
   if (host + Math.min(length, geometry.virtualSize - offset) > geometry.hostEnd) {
     const end = hex(geometry.hostEnd);
-    throw new FormatError("FORMAT_CORRUPT", `${describe(offset, host)}, beyond the end of the file at ${end}`);
+    throw new FormatError("FORMAT_CORRUPT", `${describe(offset, host)}, beyond the end of the file at ${end}`, {
+      remedy: REMEDY.truncatedOrCorrupt,
+    });
   }
 }
 

@@ -5,7 +5,7 @@
  */
 import { hex, MIB } from "../bytes.ts";
 import type { Need } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import { entriesOfTable } from "./geometry.ts";
 import type { Geometry } from "./geometry.ts";
 import { MAX_HIGH_HALF, TWO_32 } from "./host-cluster.ts";
@@ -34,19 +34,17 @@ export function tableOffset(piece: DataView, first: number, index: number, geome
   if (high > MAX_HIGH_HALF) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",
-      `L1 entry ${index} points to ${hex(offset)}, above the limit of 2^53 - 1`,
+      `L1 entry ${index} points to ${hex(offset)}, which exceeds the limit of 2^53 - 1`,
     );
   }
   if ((low & (geometry.clusterSize - 1)) !== 0) {
-    throw new FormatError(
-      "FORMAT_CORRUPT",
-      `L1 entry ${index} points to ${hex(offset)}, which is not the start of a cluster`,
-    );
+    throw new FormatError("FORMAT_CORRUPT", `L1 entry ${index} points to ${hex(offset)}, which is not cluster-aligned`);
   }
   if (offset + tableLength(geometry, index) > geometry.hostEnd) {
     throw new FormatError(
       "FORMAT_CORRUPT",
       `L2 table ${index} at ${hex(offset)} lies beyond the end of the file at ${hex(geometry.hostEnd)}`,
+      { remedy: REMEDY.truncatedOrCorrupt },
     );
   }
   return offset;

@@ -62,7 +62,7 @@ function addCluster(zero: boolean, host: number, offset: number, geometry: Geome
     if (geometry.version < 3) {
       throw new FormatError(
         "FORMAT_CORRUPT",
-        `the cluster at virtual offset ${hex(offset)} is a zero cluster, which version 2 lacks`,
+        `the cluster at virtual offset ${hex(offset)} is a zero cluster, which version 2 does not allow`,
       );
     }
     list.add("zero", offset, clusterSize, host);

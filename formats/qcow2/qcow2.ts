@@ -153,7 +153,7 @@ function warningsOf(header: Header, geometry: Geometry): Warning[] {
   if (header.corrupt) {
     warnings.push({
       code: "QCOW2_CORRUPT",
-      message: "the image is marked corrupt: QEMU found its tables damaged, and the disk may hold wrong data",
+      message: "the image is marked corrupt: QEMU found inconsistent metadata, and the disk may contain wrong data",
     });
   }
   if (header.dirty) {
@@ -165,7 +165,7 @@ function warningsOf(header: Header, geometry: Geometry): Warning[] {
   if (header.size !== geometry.virtualSize) {
     warnings.push({
       code: "QCOW2_PARTIAL_SECTOR",
-      message: `the virtual size is ${header.size}: the part of a sector at its end is left out, as QEMU does`,
+      message: `the virtual size ${header.size} is not a multiple of 512: the partial last sector is dropped, as in QEMU`,
     });
   }
   return warnings;

@@ -14,7 +14,7 @@ const PROTOCOL = /^[a-z][a-z0-9+.-]*:/i;
 export function refuseVersion(version: number): FormatError {
   const name = version === 1 ? "qcow version 1" : `qcow2 version ${version}`;
   return unsupported(
-    `${name} cannot be read, only versions 2 and 3`,
+    `${name} is not supported, only versions 2 and 3`,
     "Convert the image with qemu-img convert -O qcow2 first.",
   );
 }
@@ -22,7 +22,7 @@ export function refuseVersion(version: number): FormatError {
 /** @param name the backing file's, as the header has it; empty where it lies outside the bytes that were read */
 export function refuseBackingFile(name: Uint8Array): FormatError {
   return unsupported(
-    `the image is only an overlay of the backing file ${describeBackingName(name)}, whose contents it lacks`,
+    `the image is an overlay that needs the backing file ${describeBackingName(name)}`,
     "Put the uncompressed files in one directory and run decant convert --follow, or merge the chain with qemu-img convert -O qcow2.",
   );
 }
@@ -30,8 +30,8 @@ export function refuseBackingFile(name: Uint8Array): FormatError {
 export function refuseEncryption(method: number): FormatError {
   const name = method === 1 ? "AES" : method === 2 ? "LUKS" : `method ${method}`;
   return unsupported(
-    `the image is encrypted (${name}), and reading it would need the key`,
-    "Decrypt it with qemu-img convert --object secret,... into an image without encryption first.",
+    `the image is encrypted (${name}), which is not supported`,
+    "Decrypt it first with qemu-img convert --object secret,... and use the unencrypted image.",
   );
 }
 
@@ -43,8 +43,8 @@ export function refuseEncryption(method: number): FormatError {
 export function refuseIncompatible(low: number, high: number, names: ReadonlyMap<number, string>): FormatError {
   if ((low & EXTERNAL_DATA_FILE) !== 0) {
     return unsupported(
-      "the image keeps its clusters in an external data file (incompatible feature bit 2), which is not read",
-      "Merge both into one image with qemu-img convert -O qcow2, where the data file is, and use the result.",
+      "the image uses an external data file (incompatible feature bit 2), which is not supported",
+      "Run qemu-img convert -O qcow2 where the data file is, and use the resulting image.",
     );
   }
   const features: string[] = [];
@@ -54,7 +54,7 @@ export function refuseIncompatible(low: number, high: number, names: ReadonlyMap
     features.push(name === undefined || name === "" ? `bit ${bit}` : `"${name}" (bit ${bit})`);
   }
   return unsupported(
-    `the image uses incompatible features that are not known: ${features.join(", ")}`,
+    `the image uses unknown incompatible features: ${features.join(", ")}`,
     "Convert it with the program that wrote it, or a recent qemu-img convert -O qcow2 -o compat=1.1.",
   );
 }

@@ -67,7 +67,7 @@ function* readTableOrder(geometry: Geometry): Scanning<Float64Array> {
       if (key > Number.MAX_SAFE_INTEGER) {
         throw new FormatError(
           "FORMAT_OUT_OF_BOUNDS",
-          `L2 table ${index} at ${hex(offset)} is beyond the limit of a single pass`,
+          `the offset of L2 table ${index}, ${hex(offset)}, exceeds the limit for streaming`,
         );
       }
       if (count === keys.length) {
@@ -82,6 +82,6 @@ function* readTableOrder(geometry: Geometry): Scanning<Float64Array> {
 }
 
 function answered(bytes: Uint8Array | undefined): Uint8Array {
-  if (bytes === undefined) throw new Error("a scan that asked for bytes was sent none");
+  if (bytes === undefined) throw new Error("a read request of the scan got no answer");
   return bytes;
 }

@@ -33,10 +33,7 @@ export function addSubclusters(
 ): void {
   const { zeros, allocated } = bitmap;
   if ((zeros & allocated) !== 0 || (host === NOWHERE && allocated !== 0)) {
-    throw new FormatError(
-      "FORMAT_CORRUPT",
-      `the subcluster bitmap at virtual offset ${hex(offset)} contradicts itself`,
-    );
+    throw new FormatError("FORMAT_CORRUPT", `the subcluster bitmap at virtual offset ${hex(offset)} is inconsistent`);
   }
   const length = geometry.clusterSize / SUBCLUSTERS;
   let first = 0;

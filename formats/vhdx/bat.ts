@@ -9,7 +9,7 @@
  */
 import { hex, MIB, viewOf } from "../bytes.ts";
 import type { Parsing } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import type { HostFile } from "./host-file.ts";
 import type { DiskParameters } from "./metadata.ts";
 import type { Region } from "./region-table.ts";
@@ -56,9 +56,7 @@ export class Bat {
       throw new FormatError(
         "FORMAT_CORRUPT",
         `the BAT has ${region.length} bytes, but the disk's ${this.blockCount} blocks need ${this.#entryCount * ENTRY_LENGTH}`,
-        {
-          remedy: "The file is damaged; take another copy of it.",
-        },
+        { remedy: REMEDY.corrupt },
       );
     }
     const firstPage = Math.min(ENTRIES_PER_PAGE, this.#entryCount) * ENTRY_LENGTH;
@@ -116,9 +114,9 @@ export class BatPage {
     if (state === PAYLOAD_BLOCK_ZERO) return "zero";
     if (state === RESERVED_STATE || state === PAYLOAD_BLOCK_PARTIALLY_PRESENT) {
       const what =
-        state === RESERVED_STATE ? "a reserved state" : "partially present, which only a differencing disk's can be";
+        state === RESERVED_STATE ? "a reserved state" : "partially present, which is valid only in a differencing disk";
       throw new FormatError("FORMAT_CORRUPT", `block ${block} is in state ${state}: ${what}`, {
-        remedy: "The file is damaged; take another copy of it.",
+        remedy: REMEDY.corrupt,
       });
     }
     return "hole";
@@ -135,7 +133,7 @@ export class BatPage {
     if (high > MAX_HIGH_HALF) {
       throw new FormatError(
         "FORMAT_CORRUPT",
-        `block ${block} lies at host offset ${hex(high)}${low.toString(16).padStart(8, "0")}, outside any file`,
+        `block ${block} has the out-of-range host offset ${hex(high)}${low.toString(16).padStart(8, "0")}`,
       );
     }
     return high * TWO_32 + (low - (low % MIB));

@@ -6,7 +6,7 @@
  */
 import { hasMagic, hex, isAligned, KIB, MIB, u64le, viewOf } from "../bytes.ts";
 import type { Warning } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import { crc32cOfStructure } from "./structure-checksum.ts";
 import { GUID_LENGTH, isNilGuid } from "./guid.ts";
 
@@ -41,19 +41,23 @@ export function isVhdx(head: Uint8Array): boolean {
  * @throws FormatError FORMAT_CORRUPT without a valid header, FORMAT_UNSUPPORTED for another version
  */
 export function readHeader(section: Uint8Array, warnings: Warning[]): Header {
-  if (!isVhdx(section)) throw new FormatError("FORMAT_UNRECOGNISED", `a VHDX file starts with "${FILE_IDENTIFIER}"`);
+  if (!isVhdx(section))
+    throw new FormatError(
+      "FORMAT_UNRECOGNISED",
+      `the file is not a VHDX image: it does not start with "${FILE_IDENTIFIER}"`,
+    );
   const [first, second] = HEADER_OFFSETS.map((offset) => validHeader(section.subarray(offset, offset + HEADER_LENGTH)));
   if (first !== undefined && second !== undefined) return parseHeader(newer(first, second));
   const only = first ?? second;
   if (only === undefined) {
     throw new FormatError("FORMAT_CORRUPT", "neither of the two VHDX headers has a valid signature and checksum", {
-      remedy: "The file is damaged; take another copy of it.",
+      remedy: REMEDY.corrupt,
     });
   }
   const damaged = first === undefined ? HEADER_OFFSETS[0] : HEADER_OFFSETS[1];
   warnings.push({
     code: "VHDX_HEADER_DAMAGED",
-    message: `the header at ${hex(damaged)} is damaged; the other is used`,
+    message: `the header at ${hex(damaged)} is corrupt; the other header is used`,
   });
   return parseHeader(only);
 }
@@ -69,10 +73,8 @@ function newer(first: Uint8Array, second: Uint8Array): Uint8Array {
   if (firstNumber === secondNumber && first.some((byte, i) => byte !== second[i])) {
     throw new FormatError(
       "FORMAT_CORRUPT",
-      `both VHDX headers have the sequence number ${firstNumber} and they differ`,
-      {
-        remedy: "The file is damaged; take another copy of it.",
-      },
+      `the two VHDX headers differ but have the same sequence number ${firstNumber}`,
+      { remedy: REMEDY.corrupt },
     );
   }
   return firstNumber >= secondNumber ? first : second;
@@ -82,14 +84,14 @@ function parseHeader(bytes: Uint8Array): Header {
   const view = viewOf(bytes);
   const version = view.getUint16(66, true);
   if (version !== SUPPORTED_VERSION) {
-    throw new FormatError("FORMAT_UNSUPPORTED", `the VHDX file has version ${version}; only version 1 is known`, {
+    throw new FormatError("FORMAT_UNSUPPORTED", `VHDX version ${version} is not supported, only 1`, {
       remedy: "Convert it with the program that wrote it.",
     });
   }
   const logVersion = view.getUint16(64, true);
   if (logVersion !== SUPPORTED_LOG_VERSION) {
-    throw new FormatError("FORMAT_UNSUPPORTED", `the VHDX log has version ${logVersion}; only version 0 is known`, {
-      remedy: "Attach the disk once where it was written, so that the log is replayed, or convert it there.",
+    throw new FormatError("FORMAT_UNSUPPORTED", `VHDX log version ${logVersion} is not supported, only 0`, {
+      remedy: "Attach the disk once on the system that wrote it to replay the log, or convert it there.",
     });
   }
   const logLength = view.getUint32(68, true);
@@ -101,7 +103,7 @@ function parseHeader(bytes: Uint8Array): Header {
   ) {
     throw new FormatError(
       "FORMAT_INVALID",
-      `the log lies at ${hex(logOffset)} with length ${hex(logLength)}, which are not multiples of 1 MiB after the header section`,
+      `the log at ${hex(logOffset)} with length ${hex(logLength)} is not aligned to 1 MiB or overlaps the header section`,
     );
   }
   const noLog = logLength === 0 || isNilGuid(bytes, 48);

@@ -4,7 +4,7 @@
 import { hex } from "../bytes.ts";
 import { MAX_NEED_LENGTH } from "../disk-format.ts";
 import type { Parsing } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import type { LogOverlay } from "./overlay.ts";
 
 export class HostFile {
@@ -30,7 +30,8 @@ export class HostFile {
     if (this.size !== undefined && end > this.size) {
       throw new FormatError(
         "FORMAT_INVALID",
-        `the file ends at ${hex(this.size)}, inside a structure of ${length} bytes at ${hex(offset)}`,
+        `the file is truncated at ${hex(this.size)}, inside a structure of ${length} bytes at ${hex(offset)}`,
+        { remedy: REMEDY.truncated },
       );
     }
     const bytes = new Uint8Array(length);

@@ -109,7 +109,7 @@ export class LogRing {
     if (this.#checksumBudget < 0) {
       throw new FormatError(
         "FORMAT_OUT_OF_BOUNDS",
-        `the entries of the log overlap: to check them takes more than ${MAX_CHECKSUMMED_LOGS} times the log's length`,
+        `the log entries overlap: verifying them would read the log more than ${MAX_CHECKSUMMED_LOGS} times`,
       );
     }
     const beforeWrap = Math.min(length, this.length - position);

@@ -7,7 +7,7 @@
  */
 import { alignUp, hex, MIB } from "../bytes.ts";
 import type { Parsing } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import type { HostFile } from "./host-file.ts";
 import { LogRing } from "./log-entry.ts";
 import type { LogEntry } from "./log-entry.ts";
@@ -39,9 +39,9 @@ export function* replayLog(
   if (logLength > MAX_LOG_LENGTH) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",
-      `the log has ${logLength} bytes, above the limit of ${MAX_LOG_LENGTH}`,
+      `the log of ${logLength} bytes exceeds the limit of ${MAX_LOG_LENGTH}`,
       {
-        remedy: "Attach the disk once where it was written, so that the log is replayed.",
+        remedy: "Attach the disk once on the system that wrote it to replay the log.",
       },
     );
   }
@@ -53,17 +53,15 @@ export function* replayLog(
       "FORMAT_CORRUPT",
       `the log at host offset ${hex(logOffset)} is in use but has no valid sequence of entries`,
       {
-        remedy: "The file is damaged; attach the disk once where it was written, or take another copy of it.",
+        remedy: "The file is corrupt; attach the disk once on the system that wrote it, or download it again.",
       },
     );
   }
   if (file.storedSize !== undefined && file.storedSize < head.flushedFileOffset) {
     throw new FormatError(
       "FORMAT_CORRUPT",
-      `the file has ${hex(file.storedSize)} bytes, but had ${hex(head.flushedFileOffset)} when its log was written`,
-      {
-        remedy: "The file was cut short; copy it again.",
-      },
+      `the file is truncated: it has ${hex(file.storedSize)} bytes, but had ${hex(head.flushedFileOffset)} when its log was written`,
+      { remedy: REMEDY.truncated },
     );
   }
   const overlay = overlayOf(ring, sequence);

@@ -6,7 +6,7 @@
  */
 import { GIB, hasMagic, isPowerOfTwo, KIB, MIB, TIB, u64le, viewOf } from "../bytes.ts";
 import type { Parsing } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import { guidAt } from "./guid.ts";
 import type { HostFile } from "./host-file.ts";
 import type { Region } from "./region-table.ts";
@@ -67,7 +67,7 @@ interface Item {
  */
 export function* readMetadata(file: HostFile, region: Region): Parsing<DiskParameters> {
   if (region.length < TABLE_LENGTH) {
-    throw new FormatError("FORMAT_INVALID", `the metadata region has ${region.length} bytes, fewer than its table`);
+    throw new FormatError("FORMAT_INVALID", `the metadata region of ${region.length} bytes is too small for its table`);
   }
   const items = parseTable(yield* file.read(region.offset, TABLE_LENGTH), region);
   const values = yield* readItems(file, region, items);
@@ -83,7 +83,7 @@ function parseTable(table: Uint8Array, region: Region): Item[] {
   if (count > MAX_ITEMS) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",
-      `the metadata table has ${count} entries, above the limit of ${MAX_ITEMS}`,
+      `the metadata table has ${count} entries, which exceeds the limit of ${MAX_ITEMS}`,
     );
   }
   const items: Item[] = [];
@@ -97,15 +97,15 @@ function parseTable(table: Uint8Array, region: Region): Item[] {
       if (length !== item.length || offset < TABLE_LENGTH || offset + length > region.length) {
         throw new FormatError(
           "FORMAT_INVALID",
-          `the ${item.name} lie at ${offset} of the metadata region with length ${length}, which is not inside it or not the length of ${item.length}`,
+          `the ${item.name} item (offset ${offset}, length ${length}) is outside the metadata region or is not ${item.length} bytes long`,
         );
       }
       if (items.some((other) => other.guid === guid)) {
-        throw new FormatError("FORMAT_CORRUPT", `the metadata table names the ${item.name} twice`);
+        throw new FormatError("FORMAT_CORRUPT", `the metadata table lists the ${item.name} twice`);
       }
       items.push({ guid, offset, length });
     } else if ((flags & IS_REQUIRED) !== 0 && !((flags & IS_USER) === 0 && SKIPPED_ITEMS.includes(guid))) {
-      throw new FormatError("FORMAT_UNSUPPORTED", `the VHDX file requires a metadata item that is not known: ${guid}`, {
+      throw new FormatError("FORMAT_UNSUPPORTED", `the VHDX file requires an unknown metadata item: ${guid}`, {
         remedy: "Convert it with the program that wrote it.",
         context: { guid },
       });
@@ -146,34 +146,28 @@ function checkedParameters(values: ReadonlyMap<string, DataView>): DiskParameter
     throw new FormatError(
       "FORMAT_INVALID",
       `the block size is ${blockSize}; it must be a power of two from 1 MiB to 256 MiB`,
-      {
-        remedy: "The file is damaged; take another copy of it.",
-      },
+      { remedy: REMEDY.corrupt },
     );
   }
   const logicalSectorSize = required(values, LOGICAL_SECTOR_SIZE).getUint32(0, true);
   if (logicalSectorSize !== 512 && logicalSectorSize !== 4096) {
     throw new FormatError("FORMAT_INVALID", `the logical sector size is ${logicalSectorSize}; it must be 512 or 4096`, {
-      remedy: "The file is damaged; take another copy of it.",
+      remedy: REMEDY.corrupt,
     });
   }
   const virtualSize = u64le(required(values, VIRTUAL_DISK_SIZE), 0, "VirtualDiskSize");
   if (virtualSize > MAX_VIRTUAL_SIZE) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",
-      `the virtual size is ${virtualSize} bytes, above the limit of 64 TiB`,
-      {
-        remedy: "The file is damaged; take another copy of it.",
-      },
+      `the virtual size of ${virtualSize} bytes exceeds the limit of 64 TiB`,
+      { remedy: REMEDY.corrupt },
     );
   }
   if (virtualSize % logicalSectorSize !== 0) {
     throw new FormatError(
       "FORMAT_INVALID",
       `the virtual size of ${virtualSize} bytes is not a multiple of the logical sector size ${logicalSectorSize}`,
-      {
-        remedy: "The file is damaged; take another copy of it.",
-      },
+      { remedy: REMEDY.corrupt },
     );
   }
   return { virtualSize, blockSize, logicalSectorSize, leaveBlocksAllocated: (flags & LEAVE_BLOCKS_ALLOCATED) !== 0 };

@@ -6,7 +6,7 @@
  */
 import { hasMagic, hex, isAligned, KIB, MIB, u64le, viewOf } from "../bytes.ts";
 import type { Warning } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import { crc32cOfStructure } from "./structure-checksum.ts";
 import { guidAt } from "./guid.ts";
 import { HEADER_SECTION_LENGTH } from "./header.ts";
@@ -20,9 +20,6 @@ const MAX_REGIONS = 2047; // the specification's; as many as fit
 
 const BAT_REGION = "2DC27766-F623-4200-9D64-115E9BFD4A08";
 const METADATA_REGION = "8B7CA206-4790-4B9A-B8FE-575F050F886E";
-
-const CUT_SHORT = "The file was cut short or is damaged; copy it again.";
-const DAMAGED = "The file is damaged; take another copy of it.";
 
 /** A host range, and what it is for messages. */
 export interface Region {
@@ -64,14 +61,14 @@ export function readRegionTable(
       throw new FormatError(
         "FORMAT_CORRUPT",
         `the ${region.name} and the ${next.name} overlap at host offset ${hex(next.offset)}`,
-        { remedy: DAMAGED },
+        { remedy: REMEDY.corrupt },
       );
     }
     if (hostSize !== undefined && end > hostSize) {
       throw new FormatError(
         "FORMAT_CORRUPT",
         `the ${region.name} at host offset ${hex(region.offset)}, length ${hex(region.length)}, lies outside the file (size ${hex(hostSize)})`,
-        { remedy: CUT_SHORT },
+        { remedy: REMEDY.truncatedOrCorrupt },
       );
     }
   }
@@ -83,11 +80,11 @@ function validTable(section: Uint8Array, warnings: Warning[]): Uint8Array {
     const table = section.subarray(offset, offset + TABLE_LENGTH);
     const view = viewOf(table);
     if (hasMagic(table, "regi") && view.getUint32(4, true) === crc32cOfStructure(table)) return table;
-    const message = `the region table at ${hex(offset)} is damaged; the other copy is used`;
+    const message = `the region table at ${hex(offset)} is corrupt; the other copy is used`;
     warnings.push({ code: "VHDX_REGION_TABLE_DAMAGED", message });
   }
   throw new FormatError("FORMAT_CORRUPT", "neither copy of the region table has a valid signature and checksum", {
-    remedy: DAMAGED,
+    remedy: REMEDY.corrupt,
   });
 }
 
@@ -97,7 +94,7 @@ function parseEntries(table: Uint8Array): Region[] {
   if (count > MAX_REGIONS) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",
-      `the region table has ${count} entries, above the limit of ${MAX_REGIONS}`,
+      `the region table has ${count} entries, which exceeds the limit of ${MAX_REGIONS}`,
     );
   }
   return Array.from({ length: count }, (_, i) => {
@@ -107,7 +104,7 @@ function parseEntries(table: Uint8Array): Region[] {
     const length = view.getUint32(at + 24, true);
     const required = (view.getUint32(at + 28, true) & 1) === 1;
     if (required && name !== BAT_REGION && name !== METADATA_REGION) {
-      throw new FormatError("FORMAT_UNSUPPORTED", `the VHDX file requires a region that is not known: ${name}`, {
+      throw new FormatError("FORMAT_UNSUPPORTED", `the VHDX file requires an unknown region: ${name}`, {
         remedy: "Convert it with the program that wrote it.",
         context: { guid: name },
       });
@@ -115,7 +112,7 @@ function parseEntries(table: Uint8Array): Region[] {
     if (!isAligned(offset, MIB) || offset < MIB || !isAligned(length, MIB)) {
       throw new FormatError(
         "FORMAT_INVALID",
-        `region ${name} lies at ${hex(offset)} with length ${hex(length)}, which are not multiples of 1 MiB after the header section`,
+        `region ${name} at ${hex(offset)} with length ${hex(length)} is not aligned to 1 MiB or overlaps the header section`,
       );
     }
     return { name, offset, length };
@@ -126,7 +123,7 @@ function only(regions: Region[], guid: string, name: string): Region {
   const [region, another] = regions.filter((r) => r.name === guid);
   if (region === undefined || another !== undefined) {
     throw new FormatError("FORMAT_CORRUPT", `the region table has ${another ? "more than one" : "no"} ${name}`, {
-      remedy: DAMAGED,
+      remedy: REMEDY.corrupt,
     });
   }
   const named: Region = { name, offset: region.offset, length: region.length };

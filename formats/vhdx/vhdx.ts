@@ -9,7 +9,7 @@
  */
 import { hex, MIB } from "../bytes.ts";
 import type { DiskFormat, DiskImage, Extent, Need, Parsing, Warning } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import { Bat, BAT_PAGE_LENGTH } from "./bat.ts";
 import type { BatPage } from "./bat.ts";
 import { ExtentList } from "../extent-list.ts";
@@ -34,7 +34,7 @@ export const vhdx: DiskFormat = {
       const { overlay, entryCount } = yield* replayLog(stored, header.logOffset, header.logLength, header.logGuid);
       file = new HostFile(hostSize, overlay);
       overlay.patch(section, 0);
-      const message = `the log was in use: it was replayed in memory (entries: ${entryCount}), the file is unchanged`;
+      const message = `the VHDX was not closed cleanly: its log was replayed in memory (entries: ${entryCount}); the file is unchanged`;
       warnings.push({ code: "VHDX_LOG_REPLAYED", message });
     }
     const regions = readRegionTable(section, header, file.size, warnings);
@@ -179,7 +179,7 @@ class VhdxImage implements DiskImage {
     const where =
       region === undefined ? `lies outside the file (size ${hex(size ?? 0)})` : `overlaps the ${region.name}`;
     throw new FormatError("FORMAT_CORRUPT", `block ${block} at host offset ${hex(hostOffset)} ${where}`, {
-      remedy: "The file was cut short or is damaged; copy it again.",
+      remedy: REMEDY.truncatedOrCorrupt,
     });
   }
 }

@@ -21,7 +21,7 @@ const EXTENT_LINE =
 const VALUE_LINE = /^([A-Za-z]{1,40})[ \t]*=[ \t]*(.*)$/;
 
 const AS_ONE_FILE =
-  "Run decant convert --follow on the descriptor, with the other files beside it, or make one file of it: " +
+  "Run decant convert --follow on the descriptor, with the other files beside it, or merge them into one file: " +
   "vmware-vdiskmanager -r <descriptor> -t 0 <new file>, or qemu-img convert -O qcow2 <descriptor> <new file>.";
 
 export interface DescribedExtent {
@@ -118,7 +118,7 @@ export function checkEmbeddedDescriptor(descriptor: Descriptor): void {
   if (createType !== undefined && !READABLE_TYPES.includes(createType)) {
     throw new FormatError(
       "FORMAT_UNSUPPORTED",
-      `VMDK type ${shown(createType)} is not read, only ${READABLE_TYPES.join(" and ")}`,
+      `VMDK type ${shown(createType)} is not supported, only ${READABLE_TYPES.join(" and ")}`,
       { remedy: AS_ONE_FILE },
     );
   }

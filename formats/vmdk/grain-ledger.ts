@@ -111,7 +111,7 @@ function* readEntries(offset: number, count: number): Asking<Uint32Array> {
 }
 
 function mismatch(detail: string): FormatError {
-  return new FormatError("FORMAT_CORRUPT", `the VMDK is damaged: ${detail}`, {
+  return new FormatError("FORMAT_CORRUPT", `the VMDK is corrupt: ${detail}`, {
     remedy: "Download or export it again.",
   });
 }

@@ -9,7 +9,7 @@ import { HostBitmap } from "../alias-check.ts";
 import { ask } from "../ask.ts";
 import type { Asking } from "../ask.ts";
 import { hex } from "../bytes.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import { decodeEntries, PagedTable } from "../paged-table.ts";
 import type { TablePage } from "../paged-table.ts";
 import { grainTableLength, SECTOR } from "./sparse-header.ts";
@@ -36,6 +36,7 @@ export class GrainTables {
       throw new FormatError(
         "FORMAT_INVALID",
         `the VMDK's grain directory ends at ${hex(end)}, outside the file (${hex(hostSize)})`,
+        { remedy: REMEDY.truncatedOrCorrupt },
       );
     }
     this.directory = new PagedTable({
@@ -85,7 +86,7 @@ export class GrainTables {
     const whole = Math.floor(((this.#hostSize ?? Infinity) - offset) / this.#tableLength);
     if (whole < 1) {
       throw new FormatError("FORMAT_CORRUPT", `the VMDK grain table at sector ${sector} lies outside the file`, {
-        remedy: "The file is cut short or damaged: fetch it again.",
+        remedy: REMEDY.truncatedOrCorrupt,
         context: { format: "vmdk", sector },
       });
     }

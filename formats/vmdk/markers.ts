@@ -9,7 +9,7 @@ import { ask } from "../ask.ts";
 import type { Asking } from "../ask.ts";
 import { alignUp, hasMagic, hex, isAligned, KIB, u64le, viewOf } from "../bytes.ts";
 import type { Extent, Need } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import { decodeEntries } from "../paged-table.ts";
 import { GrainLedger } from "./grain-ledger.ts";
 import { decodeSparseHeader, longestStoredGrain, SECTOR, SPARSE_HEADER_LENGTH, SPARSE_MAGIC } from "./sparse-header.ts";
@@ -83,7 +83,7 @@ function* refuseSecondFooter(from: number): Asking<void> {
     const bytes = yield* ask({ offset, length: SKIP_LENGTH, shortAtEnd: true });
     for (let at = 0; at < bytes.length; at += SECTOR) {
       if (hasMagic(bytes, SPARSE_MAGIC, at))
-        throw new FormatError("FORMAT_CORRUPT", "the VMDK goes on after its end-of-stream marker");
+        throw new FormatError("FORMAT_CORRUPT", "the VMDK has trailing data after its end-of-stream marker");
     }
     if (bytes.length < SKIP_LENGTH) return;
   }
@@ -118,7 +118,7 @@ function decodeFooter(bytes: Uint8Array, header: SparseHeader): number {
     throw new FormatError("FORMAT_CORRUPT", `the VMDK's footer and header differ: ${field} is ${values}`);
   }
   if (footer.directoryOffset === undefined) {
-    throw new FormatError("FORMAT_CORRUPT", "the VMDK's footer does not say where the grain directory is");
+    throw new FormatError("FORMAT_CORRUPT", "the VMDK's footer has no grain directory offset");
   }
   return footer.directoryOffset;
 }
@@ -151,7 +151,7 @@ function* passMetadata(
   if (sectors > MAX_METADATA_SECTORS) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",
-      `the VMDK marker at ${hex(at)} has ${sectors} sectors of metadata, above the limit of ${MAX_METADATA_SECTORS}`,
+      `the VMDK marker at ${hex(at)} has ${sectors} sectors of metadata, which exceeds the limit of ${MAX_METADATA_SECTORS}`,
     );
   }
   const start = at + SECTOR;
@@ -173,17 +173,15 @@ function checkedLength(header: SparseHeader, size: number, at: number): number {
   if (length <= longestStoredGrain(header)) return length;
   throw new FormatError(
     "FORMAT_OUT_OF_BOUNDS",
-    `the VMDK grain at ${hex(at)} has ${size} bytes of data, above the limit of ${longestStoredGrain(header)} per grain`,
+    `the VMDK grain at ${hex(at)} has ${size} bytes of data, which exceeds the limit of ${longestStoredGrain(header)} per grain`,
   );
 }
 
 function cutShort(at: number): FormatError {
   return new FormatError(
     "FORMAT_INVALID",
-    `the VMDK ends at ${hex(at)} without its last marker or some of its grains`,
-    {
-      remedy: "The file is cut short: fetch it again.",
-    },
+    `the VMDK is truncated at ${hex(at)}: its last marker or some of its grains are missing`,
+    { remedy: REMEDY.truncated },
   );
 }
 
@@ -209,7 +207,7 @@ class SeenGrains {
     if (!isAligned(sector, grainSize / SECTOR) || sector >= virtualSize / SECTOR) {
       throw new FormatError(
         "FORMAT_CORRUPT",
-        `a VMDK grain marker names sector ${sector}, where no grain of the disk is`,
+        `a VMDK grain marker points to sector ${sector}, which is unaligned or beyond the end of the disk`,
       );
     }
     const grain = (sector * SECTOR) / grainSize;

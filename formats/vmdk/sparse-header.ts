@@ -59,13 +59,13 @@ export function decodeSparseHeader(bytes: Uint8Array): SparseHeader {
   const flags = view.getUint32(8, true);
   // First, because every field behind a changed line end has moved.
   if ((flags & FLAG_NEWLINE_TEST) !== 0 && !hasMagic(bytes, NEWLINES, NEWLINES_AT)) {
-    throw new FormatError("FORMAT_INVALID", "the VMDK's line ends were changed: it was transferred in text mode", {
+    throw new FormatError("FORMAT_INVALID", "the VMDK's line endings were changed: it was transferred in text mode", {
       remedy: "Transfer it again in binary mode.",
     });
   }
   const version = view.getUint32(4, true);
   if (version < 1 || version > MAX_VERSION) {
-    throw new FormatError("FORMAT_UNSUPPORTED", `VMDK version ${version} is not read, only 1 to ${MAX_VERSION}`);
+    throw new FormatError("FORMAT_UNSUPPORTED", `VMDK version ${version} is not supported, only 1 to ${MAX_VERSION}`);
   }
   const compressed = isCompressed(view.getUint16(77, true), (flags & FLAG_COMPRESSED) !== 0);
   const virtualSize = bytesOf(view, 12, "capacity");
@@ -76,7 +76,7 @@ export function decodeSparseHeader(bytes: Uint8Array): SparseHeader {
   if (directoryEntries > MAX_DIRECTORY_ENTRIES) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",
-      `the VMDK's grain directory has ${directoryEntries} entries, above the limit of ${MAX_DIRECTORY_ENTRIES}`,
+      `the VMDK's grain directory has ${directoryEntries} entries, which exceeds the limit of ${MAX_DIRECTORY_ENTRIES}`,
     );
   }
   const header = {
@@ -97,7 +97,7 @@ export function decodeSparseHeader(bytes: Uint8Array): SparseHeader {
   if (header.directoryOffset === undefined && !(compressed && header.markers)) {
     throw new FormatError(
       "FORMAT_INVALID",
-      "the VMDK's grain directory is said to be at its end, but it has no markers",
+      "the VMDK's header puts the grain directory at the end of the file, but the image has no markers",
     );
   }
   return header;
@@ -116,10 +116,13 @@ export function longestStoredGrain(header: SparseHeader): number {
 /** As qemu: the algorithm decides. */
 function isCompressed(algorithm: number, flag: boolean): boolean {
   if (algorithm > COMPRESS_DEFLATE) {
-    throw new FormatError("FORMAT_UNSUPPORTED", `VMDK compression algorithm ${algorithm} is not known`);
+    throw new FormatError("FORMAT_UNSUPPORTED", `VMDK compression algorithm ${algorithm} is not supported`);
   }
   if (flag && algorithm !== COMPRESS_DEFLATE) {
-    throw new FormatError("FORMAT_INVALID", "the VMDK's grains are said to be compressed, but with no algorithm");
+    throw new FormatError(
+      "FORMAT_INVALID",
+      "the VMDK's header marks the grains as compressed but sets no compression algorithm",
+    );
   }
   return algorithm === COMPRESS_DEFLATE;
 }
@@ -145,7 +148,7 @@ function directoryOffset(view: DataView): number | undefined {
   if (view.getUint32(56, true) === all && view.getUint32(60, true) === all) return undefined;
   const offset = bytesOf(view, 56, "grain directory offset");
   if (offset < SPARSE_HEADER_LENGTH) {
-    throw new FormatError("FORMAT_INVALID", `the VMDK's grain directory cannot be at ${hex(offset)}`);
+    throw new FormatError("FORMAT_INVALID", `the VMDK's grain directory offset ${hex(offset)} is invalid`);
   }
   return offset;
 }
@@ -156,7 +159,7 @@ function bytesOf(view: DataView, at: number, field: string): number {
   if (sectors > MAX_OFFSET / SECTOR) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",
-      `VMDK ${field} is ${sectors} sectors, above the limit of ${MAX_OFFSET / SECTOR}`,
+      `VMDK ${field} is ${sectors} sectors, which exceeds the limit of ${MAX_OFFSET / SECTOR}`,
     );
   }
   return sectors * SECTOR;

@@ -3,7 +3,7 @@
  */
 import { hex } from "../bytes.ts";
 import type { DiskImage, Extent, Need, Parsing, Warning } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import { ExtentList, plainExtent } from "../extent-list.ts";
 import { announce, HostRuns, MAX_RUNS } from "../host-runs.ts";
 import { sizeText } from "../size-text.ts";
@@ -53,7 +53,7 @@ export class SparseImage implements DiskImage {
     if (this.#tables === undefined) {
       throw new FormatError(
         "FORMAT_UNSUPPORTED",
-        "the VMDK's grain directory is at its end, which a stream has not reached",
+        "the VMDK's grain directory is at the end of the file, so a stream cannot be read at random offsets",
       );
     }
     const list = new ExtentList();
@@ -216,8 +216,8 @@ export class SparseImage implements DiskImage {
     const size = hex(this.#hostSize ?? 0);
     return new FormatError(
       "FORMAT_CORRUPT",
-      `the VMDK grain at sector ${sector} ends at ${hex(end)} or behind it, outside the file (${size})`,
-      { remedy: "The file is cut short or damaged: fetch it again.", context: { format: "vmdk", sector } },
+      `the VMDK grain at sector ${sector} extends to at least ${hex(end)}, outside the file (${size})`,
+      { remedy: REMEDY.truncatedOrCorrupt, context: { format: "vmdk", sector } },
     );
   }
 }

@@ -11,7 +11,7 @@ import { ask } from "../ask.ts";
 import type { Asking } from "../ask.ts";
 import { hasMagic, hex, MIB } from "../bytes.ts";
 import type { DiskFormat, DiskImage, ExtentLink, Parsing, Warning } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import { namedRaw } from "../raw.ts";
 import {
   checkEmbeddedDescriptor,
@@ -48,12 +48,15 @@ export const vmdk: DiskFormat = {
     const bytes = yield { offset: 0, length: MAX_DESCRIPTOR_LENGTH, shortAtEnd: true };
     if (!isDescriptorFile(bytes)) return undefined;
     if (hostSize > MAX_DESCRIPTOR_LENGTH) {
-      throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the VMDK descriptor has more than ${MAX_DESCRIPTOR_LENGTH} bytes`);
+      throw new FormatError(
+        "FORMAT_OUT_OF_BOUNDS",
+        `the VMDK descriptor exceeds the limit of ${MAX_DESCRIPTOR_LENGTH} bytes`,
+      );
     }
     const descriptor = parseDescriptor(bytes, true);
     refuseParent(descriptor);
     const extents = descriptor.extents.filter(({ sizeInSectors }) => sizeInSectors > 0).map(linkTo);
-    if (extents.length === 0) throw new FormatError("FORMAT_INVALID", "the VMDK descriptor names no extent");
+    if (extents.length === 0) throw new FormatError("FORMAT_INVALID", "the VMDK descriptor lists no extent");
     return { kind: "extents", extents };
   },
 };
@@ -87,7 +90,9 @@ function sparseHeaderOf(start: Uint8Array): SparseHeader {
   refuseOtherExtents(start);
   if (!hasMagic(start, SPARSE_MAGIC)) throw new FormatError("FORMAT_UNRECOGNISED", "the file is not a VMDK image");
   if (start.length < SPARSE_HEADER_LENGTH) {
-    throw new FormatError("FORMAT_INVALID", `the VMDK ends inside its header, after ${start.length} bytes`);
+    throw new FormatError("FORMAT_INVALID", `the VMDK is truncated inside its header, after ${start.length} bytes`, {
+      remedy: REMEDY.truncated,
+    });
   }
   return decodeSparseHeader(start);
 }
@@ -99,8 +104,8 @@ function* openSparse(
 ): Parsing<DiskImage> {
   if (header.virtualSize === 0) throw new FormatError("FORMAT_INVALID", "the VMDK's capacity is 0");
   if (hostSize !== undefined && header.overhead > hostSize) {
-    const message = `the VMDK ends at ${hex(hostSize)}, inside its metadata of ${header.overhead} bytes`;
-    throw new FormatError("FORMAT_INVALID", message, { remedy: "The file is cut short: fetch it again." });
+    const message = `the VMDK is truncated at ${hex(hostSize)}, inside its metadata of ${header.overhead} bytes`;
+    throw new FormatError("FORMAT_INVALID", message, { remedy: REMEDY.truncated });
   }
   let directoryOffset = header.directoryOffset;
   if (directoryOffset === undefined && hostSize !== undefined) directoryOffset = yield* readFooter(header, hostSize);
@@ -118,8 +123,8 @@ function* checkDescriptor({ descriptorOffset, descriptorLength, virtualSize }: S
   if (descriptorOffset > MAX_DESCRIPTOR_OFFSET || descriptorLength > MAX_DESCRIPTOR_LENGTH) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",
-      `the VMDK's descriptor, ${descriptorLength} bytes at ${hex(descriptorOffset)}, is beyond the limit of ` +
-        `${MAX_DESCRIPTOR_LENGTH} bytes within ${MAX_DESCRIPTOR_OFFSET}`,
+      `the VMDK's descriptor, ${descriptorLength} bytes at ${hex(descriptorOffset)}, exceeds the limit of ` +
+        `${MAX_DESCRIPTOR_LENGTH} bytes or starts beyond offset ${MAX_DESCRIPTOR_OFFSET}`,
     );
   }
   const descriptor = parseDescriptor(yield* ask({ offset: descriptorOffset, length: descriptorLength }));
@@ -135,15 +140,23 @@ function* checkDescriptor({ descriptorOffset, descriptorLength, virtualSize }: S
 
 function refuseOtherExtents(start: Uint8Array): void {
   if (hasMagic(start, COWD_MAGIC)) {
-    throw new FormatError("FORMAT_UNSUPPORTED", "this VMDK is a COWD extent (vmfsSparse), a snapshot of ESX", {
-      remedy:
-        "Consolidate the snapshots of the virtual machine first, or clone the disk: vmkfstools -i <disk> <new disk>.",
-    });
+    throw new FormatError(
+      "FORMAT_UNSUPPORTED",
+      "this VMDK is an ESX snapshot (COWD, vmfsSparse), which is not supported",
+      {
+        remedy:
+          "Consolidate the snapshots of the virtual machine first, or clone the disk: vmkfstools -i <disk> <new disk>.",
+      },
+    );
   }
   if (hasMagic(start, SE_SPARSE_MAGIC)) {
-    throw new FormatError("FORMAT_UNSUPPORTED", "this VMDK is a space-efficient sparse extent (seSparse) of ESXi", {
-      remedy:
-        "Consolidate the snapshots of the virtual machine first, or clone the disk: vmkfstools -i <disk> <new disk>.",
-    });
+    throw new FormatError(
+      "FORMAT_UNSUPPORTED",
+      "this VMDK is an ESXi space-efficient sparse extent (seSparse), which is not supported",
+      {
+        remedy:
+          "Consolidate the snapshots of the virtual machine first, or clone the disk: vmkfstools -i <disk> <new disk>.",
+      },
+    );
   }
 }

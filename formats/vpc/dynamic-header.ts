@@ -4,7 +4,7 @@
  * Virtual Hard Disk Image Format Specification 1.0, "Dynamic Disk Header Format". All fields are big-endian.
  */
 import { hasMagic, hex, isPowerOfTwo, MIB, u64be, viewOf } from "../bytes.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import { vhdChecksum } from "./footer.ts";
 
 export const DYNAMIC_HEADER_LENGTH = 1024;
@@ -33,10 +33,15 @@ export function decodeDynamicHeader(bytes: Uint8Array): DynamicHeader {
     throw new FormatError("FORMAT_INVALID", `the VHD's dynamic header does not begin with ${DYNAMIC_HEADER_COOKIE}`);
   }
   if (view.getUint32(CHECKSUM_AT) !== vhdChecksum(bytes, CHECKSUM_AT)) {
-    throw new FormatError("FORMAT_CORRUPT", "the checksum of the VHD's dynamic header does not match");
+    throw new FormatError("FORMAT_CORRUPT", "the checksum of the VHD's dynamic header does not match", {
+      remedy: REMEDY.corrupt,
+    });
   }
   if (view.getUint16(24) !== 1) {
-    throw new FormatError("FORMAT_UNSUPPORTED", `VHD dynamic header version ${view.getUint16(24)} is not read, only 1`);
+    throw new FormatError(
+      "FORMAT_UNSUPPORTED",
+      `VHD dynamic header version ${view.getUint16(24)} is not supported, only 1`,
+    );
   }
   const tableOffset = u64be(view, 16, "VHD table offset");
   const maxTableEntries = view.getUint32(28);
@@ -47,7 +52,7 @@ export function decodeDynamicHeader(bytes: Uint8Array): DynamicHeader {
   if (maxTableEntries > MAX_TABLE_ENTRIES) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",
-      `the VHD's block table has ${maxTableEntries} entries, above the limit of ${MAX_TABLE_ENTRIES}`,
+      `the VHD's block table has ${maxTableEntries} entries, which exceeds the limit of ${MAX_TABLE_ENTRIES}`,
     );
   }
   if (!isPowerOfTwo(blockSize) || blockSize < MIN_BLOCK_SIZE || blockSize > MAX_BLOCK_SIZE) {

@@ -7,7 +7,7 @@
  */
 import { hex } from "../bytes.ts";
 import type { DiskImage, Extent, Need, Parsing, Warning } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import { ExtentList, plainExtent } from "../extent-list.ts";
 import { announce, HostRuns } from "../host-runs.ts";
 import { PagedTable } from "../paged-table.ts";
@@ -42,7 +42,7 @@ export class DynamicImage implements DiskImage {
     if (this.virtualSize > covered) {
       throw new FormatError(
         "FORMAT_INVALID",
-        `the VHD's ${maxTableEntries} blocks of ${blockSize} bytes are too few for its ${this.virtualSize} bytes`,
+        `the VHD's ${maxTableEntries} blocks of ${blockSize} bytes do not cover its virtual size of ${this.virtualSize} bytes`,
       );
     }
     this.#tableEnd = tableOffset + maxTableEntries * 4;
@@ -51,6 +51,7 @@ export class DynamicImage implements DiskImage {
       throw new FormatError(
         "FORMAT_INVALID",
         `the VHD's block table ends at ${end}, outside the file (${hex(hostSize)})`,
+        { remedy: REMEDY.truncatedOrCorrupt },
       );
     }
     const creator = `creator ${printable(footer.creatorApplication)}`;
@@ -115,12 +116,12 @@ export class DynamicImage implements DiskImage {
       throw new FormatError(
         "FORMAT_CORRUPT",
         `the VHD block at sector ${entry} ends at ${hex(end)}, outside the file (${hex(this.#hostSize)})`,
-        { remedy: "The file is cut short or damaged: fetch it again.", context: { format: "vpc", sector: entry } },
+        { remedy: REMEDY.truncatedOrCorrupt, context: { format: "vpc", sector: entry } },
       );
     }
     // A single pass forgets the table once it has read it.
     if (hostOffset < this.#tableEnd && end > this.#header.tableOffset) {
-      throw new FormatError("FORMAT_CORRUPT", `the VHD block at sector ${entry} lies in the block table`);
+      throw new FormatError("FORMAT_CORRUPT", `the VHD block at sector ${entry} overlaps the block table`);
     }
     return hostOffset;
   }
@@ -135,7 +136,7 @@ function sizeNotes({ currentSize, geometrySize }: VhdFooter, virtualSize: number
 function sizeWarnings(footer: VhdFooter, virtualSize: number): readonly Warning[] {
   if (virtualSize >= footer.currentSize) return [];
   const message =
-    `the disk is as large as its geometry, ${virtualSize} bytes, as ${printable(footer.creatorApplication)} showed it; ` +
+    `the disk size is taken from the VHD's geometry, ${virtualSize} bytes, as its creator ${printable(footer.creatorApplication)} does; ` +
     `its current size field says ${footer.currentSize}`;
   return [{ code: "VPC_SIZED_BY_GEOMETRY", message }];
 }

@@ -21,8 +21,8 @@ export class FixedImage implements DiskImage {
     if (footer.currentSize !== before) {
       throw new FormatError(
         "FORMAT_INVALID",
-        `the footer of a fixed VHD says ${footer.currentSize} bytes (${hex(footer.currentSize)}), but ${before} lie before it`,
-        { remedy: "If the file is not cut short, and those last 512 bytes belong to the disk, convert it as raw." },
+        `the footer of a fixed VHD says ${footer.currentSize} bytes (${hex(footer.currentSize)}), but ${before} bytes precede it`,
+        { remedy: "If the file is not truncated and its last 512 bytes belong to the disk, set --format to raw." },
       );
     }
     this.virtualSize = before;

@@ -11,7 +11,7 @@ import { ask } from "../ask.ts";
 import type { Asking } from "../ask.ts";
 import { hasMagic } from "../bytes.ts";
 import type { DiskFormat, Warning } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import { decodeDynamicHeader, DYNAMIC_HEADER_COOKIE, DYNAMIC_HEADER_LENGTH } from "./dynamic-header.ts";
 import { DynamicImage } from "./dynamic.ts";
 import { FixedImage } from "./fixed.ts";
@@ -45,12 +45,12 @@ export const vpc: DiskFormat = {
     }
     if (type === TYPE_FIXED && hostSize !== undefined) return new FixedImage(decodeFooter(footer), hostSize);
     if (type !== TYPE_DYNAMIC) {
-      throw new FormatError("FORMAT_INVALID", `a VHD of type ${type} does not start with a footer`);
+      throw new FormatError("FORMAT_INVALID", `the VHD's footer has the unexpected disk type ${type}`);
     }
     const decoded = decodeFooter(footer);
     const headerOffset = dynamicHeaderOffset(footer);
     if (headerOffset < FOOTER_LENGTH || headerOffset + DYNAMIC_HEADER_LENGTH > (hostSize ?? Number.MAX_SAFE_INTEGER)) {
-      throw new FormatError("FORMAT_INVALID", `the VHD's dynamic header cannot be at ${headerOffset}`);
+      throw new FormatError("FORMAT_INVALID", `the VHD's dynamic header offset ${headerOffset} is invalid`);
     }
     const header = decodeDynamicHeader(yield* ask({ offset: headerOffset, length: DYNAMIC_HEADER_LENGTH }));
     return new DynamicImage(decoded, header, hostSize, warnings);
@@ -70,14 +70,14 @@ function* findFooter(hostSize: number | undefined): Asking<FoundFooter> {
   if (hostSize !== undefined && hostSize >= FOOTER_LENGTH) {
     const tail = Uint8Array.from(yield* ask({ offset: hostSize - FOOTER_LENGTH, length: FOOTER_LENGTH }));
     if (isIntactFooter(tail)) {
-      const message = "the copy of the footer at the start of the VHD is damaged; the footer at the end was used";
+      const message = "the copy of the footer at the start of the VHD is corrupt; the footer at the end was used";
       const damaged = diskType(tail) === TYPE_FIXED ? [] : [{ code: "VPC_FOOTER_COPY_DAMAGED", message }];
       return { footer: tail, warnings: damaged };
     }
   }
   if (!hasMagic(head, FOOTER_COOKIE))
-    throw new FormatError("FORMAT_UNRECOGNISED", "the file is not a VHD image, or its footer is damaged");
+    throw new FormatError("FORMAT_UNRECOGNISED", "the file is not a VHD image, or its footer is corrupt");
   throw new FormatError("FORMAT_CORRUPT", "the checksum of the VHD's footer does not match", {
-    remedy: "The file is cut short or damaged: fetch it again.",
+    remedy: REMEDY.truncatedOrCorrupt,
   });
 }

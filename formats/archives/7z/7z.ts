@@ -116,7 +116,7 @@ function checkHeaderLength(length: number): void {
   if (length <= MAX_HEADER_LENGTH) return;
   throw new FormatError(
     "FORMAT_OUT_OF_BOUNDS",
-    `the 7z header has ${length} bytes, above the limit of ${MAX_HEADER_LENGTH}`,
+    `the 7z header size of ${length} bytes exceeds the limit of ${MAX_HEADER_LENGTH}`,
   );
 }
 

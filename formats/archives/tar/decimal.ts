@@ -21,7 +21,7 @@ export function parseDecimal(digits: Uint8Array, what: string): number {
     if (significant <= MAX_DIGITS) value = value * 10 + (byte - 0x30);
   }
   if (significant > MAX_DIGITS || !Number.isSafeInteger(value)) {
-    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `${what} is above the limit of 2^53 - 1`);
+    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `${what} exceeds the limit of 2^53 - 1`);
   }
   return value;
 }

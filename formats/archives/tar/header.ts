@@ -63,7 +63,7 @@ export function startsAsTar(head: Uint8Array): boolean {
  */
 export function readHeader(block: Uint8Array, offset: number): TarHeader {
   if (!checksumHolds(block)) {
-    throw new FormatError("FORMAT_CORRUPT", `the tar header at ${offset} has a wrong checksum`, {
+    throw new FormatError("FORMAT_CORRUPT", `the tar header at offset ${offset} has an invalid checksum`, {
       context: { offset },
     });
   }
@@ -114,7 +114,7 @@ function readBase256(bytes: Uint8Array, what: string): number {
   if ((first & 0x40) !== 0) throw new FormatError("FORMAT_CORRUPT", `${what} is negative`);
   const low = bytes.length - 8;
   if ((first & 0x3f) !== 0 || !isZero(bytes.subarray(1, low))) {
-    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `${what} is above the limit of 2^53 - 1`);
+    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `${what} exceeds the limit of 2^53 - 1`);
   }
   return u64be(viewOf(bytes), low, what);
 }

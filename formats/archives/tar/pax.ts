@@ -65,7 +65,7 @@ export function parsePax(bytes: Uint8Array, offset: number): PaxRecords {
       if (record.value.length > MAX_VALUE_LENGTH) {
         throw new FormatError(
           "FORMAT_OUT_OF_BOUNDS",
-          `the pax record ${record.key} has ${record.value.length} bytes, above the limit of ${MAX_VALUE_LENGTH}`,
+          `the pax record ${record.key} of ${record.value.length} bytes exceeds the limit of ${MAX_VALUE_LENGTH}`,
           { context: { offset: offset + at } },
         );
       }
@@ -140,7 +140,7 @@ class PairReader {
 function unpaired(): FormatError {
   return new FormatError(
     "FORMAT_CORRUPT",
-    "GNU.sparse.offset and GNU.sparse.numbytes of a pax header do not take turns",
+    "the GNU.sparse.offset and GNU.sparse.numbytes records of a pax header do not alternate",
   );
 }
 
@@ -153,7 +153,7 @@ function mapOf(value: Uint8Array, offset: number): SparseMap {
     if (length === undefined) {
       throw new FormatError(
         "FORMAT_CORRUPT",
-        `GNU.sparse.map of the pax header at ${offset} has an odd count of numbers`,
+        `GNU.sparse.map of the pax header at ${offset} has an odd number of values`,
       );
     }
     map.add(first, length);

@@ -3,7 +3,7 @@
  * reader never does. A file that ends too early is reported here, so that it is FORMAT_CORRUPT whoever drives.
  */
 import type { Need } from "../../disk-format.ts";
-import { FormatError } from "../../errors.ts";
+import { FormatError, REMEDY } from "../../errors.ts";
 
 /** A part of a walk that asks for bytes and announces nothing. */
 export type Reading<T> = Generator<Need, T, Uint8Array | undefined>;
@@ -36,8 +36,8 @@ export function* readCopy(offset: number, length: number, what: string): Reading
 }
 
 export function endsInside(offset: number, what: string): FormatError {
-  return new FormatError("FORMAT_CORRUPT", `the archive ends at ${offset}, inside ${what}`, {
-    remedy: "Get the archive again; it is cut short.",
+  return new FormatError("FORMAT_CORRUPT", `the archive is truncated at offset ${offset}, inside ${what}`, {
+    remedy: REMEDY.truncated,
     context: { offset },
   });
 }

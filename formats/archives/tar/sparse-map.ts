@@ -32,11 +32,11 @@ export class SparseMap {
     if (offset < end) {
       throw new FormatError(
         "FORMAT_CORRUPT",
-        `a sparse map has an entry at ${offset}, before the end ${end} of the last`,
+        `a sparse map entry starts at ${offset}, before the previous entry ends at ${end}`,
       );
     }
     if (!Number.isSafeInteger(offset + length)) {
-      throw new FormatError("FORMAT_OUT_OF_BOUNDS", `a sparse map has an entry that ends above 2^53 - 1`);
+      throw new FormatError("FORMAT_OUT_OF_BOUNDS", "the end of a sparse map entry exceeds the limit of 2^53 - 1");
     }
     this.#numbers.push(offset, length);
   }
@@ -55,7 +55,10 @@ export class SparseMap {
       const offset = this.#numbers[at] ?? 0;
       const length = this.#numbers[at + 1] ?? 0;
       if (offset + length > size) {
-        throw new FormatError("FORMAT_CORRUPT", `a sparse map ends at ${offset + length}, the member at ${size}`);
+        throw new FormatError(
+          "FORMAT_CORRUPT",
+          `a sparse map ends at ${offset + length}, beyond the member's size of ${size}`,
+        );
       }
       hostOffset = alignUp(hostOffset, BLOCK);
       if (length > 0) append(extents, { offset, length, hostOffset });
@@ -64,7 +67,7 @@ export class SparseMap {
     if (alignUp(hostOffset - dataOffset, BLOCK) !== alignUp(storedSize, BLOCK)) {
       throw new FormatError(
         "FORMAT_CORRUPT",
-        `a sparse map takes ${hostOffset - dataOffset} stored bytes, the header says ${storedSize}`,
+        `a sparse map describes ${hostOffset - dataOffset} stored bytes, but the header says ${storedSize}`,
       );
     }
     return extents;
@@ -73,7 +76,7 @@ export class SparseMap {
 
 export function tooManyEntries(): FormatError {
   return new FormatError("FORMAT_OUT_OF_BOUNDS", `a sparse map has more than ${MAX_SPARSE_ENTRIES} entries`, {
-    remedy: "Unpack the archive with tar first.",
+    remedy: "Extract the archive with tar first.",
   });
 }
 

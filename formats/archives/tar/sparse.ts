@@ -77,8 +77,8 @@ export function* readPaxSparse(pax: PaxRecords, stored: StoredContent): Reading<
   if (size === undefined) throw new FormatError("FORMAT_CORRUPT", "a sparse member's pax header has no real size");
   if (major === undefined || (major === 0 && (minor ?? 0) <= 1)) return fromHeader(pax, size, stored);
   if (major !== 1 || (minor ?? 0) !== 0) {
-    throw new FormatError("FORMAT_UNSUPPORTED", `GNU sparse format ${major}.${minor ?? 0} is not known`, {
-      remedy: "Unpack the archive with tar first.",
+    throw new FormatError("FORMAT_UNSUPPORTED", `GNU sparse format ${major}.${minor ?? 0} is not supported`, {
+      remedy: "Extract the archive with tar first.",
     });
   }
   const { map, length } = yield* readMapInContent(stored);
@@ -92,7 +92,7 @@ function fromHeader(pax: PaxRecords, size: number, stored: StoredContent): Spars
   if (count !== undefined && count !== map.entries) {
     throw new FormatError(
       "FORMAT_CORRUPT",
-      `a sparse map has ${map.entries} entries, GNU.sparse.numblocks is ${count}`,
+      `a sparse map has ${map.entries} entries, but GNU.sparse.numblocks is ${count}`,
     );
   }
   return { size, extents: map.extents(size, stored.offset, stored.size), end: stored.offset + stored.size };
@@ -150,7 +150,7 @@ function* readMapInContent(stored: StoredContent): Reading<{ readonly map: Spars
     }
     if (owed === 0) break;
     line = joined(line, bytes.subarray(at));
-    if (line.length > MAX_LINE) throw new FormatError("FORMAT_CORRUPT", "a sparse map has a line that is no number");
+    if (line.length > MAX_LINE) throw new FormatError("FORMAT_CORRUPT", "a sparse map has a line that is not a number");
   }
   return { map, length };
 }

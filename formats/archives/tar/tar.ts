@@ -75,7 +75,7 @@ export function* tarEntries(maxEntries = MAX_ENTRIES): Generator<Need | TarEntry
     const block = yield* readHeaderBlock(offset);
     if (block === undefined) {
       if (Object.keys(pending).length === 0) return;
-      throw endsInside(offset, "an entry: its extended header is the last");
+      throw endsInside(offset, "an entry that has only its extended header");
     }
     const header = readHeader(block, offset);
     const content = offset + BLOCK;
@@ -126,9 +126,13 @@ function* readHeaderBlock(offset: number): Reading<Uint8Array | undefined> {
   const second = yield* readUpTo(offset + BLOCK, BLOCK);
   if (isZero(second)) return undefined;
   // GNU tar stops here with a warning. What follows may be the disk, so a block that was wiped is not taken for the end.
-  throw new FormatError("FORMAT_CORRUPT", `the archive has a single block of zeros at ${offset}, with more behind it`, {
-    context: { offset },
-  });
+  throw new FormatError(
+    "FORMAT_CORRUPT",
+    `the archive has a lone zero block at offset ${offset}, followed by more data`,
+    {
+      context: { offset },
+    },
+  );
 }
 
 function* readPax(content: number, header: TarHeader): Reading<PaxRecords> {
@@ -143,14 +147,14 @@ function* readLongName(content: number, header: TarHeader): Reading<string> {
 
 function checkLength(length: number, limit: number, what: string, offset: number): void {
   if (length <= limit) return;
-  throw new FormatError("FORMAT_OUT_OF_BOUNDS", `a ${what} has ${length} bytes, above the limit of ${limit}`, {
+  throw new FormatError("FORMAT_OUT_OF_BOUNDS", `a ${what} of ${length} bytes exceeds the limit of ${limit}`, {
     context: { offset },
   });
 }
 
 function checkPlace(end: number, offset: number): void {
   if (Number.isSafeInteger(end + BLOCK)) return;
-  throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the entry at ${offset} ends above the limit of 2^53 - 1`);
+  throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the end of the entry at ${offset} exceeds the limit of 2^53 - 1`);
 }
 
 /** v7 has no type for folders; a slash at the end of the name makes one. */
@@ -165,9 +169,13 @@ function isRegular(header: TarHeader, name: string): boolean {
     );
   }
   if (header.type === "S" && header.layout !== "gnu") {
-    throw new FormatError("FORMAT_UNSUPPORTED", "the archive has a sparse member in the layout of star", {
-      remedy: "Unpack the archive with star first.",
-    });
+    throw new FormatError(
+      "FORMAT_UNSUPPORTED",
+      "the archive has a sparse member in star's format, which is not supported",
+      {
+        remedy: "Extract the archive with star first.",
+      },
+    );
   }
   return REGULAR.includes(header.type) && !name.endsWith("/");
 }

@@ -107,7 +107,7 @@ async function checkDirectory(reader: ArchiveReader, seen: Map<number, string>):
   while (await comesNext(reader, CENTRAL_HEADER)) {
     const member = await readCentralHeader(reader);
     if (seen.get(member.offset) !== fingerprint(member)) {
-      throw corruptData("zip", `the central directory disagrees with the member ${quoted(member.name)}`);
+      throw corruptData("zip", `the central directory does not match the local header of ${quoted(member.name)}`);
     }
     seen.delete(member.offset);
   }

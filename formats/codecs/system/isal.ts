@@ -10,7 +10,7 @@
  * @see igzip_lib.h of ISA-L
  */
 import { viewOf } from "../../bytes.ts";
-import { FormatError } from "../../errors.ts";
+import { FormatError, REMEDY } from "../../errors.ts";
 import type { Inflater } from "../backends.ts";
 import type { Crc32, InputWindow } from "../input-window.ts";
 import { bindOr, openLibrary } from "./koffi.ts";
@@ -90,7 +90,9 @@ class IsalInflater implements Inflater {
     fields.setUint32(AVAIL_OUT, into.length, true);
     const status = this.#isal.inflate(this.#state);
     if (status < 0) {
-      throw new FormatError("FORMAT_CORRUPT", `the deflate data does not decode (ISA-L ${status})`);
+      throw new FormatError("FORMAT_CORRUPT", `the deflate data cannot be decompressed (ISA-L error ${status})`, {
+        remedy: REMEDY.corrupt,
+      });
     }
     window.consume(available - fields.getUint32(AVAIL_IN, true));
     if (fields.getUint32(BLOCK_STATE, true) === ISAL_BLOCK_FINISH) {

@@ -47,7 +47,7 @@ export function openLibbz2(): Libbz2 | undefined {
 function openStream(library: SystemLibrary, functions: Functions): Stepper {
   const stream = new Uint8Array(new ArrayBuffer(STREAM_LENGTH));
   const fields = viewOf(stream);
-  if (functions.init(library.address(stream), 0, 0) !== BZ_OK) throw new Error("libbz2 does not start");
+  if (functions.init(library.address(stream), 0, 0) !== BZ_OK) throw new Error("libbz2 failed to initialize");
   return {
     step(input, output) {
       fields.setBigUint64(NEXT_IN, library.address(input), true);

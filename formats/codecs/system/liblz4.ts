@@ -60,7 +60,7 @@ export function openLiblz4(): Liblz4 | undefined {
     frame: () => openFrame(functions),
     block(input, output) {
       const length = functions.block(input, output, input.length, output.length);
-      if (length < 0) throw corruptData("lz4", "a block does not decode");
+      if (length < 0) throw corruptData("lz4", "a block cannot be decompressed");
       return length;
     },
   };
@@ -68,7 +68,7 @@ export function openLiblz4(): Liblz4 | undefined {
 
 function openFrame(functions: Functions): Stepper {
   const [created, outputLength, inputLength] = [new BigUint64Array(1), new BigUint64Array(1), new BigUint64Array(1)];
-  if (functions.create(created, LZ4F_VERSION) < 0) throw new Error("liblz4 does not start");
+  if (functions.create(created, LZ4F_VERSION) < 0) throw new Error("liblz4 failed to initialize");
   const [context = 0n] = created;
   return {
     step(input, output) {

@@ -10,7 +10,7 @@
  * @see zstd.h of libzstd, "Buffer-less streaming decompression"; RFC 8878, 3.1.1.2
  */
 import { copyBytes } from "../../bytes.ts";
-import { FormatError } from "../../errors.ts";
+import { FormatError, REMEDY } from "../../errors.ts";
 import type { FrameDecoder } from "../backends.ts";
 import type { InputWindow } from "../input-window.ts";
 import { BLOCK_HEADER_LENGTH, BLOCK_RLE, CHECKSUM_LENGTH, MAX_BLOCK_LENGTH, readBlockHeader } from "../zstd-frame.ts";
@@ -151,7 +151,9 @@ export class LibzstdFrames implements FrameDecoder {
   #check(size: Size): number {
     if (!isError(size)) return size;
     const reason = this.#functions.errorName(size);
-    throw new FormatError("FORMAT_CORRUPT", `a zstd frame does not decode (libzstd: ${reason})`);
+    throw new FormatError("FORMAT_CORRUPT", `a zstd frame cannot be decompressed (libzstd: ${reason})`, {
+      remedy: REMEDY.corrupt,
+    });
   }
 
   get #openContext(): bigint {
