@@ -1,13 +1,13 @@
 /**
- * Refuses tables in which two blocks share their place in the file. In formats that forbid it, that is either corruption
- * or a way for a small file to demand unbounded work.
+ * Rejects tables in which two blocks have the same host offset. In formats that forbid this, it is either corruption or
+ * a way for a small file to cause unbounded work.
  */
 import { alignUp, hex } from "./bytes.ts";
 import type { DiskImage, Extent } from "./disk-format.ts";
 import { FormatError, REMEDY } from "./errors.ts";
 
 const PAGE_BITS = 32_768;
-/** 8 MiB, which covers 4 TiB of 64 KiB blocks. Beyond that the check starts afresh. */
+/** 8 MiB of bitmap, which covers 4 TiB of 64 KiB blocks. Beyond that the bitmap is cleared. */
 const MAX_PAGES = 2048;
 const SECTOR = 512;
 
@@ -30,13 +30,13 @@ export class HostBitmap {
   }
 }
 
-/** Returns a check for one pass over the image, in which each range of the disk comes at most once. */
+/** Returns a check for one pass over the image. The pass must visit each range of the disk at most once. */
 export function aliasCheck({ exclusiveBlockSize: blockSize, virtualSize = 0 }: DiskImage): (extent: Extent) => void {
   const bitmap = new HostBitmap();
   return (extent) => {
     if (blockSize === undefined || extent.kind !== "data" || extent.stored.encoding === "inline") return;
     const { offset, length, stored } = extent;
-    // The disk's last block may be stored short, and so share a cell.
+    // The last block may be stored short and so share a cell with another; it is not checked.
     for (let at = alignUp(offset, blockSize); at < offset + length && at + blockSize <= virtualSize; at += blockSize) {
       bitmap.claim(stored.offset + at - offset, stored.encoding === "plain" ? blockSize : SECTOR);
     }

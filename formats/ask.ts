@@ -1,8 +1,8 @@
 /**
- * Asking for bytes in a way that serves random access and a single pass.
+ * Requests bytes in a way that works for both random access and a single pass.
  *
- * `extents` is always sent bytes, `scan` is also sent undefined (after it announced extents). A generator written as
- * `Asking<T>` can be delegated to from both.
+ * `extents` always receives bytes, but `scan` also receives undefined after it yields extents. Both can delegate to a
+ * generator of type `Asking<T>`.
  */
 import type { Need } from "./disk-format.ts";
 

@@ -1,30 +1,31 @@
 import { fillZeros } from "./bytes.ts";
 
 /**
- * Bytes that pass once.
+ * A stream of bytes that can be read once.
  *
- * The consumer brings the buffer, so that ten gigabytes pass through one that is reused, and a native decoder writes
- * straight into it. `read` may answer at once or later: a file and a native decoder need not wait, a socket must.
+ * The consumer supplies the buffer, so one buffer can be reused and a native decoder can write directly into it. `read`
+ * may be synchronous or asynchronous: files and native decoders need not wait, but sockets must.
  */
 export interface ByteStream {
   /**
    * Fills `into` from its start with the next bytes.
-   * @param into belongs to the caller; written to during the call only, and not kept
-   * @returns how many bytes: at least 1 (it may be fewer than fit), or 0 once the stream has ended, and then for ever
+   * @param into owned by the caller; the stream writes to it only during the call and does not keep it
+   * @returns the number of bytes read, which may be less than fits; 0 at the end of the stream and on every later call
    */
   read(into: Uint8Array): number | Promise<number>;
   /**
-   * As `read`, for who makes something of zeros that nobody has to look for. Where a stream leaves it out, `read` does.
-   * @returns `-count` where it knows that the next `count` bytes are zeros: they have passed, and nothing was written to `into`
+   * Like `read`, but can report known zeros so that the caller need not scan for them. Optional; callers fall back to
+   * `read`.
+   * @returns `-count` if the next `count` bytes are zeros; they are consumed, and `into` is left untouched
    */
   readSparse?(into: Uint8Array): number | Promise<number>;
-  /** Frees what the stream holds, upstream too. May be called at any time, and twice. */
+  /** Releases the stream's resources, including its input. Safe to call at any time and more than once. */
   close(): void | Promise<void>;
 }
 
 /**
  * Reads until `into` is full or the stream ends; returns how many bytes.
- * @param enough stops earlier, once so many bytes are there
+ * @param enough stop once this many bytes have been read
  */
 export async function readFully(stream: ByteStream, into: Uint8Array, enough = into.length): Promise<number> {
   let filled = 0;
@@ -50,12 +51,12 @@ export function bytesStream(bytes: Uint8Array): ByteStream {
   };
 }
 
-/** `stream.readSparse`, or `read` where the stream has nothing to tell. */
+/** Calls `stream.readSparse`, or `read` if the stream does not implement it. */
 export function readSparse(stream: ByteStream, into: Uint8Array): number | Promise<number> {
   return stream.readSparse?.(into) ?? stream.read(into);
 }
 
-/** What `readSparse` answered, as `read` has to: zeros that were only told of are written. */
+/** Converts a result of `readSparse` to one of `read` by writing the reported zeros into the buffer. */
 export function asRead(answer: number | Promise<number>, into: Uint8Array): number | Promise<number> {
   return typeof answer === "number" ? written(answer, into) : answer.then((count) => written(count, into));
 }

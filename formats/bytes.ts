@@ -1,9 +1,9 @@
 /**
- * Numbers in bytes: alignment, and 64-bit fields as safe integers.
+ * Byte helpers: alignment, and 64-bit fields as safe integers.
  *
- * Offsets and sizes are `number`. A 64-bit field is read as two 32-bit halves through a DataView, which measured 20 to 40
- * times faster than BigInt for a million L2 entries, and a value above 2^53 - 1 (8 PiB) is refused, not rounded.
- * `>>` and `&` are for values known to fit 32 bits; for offsets use these helpers.
+ * Offsets and sizes are `number`. A 64-bit field is read as two 32-bit halves, which is 20 to 40 times faster than
+ * BigInt. A value above 2^53 - 1 (8 PiB) is rejected, not rounded. Use `>>` and `&` only on values that fit in 32 bits;
+ * for offsets use these helpers.
  */
 import { FormatError } from "./errors.ts";
 
@@ -71,7 +71,7 @@ export function isPowerOfTwo(value: number): boolean {
   return Number.isInteger(value) && value > 0 && value <= 0x8000_0000 && 2 ** Math.round(Math.log2(value)) === value;
 }
 
-/** An offset as messages show it. */
+/** Formats an offset for messages. */
 export function hex(value: number): string {
   return `0x${value.toString(16)}`;
 }
@@ -92,14 +92,14 @@ export function hasMagic(bytes: Uint8Array, magic: string, at = 0): boolean {
 
 const ZEROS: Uint8Array = new Uint8Array(256 * 1024);
 
-/** Fills [start, end) with zeros. In memory that threads share `fill` takes 350 µs for a MiB, and this 50. */
+/** Fills [start, end) with zeros. On shared memory this is seven times faster than `fill`. */
 export function fillZeros(into: Uint8Array, start: number, end: number): void {
   for (let at = start; at < end; at += ZEROS.length) into.set(ZEROS.subarray(0, end - at), at);
 }
 
 /**
- * As `into.set(bytes, at)`, for bytes that do not overlap `into`. Into shared memory `set` copies byte by byte unless both are
- * aligned alike, which takes twelve times as long as the memcpy behind `Buffer.fill`.
+ * Like `into.set(bytes, at)`, for bytes that do not overlap `into`. On shared memory, `set` copies byte by byte unless
+ * both sides have the same alignment, which is twelve times slower than the memcpy in `Buffer.fill`.
  */
 export function copyBytes(into: Uint8Array, bytes: Uint8Array, at = 0): void {
   if (bytes.length < 1024 || at + bytes.length > into.length) into.set(bytes, at);

@@ -1,8 +1,8 @@
 /**
- * CRC-32C (Castagnoli), which guards the structures of a VHDX file, and objects on their way from a cloud.
+ * CRC-32C (Castagnoli), the checksum of VHDX structures and of objects in cloud storage.
  *
- * Polynomial 0x1edc6f41, bit-reflected, initial and final value all ones. Eight bytes a step with eight tables: 590 MiB/s of
- * CPU on Node 24, where one table and a byte a step make 330.
+ * Polynomial 0x1edc6f41, bit-reflected, initial and final value all ones. Slicing-by-8 reaches 590 MiB/s on Node 24,
+ * against 330 MiB/s with a single table.
  */
 import { viewOf } from "./bytes.ts";
 
@@ -11,7 +11,7 @@ const REVERSED_POLYNOMIAL = 0x82f63b78;
 let sharedTables: Uint32Array | undefined;
 
 /**
- * The checksum of `bytes`, or of `bytes` after those that `previous` is the checksum of.
+ * Computes the checksum of `bytes`, optionally continuing an earlier one.
  * @param previous the result for the bytes before; 0 for none
  */
 export function crc32c(bytes: Uint8Array, previous = 0): number {

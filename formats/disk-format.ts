@@ -1,13 +1,13 @@
 /**
- * What a disk format is, and what a parser of one may do.
+ * The disk format interface, and the rules for parsers.
  *
- * A parser is a generator. It yields the range of the image file that it needs and is sent exactly those bytes; it never
- * opens, seeks or waits. So one parser serves a local file, HTTP ranges and a stream that passes once, and a test can
- * drive it from an array. "Host" offsets are positions in the image file, "virtual" offsets (plain `offset`) positions on
- * the disk that the guest sees. All in bytes; ranges are half open.
+ * A parser is a generator. It yields the range of the image file that it needs and receives exactly those bytes; it
+ * never opens, seeks or waits. So one parser serves local files, HTTP ranges and streams, and a test can drive it from
+ * an array. Host offsets are positions in the image file; virtual offsets (plain `offset`) are positions on the guest's
+ * disk. All are in bytes, and ranges are half open.
  */
 
-/** The size of the first and of the last bytes of a file that formats are recognised by. */
+/** How many bytes at the start and at the end of a file are used to detect its format. */
 export const HEAD_LENGTH = 64 * 1024;
 export const TAIL_LENGTH = 512;
 
@@ -15,24 +15,24 @@ export const TAIL_LENGTH = 512;
 export interface Need {
   /** Host offset. */
   readonly offset: number;
-  /** At least 1. A parser bounds it itself: no Need is longer than MAX_NEED_LENGTH. */
+  /** From 1 to MAX_NEED_LENGTH. The parser enforces the limit. */
   readonly length: number;
   /**
-   * At the end of the file the driver may answer with fewer bytes, or none. Without it a file that ends too early is
-   * FORMAT_INVALID, thrown into the generator by nobody: the driver stops and reports it.
+   * Lets the driver return fewer bytes, or none, at the end of the file. Without it the driver stops and reports a
+   * truncated file as FORMAT_INVALID; the error is not thrown into the generator.
    */
   readonly shortAtEnd?: true;
   /**
-   * Only in `scan`: the bytes may still be announced as an extent later. Without it a driver of a stream forgets them
-   * once they are delivered, and an extent must not lie in them.
+   * Only in `scan`: these bytes may be announced as an extent later. Without it a streaming driver discards them after
+   * delivery, so no extent may include them.
    */
   readonly peek?: true;
 }
 
-/** No parser asks for more at once, so that a driver's buffers are bounded. An L2 table of 2 MiB is the largest. */
+/** The maximum length of a Need, which bounds the drivers' buffers. The largest structure is a 2 MiB L2 table. */
 export const MAX_NEED_LENGTH = 4 * 1024 * 1024;
 
-/** A generator that yields what it needs, is sent those bytes (valid until its next yield only), and returns a T. */
+/** A generator that yields Needs, receives their bytes (valid only until its next yield), and returns a T. */
 export type Parsing<T> = Generator<Need, T, Uint8Array>;
 
 /** Where an extent's bytes lie in the image file, and how they are encoded there. */
@@ -46,17 +46,17 @@ export interface EncodedStored {
   readonly encoding: "deflate" | "zlib" | "zstd" | "vmdk-grain";
   /** Host offset. */
   readonly offset: number;
-  /** Upper bound: the encoded bytes end somewhere in it, and the file may end before it does. */
+  /** An upper bound: the encoded data may end earlier, and so may the file. */
   readonly length: number;
-  /** What the encoded bytes decode to: a cluster or a grain. */
+  /** The decompressed length: one cluster or grain. */
   readonly decodedLength: number;
   /** The extent is decoded[skip, skip + extent.length). */
   readonly skip: number;
 }
 
 /**
- * A range of the disk. `hole` is unallocated and reads as zeros, `zero` is allocated and reads as zeros, and keeps the
- * host offset of preallocated space (`qemu-img map` shows it). Extents in a list are ascending and disjoint.
+ * A range of the disk. A `hole` is unallocated and a `zero` is allocated; both read as zeros. Preallocated space keeps
+ * its host offset, as `qemu-img map` shows it. Extents in a list are ascending and disjoint.
  */
 export type Extent = {
   /** Which image of a backing chain it comes from; default 0. */
@@ -66,7 +66,7 @@ export type Extent = {
   | { readonly kind: "data"; readonly offset: number; readonly length: number; readonly stored: Stored }
 );
 
-/** An oddity that real images contain: reported, never silent, an error with --strict. */
+/** An irregularity that occurs in real images. It is always reported, and is an error with --strict. */
 export interface Warning {
   /** Stable, upper case, for instance `QCOW2_DIRTY`. */
   readonly code: string;
@@ -87,7 +87,7 @@ export interface DiskFormat {
    * @throws FormatError as the format's own file says
    */
   open(hostSize: number | undefined): Parsing<DiskImage>;
-  /** The other files that the image needs, for which `open` refuses it; undefined if it needs none. */
+  /** Lists the other files that the image needs, if any. `open` rejects such images. */
   links?(hostSize: number): Parsing<Links | undefined>;
 }
 
@@ -97,9 +97,9 @@ export type Links =
   | { readonly kind: "extents"; readonly extents: readonly ExtentLink[] };
 
 export interface ExtentLink {
-  /** Bytes of the disk. */
+  /** The extent's virtual size in bytes. */
   readonly size: number;
-  /** Undefined: zeros. `open` sees the file from `offset` on. */
+  /** Undefined for an extent of zeros. `open` sees the file from `offset` on. */
   readonly file:
     | { readonly name: string; readonly offset: number; readonly open: (hostSize: number) => Parsing<DiskImage> }
     | undefined;
@@ -107,30 +107,31 @@ export interface ExtentLink {
 
 export interface DiskImage {
   readonly format: DiskFormat["name"];
-  /** Bytes of the disk that the guest sees; undefined only where the end of a stream decides (raw). */
+  /** The guest's disk size in bytes; undefined only for a raw stream of unknown length. */
   readonly virtualSize: number | undefined;
-  /** What `inspect` shows, a phrase each: `cluster size 64 KiB`, `compression zstd`. */
+  /** Short phrases for `inspect`: `cluster size 64 KiB`, `compression zstd`. */
   readonly features: readonly string[];
   readonly warnings: readonly Warning[];
-  /** What is dropped or overruled. Unlike a warning, a note never fails a strict run. */
+  /** Reports data that is dropped or overridden. Unlike a warning, a note never fails a strict run. */
   readonly notes?: readonly Warning[];
-  /** Of formats in which two blocks must not share their place in the file: the block size. See alias-check.ts. */
+  /** The block size, for formats in which two blocks must not share a host offset. See alias-check.ts. */
   readonly exclusiveBlockSize?: number;
   /**
-   * Random access, in virtual order: the extents of [offset, offset + length), ascending, contiguous, cut to the range;
-   * may return fewer than asked (at least one, which starts at `offset`). Plain data that is contiguous in the host
-   * file too is merged, as are neighbouring holes and zeros. Re-entrant: drivers run many at once.
+   * Random access: returns the extents of [offset, offset + length), ascending, contiguous and clipped to the range.
+   * The result may cover only a prefix of the range, but has at least one extent, which starts at `offset`. Adjacent
+   * holes, adjacent zeros and plain data that is also contiguous in the file are merged. Drivers may run many calls at
+   * once.
    * The range must lie inside the virtual size and not be empty.
    */
   extents(offset: number, length: number): Parsing<readonly Extent[]>;
   /**
-   * Single pass, in host order: metadata is asked for in ascending host order where the file allows, and each extent is
-   * announced as soon as its place is known, before or after its bytes went by. At most MAX_ANNOUNCED extents at once.
-   * Ranges of the disk never mentioned are holes. Sent bytes after a Need, undefined after extents.
-   * Yields nothing for the rest of the file once all is announced; the driver reads on for what it still owes.
+   * Single pass: requests metadata in ascending host order where the file allows, and announces (yields) each extent as
+   * soon as its location is known, which may be before or after the stream has passed its data. One announcement has at
+   * most MAX_ANNOUNCED extents. Ranges that are never announced are holes. The generator receives bytes after a Need
+   * and undefined after extents. It returns once everything is announced; the driver then reads the remaining data.
    */
   scan(): Generator<Need | readonly Extent[], { readonly virtualSize: number }, Uint8Array | undefined>;
 }
 
-/** The most extents that one announcement of `scan` or one answer of `extents` holds. */
+/** The maximum number of extents in one announcement of `scan` or one result of `extents`. */
 export const MAX_ANNOUNCED = 8192;

@@ -1,17 +1,18 @@
 /**
- * Errors about the bytes of an image: its disk format, its wrappers, its archive.
+ * Errors about the content of an image: its disk format, compression or archive.
  *
- * Match on `code`, never on the text. The message is one sentence that names the thing and the value and does not repeat
- * the cause; `remedy` is a second sentence that says what a person can do about it. A broken invariant of our own is a
- * plain `Error`, never one of these.
+ * Match on `code`, never on the text. The message is one sentence that names the structure and the value, without
+ * repeating `cause`. `remedy` is a second sentence that tells the user what to do. Internal bugs throw a plain `Error`.
+ *
+ * Never write "checksum mismatch" in a message: the controller takes that phrase for a failed source checksum.
  */
 
 /**
- * - `FORMAT_UNRECOGNISED`: the bytes are not what they were said to be
- * - `FORMAT_INVALID`: a structure is wrong (bad magic inside, impossible field, truncated)
- * - `FORMAT_UNSUPPORTED`: valid, but refused or not implemented; always named
- * - `FORMAT_CORRUPT`: a checksum differs, a pointer dangles, compressed data does not decode
- * - `FORMAT_OUT_OF_BOUNDS`: a size, count or offset is beyond a named limit
+ * - `FORMAT_UNRECOGNISED`: the data is not in the expected format
+ * - `FORMAT_INVALID`: a structure is malformed (bad inner magic, invalid field, truncated)
+ * - `FORMAT_UNSUPPORTED`: the image is valid but uses a rejected or unimplemented feature, which the message names
+ * - `FORMAT_CORRUPT`: a checksum does not match, a pointer dangles, or decompression fails
+ * - `FORMAT_OUT_OF_BOUNDS`: a size, count or offset exceeds a named limit
  */
 export type FormatErrorCode =
   | "FORMAT_UNRECOGNISED"
@@ -20,7 +21,7 @@ export type FormatErrorCode =
   | "FORMAT_CORRUPT"
   | "FORMAT_OUT_OF_BOUNDS";
 
-/** Values beside the sentence: format, offsets, limits. Never bytes of the image, never a URL. */
+/** Structured details such as format, offsets and limits. Never image content or a URL. */
 export type ErrorContext = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
 
 export interface ErrorDetails {

@@ -1,25 +1,25 @@
 /**
- * A list of extents in the making, for an answer of `extents` or an announcement of `scan`: cut to a range of the disk,
- * neighbours merged, bounded in length.
+ * Builds the extent list for `extents` or `scan`: clips to a range of the disk, merges neighbours and bounds the
+ * length.
  *
- * Neighbours merge if they are of one kind and adjoin on the disk, and either both have a place in the host file and
- * adjoin there, or neither has one. Encoded and inline extents stay alone. Until it ends, an extent is four numbers, not an
- * object: a table of 8192 clusters is usually a handful of extents.
+ * Neighbours merge if they have the same kind, are adjacent on the disk, and either are adjacent in the file or both
+ * have no host offset. Encoded and inline extents never merge. The current extent is held as four fields rather than an
+ * object, because a table of 8192 clusters usually merges into a handful of extents.
  */
 import { MAX_ANNOUNCED } from "./disk-format.ts";
 import type { EncodedStored, Extent } from "./disk-format.ts";
 
-/** The host offset of what has no place in the image file. */
+/** The host offset of an extent that is not stored in the image file. */
 export const NOWHERE = -1;
 
-/** Bytes of inline extents that one list copies. */
+/** The limit on inline bytes that one list copies. */
 const MAX_INLINE = 1024 * 1024;
 
 export interface ExtentListOptions {
-  /** Virtual offsets: what lies outside [start, end) is left out. Default: nothing is. */
+  /** Extents are clipped to the virtual range [start, end). Default: no clipping. */
   readonly start?: number;
   readonly end?: number;
-  /** False to leave holes out. Default: they stay. */
+  /** False to omit holes. Default: true. */
   readonly holes?: boolean;
 }
 
@@ -31,7 +31,7 @@ export class ExtentList {
   #inlineBytes = 0;
   #kind: Extent["kind"] = "hole";
   #offset = 0;
-  #length = 0; // 0: none in the making
+  #length = 0; // 0 if there is no current extent
   #host = NOWHERE;
 
   constructor(options: ExtentListOptions = {}) {
@@ -80,7 +80,7 @@ export class ExtentList {
     this.#extents.push({ kind: "data", offset: from, length: size, stored: { ...stored, skip } });
   }
 
-  /** Copies the bytes: an extent belongs to whoever receives it. They lie inside the range. */
+  /** Adds a copy of the bytes, because the receiver owns the extent. They must lie inside the range. */
   addInline(offset: number, bytes: Uint8Array): void {
     this.#close();
     const stored = { encoding: "inline", bytes: bytes.slice() } as const;
@@ -88,7 +88,7 @@ export class ExtentList {
     this.#inlineBytes += bytes.length;
   }
 
-  /** All that was added; the list is empty afterwards. */
+  /** Returns the extents and empties the list. */
   finish(): readonly Extent[] {
     this.#close();
     const extents = this.#extents;

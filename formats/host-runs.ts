@@ -1,30 +1,30 @@
 /**
- * Puts the blocks of a disk into the order in which they lie in the image file, for a single pass.
+ * Sorts the blocks of a disk by host offset, for a single pass.
  *
- * Blocks are kept as runs that are contiguous on both sides: an image written in order is one run per data region,
- * however large, and one written by a guest a few thousand. The memory is bounded by the number of runs.
+ * Blocks are stored as runs that are contiguous both on the disk and in the file, so memory depends only on the number
+ * of runs. An image written sequentially has one run per data region; one written by a guest has a few thousand.
  */
 import { MAX_ANNOUNCED } from "./disk-format.ts";
 import type { Extent, Need } from "./disk-format.ts";
 import { FormatError } from "./errors.ts";
 
-/** 2 TiB of 1 MiB blocks without two in order; 40 MB of memory. */
+/** Enough for 2 TiB of fully fragmented 1 MiB blocks; takes 40 MB of memory. */
 export const MAX_RUNS = 2 ** 21;
 
 const FIRST_CAPACITY = 1024;
 
 /**
- * After so many extents the next ones are announced only when the pass has come to them, so that a driver need not hold
- * the map of a large fragmented disk.
+ * After this many extents, announcing pauses until the stream catches up, so that a driver need not hold the whole map
+ * of a large fragmented disk.
  */
 const EXTENTS_AHEAD = 8 * MAX_ANNOUNCED;
 
 export interface HostRun {
   /** Index of the first block on the disk. */
   readonly block: number;
-  /** Its place in the image file, in the format's unit. */
+  /** The host offset of that block, in the format's unit. */
   readonly host: number;
-  /** How many blocks follow each other. */
+  /** The number of consecutive blocks. */
   readonly count: number;
 }
 
@@ -36,7 +36,7 @@ export class HostRuns {
   #size = 0;
   #ascending = true;
 
-  /** @param stride how much further in the image file, in its unit, the next block of a run lies */
+  /** @param stride the distance in the file between consecutive blocks of a run, in the format's unit */
   constructor(stride: number) {
     this.#stride = stride;
   }
@@ -68,7 +68,7 @@ export class HostRuns {
     this.#size++;
   }
 
-  /** The runs by ascending host offset; those added later are not seen. */
+  /** Yields the runs by ascending host offset. Runs added during the iteration are not included. */
   *inHostOrder(): Generator<HostRun, void, undefined> {
     const keys = this.#ascending ? undefined : this.#sortedKeys();
     const size = this.#size;
@@ -78,7 +78,7 @@ export class HostRuns {
     }
   }
 
-  // 32 bits of host place and 21 bits of index are exactly what a double holds, and doubles are sorted natively.
+  // A 32-bit host offset and a 21-bit index fit exactly in a double, and typed arrays sort natively.
   #sortedKeys(): Float64Array {
     const keys = new Float64Array(this.#size);
     for (let i = 0; i < keys.length; i++) keys[i] = (this.#hosts[i] ?? 0) * MAX_RUNS + i;

@@ -1,5 +1,5 @@
 /**
- * Disks that span several files: extents one after the other, and an overlay over its backing file.
+ * Disks that span several files: concatenated extents, or an overlay on its backing file.
  *
  * The files are laid end to end in one address space, so the engine reads them like a single image file.
  */
@@ -63,7 +63,7 @@ export function viewOfImage(image: DiskImage, span: FileSpan, depth: number): Di
 
 export interface DiskPart {
   readonly size: number;
-  /** Undefined: zeros. */
+  /** Undefined for a part that is all zeros. */
   readonly open: (() => Parsing<DiskView>) | undefined;
 }
 
@@ -86,7 +86,7 @@ export function concatenate(parts: readonly DiskPart[]): DiskView {
   };
 }
 
-/** The holes of `top` show `backing`, and zeros beyond its end. */
+/** Holes in `top` read from `backing`, or as zeros beyond its end. */
 export function overlay(top: DiskView, backing: DiskView): DiskView {
   return {
     size: top.size,

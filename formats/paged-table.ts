@@ -1,18 +1,18 @@
 /**
- * A table of 32-bit entries in the image file (a VDI's block map, a VHD's BAT, a VMDK's grain directory), read a page at
- * a time, so that a map of a whole large disk is never held.
+ * A table of 32-bit entries in the image file (VDI block map, VHD BAT, VMDK grain directory). It is read a page at a
+ * time, so the whole map of a large disk is never in memory.
  */
 import { ask } from "./ask.ts";
 import type { Asking } from "./ask.ts";
 import { viewOf } from "./bytes.ts";
 
 const PAGE_ENTRIES = 16 * 1024; // 64 KiB of the file
-const CACHED_PAGES = 4; // several drivers of one image walk it at different places
+const CACHED_PAGES = 4; // several readers may walk one image at different offsets
 
 export interface TableLocation {
   /** Host offset of the first entry, in bytes. */
   readonly hostOffset: number;
-  /** How many entries there are; checked against a limit of the format. */
+  /** The number of entries, already checked against the format's limit. */
   readonly entryCount: number;
   readonly littleEndian: boolean;
 }

@@ -1,8 +1,8 @@
 /**
- * Raw: the file is the disk. An ISO image is raw too. identify/ decides what must not be taken for one.
+ * Raw: the file is the disk. ISO images are raw too. identify/ rejects files that only look raw.
  *
- * The virtual size is the file's length rounded up to a sector of 512. In a stream the end decides what it was: the last
- * 512 bytes are held back, and dropped if they are the footer of a fixed VHD.
+ * The virtual size is the file's length rounded up to 512 bytes. In a stream, the last 512 bytes are held back and
+ * dropped if they are the footer of a fixed VHD.
  */
 import { alignUp, MIB } from "./bytes.ts";
 import type { DiskFormat, DiskImage, Extent, Need, Parsing } from "./disk-format.ts";
@@ -12,7 +12,7 @@ import { decodeFooter, diskType, FOOTER_LENGTH, isIntactFooter, TYPE_FIXED } fro
 
 const SECTOR = 512;
 
-// How much of a stream is announced at once: the length of a slot of the stream's driver, so that no slot waits for two.
+// A stream is announced in steps of the streaming driver's slot size, so that no slot waits for two announcements.
 const STEP = MIB;
 
 /** What to do with a fixed VHD's footer at the end of a stream. */
@@ -22,7 +22,7 @@ function rawFormat(rule: FooterRule): DiskFormat {
   return {
     name: rule === "require" ? "vpc" : "raw",
     probe: () => true,
-    // oxlint-disable-next-line require-yield -- a raw file has no header to ask for
+    // oxlint-disable-next-line require-yield -- a raw file has no header to read
     *open(hostSize) {
       return new RawImage(hostSize, rule);
     },
@@ -31,10 +31,10 @@ function rawFormat(rule: FooterRule): DiskFormat {
 
 export const raw: DiskFormat = rawFormat("detect");
 
-/** For a format that the user named: every byte is guest data. */
+/** Used when the user specifies raw: every byte is guest data, even a VHD footer. */
 export const namedRaw: DiskFormat = rawFormat("ignore");
 
-/** For a stream that the user called a VHD, and that does not start as a dynamic one. */
+/** Used when the user specifies vpc for a stream that does not start as a dynamic VHD. */
 export const streamedFixedVhd: DiskFormat = rawFormat("require");
 
 class RawImage implements DiskImage {
@@ -52,7 +52,7 @@ class RawImage implements DiskImage {
     this.virtualSize = hostSize === undefined ? undefined : alignUp(hostSize, SECTOR);
   }
 
-  // oxlint-disable-next-line require-yield -- where everything lies is known
+  // oxlint-disable-next-line require-yield -- the layout is known without reading
   *extents(offset: number, length: number): Parsing<readonly Extent[]> {
     const end = this.#hostSize ?? offset + length;
     const extents: Extent[] = [];
@@ -72,7 +72,7 @@ class RawImage implements DiskImage {
   *scan(): Generator<Need | readonly Extent[], { readonly virtualSize: number }, Uint8Array | undefined> {
     let announced = 0;
     for (;;) {
-      // A whole footer's worth of bytes after the step proves that no footer lies in it.
+      // If a footer's length of data follows the step, the step cannot contain the footer.
       const ahead = yield { offset: announced + STEP, length: FOOTER_LENGTH, shortAtEnd: true, peek: true };
       if (ahead?.length !== FOOTER_LENGTH) break;
       yield [plainExtent(announced, STEP)];

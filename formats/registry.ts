@@ -1,5 +1,5 @@
 /**
- * The disk formats, in the order in which they are probed. Raw claims everything and stays last.
+ * The disk formats in probe order. Raw matches everything and must stay last.
  */
 import type { DiskFormat } from "./disk-format.ts";
 import { FormatError } from "./errors.ts";

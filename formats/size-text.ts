@@ -1,9 +1,9 @@
 /**
- * Sizes of structures as people read them.
+ * Formats the sizes of structures for display.
  */
 import { GIB, KIB, MIB } from "./bytes.ts";
 
-/** `64 KiB`, `1 MiB`, `700 bytes`: in the largest unit, up to GiB, of which it is a whole number. */
+/** Uses the largest unit, up to GiB, that divides the size exactly: `64 KiB`, `1 MiB`, `700 bytes`. */
 export function sizeText(bytes: number): string {
   for (const [unit, name] of [
     [GIB, "GiB"],

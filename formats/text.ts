@@ -15,7 +15,7 @@ export function decodeText(bytes: Uint8Array): string {
 }
 
 function utf16Encoding(bytes: Uint8Array): string | undefined {
-  // Without a mark, the zero halves of the first characters tell.
+  // Without a byte order mark, the zero bytes of the first ASCII characters show the byte order.
   const zeros = Array.from(bytes.subarray(0, 6), (byte) => (byte === 0 ? "0" : "x")).join("");
   if (hasMagic(bytes, "\xff\xfe") || zeros === "x0x0x0") return "utf-16le";
   if (hasMagic(bytes, "\xfe\xff") || zeros === "0x0x0x") return "utf-16be";

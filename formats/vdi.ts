@@ -1,12 +1,13 @@
 /**
  * VDI, the disk image of VirtualBox, version 1.1: dynamic and static.
  *
- * There is no document of the vendor. Field names are those of VirtualBox's `VDICore.h`, the layout was checked against
- * files of qemu-img 7.2. A header, a block map of one 32-bit entry per block, then the blocks. Little-endian.
+ * The vendor publishes no specification. Field names follow VirtualBox's `VDICore.h`, and the layout was checked
+ * against files from qemu-img 7.2. A file has a header, a block map with one 32-bit entry per block, and the blocks,
+ * all little-endian.
  *
- * Read further than qemu does: block sizes other than 1 MiB, which the format allows. Stricter than qemu: a block that
- * the file ends before is an error, not zeros, and images of types that need a parent are refused by their type.
- * Not read: differencing and undo images, other versions, extra bytes per block.
+ * Unlike QEMU, this supports block sizes other than 1 MiB, treats a block beyond the end of the file as an error rather
+ * than zeros, and rejects images that need a parent by their type. Differencing and undo images, other versions and
+ * extra bytes per block are unsupported.
  */
 import { ask } from "./ask.ts";
 import { alignUp, hex, isAligned, isPowerOfTwo, KIB, MIB, u64le, viewOf } from "./bytes.ts";
@@ -28,7 +29,7 @@ const TYPE_STATIC = 2;
 const TYPE_UNDO = 3;
 const TYPE_DIFFERENCING = 4;
 
-/** Entries of the block map that are not the number of a block in the file. */
+/** Block map entries with a special meaning. */
 const BLOCK_FREE = 0xffff_ffff; // never written
 const BLOCK_ZERO = 0xffff_fffe; // discarded: reads as zeros
 
@@ -128,7 +129,9 @@ class VdiImage implements DiskImage {
     }
   }
 
-  /** Where `length` bytes from `inBlock` of the block that the map calls `entry` lie in the file. */
+  /**
+   * The host offset of byte `inBlock` in stored block `entry`. Checks that `length` bytes from there are in the file.
+   */
   #hostOffset(entry: number, inBlock: number, length: number): number {
     const hostOffset = this.#header.dataOffset + entry * this.#header.blockSize + inBlock;
     const end = hostOffset + length;
@@ -174,7 +177,7 @@ function decodeHeader(bytes: Uint8Array): VdiHeader {
   return header;
 }
 
-/** @param links the UUIDs of the linked and of the parent image; all zero in an image that stands alone */
+/** @param links the UUIDs of the linked and the parent image; all zeros in a standalone image */
 function checkType(type: number, links: Uint8Array): void {
   if (type === TYPE_DIFFERENCING || type === TYPE_UNDO) {
     const name = type === TYPE_UNDO ? "an undo" : "a differencing";
@@ -209,7 +212,7 @@ function checkLayout({ blockMapOffset, dataOffset, virtualSize, blockSize, block
   if (blockMapOffset < HEADER_LENGTH || !isAligned(blockMapOffset, SECTOR)) {
     throw new FormatError("FORMAT_INVALID", `the VDI's block map offset ${hex(blockMapOffset)} is invalid`);
   }
-  // Blocks after their map: a single pass forgets the map once it has read it.
+  // The blocks must follow the map, because a single pass discards the map's bytes after reading them.
   if (dataOffset < blockMapOffset + blockCount * 4 || !isAligned(dataOffset, SECTOR)) {
     throw new FormatError("FORMAT_INVALID", `the VDI's data offset ${hex(dataOffset)} is invalid`);
   }

@@ -42,7 +42,7 @@ export class ArchiveReader {
     return bytes.length;
   }
 
-  /** A copy of exactly `length` bytes; the caller has bounded it. */
+  /** Returns a copy of exactly `length` bytes. The caller must have checked `length` against a limit. */
   async take(length: number): Promise<Buffer> {
     const bytes = Buffer.alloc(length);
     for (let at = 0; at < length;) at += await this.read(bytes.subarray(at));

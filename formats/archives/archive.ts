@@ -1,8 +1,8 @@
 /**
- * What an archive is: a generator that walks an outer file and announces its members, without I/O.
+ * The archive interface: a generator that walks an outer file and yields its members, without doing I/O.
  *
- * Headers are asked for in ascending order, so that an archive can pass once as a stream. A member is a list of extents
- * of the outer file, so a sparse member is one too, and a member of a random-access file is itself random-access.
+ * Headers are requested in ascending order, so an archive can be read as a stream. A member is a list of extents of the
+ * outer file. This covers sparse members, and gives random access to a member if the outer file has it.
  */
 import type { Need } from "../disk-format.ts";
 
@@ -10,16 +10,16 @@ export interface MemberExtent {
   /** Position in the member. */
   readonly offset: number;
   readonly length: number;
-  /** Position in the outer file. Ascending from extent to extent. */
+  /** Position in the outer file; increases from one extent to the next. */
   readonly hostOffset: number;
 }
 
 export interface Member {
-  /** As the archive says, with `./` and leading slashes removed; to show and to compare, never to open. */
+  /** The stored name without `./` and leading slashes. Untrusted: display or compare it, but never open it. */
   readonly name: string;
   /** Length of the member's content, holes included. */
   readonly size: number;
-  /** Ascending and disjoint; what they leave out reads as zeros. */
+  /** Ascending and disjoint; the gaps read as zeros. */
   readonly extents: readonly MemberExtent[];
 }
 
@@ -28,8 +28,8 @@ export interface Archive {
   /** @param head the first 64 KiB of the file, or all of it */
   probe(head: Uint8Array): boolean;
   /**
-   * Walks the archive; announces its regular files in archive order (links, folders and devices are passed over), each
-   * before its content. Sent bytes after a Need, undefined after a Member.
+   * Yields the regular files in archive order, each before its content is read. Links, directories and devices are
+   * skipped. The generator receives bytes after a Need and undefined after a Member.
    * @throws FormatError FORMAT_CORRUPT (checksum, truncated), FORMAT_OUT_OF_BOUNDS (a limit), FORMAT_UNSUPPORTED (named)
    */
   members(): Generator<Need | Member, void, Uint8Array | undefined>;

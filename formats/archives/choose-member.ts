@@ -1,10 +1,11 @@
 /**
- * Which member of an archive is the disk: the one named; in an OVA the one disk of its descriptor; else the only regular
- * file; else the only one that may be a disk, unless member-doubts.ts objects; else refused with the list of names.
+ * Chooses the archive member that is the disk. In order of precedence: the member that the user named, the single disk
+ * of an OVA's descriptor, the only regular file, or the only file that may be a disk (unless member-doubts.ts objects).
+ * Otherwise the archive is rejected with a list of names.
  *
- * A pure decision, for archives that are read at random and for such that pass once. In a stream a member must be taken
- * or left when it comes by, before what decides may be known, so the answer is provisional until `finish`.
- * A name that comes twice is the later one, as with tar.
+ * This does no I/O and serves both random access and streams. In a stream, a member must be taken or skipped as it
+ * arrives, possibly before the deciding information, so the answer is provisional until `finish`. If a name occurs
+ * twice the later member wins, as in tar.
  */
 import type { Warning } from "../disk-format.ts";
 import { FormatError } from "../errors.ts";
@@ -26,63 +27,65 @@ export interface MemberChoiceOptions {
 }
 
 /**
- * - `take`: as far as is known this is the disk; what was taken before it was not
- * - `maybe`: the same, but only for want of a better one
- * - `skip`: not the disk
- * - `read`: a small file that says which one is; hand all of it to `learn` before the next `consider`
+ * - `take`: this is the disk as far as is known; it replaces any member taken earlier
+ * - `maybe`: like `take`, but only because there is no better candidate yet
+ * - `skip`: this is not the disk
+ * - `read`: this is a descriptor or manifest; pass its whole content to `learn` before the next `consider`
  */
 export type Verdict = "take" | "maybe" | "skip" | "read";
 
 export interface ChosenMember {
   readonly name: string;
-  /** Its place among the members that were considered, from 0. */
+  /** Zero-based position among the members that were considered. */
   readonly index: number;
-  /** False if the last member that was taken is another one, or the disk was never taken. */
+  /** True if this is the member that was taken last, so the provisional choice was right. */
   readonly stands: boolean;
-  /** What the OVA's manifest says of the member's content as it is stored. */
+  /** The digest of the member's stored content according to the OVA's manifest. */
   readonly digest: ManifestDigest | undefined;
   readonly warnings: readonly Warning[];
   /** The size of the disk according to the OVF descriptor. */
   readonly capacity?: number | undefined;
 }
 
-/** Names are kept until the archive's end, for a descriptor that comes last: 65,536 names of 128 characters. */
+/** Names are kept to the end because the descriptor may come last. This allows 65,536 names of 128 characters. */
 const MAX_NAMES_LENGTH = 8 * 1024 * 1024;
 
 const NAME_IT = "Select one with --member NAME.";
 
-/** What the archivers of macOS add beside each file. */
+/** Metadata files that macOS archivers add. */
 const MACOS_METADATA = /(?:^|\/)(?:\._[^/]*|\.DS_Store)$/;
 
 interface Remembered extends MemberClass {
   readonly index: number;
-  /** Read at the end, when a zip has told every size. */
+  /** Its size is read only at the end, because a zip may store sizes after the data. */
   readonly member: ArchiveEntry["member"];
 }
 
 /**
- * The protocol, for a driver:
+ * A driver uses this class as follows:
  *
  * 1. For each Member in archive order call `consider` with the class of its content.
  * 2. On `read`, read the whole content (`consider` has checked its length against a limit) and call `learn`.
  * 3. At the end of the archive call `finish`. It throws if no member, or more than one, may be the disk.
  *
- * Random access: walk the whole archive first, ignoring `take`, `maybe` and `skip`; keep the extents of nothing. Then walk
- * again up to member `index` and read it. Where `digest` is set, read it as a stream and hash it with that algorithm.
+ * With random access, walk the whole archive first, ignoring `take`, `maybe` and `skip` and keeping no extents. Then
+ * walk again up to member `index` and read it. If `digest` is set, read the member as a stream and hash it.
  *
- * Stream: on `take` and `maybe` write the member to the target, after undoing whatever was written of one before it (the
- * file truncated, the device's written ranges zeroed); hash it with `digestsWanted`. Nothing may become bootable before
- * `finish`. Read the archive to its end, and after it the source. If `finish` throws, undo and report. If it answers
- * `stands: false`, undo; begin again with `member: name` if the source can be read again, else throw `tooLate`.
+ * With a stream, on `take` and `maybe` first roll back any member written earlier (truncate the file, or zero the
+ * written ranges of the device). Then write the member to the target and hash it with `digestsWanted`. The target must
+ * not become bootable before `finish`. Read the archive to its end, and then the source. If `finish` throws, roll back
+ * and report the error. If it returns `stands: false`, roll back and restart with `member: name`, or throw `tooLate` if
+ * the source cannot be read again.
  *
- * Both: check every member with `checkMemberEnd` once the file's end is known, and call `checkDigest` last. Digests of
- * other members are not checked, but for the descriptor's; with `member` it is not read, so its faults do not matter.
+ * In both cases, check every member with `checkMemberEnd` once the file's length is known, and call `checkDigest` last.
+ * Only the digests of the disk and the descriptor are verified. With `member` the descriptor is not read, so errors in
+ * it do not matter.
  */
 export class MemberChoice {
   readonly #options: MemberChoiceOptions;
   readonly #ova = new OvaPackage();
   readonly #members = new Map<string, Remembered>();
-  readonly #others: string[] = []; // the first names that are not the one asked for, for the message
+  readonly #others: string[] = []; // the first few names that do not match `member`, for the error message
   #namesLength = 0;
   #sawDescriptor = false;
   #count = 0;
@@ -108,9 +111,9 @@ export class MemberChoice {
   }
 
   /**
-   * @param name of the member for which `consider` answered `read`
-   * @param bytes all of its content; copied where it is kept
-   * @throws FormatError if it is an OVF descriptor from which no single disk can be read; nothing later changes that
+   * @param name the member for which `consider` returned `read`
+   * @param bytes its whole content, which is copied if it is kept
+   * @throws FormatError for an OVF descriptor without exactly one readable disk; no later member can change that
    */
   learn(name: string, bytes: Uint8Array): void {
     if (isManifest(name)) {
@@ -127,9 +130,9 @@ export class MemberChoice {
   }
 
   /**
-   * With what a stream's driver hashes the member that it takes now: what the manifest asks for, or nothing, if the
-   * manifest has come by; else SHA-1 and SHA-256, which a manifest that comes later may name. SHA-512, rare there, is not
-   * computed on suspicion; `checkDigest` refuses it by name.
+   * The algorithms with which a streaming driver must hash the member it is taking. If the manifest has been read, that
+   * is the algorithm it lists, if any. Otherwise it is SHA-1 and SHA-256, in case a manifest follows. SHA-512 is too
+   * rare to compute speculatively; `checkDigest` reports it as unsupported.
    */
   get digestsWanted(): readonly DigestAlgorithm[] {
     if (!this.#sawDescriptor || !this.#ova.hasManifest || this.#taken === undefined) return ["sha1", "sha256"];
@@ -138,7 +141,7 @@ export class MemberChoice {
   }
 
   /**
-   * @throws FormatError FORMAT_UNSUPPORTED naming the candidates, FORMAT_UNRECOGNISED (none is called so),
+   * @throws FormatError FORMAT_UNSUPPORTED (several candidates), FORMAT_UNRECOGNISED (no member has that name),
    *         FORMAT_INVALID (the archive is empty, or the OVA's disk is missing), FORMAT_CORRUPT (the descriptor's digest)
    */
   finish(): ChosenMember {
@@ -158,7 +161,7 @@ export class MemberChoice {
     };
   }
 
-  /** What a stream's driver throws where the choice does not stand and the source cannot be read again. */
+  /** The error for a stream whose provisional choice was wrong and whose source cannot be read again. */
   tooLate(chosen: ChosenMember): FormatError {
     const message = `the disk ${quoted(chosen.name)} was identified only after the stream had passed it`;
     return new FormatError("FORMAT_UNSUPPORTED", message, {
@@ -282,7 +285,7 @@ export function checkDigest(chosen: ChosenMember, digests: ReadonlyMap<DigestAlg
   if (actual !== hex) throw digestDiffers(chosen.name, algorithm);
 }
 
-/** The most names that are kept for the message about a member that is not there. */
+/** The maximum number of member names kept for an error message. */
 const MAX_OTHERS = 20;
 
 function ambiguous(what: string, names: readonly string[]): FormatError {
@@ -305,7 +308,7 @@ function isManifest(name: string): boolean {
   return /\.mf$/i.test(name);
 }
 
-/** True if `wanted` is the name or its last part. */
+/** True if `wanted` is the full name or the base name. */
 function isCalled(name: string, wanted: string): boolean {
   return name === cleaned(wanted) || name.slice(name.lastIndexOf("/") + 1) === cleaned(wanted);
 }

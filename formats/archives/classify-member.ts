@@ -1,5 +1,5 @@
 /**
- * What an archive member is, judging by its first bytes.
+ * Classifies an archive member by its first bytes.
  */
 import { bytesStream, readFully } from "../byte-stream.ts";
 import { hasMagic } from "../bytes.ts";
@@ -15,12 +15,12 @@ export interface MemberClass {
   /**
    * - `image`: a disk format with a header
    * - `raw`: starts with a boot sector, partition table or filesystem
-   * - `wrapped`: compressed or archived, and what is inside cannot be told
-   * - `document`: text, or a known type that is no disk
+   * - `wrapped`: compressed or archived, with unknown content
+   * - `document`: text, or a known type that is not a disk
    * - `unknown`: anything else, which may be a raw disk or a piece of one
    */
   readonly kind: "image" | "raw" | "wrapped" | "document" | "unknown";
-  /** Of an uncompressed raw disk: the size that its own layout requires. */
+  /** For an uncompressed raw disk, the size that its partition table or filesystem requires. */
   readonly minSize?: number | undefined;
 }
 
@@ -50,7 +50,7 @@ export async function classifyMember(head: Uint8Array, options: DecodeOptions): 
     const { kind } = classifyHead(decoded.subarray(0, length));
     return { kind: kind === "unknown" && length === HEAD_LENGTH ? "wrapped" : kind };
   } catch (error) {
-    // The head may end inside the first block. Real damage is reported if the member is chosen.
+    // The head may end inside the first block. Real corruption is reported if the member is chosen.
     if (error instanceof FormatError) return { kind: "wrapped" };
     throw error;
   } finally {

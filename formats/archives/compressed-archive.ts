@@ -11,7 +11,9 @@ const MAX_ENTRIES = 65_536;
 export interface ArchiveEntry {
   /** A zip member's size may be undefined until the walk has passed it. */
   readonly member: { readonly name: string; readonly size: number | undefined };
-  /** The content, verified at its end. To be called at most once, and closed before the walk goes on. */
+  /**
+   * Opens the content, which is verified at its end. Call it at most once, and close the stream before the next entry.
+   */
   open(): ByteStream;
 }
 
@@ -30,7 +32,7 @@ export interface ArchiveContext {
 
 export interface CompressedArchive {
   readonly name: "zip" | "7z";
-  /** As of a codec. */
+  /** See `Codec.isSlow`. */
   readonly isSlow?: true;
   /** @param head the first 64 KiB of the file, or all of it */
   probe(head: Uint8Array): boolean;
@@ -41,7 +43,7 @@ export interface CompressedArchive {
   entries(input: ByteStream, context: ArchiveContext): AsyncGenerator<ArchiveEntry>;
 }
 
-/** With forward slashes and without a leading `./`. Only ever shown and compared. */
+/** Normalizes a name to forward slashes without a leading `./`. The result is only displayed and compared. */
 export function memberName(stored: string): string {
   return stored.replaceAll("\\", "/").replace(/^(?:\.?\/)+(?=.)/, "");
 }

@@ -5,7 +5,7 @@ import { FormatError } from "../errors.ts";
 import { decodeText } from "../text.ts";
 import { quoted } from "./shown-names.ts";
 
-/** A line for each file of the archive. */
+/** Ample for one line per file of the archive. */
 export const MAX_MANIFEST_LENGTH = 1024 * 1024;
 
 export type DigestAlgorithm = "sha1" | "sha256" | "sha512";
@@ -34,7 +34,7 @@ const HEX_LENGTH: Readonly<Record<DigestAlgorithm, number>> = { sha1: 40, sha256
 
 /**
  * @param text the manifest
- * @returns for each file that it names the digest
+ * @returns the digest of each listed file
  * @throws FormatError FORMAT_INVALID, FORMAT_UNSUPPORTED (an algorithm), FORMAT_OUT_OF_BOUNDS (its length)
  */
 export function parseManifest(text: Uint8Array): Map<string, ManifestDigest> {
@@ -69,7 +69,7 @@ export function parseManifest(text: Uint8Array): Map<string, ManifestDigest> {
   return digests;
 }
 
-/** Algorithm, file name and digest. In the format of sha256sum the digest's length tells the algorithm. */
+/** Returns algorithm, file name and digest. In sha256sum's format the digest length implies the algorithm. */
 function parseLine(line: string): (string | undefined)[] {
   const [, sum, file] = /^([\da-f]{32,128})[ \t]+\*?(.+)$/i.exec(line) ?? [];
   const [, word, name = file, hex = sum] = sum === undefined ? (MANIFEST_LINE.exec(line) ?? []) : [];
@@ -77,12 +77,12 @@ function parseLine(line: string): (string | undefined)[] {
   return [word ?? byLength, name?.replace(/^\.\//, ""), hex];
 }
 
-/** A file may be named twice, but not with two values. */
+/** A file may be listed twice, but not with different digests. */
 function differs(known: ManifestDigest | undefined, other: ManifestDigest): boolean {
   return known !== undefined && known.algorithm === other.algorithm && known.hex !== other.hex;
 }
 
-/** The manifest is longer than what is read of one. */
+/** The error for a manifest that exceeds MAX_MANIFEST_LENGTH. */
 export function manifestTooLong(length: number): FormatError {
   const limit = MAX_MANIFEST_LENGTH;
   return new FormatError("FORMAT_OUT_OF_BOUNDS", `the OVA's manifest of ${length} bytes exceeds the limit of ${limit}`);

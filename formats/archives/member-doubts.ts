@@ -13,13 +13,13 @@ export interface ClassifiedMember extends MemberClass {
 /** The counter that `split`, 7-Zip and others put in the names of pieces. */
 const PIECE_COUNTER = /\d+|(?<=^x|\/x|[._-]|part)[a-z]{2}$/g;
 
-/** Undefined if there is no reason. */
+/** Returns a reason to doubt that `disk` is the whole disk, or undefined. */
 export function doubtAbout(disk: ClassifiedMember, others: readonly ClassifiedMember[]): string | undefined {
   const name = quoted(disk.name);
   const unknown = others.filter(({ kind, size }) => kind === "unknown" && size > 0);
   if (isRootFilesystem([disk, ...others])) return "the archive is a root filesystem, not a disk image";
   const rival = unknown.find(({ size }) => size >= disk.size && size % 512 === 0);
-  // An image has tables that show when a part of it is missing.
+  // An image needs no such checks: its tables reveal missing parts.
   if (disk.kind !== "image") {
     const stem = disk.name.replace(PIECE_COUNTER, "#");
     const hasSibling = others.some((other) => other.name.replace(PIECE_COUNTER, "#") === stem);

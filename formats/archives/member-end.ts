@@ -1,22 +1,21 @@
 /**
- * Members that are cut off: the check that an archive's driver makes, because headers cannot show it.
+ * Detects truncated members, which the headers alone cannot reveal.
  *
- * An archive that ends right behind a header, or between two members, is read to its end without a complaint. So whoever
- * learns where the file ends (its length, or the end of the stream) compares it with every member that was announced,
- * also those it did not read.
+ * The walk ends without an error if the archive stops right after a header or between two members. So once a driver
+ * knows the length of the file or stream, it must check every member against it, including those it did not read.
  */
 import type { Member } from "./archive.ts";
 import { FormatError, REMEDY } from "../errors.ts";
 
-/** Where the last byte of the member's content ends in the outer file; 0 if nothing of it is stored. */
+/** The offset in the outer file at which the member's content ends; 0 if it has no stored content. */
 export function memberEnd(member: Member): number {
   const last = member.extents.at(-1);
   return last === undefined ? 0 : last.hostOffset + last.length;
 }
 
 /**
- * @param fileLength of the outer file, or how many bytes the stream had when it ended
- * @throws FormatError FORMAT_CORRUPT if the member's content goes on behind it
+ * @param fileLength the length of the outer file or stream
+ * @throws FormatError FORMAT_CORRUPT if the member's content extends beyond it
  */
 export function checkMemberEnd(member: Member, fileLength: number): void {
   const end = memberEnd(member);

@@ -1,9 +1,9 @@
 /**
- * What the descriptor and the manifest of an OVA say together: which member is the disk, and what its digest must be.
+ * Combines an OVA's descriptor and manifest to find the disk member and its expected digest.
  *
- * Both may come by in any order, before or after the disk. References are relative to the descriptor's folder in the
- * archive, and may be percent-encoded. A manifest counts only beside a descriptor, so that another program's `.mf` in a
- * plain tar is no error.
+ * Both may come in any order, before or after the disk. References are relative to the descriptor's directory and may
+ * be percent-encoded. A manifest is used only if there is a descriptor, so an unrelated `.mf` file in a plain tar
+ * causes no error.
  */
 import { FormatError } from "../errors.ts";
 import { parseManifest } from "./manifest.ts";
@@ -12,12 +12,12 @@ import { parseOvf } from "./ova.ts";
 import type { OvfDisk } from "./ova.ts";
 import { listed, quoted } from "./shown-names.ts";
 
-/** The digest of bytes in lower-case hex: formats/ does not compute it, as it imports zlib and nothing else of Node. */
+/** Returns the digest in lower-case hex. It is injected because formats/ may not import node:crypto. */
 export type HashBytes = (algorithm: DigestAlgorithm, bytes: Uint8Array) => string;
 
 const NAME_IT = "Select one with --member NAME.";
 
-/** Manifests that are kept until the descriptor tells which one counts; 1 MiB each. */
+/** How many manifests, of up to 1 MiB each, are kept until the descriptor shows which one applies. */
 const MAX_MANIFESTS = 4;
 
 export class OvaPackage {
@@ -42,7 +42,7 @@ export class OvaPackage {
   }
 
   /**
-   * The one disk that has a file. Only with a descriptor.
+   * Returns the only disk that has a file. Requires a descriptor.
    * @throws FormatError FORMAT_UNSUPPORTED if there are several or none, or if it cannot be read on its own
    */
   onlyDisk(): OvfDisk & { readonly href: string } {
@@ -77,13 +77,13 @@ export class OvaPackage {
     return [href, decoded(href)].some((path) => folder + path.replace(/^(?:\.\/)+/, "") === name);
   }
 
-  /** True if a manifest that counts, or one that may count once the descriptor is there, has come by. */
+  /** True if a manifest has been read that applies, or may apply once the descriptor arrives. */
   get hasManifest(): boolean {
     return this.#manifestBytes() !== undefined;
   }
 
   /**
-   * What the manifest says of a member; undefined if it does not name it, or there is none that counts.
+   * Returns the manifest's digest of a member, or undefined if no manifest applies or it does not list the member.
    * @throws FormatError as `parseManifest`
    */
   digestOf(name: string): ManifestDigest | undefined {
@@ -103,7 +103,7 @@ export class OvaPackage {
       throw digestDiffers(name, digest.algorithm);
   }
 
-  /** The only one, or the one that is named like the descriptor. */
+  /** Returns the only manifest, or the one with the same base name as the descriptor. */
   #manifestBytes(): { readonly name: string; readonly bytes: Uint8Array } | undefined {
     const [first, ...others] = [...this.#manifests].map(([name, bytes]) => ({ name, bytes }));
     if (first === undefined || others.length === 0) return first;
@@ -130,7 +130,7 @@ function folderOf(name: string): string {
   return name.slice(0, name.lastIndexOf("/") + 1);
 }
 
-/** Percent-decoded; as it is where it is not percent-encoded. */
+/** Percent-decodes `href`, or returns it unchanged if it is not validly encoded. */
 function decoded(href: string): string {
   try {
     return decodeURIComponent(href);

@@ -1,41 +1,41 @@
 /**
  * The OVF descriptor of an OVA (DMTF DSP0243, "References" and "DiskSection"), and version 0.9's older form of it.
  *
- * Only what leads to a disk's file is read. Files in pieces (`chunkSize`) and disks with a parent are reported here and
- * refused by whoever chooses the disk.
+ * Only the elements needed to find a disk's file are read. Chunked files (`chunkSize`) and disks with a parent are
+ * reported here and rejected in ova-package.ts.
  */
 import { FormatError } from "../errors.ts";
 import { quoted } from "./shown-names.ts";
 import { attribute, children, parseXml } from "./xml.ts";
 import type { XmlNode } from "./xml.ts";
 
-/** Descriptors have 10 to 100 KB; the largest part is hardware and licence texts. */
+/** Typical descriptors are 10 to 100 KB, mostly hardware sections and licence texts. */
 export const MAX_OVF_LENGTH = 4 * 1024 * 1024;
 
-/** Disks and files of one descriptor; a virtual machine has at most 256 disks. */
+/** The limit on disks and on files in one descriptor; a virtual machine has at most 256 disks. */
 const MAX_OVF_ENTRIES = 1024;
 
 export interface OvfDisk {
   readonly id: string;
   /** The file that holds it, as the descriptor spells it; undefined for a blank disk. */
   readonly href: string | undefined;
-  /** Bytes of that file in the archive, where the descriptor says so. */
+  /** The size of that file in bytes, if the descriptor gives it. */
   readonly fileSize: number | undefined;
-  /** Bytes of the disk that the guest sees; undefined where it is a variable (`${size}`) or has unknown units. */
+  /** The virtual size in bytes; undefined if it is a variable (`${size}`) or has unknown units. */
   readonly capacity: number | undefined;
   /** A URI: `http://www.vmware.com/interfaces/specifications/vmdk.html#streamOptimized`. */
   readonly format: string;
-  /** Of the file in the archive. */
+  /** How the file is compressed in the archive. */
   readonly compression: "gzip" | "identity";
-  /** If present, the file lies in the archive in pieces of so many bytes. */
+  /** If set, the file is split into chunks of this many bytes. */
   readonly chunkSize: number | undefined;
-  /** If present, the disk holds only what differs from this one. */
+  /** If set, this is a delta disk on top of that parent. */
   readonly parent: string | undefined;
 }
 
 /**
  * @param xml the descriptor, UTF-8
- * @returns its disks in their order, blank ones too
+ * @returns the disks in document order, including blank ones
  * @throws FormatError FORMAT_INVALID, FORMAT_UNSUPPORTED (a document type, a compression), FORMAT_OUT_OF_BOUNDS (a limit)
  */
 export function parseOvf(xml: Uint8Array): OvfDisk[] {
@@ -135,7 +135,7 @@ function bounded(nodes: XmlNode[]): XmlNode[] {
   throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the OVF descriptor has more than ${MAX_OVF_ENTRIES} files or disks`);
 }
 
-/** The descriptor is longer than what is read of one. */
+/** The error for a descriptor that exceeds MAX_OVF_LENGTH. */
 export function tooLong(length: number): FormatError {
   return new FormatError(
     "FORMAT_OUT_OF_BOUNDS",

@@ -1,5 +1,5 @@
 /**
- * Names from an archive as messages show them: without control characters, and not endless.
+ * Formats untrusted member names for messages: escapes control characters and limits the length.
  */
 
 /** The longest name that a message shows. */

@@ -1,8 +1,8 @@
 /**
- * XML for the OVF descriptor: a library parses, this file keeps it from what XML lets a hostile document do.
+ * Parses the XML of an OVF descriptor with fast-xml-parser, guarded against hostile documents.
  *
- * No document types, so no entities but XML's own five and character references, which are decoded here; a bounded
- * depth; whatever the library throws becomes a FormatError.
+ * DOCTYPE is rejected, which leaves only the five predefined entities and character references; they are decoded here.
+ * Nesting depth is limited, and every library error becomes a FormatError.
  */
 import { createRequire } from "node:module";
 import { FormatError } from "../errors.ts";
@@ -13,15 +13,15 @@ import { quoted } from "./shown-names.ts";
 const MAX_DEPTH = 64;
 
 /**
- * `<` and `=` in a document, so elements and attributes; real descriptors have some hundreds. 400,000 elements in 4 MiB,
- * without this limit, took the library 19 s and 1 GB.
+ * The limit on `<` and on `=` characters, which bounds elements and attributes. Real descriptors have a few hundred;
+ * 400,000 elements take the library 19 s and 1 GB.
  */
 const MAX_MARKUP = 32_768;
 
 const LESS_THAN = 0x3c;
 const EQUALS = 0x3d;
 
-/** Attributes under `:` and their name, child elements in arrays under theirs, text under `#`. */
+/** Attributes are keyed by `:` plus their name, arrays of child elements by their name, and text by `#`. */
 export type XmlNode = Readonly<Record<string, unknown>>;
 
 const ATTRIBUTE = ":";
@@ -65,12 +65,12 @@ export function parseXml(xml: Uint8Array): XmlNode {
   }
 }
 
-/** Loaded for the first OVA only: it takes 9 MB, and 40 ms of every start. */
+/** Loaded on first use, because it costs 9 MB and 40 ms of startup time. */
 function loadParser(): typeof import("fast-xml-parser") {
   return createRequire(import.meta.url)("fast-xml-parser") as typeof import("fast-xml-parser");
 }
 
-/** Without the cause: the library's messages quote the document, megabytes of it. */
+/** Omits the cause, because the library's messages can quote megabytes of the document. */
 function notWellFormed(error: unknown): FormatError {
   const reason = error instanceof Error ? quoted(error.message) : "unknown";
   return new FormatError("FORMAT_INVALID", `the OVF descriptor is not well-formed XML: ${reason}`);
@@ -82,7 +82,7 @@ function countOf(bytes: Uint8Array, wanted: number): number {
   return count;
 }
 
-/** Elements by their local name: every tool has its own prefixes. */
+/** Finds child elements by local name, because every tool uses its own namespace prefixes. */
 export function children(node: XmlNode, name: string): XmlNode[] {
   const found = Object.entries(node).filter(([key]) => !key.startsWith(ATTRIBUTE) && localName(key) === name);
   return found.flatMap(([, value]) => (Array.isArray(value) ? (value as unknown[]) : [])).filter(isNode);
@@ -92,7 +92,7 @@ function isNode(value: unknown): value is XmlNode {
   return typeof value === "object" && value !== null;
 }
 
-/** The text of the first such element, without the blanks around it; undefined if there is none, or it has elements only. */
+/** The trimmed text of the first such child; undefined if there is none or it has no text. */
 export function childText(node: XmlNode, name: string): string | undefined {
   const key = Object.keys(node).find((candidate) => !candidate.startsWith(ATTRIBUTE) && localName(candidate) === name);
   const values: unknown = key === undefined ? undefined : node[key];
@@ -101,7 +101,7 @@ export function childText(node: XmlNode, name: string): string | undefined {
   return typeof text === "string" ? decodeEntities(text) : undefined;
 }
 
-/** An attribute by its local name; OVF's own before one of another namespace (`vbox:format`). */
+/** Finds an attribute by local name, preferring OVF's namespace over others (`vbox:format`). */
 export function attribute(node: XmlNode, name: string): string | undefined {
   const other = Object.keys(node).find((key) => key.startsWith(ATTRIBUTE) && localName(key.slice(1)) === name);
   const value =

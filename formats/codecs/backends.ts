@@ -8,11 +8,11 @@ import type { ZstdFrame } from "./zstd-frame.ts";
 export interface Inflater {
   /** Begins a new deflate stream at the window's start. */
   begin(): void;
-  /** As Decoder.run; consumes up to the stream's end exactly. Throws FormatError FORMAT_CORRUPT. */
+  /** Like `Decoder.run`, but consumes nothing past the end of the stream. Throws FormatError FORMAT_CORRUPT. */
   run(window: InputWindow, into: Uint8Array): number | Promise<number>;
-  /** True once the stream has ended and all of it was handed out. */
+  /** True once the stream has ended and all its output has been returned. */
   readonly done: boolean;
-  /** CRC-32 of what this stream gave so far, if the decoder reckons it; else the caller does. */
+  /** The CRC-32 of this stream's output so far; undefined if the caller must compute it. */
   readonly crc: number | undefined;
   close(): void;
 }
@@ -21,9 +21,9 @@ export interface Inflater {
 export interface FrameDecoder {
   /** Begins a frame, whose header is at the window's start and not consumed. */
   begin(frame: ZstdFrame): void;
-  /** As Decoder.run; consumes up to the frame's end exactly. Throws FormatError FORMAT_CORRUPT. */
+  /** Like `Decoder.run`, but consumes nothing past the end of the frame. Throws FormatError FORMAT_CORRUPT. */
   run(window: InputWindow, into: Uint8Array): number | Promise<number>;
-  /** True once the frame has ended and all of it was handed out. */
+  /** True once the frame has ended and all its output has been returned. */
   readonly done: boolean;
   close(): void;
 }

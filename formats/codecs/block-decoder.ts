@@ -1,13 +1,11 @@
 /**
- * Decodes single clusters and grains: whole in memory, straight into the caller's buffer.
+ * Decompresses single clusters and grains in memory, directly into the caller's buffer.
  *
- * What is accepted is what qemu accepts, because images are made to satisfy it: the input is an upper bound and garbage
- * may follow; raw deflate and zlib that fill the output and go on are fine; a grain must end in its own data. What
- * libdeflate and libzstd decline is tried with node:zlib before it is called corrupt, so that both ways agree.
+ * This accepts what QEMU accepts, because images are tested against QEMU: garbage may follow the compressed data, and
+ * raw deflate and zlib data may continue after the output is full. A grain must end within its own data.
  *
- * CPU time for a cluster of 64 KiB, two fifths of it random (276 of them, best of four rounds, x86-64, libdeflate 1.14,
- * libzstd 1.5.4, Node 24.22): raw deflate 180 µs with libdeflate, 400 with node:zlib; a grain 160 and 300; zstd 90 with
- * libzstd, 170 with node:zlib.
+ * libdeflate and libzstd are about twice as fast as node:zlib. Data that they reject is retried with node:zlib before
+ * it is reported as corrupt, so the native and portable paths accept the same images.
  */
 import zlib from "node:zlib";
 import { viewOf } from "../bytes.ts";
@@ -21,27 +19,27 @@ import type { ZstdContext } from "./system/libzstd.ts";
 import { checkWindow, FrameWalker, readFrameHeader } from "./zstd-frame.ts";
 import type { ZstdFrame } from "./zstd-frame.ts";
 
-/** Made once per thread; keeps native contexts until it is closed. */
+/** Create one per thread. It holds native contexts until it is closed. */
 export interface BlockDecoder {
   /**
-   * Fills `output` with what `input` decodes to.
-   * @param input holds the encoded bytes from their first; what follows them is not looked at
-   * @param output a whole cluster or grain; may lie on a SharedArrayBuffer
-   * @param needed how many bytes at its start must be there: the extent's skip + length. Matters for `vmdk-grain` and
-   *        `zlib` only, where a grain at the end of the disk may be short; what it leaves is filled with zeros. Default:
-   *        any length does for `vmdk-grain`, all of `output` for the others
+   * Decompresses `input` into `output`.
+   * @param input starts with the compressed data; trailing bytes are ignored
+   * @param output a whole cluster or grain; may be backed by a SharedArrayBuffer
+   * @param needed the minimum output length, which is the extent's skip + length. It matters only for `vmdk-grain` and
+   *   `zlib`, where the disk's last grain may be short and is padded with zeros. The default is 0 for `vmdk-grain` and
+   *   the length of `output` otherwise.
    * @throws FormatError FORMAT_CORRUPT, FORMAT_OUT_OF_BOUNDS (a zstd window), FORMAT_UNSUPPORTED (a zstd dictionary)
    */
   decode(encoding: EncodedStored["encoding"], input: Uint8Array, output: Uint8Array, needed?: number): void;
-  /** Frees what it holds; may be called twice. */
+  /** Releases the native contexts. Safe to call more than once. */
   close(): void;
 }
 
 const GRAIN_MARKER_LENGTH = 12; // u64 sector on the disk, u32 length of the zlib data
 const MAX_ZSTD_WINDOW = 128 * 1024 * 1024; // libzstd's own default, and so qemu's
 
-// How far a deflate stream may go on behind the output that it fills: node:zlib cannot be told to stop, and has to
-// decode it to get at what comes before.
+// How much a deflate stream may produce beyond the output buffer. node:zlib cannot stop early, so it has to decompress
+// the excess too.
 const MAX_EXCESS = 16 * 1024 * 1024;
 
 export function createBlockDecoder(choice: DecoderChoice): BlockDecoder {
@@ -88,7 +86,7 @@ class ChosenBlockDecoder implements BlockDecoder {
     if (length < output.length) output.fill(0, length);
   }
 
-  /** Frames until the output is full, as qemu does; there is one. */
+  /** Decodes frames until the output is full, as QEMU does. Normally there is only one. */
   #zstd(input: Uint8Array, output: Uint8Array): void {
     let at = 0;
     let filled = 0;
@@ -141,7 +139,7 @@ function inflateRaw(input: Uint8Array, output: Uint8Array): void {
   output.set(decoded.subarray(0, output.length));
 }
 
-/** @param excess how far the data may go on behind the output; 0 also asks for its proper end */
+/** @param excess how many bytes the data may produce beyond `output`; 0 also requires a properly terminated stream */
 function inflateZlib(input: Uint8Array, output: Uint8Array, excess: number): number {
   const options = excess === 0 ? { maxOutputLength: output.length } : unendedOptions(output, excess);
   const decoded = attempt("zlib", () => zlib.inflateSync(input, options));

@@ -7,7 +7,7 @@ import { StepDecoder } from "./step-decoder.ts";
 import { openLibbz2 } from "./system/libbz2.ts";
 
 const BLOCK_MAGIC = [0x31, 0x41, 0x59, 0x26, 0x53, 0x59]; // the digits of pi
-const END_MAGIC = [0x17, 0x72, 0x45, 0x38, 0x50, 0x90]; // and of its root: a file without content
+const END_MAGIC = [0x17, 0x72, 0x45, 0x38, 0x50, 0x90]; // the digits of its square root; comes first in an empty file
 
 export const bzip2: Codec = {
   name: "bzip2",
@@ -24,7 +24,7 @@ export const bzip2: Codec = {
       if (library === undefined) throw missingLibrary("bzip2", "libbz2-1.0");
       padding += window.consumeZeros();
       if (window.length === 0) return undefined;
-      // Zeros between streams are a stream that was lost.
+      // Zeros between streams indicate a lost stream.
       if (padding > 0) throw trailingData("bzip2");
       return library.stream();
     });

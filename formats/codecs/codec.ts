@@ -1,25 +1,27 @@
 /**
- * What a codec is: it turns a stream of bytes into a stream of bytes, and is known by its first bytes.
+ * The codec interface: a codec is recognised by its first bytes and decompresses one byte stream into another.
  *
- * A decoded stream ends (`read` answers 0) only after the compressed data has ended properly: its trailer checked,
- * nothing but what the format allows after it. Truncation, a wrong check value and junk are FORMAT_CORRUPT.
+ * The output ends (`read` returns 0) only after the trailer has been verified and nothing but permitted padding
+ * follows. Truncation, a wrong checksum and trailing data are FORMAT_CORRUPT.
  */
 import type { ByteStream } from "../byte-stream.ts";
 import type { Warning } from "../disk-format.ts";
 
-/** `auto`: the system's shared libraries where they are on the machine. `portable`: JavaScript and WebAssembly only. */
+/** `auto` uses the system's shared libraries if they are installed. `portable` uses only JavaScript and WebAssembly. */
 export type DecoderChoice = "auto" | "portable";
 
 export interface DecodeOptions {
   readonly decoders: DecoderChoice;
   /**
-   * The most bytes that a file's declared window (zstd) or decoder memory (xz) may take.
-   * A file that declares more is FORMAT_OUT_OF_BOUNDS with both figures, before anything is allocated.
+   * The limit in bytes on a file's declared window (zstd) or decoder memory (xz). A file that declares more fails with
+   * FORMAT_OUT_OF_BOUNDS before anything is allocated.
    */
   readonly memoryLimit: number;
-  /** The most threads that decode at once (blocks of xz), each with a whole block in memory. Default: one for each core. */
+  /**
+   * The maximum number of threads that decode xz blocks, each holding a whole block in memory. Default: one per core.
+   */
   readonly threads?: number;
-  /** Told about data that is skipped. */
+  /** Called when data is skipped. */
   readonly onNote?: (note: Warning) => void;
 }
 
@@ -30,12 +32,12 @@ export const DEFAULT_DECODING: DecodeOptions = { decoders: "auto", memoryLimit: 
 
 export interface Codec {
   readonly name: "gzip" | "zstd" | "xz" | "bzip2" | "lzma" | "lz4";
-  /** It decodes so slowly that threads for writing would only take memory. */
+  /** Set if decoding is so slow that writer threads would only waste memory. */
   readonly isSlow?: true;
-  /** @param head the first bytes of the stream: up to 64 KiB, fewer only if it ends before */
+  /** @param head the first 64 KiB of the stream, or all of it */
   probe(head: Uint8Array): boolean;
   /**
-   * @param input the compressed bytes from their first; the decoded stream owns and closes it
+   * @param input the compressed stream from its first byte; the returned stream owns and closes it
    * @throws FormatError from `read`: FORMAT_CORRUPT, FORMAT_OUT_OF_BOUNDS (memory limit), FORMAT_UNSUPPORTED (named)
    */
   decode(input: ByteStream, options: DecodeOptions): ByteStream;

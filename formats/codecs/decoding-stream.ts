@@ -1,8 +1,8 @@
 /**
- * The ByteStream around a decoder: pulls input, hands out output, remembers the first failure, frees everything once.
+ * Wraps a Decoder as a ByteStream: pulls input, returns output, remembers the first failure and releases resources.
  *
- * A decoder that answers at once, on an input that answers at once, is read without a single promise. A read that waits
- * while the stream is closed fails instead of touching what has been freed.
+ * If the decoder and the input are both synchronous, reading creates no promises. A read that is pending when the
+ * stream is closed fails instead of touching freed memory.
  */
 import { asRead } from "../byte-stream.ts";
 import type { ByteStream } from "../byte-stream.ts";
@@ -11,18 +11,18 @@ import type { Crc32 } from "./input-window.ts";
 
 export interface Decoder {
   /**
-   * Decodes from the window, which it consumes, into `into`, which has room.
-   * @returns how many bytes; 0 means that it wants more input or, with `finished`, that the data has ended properly; negative
-   * for zeros that it knows of and has not written, as `ByteStream.readSparse`
-   * @throws FormatError; also if the window has ended and the data has not
+   * Consumes input from the window and decodes it into `into`, which is not empty.
+   * @returns the number of bytes produced. 0 means that more input is needed or, if `finished` is set, that the data
+   *   has ended. A negative count reports unwritten zeros, as in `ByteStream.readSparse`.
+   * @throws FormatError for invalid or truncated data
    */
   run(window: InputWindow, into: Uint8Array): number | Promise<number>;
   readonly finished: boolean;
-  /** It decodes in threads of its own: where its window is empty it is given more before it is asked for output. */
+  /** Set if the decoder runs its own threads. An empty window is then refilled before output is requested. */
   readonly worksAhead?: boolean;
   /** Set by a decoder that calls `InputWindow.consumedCrc`. */
   readonly inputCrc32?: Crc32;
-  /** Frees what it holds, a second time too. Called when it has finished or failed, or when nobody reads on. */
+  /** Releases resources when decoding finishes, fails or is abandoned. Must be safe to call more than once. */
   close(): void;
 }
 
@@ -34,7 +34,7 @@ export class DecodingStream implements ByteStream {
   #closed = false;
   #failure: { readonly error: unknown } | undefined;
 
-  /** @param decoder made without work; native state is allocated by its first `run` */
+  /** @param decoder must be cheap to construct and allocate native state only in its first `run` */
   constructor(input: ByteStream, decoder: Decoder) {
     this.#window = new InputWindow(input, decoder.inputCrc32);
     this.#decoder = decoder;

@@ -19,14 +19,14 @@ const FLAGS_RESERVED = 0xe0;
 
 const MAX_HEADER_LENGTH = 128 * 1024; // an extra field of 64 KiB, and a name and a comment longer than any path
 
-/** True for ID1, ID2 and the only compression method there is. */
+/** Checks ID1, ID2 and the compression method, for which only deflate is defined. */
 export function isGzipMagic(bytes: Uint8Array): boolean {
   return bytes[0] === 0x1f && bytes[1] === 0x8b && bytes[2] === METHOD_DEFLATE;
 }
 
 /**
  * @param bytes begin with a member's header
- * @returns the header's length, or undefined if it goes on behind `bytes`
+ * @returns the header's length, or undefined if `bytes` does not contain all of it
  * @throws FormatError FORMAT_CORRUPT, FORMAT_OUT_OF_BOUNDS (longer than MAX_HEADER_LENGTH), FORMAT_UNSUPPORTED (a reserved
  *         flag, which hides an unknown field)
  */

@@ -1,8 +1,8 @@
 /**
  * gzip: members one after the other, then zero padding or OpenWrt's signature.
  *
- * Members are framed here, by the letter of the format, so that both decoders accept the same files: node:zlib takes junk
- * behind a member for the end, and ISA-L knows single members only. The decoders see nothing but raw deflate.
+ * Headers and trailers are parsed here, strictly, so that both decoders accept the same files: node:zlib ignores
+ * trailing data, and ISA-L handles only single members. The decoders see only raw deflate.
  * @see RFC 1952
  */
 import { crc32 } from "node:zlib";
@@ -119,7 +119,7 @@ class GzipDecoder implements Decoder {
     return true;
   }
 
-  /** Zeros up to the end, or another member: tapes and `dd` pad to a block. */
+  /** Skips zeros up to the end or the next member, because tapes and `dd` pad to a block size. */
   #padding(window: InputWindow): boolean {
     this.#paddingLength += window.consumeZeros();
     if (window.length > 0) {
@@ -131,7 +131,7 @@ class GzipDecoder implements Decoder {
     return false;
   }
 
-  /** What follows the last member is judged once all of it is in the window. */
+  /** Validates the data after the last member once all of it is in the window. */
   #appended(window: InputWindow): false {
     if (!window.ended && window.length <= MAX_OPENWRT_LENGTH) return false;
     if (!window.ended || !isOpenWrtTrailer(window.bytes(), window.consumedCrc(), this.#paddingLength)) {

@@ -1,19 +1,19 @@
 /**
- * The compressed bytes that a decoder looks at: a window on its input, refilled in large pieces into one buffer.
+ * A decoder's input buffer: a sliding window over the compressed stream, refilled in large reads.
  *
- * A native decoder is given addresses in that buffer, which never moves. The last bytes that were consumed stay in front
- * of the window, because a decoder that reads ahead in words must be able to give back what it did not use.
+ * The buffer never moves, so native decoders can hold addresses in it. The last consumed bytes stay in front of the
+ * window, because a decoder that reads ahead by whole words must be able to give back what it did not use.
  */
 import type { ByteStream } from "../byte-stream.ts";
 
 export type Crc32 = (bytes: Uint8Array, crc: number) => number;
 
-/** How much the window holds at most, and so the longest header that can be asked for in one piece. */
+/** The window's capacity, and therefore the longest header that can be read in one piece. */
 export const WINDOW_LENGTH = 256 * 1024;
 /** How many consumed bytes can be given back: one 64-bit word, as ISA-L reads ahead. */
 export const GIVE_BACK_LENGTH = 8;
 
-const MIN_READ = 64 * 1024; // below this much room behind the window its bytes are moved to the front first
+const MIN_READ = 64 * 1024; // with less free space than this, the window is first moved to the front
 
 export class InputWindow {
   /** Bytes `[start, end)` are not consumed yet. */
@@ -40,7 +40,7 @@ export class InputWindow {
     return this.#end - this.#start;
   }
 
-  /** True once the input has ended: what the window holds is all there will be. */
+  /** True once the input has ended, so the window holds all remaining bytes. */
   get ended(): boolean {
     return this.#ended;
   }
@@ -70,7 +70,7 @@ export class InputWindow {
     return this.#crc32(this.buffer.subarray(this.#crcEnd, this.#start), this.#crc);
   }
 
-  /** Reads more input behind what is there; the answer is how many bytes, 0 at the end of the input. */
+  /** Appends more input to the window. Returns the number of bytes added, or 0 at the end of the input. */
   refill(): number | Promise<number> {
     if (this.#ended) return 0;
     if (this.#start === this.#end || this.buffer.length - this.#end < MIN_READ) this.#moveToFront();

@@ -77,7 +77,7 @@ class LegacyFrames implements Stepper {
   }
 
   close(): void {
-    // The buffers serve the next legacy frame.
+    // The buffers are reused for the next legacy frame.
   }
 
   #beginBlock(input: Uint8Array, isLast: boolean): Step {

@@ -1,8 +1,7 @@
 /**
  * lzma, the format before xz ("lzma alone"). It has no checksum.
  *
- * It has no magic, only a header that few other files share, so every field of it is looked at: a raw disk must not be
- * taken for one.
+ * It has no magic number, so the probe checks every header field to avoid mistaking a raw disk for it.
  * @see lzma-file-format.txt of XZ Utils
  */
 import { u64le, viewOf } from "../bytes.ts";
@@ -16,7 +15,7 @@ const COMMON_PROPERTIES = 0x5d; // lc 3, lp 0, pb 2: what every encoder writes u
 const MAX_PROPERTIES = 224;
 const MIN_DICTIONARY = 4096;
 const MAX_DICTIONARY = 0xffff_ffff; // means "the largest"
-const MAX_SIZE_HIGH_HALF = 0x40; // of 256 GiB, where XZ Utils stops believing as well
+const MAX_SIZE_HIGH_HALF = 0x40; // 256 GiB, above which XZ Utils also rejects the header
 const SIZE_UNKNOWN = 0xffff_ffff; // both halves
 
 export const lzma: Codec = {
@@ -51,7 +50,7 @@ export const lzma: Codec = {
   },
 };
 
-/** XZ Utils writes a power of two or one and a half times one, the LZMA SDK also any number of MiB. */
+/** XZ Utils writes 2^n or 1.5 * 2^n; the LZMA SDK also writes any whole number of MiB. */
 function isPlausibleDictionary(size: number): boolean {
   const power = 2 ** Math.floor(Math.log2(size));
   return size === MAX_DICTIONARY || size === power || size === power * 1.5 || size % 2 ** 20 === 0;

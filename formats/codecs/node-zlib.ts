@@ -1,8 +1,8 @@
 /**
- * node:zlib's streaming decoders, read into the caller's buffer and with the end of the data known exactly.
+ * Adapts node:zlib's streaming decoders to read into the caller's buffer and to report exactly where the data ends.
  *
- * Node's own notion of the end is not used: its streams end normally between members and frames, and in some versions
- * inside one. The caller frames the data; this only moves bytes, at most two chunks ahead.
+ * Node's end event is unreliable for this: its streams end normally between members and frames, and in some versions
+ * inside one. The caller does the framing; this only moves bytes, at most two chunks ahead.
  */
 import zlib from "node:zlib";
 import { copyBytes } from "../bytes.ts";
@@ -10,9 +10,9 @@ import { FormatError, REMEDY } from "../errors.ts";
 import type { Inflater } from "./backends.ts";
 import type { InputWindow } from "./input-window.ts";
 
-const CHUNK_LENGTH = 128 * 1024; // of output; larger ones measured no faster
+const CHUNK_LENGTH = 128 * 1024; // output chunk size; larger chunks are no faster
 
-/** A decoder of node:zlib that is written to and read from by hand. */
+/** Drives a node:zlib decoder with explicit writes and reads. */
 export class NodePump {
   readonly #stream: zlib.InflateRaw | zlib.ZstdDecompress;
   #busy = false;
@@ -38,12 +38,12 @@ export class NodePump {
     });
   }
 
-  /** True until the decoder is through with what was written. Nothing may be written meanwhile. */
+  /** True until the decoder has processed the last write. Do not write while it is busy. */
   get busy(): boolean {
     return this.#busy;
   }
 
-  /** True once it has left some of its input: the data has ended before that. Written to no more. */
+  /** True once the decoder has left input unconsumed, which means that the data has ended. Do not write after that. */
   get ended(): boolean {
     return !this.#busy && this.consumed < this.#written;
   }
@@ -53,7 +53,7 @@ export class NodePump {
     return this.#stream.bytesWritten;
   }
 
-  /** @param bytes are lent: they stay as they are until it is no longer busy */
+  /** @param bytes are not copied and must stay unchanged while `busy` is true */
   write(bytes: Uint8Array): void {
     this.#busy = true;
     this.#written += bytes.length;
@@ -65,7 +65,7 @@ export class NodePump {
 
   /**
    * @returns decoded bytes, or 0 once all input is consumed and all of its output read
-   * @throws what node:zlib found, as it is
+   * @throws node:zlib's error, unchanged
    */
   read(into: Uint8Array): number | Promise<number> {
     for (;;) {
@@ -105,11 +105,11 @@ export class NodeInflater implements Inflater {
   done = false;
   readonly crc = undefined;
   #pump: NodePump | undefined;
-  #lent = 0; // bytes of the window that the pump is busy with
+  #lent = 0; // bytes of the window that the pump is still processing
   #taken = 0;
 
   begin(): void {
-    // A zlib stream of Node is finished for good at the end of its data, so each member has its own.
+    // A Node zlib stream cannot be reused after its data ends, so each member needs a new one.
     this.#pump?.close();
     this.#pump = new NodePump(zlib.createInflateRaw({ chunkSize: CHUNK_LENGTH }));
     this.done = false;
@@ -136,7 +136,7 @@ export class NodeInflater implements Inflater {
     this.#pump?.close();
   }
 
-  /** Consumes what the pump is through with: only then may the window's bytes be moved. */
+  /** Consumes input only after the pump has processed it, because consuming lets the window move those bytes. */
   #settle(pump: NodePump, window: InputWindow, produced: number): number {
     if (produced > 0) return produced;
     window.consume(pump.consumed - this.#taken);
@@ -151,12 +151,12 @@ function rethrowCorrupt(cause: unknown): never {
   throw new FormatError("FORMAT_CORRUPT", "the deflate data cannot be decompressed", { remedy: REMEDY.corrupt, cause });
 }
 
-/** A zstd decoder that takes frame after frame, if each write stays inside one. */
+/** Creates a zstd decoder for consecutive frames. No write may span two frames. */
 export function createZstdPump(): NodePump {
   return new NodePump(
     zlib.createZstdDecompress({
       chunkSize: CHUNK_LENGTH,
-      // The window was compared with the caller's limit before; Node's own limit would be 128 MiB.
+      // The window size was already checked against the caller's limit; Node's default limit is 128 MiB.
       params: { [zlib.constants.ZSTD_d_windowLogMax]: 31 },
     }),
   );

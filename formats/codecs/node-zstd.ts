@@ -1,4 +1,4 @@
-/** zstd frames through node:zlib, which is shown one frame at a time. */
+/** Decodes zstd with node:zlib, feeding it one frame at a time. */
 import { FormatError, REMEDY } from "../errors.ts";
 import type { FrameDecoder } from "./backends.ts";
 import type { InputWindow } from "./input-window.ts";
@@ -11,7 +11,7 @@ export class NodeZstd implements FrameDecoder {
   done = false;
   readonly #pump: NodePump = createZstdPump();
   #walker: FrameWalker | undefined;
-  #lent = 0; // bytes of the window that the pump is busy with
+  #lent = 0; // bytes of the window that the pump is still processing
 
   begin(frame: ZstdFrame): void {
     this.#walker = new FrameWalker(frame);

@@ -1,10 +1,10 @@
 /**
  * xz through the WebAssembly decoder of the package xz-decompress.
  *
- * The package's own stream is passed by: it lets only one stream at a time decode in the whole thread (an xz inside an xz
- * would wait for itself), and its memory never shrinks. Its decoder is driven here instead, one instance per stream; the
- * version is pinned. It knows no SHA-256 check, no filter but LZMA2 and no dictionary above 64 MiB: such blocks are
- * refused by name before it sees them.
+ * The package's stream class is bypassed: it decodes only one stream at a time per thread, so nested xz would deadlock,
+ * and its memory never shrinks. This drives the package's decoder directly, one instance per stream, which is why the
+ * version is pinned. The decoder supports neither SHA-256 checks, filters other than LZMA2, nor dictionaries above 64
+ * MiB; such blocks are rejected with a specific error before they reach it.
  */
 import { createRequire } from "node:module";
 import { copyBytes } from "../bytes.ts";
@@ -15,7 +15,7 @@ import type { InputWindow } from "./input-window.ts";
 import { LZMA2_FILTER, XzWalker } from "./xz-walker.ts";
 import type { XzBlock } from "./xz-walker.ts";
 
-/** What the decoder takes besides the dictionary. Measured: the instance starts with 128 KiB and its context takes 192. */
+/** The decoder's memory besides the dictionary: 128 KiB for the instance and 192 KiB for its context. */
 const OVERHEAD = 320 * 1024;
 const MAX_DICTIONARY = 64 * 1024 * 1024; // compiled into the package
 
@@ -42,7 +42,7 @@ interface Exports {
   readonly memory: { readonly buffer: ArrayBuffer };
   create_context(): number;
   destroy_context(context: number): void;
-  /** @param length of what was put into the input buffer; 0 says that there is no more */
+  /** @param length the number of bytes in the input buffer; 0 signals the end of the input */
   supply_input(context: number, length: number): void;
   get_next_output(context: number): number;
 }
@@ -59,7 +59,7 @@ export class PortableXz implements Decoder {
   readonly #walker: XzWalker;
   #exports: Exports | undefined;
   #context = 0;
-  #outputAt = 0; // of the output buffer, handed out so far
+  #outputAt = 0; // how much of the output buffer has been returned
   #closed = false;
 
   constructor(memoryLimit: number) {
@@ -96,7 +96,7 @@ export class PortableXz implements Decoder {
     this.#context = exports.create_context();
   }
 
-  /** Gives what the decoder has put into its output buffer. */
+  /** Copies pending bytes from the decoder's output buffer. */
   #handOut(exports: Exports, into: Uint8Array): number {
     const fields = this.#fields(exports);
     const address = fields[OUTPUT_ADDRESS] ?? 0;
@@ -140,7 +140,7 @@ export class PortableXz implements Decoder {
   }
 
   #fields(exports: Exports): Uint32Array {
-    // The memory's buffer is another one after each growth.
+    // Growing the memory replaces its buffer, so the view cannot be cached.
     return new Uint32Array(exports.memory.buffer, this.#context, OUTPUT_POSITION + 1);
   }
 }

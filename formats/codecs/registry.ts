@@ -1,4 +1,7 @@
-/** The codecs, in the order in which they are probed: those with a strong magic first, and lz4 before zstd, which shares its skippable frames. */
+/**
+ * The codecs in probe order: strong magic numbers first, and lz4 before zstd because both use the same skippable
+ * frames.
+ */
 import { bzip2 } from "./bzip2.ts";
 import type { Codec } from "./codec.ts";
 import { gzip } from "./gzip.ts";
@@ -9,7 +12,7 @@ import { zstd } from "./zstd.ts";
 
 export const codecs: readonly Codec[] = [xz, lz4, zstd, bzip2, gzip, lzma];
 
-/** @param head the first bytes of the stream: up to 64 KiB, fewer only if it ends before */
+/** @param head the first 64 KiB of the stream, or all of it */
 export function detectCodec(head: Uint8Array): Codec | undefined {
   return codecs.find((codec) => codec.probe(head));
 }

@@ -1,7 +1,8 @@
 /**
- * The framing of zstd data: frame headers, block headers, skippable frames. No decoding.
+ * Parses the framing of zstd data (frame headers, block headers, skippable frames) without decompressing it.
  *
- * It tells how much memory a frame asks for before any is spent, and where each frame ends, which node:zlib does not.
+ * This gives a frame's memory requirement before anything is allocated, and the end of each frame, which node:zlib does
+ * not report.
  * @see RFC 8878, 3.1
  */
 import { hex, u64le, viewOf } from "../bytes.ts";
@@ -10,7 +11,7 @@ import { MEMORY_REMEDY } from "./errors.ts";
 
 /** The longest frame header; also more than a skippable frame's. */
 export const MAX_FRAME_HEADER_LENGTH = 18;
-/** libzstd's limit on 64-bit machines, whatever memory there is: ZSTD_WINDOWLOG_MAX. */
+/** ZSTD_WINDOWLOG_MAX: libzstd's hard limit on 64-bit machines. */
 const MAX_WINDOW_LENGTH = 2 ** 31;
 
 export interface SkippableFrame {
@@ -36,23 +37,23 @@ const LZ4_MAGIC = 0x184d2204;
 const DICTIONARY_ID_LENGTHS = [0, 1, 2, 4] as const;
 const CONTENT_SIZE_LENGTHS = [0, 2, 4, 8] as const;
 
-/** Of a block: one byte that is repeated. */
+/** The block type for one repeated byte. */
 export const BLOCK_RLE = 1;
 const BLOCK_RESERVED = 3;
-/** Block_Maximum_Size, of a block's content stored and decoded. */
+/** Block_Maximum_Size, which limits both the stored and the decompressed content. */
 export const MAX_BLOCK_LENGTH = 128 * 1024;
 export const BLOCK_HEADER_LENGTH = 3;
-/** Of the content, at the frame's end. */
+/** The length of the content checksum at the end of a frame. */
 export const CHECKSUM_LENGTH = 4;
 
 export interface BlockHeader {
   readonly type: number;
-  /** Of what follows the header. */
+  /** The length of the data after the header. */
   readonly storedLength: number;
   readonly isLast: boolean;
 }
 
-/** True if `bytes` begin with a zstd frame or a skippable one (which LZ4 has too, but then never first in practice). */
+/** True if `bytes` starts with a zstd or skippable frame. LZ4 has skippable frames too, but in practice not first. */
 export function isZstdMagic(bytes: Uint8Array): boolean {
   if (bytes.length < 4) return false;
   const magic = viewOf(bytes).getUint32(0, true);
@@ -65,7 +66,7 @@ function isSkippable(magic: number): boolean {
 
 /**
  * Reads the header at the start of `bytes`.
- * @returns undefined if the header goes on behind `bytes`
+ * @returns undefined if `bytes` does not contain the whole header
  * @throws FormatError FORMAT_CORRUPT (no frame begins here), FORMAT_UNSUPPORTED (a dictionary is needed)
  */
 export function readFrameHeader(bytes: Uint8Array): SkippableFrame | ZstdFrame | undefined {
@@ -96,8 +97,8 @@ export function readFrameHeader(bytes: Uint8Array): SkippableFrame | ZstdFrame |
 }
 
 /**
- * Compares the memory that a frame asks for with what it may have.
- * @throws FormatError FORMAT_OUT_OF_BOUNDS with both figures
+ * Checks a frame's window size against the memory limit.
+ * @throws FormatError FORMAT_OUT_OF_BOUNDS
  */
 export function checkWindow(frame: ZstdFrame, limit: number): void {
   const allowed = Math.min(limit, MAX_WINDOW_LENGTH);
@@ -114,7 +115,7 @@ export function checkWindow(frame: ZstdFrame, limit: number): void {
 
 /**
  * Reads the block header at the start of `bytes`.
- * @returns undefined if it goes on behind `bytes`
+ * @returns undefined if `bytes` does not contain the whole header
  * @throws FormatError FORMAT_CORRUPT
  */
 export function readBlockHeader(bytes: Uint8Array): BlockHeader | undefined {
@@ -137,12 +138,12 @@ export class FrameWalker {
   /** True once the frame's end has been reached. */
   done = false;
   #skip: number; // bytes of header, block content or checksum to step over
-  #headerBytes = 0; // of the current block header, bytes seen
+  #headerBytes = 0; // bytes of the current block header seen so far
   #header = 0;
   #isLast = false;
   readonly #checksumLength: number;
 
-  /** It is to walk from the frame's first byte on, header included. */
+  /** The walk starts at the first byte of the frame header. */
   constructor(frame: ZstdFrame) {
     this.#skip = frame.headerLength;
     this.#checksumLength = frame.hasChecksum ? CHECKSUM_LENGTH : 0;
@@ -183,7 +184,7 @@ export class FrameWalker {
 function refuseDictionary(view: DataView, at: number, length: number): void {
   let id = 0;
   for (let i = length - 1; i >= 0; i--) id = id * 256 + view.getUint8(at + i);
-  if (id === 0) return; // the field may be there and say "none"
+  if (id === 0) return; // an ID of 0 means no dictionary
   throw new FormatError("FORMAT_UNSUPPORTED", `the zstd frame needs the dictionary with id ${id}`, {
     remedy: "Decompress it first with zstd -d -D and that dictionary.",
     context: { dictionaryId: id },

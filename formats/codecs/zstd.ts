@@ -1,9 +1,9 @@
 /**
- * zstd: frames one after the other, skippable ones anywhere.
+ * zstd: concatenated frames, with skippable frames anywhere.
  *
- * Each frame's header is read here before a decoder sees it, so that a window beyond the limit is refused with both
- * figures, and a file that ends inside or behind a frame is told apart. node:zlib's stream ends normally behind a
- * skippable frame and between frames; it is fed one frame at a time, as the block headers delimit it.
+ * Each frame header is parsed here first, to reject an oversized window with a precise message and to tell a truncated
+ * frame from the end of the file. node:zlib's stream ends normally after a skippable frame and between frames, so it is
+ * fed one frame at a time.
  * @see RFC 8878
  */
 import type { ByteStream } from "../byte-stream.ts";
@@ -32,7 +32,7 @@ class ZstdDecoder implements Decoder {
   readonly #options: DecodeOptions;
   #decoder: FrameDecoder | undefined;
   #frame: ZstdFrame | undefined; // the one being decoded
-  #size = 0; // of what it gave so far
+  #size = 0; // its output so far
   #frames = 0;
   #skip = 0; // bytes of a skippable frame to step over
 

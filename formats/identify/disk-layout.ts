@@ -5,7 +5,7 @@ import { hasMagic, viewOf } from "../bytes.ts";
 
 export interface DiskLayout {
   readonly name: string;
-  /** Bytes that the disk must have according to it; 0 if it does not say. */
+  /** The minimum disk size in bytes that the layout implies; 0 if unknown. */
   readonly minSize: number;
 }
 

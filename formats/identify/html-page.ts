@@ -1,23 +1,23 @@
 /**
- * Recognises a web page: what a download link gives to those who are not logged in, with status 200.
+ * Recognises a web page, which download links often return with status 200 to users who are not logged in.
  *
- * Blanks, a byte order mark, an XML declaration and comments may stand before its first element. They are stepped over one
- * at a time: one expression for all of them takes for ever on a hostile start.
+ * White space, a byte order mark, an XML declaration and comments may precede the first element. They are skipped one
+ * at a time, because a single regular expression would backtrack catastrophically on hostile input.
  */
 
-/** How much of the start is looked at. */
+/** How many leading bytes are examined. */
 const PAGE_HEAD_LENGTH = 1024;
 
-/** No disk format and no wrapper starts with any of it. */
+/** No disk format or wrapper starts with any of these. */
 const FIRST_ELEMENT = /^<(?:!doctype\s+html|html|head|body)[\s>]/i;
 
-/** What comes before it, and how it ends. */
+/** The delimiters of what may precede the first element. */
 const PRELUDE = [
   { start: "<?xml", end: "?>" },
   { start: "<!--", end: "-->" },
 ] as const;
 
-/** @param head the first bytes, as many as there are */
+/** @param head the first bytes of the file */
 export function isHtmlPage(head: Uint8Array): boolean {
   let text = Buffer.from(head.subarray(0, PAGE_HEAD_LENGTH)).toString("utf8").trimStart();
   for (;;) {

@@ -1,5 +1,5 @@
 /**
- * Decides whether content that no reader claims is a raw disk. It is, unless it has the signature of something else.
+ * Decides whether content that no format recognises is a raw disk. It is, unless it has another file type's signature.
  */
 import zlib from "node:zlib";
 import { HEAD_LENGTH } from "../disk-format.ts";
@@ -25,14 +25,14 @@ const SECTOR = 512;
 /** Patterns see no more than this, which bounds their work. */
 const MATCH_LENGTH = 4096;
 
-/** Output of a trial decompression. */
+/** The output limit of a trial decompression. */
 const MAX_TRIAL_OUTPUT = 1024 * 1024;
 
-/** Fewer bytes are printable by chance too often. */
+/** Shorter data is too often printable by chance. */
 const MIN_TEXT_LENGTH = 5;
 
 /**
- * What the file is, if its start shows that it is no raw disk.
+ * Returns the file's type if its first bytes show that it is not a raw disk.
  * @param head the first 64 KiB of the file, or all of it
  */
 export function identifyHead(head: Uint8Array): FileType | undefined {
@@ -49,12 +49,12 @@ export function identifyHead(head: Uint8Array): FileType | undefined {
 }
 
 /**
- * What the file is, if its start, its end or its length shows that it is no raw disk.
+ * Returns the file's type if its start, end or length shows that it is not a raw disk.
  * @param tail the last 512 bytes of the file, or all of it
  */
 export function identifyFile(head: Uint8Array, tail: Uint8Array, size: number): FileType | undefined {
   const found = match(TAIL_SIGNATURES, latin1(tail)) ?? identifyHead(head);
-  // Weaker hints count only where the length is not a disk's.
+  // Weaker hints count only if the length is not a whole number of sectors.
   if (found !== undefined || size % SECTOR === 0 || diskLayout(head) !== undefined) return found;
   if (isText(head)) return PLAIN_TEXT;
   const [wrapper] = WRAPPER_MAGICS.find(([, magic]) => nearlyMatches(head, magic)) ?? [];
@@ -63,7 +63,7 @@ export function identifyFile(head: Uint8Array, tail: Uint8Array, size: number): 
   return { name: `a corrupt or truncated ${wrapper} file`, remedy: "Download it again.", mayHoldDisk: true };
 }
 
-/** @throws FormatError if there is a type */
+/** @throws FormatError unless `type` is undefined */
 export function refuseFileType(type: FileType | undefined, subject = "the source"): void {
   if (type === undefined) return;
   const remedy = `${type.remedy} To copy it unchanged, set --format to raw.`;
@@ -76,7 +76,7 @@ export function refuseFileType(type: FileType | undefined, subject = "the source
 export function isText(head: Uint8Array): boolean {
   if (head.length < MIN_TEXT_LENGTH) return false;
   const text = decodeText(head);
-  // oxlint-disable-next-line no-control-regex -- looks for them
+  // oxlint-disable-next-line no-control-regex -- detects control characters
   if (/[\0-\x08\x0e-\x19\x1c-\x1f]/.test(text) || !/\w{2}|\s/.test(text)) return false;
   // Legacy encodings decode with some replacement characters, binary data with many.
   return (
@@ -100,7 +100,7 @@ function nearlyMatches(head: Uint8Array, magic: string): boolean {
   return differing.length <= (head.length < magic.length ? 0 : 1);
 }
 
-/** Two bytes of magic say too little, so the start must also inflate. */
+/** A two-byte magic number is too weak, so the start must also inflate. */
 function isZlibStream(head: Uint8Array): boolean {
   if (head[0] !== 0x78) return false;
   try {

@@ -129,13 +129,13 @@ export const TAIL_SIGNATURES: readonly Signature[] = [
   container("a Nero image", /NER5\0\0\0.{5}$/s, "nrg2iso FILE disk.iso"),
 ];
 
-/** In the last 512 bytes of a file whose length no disk has. */
+/** Matched against the last 512 bytes, only if the file's length is not a whole number of sectors. */
 export const UNALIGNED_TAIL_SIGNATURES: readonly Signature[] = [
   archive("a split, self-extracting or corrupt zip archive", /PK\x05\x06.\0.\0.{14}/s),
   other("an xz file without its start", /\0[\0\x01\x04\x0a]YZ$/, "an xz file whose beginning is missing"),
 ];
 
-/** Only for a start that is text throughout, after leading white space. */
+/** Matched only if the head is all text, after leading white space is removed. */
 export const TEXT_SIGNATURES: readonly Signature[] = [
   other(
     "a Git LFS pointer",

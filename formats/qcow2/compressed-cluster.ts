@@ -1,9 +1,9 @@
 /**
  * Compressed clusters: an L2 entry with bit 62 holds a byte offset and a count of 512-byte sectors.
  *
- * The count's width is cluster_bits - 8, so the offset's is 62 minus that. The first sector is the one the offset lies
- * in; the count is of sectors after it. So the bytes may start inside a sector and straddle host clusters, and the length
- * is an upper bound, which may reach beyond the end of the file.
+ * The count is cluster_bits - 8 bits wide, and the offset takes the rest of the 62 bits. The count excludes the sector
+ * that contains the offset. So the data may start inside a sector and straddle host clusters, and its length is only an
+ * upper bound that may reach beyond the end of the file.
  */
 import { hex } from "../bytes.ts";
 import { FormatError, REMEDY } from "../errors.ts";

@@ -1,5 +1,5 @@
 /**
- * The numbers that follow from a header and that every table is read by.
+ * Values derived from the header that are needed to read the tables.
  *
  * An L2 table fills one cluster and maps `tableCoverage` bytes of the disk; entry i of the L1 table holds the host offset
  * of the L2 table for [i * tableCoverage, (i + 1) * tableCoverage).
@@ -24,11 +24,11 @@ export interface Geometry {
   readonly l1Entries: number;
   /** Length of the file; Infinity for a stream of unknown length. */
   readonly hostEnd: number;
-  /** Of compressed clusters; those of type zlib are raw deflate. */
+  /** The encoding of compressed clusters. qcow2's "zlib" is raw deflate. */
   readonly encoding: "deflate" | "zstd";
 }
 
-/** Parts of a cluster with extended L2 entries. */
+/** Subclusters per cluster with extended L2 entries. */
 export const SUBCLUSTERS = 32;
 
 const SECTOR = 512;
@@ -42,7 +42,7 @@ export function geometryOf(header: Header, hostSize: number | undefined): Geomet
   const clusterSize = 2 ** header.clusterBits;
   const entrySize = header.extendedL2 ? 16 : 8;
   const tableCoverage = (clusterSize / entrySize) * clusterSize;
-  // QEMU counts whole sectors, so that is what a guest has seen.
+  // QEMU rounds down to whole sectors, so the guest never saw the remainder.
   const virtualSize = alignDown(header.size, SECTOR);
   const l1Entries = Math.ceil(virtualSize / tableCoverage);
   if (l1Entries > header.l1Size) {
@@ -73,7 +73,7 @@ export function geometryOf(header: Header, hostSize: number | undefined): Geomet
   };
 }
 
-/** How many entries of L2 table `index` map bytes of the disk; only the last table's may be fewer than fit. */
+/** The number of entries of L2 table `index` that map the disk. Only the last table can be partly used. */
 export function entriesOfTable(geometry: Geometry, index: number): number {
   const mapped = Math.min(geometry.tableCoverage, geometry.virtualSize - index * geometry.tableCoverage);
   return Math.ceil(mapped / geometry.clusterSize);

@@ -1,8 +1,8 @@
 /**
  * Header extensions: type, length and data, each padded to 8 bytes, from the header's end to the first cluster's end.
  *
- * Three are looked at: the backing file's format,
- * the feature name table, so that a refusal can name what it refuses, and the bitmaps, so that they can be mentioned.
+ * Three are read: the backing file format, the feature name table (to name unsupported features in errors) and the
+ * bitmaps extension (to report that bitmaps are not imported).
  */
 import { viewOf } from "../bytes.ts";
 import { FormatError } from "../errors.ts";
@@ -26,10 +26,10 @@ const INCOMPATIBLE = 0;
 const NAME_SHOWN = 46;
 
 /**
- * @param head        the file's first bytes: the first cluster, or as much of it as is looked at
- * @param from        offset of the first extension
- * @param clusterSize where the extensions must have ended
- * @throws FormatError FORMAT_INVALID if one leaves the first cluster or the file
+ * @param head the first cluster, or as much of it as was read
+ * @param from offset of the first extension
+ * @param clusterSize the offset by which the extensions must end
+ * @throws FormatError FORMAT_INVALID if an extension extends beyond the first cluster
  */
 export function parseHeaderExtensions(head: Uint8Array, from: number, clusterSize: number): HeaderExtensions {
   const incompatibleNames = new Map<number, string>();

@@ -1,8 +1,8 @@
 /**
  * The qcow2 header: the first 72 bytes (version 2) or at least 104 (version 3) of the file, all big-endian.
  *
- * What cannot be read is refused here, by name, before any table is looked at: backing files, external data files,
- * encryption, and incompatible features that are not known. The field names are those of QEMU's docs/interop/qcow2.txt.
+ * Unsupported features are rejected here, before any table is read: backing files, external data files, encryption and
+ * unknown incompatible features. Field names follow QEMU's docs/interop/qcow2.txt.
  */
 import { hasMagic, hex, KIB, MIB, u64be, viewOf } from "../bytes.ts";
 import type { Parsing } from "../disk-format.ts";
@@ -14,13 +14,13 @@ import { refuseBackingFile, refuseEncryption, refuseIncompatible, refuseVersion 
 export interface Header {
   readonly version: 2 | 3;
   readonly clusterBits: number;
-  /** As the header says, in bytes; not necessarily a multiple of 512. */
+  /** The size field in bytes; not necessarily a multiple of 512. */
   readonly size: number;
   /** Entries of the L1 table. It may be longer than the disk needs. */
   readonly l1Size: number;
   /** Host offset, a multiple of the cluster size. */
   readonly l1TableOffset: number;
-  /** Host offset; not checked, because nothing is read by it. */
+  /** Host offset; not validated, because reading the disk does not depend on it. */
   readonly refcountTableOffset: number;
   readonly refcountTableClusters: number;
   readonly snapshotCount: number;
@@ -31,7 +31,7 @@ export interface Header {
   readonly lazyRefcounts: boolean;
   readonly backingFile?: string;
   readonly extensions: HeaderExtensions;
-  /** How many bytes from the file's start were asked for. */
+  /** How many bytes were requested from the start of the file. */
   readonly lengthRead: number;
 }
 
@@ -47,7 +47,7 @@ const MIN_EXTENDED_CLUSTER_BITS = 14; // 16 KiB: 32 subclusters of 512 bytes
 const MAX_L1_LENGTH = 32 * MIB; // enough for a 2 PiB disk of 64 KiB clusters
 const MAX_REFCOUNT_TABLE_LENGTH = 8 * MIB;
 const MAX_BACKING_NAME = 1023;
-// Our own: QEMU writes a header and extensions of some 500 bytes, and a cluster may be 2 MiB.
+// Our own limit: a cluster may be 2 MiB, but QEMU writes only about 500 bytes of header and extensions.
 const MAX_HEAD_LENGTH = 64 * KIB;
 
 // incompatible_features; bit 2, the external data file, is refused.
@@ -95,7 +95,7 @@ function parseHeader(
   const l1Size = view.getUint32(36);
   checkLimit("l1_size", l1Size, 0, MAX_L1_LENGTH / 8);
   const refcountTableClusters = view.getUint32(56);
-  // Nothing is read by it; but an image that claims more than QEMU would open was made to harm somebody.
+  // Reading does not need this table, but an image that exceeds QEMU's limit is likely malicious.
   checkLimit("refcount_table_clusters", refcountTableClusters, 0, MAX_REFCOUNT_TABLE_LENGTH / clusterSize);
   const headerLength = readHeaderLength(view, version, clusterSize);
   requireLength(head, Math.min(headerLength, lengthRead));
@@ -186,7 +186,7 @@ function readL1TableOffset(view: DataView, l1Size: number, clusterSize: number):
   return offset;
 }
 
-/** Byte 104, present if the header is long enough; the incompatible bit must say the same (QEMU refuses a difference). */
+/** Reads byte 104 if the header is long enough. As in QEMU, it must agree with the incompatible feature bit. */
 function readCompression(bytes: Uint8Array, headerLength: number, flagged: boolean): "zlib" | "zstd" {
   const type = headerLength > V3_LENGTH ? (bytes[V3_LENGTH] ?? 0) : 0;
   if (type > 1) {

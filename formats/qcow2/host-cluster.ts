@@ -1,7 +1,7 @@
 /**
  * Host offsets of clusters, as L2 entries and subclusters use them, and the checks that they share.
  *
- * The two halves of a 64-bit entry are joined by the callers, without an object or a BigInt for each of millions.
+ * Callers pass a 64-bit entry as two halves, to avoid an object or BigInt for each of millions of entries.
  */
 import { hex } from "../bytes.ts";
 import { FormatError, REMEDY } from "../errors.ts";
@@ -35,8 +35,8 @@ export function hostOffsetOf(high: number, low: number, offset: number, geometry
 }
 
 /**
- * Checks that plain data lies in the file: all of it that is on the disk. QEMU reads what is missing as zeros; here a
- * file that lost its end is not poured as if it were whole.
+ * Checks that the file contains all of the plain data that lies within the virtual size. QEMU reads missing data as
+ * zeros; decant rejects it so that a truncated file is not imported as complete.
  * @param host   host offset of the first byte
  * @param offset virtual offset of the first byte
  * @throws FormatError FORMAT_CORRUPT

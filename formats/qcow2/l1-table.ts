@@ -1,7 +1,7 @@
 /**
  * The L1 table: 64-bit big-endian entries, bits 9 to 55 the host offset of an L2 table, 0 for none.
  *
- * It may be 32 MiB long, so it is asked for in pieces and never turned into an array of numbers.
+ * It can be 32 MiB long, so it is read in pieces and never converted to an array of numbers.
  */
 import { hex, MIB } from "../bytes.ts";
 import type { Need } from "../disk-format.ts";
@@ -13,7 +13,7 @@ import { MAX_HIGH_HALF, TWO_32 } from "./host-cluster.ts";
 /** Entries in a piece: 1 MiB of table, which maps 64 TiB of disk in 64 KiB clusters. */
 export const L1_PIECE_ENTRIES = MIB / 8;
 
-/** Where the piece lies that begins with entry `first`; only as much of it as the disk needs. */
+/** The Need for the piece that starts at entry `first`, limited to the entries that the disk uses. */
 export function l1Piece(geometry: Geometry, first: number): Need {
   const entries = Math.min(L1_PIECE_ENTRIES, geometry.l1Entries - first);
   return { offset: geometry.l1Offset + first * 8, length: entries * 8 };

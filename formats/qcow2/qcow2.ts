@@ -1,9 +1,9 @@
 /**
  * qcow2, versions 2 and 3, as QEMU's docs/interop/qcow2.txt describes it.
  *
- * header → geometry → L1 table → L2 tables → extents. Tables are asked for when a range needs them and a few are kept, so
- * the cost of a walk follows what is allocated, not the virtual size. Refused: see refusals.ts. Internal snapshots and
- * bitmaps are mentioned, not read: the disk is the active layer. Refcounts are ignored.
+ * header → geometry → L1 table → L2 tables → extents. Tables are read on demand and a few are cached, so the cost of a
+ * walk depends on the allocated size, not the virtual size. refusals.ts lists what is rejected. Only the active layer
+ * is read; internal snapshots and bitmaps are just reported. Refcounts are ignored.
  */
 import { HostBitmap } from "../alias-check.ts";
 import { hasMagic, KIB, MIB } from "../bytes.ts";
@@ -39,12 +39,12 @@ export const qcow2: DiskFormat = {
   },
 };
 
-// Held for walks in small steps: at least two of the largest tables.
+// The caches serve walks in small steps. Each holds at least two of the largest tables.
 const L1_CACHE_LENGTH = 2 * MIB;
 const L2_CACHE_LENGTH = 4 * MIB;
 
-// L2 tables that one answer may read: enough for 32 GiB in 64 KiB clusters, and the first extents do not wait for the
-// map of the whole disk.
+// Limits the L2 tables that one `extents` call reads, so the first extents do not wait for the map of the whole disk.
+// This covers 32 GiB in 64 KiB clusters.
 const MAX_L2_LENGTH_PER_ANSWER = 4 * MIB;
 
 class Qcow2Image implements DiskImage {
@@ -99,7 +99,7 @@ class Qcow2Image implements DiskImage {
     return list.finish();
   }
 
-  /** Data clusters may be shared, with a refcount; the L2 tables of one L1 table may not. */
+  /** Rejects L1 entries that share an L2 table. Data clusters, unlike tables, may be shared through refcounts. */
   *#checkL1(): Parsing<void> {
     const geometry = this.#geometry;
     const bitmap = new HostBitmap();

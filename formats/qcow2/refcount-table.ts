@@ -1,9 +1,9 @@
 /**
- * The refcount table and its blocks, which a reader of the disk has no use for.
+ * Skips the refcount table and its blocks in a single pass.
  *
- * A single pass asks for them all the same, in host order with the other tables: what was asked for is not disk content,
- * so a stream's driver need not keep it. Only a courtesy: whatever looks wrong is left out, and nothing fails because of
- * a refcount.
+ * Reading the disk does not need them. They are requested anyway, in host order with the other tables, because that
+ * tells a streaming driver that they are not guest data and can be discarded. This is only an optimization: invalid
+ * values are ignored and never cause an error.
  */
 import { MIB, viewOf } from "../bytes.ts";
 import type { Need } from "../disk-format.ts";
@@ -15,14 +15,14 @@ type Passing = Generator<Need, void, Uint8Array | undefined>;
 const MAX_TABLE_LENGTH = 8 * MIB; // QEMU's limit
 const PIECE_LENGTH = MIB;
 
-/** Where the refcount table lies, as the header says; not checked by whoever sets it. */
+/** The location of the refcount table according to the header; not yet validated. */
 export interface RefcountTable {
   readonly offset: number;
   readonly length: number;
 }
 
 export class RefcountWalk {
-  /** Host offset before which everything was asked for already. */
+  /** Everything before this host offset has been requested. */
   position: number;
   readonly #geometry: Geometry;
   readonly #table: RefcountTable;
@@ -46,7 +46,7 @@ export class RefcountWalk {
       (end <= geometry.l1Offset || table.offset >= l1End);
   }
 
-  /** Asks for what lies before host offset `limit`, where the next table of the disk begins: the header's rest too. */
+  /** Requests the rest of the header cluster and the refcount structures before `limit`, the next L1 or L2 table. */
   *passUpTo(limit: number): Passing {
     const { clusterSize } = this.#geometry;
     if (this.position < clusterSize && clusterSize <= limit) yield* this.#pass(this.position, clusterSize);
@@ -69,7 +69,7 @@ export class RefcountWalk {
   *#readTable(): Passing {
     const { offset, length } = this.#table;
     const { clusterSize, hostEnd } = this.#geometry;
-    const blocks: number[] = []; // one for 2 GiB of file in 64 KiB clusters
+    const blocks: number[] = []; // one per 2 GiB of file with 64 KiB clusters
     for (let at = 0; at < length; at += PIECE_LENGTH) {
       const bytes = yield { offset: offset + at, length: Math.min(PIECE_LENGTH, length - at), shortAtEnd: true };
       if (bytes === undefined) break;

@@ -1,8 +1,8 @@
 /**
- * Images that are valid and are refused all the same, each by name and with what to do about it.
+ * Errors for valid images that decant rejects. Each names the feature and gives a remedy.
  *
- * A backing file or an external data file would make the image's author choose which file of this machine ends up on the
- * disk; encrypted clusters would be poured as noise; an unknown incompatible feature may change what any byte means.
+ * A backing file or external data file would let the image's author choose which local file is copied to the disk.
+ * Encrypted clusters would be imported as noise. An unknown incompatible feature may change the meaning of any byte.
  */
 import { ascii } from "../bytes.ts";
 import { FormatError } from "../errors.ts";
@@ -19,7 +19,7 @@ export function refuseVersion(version: number): FormatError {
   );
 }
 
-/** @param name the backing file's, as the header has it; empty where it lies outside the bytes that were read */
+/** @param name the backing file name from the header; empty if it lies outside the bytes that were read */
 export function refuseBackingFile(name: Uint8Array): FormatError {
   return unsupported(
     `the image is an overlay that needs the backing file ${describeBackingName(name)}`,
@@ -59,7 +59,7 @@ export function refuseIncompatible(low: number, high: number, names: ReadonlyMap
   );
 }
 
-/** At most `limit` characters of bytes of an image, with everything but printable ASCII replaced. */
+/** Converts untrusted bytes to at most `limit` characters, replacing everything but printable ASCII. */
 export function printable(bytes: Uint8Array, limit: number): string {
   const text = ascii(bytes, 0, Math.min(bytes.length, limit)).replace(/[^\x20-\x7e]/g, "?");
   return bytes.length > limit ? `${text}...` : text;

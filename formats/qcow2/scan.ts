@@ -1,8 +1,8 @@
 /**
- * The single pass: L2 tables in the order in which they lie in the file, and the extents of each as soon as it was read.
+ * The single pass: reads the L2 tables in host order and announces the extents of each one immediately.
  *
- * In images written by QEMU, by whatever road, an L2 table is allocated before the clusters it maps, so in host order
- * nearly no cluster goes by before its place is known. Of the tables only the offsets are held, eight bytes each.
+ * QEMU always allocates an L2 table before the clusters that it maps, so almost no cluster arrives before its virtual
+ * offset is known. Only the tables' offsets stay in memory, at eight bytes each.
  */
 import { HostBitmap } from "../alias-check.ts";
 import { hex, viewOf } from "../bytes.ts";
@@ -19,7 +19,7 @@ type Scanning<T> = Generator<Need | readonly Extent[], T, Uint8Array | undefined
 
 /**
  * Walks the image once.
- * @param refcounts tables that are passed by, so that a stream's driver need not keep them
+ * @param refcounts skips the refcount structures, so that a streaming driver need not keep them
  */
 export function* scanInHostOrder(
   geometry: Geometry,
@@ -49,7 +49,7 @@ export function* scanInHostOrder(
 
 /**
  * Reads the L1 table and sorts its L2 tables by host offset.
- * @returns for each L2 table its host cluster * l1Entries + its index: numbers sort without a comparison function
+ * @returns one key per L2 table, host cluster * l1Entries + index, because numbers sort without a comparator
  */
 function* readTableOrder(geometry: Geometry): Scanning<Float64Array> {
   const { clusterSize, l1Entries } = geometry;

@@ -1,8 +1,8 @@
 /**
  * Subclusters of an extended L2 entry: a cluster in 32 equal parts, each allocated, reading as zeros, or absent.
  *
- * The second word of the entry has a bit for each part, part 0 lowest: "reads as zeros" in the high half, "allocated" in
- * the low half. The part lies at its own place in the host cluster, also where it is not allocated.
+ * The entry's second word has two bits per subcluster, lowest first: "reads as zeros" in the high half and "allocated"
+ * in the low half. Each subcluster has a fixed position in the host cluster, even if it is unallocated.
  */
 import { hex } from "../bytes.ts";
 import { FormatError } from "../errors.ts";
@@ -19,10 +19,11 @@ export interface SubclusterBitmap {
 }
 
 /**
- * Adds the parts of one cluster.
+ * Adds the subclusters of one cluster.
  * @param host   host offset of the cluster, or NOWHERE
  * @param offset virtual offset of the cluster
- * @throws FormatError FORMAT_CORRUPT for a part that is both, or allocated nowhere, or beyond the end of the file
+ * @throws FormatError FORMAT_CORRUPT if a subcluster is both allocated and zero, is allocated without a host cluster,
+ *   or lies beyond the end of the file
  */
 export function addSubclusters(
   bitmap: SubclusterBitmap,

@@ -1,8 +1,8 @@
 /**
- * Keeps copies of the tables that were read last, so that a walk over the disk in small steps asks for each only once.
+ * An LRU cache of tables, so that a walk over the disk in small steps reads each table only once.
  *
- * Bounded in bytes; the one used longest ago goes first. Several walks may share it: each gets a view that stays valid
- * however long it keeps it, and at worst a table is asked for twice.
+ * Its size is limited in bytes. Concurrent walks may share it: a returned view stays valid after eviction, and at worst
+ * a table is read twice.
  */
 import { viewOf } from "../bytes.ts";
 import type { Parsing } from "../disk-format.ts";
@@ -12,14 +12,14 @@ export class TableCache {
   readonly #views = new Map<number, DataView>();
   #held = 0;
 
-  /** @param limit bytes that may be held, one table more than that while it is the only one */
+  /** @param limit the capacity in bytes; a single larger table is still cached */
   constructor(limit: number) {
     this.#limit = limit;
   }
 
   /**
    * The table at a host offset.
-   * @param length bytes of it that are wanted; the answer may hold more
+   * @param length the number of bytes needed; the result may be longer
    */
   *read(offset: number, length: number): Parsing<DataView> {
     const found = this.#views.get(offset);
@@ -29,7 +29,7 @@ export class TableCache {
       return found;
     }
     const view = viewOf(new Uint8Array(yield { offset, length }));
-    this.#forget(offset); // shorter, or read by another walk meanwhile
+    this.#forget(offset); // the cached copy is shorter, or another walk added it meanwhile
     this.#views.set(offset, view);
     this.#held += length;
     for (const oldest of this.#views.keys()) {

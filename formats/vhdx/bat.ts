@@ -1,11 +1,11 @@
 /**
- * The block allocation table ([MS-VHDX] 2.5): a 64-bit entry for each payload block, with its state and place.
+ * The block allocation table ([MS-VHDX] 2.5): a 64-bit entry per payload block, with its state and host offset.
  *
- * After every `chunk ratio` payload entries comes the entry of a sector bitmap, which only differencing disks use. The
- * table of 64 TiB in blocks of 1 MiB has 512 MiB, so it is read a page at a time and only the last few pages are kept.
+ * Every `chunk ratio` payload entries are followed by a sector bitmap entry, which only differencing disks use. The
+ * table can reach 512 MiB (64 TiB in 1 MiB blocks), so it is read a page at a time and only a few pages are cached.
  *
- * States that read as zeros: NOT_PRESENT, UNDEFINED and UNMAPPED (holes, as qemu-img reads them; what the file may still
- * hold there is not trusted) and ZERO. State 5 was UNMAPPED in drafts of the specification, and qemu reads it so.
+ * ZERO reads as zeros. NOT_PRESENT, UNDEFINED and UNMAPPED are holes, as in qemu-img; stale data in the file is
+ * ignored. State 5 meant UNMAPPED in drafts of the specification, and QEMU still reads it that way.
  */
 import { hex, MIB, viewOf } from "../bytes.ts";
 import type { Parsing } from "../disk-format.ts";
@@ -17,7 +17,7 @@ import type { Region } from "./region-table.ts";
 const ENTRY_LENGTH = 8;
 const SECTORS_PER_BITMAP = 2 ** 23; // a sector bitmap block has 1 MiB
 
-/** What is read and sorted at once: the entries of 128 GiB with blocks of 1 MiB, of 4 TiB with Hyper-V's 32 MiB. */
+/** The unit that is read and sorted at once. It maps 128 GiB with 1 MiB blocks, or 4 TiB with Hyper-V's 32 MiB. */
 export const BAT_PAGE_LENGTH = MIB;
 const ENTRIES_PER_PAGE = BAT_PAGE_LENGTH / ENTRY_LENGTH;
 const CACHED_PAGES = 4;
@@ -40,7 +40,7 @@ export class Bat {
   readonly #offset: number;
   readonly #entryCount: number;
   readonly #chunkRatio: number;
-  readonly #pages = new Map<number, Uint8Array>(); // by page, the last used last
+  readonly #pages = new Map<number, Uint8Array>(); // keyed by page number, least recently used first
 
   /**
    * @param start the table's first bytes, up to a page, if they are read already
@@ -94,7 +94,7 @@ export class Bat {
 
 /** A part of the table, in memory. */
 export class BatPage {
-  /** The first block whose entry is not in this page any more. */
+  /** The first block whose entry is beyond this page. */
   readonly endBlock: number;
   readonly #view: DataView;
   readonly #firstIndex: number;
@@ -140,8 +140,8 @@ export class BatPage {
   }
 
   /**
-   * The first block from `block` on that is in another state; `end` or the page's end if none is. Steps through the table
-   * without a division for each block, since the table of an empty disk of 64 TiB is one run of 67 million.
+   * Returns the first block after `block` with a different state, but at most `end` or the end of the page. It avoids a
+   * division per block, because an empty 64 TiB disk is a single run of 67 million entries.
    */
   endOfRun(block: number, end: number): number {
     const limit = Math.min(end, this.endBlock);

@@ -1,8 +1,8 @@
 /**
  * The header section: file type identifier, two headers, two region tables ([MS-VHDX] 2.2).
  *
- * It is the first MiB of the file, and its structures end at 320 KiB. Each header carries a sequence number; the valid one
- * with the greater number is current. A writer that died in between leaves one header damaged, which is a warning.
+ * It is the first MiB of the file, and its structures end at 320 KiB. The valid header with the greater sequence number
+ * is current. A writer that crashes during an update leaves one header corrupt, which is only a warning.
  */
 import { hasMagic, hex, isAligned, KIB, MIB, u64le, viewOf } from "../bytes.ts";
 import type { Warning } from "../disk-format.ts";
@@ -20,7 +20,7 @@ const HEADER_LENGTH = 4 * KIB;
 const SUPPORTED_VERSION = 1;
 const SUPPORTED_LOG_VERSION = 0;
 
-/** What the current header says. */
+/** The fields of the current header. */
 export interface Header {
   /** Host range of the log; both multiples of 1 MiB, the length may be 0. */
   readonly logOffset: number;
@@ -37,7 +37,7 @@ export function isVhdx(head: Uint8Array): boolean {
 /**
  * Finds the current header.
  * @param section the first HEADER_SECTION_USED bytes of the file
- * @param warnings a damaged header is added to it
+ * @param warnings receives a warning if one header is corrupt
  * @throws FormatError FORMAT_CORRUPT without a valid header, FORMAT_UNSUPPORTED for another version
  */
 export function readHeader(section: Uint8Array, warnings: Warning[]): Header {

@@ -22,7 +22,7 @@ export class HostFile {
   }
 
   /**
-   * Reads `length` bytes, which the caller has bounded; the result belongs to the caller.
+   * Reads `length` bytes into a new buffer. The caller must have checked `length` against a limit.
    * @throws FormatError FORMAT_INVALID past the end of the file
    */
   *read(offset: number, length: number): Parsing<Uint8Array> {

@@ -1,9 +1,9 @@
 /**
  * One entry of the log ([MS-VHDX] 2.3.1): descriptor sectors (a header, then descriptors), then data sectors.
  *
- * The log is a ring of 4 KiB sectors and an entry may wrap around its end, but no header, descriptor or data sector does.
- * An entry is valid if all of it is: signatures, GUID, checksum, alignment, and the sequence number that is repeated in
- * every descriptor and data sector.
+ * The log is a ring of 4 KiB sectors. An entry may wrap around its end, but a header, descriptor or data sector cannot.
+ * An entry is valid only if its signatures, GUID, checksum and alignment are correct and every descriptor and data
+ * sector repeats its sequence number.
  */
 import { hasMagic, isAligned, u64le, viewOf } from "../bytes.ts";
 import { crc32c } from "../crc32c.ts";
@@ -15,8 +15,8 @@ import { LOG_SECTOR } from "./overlay.ts";
 const ENTRY_HEADER_LENGTH = 64;
 const DESCRIPTOR_LENGTH = 32;
 
-// Stale entries that newer ones overwrote in part have their checksum computed in vain. Entries of one writer do not
-// overlap at any one time, so that a few times the log's length is plenty, and a made-up log cannot ask for hours.
+// Limits the bytes checksummed, so that a crafted log cannot take hours. Live entries never overlap and only partly
+// overwritten stale ones add work, so a few times the log's length is plenty.
 const MAX_CHECKSUMMED_LOGS = 8;
 
 export interface LogEntry {
@@ -27,19 +27,19 @@ export interface LogEntry {
   readonly tail: number;
   readonly sequenceNumber: bigint;
   readonly descriptorCount: number;
-  /** The file was at least so long when the entry was written. */
+  /** The minimum length of the file when the entry was written. */
   readonly flushedFileOffset: number;
   /** All structures fit into this length. */
   readonly lastFileOffset: number;
 }
 
-/** An update of the file: the descriptor, and for data where its sector lies. */
+/** One update to the file, decoded from a descriptor. */
 export interface LogUpdate {
   readonly kind: "zero" | "data";
   /** Host offset of the update. */
   readonly offset: number;
   readonly length: number;
-  /** The sector's bytes, restored; only for data, and only when asked for. */
+  /** Reconstructs the sector on demand. Only meaningful for `data`. */
   readonly bytes: () => Uint8Array;
 }
 
@@ -156,7 +156,7 @@ function descriptorSectors(count: number): number {
   return Math.ceil((ENTRY_HEADER_LENGTH + count * DESCRIPTOR_LENGTH) / LOG_SECTOR);
 }
 
-// The first eight and the last four bytes gave way to the signature and sequence number, and wait in the descriptor.
+// The signature and sequence number replace the first eight and last four bytes, which are stored in the descriptor.
 function restored(sector: Uint8Array, descriptor: Uint8Array): Uint8Array {
   const bytes = sector.slice();
   bytes.set(descriptor.subarray(8, 16), 0);

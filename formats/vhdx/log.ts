@@ -1,9 +1,9 @@
 /**
- * The log ([MS-VHDX] 2.3): updates of metadata that a writer which died may not have written to their place.
+ * The log ([MS-VHDX] 2.3): metadata updates that a crashed writer may not have applied.
  *
- * The active sequence is the valid one with the greatest sequence number; its entries, from the tail that its newest
- * entry names, are replayed into an overlay in memory. A log that a header names but that has no valid sequence means
- * a damaged file, as the specification says.
+ * The active sequence is the valid one with the greatest sequence number. Its entries are replayed into an in-memory
+ * overlay, starting at the tail that the newest entry records. As the specification requires, a log that is in use but
+ * has no valid sequence makes the file corrupt.
  */
 import { alignUp, hex, MIB } from "../bytes.ts";
 import type { Parsing } from "../disk-format.ts";
@@ -27,8 +27,8 @@ export interface ReplayedLog {
  * @param file the stored file, without an overlay
  * @param logOffset host offset
  * @param guid the header's LogGuid, not nil, in binary form
- * @throws FormatError FORMAT_OUT_OF_BOUNDS beyond a limit; FORMAT_CORRUPT without a valid sequence, or if the file was cut
- *         short after the log was written
+ * @throws FormatError FORMAT_OUT_OF_BOUNDS beyond a limit; FORMAT_CORRUPT without a valid sequence, or if the file was
+ *   truncated after the log was written
  */
 export function* replayLog(
   file: HostFile,
@@ -66,7 +66,7 @@ export function* replayLog(
   }
   const overlay = overlayOf(ring, sequence);
   overlay.growTo(alignUp(head.lastFileOffset, MIB));
-  // Oldest of all: what the replay appends to the file is zeros unless an update says otherwise.
+  // Space that the replay appends to the file is zeros unless an update covers it, so add it as the oldest update.
   if (file.storedSize !== undefined) overlay.addOlderZeros(file.storedSize, overlay.fileSize);
   overlay.seal();
   return { overlay, entryCount: sequence.length };
@@ -84,12 +84,12 @@ function activeSequence(ring: LogRing): readonly LogEntry[] {
       continue;
     }
     if (head.sequenceNumber > (active.at(-1)?.sequenceNumber ?? 0n)) active = run.slice(tailIndex);
-    for (const entry of run) position += entry.length; // past the ring's end if it wrapped: then all was seen
+    for (const entry of run) position += entry.length; // a wrapped run moves past the ring's end, which ends the search
   }
   return active;
 }
 
-/** Valid entries one after the other from `start`, their sequence numbers rising by one; at most once around. */
+/** Returns the consecutive valid entries from `start` whose sequence numbers increase by one, for at most one lap. */
 function runFrom(ring: LogRing, start: number): LogEntry[] {
   const run: LogEntry[] = [];
   let length = 0;

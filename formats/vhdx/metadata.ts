@@ -1,8 +1,8 @@
 /**
  * The metadata region: sizes of the disk, of its blocks and sectors ([MS-VHDX] 2.6).
  *
- * A table of 64 KiB names items by GUID. An item that is marked required and not known is refused, and so is a
- * differencing disk: its parent is another file. The disk's identity and physical sector size are not needed.
+ * A 64 KiB table lists items by GUID. Unknown required items are rejected, and so are differencing disks, whose parent
+ * is another file. The disk ID and the physical sector size are not needed.
  */
 import { GIB, hasMagic, isPowerOfTwo, KIB, MIB, TIB, u64le, viewOf } from "../bytes.ts";
 import type { Parsing } from "../disk-format.ts";
@@ -17,14 +17,14 @@ export interface DiskParameters {
   /** Bytes of a payload block; a power of two. */
   readonly blockSize: number;
   readonly logicalSectorSize: 512 | 4096;
-  /** The file was made with all its blocks allocated: qemu-img's `fixed`. */
+  /** The file was created with all blocks allocated: qemu-img's `fixed`. */
   readonly leaveBlocksAllocated: boolean;
 }
 
 const TABLE_LENGTH = 64 * KIB;
-const ENTRY_LENGTH = 32; // of the table's header too
-const MAX_ITEMS = 2047; // the specification's; as many as fit
-const ITEM_WINDOW = 64 * KIB; // items this close together are read at once: qemu's and Hyper-V's are
+const ENTRY_LENGTH = 32; // also the length of the table's header
+const MAX_ITEMS = 2047; // the specification's limit, which fills the table
+const ITEM_WINDOW = 64 * KIB; // items within this span are read together, as in QEMU's and Hyper-V's files
 
 const MIN_BLOCK_SIZE = MIB;
 const MAX_BLOCK_SIZE = GIB / 4;
@@ -41,7 +41,7 @@ const READ_ITEMS: Readonly<Record<string, { readonly name: string; readonly leng
   [LOGICAL_SECTOR_SIZE]: { name: "logical sector size", length: 4 },
 };
 
-/** Known, and of no use for reading a disk without a parent. */
+/** Known items that are not needed to read a disk without a parent. */
 const SKIPPED_ITEMS: readonly string[] = [
   "BECA12AB-B2E6-4523-93EF-C309E000C746", // virtual disk ID
   "CDA348C7-445D-4471-9CC9-E9885251C556", // physical sector size

@@ -1,20 +1,20 @@
 /**
- * What the log's replay would write to the file, kept in memory: the file itself is never touched.
+ * The result of replaying the log, held in memory so that the file is never modified.
  *
- * Sectors of 4 KiB with their bytes, and ranges of zeros. It is filled from the newest update to the oldest, so that an
- * update that comes later never hides one that is there: sectors win over zeros, and a sector that is covered already is
- * dropped. Its size is bounded by MAX_LOG_LENGTH (each sector lies in the log) and MAX_ZERO_DESCRIPTORS.
+ * It consists of 4 KiB sectors and ranges of zeros. Updates are added from newest to oldest, so an addition never
+ * overrides an existing one: a sector that is already covered is dropped, and stored sectors take precedence over
+ * zeros. MAX_LOG_LENGTH (every sector comes from the log) and MAX_ZERO_DESCRIPTORS bound its size.
  */
 import { alignDown } from "../bytes.ts";
 
 /** The unit of the log's updates. */
 export const LOG_SECTOR = 4096;
 
-/** A piece of a host range: as the file has it, replaced by bytes, or replaced by zeros. */
+/** A piece of a host range: unchanged, replaced by bytes, or replaced by zeros. */
 export interface Piece {
   readonly kind: "file" | "bytes" | "zero";
   readonly length: number;
-  /** Only and always with kind `bytes`; belongs to the overlay. */
+  /** Set exactly when `kind` is `bytes`. The overlay owns it. */
   readonly bytes?: Uint8Array;
 }
 
@@ -34,7 +34,7 @@ export class LogOverlay {
     this.#fileSize = Math.max(this.#fileSize, fileSize);
   }
 
-  /** Adds an update that is older than all added before. `bytes` is a sector, and kept. */
+  /** Adds an update that is older than all previous ones. `bytes` is one sector and is not copied. */
   addOlderSector(offset: number, bytes: Uint8Array): void {
     this.growTo(offset + LOG_SECTOR);
     if (this.#sectors.has(offset) || this.#zerosCover(offset)) return;
@@ -54,7 +54,7 @@ export class LogOverlay {
     this.#zeroEnds.splice(from, to - from, newEnd);
   }
 
-  /** To be called once, after the last addition and before the first question. */
+  /** Call once, after the last addition and before the first lookup. */
   seal(): void {
     this.#sectorOffsets.sort((a, b) => a - b);
   }

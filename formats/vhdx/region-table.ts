@@ -1,8 +1,8 @@
 /**
  * The region table: where the BAT and the metadata region lie ([MS-VHDX] 2.2.3).
  *
- * There are two copies; the second is used if the first is damaged. All regions, known or not, and the log occupy host
- * ranges that nothing else may overlap, payload blocks included.
+ * There are two copies; the second is used if the first is corrupt. The log and all regions, including unknown ones,
+ * must not overlap each other or any payload block.
  */
 import { hasMagic, hex, isAligned, KIB, MIB, u64le, viewOf } from "../bytes.ts";
 import type { Warning } from "../disk-format.ts";
@@ -16,12 +16,12 @@ const TABLE_OFFSETS = [192 * KIB, 256 * KIB] as const;
 const TABLE_LENGTH = 64 * KIB;
 const TABLE_HEADER_LENGTH = 16;
 const ENTRY_LENGTH = 32;
-const MAX_REGIONS = 2047; // the specification's; as many as fit
+const MAX_REGIONS = 2047; // the specification's limit, which fills the table
 
 const BAT_REGION = "2DC27766-F623-4200-9D64-115E9BFD4A08";
 const METADATA_REGION = "8B7CA206-4790-4B9A-B8FE-575F050F886E";
 
-/** A host range, and what it is for messages. */
+/** A host range, with a name for messages. */
 export interface Region {
   readonly name: string;
   readonly offset: number;
@@ -39,7 +39,7 @@ export interface RegionTable {
  * Reads the first valid copy of the region table.
  * @param section the first HEADER_SECTION_USED bytes of the file, with the log replayed
  * @param hostSize length of the file with the log replayed; undefined if it is not known
- * @param warnings a damaged copy is added to it
+ * @param warnings receives a warning if a copy is corrupt
  * @throws FormatError FORMAT_CORRUPT for damaged, overlapping or dangling regions, FORMAT_UNSUPPORTED for an unknown required one
  */
 export function readRegionTable(

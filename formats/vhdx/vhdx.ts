@@ -1,11 +1,12 @@
 /**
  * VHDX, Hyper-V's disk image ([MS-VHDX]): dynamic and fixed.
  *
- * The header section names the log and the regions; the metadata region holds the sizes, the BAT where each payload block
- * lies. A log that was not replayed is replayed in memory ("overlay"): every structure is read through it, and where it
- * touches payload the extent is stored inline. Differencing disks are refused.
+ * The header section locates the log and the regions. The metadata region holds the sizes, and the BAT the host offset
+ * of each payload block. A pending log is replayed into an in-memory overlay: every structure is read through it, and
+ * payload that it changes becomes inline extents. Differencing disks are rejected.
  *
- * `qemu-img map` shows all of a VHDX as data (its driver does not tell); here blocks that read as zeros are zero or hole.
+ * `qemu-img map` shows a whole VHDX as data because its driver reports no allocation status. Here, blocks that read as
+ * zeros are `zero` or `hole`.
  */
 import { hex, MIB } from "../bytes.ts";
 import type { DiskFormat, DiskImage, Extent, Need, Parsing, Warning } from "../disk-format.ts";
@@ -38,7 +39,7 @@ export const vhdx: DiskFormat = {
       warnings.push({ code: "VHDX_LOG_REPLAYED", message });
     }
     const regions = readRegionTable(section, header, file.size, warnings);
-    // A stream passes the BAT before the metadata says how much of it is used: one page is taken along.
+    // In a stream the BAT may come before the metadata that gives its used length, so read its first page now.
     const batFirst = regions.bat.offset < regions.metadata.offset && regions.bat.length > 0;
     const batStart = batFirst
       ? yield* file.read(regions.bat.offset, Math.min(BAT_PAGE_LENGTH, regions.bat.length))
@@ -119,7 +120,7 @@ class VhdxImage implements DiskImage {
           if (!list.hasRoom()) yield list.finish();
         }
       }
-      // Before the next page is waited for. What is not announced reads as zeros, blocks of state ZERO too.
+      // Announce before waiting for the next page. Unannounced ranges, including ZERO blocks, read as zeros.
       if (!list.isEmpty) yield list.finish();
       block = page.endBlock;
     }
@@ -155,7 +156,7 @@ class VhdxImage implements DiskImage {
   }
 
   /**
-   * Adds one piece of a block with data, at most `length` bytes; where the overlay begins or ends, the piece ends.
+   * Adds up to `length` bytes of a data block, stopping at the next boundary of an overlay update.
    * @returns its length, at least 1
    */
   #addPiece(list: ExtentList, offset: number, hostOffset: number, length: number): number {
@@ -167,7 +168,7 @@ class VhdxImage implements DiskImage {
   }
 
   /**
-   * The host offset of a block with data. The last block may be cut short where the disk ends.
+   * The host offset of a data block. The last block may be stored only up to the end of the disk.
    * @throws FormatError FORMAT_CORRUPT if it is outside the file or overlaps a region
    */
   #placeOf(page: BatPage, block: number): number {

@@ -1,8 +1,8 @@
 /**
  * The descriptor of a VMDK: text that names the disk's type, its parent, and the extents that hold its data.
  *
- * VMware "Virtual Disk Format 5.0", "The Descriptor File". It is a file of its own, or embedded in a sparse extent. What is
- * shown of it is bounded and printable, because anyone may have written it.
+ * VMware "Virtual Disk Format 5.0", "The Descriptor File". It is either a separate file or embedded in a sparse extent.
+ * It is untrusted, so text from it is shortened and sanitized before it is displayed.
  */
 import { isUtf8 } from "node:buffer";
 import { ascii } from "../bytes.ts";
@@ -28,7 +28,7 @@ export interface DescribedExtent {
   /** `SPARSE`, `FLAT`, `ZERO`, `VMFS`, … */
   readonly type: string;
   readonly sizeInSectors: number;
-  /** As the descriptor has it; empty for `ZERO`. */
+  /** As written in the descriptor; empty for `ZERO`. */
   readonly fileName: string;
   /** Where a flat extent starts in its file. */
   readonly offsetInSectors?: number;
@@ -88,7 +88,7 @@ export function parseDescriptor(stored: Uint8Array, isStrict = false): Descripto
 }
 
 /**
- * Refuses what stands alone as a descriptor, and says which files it needs.
+ * Rejects a standalone descriptor with an error that lists the files it needs.
  * @throws FormatError FORMAT_UNSUPPORTED always
  */
 export function refuseDescriptorFile(descriptor: Descriptor): never {
@@ -102,7 +102,7 @@ export function refuseDescriptorFile(descriptor: Descriptor): never {
 
 /**
  * Accepts the descriptor embedded in a sparse extent only if that extent is the whole disk.
- * @throws FormatError FORMAT_UNSUPPORTED, by name
+ * @throws FormatError FORMAT_UNSUPPORTED
  */
 export function checkEmbeddedDescriptor(descriptor: Descriptor): void {
   refuseParent(descriptor);
@@ -162,7 +162,7 @@ function shownNames({ extents }: Descriptor): string[] {
   return extents.slice(0, MAX_NAMES_SHOWN).map(({ type, fileName }) => (fileName === "" ? type : shown(fileName)));
 }
 
-/** A name in quotes, cut to a bounded length, with nothing in it that a terminal would obey. */
+/** Quotes a name, limits its length and replaces characters that a terminal could interpret. */
 export function shown(name: string): string {
   const cut = name.length > MAX_NAME_LENGTH ? `${name.slice(0, MAX_NAME_LENGTH)}...` : name;
   return `"${cut.replace(/[^\x20-\x7e]/g, "?")}"`;

@@ -1,8 +1,8 @@
 /**
  * Checks that the grains found by their markers are exactly those that the grain tables list.
  *
- * A table's index is known only once the directory arrives, so each side keeps one number per table: the sum of a hash of
- * every (slot, sector). The hash has a random key, so that an image cannot aim at a collision.
+ * A table's index is known only once the directory arrives, so each side keeps one number per table: the sum of the
+ * hashes of its (slot, sector) pairs. The hash has a random key, so a crafted image cannot force a collision.
  */
 import { HostBitmap } from "../alias-check.ts";
 import { ask } from "../ask.ts";
@@ -36,7 +36,7 @@ export class GrainLedger {
     this.#tableSums = new Uint32Array(this.#tableSectors.length);
   }
 
-  /** @param offset of the grain on the disk, already checked */
+  /** @param offset the grain's virtual offset, already validated */
   addGrain(offset: number, hostOffset: number): void {
     const { grainSize, entriesPerTable } = this.#header;
     const index = Math.floor(offset / grainSize / entriesPerTable);

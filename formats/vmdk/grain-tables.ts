@@ -1,9 +1,9 @@
 /**
  * The grain directory and the grain tables of a sparse extent, read as they are needed.
  *
- * VMware "Virtual Disk Format 5.0", "Grain Directory" and "Grain Table". An entry of the directory is the sector of a
- * table, an entry of a table the sector of a grain; 0 is neither. Tables that lie next to each other are read together:
- * one request for 1 GiB of a usual disk.
+ * VMware "Virtual Disk Format 5.0", "Grain Directory" and "Grain Table". A directory entry is the sector of a table,
+ * and a table entry is the sector of a grain; 0 means unallocated. Adjacent tables are read together, so one request
+ * typically maps 1 GiB.
  */
 import { HostBitmap } from "../alias-check.ts";
 import { ask } from "../ask.ts";
@@ -16,7 +16,7 @@ import { grainTableLength, SECTOR } from "./sparse-header.ts";
 import type { SparseHeader } from "./sparse-header.ts";
 
 const READ_AHEAD_TABLES = 32; // 64 KiB
-const CACHED_TABLES = 8 * READ_AHEAD_TABLES; // 512 KiB: several drivers of one image walk it at different places
+const CACHED_TABLES = 8 * READ_AHEAD_TABLES; // 512 KiB; several readers may walk one image at different offsets
 
 export class GrainTables {
   readonly directory: PagedTable;
@@ -28,7 +28,7 @@ export class GrainTables {
 
   /**
    * @param directoryOffset host offset of the grain directory
-   * @throws FormatError FORMAT_INVALID if the directory leaves the file
+   * @throws FormatError FORMAT_INVALID if the directory extends beyond the end of the file
    */
   constructor(header: SparseHeader, directoryOffset: number, hostSize: number | undefined) {
     const end = directoryOffset + header.directoryEntries * 4;
@@ -78,8 +78,8 @@ export class GrainTables {
   }
 
   /**
-   * `count` tables that follow each other from `sector` on.
-   * @throws FormatError FORMAT_CORRUPT if the first leaves the file; of the others those that do are left out
+   * Reads up to `count` consecutive tables from `sector`, omitting those beyond the end of the file.
+   * @throws FormatError FORMAT_CORRUPT if even the first is beyond it
    */
   *read(sector: number, count: number): Asking<Uint32Array[]> {
     const offset = sector * SECTOR;

@@ -1,5 +1,5 @@
 /**
- * Markers: what lies before each grain and table of a stream-optimized extent, so that it can be read as it passes.
+ * Markers precede each grain and table of a stream-optimized extent, so that it can be read sequentially.
  *
  * VMware "Virtual Disk Format 5.0", "Stream-Optimized Compressed Sparse Extents". A grain marker is the grain's sector on
  * the disk (64 bits) and the length of its data (32 bits, not 0), and the data follows at once. A metadata marker has a
@@ -22,21 +22,21 @@ const TYPE_END_OF_STREAM = 0;
 const TYPE_GRAIN_TABLE = 1;
 const TYPE_GRAIN_DIRECTORY = 2;
 const TYPE_FOOTER = 3;
-const TYPE_PROGRESS = 4; // VMware writes one now and then, to tell how far an export is
+const TYPE_PROGRESS = 4; // VMware writes these periodically to report export progress
 
 const MAX_METADATA_SECTORS = 16 * KIB; // a directory of 8 MiB, the largest that is read
 const SKIP_LENGTH = 64 * KIB;
-const FOOTER_SEARCH = 64 * KIB; // some writers pad the file behind its end-of-stream marker
+const FOOTER_SEARCH = 64 * KIB; // some writers pad the file after its end-of-stream marker
 
-// A bit per grain, 32 MiB at most: repeated grains would make the disk depend on who writes last.
+// One bit per grain, at most 32 MiB, detects duplicates, which would make the result depend on the write order.
 const MAX_TRACKED_GRAINS = 2 ** 28; // 16 TiB of usual grains; larger disks must come in ascending order
 
 /**
- * Walks the markers in file order and announces each grain when its marker is read, so that nothing needs to be held.
- * At the end the tables must list exactly those grains, as a reader with random access would find them.
- * @param expectedGrains how many grains the tables have that came before them; without tables in front the walk ends at
- *        an end-of-stream marker only
- * @throws FormatError FORMAT_CORRUPT, FORMAT_INVALID (cut short), FORMAT_OUT_OF_BOUNDS
+ * Walks the markers in file order and announces each grain as its marker is read, so no data is buffered. At the end,
+ * the tables must list exactly those grains, so that random access would give the same disk.
+ * @param expectedGrains the number of grains in the tables, if those came first; if undefined, only an end-of-stream
+ *   marker ends the walk
+ * @throws FormatError FORMAT_CORRUPT, FORMAT_INVALID (truncated), FORMAT_OUT_OF_BOUNDS
  */
 export function* walkMarkers(
   header: SparseHeader,
@@ -77,7 +77,7 @@ export function* walkMarkers(
   if (header.directoryOffset === undefined) yield* refuseSecondFooter(at);
 }
 
-/** A reader with random access would go by the last one. */
+/** Random access would use the last footer and could read a different disk. */
 function* refuseSecondFooter(from: number): Asking<void> {
   for (let offset = from; ; offset += SKIP_LENGTH) {
     const bytes = yield* ask({ offset, length: SKIP_LENGTH, shortAtEnd: true });
@@ -90,8 +90,8 @@ function* refuseSecondFooter(from: number): Asking<void> {
 }
 
 /**
- * Finds the footer at the end of the file, and in it where the grain directory is.
- * @throws FormatError FORMAT_INVALID if there is none, FORMAT_CORRUPT if it is another disk's
+ * Finds the footer at the end of the file and returns the grain directory offset from it.
+ * @throws FormatError FORMAT_INVALID if there is no footer, FORMAT_CORRUPT if it does not match the header
  */
 export function* readFooter(header: SparseHeader, hostSize: number): Asking<number> {
   const length = Math.min(hostSize - (hostSize % SECTOR), FOOTER_SEARCH);
@@ -106,7 +106,7 @@ export function* readFooter(header: SparseHeader, hostSize: number): Asking<numb
   throw cutShort(hostSize);
 }
 
-/** Where the grain directory is, by the footer. */
+/** Checks the footer against the header and returns its grain directory offset. */
 function decodeFooter(bytes: Uint8Array, header: SparseHeader): number {
   if (!hasMagic(bytes, SPARSE_MAGIC)) {
     throw new FormatError("FORMAT_CORRUPT", `the VMDK's footer does not begin with ${SPARSE_MAGIC}`);
@@ -139,7 +139,7 @@ export function grainExtent(header: SparseHeader, offset: number, hostOffset: nu
   };
 }
 
-/** Goes past a grain table, a directory or a progress marker; returns where the next marker is. */
+/** Consumes a grain table, directory or progress marker and returns the offset of the next marker. */
 function* passMetadata(
   header: SparseHeader,
   { type, sectors, at }: { type: number; sectors: number; at: number },
@@ -155,7 +155,7 @@ function* passMetadata(
     );
   }
   const start = at + SECTOR;
-  // Asked for rather than jumped over: a driver would keep what may still be announced.
+  // Read rather than skip these bytes: a driver keeps skipped bytes in case they are announced later.
   const end = start + sectors * SECTOR;
   yield* ask({ offset: at, length: SECTOR });
   for (let from = start; from < end; from += SKIP_LENGTH) {
@@ -185,7 +185,7 @@ function cutShort(at: number): FormatError {
   );
 }
 
-/** The grains that came by. */
+/** Tracks the grains seen so far. */
 class SeenGrains {
   count = 0;
   readonly #header: SparseHeader;
@@ -200,7 +200,7 @@ class SeenGrains {
 
   /**
    * @param sector the grain's first sector on the disk, not yet checked
-   * @throws FormatError FORMAT_CORRUPT if it cannot be one, or was there before
+   * @throws FormatError FORMAT_CORRUPT if the sector is unaligned, out of range or a duplicate
    */
   add(sector: number): void {
     const { grainSize, virtualSize } = this.#header;

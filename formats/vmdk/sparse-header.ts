@@ -20,10 +20,10 @@ const NEWLINES_AT = 73;
 const NEWLINES = "\n \r\n";
 
 const MAX_VERSION = 3;
-const MAX_PLAIN_GRAIN = 1024 * MIB; // qemu's limit; 64 KiB is what everybody writes
+const MAX_PLAIN_GRAIN = 1024 * MIB; // QEMU's limit; in practice grains are 64 KiB
 const MAX_COMPRESSED_GRAIN = 2 * MIB; // decoded in memory
 const MAX_ENTRIES_PER_TABLE = 512; // qemu's limit, and the value of the specification
-const MAX_DIRECTORY_ENTRIES = 2 ** 21; // 64 TiB of usual grains; VMware's largest disk has 62
+const MAX_DIRECTORY_ENTRIES = 2 ** 21; // 64 TiB of 64 KiB grains; VMware's maximum is 62 TiB
 const MAX_OFFSET = 2 ** 52;
 
 export interface SparseHeader {
@@ -37,7 +37,7 @@ export interface SparseHeader {
   readonly entriesPerTable: number;
   /** How many grain tables the disk needs. */
   readonly directoryEntries: number;
-  /** Host offset of the grain directory; undefined: only the footer says. The redundant one is never read. */
+  /** Host offset of the grain directory; undefined if only the footer has it. The redundant directory is never read. */
   readonly directoryOffset: number | undefined;
   /** Bytes before the first grain. */
   readonly overhead: number;
@@ -57,7 +57,7 @@ export interface SparseHeader {
 export function decodeSparseHeader(bytes: Uint8Array): SparseHeader {
   const view = viewOf(bytes);
   const flags = view.getUint32(8, true);
-  // First, because every field behind a changed line end has moved.
+  // Check this first, because a changed line ending shifts every later field.
   if ((flags & FLAG_NEWLINE_TEST) !== 0 && !hasMagic(bytes, NEWLINES, NEWLINES_AT)) {
     throw new FormatError("FORMAT_INVALID", "the VMDK's line endings were changed: it was transferred in text mode", {
       remedy: "Transfer it again in binary mode.",
@@ -108,12 +108,12 @@ export function grainTableLength(header: SparseHeader): number {
   return alignUp(header.entriesPerTable * 4, SECTOR);
 }
 
-/** The most bytes that a grain takes in the file; as much as qemu reads for one. */
+/** The maximum stored size of a grain, which is as much as QEMU reads for one. */
 export function longestStoredGrain(header: SparseHeader): number {
   return header.compressed ? header.grainSize * 2 + SECTOR : header.grainSize;
 }
 
-/** As qemu: the algorithm decides. */
+/** As in QEMU, the algorithm field decides rather than the flag. */
 function isCompressed(algorithm: number, flag: boolean): boolean {
   if (algorithm > COMPRESS_DEFLATE) {
     throw new FormatError("FORMAT_UNSUPPORTED", `VMDK compression algorithm ${algorithm} is not supported`);

@@ -1,5 +1,5 @@
 /**
- * An open sparse extent that is a whole disk: grains through their tables, or in the order of their markers.
+ * A sparse extent that holds a whole disk. Grains are found through the grain tables or by following the markers.
  */
 import { hex } from "../bytes.ts";
 import type { DiskImage, Extent, Need, Parsing, Warning } from "../disk-format.ts";
@@ -73,7 +73,7 @@ export class SparseImage implements DiskImage {
     return list.finish();
   }
 
-  /** Adds the grains of one table from `at` to `end`; returns how far it came. */
+  /** Adds the grains of one table from `at` to `end` and returns the offset reached. */
   #addGrains(list: ExtentList, table: Uint32Array, firstGrain: number, at: number, end: number): number {
     const { grainSize, compressed, zeroedGrains } = this.#header;
     while (at < end && list.hasRoom()) {
@@ -92,7 +92,7 @@ export class SparseImage implements DiskImage {
 
   #addCompressed(list: ExtentList, table: Uint32Array, slot: number, at: number, part: number): void {
     const sector = table[slot] ?? GRAIN_FREE;
-    // Grains come in order from every writer, so the next one bounds this one, and a driver reads no byte twice.
+    // Writers store grains in order, so the next grain bounds this one's length and no byte is read twice.
     let behind = slot + 1;
     while (behind < table.length && (table[behind] ?? GRAIN_FREE) <= GRAIN_ZERO) behind++;
     const next = table[behind] ?? GRAIN_FREE;
@@ -111,7 +111,7 @@ export class SparseImage implements DiskImage {
     return { virtualSize: this.virtualSize };
   }
 
-  /** The grain tables of the directory; undefined if markers lead through the file better than they do. */
+  /** Returns the grain tables in host order, or undefined if the scan should follow the markers instead. */
   *#tablesInHostOrder(tables: GrainTables, ledger: GrainLedger): Scan<HostRuns | undefined> {
     const { directoryOffset, overhead, compressed } = this.#header;
     const markers = this.#header.markers && compressed;
@@ -128,7 +128,7 @@ export class SparseImage implements DiskImage {
     return hasLateTables ? undefined : runs;
   }
 
-  /** Reads the tables as they come, then announces the grains by their place in the file. */
+  /** Reads the tables in host order, then announces the grains in host order. */
   *#scanTables(tables: GrainTables, tableRuns: HostRuns, ledger: GrainLedger): Scan<void> {
     const { compressed, entriesPerTable, markers } = this.#header;
     const stride = grainTableLength(this.#header) / SECTOR;
@@ -138,7 +138,7 @@ export class SparseImage implements DiskImage {
     for (const { block, host, count } of tableRuns.inHostOrder()) {
       for (let i = 0; i < count; i++) {
         const sector = host + i * stride;
-        // A table behind some of the data: what is known of it is announced before the pass goes on.
+        // This table comes after some data, so announce the known grains before the stream moves on.
         if (lowest < sector) {
           yield* announce(this.#inHostOrder(grains));
           grains = this.#newGrainRuns();
@@ -149,7 +149,7 @@ export class SparseImage implements DiskImage {
         const first = (block + i) * entriesPerTable;
         for (const [slot, grain] of this.#allocated(table ?? new Uint32Array(), first)) {
           counted++;
-          if (compressed && markers && grains.size === MAX_RUNS) continue; // the markers will do
+          if (compressed && markers && grains.size === MAX_RUNS) continue; // the marker walk below takes over
           grains.add(first + slot, grain);
           lowest = Math.min(lowest, grain);
         }
@@ -159,12 +159,12 @@ export class SparseImage implements DiskImage {
     else yield* announce(this.#inHostOrder(grains));
   }
 
-  /** A compressed grain's length is its own, so that no two of them are contiguous. */
+  /** Compressed grains vary in length, so they never merge into runs. */
   #newGrainRuns(): HostRuns {
     return new HostRuns(this.#header.compressed ? Infinity : this.#header.grainSize / SECTOR);
   }
 
-  /** Slot and sector of each grain that a table stores and the disk has. */
+  /** Yields the slot and sector of each allocated grain within the virtual size. */
   *#allocated(table: Uint32Array, firstGrain: number): Generator<[number, number], void, undefined> {
     const grainsLeft = Math.ceil(this.virtualSize / this.#header.grainSize) - firstGrain;
     const highestFree = this.#header.zeroedGrains ? GRAIN_ZERO : GRAIN_FREE;
@@ -191,7 +191,7 @@ export class SparseImage implements DiskImage {
     if (previous !== undefined) yield this.#boundedGrain(previous, previous.host);
   }
 
-  /** @param nextSector of the next grain in the file; not above `host`: unknown */
+  /** @param nextSector the sector of the next grain in the file; a value not above `host` means unknown */
   #boundedGrain({ block, host }: { readonly block: number; readonly host: number }, nextSector: number): Extent {
     const room = nextSector > host ? (nextSector - host) * SECTOR : Infinity;
     return this.#compressedGrain(block * this.#header.grainSize, host, room);
@@ -205,7 +205,9 @@ export class SparseImage implements DiskImage {
     return grainExtent(this.#header, offset, hostOffset, Math.min(room, toEnd, longestStoredGrain(this.#header)));
   }
 
-  /** Where `length` bytes from `inGrain` of the grain at `sector` lie in the file. */
+  /**
+   * The host offset of byte `inGrain` in the grain at `sector`. Checks that `length` bytes from there are in the file.
+   */
   #plainOffset(sector: number, inGrain: number, length: number): number {
     const hostOffset = sector * SECTOR + inGrain;
     if (hostOffset + length > (this.#hostSize ?? Infinity)) throw this.#outside(sector, hostOffset + length);

@@ -1,11 +1,12 @@
 /**
  * VMDK, the disk image of VMware: one sparse extent that is the whole disk (monolithicSparse, streamOptimized).
  *
- * VMware "Virtual Disk Format 5.0", hosted sparse and stream-optimized extents, versions 1 to 3; checked against files
- * and readings of qemu-img 7.2, whose own stream-optimized files have their tables in front and no end-of-stream marker.
- * Stricter than qemu: an extent of a split disk is not taken for a disk, and a grain that the file ends before is an error.
- * Recognised and refused, each by its name: descriptors, unless their flat or split extents are followed (`links`);
- * parents (snapshots, linked clones); seSparse; COWD (vmfsSparse).
+ * VMware "Virtual Disk Format 5.0", hosted sparse and stream-optimized extents, versions 1 to 3. Checked against
+ * qemu-img 7.2, whose stream-optimized files have their tables first and no end-of-stream marker.
+ *
+ * Unlike QEMU, this rejects a single extent of a split disk and a grain beyond the end of the file. It also rejects,
+ * each with its own message: descriptor files (unless their extents are followed through `links`), disks with a parent
+ * (snapshots, linked clones), seSparse and COWD (vmfsSparse).
  */
 import { ask } from "../ask.ts";
 import type { Asking } from "../ask.ts";
@@ -32,7 +33,7 @@ import type { SparseHeader } from "./sparse-header.ts";
 
 const COWD_MAGIC = "COWD";
 const SE_SPARSE_MAGIC = "\xbe\xba\xfe\xca\0\0\0\0"; // the 64-bit number 0xcafebabe
-const MAX_DESCRIPTOR_OFFSET = 64 * MIB; // it is at 512 in every known file; a stream is not read far for it
+const MAX_DESCRIPTOR_OFFSET = 64 * MIB; // 512 in every known file; this bounds how far a stream is read to find it
 
 export const vmdk: DiskFormat = {
   name: "vmdk",

@@ -1,9 +1,9 @@
 /**
  * A dynamic VHD: a block allocation table (BAT), and blocks that each have a bitmap of sectors before their data.
  *
- * Virtual Hard Disk Image Format Specification 1.0, "Block Allocation Table and Data Blocks". A block that the table
- * names is read whole, as qemu 7.2 reads it. The specification calls the sectors whose bit is 0 never written, and they
- * hold zeros in every image in which the two agree; bitmaps decide only in differencing disks, which are not read.
+ * Virtual Hard Disk Image Format Specification 1.0, "Block Allocation Table and Data Blocks". As in QEMU 7.2, an
+ * allocated block is read whole and its bitmap is ignored. A clear bit marks a sector that was never written, which
+ * holds zeros in a consistent image. Bitmaps matter only in differencing disks, which are unsupported.
  */
 import { hex } from "../bytes.ts";
 import type { DiskImage, Extent, Need, Parsing, Warning } from "../disk-format.ts";
@@ -34,7 +34,7 @@ export class DynamicImage implements DiskImage {
   /** Sectors of the bitmap before each block: a bit per sector, in whole sectors. */
   readonly #bitmapSectors: number;
 
-  /** @throws FormatError FORMAT_INVALID if the table leaves the file or is too small for the disk */
+  /** @throws FormatError FORMAT_INVALID if the table extends beyond the file or is too small for the disk */
   constructor(footer: VhdFooter, header: DynamicHeader, hostSize: number | undefined, warnings: readonly Warning[]) {
     const { blockSize, maxTableEntries, tableOffset } = header;
     const covered = maxTableEntries * blockSize;
@@ -95,7 +95,7 @@ export class DynamicImage implements DiskImage {
     return { virtualSize: this.virtualSize };
   }
 
-  /** A block at a time: the bitmaps between them are not data. */
+  /** Yields one extent per block, because bitmaps separate the blocks in the file. */
   *#runExtents(runs: HostRuns): Generator<Extent, void, undefined> {
     const { blockSize } = this.#header;
     const stride = this.#bitmapSectors + blockSize / SECTOR;
@@ -108,7 +108,7 @@ export class DynamicImage implements DiskImage {
     }
   }
 
-  /** Where `length` bytes from `inBlock` of the block at sector `entry` lie in the file. */
+  /** The host offset of byte `inBlock` in the block at sector `entry`. Checks `length` bytes from there. */
   #hostOffset(entry: number, inBlock: number, length: number): number {
     const hostOffset = (entry + this.#bitmapSectors) * SECTOR + inBlock;
     const end = hostOffset + length;
@@ -119,7 +119,7 @@ export class DynamicImage implements DiskImage {
         { remedy: REMEDY.truncatedOrCorrupt, context: { format: "vpc", sector: entry } },
       );
     }
-    // A single pass forgets the table once it has read it.
+    // A single pass discards the table's bytes after reading them, so no block may overlap it.
     if (hostOffset < this.#tableEnd && end > this.#header.tableOffset) {
       throw new FormatError("FORMAT_CORRUPT", `the VHD block at sector ${entry} overlaps the block table`);
     }

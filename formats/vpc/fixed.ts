@@ -1,5 +1,5 @@
 /**
- * A fixed VHD: the disk as it is, and a footer after it.
+ * A fixed VHD: the raw disk followed by a footer.
  */
 import { hex } from "../bytes.ts";
 import type { DiskImage, Extent, Need, Parsing } from "../disk-format.ts";
@@ -10,12 +10,12 @@ import type { VhdFooter } from "./footer.ts";
 
 export class FixedImage implements DiskImage {
   readonly format = "vpc";
-  /** What lies before the footer, whoever made the image: the same that a stream of it gives. */
+  /** The length before the footer, regardless of the creator, so that a file and a stream give the same size. */
   readonly virtualSize: number;
   readonly features: readonly string[];
   readonly warnings = [];
 
-  /** @throws FormatError FORMAT_INVALID unless the footer speaks of exactly the bytes before it */
+  /** @throws FormatError FORMAT_INVALID unless the footer's size equals the number of bytes before it */
   constructor(footer: VhdFooter, hostSize: number) {
     const before = hostSize - FOOTER_LENGTH;
     if (footer.currentSize !== before) {
@@ -29,7 +29,7 @@ export class FixedImage implements DiskImage {
     this.features = ["fixed", `creator ${printable(footer.creatorApplication)}`];
   }
 
-  // oxlint-disable-next-line require-yield -- where everything lies is known
+  // oxlint-disable-next-line require-yield -- the layout is known without reading
   *extents(offset: number, length: number): Parsing<readonly Extent[]> {
     return [plainExtent(offset, length, offset)];
   }
@@ -40,7 +40,7 @@ export class FixedImage implements DiskImage {
   }
 }
 
-/** A creator's four bytes as `inspect` shows them. */
+/** Formats the four-byte creator field for display. */
 export function printable(creatorApplication: string): string {
   return creatorApplication.replace(/[\0 ]+$/, "").replace(/[^\x21-\x7e]/g, "?") || "unknown";
 }

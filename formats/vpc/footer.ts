@@ -20,20 +20,20 @@ const DISK_TYPE_AT = 60;
 const CHECKSUM_AT = 64;
 
 const SECTOR = 512;
-export const MAX_GEOMETRY = 65_535 * 16 * 255 * SECTOR; // larger disks cannot say their size in cylinders
+export const MAX_GEOMETRY = 65_535 * 16 * 255 * SECTOR; // larger disks cannot be expressed as a CHS geometry
 
-/** Creators whose guests see as many sectors as the geometry has: Virtual PC, Virtual Server, old qemu-img. */
+/** Creators whose guests see the size of the geometry: Virtual PC, Virtual Server, old qemu-img. */
 const SIZED_BY_GEOMETRY = ["vpc ", "vs  ", "qemu"];
-/** Creators whose geometry says nothing: Hyper-V, Disk2vhd, qemu-img with force_size, XenServer, Azure. */
+/** Creators whose guests see the current size: Hyper-V, Disk2vhd, qemu-img with force_size, XenServer, Azure. */
 const SIZED_BY_FIELD = ["win ", "d2v ", "qem2", "tap\0", "wa\0\0"];
 
 export interface VhdFooter {
   readonly type: number;
   /** Four characters, padded with spaces or zeros. */
   readonly creatorApplication: string;
-  /** Bytes of the disk as the "current size" field says, cut to whole sectors as qemu does. */
+  /** The "current size" field in bytes, rounded down to whole sectors as in QEMU. */
   readonly currentSize: number;
-  /** Bytes of the disk as the "disk geometry" field says. */
+  /** The size in bytes according to the "disk geometry" field. */
   readonly geometrySize: number;
 }
 
@@ -59,12 +59,12 @@ export function dynamicHeaderOffset(footer: Uint8Array): number {
 }
 
 /**
- * Bytes of a dynamic disk. Two fields state it, and who wrote the file decides which one the guest saw.
+ * The virtual size of a dynamic disk. The footer has two sizes, and the creator determines which one the guest saw.
  *
- * As qemu 7.2: the geometry for images of Virtual PC, Virtual Server and qemu-img without force_size, the current size
- * for those of Hyper-V and others that are known, and for each disk that is too large for a geometry. Otherwise than
- * qemu: a geometry beyond the block table is passed over, not refused; and images of other creators (VirtualBox) are
- * never cut to a geometry that is smaller than the current size, because their guests saw all of it.
+ * Like QEMU 7.2, this uses the geometry for Virtual PC, Virtual Server and qemu-img without force_size, and the current
+ * size for Hyper-V, other known creators and disks too large for a geometry. Unlike QEMU, it ignores a geometry larger
+ * than the block table instead of failing. It also never shrinks images from other creators (VirtualBox) to a smaller
+ * geometry, because their guests saw the whole current size.
  * @param covered bytes that the block table has entries for
  */
 export function diskSize(footer: VhdFooter, covered: number): number {
@@ -74,13 +74,13 @@ export function diskSize(footer: VhdFooter, covered: number): number {
   return SIZED_BY_FIELD.includes(creatorApplication) ? currentSize : Math.max(currentSize, geometrySize);
 }
 
-/** True if `footer` is 512 bytes with the cookie and a checksum that holds. */
+/** True if `footer` is 512 bytes long and has the cookie and a valid checksum. */
 export function isIntactFooter(footer: Uint8Array): boolean {
   if (footer.length !== FOOTER_LENGTH || !hasMagic(footer, FOOTER_COOKIE)) return false;
   return viewOf(footer).getUint32(CHECKSUM_AT) === vhdChecksum(footer, CHECKSUM_AT);
 }
 
-/** The type in a footer that is intact. */
+/** The disk type field of a valid footer. */
 export function diskType(footer: Uint8Array): number {
   return viewOf(footer).getUint32(DISK_TYPE_AT);
 }

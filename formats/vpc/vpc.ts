@@ -1,11 +1,13 @@
 /**
  * VHD, the disk image of Virtual PC, Hyper-V and Azure, which qemu-img calls vpc: fixed and dynamic.
  *
- * Virtual Hard Disk Image Format Specification 1.0 (Microsoft). Every image ends in a footer; a dynamic one starts with a
- * copy of it. Decided by content: a raw file named .vhd has no footer and is raw. `diskSize` in footer.ts says which of
- * the two sizes in a footer holds. Stricter than qemu: the dynamic header's checksum must hold and every block must lie
- * in the file. More tolerant: where the copy at the start is damaged, the footer at the end serves.
- * Not read: differencing disks. A fixed image in a stream of unknown length is recognised at its end, by raw.
+ * Virtual Hard Disk Image Format Specification 1.0 (Microsoft). Every image ends with a footer, and a dynamic one also
+ * starts with a copy of it. Detection is by content, so a file named .vhd without a footer is raw. `diskSize` in
+ * footer.ts chooses between the footer's two sizes.
+ *
+ * Unlike QEMU, this verifies the dynamic header's checksum, requires every block to be within the file, and falls back
+ * to the footer at the end if the copy is corrupt. Differencing disks are unsupported. A fixed image in a stream of
+ * unknown length is recognised at its end, in raw.ts.
  */
 import { ask } from "../ask.ts";
 import type { Asking } from "../ask.ts";
@@ -58,7 +60,7 @@ export const vpc: DiskFormat = {
 };
 
 interface FoundFooter {
-  /** Intact, and ours to keep. */
+  /** A copy of a valid footer. */
   readonly footer: Uint8Array;
   readonly warnings: readonly Warning[];
 }

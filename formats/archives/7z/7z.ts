@@ -19,7 +19,7 @@ import { invalidHeader } from "./header-reader.ts";
 import { encodedHeaderFolder, parseHeader, START_HEADER_LENGTH } from "./header.ts";
 import type { Folder, SevenZipHeader } from "./header.ts";
 
-/** Packed or not: about 30,000 files. */
+/** Applies to the packed and the unpacked header; enough for about 30,000 files. */
 const MAX_HEADER_LENGTH = 4 * MIB;
 
 /** An archive up to this size is held in memory and needs no random access. */
@@ -104,7 +104,7 @@ async function readHeader(
   const packed = bytesStream(await readRange(folder.start, folder.end));
   const content = crcChecked("7z", decodeFolder(folder, packed, decoding), { ...folder, name: "header" });
   try {
-    // One byte more, to reach the end and its check.
+    // Read one extra byte to reach the end of the stream, where the CRC is verified.
     const bytes = new Uint8Array(folder.size + 1);
     return parseHeader(bytes.subarray(0, await readFully(content, bytes)));
   } finally {

@@ -40,7 +40,7 @@ const LZMA_FILTERS: Readonly<Record<string, LzmaFilter["name"]>> = {
   "0b": "riscv",
 };
 
-/** Without `decode` a method is only named. */
+/** A method without `decode` is unsupported and listed only for the error message. */
 const METHODS: Readonly<Record<string, { readonly name: string; readonly decode?: Codec["decode"] }>> = {
   "040108": { name: "deflate", decode: decodeDeflate },
   "040109": { name: "deflate64", decode: decodeDeflate64 },

@@ -44,7 +44,7 @@ export class HeaderReader {
     return value;
   }
 
-  /** A number of items, within the limit. */
+  /** Reads an item count and checks it against the entry limit. */
   count(): number {
     return checkEntryCount("7z", this.number());
   }

@@ -28,7 +28,7 @@ const ID = {
 const CODER_ID_LENGTH = 0x0f;
 const CODER_IS_COMPLEX = 0x10;
 const CODER_HAS_PROPERTIES = 0x20;
-/** Of one folder; encrypted BCJ2 has eleven. */
+/** The limit per folder; encrypted BCJ2 has eleven streams. */
 const MAX_CODER_STREAMS = 16;
 
 export interface Coder {
@@ -45,7 +45,7 @@ interface Content {
 export interface Folder extends Content {
   /** In the order of encoding. */
   readonly coders: readonly Coder[];
-  /** Its packed bytes in the archive. */
+  /** The range of the folder's packed bytes in the archive. */
   readonly start: number;
   readonly end: number;
   readonly files: readonly Content[];
@@ -53,7 +53,7 @@ export interface Folder extends Content {
 
 export interface SevenZipHeader {
   readonly folders: readonly Folder[];
-  /** Of the files that have content, in the order of the folders. */
+  /** Names of the non-empty files, in folder order. */
   readonly names: readonly string[];
 }
 

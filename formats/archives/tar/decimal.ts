@@ -26,7 +26,7 @@ export function parseDecimal(digits: Uint8Array, what: string): number {
   return value;
 }
 
-/** The same for a value that was kept as text. */
+/** Like `parseDecimal`, for a string. */
 export function parseDecimalText(text: string, what: string): number {
   return parseDecimal(new TextEncoder().encode(text), what);
 }

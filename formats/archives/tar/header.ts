@@ -8,7 +8,7 @@ import { hasMagic, u64be, viewOf } from "../../bytes.ts";
 import { FormatError } from "../../errors.ts";
 import { decodeText } from "./text.ts";
 
-/** Everything in a tar starts at a multiple of it. */
+/** Every header and every member's content starts at a multiple of this. */
 export const BLOCK = 512;
 
 export interface TarHeader {
@@ -17,7 +17,7 @@ export interface TarHeader {
   readonly size: number;
   /** The type flag as a character; NUL is `\0`. */
   readonly type: string;
-  /** Where a link leads; empty in everything else. */
+  /** The link target; empty for other types. */
   readonly link: string;
   /** `gnu` is GNU tar's own layout before pax, with its sparse map where ustar has its prefix. */
   readonly layout: "v7" | "ustar" | "gnu";
@@ -38,8 +38,9 @@ const NUMERIC = [[100, 8], [108, 8], [116, 8], SIZE, [136, 12]] as const;
 const V7_TYPES = "\0" + "01234567";
 
 /**
- * True if `head` starts with a tar header. With ustar's magic a readable checksum field is enough, so that a damaged
- * archive is reported and not poured out as a raw disk; without it the checksum must hold and every field make sense.
+ * True if `head` starts with a tar header. With the ustar magic a well-formed checksum field is enough, so that a
+ * corrupt archive is reported instead of imported as a raw disk. Without the magic, the checksum must match and every
+ * field must be valid.
  */
 export function startsAsTar(head: Uint8Array): boolean {
   if (head.length < BLOCK) return false;
@@ -129,7 +130,9 @@ function isOctal(block: Uint8Array, [start, length]: readonly [number, number]):
   return at === end;
 }
 
-/** The sum of all bytes, the checksum field taken as spaces. Old tars summed signed bytes; both are right. */
+/**
+ * The checksum is the sum of all bytes, with its own field as spaces. Old tars summed signed bytes; both are accepted.
+ */
 function checksumHolds(block: Uint8Array): boolean {
   if (!isOctal(block, CHECKSUM)) return false;
   const expected = readNumber(block, CHECKSUM, "the checksum");

@@ -1,19 +1,19 @@
 /**
  * The records of a pax extended header (POSIX.1 "pax Extended Header"): `LENGTH KEY=VALUE\n`, LENGTH in bytes of the whole.
  *
- * Kept are the keys that say where a member's content is, what it is called and when it was changed. A repeated key: the last one wins, except
- * GNU.sparse.offset and GNU.sparse.numbytes, whose pairs in order are the sparse map of version 0.0. An empty value
- * takes the key back, a global one too.
+ * Only the keys for a member's content, name and modification time are kept. If a key repeats, the last value wins. The
+ * exceptions are GNU.sparse.offset and GNU.sparse.numbytes, whose pairs form the sparse map of version 0.0. An empty
+ * value unsets the key, even a global one.
  */
 import { FormatError } from "../../errors.ts";
 import { parseDecimal } from "./decimal.ts";
 import { SparseMap } from "./sparse-map.ts";
 import { decodeText } from "./text.ts";
 
-/** The most bytes of one extended header: a sparse map of MAX_SPARSE_ENTRIES in version 0.0 takes 64 bytes an entry. */
+/** The maximum size of an extended header: enough for MAX_SPARSE_ENTRIES at 64 bytes each in version 0.0. */
 export const MAX_PAX_LENGTH = 16 * 1024 * 1024;
 
-/** The longest number of a record's length field: MAX_PAX_LENGTH has 8 digits. */
+/** The maximum digits in a record's length field; MAX_PAX_LENGTH has 8. */
 const MAX_LENGTH_DIGITS = 10;
 
 const KEPT = [
@@ -32,7 +32,7 @@ const KEPT = [
 export type PaxKey = (typeof KEPT)[number];
 
 export interface PaxRecords {
-  /** Of KEPT only; an empty value is kept, it takes back a global one. */
+  /** Only keys in KEPT. An empty value is retained because it unsets a global one. */
   readonly values: ReadonlyMap<PaxKey, string>;
   /** The map of sparse version 0.0 or 0.1, if there is one. */
   readonly sparse: SparseMap | undefined;
@@ -40,7 +40,7 @@ export interface PaxRecords {
 
 export const NO_RECORDS: PaxRecords = { values: new Map(), sparse: undefined };
 
-/** A path in a header is cut here; the limit of a name is that of GNU's long names. */
+/** The maximum length of a kept value, equal to the limit on GNU long names. */
 const MAX_VALUE_LENGTH = 64 * 1024;
 
 /**
@@ -77,7 +77,7 @@ export function parsePax(bytes: Uint8Array, offset: number): PaxRecords {
   return { values, sparse: sparse ?? paired };
 }
 
-/** `own` over `global`, which has nothing that is taken back; what `own` takes back is gone. */
+/** Applies `own` on top of `global`. Keys that `own` sets to an empty value are removed. */
 export function mergePax(global: PaxRecords, own: PaxRecords): PaxRecords {
   if (own === NO_RECORDS) return global;
   const values = new Map([...global.values, ...own.values]);
@@ -108,14 +108,14 @@ function recordAt(bytes: Uint8Array, at: number, offset: number): PaxRecord {
   return { length, key, value: body.subarray(equals + 1) };
 }
 
-/** No key that is kept is longer; a longer one is not decoded whole. */
+/** Longer than any key in KEPT, so longer keys need not be decoded in full. */
 const MAX_KEY_LENGTH = 64;
 
 function isKept(key: string): key is PaxKey {
   return (KEPT as readonly string[]).includes(key);
 }
 
-/** Version 0.0: GNU.sparse.offset and GNU.sparse.numbytes take turns. */
+/** Version 0.0: GNU.sparse.offset and GNU.sparse.numbytes alternate. */
 class PairReader {
   readonly #map = new SparseMap();
   #pending: number | undefined;

@@ -1,14 +1,14 @@
 /**
- * Reading from inside the walk of an archive: like Parsing, but sent `undefined` after a member is announced, which a
- * reader never does. A file that ends too early is reported here, so that it is FORMAT_CORRUPT whoever drives.
+ * Read helpers for the archive walk. `Reading` is like `Parsing`, but its input type includes the `undefined` that the
+ * walk receives after a member. Truncation is reported here, so it is FORMAT_CORRUPT with every driver.
  */
 import type { Need } from "../../disk-format.ts";
 import { FormatError, REMEDY } from "../../errors.ts";
 
-/** A part of a walk that asks for bytes and announces nothing. */
+/** A part of the walk that requests bytes and yields no member. */
 export type Reading<T> = Generator<Need, T, Uint8Array | undefined>;
 
-/** How much of a long header is asked for at once. */
+/** Long headers are requested in pieces of this size. */
 const STEP = 1024 * 1024;
 
 /** Up to `length` bytes: fewer only at the end of the archive. Valid until the next yield. */
@@ -19,10 +19,10 @@ export function* readUpTo(offset: number, length: number): Reading<Uint8Array> {
 }
 
 /**
- * Exactly `length` bytes, in a copy of its own.
+ * Returns a copy of exactly `length` bytes.
  * @param length checked against a limit by the caller
  * @param what names the structure in the message
- * @throws FormatError FORMAT_CORRUPT if the archive ends before
+ * @throws FormatError FORMAT_CORRUPT if the archive is truncated
  */
 export function* readCopy(offset: number, length: number, what: string): Reading<Uint8Array> {
   const copy = new Uint8Array(length);

@@ -1,19 +1,19 @@
 /**
  * The map of a sparse member: which ranges of it the archive stores, in any of GNU tar's four layouts.
  *
- * The stored ranges follow each other from the member's first data block. GNU tar starts each of them at a block, which
- * matters only where one that is not the last has a length that is no multiple of 512.
+ * The stored ranges follow each other from the member's first data block. GNU tar aligns each to a block, which matters
+ * only if a range other than the last is not a multiple of 512 bytes long.
  */
 import { alignUp } from "../../bytes.ts";
 import { FormatError } from "../../errors.ts";
 import type { MemberExtent } from "../archive.ts";
 import { BLOCK } from "./header.ts";
 
-/** A map of a disk in 256 Ki pieces; as extents they take about 25 MB, and no driver needs two such members at once. */
+/** This many extents take about 25 MB, and no driver holds two such members at once. */
 export const MAX_SPARSE_ENTRIES = 256 * 1024;
 
 export class SparseMap {
-  // Offset and length take turns: 16 bytes an entry, where an object has 64 or more.
+  // Alternating offsets and lengths: 16 bytes per entry, where an object would take 64 or more.
   readonly #numbers: number[] = [];
 
   get entries(): number {
@@ -23,7 +23,7 @@ export class SparseMap {
   /**
    * @param offset in the member
    * @param length stored bytes; 0 only marks the end of the member
-   * @throws FormatError FORMAT_CORRUPT if it does not lie behind the entry before it, FORMAT_OUT_OF_BOUNDS beyond limits
+   * @throws FormatError FORMAT_CORRUPT if it starts before the previous entry ends, FORMAT_OUT_OF_BOUNDS beyond limits
    */
   add(offset: number, length: number): void {
     const count = this.#numbers.length;
@@ -46,7 +46,7 @@ export class SparseMap {
    * @param size of the member, holes included
    * @param dataOffset where the stored ranges start in the archive
    * @param storedSize how many bytes the header says are stored there
-   * @throws FormatError FORMAT_CORRUPT if the map leaves the member, or does not take the blocks that are stored
+   * @throws FormatError FORMAT_CORRUPT if the map exceeds the member's size or does not match the stored size
    */
   extents(size: number, dataOffset: number, storedSize: number): MemberExtent[] {
     const extents: MemberExtent[] = [];

@@ -1,8 +1,9 @@
 /**
- * Where a sparse member's map is, in GNU tar's four layouts (GNU tar manual, "Storing Sparse Files").
+ * Reads the map of a sparse member in each of GNU tar's four layouts (GNU tar manual, "Storing Sparse Files").
  *
- * Old GNU: type `S`; four entries in the header, then blocks of 21 while a flag says so. Pax 0.0 and 0.1: in the pax
- * header. Pax 1.0: decimal lines at the start of the member's content, padded to a block, and counted in its size.
+ * - Old GNU (type `S`): four entries in the header, then extension blocks of 21 entries while a flag is set.
+ * - pax 0.0 and 0.1: records in the pax header.
+ * - pax 1.0: decimal lines at the start of the content, padded to a block and counted in the member's size.
  */
 import { alignUp } from "../../bytes.ts";
 import { FormatError } from "../../errors.ts";
@@ -15,14 +16,14 @@ import type { Reading } from "./reading.ts";
 import { MAX_SPARSE_ENTRIES, SparseMap, tooManyEntries } from "./sparse-map.ts";
 
 export interface SparseContent {
-  /** Of the member, holes included. */
+  /** The member's size, including holes. */
   readonly size: number;
   readonly extents: readonly MemberExtent[];
-  /** Where the next header is looked for, before rounding up to a block. */
+  /** The offset of the next header, before rounding up to a block. */
   readonly end: number;
 }
 
-/** What is stored of a member, as its header says: the offset after the header block, and the bytes. */
+/** Where a member's stored content starts and how long it is, according to its header. */
 export interface StoredContent {
   readonly offset: number;
   readonly size: number;
@@ -106,14 +107,14 @@ function numberOf(pax: PaxRecords, key: PaxKey): number | undefined {
 /** The longest line of a 1.0 map: 16 digits, some zeros before them, and a newline. */
 const MAX_LINE = 32;
 
-/** The most that is asked for at once. */
+/** The maximum length of one read. */
 const MAX_STEP = 1024 * 1024;
 
 /**
- * Version 1.0: the count of entries, then offset and length of each, a line a number.
+ * Version 1.0: the entry count, then the offset and length of each entry, one number per line.
  *
- * Bytes of the content must not be asked for here. So many blocks are read at once as the numbers still owed take at the
- * least (a digit and a newline each), which are surely part of the map.
+ * This must not read into the member's data. So each read covers only the blocks that the remaining numbers occupy at
+ * minimum (one digit and a newline each).
  */
 function* readMapInContent(stored: StoredContent): Reading<{ readonly map: SparseMap; readonly length: number }> {
   const map = new SparseMap();

@@ -1,13 +1,12 @@
 /**
  * Tar: POSIX ustar and pax, GNU tar's long names, big numbers and four sparse layouts, and v7.
  *
- * The specifications are POSIX.1 "pax" and the GNU tar manual ("Tar Internals"). As an archive it announces regular files;
- * links, folders, devices and labels are passed over, whatever size they claim. `tarEntries` announces them too: a layer of
- * a container image is made of them. The archive ends at two blocks of zeros, or at
- * the end of the file between two members, as tar accepts it. Not supported: members continued on another volume, and
- * star's sparse layout; both are refused by name.
+ * Specified by POSIX.1 "pax" and the GNU tar manual ("Tar Internals"). `tar.members` yields regular files and skips
+ * links, directories, devices and labels, whatever size they declare. `tarEntries` yields those too, because container
+ * image layers need them. Like tar, this accepts two zero blocks or the end of the file between members as the end of
+ * the archive. Multi-volume members and star's sparse format are rejected as unsupported.
  *
- * A member whose content is cut off cannot be seen from its headers: drivers check it (`member-end.ts`).
+ * Headers cannot reveal a truncated member, so drivers check for that (member-end.ts).
  */
 import { alignUp } from "../../bytes.ts";
 import type { Need } from "../../disk-format.ts";
@@ -23,27 +22,27 @@ import type { Reading } from "./reading.ts";
 import { readOldGnu, readPaxSparse } from "./sparse.ts";
 import type { SparseContent } from "./sparse.ts";
 
-/** Headers of any kind in one archive. A container's root file system has some ten thousands. */
+/** The limit on headers of any kind in one archive. A container's root filesystem has tens of thousands. */
 const MAX_ENTRIES = 256 * 1024;
 
 /** A GNU long name; Linux allows 4096 bytes in a path. */
 const MAX_LONG_NAME = 64 * 1024;
 
-/** Types without content, whatever their size field says: links, devices, folders, pipes. */
+/** Types that have no content, whatever their size field says: links, devices, directories, FIFOs. */
 const WITHOUT_CONTENT = "123456";
 const REGULAR = "\0" + "07S";
 
 export const tar: Archive = { name: "tar", probe: startsAsTar, members };
 
-/** What an entry is; `other` are devices, pipes and whatever else has a header. */
+/** The type of an entry; `other` covers devices, FIFOs and all remaining types. */
 export type TarKind = "file" | "hard-link" | "symbolic-link" | "folder" | "other";
 
-/** An entry of any kind. One that is no file has no extents. */
+/** An entry of any kind. Only files have extents. */
 export interface TarEntry extends Member {
   readonly kind: TarKind;
-  /** Where a link leads, as the archive says: a hard link to another entry's name, a symbolic one to any text. */
+  /** The stored link target: another entry's name for a hard link, arbitrary text for a symbolic link. */
   readonly link: string;
-  /** The header block and the pax records that hold for the entry, for `attributes.ts`. */
+  /** The entry's header block and effective pax records, for attributes.ts. */
   readonly block: Uint8Array;
   readonly pax: PaxRecords;
 }
@@ -61,8 +60,8 @@ function* members(): Generator<Need | Member, void, Uint8Array | undefined> {
 }
 
 /**
- * As `Archive.members`, with entries of every kind.
- * @param maxEntries headers of any kind; for callers that keep nothing of an entry that has gone by
+ * Like `Archive.members`, but yields entries of every kind.
+ * @param maxEntries the limit on headers; callers that keep nothing per entry may raise it
  */
 export function* tarEntries(maxEntries = MAX_ENTRIES): Generator<Need | TarEntry, void, Uint8Array | undefined> {
   let offset = 0;
@@ -117,7 +116,7 @@ interface Pending {
   readonly longLink?: string;
 }
 
-/** The header block, in a copy; undefined at the end of the archive. */
+/** Returns a copy of the header block, or undefined at the end of the archive. */
 function* readHeaderBlock(offset: number): Reading<Uint8Array | undefined> {
   const block = (yield* readUpTo(offset, BLOCK)).slice();
   if (block.length === 0) return undefined;
@@ -125,7 +124,7 @@ function* readHeaderBlock(offset: number): Reading<Uint8Array | undefined> {
   if (!isZero(block)) return block;
   const second = yield* readUpTo(offset + BLOCK, BLOCK);
   if (isZero(second)) return undefined;
-  // GNU tar stops here with a warning. What follows may be the disk, so a block that was wiped is not taken for the end.
+  // GNU tar stops here with a warning. The disk may still follow, so a zeroed header must not pass for the end.
   throw new FormatError(
     "FORMAT_CORRUPT",
     `the archive has a lone zero block at offset ${offset}, followed by more data`,
@@ -157,7 +156,7 @@ function checkPlace(end: number, offset: number): void {
   throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the end of the entry at ${offset} exceeds the limit of 2^53 - 1`);
 }
 
-/** v7 has no type for folders; a slash at the end of the name makes one. */
+/** v7 has no directory type; a trailing slash in the name marks a directory. */
 function isRegular(header: TarHeader, name: string): boolean {
   if (header.type === "M") {
     throw new FormatError(
@@ -194,7 +193,10 @@ function* readContent(block: Uint8Array, header: TarHeader, offset: number, pax:
   return { size, extents, end: offset + size };
 }
 
-/** @returns where the entry ends; its last byte is asked for, as no driver sees an entry that is not announced */
+/**
+ * Skips an entry and returns its end. It reads the last byte, because drivers cannot check skipped entries for
+ * truncation.
+ */
 function* passOver(header: TarHeader, content: number, pax: PaxRecords): Reading<number> {
   if (WITHOUT_CONTENT.includes(header.type)) return content;
   const size = storedSize(header, pax);

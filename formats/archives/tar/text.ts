@@ -1,11 +1,11 @@
 /**
- * Names as text, and back to the same bytes.
+ * Converts names to strings and back without loss.
  *
- * They are UTF-8 by convention only. Each byte that is not part of it becomes a lone low surrogate, U+DC80 to U+DCFF: two
- * names that differ in such bytes stay different, and a file can be made under the very name that was packed.
+ * Tar names are UTF-8 only by convention. Each invalid byte becomes a lone low surrogate, U+DC80 to U+DCFF, so distinct
+ * names stay distinct and a file can be created under exactly its archived name.
  */
 
-/** What stands for a byte is this and the byte, which is 0x80 at least. */
+/** An invalid byte, always 0x80 or above, is represented by this code unit plus its value. */
 const LONE = 0xdc00;
 const LONE_SURROGATE = /[\udc80-\udcff]/u;
 
@@ -36,7 +36,7 @@ function decodeBytewise(bytes: Uint8Array): string {
   return parts.join("");
 }
 
-/** Bytes of the well-formed sequence that starts at `at` (Unicode 15, table 3-7); 0: none does. */
+/** The length of the well-formed sequence at `at` (Unicode 15, table 3-7), or 0 if there is none. */
 function sequenceLength(bytes: Uint8Array, at: number): number {
   const first = bytes[at] ?? 0;
   if (first < 0x80) return 1;

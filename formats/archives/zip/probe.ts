@@ -16,7 +16,7 @@ import {
 const MAX_VERSION = 100;
 const MAX_SYSTEM = 20;
 
-/** The highest number of a compression method that is given away: 99, AES. */
+/** The highest assigned compression method: 99, AES. */
 const MAX_METHOD = 99;
 
 export function isZip(head: Uint8Array): boolean {

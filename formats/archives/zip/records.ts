@@ -25,11 +25,11 @@ const IN_ZIP64 = 0xffff_ffff;
 
 export interface ZipMember {
   readonly name: string;
-  /** Of its local header. */
+  /** The offset of its local header. */
   readonly offset: number;
   readonly method: number;
   readonly isEncrypted: boolean;
-  /** Undefined until the data descriptor is read, where there is one. */
+  /** If the member has a data descriptor, these are undefined until it is read. */
   crc: number | undefined;
   size: number | undefined;
   storedSize: number | undefined;
@@ -68,7 +68,7 @@ async function readSharedFields(
   return { member, widen };
 }
 
-/** Replaces saturated 32-bit values, which must be asked for in the order size, stored size, offset. */
+/** Returns a function that replaces saturated 32-bit values. Call it in the order size, stored size, offset. */
 function zip64Values(extra: Buffer): (value: number) => number {
   let at = 0;
   while (at + 4 <= extra.length && extra.readUInt16LE(at) !== ZIP64_EXTRA) at += 4 + extra.readUInt16LE(at + 2);

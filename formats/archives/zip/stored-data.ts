@@ -43,7 +43,7 @@ export class StoredData implements ByteStream {
   }
 
   close(): void {
-    // The reader goes on to the next member.
+    // The reader stays open for the next member.
   }
 
   async #available(): Promise<number> {

@@ -122,7 +122,7 @@ async function checkDirectory(reader: ArchiveReader, seen: Map<number, string>):
   await reader.expectEnd();
 }
 
-/** Of bounded length, unlike the name. */
+/** Hashes the name so that the fingerprint has a bounded length. */
 function fingerprint({ name, method, isEncrypted, crc, size, storedSize }: ZipMember): string {
   return [crc32(name), method, isEncrypted, crc, size, storedSize].join();
 }

@@ -1,4 +1,4 @@
-/** What `decant doctor` says about decoders: which libraries are in use, and what installing the others would bring. */
+/** Data for `decant doctor`: which decoder libraries are in use, and the benefit of installing the others. */
 import { ISAL_SONAMES, openIsalInflater } from "./isal.ts";
 import { openLibbz2 } from "./libbz2.ts";
 import { LIBDEFLATE_SONAMES, openLibdeflate } from "./libdeflate.ts";
@@ -11,15 +11,15 @@ export interface DecoderEntry {
   readonly job: string;
   /** The Debian package. */
   readonly library: string;
-  /** Undefined where the library, or koffi, is not there. Its soname where the library does not tell its version. */
+  /** Undefined if the library or koffi is not installed. The soname if the library reports no version. */
   readonly version: string | undefined;
   /** What is used without it. */
   readonly fallback: string;
-  /** What it brings over the fallback. */
+  /** The benefit over the fallback. */
   readonly gain: string;
 }
 
-/** Opens each library once. The gains are the CPU times that the bindings and the block decoder state. */
+/** Opens each library once. The speedups are ratios of measured CPU time. */
 export function listDecoders(): readonly DecoderEntry[] {
   return [
     {
@@ -61,7 +61,7 @@ export function listDecoders(): readonly DecoderEntry[] {
   ];
 }
 
-/** Opens a library, asks it who it is, and frees what was opened. */
+/** Returns the version of an opened library and closes it. */
 function versionOf<T extends object>(opened: T | undefined, version: (opened: T) => string): string | undefined {
   if (opened === undefined) return undefined;
   const answer = version(opened);

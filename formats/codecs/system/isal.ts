@@ -1,12 +1,11 @@
 /**
  * Raw deflate through ISA-L, for gzip streams.
  *
- * The library has no constructor: the caller brings the `inflate_state` and reads and writes its first fields. They have
- * the same places in every libisal.so.2 (2.17 and later): the enlarged tail is covered by STATE_LENGTH.
+ * The library has no constructor: the caller allocates `inflate_state` and accesses its first fields directly. Their
+ * offsets are the same in every libisal.so.2 (2.17 and later), and STATE_LENGTH leaves room for the struct to grow.
  *
- * CPU time for 1 GiB of words, random bytes and zeros (282 MB as `pigz -6` writes it): 1.5 s, `igzip -d` 1.7 s, node:zlib
- * 3.5 s. Reads of 256 KiB and 1 MiB measured alike; in each the library passes the first 64 KiB through its own buffer, so
- * small ones cost more.
+ * ISA-L is 2.3 times as fast as node:zlib. It copies the first 64 KiB of each read through its own buffer, so small
+ * reads cost more; above 256 KiB there is no further gain.
  * @see igzip_lib.h of ISA-L
  */
 import { viewOf } from "../../bytes.ts";
@@ -29,7 +28,7 @@ const CRC_FLAG = 21172;
 const CRC = 21176;
 const STATE_LENGTH = 128 * 1024;
 
-const ISAL_GZIP_NO_HDR = 2; // raw deflate, with the CRC-32 of the output reckoned
+const ISAL_GZIP_NO_HDR = 2; // raw deflate, computing the CRC-32 of the output
 const ISAL_BLOCK_FINISH = 5;
 
 interface Isal {
@@ -38,7 +37,7 @@ interface Isal {
   readonly inflate: (state: Uint8Array) => number;
 }
 
-/** Undefined where the library or koffi is not installed. */
+/** Undefined if the library or koffi is not installed. */
 export function openIsalInflater(): Inflater | undefined {
   const library = openLibrary(ISAL_SONAMES);
   if (library === undefined) return undefined;

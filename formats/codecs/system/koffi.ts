@@ -1,8 +1,8 @@
 /**
- * Opens shared libraries of the system, if koffi is installed and they are on the machine.
+ * Loads the system's shared libraries through koffi.
  *
- * Nothing is opened before it is asked for, and nothing here fails: what cannot be had is undefined, and the portable
- * decoder does the job.
+ * Libraries are loaded on demand and nothing here throws: if koffi or a library is missing the result is undefined, and
+ * the caller falls back to the portable decoder.
  */
 import { createRequire } from "node:module";
 import type { LibraryHandle } from "koffi";
@@ -13,13 +13,15 @@ export interface SystemLibrary {
   /** The name that it was found under. */
   readonly soname: string;
   readonly handle: LibraryHandle;
-  /** The address of a buffer's first byte. It stays while the buffer is referenced: V8 does not move array buffers. */
+  /**
+   * The address of a buffer's first byte. It is valid while the buffer is referenced: V8 does not move array buffers.
+   */
   address(bytes: Uint8Array): bigint;
 }
 
 /**
- * RTLD_DEEPBIND. Node.js exports a zstd of its own, which libzstd's calls to itself would else reach: a context that 1.5.4 had
- * made was used by 1.5.7.
+ * RTLD_DEEPBIND. Node.js exports the symbols of its bundled zstd. Without this flag, libzstd's internal calls would
+ * resolve to them and mix two versions on one context.
  */
 const OWN_SYMBOLS_FIRST = { deep: true } as const;
 
@@ -31,13 +33,13 @@ export function openLibrary(sonames: readonly string[]): SystemLibrary | undefin
     try {
       return { soname, handle: koffi.load(soname, OWN_SYMBOLS_FIRST), address: (bytes) => koffi.address(bytes) };
     } catch {
-      // not on this machine, or not for its architecture
+      // not installed, or built for another architecture
     }
   }
   return undefined;
 }
 
-/** Calls `bind` and answers undefined where the library is older than what it binds. */
+/** Calls `bind`; returns undefined if the library is too old to have one of the symbols. */
 export function bindOr<T>(bind: () => T): T | undefined {
   try {
     return bind();
@@ -50,6 +52,6 @@ function loadKoffi(): Koffi | undefined {
   try {
     return createRequire(import.meta.url)("koffi") as Koffi;
   } catch {
-    return undefined; // an optional dependency: left out, or built for another machine
+    return undefined; // koffi is optional: it may be missing or built for another platform
   }
 }

@@ -19,19 +19,20 @@ type Decompress = (
 
 export interface Libdeflate {
   /**
-   * Decodes raw deflate; bytes behind its end are not looked at.
-   * @returns true if it gave exactly output.length bytes; anything else is up to a decoder that says what is wrong
+   * Decodes raw deflate, ignoring trailing bytes.
+   * @returns true if it produced exactly output.length bytes; otherwise the caller retries with a decoder that reports
+   *   the cause
    */
   inflateRaw(input: Uint8Array, output: Uint8Array): boolean;
   /**
-   * Decodes zlib, with its checksum verified; bytes behind its end are not looked at.
-   * @returns how many bytes it gave, or undefined if it does not decode or does not fit
+   * Decodes zlib and verifies its checksum, ignoring trailing bytes.
+   * @returns the output length, or undefined if the data is invalid or does not fit
    */
   inflateZlib(input: Uint8Array, output: Uint8Array): number | undefined;
   close(): void;
 }
 
-/** Undefined where the library or koffi is not installed. */
+/** Undefined if the library or koffi is not installed. */
 export function openLibdeflate(): Libdeflate | undefined {
   const library = openLibrary(LIBDEFLATE_SONAMES);
   if (library === undefined) return undefined;
@@ -54,7 +55,7 @@ export function openLibdeflate(): Libdeflate | undefined {
   };
   return {
     inflateRaw: (input, output) =>
-      // Without a place for the actual length, a shorter output is not a success.
+      // With a null pointer for the actual length, libdeflate treats short output as an error.
       functions.inflateRaw(use(), input, input.length, output, output.length, null) === LIBDEFLATE_SUCCESS,
     inflateZlib(input, output) {
       const status = functions.inflateZlib(use(), input, input.length, output, output.length, actual);

@@ -1,8 +1,8 @@
 /**
- * What every use of libzstd has: a decompression context, and sizes that may be errors.
+ * Shared by both libzstd bindings: decompression contexts, and size_t results that may be error codes.
  */
 
-/** A size_t: a bigint only where it is above 2^53, as the error codes are, which are negative. */
+/** A size_t. koffi returns a bigint only above 2^53, which means an error code (a negative number cast to size_t). */
 export type Size = number | bigint;
 
 export interface ContextFunctions {
@@ -11,7 +11,7 @@ export interface ContextFunctions {
   readonly errorName: (code: Size) => string;
 }
 
-/** @returns to be freed */
+/** @returns a context that the caller must free */
 export function createContext({ create }: Pick<ContextFunctions, "create">): bigint {
   const context = create();
   if (context === null) throw new Error("libzstd could not allocate a context");

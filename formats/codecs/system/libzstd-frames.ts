@@ -1,12 +1,12 @@
 /**
- * Frames of a zstd stream through libzstd, block by block into a ring of our own, which is as long as libzstd's would be.
+ * Decodes zstd frames with libzstd, block by block, into our own ring buffer of the size that libzstd would use.
  *
- * What `ZSTD_decompressStream` decodes it copies out of its ring, zeros too, for somebody to find out that they are zeros. A
- * block's header says so at once: zstd writes 128 KiB of zeros as one byte and how often it is repeated. A disk of 10 GiB, nine
- * tenths of them zeros, decodes in 2.0 s instead of 2.6 to 3.2.
+ * `ZSTD_decompressStream` copies all output from its ring, including zeros that the caller then has to scan for.
+ * Working per block avoids both, because zstd stores 128 KiB of zeros as an RLE block. A 10 GiB disk that is 90% zeros
+ * decodes in 2.0 s instead of at least 2.6 s.
  *
- * `ZSTD_decompressContinue` is what `ZSTD_decompressStream` itself calls. It wants each part of a frame by itself and as a whole,
- * and the last `windowLength` bytes that it gave where it put them.
+ * `ZSTD_decompressContinue` is the function that `ZSTD_decompressStream` calls. It needs each part of a frame whole and
+ * in a separate call, and its last `windowLength` bytes of output must stay in place.
  * @see zstd.h of libzstd, "Buffer-less streaming decompression"; RFC 8878, 3.1.1.2
  */
 import { copyBytes } from "../../bytes.ts";
@@ -20,12 +20,12 @@ import type { SystemLibrary } from "./koffi.ts";
 import { createContext, isError } from "./libzstd-context.ts";
 import type { ContextFunctions, Size } from "./libzstd-context.ts";
 
-/** ZSTD_FRAMEHEADERSIZE_PREFIX: a frame's header is taken in two parts, this first. */
+/** ZSTD_FRAMEHEADERSIZE_PREFIX: libzstd takes the frame header in two parts, and this is the first. */
 const HEADER_PREFIX_LENGTH = 5;
 
 /**
- * Beyond the window, as ZSTD_decodingBufferSize_min has it: a block that may not fit at the ring's end, another one at its
- * start, where libzstd keeps literals ahead of what it has decoded, and room on both sides for copies in words.
+ * Ring space beyond the window, as in ZSTD_decodingBufferSize_min: one block that may not fit at the end, one at the
+ * start, where libzstd stores literals ahead of its output, and padding on both sides for word-sized copies.
  */
 const RING_MARGIN = 2 * MAX_BLOCK_LENGTH + 2 * 32;
 
@@ -42,7 +42,7 @@ export class LibzstdFrames implements FrameDecoder {
   #ringAddress = 0n;
   /** Where the next block goes. */
   #at = 0;
-  /** Bytes in front of `#at` that were not handed out, and whether they are zeros. */
+  /** How many bytes before `#at` have not been returned yet, and whether they are zeros. */
   #left = 0;
   #areZeros = false;
   #frame: ZstdFrame | undefined;
@@ -100,7 +100,7 @@ export class LibzstdFrames implements FrameDecoder {
     this.#ring = new Uint8Array(0);
   }
 
-  /** Takes the frame's next part; false if it has ended, or if not all of the part is there. */
+  /** Decodes the next part of the frame. Returns false if the frame has ended or the part is incomplete. */
   #proceed(window: InputWindow): boolean {
     const frame = this.#frame;
     if (frame === undefined) return false;
@@ -127,7 +127,7 @@ export class LibzstdFrames implements FrameDecoder {
     if (window.length < BLOCK_HEADER_LENGTH + storedLength) return false;
     this.#take(window, BLOCK_HEADER_LENGTH);
     this.#areZeros = type === BLOCK_RLE && window.bytes()[0] === 0;
-    // What is in the window goes on in front of the ring's end, as far as it was written.
+    // Wrap around. The history that libzstd still needs stays at the end of the ring.
     if (this.#at + MAX_BLOCK_LENGTH > this.#ring.length) this.#at = 0;
     this.#left = storedLength === 0 ? 0 : this.#take(window, storedLength);
     this.#at += this.#left;

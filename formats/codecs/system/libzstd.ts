@@ -17,7 +17,7 @@ interface Functions extends ContextFunctions {
 
 export interface Libzstd {
   readonly version: string;
-  /** Undefined where the library does not give its block functions away. */
+  /** Undefined if the library does not export the block-level functions. */
   frameDecoder(): FrameDecoder | undefined;
   blockContext(): ZstdContext;
 }
@@ -26,13 +26,13 @@ export interface Libzstd {
 export interface ZstdContext {
   /**
    * Decodes exactly one frame.
-   * @returns how many bytes it gave, or undefined if it does not decode or does not fit
+   * @returns the output length, or undefined if the frame is invalid or does not fit
    */
   decode(frame: Uint8Array, output: Uint8Array): number | undefined;
   close(): void;
 }
 
-/** Undefined where the library or koffi is not installed. */
+/** Undefined if the library or koffi is not installed. */
 export function openLibzstd(): Libzstd | undefined {
   const library = openLibrary(LIBZSTD_SONAMES);
   if (library === undefined) return undefined;
