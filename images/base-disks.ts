@@ -1,9 +1,9 @@
 /**
- * The disks that the sample images hold, the same bytes on every run.
+ * The disk contents of the sample images, identical on every run.
  *
- * `patterned` is small and awkward: its size is no multiple of a cluster, and its data crosses borders of clusters, fills
- * clusters, cannot be compressed, or is the last sector. `two-partitions` is a disk as a guest would have it: a GUID
- * partition table, an EFI system partition (FAT16) and an ext4 file system, with files.
+ * `patterned` is small and covers edge cases: its size is not a multiple of a cluster, and it has data that crosses
+ * cluster boundaries, fills whole clusters, is incompressible, or is in the last sector. `two-partitions` is a
+ * realistic guest disk: a GPT, an EFI system partition (FAT16) and an ext4 filesystem, with files.
  */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, truncateSync, utimesSync, writeFileSync } from "node:fs";
@@ -12,7 +12,7 @@ import path from "node:path";
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-// A multiple of a sector, of nothing larger.
+// A multiple of 512, but of no larger power of two.
 const PATTERNED_SIZE = 4 * MIB + 3 * 512;
 const TWO_PARTITIONS_SIZE = 64 * MIB;
 
@@ -25,7 +25,7 @@ start=${EFI.start / 512}, size=${EFI.size / 512}, type=U, uuid=64656361-6E74-400
 start=${ROOT.start / 512}, size=${ROOT.size / 512}, type=L, uuid=64656361-6E74-4000-8000-000000000002, name=root
 `;
 
-/** What a person finds on the second partition. */
+/** The files on the ext4 partition. */
 const FILES: Readonly<Record<string, string>> = {
   "README.txt": "This disk was poured by decant.\n",
   "etc/hostname": "decanted\n",
@@ -96,7 +96,7 @@ function ext4Partition(folder: string): Buffer {
     env,
     stdio: "pipe",
   });
-  // mke2fs copies the times and the owner of the tree's files, and nothing but debugfs can set the time of change.
+  // mke2fs copies the times and owners of the source files, and only debugfs can set ctime.
   const fields = ["ctime", "atime", "mtime", "crtime"].map((field) => `${field} @${CREATED}`);
   const nanoseconds = ["ctime_extra 0", "atime_extra 0", "mtime_extra 0", "uid 0", "gid 0"];
   const commands = names.flatMap((name) => [...fields, ...nanoseconds].map((field) => `sif /${name} ${field}`));

@@ -1,8 +1,8 @@
 /**
- * Makes the sample images and their manifest: `npm run images` (all), or `npm run images -- qcow2/ ova/` (some).
+ * Generates the sample images and their manifest: `npm run images` (all), or `npm run images -- qcow2/ ova/` (some).
  *
- * It needs the tools that variants.ts names. The disks are the same on every run; an image is not always (a VMDK has a
- * random content ID, a VHDX random GUIDs), so only make those again that you mean to change.
+ * It needs the tools used in variants.ts. The disk contents are reproducible, but not every image is (VMDK has a random
+ * content ID, VHDX random GUIDs), so regenerate only the images that you mean to change.
  */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -25,26 +25,26 @@ import type { Variant } from "./variants.ts";
 
 /** One sample, as images/manifest.json lists it. */
 export interface ManifestEntry {
-  /** Below images/. */
+  /** The path relative to images/. */
   readonly file: string;
-  /** The file is gzipped only to be small: the sample is what `gunzip` gives. */
+  /** The file is gzipped only to save space; the sample is its decompressed content. */
   readonly packed: boolean;
   readonly format: Variant["format"];
-  /** From the outermost inwards. */
+  /** Outermost first. */
   readonly wrappers: readonly string[];
   readonly features: readonly string[];
-  /** The error code with which it is refused. */
+  /** The expected error code, if decant rejects the image. */
   readonly refused?: string;
-  /** Bytes of the disk, and the SHA-256 of its content as the tool that made it reads it; absent where it is refused. */
+  /** The disk's size, and its SHA-256 as read by the tool that created it. Absent for rejected images. */
   readonly virtualSize?: number;
   readonly contentSha256?: string;
-  /** Of the file as it is stored. */
+  /** The SHA-256 of the stored file. */
   readonly storedSha256: string;
   readonly command: string;
   readonly tool: string;
 }
 
-const SMALL = 16 * 1024; // bytes; what is larger is stored gzipped
+const SMALL = 16 * 1024; // larger images are stored gzipped
 
 const folder = import.meta.dirname;
 const manifestFile = path.join(folder, "manifest.json");
@@ -103,14 +103,14 @@ function makeImage(variant: Variant, bases: string): ManifestEntry {
   };
 }
 
-/** The disk as qemu-img reads it; inside a wrapper it is the disk that was wrapped. */
+/** Returns the disk as qemu-img reads it or, for a wrapped sample, the disk that was wrapped. */
 function readContent(variant: Variant, work: string): Buffer {
   if ((variant.wrappers ?? []).length > 0) return patternedDisk();
   execFileSync("qemu-img", ["convert", "-f", variant.format, "-O", "raw", "out", "content"], { cwd: work });
   return readFileSync(path.join(work, "content"));
 }
 
-/** A file with holes where the disk has blocks of zeros, so that `tar -S` finds them. */
+/** Writes a file with holes for the disk's zero blocks, so that `tar -S` finds them. */
 function writeSparsely(file: string, disk: Buffer): void {
   const dense = `${file}.dense`;
   writeFileSync(dense, disk);

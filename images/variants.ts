@@ -1,22 +1,22 @@
 /**
- * Which sample images there are, and the command that makes each.
+ * The sample images and the command that creates each.
  *
- * A command runs in a folder of its own that holds `patterned.raw`, `two-partitions.raw` (base-disks.ts) and `sample.ovf`,
- * and leaves the image in `out`. What no tool here can write (a VHDX log, 4096-byte sectors, a grain directory in the
- * footer …) is built in memory by the tests, under test/support.
+ * A command runs in its own directory, which contains `patterned.raw`, `two-partitions.raw` (base-disks.ts) and
+ * `sample.ovf`, and writes the image to `out`. Variants that these tools cannot write (a VHDX log, 4096-byte sectors, a
+ * grain directory in the footer) are built in memory under test/support.
  */
 export interface Variant {
-  /** Below images/; `.gz` is added where the image is stored gzipped to be small. */
+  /** The path relative to images/. `.gz` is appended if the image is stored gzipped. */
   readonly name: string;
   /** The disk format inside all wrappers. */
   readonly format: "raw" | "qcow2" | "vmdk" | "vpc" | "vhdx" | "vdi";
-  /** From the outermost inwards; none if left out. */
+  /** Outermost first. Default: none. */
   readonly wrappers?: readonly string[];
   readonly command: string;
   readonly features: readonly string[];
-  /** The error code with which it is refused. */
+  /** The expected error code, if decant rejects the image. */
   readonly refused?: "FORMAT_UNSUPPORTED";
-  /** Stored as it is even if it is large. */
+  /** Store the image without gzip even if it is large. */
   readonly unpacked?: true;
 }
 

@@ -1,8 +1,8 @@
 /**
  * The sample images as the parsers read them: content, extent map, refusal.
  *
- * What is right comes from qemu-img (the manifest's hashes, and `qemu-img map` as golden files), so this needs no qemu-img;
- * `npm run golden` asks it again.
+ * The expected results come from qemu-img (the manifest's hashes, and `qemu-img map` as golden files), so this test
+ * runs without it. `npm run golden` regenerates them.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -33,20 +33,20 @@ interface MapEntry {
 describe("sample images, read by the parsers", () => {
   const disks = samples().filter((sample) => sample.wrappers.length === 0);
   for (const sample of disks.filter((disk) => disk.refused !== undefined)) {
-    it(`refuses ${sample.name}: ${sample.features.join(", ")}`, () => {
+    it(`rejects ${sample.name}: ${sample.features.join(", ")}`, () => {
       const file = sampleBytes(sample.name);
       assert.throws(() => openImage(formatOf(sample), file), { code: sample.refused });
     });
   }
 
   for (const sample of disks.filter((disk) => disk.refused === undefined)) {
-    it(`reads ${sample.name}, at random and in one pass`, () => {
+    it(`reads ${sample.name}, with random access and in a single pass`, () => {
       const file = sampleBytes(sample.name);
       const format = formatOf(sample);
       const detected = detectFormat(file.subarray(0, HEAD_LENGTH), file.subarray(-TAIL_LENGTH));
       assert.equal(detected.name, sample.format);
       assert.equal(sha256(readDisk(format, file)), sample.contentSha256);
-      // A fixed VHD is known by its end only: in a stream it is raw until the footer goes by.
+      // A fixed VHD is recognised only by its footer, so a stream counts as raw until its end.
       const streamed = sample.features.includes("fixed") && sample.format === "vpc" ? raw : format;
       assert.equal(sha256(scanDisk(streamed, file, undefined).disk), sample.contentSha256);
     });
@@ -56,7 +56,7 @@ describe("sample images, read by the parsers", () => {
       const expected = JSON.parse(text) as readonly MapEntry[];
       const file = sampleBytes(sample.name);
       const extents = allExtents(openImage(formatOf(sample), file), file).map(mapEntry);
-      // qemu-img cuts a map where the offset jumps, and so do parsers, but not always in the same places.
+      // qemu-img and the parsers both split extents where the host offset jumps, but not always at the same places.
       const borders = [...new Set([...expected, ...extents].map((entry) => entry.start))].sort((a, b) => a - b);
       for (const border of borders) {
         const [ours, theirs] = [at(extents, border), at(expected, border)];

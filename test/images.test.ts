@@ -67,7 +67,7 @@ describe(
       });
     }
 
-    it("the patterned disk is still what it was", () => {
+    it("the patterned disk is unchanged", () => {
       const plain = samples().find((sample) => sample.name === "raw/patterned.raw");
       assert.equal(sha256(patternedDisk()), plain?.contentSha256);
     });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { ask } from "../../formats/ask.ts";
 
-it("asks once and returns what it was sent, and nothing else", () => {
+it("yields one Need and returns the answer", () => {
   const need = { offset: 3, length: 2 };
   const asking = ask(need);
   assert.deepEqual(asking.next(), { done: false, value: need });

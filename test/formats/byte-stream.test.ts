@@ -6,7 +6,7 @@ import { failingStream, streamOf } from "../support/streams.ts";
 const bytes = Buffer.from(Array.from({ length: 1000 }, (_, i) => i % 251));
 
 describe("readFully", () => {
-  it("fills what it was given, from pieces that come at once or later", async () => {
+  it("fills the buffer from synchronous and asynchronous reads", async () => {
     for (const piece of [1, 7, 400, 5000]) {
       const stream = streamOf(bytes, () => piece);
       const into = Buffer.alloc(600, 0xee);
@@ -20,7 +20,7 @@ describe("readFully", () => {
     }
   });
 
-  it("passes on a failure in the middle", async () => {
+  it("propagates a failure in the middle", async () => {
     const failure = new Error("cut");
     await assert.rejects(readFully(failingStream(bytes, 100, failure), Buffer.alloc(200)), failure);
   });

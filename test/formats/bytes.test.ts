@@ -30,7 +30,7 @@ describe("64-bit fields", () => {
     );
   });
 
-  it("are refused above it, not rounded, and named with their value", () => {
+  it("are rejected above it instead of rounded, with the field's name and value", () => {
     for (const value of [2n ** 53n, 2n ** 63n, 2n ** 64n - 1n]) {
       const bytes = Buffer.alloc(8);
       const isRefused = (error: unknown): boolean =>
@@ -58,7 +58,7 @@ describe("alignment", () => {
     );
   });
 
-  it("knows powers of two up to 2^31", () => {
+  it("recognises powers of two up to 2^31", () => {
     for (let bits = 0; bits < 32; bits++) assert.ok(isPowerOfTwo(2 ** bits), `2^${bits}`);
     for (const value of [0, -1, -2, 3, 6, 2 ** 31 - 1, 2 ** 32, 0.5, NaN, Infinity])
       assert.ok(!isPowerOfTwo(value), `${value}`);
@@ -68,14 +68,14 @@ describe("alignment", () => {
 describe("text in bytes", () => {
   const bytes = Buffer.from("..KDMV\xff", "latin1");
 
-  it("is compared where it stands, and not past the end", () => {
+  it("is compared at its offset, and not past the end", () => {
     assert.ok(hasMagic(bytes, "KDMV", 2));
     assert.ok(!hasMagic(bytes, "KDMV"));
     assert.ok(!hasMagic(bytes, "V\xff.", 5));
     assert.ok(!hasMagic(new Uint8Array(0), "K"));
   });
 
-  it("is shown one character a byte", () => {
+  it("is decoded as one character per byte", () => {
     assert.equal(ascii(bytes, 2, 6), "KDMV");
     assert.equal(ascii(bytes).length, 7);
     assert.equal(hex(2 ** 40 + 10), "0x1000000000a");

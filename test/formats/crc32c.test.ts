@@ -11,7 +11,7 @@ describe("crc32c", () => {
     assert.equal(crc32c(new Uint8Array(0)), 0);
   });
 
-  it("agrees with one bit at a time for every length and start, in one go and in two", () => {
+  it("agrees with a bitwise implementation for every length and start, in one call and in two", () => {
     const bytes = baseDisk(4096).subarray(0, 100);
     for (let start = 0; start < 9; start++) {
       for (let length = 0; length < 40; length++) {

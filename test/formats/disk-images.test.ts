@@ -1,5 +1,5 @@
 /**
- * Every sample image of every format keeps the contract of a disk image.
+ * Checks every sample image against the DiskImage contract.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";

@@ -16,7 +16,7 @@ function listOf(options: ExtentListOptions, ...added: Parameters<ExtentList["add
 }
 
 describe("a list of extents", () => {
-  it("merges neighbours that adjoin in the file too, or are in it nowhere", () => {
+  it("merges neighbours that are adjacent in the file or have no host offset", () => {
     assert.deepEqual(listOf({}, ["data", 0, 10, 50], ["data", 10, 10, 60]), [["data", 0, 20, 50]]);
     assert.equal(listOf({}, ["data", 0, 10, 50], ["data", 10, 10, 61]).length, 2);
     assert.equal(listOf({}, ["data", 0, 10, 50], ["data", 20, 10, 60]).length, 2);
@@ -27,14 +27,14 @@ describe("a list of extents", () => {
     assert.equal(listOf({}, ["hole", 0, 10], ["zero", 10, 10]).length, 2);
   });
 
-  it("cuts to its range, the place in the file too", () => {
+  it("clips to its range and adjusts the host offset", () => {
     const range = { start: 5, end: 25 };
     assert.deepEqual(listOf(range, ["data", 0, 10, 50], ["data", 10, 30, 60]), [["data", 5, 20, 55]]);
     assert.deepEqual(listOf(range, ["data", 0, 5, 50], ["hole", 25, 5]), []);
     assert.deepEqual(listOf({ start: 5, end: 6 }, ["zero", 0, 10, 50]), [["zero", 5, 1, 55]]);
   });
 
-  it("cuts an encoded extent by skipping what it decodes to, and merges none", () => {
+  it("clips an encoded extent through its skip, and never merges it", () => {
     const list = new ExtentList({ start: 5, end: 25 });
     for (const offset of [0, 10, 20, 30]) list.addEncoded(offset, 10, encoded);
     assert.deepEqual(list.finish(), [
@@ -54,7 +54,7 @@ describe("a list of extents", () => {
     assert.deepEqual(order, [0, 10, 20, 30]);
   });
 
-  it("leaves holes out where they are not wanted, and is empty after it was finished", () => {
+  it("omits holes on request, and is empty after finish", () => {
     const list = new ExtentList({ holes: false });
     list.add("hole", 0, 10);
     assert.ok(list.isEmpty);
@@ -70,7 +70,7 @@ describe("a list of extents", () => {
     ["encoded", (list: ExtentList, i: number) => list.addEncoded(i, 1, encoded)],
     ["plain", (list: ExtentList, i: number) => list.add("data", i, 1, i * 2)],
   ] as const) {
-    it(`has no room left before it is too long (${kind})`, () => {
+    it(`reports that it is full before it exceeds the limit (${kind})`, () => {
       const list = new ExtentList();
       for (let i = 0; list.hasRoom(); i++) add(list, i);
       const { length } = list.finish();
@@ -91,7 +91,7 @@ describe("a list of extents", () => {
     assert.ok(list.hasRoom());
   });
 
-  it("copies inline bytes, which the receiver may give away", () => {
+  it("copies inline bytes, so the receiver may transfer them", () => {
     const list = new ExtentList();
     const bytes = new Uint8Array([1, 2, 3]);
     list.addInline(0, bytes);

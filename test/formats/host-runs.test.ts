@@ -9,13 +9,13 @@ function listed(runs: HostRuns): number[][] {
 }
 
 describe("runs in host order", () => {
-  it("are one for blocks that follow each other on both sides", () => {
+  it("merge blocks that are consecutive on the disk and in the file", () => {
     const runs = new HostRuns(4);
     for (let i = 0; i < 100_000; i++) runs.add(i, 100 + i * 4);
     assert.deepEqual(listed(runs), [[0, 100, 100_000]]);
   });
 
-  it("are sorted by their place in the file, up to the largest", () => {
+  it("are sorted by host offset, up to the largest", () => {
     const runs = new HostRuns(1);
     const hosts = Array.from({ length: 5000 }, (_, i) => ((i * 2654435761) % 2 ** 32) >>> 0);
     hosts.forEach((host, block) => runs.add(block * 2, host));
@@ -29,7 +29,7 @@ describe("runs in host order", () => {
     for (const [block = 0, host] of sorted.slice(0, -1)) assert.equal(host, hosts[block / 2]);
   });
 
-  it("keep a block's place where a host block is named twice", () => {
+  it("keep both blocks if a host block is referenced twice", () => {
     const runs = new HostRuns(1);
     runs.add(0, 7);
     runs.add(1, 7);
@@ -41,7 +41,7 @@ describe("runs in host order", () => {
     ]);
   });
 
-  it("end at their limit with an error that says what to do", () => {
+  it("fail at their limit with a remedy", () => {
     const runs = new HostRuns(1);
     for (let i = 0; i < MAX_RUNS; i++) runs.add(i, i * 2);
     assert.equal(runs.size, MAX_RUNS);

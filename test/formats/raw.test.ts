@@ -12,7 +12,7 @@ function patterned(length: number): Uint8Array {
 
 describe("raw", () => {
   for (const length of [1, 511, 512, 513, MIB - 1, MIB, MIB + 1, MIB + 511, MIB + 512, 2 * MIB, 2 * MIB + 700]) {
-    it(`reads ${length} bytes, padded to a sector, at random and in one pass`, () => {
+    it(`reads ${length} bytes, padded to a sector, with random access and in a single pass`, () => {
       const file = patterned(length);
       const expected = new Uint8Array(Math.ceil(length / 512) * 512);
       expected.set(file);
@@ -42,7 +42,7 @@ describe("raw", () => {
     });
   }
 
-  it("keeps last bytes that only look like a footer, and refuses a footer of another size as a file does", () => {
+  it("keeps a tail that only resembles a footer, and rejects a footer with the wrong size as for a file", () => {
     const length = 2 * MIB;
     for (const spoil of ["size", "checksum", "type"]) {
       const footer = fixedFooter(spoil === "size" ? length + 512 : length);

@@ -6,7 +6,7 @@ import { sampleBytes, samples } from "../support/images.ts";
 
 describe("detectFormat", () => {
   for (const { name, format } of samples().filter(({ wrappers }) => wrappers.length === 0)) {
-    it(`knows ${name}, and leaves it to no other format`, () => {
+    it(`detects ${name}, and no other format matches it`, () => {
       const bytes = sampleBytes(name);
       const [head, tail] = [bytes.subarray(0, HEAD_LENGTH), bytes.subarray(-TAIL_LENGTH)];
       assert.equal(detectFormat(head, tail).name, format);
@@ -15,7 +15,7 @@ describe("detectFormat", () => {
     });
   }
 
-  it("takes anything else for raw, however short", () => {
+  it("treats anything else as raw, however short", () => {
     for (const length of [0, 1, 3, 4, 64, 511, 512, 65_536]) {
       for (const fill of [0, 0xff, 0x51]) {
         const bytes = Buffer.alloc(length, fill);
@@ -25,7 +25,7 @@ describe("detectFormat", () => {
     }
   });
 
-  it("has qemu-img's names, once each, raw last", () => {
+  it("uses qemu-img's names, once each, with raw last", () => {
     const names = diskFormats.map((format) => format.name);
     assert.deepEqual(names.toSorted(), ["qcow2", "raw", "vdi", "vhdx", "vmdk", "vpc"]);
     assert.equal(names.at(-1), "raw");

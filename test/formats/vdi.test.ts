@@ -35,7 +35,7 @@ describe("vdi from qemu-img", { skip }, () => {
     ["static", ["-o", "static=on"]],
   ] as const) {
     for (const length of [8 * MIB, 5 * MIB + 512]) {
-      it(`H12: reads a ${name} image of ${length} bytes at random and in one pass`, () => {
+      it(`H12: reads a ${name} image of ${length} bytes with random access and in a single pass`, () => {
         const disk = baseDisk(length);
         const image = imageOf(disk, "vdi", options);
         assert.ok(vdi.probe(image.subarray(0, 65536), undefined));
@@ -80,7 +80,7 @@ describe("vdi", () => {
     });
   }
 
-  it("tells holes from zeros, and merges what is contiguous on both sides", () => {
+  it("distinguishes holes from zeros, and merges contiguous blocks", () => {
     const image = buildVdi({
       blockSize: 4096,
       virtualSize: 7 * 4096,
@@ -127,7 +127,7 @@ describe("vdi", () => {
     assert.ok(readDisk(vdi, image).every((byte) => byte === 9));
   });
 
-  it("accepts a last block that the file cuts past the disk's end, and no other", () => {
+  it("accepts a truncated last block only beyond the virtual size", () => {
     const image = mixedImage(4096);
     assert.ok(readDisk(vdi, image.subarray(0, image.length - 3072)).at(-1) === 5);
     assert.throws(() => readDisk(vdi, image.subarray(0, image.length - 3073)), { code: "FORMAT_CORRUPT" });
@@ -159,7 +159,7 @@ describe("vdi", () => {
     ["a block beyond the end of the file", field(0x200, 77), "FORMAT_CORRUPT", /block 77/],
     ["a block beyond any file", field(0x200, 0xfffffffd), "FORMAT_CORRUPT", /block 4294967293/],
   ] as const) {
-    it(`refuses ${name}`, () => {
+    it(`rejects ${name}`, () => {
       const image = mixedImage(4096);
       change(image);
       assert.throws(
@@ -179,7 +179,7 @@ describe("vdi", () => {
     survivePrefixes(vdi, mixedImage(4096), 600, 97);
   });
 
-  it("gives an error or a disk for damaged headers and maps", () => {
+  it("gives an error or a disk for corrupt headers and maps", () => {
     const image = mixedImage(4096);
     const codes = new Set<string | undefined>();
     for (const damaged of mutations(image, [[0x40, 0x220]], 300, 11)) codes.add(survive(vdi, damaged));

@@ -19,7 +19,7 @@ function withBootSector(seed: number): Buffer {
   return bytes;
 }
 
-/** Both ways to read must come to the same; answers the single pass. */
+/** Asserts that random access and a single pass agree, and returns the single pass's result. */
 function pour(entries: readonly TarEntry[], member?: string): Poured {
   const file = buildTar(entries);
   const atRandom = pourFile(tar, file, member);
@@ -69,7 +69,7 @@ describe("the member that is the disk", () => {
     contentIs(pour([{ name: "program.mf", content: Buffer.from("Manifest-Version: 1.0") }, image]), disk);
   });
 
-  it("C14: is none of several disks, and of none that looks like one", () => {
+  it("C14: is not chosen if there are several disks or none", () => {
     const disks = [
       { name: "a.img", content: disk },
       { name: "b.img", content: other },
@@ -131,7 +131,7 @@ describe("the member that is the disk", () => {
     );
   });
 
-  it("refuses more names than are kept", () => {
+  it("rejects an archive whose names exceed the limit", () => {
     const name = "n".repeat(1000);
     const considerMany = (member: string | undefined): void => {
       const choice = new MemberChoice({ member, hash });

@@ -19,7 +19,7 @@ function withMagic(magic: string, at: number): Uint8Array {
 const startsAsDisk = (head: Uint8Array) => mayBeDisk(classifyHead(head));
 
 describe("classifyHead", () => {
-  it("knows raw disks by what lies on them", () => {
+  it("recognises raw disks by their partition table or filesystem", () => {
     const magics: [string, number][] = [
       ["\x55\xaa", 510],
       ["EFI PART", 512],
@@ -33,13 +33,13 @@ describe("classifyHead", () => {
     }
   });
 
-  it("knows wrappers", () => {
+  it("recognises wrappers", () => {
     assert.equal(startsAsDisk(zlib.gzipSync("disk")), true);
     assert.equal(startsAsDisk(zlib.zstdCompressSync("disk")), true);
     assert.equal(startsAsDisk(buildTar([{ name: "disk" }])), true);
   });
 
-  it("knows the disk formats", { skip: requireTools("qemu-img") }, () => {
+  it("recognises the disk formats", { skip: requireTools("qemu-img") }, () => {
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), "decant-disk-"));
     try {
       for (const format of ["qcow2", "vmdk", "vdi", "vhdx", "vpc"]) {
@@ -52,7 +52,7 @@ describe("classifyHead", () => {
     }
   });
 
-  it("does not know texts, nothing, zeros, or the small files of an OVA", () => {
+  it("does not take text, empty files, zeros or an OVA's small files for a disk", () => {
     const entry = { name: "vm.ovf", content: Buffer.from("a") };
     const texts = [
       "",

@@ -28,7 +28,7 @@ describe("parseManifest", () => {
     assert.equal(parseManifest(new Uint8Array(0)).size, 0);
   });
 
-  it("refuses what is no digest, and algorithms by name", () => {
+  it("rejects invalid lines and names unsupported algorithms", () => {
     assertRefused(`SHA256(a)= ${hex(40)}`, "FORMAT_INVALID", /line 1 .* wrong digest/);
     assertRefused(`SHA1(a)= ${hex(40)}\nSHA1(a)= ${"0".repeat(40)}`, "FORMAT_INVALID", /line 2 .* wrong digest/);
     assertRefused("\nManifest-Version: 1.0\n", "FORMAT_INVALID", /line 2 .* is no digest/);

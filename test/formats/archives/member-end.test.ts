@@ -10,7 +10,7 @@ describe("a member that is cut off", () => {
   const file = buildTar([{ name: "disk", content: Buffer.alloc(1000, 1) }]);
   const member = walkArchive(tar, file).members[0] ?? { name: "", size: 0, extents: [] };
 
-  it("is told by where its last byte should be", () => {
+  it("is detected by the offset of its last byte", () => {
     assert.equal(memberEnd(member), 512 + 1000);
     checkMemberEnd(member, 512 + 1000);
     assert.throws(
@@ -22,7 +22,7 @@ describe("a member that is cut off", () => {
     );
   });
 
-  it("is never one of which nothing is stored", () => {
+  it("is never a member without stored content", () => {
     const hole = { name: "hole", size: 2 ** 40, extents: [] };
     assert.equal(memberEnd(hole), 0);
     checkMemberEnd(hole, 0);

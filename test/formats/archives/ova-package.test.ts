@@ -55,7 +55,7 @@ describe("the disk of an OVA", () => {
     }
   }
 
-  it("is not what starts as a disk beside it", () => {
+  it("is not another member that looks like a disk", () => {
     assertPoured(buildOva({ disks: one, extra: [iso] }), content);
     const descriptorLast = buildTar([
       ...ovaEntries({ disks: one, order: [] }),
@@ -73,7 +73,7 @@ describe("the disk of an OVA", () => {
     assert.ok(content.equals(poured.content));
   });
 
-  it("is none of several, unless one is named", () => {
+  it("is not chosen among several, unless one is named", () => {
     for (const order of [
       ["ovf", "disks"],
       ["disks", "ovf"],
@@ -90,7 +90,7 @@ describe("the disk of an OVA", () => {
     );
   });
 
-  it("is refused by name if it is in pieces, a difference, or missing", () => {
+  it("is rejected with the reason if it is chunked, a delta disk, or missing", () => {
     assertRefused(
       buildOva({ disks: [{ name: "a.vmdk", content, chunkSize: 7 }] }),
       "FORMAT_UNSUPPORTED",
@@ -152,7 +152,7 @@ describe("the disk of an OVA", () => {
     assert.deepEqual([before.chosen.digest?.algorithm, before.chosen.warnings], ["sha512", []]);
   });
 
-  it("is reported if the manifest does not name it, or its size is another", () => {
+  it("causes a warning if the manifest omits it or its size differs", () => {
     const entries = ovaEntries({ disks: one });
     const manifest = { name: "vm.mf", content: Buffer.from(manifestOf(entries.slice(0, 1), "sha256")) };
     const codes = (file: Uint8Array): string[] => pourStream(tar, file).chosen.warnings.map(({ code }) => code);
@@ -163,7 +163,7 @@ describe("the disk of an OVA", () => {
     assert.deepEqual(codes(buildTar(longer)), ["OVA_SIZE_DIFFERS"]);
   });
 
-  it("takes the manifest that is named like the descriptor, of several", () => {
+  it("uses the manifest named like the descriptor if there are several", () => {
     const stray = { name: "another.mf", content: Buffer.from("no digest") };
     assertPoured(buildTar([stray, ...ovaEntries({ disks: one, manifest: "sha256" })]), content);
   });

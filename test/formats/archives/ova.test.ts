@@ -97,7 +97,7 @@ describe("parseOvf", () => {
     );
   });
 
-  it("refuses what does not fit together", () => {
+  it("rejects inconsistent descriptors", () => {
     assertRefused(one('ovf:diskId="d" ovf:fileRef="other"'), "FORMAT_INVALID", /"d" .* refers to no file: "other"/);
     assertRefused(one('ovf:fileRef="f"'), "FORMAT_INVALID", /a Disk without diskId/);
     assertRefused(one('ovf:diskId="d" ovf:fileRef="f"', 'ovf:id="f"'), "FORMAT_INVALID", /a File without href/);
@@ -116,14 +116,14 @@ describe("parseOvf", () => {
     );
   });
 
-  it("refuses every cut and what is no XML", () => {
+  it("rejects truncated and non-XML input", () => {
     const xml = buildOvf({ disks: [{ name: "a.vmdk", content: Buffer.alloc(1) }] }).trimEnd();
     for (let length = 0; length < xml.length; length += 7)
       assertRefused(xml.slice(0, length), "FORMAT_INVALID", /Envelope|well-formed/);
     assertRefused(Buffer.alloc(1000, 0xff), "FORMAT_INVALID", /well-formed|Envelope/);
   });
 
-  it("answers hostile documents with an error, and soon", () => {
+  it("rejects hostile documents quickly", () => {
     const entity = '<!DOCTYPE a [<!ENTITY b "bbbbbbbb">]>';
     assertRefused(entity + one('ovf:diskId="&b;"'), "FORMAT_UNSUPPORTED", /document type/);
     assertRefused(Buffer.alloc(MAX_OVF_LENGTH + 1, " "), "FORMAT_OUT_OF_BOUNDS", /4194305 bytes/);

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 
 describe("names in messages", () => {
-  it("have no control characters and an end", () => {
+  it("have no control characters and a limited length", () => {
     assert.equal(quoted('a\u001b[2J\n"b"'), String.raw`"a\u001b[2J\n\"b\""`);
     assert.equal(quoted("x".repeat(101)), `"${"x".repeat(100)}…"`);
   });

@@ -29,7 +29,7 @@ describe("zip", () => {
 
   it("is recognised when empty", () => assert.equal(detectArchive(empty), zip));
 
-  it("is not what only has its first four bytes", () => {
+  it("is not recognised by its first four bytes alone", () => {
     for (const magic of ["PK\x03\x04", "PK\x05\x06", "PK\x07\x08"]) {
       for (const fill of [0, 0x90, 0xff]) {
         const disk = Buffer.alloc(65_536, fill);

@@ -54,7 +54,7 @@ for (const decoders of CHOICES) {
     for (const encoding of ENCODINGS) {
       const encoded = ENCODERS[encoding](plain);
 
-      it(`fills the output from ${encoding}, with garbage behind it or not`, () => {
+      it(`fills the output from ${encoding}, with or without trailing garbage`, () => {
         assert.ok(decode(encoding, encoded).equals(plain));
         assert.ok(decode(encoding, Buffer.concat([encoded, GARBAGE])).equals(plain));
         const shared = new Uint8Array(new SharedArrayBuffer(encoded.length));
@@ -69,14 +69,14 @@ for (const decoders of CHOICES) {
         }
       });
 
-      it(`refuses ${encoding} that is cut short`, () => {
+      it(`rejects truncated ${encoding}`, () => {
         const end = encoded.length - (encoding === "vmdk-grain" ? GARBAGE.length : 0);
         for (const length of [0, 1, 5, 11, 12, 13, 100, end >> 1, end - 40]) {
           assertCorrupt(encoding, encoded.subarray(0, length));
         }
       });
 
-      it(`gives a FormatError or a cluster for damaged ${encoding}`, () => {
+      it(`gives a FormatError or a cluster for corrupt ${encoding}`, () => {
         const next = randomBytes(31);
         for (let i = 0; i < 150; i++) {
           const damaged = Buffer.from(encoded);
@@ -92,21 +92,21 @@ for (const decoders of CHOICES) {
       });
     }
 
-    it("refuses a cluster that decodes to less", () => {
+    it("rejects a cluster that decompresses to too few bytes", () => {
       for (const encoding of ["deflate", "zlib", "zstd"] as const) {
         assertCorrupt(encoding, ENCODERS[encoding](plain.subarray(1)));
         assertCorrupt(encoding, ENCODERS[encoding](new Uint8Array(0)));
       }
     });
 
-    it("accepts deflate and zlib that fill the cluster and go on, as qemu does, but not zstd or a grain", () => {
+    it("accepts excess output from deflate and zlib, as QEMU does, but not from zstd or a grain", () => {
       for (const encoding of ["deflate", "zlib"] as const) {
         assert.ok(decode(encoding, ENCODERS[encoding](twice)).equals(plain));
       }
       for (const encoding of ["zstd", "vmdk-grain"] as const) assertCorrupt(encoding, ENCODERS[encoding](twice));
     });
 
-    it("bounds how far they may go on", () => {
+    it("limits the excess output", () => {
       assertCorrupt("deflate", zlib.deflateRawSync(new Uint8Array(24 * 1024 * 1024)));
     });
 
@@ -129,7 +129,7 @@ for (const decoders of CHOICES) {
       assert.ok(decode("zstd", Buffer.concat([...frames, GARBAGE])).equals(plain));
     });
 
-    it("refuses a zstd window above 128 MiB, and a dictionary", () => {
+    it("rejects a zstd window above 128 MiB, and a dictionary", () => {
       const window = Buffer.from("28b52ffd00900100000a", "hex");
       const dictionary = Buffer.from("28b52ffd2339300000640100000a", "hex");
       for (const [file, code] of [
@@ -140,7 +140,7 @@ for (const decoders of CHOICES) {
       }
     });
 
-    it("fills up a short grain with zeros, if what is needed is there", () => {
+    it("pads a short grain with zeros if it has the needed bytes", () => {
       const short = ENCODERS["vmdk-grain"](plain.subarray(0, 1536));
       const expected = Buffer.alloc(CLUSTER);
       plain.copy(expected, 0, 0, 1536);
@@ -149,7 +149,7 @@ for (const decoders of CHOICES) {
       assertCorrupt("vmdk-grain", short, 1537);
     });
 
-    it("refuses a grain marker that announces nothing, or more than there is", () => {
+    it("rejects a grain marker whose length is 0 or exceeds the input", () => {
       const encoded = grain(zlib.deflateSync(plain));
       for (const length of [0, encoded.length - 11, 0xffff_ffff]) {
         encoded.writeUInt32LE(length, 8);

@@ -6,7 +6,7 @@ import { compressWith } from "../../support/compress.ts";
 import { requireTools } from "../../support/tools.ts";
 
 describe("bzip2", { skip: requireTools("bzip2") }, () => {
-  it("is recognised, without content too, and decoded", async () => {
+  it("is recognised and decompressed, even if empty", async () => {
     for (const length of [0, 1, 10_000]) {
       const file = compressWith("bzip2", "-1")(samplePlain(length));
       assert.ok(bzip2.probe(file));
@@ -15,7 +15,7 @@ describe("bzip2", { skip: requireTools("bzip2") }, () => {
     }
   });
 
-  it("is not seen in text that begins alike", () => {
+  it("is not detected in text with a similar start", () => {
     for (const text of ["BZh", "BZh0", "BZh91AY&S", "BZh91AY&SX and more", "BZip2 is a compressor"]) {
       assert.ok(!bzip2.probe(Buffer.from(text)), text);
     }

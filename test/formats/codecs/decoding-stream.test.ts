@@ -5,7 +5,7 @@ import type { Decoder } from "../../../formats/codecs/decoding-stream.ts";
 import type { InputWindow } from "../../../formats/codecs/input-window.ts";
 import { CountedInput, readAll, samplePlain } from "../../suites/codec.ts";
 
-/** Gives its input as it is, at once or later. */
+/** A decoder that copies its input, synchronously or asynchronously. */
 class Copy implements Decoder {
   finished = false;
   closes = 0;
@@ -39,14 +39,14 @@ describe("DecodingStream", () => {
     }
   }
 
-  it("answers without a promise where nothing waits", () => {
+  it("returns synchronously if input and decoder do", () => {
     const stream = new DecodingStream(new CountedInput(samplePlain(100)), new Copy(false));
     assert.equal(stream.read(new Uint8Array(60)), 60);
     assert.equal(stream.read(new Uint8Array(60)), 40);
     assert.equal(stream.read(new Uint8Array(60)), 0);
   });
 
-  it("gives a decoder that works ahead more input before it asks for what is ready", async () => {
+  it("refills a threaded decoder's input before requesting output", async () => {
     const reads: Record<string, number> = {};
     for (const worksAhead of [true, false]) {
       const input = new CountedInput(samplePlain(30), 10);
@@ -88,7 +88,7 @@ describe("DecodingStream", () => {
     assert.deepEqual([unread.closes, input.closes, input.reads], [1, 1, 0]);
   });
 
-  it("does not ask a decoder again that neither decodes nor ends", () => {
+  it("fails if a decoder neither makes progress nor ends", () => {
     const stuck = new Copy(false);
     stuck.run = () => 0;
     const stream = new DecodingStream(new CountedInput(samplePlain(10)), stuck);

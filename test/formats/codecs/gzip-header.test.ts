@@ -39,14 +39,14 @@ describe("gzip header", () => {
     assert.throws(() => gzipHeaderLength(Buffer.concat([fields, sum])), { code: "FORMAT_CORRUPT" });
   });
 
-  it("refuses reserved flags, and a name without end", () => {
+  it("rejects reserved flags and an unterminated name", () => {
     for (const flag of [0x20, 0x40, 0x80])
       assert.throws(() => gzipHeaderLength(header(flag)), { code: "FORMAT_UNSUPPORTED" });
     const endless = header(8, Buffer.alloc(128 * 1024, "n"));
     assert.throws(() => gzipHeaderLength(endless), { code: "FORMAT_OUT_OF_BOUNDS" });
   });
 
-  it("is known by three bytes", () => {
+  it("is recognised by three bytes", () => {
     assert.ok(isGzipMagic(Buffer.from(FIXED)));
     assert.ok(!isGzipMagic(Buffer.from([0x1f, 0x8b, 7])));
     assert.ok(!isGzipMagic(Buffer.from([0x1f, 0x8b])));

@@ -49,7 +49,7 @@ describe("gzip", { skip }, () => {
         await assertCode(decode(Buffer.concat([fields, sum, body])), "FORMAT_CORRUPT", /header/);
       });
 
-      it("refuses a wrong CRC-32 and a wrong length", async () => {
+      it("rejects a wrong CRC-32 and a wrong length", async () => {
         for (const [at, message] of [
           [8, /CRC-32/],
           [4, /length/],
@@ -61,7 +61,7 @@ describe("gzip", { skip }, () => {
         }
       });
 
-      it("refuses junk behind padding", async () => {
+      it("rejects trailing data after padding", async () => {
         await assertCode(decode(Buffer.concat([packed, new Uint8Array(9), Buffer.from("x")])), "FORMAT_CORRUPT");
       });
     });

@@ -25,7 +25,7 @@ describe("InputWindow", () => {
     });
   }
 
-  it("says at once what is there at once", () => {
+  it("refills synchronously from a synchronous input", () => {
     const window = new InputWindow(new CountedInput(samplePlain(5000), 3000));
     assert.deepEqual([window.refill(), window.length, window.ended], [3000, 3000, false]);
     assert.deepEqual([window.refill(), window.refill(), window.ended], [2000, 0, true]);
@@ -33,7 +33,7 @@ describe("InputWindow", () => {
     assert.equal(window.length, 5000);
   });
 
-  it("refuses what a decoder must not do", () => {
+  it("throws if a decoder misuses it", () => {
     const window = new InputWindow(new CountedInput(samplePlain(WINDOW_LENGTH * 2)));
     assert.equal(window.refill(), WINDOW_LENGTH);
     assert.throws(() => window.consume(WINDOW_LENGTH + 1), /consumed/);

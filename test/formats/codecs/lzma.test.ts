@@ -16,7 +16,7 @@ describe("lzma", { skip: requireTools("xz") }, () => {
     assert.ok(lzma.probe(Buffer.from("5d00008000001000000000000000", "hex")), "with a size of 1 MiB in the header");
   });
 
-  it("is not seen in a disk that begins with the same byte", () => {
+  it("is not detected in a disk that starts with the same byte", () => {
     for (const [what, head] of [
       ["too short", "5d0000800000100000000000 00"],
       ["another dictionary", "5d 34128000 0010000000000000 00"],

@@ -17,7 +17,7 @@ async function drain(pump: NodePump): Promise<Buffer> {
 }
 
 describe("NodePump", () => {
-  it("knows the byte where deflate ends", async () => {
+  it("finds the exact end of the deflate data", async () => {
     const packed = zlib.deflateRawSync(plain);
     for (const behind of [1, 7, 5000]) {
       const pump = new NodePump(zlib.createInflateRaw());
@@ -28,7 +28,7 @@ describe("NodePump", () => {
     }
   });
 
-  it("learns of an end that was the input's with the next byte", async () => {
+  it("detects an end at the input boundary when the next byte arrives", async () => {
     const packed = zlib.deflateRawSync(plain);
     const pump = new NodePump(zlib.createInflateRaw());
     pump.write(packed);
@@ -40,7 +40,7 @@ describe("NodePump", () => {
     pump.close();
   });
 
-  it("takes zstd frame after frame", async () => {
+  it("decodes consecutive zstd frames", async () => {
     const pump = createZstdPump();
     for (const length of [0, 1, 300_000, 5]) {
       pump.write(zlib.zstdCompressSync(plain.subarray(0, length)));
@@ -50,7 +50,7 @@ describe("NodePump", () => {
     pump.close();
   });
 
-  it("throws what the decoder found, and wakes a reader when it is closed", async () => {
+  it("throws the decoder's error, and wakes a reader when it is closed", async () => {
     const pump = new NodePump(zlib.createInflateRaw());
     pump.write(Buffer.alloc(100, 0xff));
     await assert.rejects(drain(pump), { code: "Z_DATA_ERROR" });

@@ -8,7 +8,7 @@ import { requireTools } from "../../support/tools.ts";
 const skip = requireTools("bzip2", "gzip", "xz", "zstd");
 
 describe("codec registry", () => {
-  it("tells every codec by the first bytes of what its tool writes", { skip }, () => {
+  it("recognises every codec by the first bytes of its tool's output", { skip }, () => {
     for (const [name, ...command] of [
       ["gzip", "gzip"],
       ["zstd", "zstd", "-q"],
@@ -27,7 +27,7 @@ describe("codec registry", () => {
     }
   });
 
-  it("takes nothing else for compressed", () => {
+  it("detects no codec in other data", () => {
     for (const head of [new Uint8Array(0), Uint8Array.of(0x5d), new Uint8Array(65_536), samplePlain(65_536)]) {
       assert.equal(detectCodec(head), undefined);
     }

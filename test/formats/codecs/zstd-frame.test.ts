@@ -42,7 +42,7 @@ describe("zstd frame header", () => {
     });
   }
 
-  it("knows skippable frames, all sixteen of them", () => {
+  it("recognises all sixteen skippable frame types", () => {
     for (let i = 0; i < 16; i++) {
       const frame = hex(`5${i.toString(16)}2a4d18 ffffffff`);
       assert.ok(isZstdMagic(frame));
@@ -51,7 +51,7 @@ describe("zstd frame header", () => {
     assert.ok(!isZstdMagic(hex("602a4d18 00000000")));
   });
 
-  it("refuses what is no frame, reserved bits, dictionaries and sizes above 2^53", () => {
+  it("rejects a wrong magic, reserved bits, dictionaries and sizes above 2^53", () => {
     for (const [bytes, code] of [
       ["28b52ffe 00 00", "FORMAT_CORRUPT"],
       ["04224d18 00 00", "FORMAT_UNSUPPORTED"],
@@ -101,7 +101,7 @@ describe("FrameWalker", () => {
     }
   });
 
-  it("refuses blocks of the reserved type and blocks that are too long", () => {
+  it("rejects blocks of the reserved type and blocks that are too long", () => {
     const header = readFrameHeader(hex("28b52ffd 00 58")) as ZstdFrame;
     for (const block of ["07 00 00", "01 00 20"]) {
       const bytes = hex(`28b52ffd 00 58 ${block}`);

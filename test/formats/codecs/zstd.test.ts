@@ -40,7 +40,7 @@ describe("zstd", { skip }, () => {
         }
       });
 
-      it("reads frames that say how long they are and fit what is asked for at once", async () => {
+      it("reads frames that declare their size and fit in one read", async () => {
         for (const length of [0, 1, 2, 300, 5000, 60_000]) {
           const some = samplePlain(length);
           const frame = zlib.zstdCompressSync(some);
@@ -51,7 +51,7 @@ describe("zstd", { skip }, () => {
         }
       });
 
-      it("goes on behind a skippable frame between two frames (C07)", async () => {
+      it("continues after a skippable frame between two frames (C07)", async () => {
         assert.ok((await decode(Buffer.concat([packed, SKIPPABLE, packed]))).equals(Buffer.concat([plain, plain])));
       });
 
@@ -74,14 +74,14 @@ describe("zstd", { skip }, () => {
         assert.ok((await readAll(zstd.decode(input, { decoders, memoryLimit: MIB * 8 }), 7777)).equals(plain));
       });
 
-      it("refuses a file that is 50 bytes short (C10)", async () => {
+      it("rejects a file truncated by 50 bytes (C10)", async () => {
         for (const check of ["--check", "--no-check"]) {
           const file = compressWith("zstd", "-q", check)(plain);
           await assertCode(decode(file.subarray(0, -50)), "FORMAT_CORRUPT", /ends before/);
         }
       });
 
-      it("refuses a wrong checksum and a wrong content size", async () => {
+      it("rejects a wrong checksum and a wrong content size", async () => {
         const damaged = Buffer.from(packed);
         damaged[damaged.length - 1] = (damaged.at(-1) ?? 0) ^ 1;
         await assertCode(decode(damaged), "FORMAT_CORRUPT");
@@ -93,7 +93,7 @@ describe("zstd", { skip }, () => {
         await assertCode(decode(raw), "FORMAT_CORRUPT");
       });
 
-      it("refuses a window above the limit, with both figures, before it is allocated", async () => {
+      it("rejects a window above the limit before allocating it, and reports both sizes", async () => {
         const file = compressWith("zstd", "-q", "--long=27")(plain); // 128 MiB: no content size from a pipe
         const within = zstd.decode(new CountedInput(file), { decoders, memoryLimit: 128 * MIB });
         assert.ok((await readAll(within)).equals(plain));
@@ -104,12 +104,12 @@ describe("zstd", { skip }, () => {
         await assertCode(decode(hostile), "FORMAT_OUT_OF_BOUNDS", /1099511627776.*536870912/);
       });
 
-      it("reads a window of 256 MiB, which node:zlib refuses by default", async () => {
+      it("reads a window of 256 MiB, which node:zlib rejects by default", async () => {
         const file = compressWith("zstd", "-q", "--long=28")(plain);
         assert.ok((await decode(file)).equals(plain));
       });
 
-      it("refuses a frame that needs a dictionary, with its id", async () => {
+      it("rejects a frame that needs a dictionary, with its id", async () => {
         const file = Buffer.from("28b52ffd2339300000640100000a", "hex");
         await assertCode(decode(file), "FORMAT_UNSUPPORTED", /dictionary with id 12345.*-D/);
       });

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { isHtmlPage } from "../../../formats/identify/html-page.ts";
 
 describe("isHtmlPage", () => {
-  it("knows the starts of pages", () => {
+  it("recognises the start of a page", () => {
     for (const page of [
       "<!DOCTYPE html>",
       "<!doctype HTML PUBLIC",
@@ -17,7 +17,7 @@ describe("isHtmlPage", () => {
     }
   });
 
-  it("takes nothing else for one", () => {
+  it("matches nothing else", () => {
     const descriptor = "# Disk DescriptorFile\nversion=1\n";
     for (const other of [
       "",
@@ -38,8 +38,8 @@ describe("isHtmlPage", () => {
     );
   });
 
-  it("is quick with what looks like one for ever", () => {
-    // An expression that tries them in every way does not end, and the test is ended.
+  it("does not backtrack on a hostile prelude", () => {
+    // A backtracking expression would hang here until the test times out.
     for (const part of ["<!--", "<!---->", " ", "<?xml ", "<!-- -->"]) {
       assert.equal(isHtmlPage(Buffer.from(part.repeat(1_000_000))), false);
     }

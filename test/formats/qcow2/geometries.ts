@@ -1,9 +1,9 @@
-/** Geometries of disks that no file holds, for tests of single tables. */
+/** Synthetic geometries for tests of single tables. */
 import { geometryOf } from "../../../formats/qcow2/geometry.ts";
 import type { Geometry } from "../../../formats/qcow2/geometry.ts";
 import type { Header } from "../../../formats/qcow2/header.ts";
 
-/** A version 3 image of 1 GiB in 64 KiB clusters in a stream, but for what `fields` and `hostSize` say. */
+/** A streamed version 3 image of 1 GiB in 64 KiB clusters, unless `fields` or `hostSize` override that. */
 export function someGeometry(fields: Partial<Header> = {}, hostSize?: number): Geometry {
   const header: Header = {
     version: 3,

@@ -13,7 +13,7 @@ function headOf(...extensions: readonly Buffer[]): Buffer {
 }
 
 describe("qcow2 header extensions", () => {
-  it("are passed over by their padded length", () => {
+  it("are skipped by their padded length", () => {
     const head = headOf(
       extension(1, Buffer.from("odd")),
       extension(2, Buffer.alloc(0)),
@@ -38,7 +38,7 @@ describe("qcow2 header extensions", () => {
     assert.throws(() => parseHeaderExtensions(head, 104, 2 ** 21), { code: "FORMAT_INVALID" });
   });
 
-  it("may be longer than what is looked at of a large cluster", () => {
+  it("may extend beyond the part of a large cluster that is read", () => {
     const head = headOf(extension(1, Buffer.alloc(8)));
     head.writeUInt32BE(100_000, 108);
     assert.equal(parseHeaderExtensions(head, 104, 2 ** 21).bitmapCount, 0);

@@ -43,28 +43,28 @@ function withField(at: number, size: 4 | 8, value: number | bigint): Buffer {
 }
 
 describe("qcow2 header from qemu-img", { skip: requireTools("qemu-img") }, () => {
-  it("Q14: refuses an external data file", () => {
+  it("Q14: rejects an external data file", () => {
     const image = changedImage(Buffer.alloc(0), (file) => {
       qemuImg("create", "-q", "-f", "qcow2", "-o", `data_file=${file}.secret,data_file_raw=on`, file, "4096");
     });
     assertRefused(image, "FORMAT_UNSUPPORTED", /external data file/);
   });
 
-  it("Q15, Q16: refuses a backing file and names it", () => {
+  it("Q15, Q16: rejects a backing file and names it", () => {
     const image = changedImage(Buffer.alloc(0), (file) => {
       qemuImg("create", "-q", "-u", "-f", "qcow2", "-b", "/etc/hostname", "-F", "raw", file, "1M");
     });
     assertRefused(image, "FORMAT_UNSUPPORTED", /backing file "\/etc\/hostname"/);
   });
 
-  it("Q17: refuses encryption", () => {
+  it("Q17: rejects encryption", () => {
     const image = encryptedQcow2();
     assertRefused(image, "FORMAT_UNSUPPORTED", /encrypted \(LUKS\), and .* key/);
     image.writeUInt32BE(1, 32); // AES can no longer be created
     assertRefused(image, "FORMAT_UNSUPPORTED", /encrypted \(AES\), and .* key/);
   });
 
-  it("Q10: refuses an unknown incompatible feature by its number if the table does not name it", () => {
+  it("Q10: rejects an unknown incompatible feature by its number if the table does not name it", () => {
     const image = guestImage("1M", "", []);
     image[79] = 0x20;
     assertRefused(image, "FORMAT_UNSUPPORTED", /not known: bit 5$/);
@@ -114,7 +114,7 @@ describe("qcow2 header", () => {
     });
   }
 
-  it("refuses a backing file whose name lies nowhere, and reads an image whose backing file has no name", () => {
+  it("rejects a backing file whose name is out of range, and ignores one with an empty name", () => {
     const image = withField(8, 8, 2n ** 52n);
     openImage(qcow2, image);
     image.writeUInt32BE(0xffff_ffff, 16);
@@ -151,10 +151,10 @@ describe("qcow2 header", () => {
     ["zlib with the bit", buildQcow2({ incompatible: 8n }), "FORMAT_INVALID", /contradict/],
     ["extended L2 in small clusters", buildQcow2({ incompatible: 16n, clusterBits: 13 }), "FORMAT_INVALID", /16 KiB/],
   ] as const) {
-    it(`refuses ${name}`, () => assertRefused(image, code, message));
+    it(`rejects ${name}`, () => assertRefused(image, code, message));
   }
 
-  it("Q19: refuses at once, whatever the header claims", () => {
+  it("Q19: fails immediately, whatever sizes the header declares", () => {
     const started = performance.now();
     for (let i = 0; i < 100; i++) {
       const image = buildQcow2();
@@ -181,7 +181,7 @@ describe("qcow2 header", () => {
     assert.ok(openImage(qcow2, image).features.includes("compression zlib"));
   });
 
-  it("says that a file ends inside the header", () => {
+  it("reports a file truncated inside the header", () => {
     const image = buildQcow2();
     for (let length = 4; length < 112; length++) {
       assertRefused(

@@ -16,7 +16,7 @@ describe("qcow2 host cluster", () => {
     assert.equal(hostOffsetOf(0, 0x8000, 0, someGeometry({ clusterBits: 15 })), 0x8000);
   });
 
-  it("lies in the file as far as the disk goes", () => {
+  it("must be in the file, up to the virtual size", () => {
     const geometry = someGeometry({ size: 100 * 512 }, 0x20000);
     checkInFile(0x1fe00, 0, 512, geometry);
     checkInFile(0x1fe00, 99 * 512, 65536, geometry);

@@ -24,7 +24,7 @@ describe("hostile qcow2", { skip: requireTools("qemu-img", "qemu-io") }, () => {
         const file = image.subarray(0, length);
         try {
           const same = disk.equals(readDisk(qcow2, file)) && disk.equals(scanDisk(qcow2, file).disk);
-          // Of a compressed cluster only its decoder can tell that the end is missing.
+          // Only the decoder can detect that a compressed cluster is truncated.
           assert.ok(same || args[0] === "-c", `another disk at length ${length}`);
           whole++;
         } catch (error) {

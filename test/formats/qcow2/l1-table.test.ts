@@ -26,7 +26,7 @@ describe("qcow2 L1 table", () => {
     assert.throws(() => offsetOf(1n << 53n), { code: "FORMAT_OUT_OF_BOUNDS" });
   });
 
-  it("is asked for in pieces, as far as the disk needs it", () => {
+  it("is read in pieces, only as far as the disk needs", () => {
     const geometry = someGeometry({ l1Size: 4 * 2 ** 20, size: (L1_PIECE_ENTRIES + 10) * 2 ** 29 });
     const first = l1Piece(geometry, 0);
     assert.ok(first.length <= MAX_NEED_LENGTH);

@@ -48,14 +48,14 @@ describe("qcow2 L2 table", () => {
     ]);
   });
 
-  it("refuses what cannot be", () => {
+  it("rejects invalid entries", () => {
     assert.throws(() => decode([0x50200n], someGeometry()), { code: "FORMAT_CORRUPT", message: /start of a cluster/ });
     assert.throws(() => decode([0x50201n], someGeometry()), { code: "FORMAT_CORRUPT" });
     assert.throws(() => decode([1n << 53n], someGeometry()), { code: "FORMAT_OUT_OF_BOUNDS" });
     assert.throws(() => decode([1n], someGeometry({ version: 2 })), { code: "FORMAT_CORRUPT", message: /version 2/ });
   });
 
-  it("needs data to lie in the file, as far as the disk goes", () => {
+  it("requires data within the virtual size to be in the file", () => {
     assert.equal(decode([0x50000n], someGeometry({}, 0x60000)).length, 1);
     assert.throws(() => decode([0x50000n], someGeometry({}, 0x5ffff)), {
       code: "FORMAT_CORRUPT",
@@ -66,7 +66,7 @@ describe("qcow2 L2 table", () => {
     assert.equal(decode([0x90001n], someGeometry({}, 0x60000)).length, 1, "zeros need no bytes");
   });
 
-  it("stops where an announcement is full, and goes on from there", () => {
+  it("stops when the extent list is full, and resumes there", () => {
     const entries = Array.from({ length: 20_000 }, (_, i) => BigInt((2 * i + 2) * CLUSTER));
     const geometry = someGeometry({ size: 20_000 * CLUSTER });
     let first = 0;

@@ -8,7 +8,7 @@ import { requireTools } from "../../support/tools.ts";
 
 const TIB = 2 ** 40;
 
-/** Walks the disk in steps of `step`, counting what is asked for. */
+/** Walks the disk in steps of `step` and counts the reads. */
 function walk(image: Uint8Array, step: number): { extents: Extent[]; needs: Need[] } {
   const opened = openImage(qcow2, image);
   const needs: Need[] = [];
@@ -50,7 +50,7 @@ describe("a large qcow2 disk", { skip: requireTools("qemu-img", "qemu-io") }, ()
     });
   }
 
-  it("costs what is allocated", () => {
+  it("costs in proportion to the allocated size", () => {
     const image = guestImage("15T", "", ["write -P 1 1T 64k", "write -P 2 14T 64k"]);
     const { extents, needs } = walk(image, Number.MAX_SAFE_INTEGER);
     assert.deepEqual(
@@ -66,7 +66,7 @@ describe("a large qcow2 disk", { skip: requireTools("qemu-img", "qemu-io") }, ()
     assert.equal(needs.length, 3);
   });
 
-  it("answers in pieces where many tables must be read", () => {
+  it("returns partial results if many tables must be read", () => {
     const image = guestImage("4M", "cluster_size=512", ["write -P 1 0 4M"]);
     const extents = allExtents(openImage(qcow2, image), image);
     assert.equal(

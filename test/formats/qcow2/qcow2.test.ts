@@ -47,7 +47,7 @@ describe("qcow2 from qemu-img convert", { skip }, () => {
 
   for (const length of [512, 64 * KIB + 512, 3 * MIB + 1536]) {
     for (const args of [[], ["-c"]]) {
-      it(`reads a disk of ${length} bytes ${args.join()} whose last cluster is used in part`, () => {
+      it(`reads a disk of ${length} bytes ${args.join()} whose last cluster is partly used`, () => {
         const odd = baseDisk(Math.max(length, 4096)).subarray(-length);
         assertReads(imageOf(odd, "qcow2", args), odd);
       });
@@ -76,7 +76,7 @@ describe("qcow2 from qemu-img convert", { skip }, () => {
     }
   }
 
-  it("reads compressed clusters that the end of the file cuts short", () => {
+  it("reads compressed clusters whose last sector is incomplete in the file", () => {
     let cut = 0;
     for (let i = 1; i <= 4; i++) {
       const small = Buffer.alloc(192 * KIB, "text ");
@@ -162,7 +162,7 @@ describe("qcow2 that a guest wrote", { skip }, () => {
     ["cluster_size=512", 40],
     ["cluster_size=4k", 1030],
   ] as const) {
-    it(`reads an image that was enlarged, so that its L1 table lies behind its data (${options})`, () => {
+    it(`reads a resized image whose L1 table comes after its data (${options})`, () => {
       const image = changedImage(guestImage("1M", options, ["write -P 1 0 1M"]), (file) => {
         qemuImg("resize", "-q", file, `${larger}M`);
         qemuIo(file, [`write -P 3 ${larger - 1}M 4k`, "write -P 4 2M 4k"]);
@@ -244,7 +244,7 @@ describe("qcow2 features", () => {
     assert.ok(!qcow2.probe(Buffer.from("QF"), undefined));
   });
 
-  it("Q08: a disk of no bytes has no extents to ask for", () => {
+  it("Q08: an empty disk has no extents", () => {
     const image = buildQcow2({ size: 0 });
     assert.equal(readDisk(qcow2, image).length, 0);
     assert.equal(scanDisk(qcow2, image, undefined).disk.length, 0);
@@ -255,7 +255,7 @@ describe("qcow2 extents", { skip }, () => {
   const disk = baseDisk(4 * MIB);
   const image = imageOf(disk, "qcow2", ["-o", "cluster_size=4k"]);
 
-  it("answer any range, cut to it", () => {
+  it("cover any range, clipped to it", () => {
     const next = randomBytes(11);
     const opened = openImage(qcow2, image);
     for (let i = 0; i < 200; i++) {
@@ -274,7 +274,7 @@ describe("qcow2 extents", { skip }, () => {
     }
   });
 
-  it("ask for each table once in a walk of small steps", () => {
+  it("read each table once in a walk of small steps", () => {
     const opened = openImage(qcow2, image);
     const asked: number[] = [];
     for (let at = 0; at < disk.length; at += 5000) run(opened.extents(at, Math.min(5000, disk.length - at)), asked);
@@ -308,7 +308,7 @@ describe("qcow2 extents", { skip }, () => {
   }
 });
 
-/** At random and in one pass, with and without the file's size known, and with the map that qemu-img prints. */
+/** Checks random access and a single pass, with and without a known file size, and compares with `qemu-img map`. */
 function assertReads(image: Buffer, disk: Buffer): void {
   assert.ok(qcow2.probe(image, undefined));
   const extents = allExtents(openImage(qcow2, image), image);
@@ -353,7 +353,7 @@ function scanned(image: Uint8Array, hostSize: number | undefined): Extent[] {
   return extents;
 }
 
-/** Asserts that both say of each byte whether it is present, data or zero, and where in the file it lies. */
+/** Asserts that both maps agree on each byte's allocation, kind and host offset. */
 function assertMap(extents: readonly Extent[], map: readonly MapEntry[]): void {
   const borders = [...new Set([...extents.map((e) => e.offset), ...map.map((e) => e.start)])].sort((a, b) => a - b);
   let i = 0;
@@ -380,7 +380,7 @@ function end(extent: Extent | undefined): number {
   return (extent?.offset ?? 0) + (extent?.length ?? 0);
 }
 
-/** What a guest does to a disk of `size`, compressed writes in whole clusters included. */
+/** Simulates guest operations on a disk of `size`, including compressed writes of whole clusters. */
 function randomCommands(count: number, size: number, clusterSize: number, seed: number): string[] {
   const next = randomBytes(seed * 7919);
   const number = (below: number): number => ((next() << 16) | (next() << 8) | next()) % below;

@@ -33,15 +33,15 @@ function passed(
 describe("qcow2 refcount table", () => {
   const table = { offset: CLUSTER, length: CLUSTER };
 
-  it("is asked for with its blocks, each in its turn", () => {
+  it("is requested with its blocks in host order", () => {
     assert.deepEqual(passed(table, [2n, 20n, 9n], [3, 5, 10, 30]), [[1, 2], [], [9], [20]]);
   });
 
-  it("is asked for after the rest of the header's cluster", () => {
+  it("is requested after the rest of the header cluster", () => {
     assert.deepEqual(passed(table, [], [3], 512), [[512 / CLUSTER, 1]]);
   });
 
-  it("is left out where it looks wrong", () => {
+  it("is ignored if it is invalid", () => {
     for (const wrong of [
       { offset: CLUSTER, length: 0 },
       { offset: 0, length: CLUSTER },
@@ -53,7 +53,7 @@ describe("qcow2 refcount table", () => {
     }
   });
 
-  it("leaves out blocks that look wrong, lie behind, or occur twice", () => {
+  it("ignores blocks that are invalid, already passed, or duplicates", () => {
     assert.deepEqual(passed(table, [0n, 1n, 5n, 5n, 2n ** 40n], [3, 9]), [[1], [5]]);
   });
 });

@@ -28,7 +28,7 @@ describe("qcow2 in one pass", { skip: requireTools("qemu-img", "qemu-io") }, () 
   const disk = fullDisk(24 * MIB);
   for (const clusterSize of ["512", "4k", "64k"]) {
     for (const args of [[], ["-W", "-m", "16"]]) {
-      it(`holds nothing of qemu-img convert ${args.join(" ")}, clusters of ${clusterSize}`, () => {
+      it(`buffers nothing for qemu-img convert ${args.join(" ")}, clusters of ${clusterSize}`, () => {
         const image = imageOf(disk, "qcow2", [...args, "-o", `cluster_size=${clusterSize}`]);
         const scanned = scanDisk(qcow2, image, undefined);
         assert.ok(disk.equals(scanned.disk));
@@ -37,7 +37,7 @@ describe("qcow2 in one pass", { skip: requireTools("qemu-img", "qemu-io") }, () 
     }
   }
 
-  it("holds at most a compressed cluster for each L2 table", () => {
+  it("buffers at most one compressed cluster per L2 table", () => {
     const image = imageOf(disk, "qcow2", ["-c", "-o", "cluster_size=4k"]);
     const scanned = scanDisk(qcow2, image, undefined);
     assert.ok(disk.equals(scanned.disk));
@@ -45,7 +45,7 @@ describe("qcow2 in one pass", { skip: requireTools("qemu-img", "qemu-io") }, () 
   });
 
   for (const options of ["cluster_size=4k", "extended_l2=on,cluster_size=16k"]) {
-    it(`holds nothing of what a guest wrote (${options})`, () => {
+    it(`buffers nothing for an image that a guest wrote (${options})`, () => {
       const next = randomBytes(5);
       const number = (below: number): number => ((next() << 16) | (next() << 8) | next()) % below;
       const writes = Array.from(
@@ -59,7 +59,7 @@ describe("qcow2 in one pass", { skip: requireTools("qemu-img", "qemu-io") }, () 
     });
   }
 
-  it("asks for each table once, the refcounts too, ascending", () => {
+  it("requests each table once, including refcounts, in ascending order", () => {
     const image = imageOf(disk, "qcow2", ["-o", "cluster_size=4k"]);
     const { needs } = scanDisk(qcow2, image, undefined);
     const offsets = needs.map((need) => need.offset);
@@ -78,7 +78,7 @@ describe("qcow2 in one pass", { skip: requireTools("qemu-img", "qemu-io") }, () 
 describe("qcow2 in one pass, by hand", () => {
   const plain = (host: number): bigint => (1n << 63n) | BigInt(host);
 
-  it("refuses an L2 table that two L1 entries share", () => {
+  it("rejects an L2 table that two L1 entries share", () => {
     const clusterSize = 512;
     const image = buildQcow2({
       clusterBits: 9,
@@ -116,7 +116,7 @@ describe("qcow2 in one pass, by hand", () => {
     assert.equal(next, clusters * 2 * MIB);
   });
 
-  it("asks for refcounts that lie between L2 tables in their turn", () => {
+  it("requests refcount blocks between L2 tables in host order", () => {
     const image = buildQcow2({
       clusterBits: 9,
       size: 64 * KIB,
@@ -136,7 +136,7 @@ describe("qcow2 in one pass, by hand", () => {
     assert.equal(lateBytes, 0);
   });
 
-  it("passes wrong refcounts by", () => {
+  it("ignores invalid refcounts", () => {
     const entries = (content: number): Map<number, bigint> => new Map([[0, plain(content)]]);
     const image = buildQcow2({ entries, content: Buffer.alloc(65536, 7) });
     for (const [offset, clusters] of [
@@ -156,7 +156,7 @@ describe("qcow2 in one pass, by hand", () => {
     }
   });
 
-  it("finds an L2 table too far away to sort", () => {
+  it("rejects an L2 table whose offset is too large to sort", () => {
     const image = buildQcow2({ clusterBits: 9, size: 2 ** 37 });
     image.writeBigUInt64BE(2n ** 52n, 512);
     assert.throws(() => scanDisk(qcow2, image, undefined), { code: "FORMAT_OUT_OF_BOUNDS" });

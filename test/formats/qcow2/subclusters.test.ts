@@ -39,13 +39,13 @@ describe("qcow2 subclusters", () => {
     ]);
   });
 
-  it("do not contradict themselves", () => {
+  it("must have a consistent bitmap", () => {
     assert.throws(() => decode(1, 1), { code: "FORMAT_CORRUPT" });
     assert.throws(() => decode(0x8000_0000, 0x8000_0000), { code: "FORMAT_CORRUPT" });
     assert.throws(() => decode(0, 4, NOWHERE), { code: "FORMAT_CORRUPT" });
   });
 
-  it("lie in the file where they are allocated", () => {
+  it("must be in the file if they are allocated", () => {
     assert.equal(decode(0, 0b11, HOST, { hostSize: HOST + 2 * SUB }).length, 2);
     assert.throws(() => decode(0, 0b111, HOST, { hostSize: HOST + 2 * SUB }), { code: "FORMAT_CORRUPT" });
     assert.deepEqual(decode(0, 0xffff_ffff, HOST, { size: SUB, hostSize: HOST + SUB }), [["data", 0, 1, 0]]);

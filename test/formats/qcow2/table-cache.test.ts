@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { TableCache } from "../../../formats/qcow2/table-cache.ts";
 
-/** Reads through the cache; answers a Need with bytes that hold its offset. Returns whether it was asked. */
+/** Reads through the cache, answering a Need with bytes that hold its offset. Returns whether the cache missed. */
 function read(cache: TableCache, offset: number, length: number): boolean {
   const parsing = cache.read(offset, length);
   let step = parsing.next();
@@ -42,7 +42,7 @@ describe("qcow2 table cache", () => {
     );
   });
 
-  it("reads a table again to have more of it", () => {
+  it("rereads a table if more of it is needed", () => {
     const cache = new TableCache(100);
     assert.deepEqual(
       [5, 5, 10, 5, 10].map((length) => read(cache, 1, length)),

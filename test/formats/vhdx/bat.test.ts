@@ -34,7 +34,7 @@ function batOf(virtualSize: number, blockSize: number, logicalSectorSize: 512 | 
 }
 
 describe("vhdx BAT", () => {
-  it("is read in pages: 64 TiB in blocks of 1 MiB never as a whole", () => {
+  it("is read in pages, never whole, for 64 TiB in 1 MiB blocks", () => {
     const bat = batOf(64 * TIB, MIB);
     assert.equal(bat.blockCount, 64 * 1024 * 1024);
     const needs: Need[] = [];
@@ -53,7 +53,7 @@ describe("vhdx BAT", () => {
     assert.equal(page.endBlock, bat.blockCount);
   });
 
-  it("keeps the last pages, and asks again for older ones", () => {
+  it("caches the latest pages and rereads older ones", () => {
     const bat = batOf(64 * TIB, MIB);
     const needs: Need[] = [];
     const starts = Array.from({ length: 5 }, (_, i) => i * 200_000);
@@ -88,7 +88,7 @@ describe("vhdx BAT", () => {
     }
   });
 
-  it("refuses a region that is too short for the disk", () => {
+  it("rejects a region that is too short for the disk", () => {
     const file = build.buildVhdx({ disk: new Uint8Array(MIB) });
     file.writeBigUInt64LE(BigInt(131_072 * MIB), build.VIRTUAL_DISK_SIZE);
     assert.throws(
@@ -100,7 +100,7 @@ describe("vhdx BAT", () => {
   });
 
   for (const state of [4, 7]) {
-    it(`refuses state ${state} of a disk without a parent`, () => {
+    it(`rejects state ${state} of a disk without a parent`, () => {
       const file = build.buildVhdx({ disk: new Uint8Array(2 * MIB), stateOf: (block) => (block === 1 ? state : 0) });
       assert.throws(
         () => readDisk(vhdx, file),
@@ -110,7 +110,7 @@ describe("vhdx BAT", () => {
     });
   }
 
-  it("refuses a host offset beyond 2^53", () => {
+  it("rejects a host offset beyond 2^53", () => {
     const file = build.buildVhdx({ disk: new Uint8Array(MIB).fill(1) });
     file.writeBigUInt64LE(0xffff_ffff_fff0_0006n, build.BAT);
     assert.throws(

@@ -7,7 +7,7 @@ import * as build from "../../support/build-vhdx.ts";
 
 const MIB = 1024 * 1024;
 
-/** Reads the header of a built file after `change`; the checksums are made right if `seal`. */
+/** Reads the header of a built file after `change`. With `seal` the checksums are recomputed. */
 function read(change: (file: Buffer) => void, seal = true) {
   const file = build.buildVhdx({ disk: new Uint8Array(512) });
   change(file);
@@ -42,7 +42,7 @@ describe("vhdx header", () => {
     ["first", build.HEADER_1, build.HEADER_2],
     ["second", build.HEADER_2, build.HEADER_1],
   ] as const) {
-    it(`uses the other if the ${name} is damaged, with a warning`, () => {
+    it(`uses the other if the ${name} is corrupt, with a warning`, () => {
       for (const at of [0, 4, 100, 4095]) {
         const { logLength, codes } = read((file) => {
           file.writeUInt32LE(7 * MIB, other + 68);
@@ -55,12 +55,12 @@ describe("vhdx header", () => {
     });
   }
 
-  it("refuses a file with both headers damaged", () => {
+  it("rejects a file with both headers corrupt", () => {
     const damage = (file: Buffer) => file.fill(1, build.HEADER_1 + 200, build.HEADER_2 + 200);
     assert.throws(() => read(damage, false), fails("FORMAT_CORRUPT", /neither of the two VHDX headers/));
   });
 
-  it("refuses equal sequence numbers unless the headers are equal", () => {
+  it("rejects equal sequence numbers unless the headers are equal", () => {
     const equal = (file: Buffer) => file.writeBigUInt64LE(1n, build.HEADER_2 + 8);
     assert.deepEqual(read(equal).codes, []);
     const differing = (file: Buffer) => {
@@ -70,14 +70,14 @@ describe("vhdx header", () => {
     assert.throws(() => read(differing), fails("FORMAT_CORRUPT", /sequence number 1 and they differ/));
   });
 
-  it("refuses another version of the file or of the log, by name", () => {
+  it("names an unsupported file or log version", () => {
     const version = (file: Buffer) => file.writeUInt16LE(2, build.HEADER_2 + 66);
     assert.throws(() => read(version), fails("FORMAT_UNSUPPORTED", /VHDX file has version 2/));
     const logVersion = (file: Buffer) => file.writeUInt16LE(1, build.HEADER_2 + 64);
     assert.throws(() => read(logVersion), fails("FORMAT_UNSUPPORTED", /VHDX log has version 1/));
   });
 
-  it("refuses a log that is not aligned or inside the header section", () => {
+  it("rejects a log that is not aligned or inside the header section", () => {
     for (const [at, value] of [
       [68, MIB + 4096],
       [72, MIB + 4096],
@@ -88,7 +88,7 @@ describe("vhdx header", () => {
     }
   });
 
-  it("names a log only with a GUID and a length", () => {
+  it("reports a log only if it has a GUID and a length", () => {
     assert.equal(read(() => undefined).logGuid, undefined);
     const guid = (file: Buffer) => file.writeUInt8(1, build.HEADER_2 + 63);
     assert.equal(read(guid).logGuid?.[15], 1);

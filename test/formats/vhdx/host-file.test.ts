@@ -8,7 +8,7 @@ import { LogOverlay } from "../../../formats/vhdx/overlay.ts";
 import { parse } from "../../support/parse.ts";
 
 describe("vhdx host file", () => {
-  it("asks for no more than MAX_NEED_LENGTH at once", () => {
+  it("requests at most MAX_NEED_LENGTH at once", () => {
     const bytes = Uint8Array.from({ length: 2 * MAX_NEED_LENGTH + 7 }, (_, i) => i >> 12);
     const needs: Need[] = [];
     const read = parse(bytes, new HostFile(bytes.length, undefined).read(3, bytes.length - 3), needs);
@@ -19,7 +19,7 @@ describe("vhdx host file", () => {
     );
   });
 
-  it("refuses to read past the end", () => {
+  it("rejects to read past the end", () => {
     const file = new HostFile(100, undefined);
     assert.throws(
       () => parse(new Uint8Array(100), file.read(90, 11)),
@@ -28,7 +28,7 @@ describe("vhdx host file", () => {
   });
 
   for (const storedSize of [6000, undefined]) {
-    it(`reads what a log appends behind a stored length of ${storedSize}`, () => {
+    it(`reads what a log appends after a stored length of ${storedSize}`, () => {
       const stored = new Uint8Array(6000).fill(1);
       const overlay = new LogOverlay();
       overlay.addOlderSector(8192, new Uint8Array(4096).fill(2));

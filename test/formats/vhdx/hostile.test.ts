@@ -62,7 +62,7 @@ describe("vhdx, damaged", () => {
       const code = survive(vhdx, file) ?? "read";
       codes.set(code, (codes.get(code) ?? 0) + 1);
     }
-    // Each way to fail was met, so the changes do reach the checks.
+    // Every kind of failure occurred, so the mutations do reach the checks.
     for (const code of ["read", "FORMAT_CORRUPT", "FORMAT_INVALID", "FORMAT_UNSUPPORTED", "FORMAT_OUT_OF_BOUNDS"]) {
       assert.ok((codes.get(code) ?? 0) > 0, `${code} among ${JSON.stringify([...codes])}`);
     }

@@ -127,7 +127,7 @@ describe("vhdx log", () => {
     assertReplaysLikeQemu(file, disk);
   });
 
-  it("takes the sequence with the greatest number, wherever it lies", () => {
+  it("uses the sequence with the greatest number, wherever it is", () => {
     const { file, page } = withoutBat();
     build.writeLog(file, [
       { position: 0, sequenceNumber: 10n, changes: [{ offset: build.BAT, bytes: Buffer.alloc(4096, 0xff) }] },
@@ -167,7 +167,7 @@ describe("vhdx log", () => {
     assert.equal(Buffer.compare(replayed(file), disk), 0);
   });
 
-  it("takes no sequence whose tail is outside it", () => {
+  it("ignores a sequence whose tail is outside it", () => {
     const { file, page } = withoutBat();
     build.writeLog(file, [
       { position: 0, sequenceNumber: 1n, changes: [{ offset: build.BAT, bytes: page }] },
@@ -228,7 +228,7 @@ describe("vhdx log", () => {
     assert.equal(Buffer.compare(replayed(file), disk), 0);
   });
 
-  it("extends the file to the length that the log names: what is missing there is zeros", () => {
+  it("extends the file with zeros to the length that the log records", () => {
     const file = build.buildVhdx({ disk: new Uint8Array(2 * MIB).fill(1) });
     const expected = new Uint8Array(2 * MIB).fill(1, 0, MIB);
     const changes = [{ offset: build.METADATA + 128 * KIB, zeros: 4096 }];
@@ -240,14 +240,14 @@ describe("vhdx log", () => {
     assertReplaysLikeQemu(cut, expected);
   });
 
-  it("refuses a file that is shorter than when its log was written", () => {
+  it("rejects a file that is shorter than when its log was written", () => {
     const { file, page } = withoutBat();
     const changes = [{ offset: build.BAT, bytes: page }];
     build.writeLog(file, [{ position: 0, sequenceNumber: 1n, flushedFileOffset: file.length + MIB, changes }]);
     assert.throws(() => openImage(vhdx, file), fails("FORMAT_CORRUPT", /bytes, but had .* when its log was written/));
   });
 
-  it("refuses a log that is in use and has no valid entry", () => {
+  it("rejects a log that is in use and has no valid entry", () => {
     const file = build.buildVhdx({ disk });
     build.writeLog(file, []);
     assert.throws(() => openImage(vhdx, file), fails("FORMAT_CORRUPT", /has no valid sequence of entries/));
@@ -262,7 +262,7 @@ describe("vhdx log", () => {
     assert.deepEqual(openImage(vhdx, file).warnings, []);
   });
 
-  it("refuses a log above the limit before it reads it", () => {
+  it("rejects a log above the limit before it reads it", () => {
     const file = build.buildVhdx({ disk });
     for (const header of [build.HEADER_1, build.HEADER_2]) file.writeUInt32LE(0xfff0_0000, header + 68);
     build.guidBytes(build.LOG_GUID).copy(file, build.HEADER_2 + 48);
@@ -270,7 +270,7 @@ describe("vhdx log", () => {
     assert.throws(() => openImage(vhdx, file), fails("FORMAT_OUT_OF_BOUNDS", /above the limit of 33554432/));
   });
 
-  it("refuses to compute checksums for ever", () => {
+  it("limits the checksum work", () => {
     const file = build.buildVhdx({ disk });
     build.writeLog(file, []);
     const header = build.logEntry({ position: 0, sequenceNumber: 1n, changes: [] }, file.length);
@@ -279,7 +279,7 @@ describe("vhdx log", () => {
     assert.throws(() => openImage(vhdx, file), fails("FORMAT_OUT_OF_BOUNDS", /the entries of the log overlap/));
   });
 
-  it("refuses more zero descriptors than it merges", () => {
+  it("rejects more zero descriptors than the limit", () => {
     const file = build.buildVhdx({ disk });
     const changes = Array.from({ length: 17_000 }, (_, i) => ({ offset: build.BAT + 8192 * i, zeros: 4096 }));
     build.writeLog(file, [{ position: 0, sequenceNumber: 1n, changes }]);

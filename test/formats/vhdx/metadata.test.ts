@@ -26,7 +26,7 @@ function changed(change: (file: Buffer) => void): Buffer {
 }
 
 describe("vhdx metadata", () => {
-  it("refuses a differencing disk by name, with a remedy (H10)", () => {
+  it("rejects a differencing disk with the reason and a remedy (H10)", () => {
     const file = build.buildVhdx({
       disk,
       hasParent: true,
@@ -39,7 +39,7 @@ describe("vhdx metadata", () => {
     );
   });
 
-  it("refuses an unknown required item with its GUID, and skips one that is not required", () => {
+  it("rejects an unknown required item with its GUID, and skips one that is not required", () => {
     const required = build.buildVhdx({ disk, extraItems: [{ guid: UNKNOWN, required: true }] });
     assertRefused(required, "FORMAT_UNSUPPORTED", new RegExp(`metadata item that is not known: ${UNKNOWN}`));
     const optional = build.buildVhdx({ disk, extraItems: [{ guid: UNKNOWN, required: false }] });
@@ -47,20 +47,20 @@ describe("vhdx metadata", () => {
   });
 
   for (const blockSize of [0, 512 * KIB, MIB + 1, 3 * MIB, 512 * MIB, 0xffff_ffff]) {
-    it(`refuses a block size of ${blockSize}`, () => {
+    it(`rejects a block size of ${blockSize}`, () => {
       const file = changed((f) => f.writeUInt32LE(blockSize, build.METADATA_ITEMS));
       assertRefused(file, "FORMAT_INVALID", new RegExp(`block size is ${blockSize};`));
     });
   }
 
   for (const sectorSize of [0, 511, 520, 1024, 8192]) {
-    it(`refuses a logical sector size of ${sectorSize}`, () => {
+    it(`rejects a logical sector size of ${sectorSize}`, () => {
       const file = changed((f) => f.writeUInt32LE(sectorSize, build.LOGICAL_SECTOR_SIZE));
       assertRefused(file, "FORMAT_INVALID", new RegExp(`logical sector size is ${sectorSize};`));
     });
   }
 
-  it("refuses virtual sizes above 64 TiB, and such that end inside a sector", () => {
+  it("rejects virtual sizes above 64 TiB or not a multiple of the sector size", () => {
     const sized = (size: number) => changed((f) => f.writeBigUInt64LE(BigInt(size), build.VIRTUAL_DISK_SIZE));
     assertRefused(sized(64 * TIB + 512), "FORMAT_OUT_OF_BOUNDS", /above the limit of 64 TiB/);
     assertRefused(sized(MIB + 1), "FORMAT_INVALID", /not a multiple of the logical sector size 512/);
@@ -69,7 +69,7 @@ describe("vhdx metadata", () => {
     assertRefused(odd4k, "FORMAT_INVALID", /not a multiple of the logical sector size 4096/);
   });
 
-  it("refuses a table without its signature, with too many entries, or without a needed item", () => {
+  it("rejects a table without its signature, with too many entries, or without a needed item", () => {
     assertRefused(
       changed((f) => f.write("x", build.METADATA)),
       "FORMAT_INVALID",
@@ -87,7 +87,7 @@ describe("vhdx metadata", () => {
     );
   });
 
-  it("refuses an item outside the region, of another length, or named twice", () => {
+  it("rejects an item that is outside the region, has the wrong length, or is listed twice", () => {
     const entry = build.METADATA + 32;
     for (const [at, value] of [
       [16, MIB - 4],
@@ -111,7 +111,7 @@ describe("vhdx metadata", () => {
     assert.equal(Buffer.compare(readDisk(vhdx, file), disk), 0);
   });
 
-  it("takes a required user item for unknown even if its GUID is a system item's", () => {
+  it("treats a required user item as unknown even if it has a system item's GUID", () => {
     const file = changed((f) => f.writeUInt32LE(5, build.METADATA + 32 + 24));
     assertRefused(file, "FORMAT_UNSUPPORTED", /CAA16737-FA36-4D43-B3B6-33F0AA44E76B/);
   });

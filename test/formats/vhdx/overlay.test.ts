@@ -33,7 +33,7 @@ describe("vhdx log overlay", () => {
     }
   });
 
-  it("knows the length to which the updates extend the file", () => {
+  it("reports the length to which the updates extend the file", () => {
     const overlay = new LogOverlay();
     overlay.addOlderSector(8192, new Uint8Array(LOG_SECTOR));
     assert.equal(overlay.fileSize, 12_288);

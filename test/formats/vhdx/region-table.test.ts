@@ -43,7 +43,7 @@ describe("vhdx region table", () => {
     }
   });
 
-  it("refuses an unknown required region with its GUID, and skips one that is not required", () => {
+  it("rejects an unknown required region with its GUID, and skips one that is not required", () => {
     const extra = { guid: UNKNOWN, offset: 100 * MIB, length: 0 };
     assertRefused(
       build.buildVhdx({ disk, extraRegions: [{ ...extra, required: true }] }),
@@ -54,13 +54,13 @@ describe("vhdx region table", () => {
     assert.equal(Buffer.compare(readDisk(vhdx, optional), disk), 0);
   });
 
-  it("keeps payload out of regions that are not known", () => {
+  it("keeps payload out of unknown regions", () => {
     const extraRegions = [{ guid: UNKNOWN, required: false, offset: build.PAYLOAD, length: MIB }];
     const file = build.buildVhdx({ disk, extraRegions });
     assert.throws(() => readDisk(vhdx, file), /block 0 at host offset 0x400000 overlaps the 12345678-/);
   });
 
-  it("refuses regions that overlap", () => {
+  it("rejects regions that overlap", () => {
     for (const [at, offset, message] of [
       [METADATA_ENTRY, build.BAT, /the BAT and the metadata region overlap at host offset 0x200000/],
       [BAT_ENTRY, build.LOG, /overlap at host offset 0x100000/],
@@ -70,13 +70,13 @@ describe("vhdx region table", () => {
     }
   });
 
-  it("refuses a region outside the file, where the file's length is known", () => {
+  it("rejects a region outside the file, where the file's length is known", () => {
     const file = withTables((f, table) => f.writeBigUInt64LE(BigInt(f.length), table + BAT_ENTRY + 16));
     assertRefused(file, "FORMAT_CORRUPT", /the BAT at host offset 0x500000, length 0x100000, lies outside the file/);
     assert.throws(() => parse(file, parse(file, vhdx.open(undefined)).extents(0, MIB)), /the file ends at/);
   });
 
-  it("refuses unaligned places, and places in the header section", () => {
+  it("rejects regions that are unaligned or in the header section", () => {
     for (const [at, value] of [
       [16, build.BAT + 4096],
       [16, 0],
@@ -87,7 +87,7 @@ describe("vhdx region table", () => {
     }
   });
 
-  it("refuses a missing or doubled region, and more entries than fit", () => {
+  it("rejects a missing or duplicate region, and too many entries", () => {
     assertRefused(
       withTables((f, table) => f.writeUInt32LE(1, table + 8)),
       "FORMAT_CORRUPT",

@@ -5,7 +5,7 @@ import { baseDisk } from "../../support/base-disk.ts";
 import { slowCrc32c } from "../../support/build-vhdx.ts";
 
 describe("crc32cOfStructure", () => {
-  it("takes a structure's own checksum for zeros", () => {
+  it("treats the structure's own checksum field as zeros", () => {
     const structure = Buffer.from(baseDisk(4096).subarray(0, 64));
     const expected = crc32cOfStructure(structure);
     structure.writeUInt32LE(0, 4);

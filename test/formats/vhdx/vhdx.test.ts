@@ -36,7 +36,7 @@ describe("vhdx made by qemu-img", { skip }, () => {
     ["a log of 4 MiB", "-o", "log_size=4M"],
     ["blocks of state NOT_PRESENT", "-o", "block_size=1M,block_state_zero=off"],
   ]) {
-    it(`reads ${name}, and has nothing to wait for in one pass`, () => {
+    it(`reads ${name}, without buffering in a single pass`, () => {
       const disk = baseDisk();
       const file = imageOf(disk, "vhdx", options);
       assert.equal(detectFormat(file.subarray(0, 65536), undefined), vhdx);
@@ -184,7 +184,7 @@ describe("vhdx built by the specification", () => {
     assert.equal(announced, blocks / 2);
   });
 
-  it("refuses a block outside the file, inside a region, or inside the header section", () => {
+  it("rejects a block outside the file, inside a region, or inside the header section", () => {
     const disk = new Uint8Array(2 * MIB).fill(1);
     for (const [offset, message] of [
       [build.PAYLOAD + 2 * MIB, /block 1 at host offset 0x600000 lies outside the file \(size 0x600000\)/],
@@ -200,7 +200,7 @@ describe("vhdx built by the specification", () => {
     }
   });
 
-  it("reads an image whose BAT lies behind its payload, in one pass too", () => {
+  it("reads an image whose BAT comes after its payload, also in a single pass", () => {
     const disk = baseDisk(3 * MIB);
     const file = Buffer.concat([build.buildVhdx({ disk }), Buffer.alloc(MIB)]);
     const end = file.length - MIB;
@@ -211,7 +211,7 @@ describe("vhdx built by the specification", () => {
     assertReads(file, disk);
   });
 
-  it("is not what does not start with its signature", () => {
+  it("is not recognised without its signature", () => {
     const file = build.buildVhdx({ disk: new Uint8Array(512) });
     file[3] = 0;
     assert.equal(vhdx.probe(file, undefined), false);

@@ -18,7 +18,7 @@ function refusal(text: string): FormatError {
 }
 
 describe("a VMDK descriptor", () => {
-  it("is read in the ways that writers write it", () => {
+  it("is parsed in the forms that tools write", () => {
     const text =
       '# Disk DescriptorFile\r\nversion=1\r\nParentCID = FFFFFFFF\r\ncreateType = "custom"\r\n  RDONLY 20 FLAT "a b.vmdk" 7\r\nRW 5 ZERO\r\n\0RW 1 SPARSE "hidden"';
     assert.deepEqual(parsed(text), {
@@ -40,13 +40,13 @@ describe("a VMDK descriptor", () => {
     checkEmbeddedDescriptor(parsed('createType="monolithicSparse"\n'));
   });
 
-  it("that is empty is no descriptor", () => {
+  it("that is empty is not a descriptor", () => {
     for (const text of ["", "\0\0", "# nothing\n", "garbage = \x01"]) {
       assert.throws(() => checkEmbeddedDescriptor(parsed(text)), { code: "FORMAT_UNSUPPORTED", message: /split/ });
     }
   });
 
-  it("of a snapshot is refused with the parent's name", () => {
+  it("of a snapshot is rejected with the parent's name", () => {
     const named = parsed(
       buildDescriptor(8, "monolithicSparse", ["parentCID=0123abcd", 'parentFileNameHint="/vm/base.vmdk"']),
     );
@@ -58,7 +58,7 @@ describe("a VMDK descriptor", () => {
     assert.throws(() => checkEmbeddedDescriptor(byId), { message: /CID "0123abcd"/ });
   });
 
-  it("is refused with its files, as many as fit in a sentence", () => {
+  it("is rejected with a bounded list of its files", () => {
     const lines = Array.from({ length: 300 }, (_, i) => `RW 4192256 SPARSE "disk-s${i}.vmdk"`);
     const error = refusal(buildDescriptor(8, "twoGbMaxExtentSparse", lines));
     assert.equal(error.code, "FORMAT_UNSUPPORTED");
@@ -66,13 +66,13 @@ describe("a VMDK descriptor", () => {
     assert.deepEqual((error.context["extents"] as string[]).length, 8);
   });
 
-  it("shows nothing that a terminal would obey, and no more than a bounded part", () => {
+  it("is displayed without control characters and with a limited length", () => {
     const error = refusal(buildDescriptor(8, "\x1b[2Jx", [`RW 1 FLAT "\x1b]0;\x07${"n".repeat(5000)}"`]));
     assert.match(error.message, /^[\x20-\x7e]+$/);
     assert.ok(error.message.length < 400);
   });
 
-  it("without extents is refused all the same", () => {
+  it("without extents is also rejected", () => {
     assert.match(refusal("# Disk DescriptorFile\n").message, /does not name/);
     assert.match(refusal("# Disk DescriptorFile\nRW 8 ZERO\n").message, /ZERO/);
   });

@@ -36,7 +36,7 @@ describe("grain tables", () => {
     );
   });
 
-  it("that leave the file are corrupt, when they are asked for", () => {
+  it("beyond the end of the file are reported as corrupt when read", () => {
     const short = file.subarray(0, 12 * 512 + 100);
     const tables = new GrainTables(header, 4 * 512, short.length);
     assert.deepEqual([...(parse(short, tables.table(1)) ?? [])], [1, 2, 3, 4]);

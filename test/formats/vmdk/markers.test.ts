@@ -36,7 +36,7 @@ describe("a stream-optimized VMDK as VMware writes it", () => {
     ["with grains out of order", { reversed: true }],
     ["with small grains and tables", { grainSize: 8, entriesPerTable: 16 }],
   ] as const) {
-    it(`${name}: at random, and in one pass that holds nothing`, () => {
+    it(`${name}: with random access, and in a single pass without buffering`, () => {
       const disk = baseDisk(5 * MIB + 512);
       const image = buildStreamOptimized(disk, options);
       assert.ok(disk.equals(readDisk(vmdk, image)));
@@ -48,7 +48,7 @@ describe("a stream-optimized VMDK as VMware writes it", () => {
     });
   }
 
-  it("announces each grain when no more than its marker was read", () => {
+  it("announces each grain as soon as its marker is read", () => {
     const scan = openStream(smallStream).scan();
     let delivered = 0;
     let grains = 0;
@@ -69,7 +69,7 @@ describe("a stream-optimized VMDK as VMware writes it", () => {
     assert.equal(grains, 4);
   });
 
-  it("says in its features what it is", () => {
+  it("is described in its features", () => {
     assert.deepEqual(openImage(vmdk, smallStream).features, [
       "version 3",
       "grain size 4 KiB",
@@ -79,7 +79,7 @@ describe("a stream-optimized VMDK as VMware writes it", () => {
     ]);
   });
 
-  it("keeps each grain's place to what it takes in the file", () => {
+  it("limits each grain's host range to its stored length", () => {
     const image = buildStreamOptimized(baseDisk(MIB));
     let previousEnd = 0;
     for (const extent of allExtents(openImage(vmdk, image), image)) {
@@ -171,14 +171,14 @@ describe("markers", () => {
     ],
     ["a footer of another disk", (f: Buffer) => f.writeUInt32LE(88, markerAt(3) + 524), "FORMAT_CORRUPT", /differ/],
   ] as const) {
-    it(`with ${name} are refused in one pass`, () => {
+    it(`with ${name} are rejected in a single pass`, () => {
       const image = Buffer.from(smallStream);
       change(image);
       assert.throws(() => scanned(image), { code, message });
     });
   }
 
-  it("of a footer that cannot be used are refused at random too", () => {
+  it("of an unusable footer are also rejected with random access", () => {
     const withoutMagic = Buffer.from(smallStream);
     withoutMagic.fill(0, markerAt(3) + 512, markerAt(3) + 516);
     assert.throws(() => openImage(vmdk, withoutMagic), { code: "FORMAT_INVALID" });
@@ -194,13 +194,13 @@ describe("markers", () => {
     survivePrefixes(vmdk, smallStream, 600, 61);
   });
 
-  it("cut short are never a whole disk", () => {
+  it("that are truncated never give a complete disk", () => {
     for (let length = 1; length < smallStream.length - 512; length += 37) {
       assert.notEqual(survive(vmdk, smallStream.subarray(0, length)), undefined, `${length} bytes`);
     }
   });
 
-  it("give an error or a disk when they are damaged", () => {
+  it("give an error or a disk when they are corrupt", () => {
     const codes = new Set<string | undefined>();
     for (const damaged of mutations(smallStream, [[8 * 512, smallStream.length]], 250, 21))
       codes.add(survive(vmdk, damaged));

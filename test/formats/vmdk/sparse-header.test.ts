@@ -34,13 +34,13 @@ describe("the header of a sparse extent", () => {
     assert.equal(decodeSparseHeader(buildHeader({ ...usual, capacity: 65537 })).directoryEntries, 2);
   });
 
-  it("leaves the directory's place to the footer only in a stream", () => {
+  it("allows the directory offset to be in the footer only for a stream", () => {
     const streamed = buildHeader({ ...usual, version: 3, flags: 0x30001, compression: 1, directory: "at end" });
     assert.equal(decodeSparseHeader(streamed).directoryOffset, undefined);
     assert.throws(() => decodeSparseHeader(buildHeader({ ...usual, directory: "at end" })), { code: "FORMAT_INVALID" });
   });
 
-  it("shows what a transfer in text mode did", () => {
+  it("detects a transfer in text mode", () => {
     for (const newlines of ["\n \n\n", "\r\n \r", "\n \r\r"]) {
       const bytes = buildHeader(usual);
       bytes.write(newlines, 73, "latin1");
@@ -71,7 +71,7 @@ describe("the header of a sparse extent", () => {
     ["a directory in the header", { directory: 0 }, "FORMAT_INVALID", /directory cannot be at 0x0/],
     ["an offset above 2^52 bytes", { overhead: 2 ** 44 }, "FORMAT_OUT_OF_BOUNDS", /overhead/],
   ] as const) {
-    it(`is refused with ${name}`, () => {
+    it(`is rejected with ${name}`, () => {
       assert.throws(
         () => decodeSparseHeader(buildHeader({ ...usual, ...fields })),
         (error: FormatError) => error.code === code && message.test(error.message),

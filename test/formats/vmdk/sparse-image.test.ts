@@ -39,7 +39,7 @@ const ZEROED_GRAINS = 5; // with the newline test
 describe("a sparse VMDK", () => {
   const expected = Buffer.concat([1, 2, 0, 4, 0, 0, 0, 0, 9, 10].map(grain)).subarray(0, 76 * 512);
 
-  it("is read at random and in one pass, with a table behind some of the data", () => {
+  it("is read with random access and in a single pass, with a table after some of the data", () => {
     const file = image({ flags: ZEROED_GRAINS });
     assert.ok(expected.equals(readDisk(vmdk, file)));
     assert.ok(expected.equals(readDisk(vmdk, file, 3000)));
@@ -56,7 +56,7 @@ describe("a sparse VMDK", () => {
     }
   });
 
-  it("tells zeroed grains from holes, and merges what is contiguous on both sides", () => {
+  it("distinguishes zeroed grains from holes, and merges contiguous grains", () => {
     const file = image({ flags: ZEROED_GRAINS });
     assert.deepEqual(
       allExtents(openImage(vmdk, file), file).map((e) => [e.kind, e.offset / GRAIN, e.length / GRAIN]),
@@ -81,7 +81,7 @@ describe("a sparse VMDK", () => {
     assert.equal(openImage(vmdk, image({ unclean: true })).warnings[0]?.code, "VMDK_UNCLEAN");
   });
 
-  it("may lack the end of its last grain past the disk's end, and nothing else", () => {
+  it("accepts a truncated last grain only beyond the virtual size", () => {
     const file = image({ flags: ZEROED_GRAINS });
     assert.ok(expected.equals(readDisk(vmdk, file.subarray(0, file.length - 2048))));
     for (const read of [readDisk, scanDisk]) {
@@ -89,7 +89,7 @@ describe("a sparse VMDK", () => {
     }
   });
 
-  it("is refused with a grain or a table outside the file", () => {
+  it("is rejected with a grain or a table outside the file", () => {
     for (const [at, message] of [
       [5 * 512 + 4, /grain at sector 9999/],
       [4 * 512, /table at sector 9999/],
@@ -131,7 +131,7 @@ describe("a sparse VMDK", () => {
     survivePrefixes(vmdk, image(), 600, 97);
   });
 
-  it("gives an error or a disk for a damaged header, descriptor or table", () => {
+  it("gives an error or a disk for a corrupt header, descriptor or table", () => {
     const codes = new Set<string | undefined>();
     for (const damaged of mutations(image(), [[0, 80]], 150, 31)) codes.add(survive(vmdk, damaged));
     for (const damaged of mutations(image(), [[512, 700]], 50, 32)) codes.add(survive(vmdk, damaged));

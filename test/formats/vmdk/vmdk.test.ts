@@ -34,7 +34,7 @@ describe("vmdk from qemu-img", { skip }, () => {
   ] as const) {
     // More than one grain table for the two that every tool writes.
     for (const length of options.length === 2 || options.length === 0 ? [36 * MIB, 5 * MIB + 512] : [5 * MIB + 512]) {
-      it(`reads ${name}, ${length} bytes, at random and in one pass`, () => {
+      it(`reads ${name}, ${length} bytes, with random access and in a single pass`, () => {
         const disk = baseDisk(length);
         const image = imageOf(disk, "vmdk", options);
         assert.ok(vmdk.probe(image.subarray(0, 65536), undefined));
@@ -51,7 +51,7 @@ describe("vmdk from qemu-img", { skip }, () => {
   }
 
   for (const subformat of ["monolithicFlat", "twoGbMaxExtentFlat", "twoGbMaxExtentSparse"]) {
-    it(`V04 V05: refuses the descriptor of ${subformat} with the files it needs`, () => {
+    it(`V04 V05: rejects the descriptor of ${subformat} with the files it needs`, () => {
       const [descriptor = Buffer.alloc(0)] = filesOf(subformat, ["disk.vmdk"]);
       assert.ok(vmdk.probe(descriptor, undefined));
       for (const hostSize of [descriptor.length, undefined]) {
@@ -64,7 +64,7 @@ describe("vmdk from qemu-img", { skip }, () => {
     });
   }
 
-  it("V05: refuses an extent of twoGbMaxExtentSparse on its own", () => {
+  it("V05: rejects an extent of twoGbMaxExtentSparse on its own", () => {
     const [extent = Buffer.alloc(0)] = filesOf("twoGbMaxExtentSparse", ["disk-s001.vmdk"]);
     assert.ok(vmdk.probe(extent, undefined));
     assert.throws(() => openImage(vmdk, extent), { code: "FORMAT_UNSUPPORTED", message: /one extent of a split disk/ });
@@ -87,7 +87,7 @@ describe("vmdk", () => {
     assert.ok(Buffer.alloc(4096, 7).equals(readDisk(vmdk, sparse())));
   });
 
-  it("V12: knows seSparse and COWD, and refuses them by name", () => {
+  it("V12: recognises seSparse and COWD, and names them in the error", () => {
     const seSparse = Buffer.alloc(4096);
     seSparse.writeBigUInt64LE(0xcafebaben);
     const cowd = Buffer.alloc(4096);
@@ -112,7 +112,7 @@ describe("vmdk", () => {
     assert.ok(needs.every((need) => need.offset < file.length));
   });
 
-  it("refuses an embedded descriptor of a disk that has more", () => {
+  it("rejects an embedded descriptor that lists other extents", () => {
     for (const lines of [
       ['RW 8 SPARSE "a.vmdk"', 'RW 8 SPARSE "b.vmdk"'],
       ['RW 8 FLAT "a-flat.vmdk" 0'],
@@ -127,7 +127,7 @@ describe("vmdk", () => {
     assert.throws(() => openImage(vmdk, without), { message: /one extent of a split disk/ });
   });
 
-  it("refuses a descriptor that is far away or huge, before it reads it", () => {
+  it("rejects a descriptor with a huge offset or size before reading it", () => {
     for (const [at, value] of [
       [28, 0x40000],
       [36, 0x201],
@@ -138,7 +138,7 @@ describe("vmdk", () => {
     }
   });
 
-  it("refuses an empty disk, and a file that ends in its metadata", () => {
+  it("rejects an empty disk, and a file that ends in its metadata", () => {
     const empty = sparse();
     empty.writeUInt32LE(0, 12);
     assert.throws(() => openImage(vmdk, empty), { code: "FORMAT_INVALID", message: /capacity is 0/ });

@@ -13,11 +13,11 @@ function header(change?: (header: Buffer) => void): Buffer {
 }
 
 describe("the dynamic header of a VHD", () => {
-  it("says where the table is and how large a block is", () => {
+  it("gives the table offset and the block size", () => {
     assert.deepEqual(decodeDynamicHeader(header()), { tableOffset: 1536, maxTableEntries: 2, blockSize: 4096 });
   });
 
-  it("is refused with a wrong checksum", () => {
+  it("is rejected with a wrong checksum", () => {
     const bytes = header();
     bytes[40] = 1;
     assert.throws(() => decodeDynamicHeader(bytes), { code: "FORMAT_CORRUPT" });
@@ -33,7 +33,7 @@ describe("the dynamic header of a VHD", () => {
     ["a block of 256 bytes", 32, 256, "FORMAT_OUT_OF_BOUNDS", /256/],
     ["a block of 2 GiB", 32, 0x80000000, "FORMAT_OUT_OF_BOUNDS", /2147483648/],
   ] as const) {
-    it(`is refused with ${name}`, () => {
+    it(`is rejected with ${name}`, () => {
       const bytes = header((changed) => {
         changed.writeUInt32BE(value, at);
         if (at === 0) changed.write("x", 7, "latin1");

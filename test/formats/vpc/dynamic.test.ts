@@ -41,7 +41,7 @@ describe("a dynamic VHD from qemu-img", { skip }, () => {
     [[], 8_390_656], // H03: rounded up to a geometry
     [["-o", "force_size=on"], 8_388_608],
   ] as const) {
-    it(`reads ${size} bytes at random and in one pass`, () => {
+    it(`reads ${size} bytes with random access and in a single pass`, () => {
       const disk = Buffer.alloc(size);
       baseDisk(8 * MIB).copy(disk);
       disk.fill(0, 2 * MIB, 6 * MIB); // blocks that are not stored
@@ -90,7 +90,7 @@ describe("a dynamic VHD", () => {
     });
   }
 
-  it("may lack the end of its last block past the disk's end, and nothing else", () => {
+  it("accepts a truncated last block only beyond the virtual size", () => {
     const image = mixed(4096);
     const end = image.length - 512; // the footer
     assert.ok(mixedDisk(4096).equals(readDisk(vpc, image.subarray(0, end - 3072))));
@@ -98,7 +98,7 @@ describe("a dynamic VHD", () => {
     assert.throws(() => scanDisk(vpc, image.subarray(0, end - 3073)), { code: "FORMAT_CORRUPT" });
   });
 
-  it("is refused with a block beyond the file or in its own table", () => {
+  it("is rejected with a block beyond the file or in its own table", () => {
     for (const [sector, text] of [
       [0x1000, /sector 4096 ends at/],
       [0xfffffffe, /outside the file/],
@@ -111,12 +111,12 @@ describe("a dynamic VHD", () => {
     }
   });
 
-  it("is refused where its table is too small for the disk, or leaves the file", () => {
+  it("is rejected if its table is too small for the disk or extends beyond the file", () => {
     assert.throws(() => openImage(vpc, mixed(4096, { currentSize: 4 * 4096 + 512 })), { code: "FORMAT_INVALID" });
     assert.throws(() => openImage(vpc, mixed(4096).subarray(0, TABLE_AT + 15)), { code: "FORMAT_INVALID" });
   });
 
-  it("warns where the geometry leaves out the end of the disk", () => {
+  it("warns if the geometry is smaller than the current size", () => {
     const image = mixed(4096, { creator: "vpc ", geometry: [2, 3, 4] });
     const opened = openImage(vpc, image);
     assert.equal(opened.virtualSize, 2 * 3 * 4 * 512);
@@ -131,7 +131,7 @@ describe("a dynamic VHD", () => {
     survivePrefixes(vpc, mixed(4096), 1700, 97);
   });
 
-  it("gives an error or a disk for a damaged header or table", () => {
+  it("gives an error or a disk for a corrupt header or table", () => {
     const image = mixed(4096);
     const codes = new Set<string | undefined>();
     // The header's checksum hides most damage of it; dynamic-header.test.ts changes its fields one by one.

@@ -11,7 +11,7 @@ import { requireTools } from "../../support/tools.ts";
 const MIB = 1024 * 1024;
 
 describe("a fixed VHD from qemu-img", { skip: requireTools("qemu-img") }, () => {
-  it("H01: is known by its footer, which is no part of the disk", () => {
+  it("H01: is recognised by its footer, which is not guest data", () => {
     const disk = baseDisk();
     const image = imageOf(disk, "vpc", ["-o", "subformat=fixed,force_size=on"]);
     assert.equal(image.length, 8_389_120);
@@ -37,21 +37,21 @@ describe("a fixed VHD from qemu-img", { skip: requireTools("qemu-img") }, () => 
 describe("a fixed VHD", () => {
   const disk = baseDisk(MIB);
 
-  it("is as large as what lies before its footer, whoever made it", () => {
+  it("has the size of the data before its footer, regardless of the creator", () => {
     for (const creator of ["vpc ", "win ", "vbox"]) {
       const image = Buffer.concat([disk, buildFooter({ type: 2, currentSize: MIB, creator, geometry: [10, 4, 17] })]);
       assert.ok(disk.equals(readDisk(vpc, image)), creator);
     }
   });
 
-  it("is refused where the footer speaks of another size", () => {
+  it("is rejected if the footer gives a different size", () => {
     for (const currentSize of [MIB - 512, MIB + 512, 0]) {
       const image = Buffer.concat([disk, buildFooter({ type: 2, currentSize })]);
       assert.throws(() => openImage(vpc, image), { code: "FORMAT_INVALID", remedy: /raw/ });
     }
   });
 
-  it("shows a creator's name without what cannot be printed", () => {
+  it("shows the creator without unprintable characters", () => {
     const image = Buffer.concat([disk, buildFooter({ type: 2, currentSize: MIB, creator: "\u0001a\0\0" })]);
     assert.deepEqual(openImage(vpc, image).features, ["fixed", "creator ?a"]);
   });

@@ -12,7 +12,7 @@ const MIB = 1024 * 1024;
 const SIZE = 8 * MIB;
 const SMALLER = [100, 10, 10] as const; // 5,120,000 bytes
 const LARGER = [241, 4, 17] as const; // 8,390,656 bytes
-const LARGEST = [65535, 16, 255] as const; // what a disk that is larger says
+const LARGEST = [65535, 16, 255] as const; // the geometry of any larger disk
 
 describe("the footer of a VHD", () => {
   it("is intact only with cookie and checksum", () => {
@@ -38,7 +38,7 @@ describe("the footer of a VHD", () => {
     assert.ok(!vpc.probe(new Uint8Array(1024), buildFooter({ type: 3, currentSize: SIZE })));
   });
 
-  it("refuses a size above 2^53", () => {
+  it("rejects a size above 2^53", () => {
     const footer = buildFooter({ type: 3, currentSize: SIZE });
     footer.writeUInt32BE(0x200000, 48);
     assert.throws(() => decodeFooter(sealed(footer, 64)), { code: "FORMAT_OUT_OF_BOUNDS" });

@@ -9,19 +9,19 @@ const parts = { currentSize: 8192, blockSize: 4096, table: [0, undefined], block
 const intact = buildDynamicVhd(parts);
 
 describe("vpc", () => {
-  it("H06: leaves a raw file without a footer to raw, whatever its name", () => {
+  it("H06: treats a file without a footer as raw, whatever its name", () => {
     const disk = baseDisk(1024 * 1024);
     assert.ok(!vpc.probe(disk.subarray(0, 65536), disk.subarray(-512)));
     assert.throws(() => openImage(vpc, disk), { code: "FORMAT_UNRECOGNISED" });
   });
 
-  it("does not take last bytes for a footer whose checksum is wrong", () => {
+  it("ignores a footer with a wrong checksum", () => {
     const footer = buildFooter({ type: 2, currentSize: 4096 });
     footer[200] = 1;
     assert.ok(!vpc.probe(Buffer.alloc(4096), footer));
   });
 
-  it("uses the footer at the end where the copy at the start is damaged", () => {
+  it("uses the footer at the end where the copy at the start is corrupt", () => {
     for (const at of [0, 50]) {
       const image = Buffer.from(intact);
       image[at] = 0xee;
@@ -34,19 +34,19 @@ describe("vpc", () => {
     }
   });
 
-  it("refuses a damaged footer where no other is at hand", () => {
+  it("rejects a corrupt footer if there is no other copy", () => {
     const image = Buffer.from(intact);
     image[50] = 0xee;
     assert.throws(() => parse(image, vpc.open(undefined)), { code: "FORMAT_CORRUPT" });
     assert.throws(() => openImage(vpc, image.subarray(0, -1)), { code: "FORMAT_CORRUPT" });
   });
 
-  it("does without the footer at the end", () => {
+  it("does not need the footer at the end", () => {
     const image = intact.subarray(0, -512);
     assert.ok(Buffer.from(readDisk(vpc, intact)).equals(readDisk(vpc, image)));
   });
 
-  it("refuses a differencing disk by name, with a remedy", () => {
+  it("rejects a differencing disk with the reason and a remedy", () => {
     const image = buildDynamicVhd({ ...parts, type: 4 });
     assert.throws(() => openImage(vpc, image), {
       code: "FORMAT_UNSUPPORTED",
@@ -55,7 +55,7 @@ describe("vpc", () => {
     });
   });
 
-  it("refuses other types and a dynamic header that cannot be there", () => {
+  it("rejects other types and an invalid dynamic header offset", () => {
     assert.throws(() => openImage(vpc, buildDynamicVhd({ ...parts, type: 5 })), { code: "FORMAT_INVALID" });
     assert.throws(() => parse(intact, vpc.open(HEADER_AT + 1023)), { code: "FORMAT_INVALID" });
     const image = Buffer.from(intact);
@@ -64,7 +64,7 @@ describe("vpc", () => {
     assert.throws(() => openImage(vpc, image), { code: "FORMAT_INVALID", message: /4294967295/ });
   });
 
-  it("refuses a fixed disk in a stream that only starts like one", () => {
+  it("rejects a fixed disk in a stream that only starts like one", () => {
     const image = Buffer.concat([buildFooter({ type: 2, currentSize: 0 }), Buffer.alloc(4096)]);
     assert.throws(() => parse(image, vpc.open(undefined)), { code: "FORMAT_INVALID" });
   });

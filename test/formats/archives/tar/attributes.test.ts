@@ -24,14 +24,14 @@ function attributes(field: Partial<Record<"mode" | "time", string>>, ...before: 
 }
 
 describe("tar attributes", () => {
-  it("are permissions without the type that old tars put above them", () => {
+  it("mask off the file type that old tars store in the mode", () => {
     assert.equal(attributes({ mode: "0000644\0" }).mode, 0o644);
     assert.equal(attributes({ mode: "0104755\0" }).mode, 0o4755);
     assert.equal(attributes({ mode: "0007777\0" }).mode, 0o7777);
     assert.equal(attributes({ mode: "\0\0\0\0\0\0\0\0" }).mode, 0);
   });
 
-  it("refuse a mode that is no number", () => {
+  it("reject a mode that is not a number", () => {
     assert.throws(() => attributes({ mode: "rw-r--r-" }), FormatError);
   });
 
@@ -43,7 +43,7 @@ describe("tar attributes", () => {
     assert.equal(attributes({}, pax("7.")).modifiedAt, 7);
   });
 
-  it("have no time where it makes no sense", () => {
+  it("have no time if the field is invalid", () => {
     for (const time of ["1e9", "Infinity", "9999999999999", "yesterday", "0x10"]) {
       assert.equal(attributes({}, paxEntry([["mtime", time]])).modifiedAt, undefined, time);
     }
@@ -51,7 +51,7 @@ describe("tar attributes", () => {
     assert.equal(attributes({ time: "12 o'clock\0\0" }).modifiedAt, undefined);
   });
 
-  it("say what is neither file nor link", () => {
+  it("give the type of entries that are neither files nor links", () => {
     const kinds = entriesOf(...["3", "4", "6", "V", "D", "Q", "5"].map((type) => ({ name: "x", type }))).map(otherKind);
     assert.deepEqual(kinds, ["character-device", "block-device", "pipe", "label", "folder", undefined, undefined]);
   });

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { parseDecimal, parseDecimalText } from "../../../../formats/archives/tar/decimal.ts";
 
 describe("parseDecimal", () => {
-  it("reads digits up to 2^53 - 1, whatever zeros are before them", () => {
+  it("reads numbers up to 2^53 - 1, with any leading zeros", () => {
     const texts: [string, number][] = [
       ["0", 0],
       ["8", 8],
@@ -16,7 +16,7 @@ describe("parseDecimal", () => {
     }
   });
 
-  it("refuses the rest", () => {
+  it("rejects everything else", () => {
     for (const text of ["", "-1", "+1", "1.0", "1e3", " 1", "1 ", "0x1"])
       assert.throws(() => parseDecimalText(text, "it"), /it is not a decimal/);
     for (const text of ["9007199254740992", "9".repeat(500)])

@@ -175,7 +175,7 @@ describe("tar as GNU tar writes it", { skip }, () => {
     }
   });
 
-  it("passes over labels, and the listings of incremental archives", () => {
+  it("skips labels and the directory listings of incremental archives", () => {
     const content = write("dump/disk.img", Buffer.alloc(5000, "d"));
     const snapshot = path.join(folder, "snapshot");
     const file = pack("--format=gnu", "-V", "label", `--listed-incremental=${snapshot}`, "dump");
@@ -187,7 +187,7 @@ describe("tar as GNU tar writes it", { skip }, () => {
     assert.ok(content.equals(read[0]?.[1] ?? new Uint8Array(0)));
   });
 
-  it("reads global pax headers, and refuses the second volume of several", () => {
+  it("reads global pax headers, and rejects the second volume of several", () => {
     write("disk.img", Buffer.alloc(30_000, "d"));
     const file = pack("--format=pax", "--pax-option=globexthdr.name=g,path=renamed.img", "disk.img");
     const listed = execFileSync("tar", ["-tf", "-"], { input: file, encoding: "utf8" });

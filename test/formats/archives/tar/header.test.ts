@@ -27,7 +27,7 @@ describe("readHeader", () => {
     }
   });
 
-  it("refuses a block with one bit changed", () => {
+  it("rejects a block with one bit changed", () => {
     for (let at = 0; at < BLOCK; at += 7) {
       const block = tarHeader({ name: "disk", size: 12 });
       block[at] = (block[at] ?? 0) ^ 0x40;
@@ -56,7 +56,7 @@ describe("readNumber", () => {
     assert.equal(read(octal(8 ** 11 - 1, 12)), 8 ** 11 - 1);
   });
 
-  it("refuses the rest", () => {
+  it("rejects everything else", () => {
     for (const text of ["-1", "8", "1 1", "1x", "0x10"]) {
       assert.throws(() => read(Buffer.from(text.padEnd(12, "\0"))), /it is not an octal number/, text);
     }
@@ -76,7 +76,7 @@ describe("text and zeros", () => {
 });
 
 describe("startsAsTar", () => {
-  it("knows each layout, with right and with wrong checksums where there is a magic", () => {
+  it("recognises each layout, even with a wrong checksum if it has a magic", () => {
     for (const magic of ["ustar", "gnu", "v7"] as const) {
       const header = tarHeader({ name: "disk.img", magic, size: 5 });
       assert.equal(startsAsTar(header), true, magic);
@@ -86,7 +86,7 @@ describe("startsAsTar", () => {
     }
   });
 
-  it("does not claim disks", () => {
+  it("does not match disks", () => {
     const boot = new Uint8Array(65_536).map((_, i) => (i * 17) & 0xff);
     boot.set([0x55, 0xaa], 510);
     assert.equal(startsAsTar(boot), false);
@@ -96,7 +96,7 @@ describe("startsAsTar", () => {
     assert.equal(startsAsTar(text), false);
   });
 
-  it("wants a v7 header to make sense where its checksum holds by chance", () => {
+  it("requires valid fields in a v7 header whose checksum matches by chance", () => {
     const spoil: [string, (block: Uint8Array) => void][] = [
       ["type", (block) => block.fill(0x78, 156, 157)],
       ["mode", (block) => block.fill(0x78, 100, 101)],

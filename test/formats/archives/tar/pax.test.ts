@@ -54,7 +54,7 @@ describe("parsePax", () => {
     }
   });
 
-  it("refuses malformed records", () => {
+  it("rejects malformed records", () => {
     for (const text of [
       "x",
       "0 a=b\n",
@@ -73,7 +73,7 @@ describe("parsePax", () => {
     }
   });
 
-  it("refuses a name that is too long", () => {
+  it("rejects a name that is too long", () => {
     assert.equal(parse(["path", "x".repeat(65_536)]).values.get("path")?.length, 65_536);
     assert.throws(() => parse(["path", "x".repeat(65_537)]), /record path has 65537 bytes, above the limit of 65536/);
     assert.deepEqual([...parse(["comment", "x".repeat(65_537)]).values], []);
@@ -81,7 +81,7 @@ describe("parsePax", () => {
 });
 
 describe("mergePax", () => {
-  it("lets a header's own records win, and take back", () => {
+  it("lets a header's own records override and unset global ones", () => {
     const global = parse(["path", "g"], ["size", "1"]);
     assert.equal(mergePax(global, NO_RECORDS), global);
     assert.deepEqual([...mergePax(global, parse(["path", "own"], ["size", ""])).values], [["path", "own"]]);

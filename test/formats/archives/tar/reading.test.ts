@@ -5,7 +5,7 @@ import type { Reading } from "../../../../formats/archives/tar/reading.ts";
 import type { Need } from "../../../../formats/disk-format.ts";
 import { FormatError } from "../../../../formats/errors.ts";
 
-/** Answers from `file`, and overwrites what was lent. */
+/** Answers from `file`, and overwrites each buffer afterwards to catch readers that keep it. */
 function drive<T>(file: Uint8Array, reading: Reading<T>): { readonly result: T; readonly needs: Need[] } {
   const needs: Need[] = [];
   let step = reading.next();
@@ -21,7 +21,7 @@ function drive<T>(file: Uint8Array, reading: Reading<T>): { readonly result: T; 
 describe("readCopy", () => {
   const file = new Uint8Array(3_000_000).map((_, i) => (i * 7) % 253);
 
-  it("asks in bounded steps and keeps nothing that is lent", () => {
+  it("reads in bounded steps and copies borrowed buffers", () => {
     const { result, needs } = drive(file, readCopy(100, 2_500_000, "a header"));
     assert.ok(Buffer.from(result).equals(file.subarray(100, 2_500_100)));
     assert.deepEqual(
@@ -30,7 +30,7 @@ describe("readCopy", () => {
     );
   });
 
-  it("reports a file that ends before", () => {
+  it("reports a truncated file", () => {
     assert.throws(
       () => drive(file, readCopy(2_000_000, 1_500_000, "a header")),
       (error) =>
@@ -42,7 +42,7 @@ describe("readCopy", () => {
 });
 
 describe("readUpTo", () => {
-  it("answers with less at the end, and takes no answer for a bug", () => {
+  it("returns fewer bytes at the end, and treats a missing answer as a bug", () => {
     assert.equal(drive(new Uint8Array(700), readUpTo(512, 512)).result.length, 188);
     const reading = readUpTo(0, 512);
     reading.next();

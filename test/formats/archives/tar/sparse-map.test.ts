@@ -18,7 +18,7 @@ describe("SparseMap", () => {
     assert.deepEqual(mapOf([7, 0]).extents(7, 512, 0), []);
   });
 
-  it("refuses ranges out of order, beyond the member, beyond what is stored, beyond numbers", () => {
+  it("rejects ranges that are out of order or exceed the member, the stored size or 2^53", () => {
     assert.throws(() => mapOf([512, 512], [1023, 1]), /entry at 1023, before the end 1024/);
     assert.throws(() => mapOf([512, 0], [0, 0]), /before the end 512/);
     assert.throws(() => mapOf([0, 8]).extents(7, 0, 8), /ends at 8, the member at 7/);
@@ -27,7 +27,7 @@ describe("SparseMap", () => {
     assert.throws(() => mapOf([Number.MAX_SAFE_INTEGER, 1]), /above 2\^53 - 1/);
   });
 
-  it("holds so many entries and no more", () => {
+  it("enforces the entry limit", () => {
     const map = new SparseMap();
     for (let i = 0; i < MAX_SPARSE_ENTRIES; i++) map.add(i, 0);
     assert.equal(map.entries, MAX_SPARSE_ENTRIES);

@@ -121,7 +121,7 @@ describe("sparse members", () => {
         );
       });
 
-      it("refuses ranges that overlap, leave the member, or are not all stored", () => {
+      it("rejects ranges that overlap, exceed the member, or are not fully stored", () => {
         assertRefused(
           build(new Uint8Array(4096), [
             [512, 1024],
@@ -131,7 +131,7 @@ describe("sparse members", () => {
           /before the end 1536/,
         );
         assertRefused(build(new Uint8Array(1000), [[512, 1024]]), "FORMAT_CORRUPT", /ends at 1536, the member at 1000/);
-        // Two odd ranges whose sum takes fewer blocks than they do: no two programs read it alike.
+        // Two unaligned ranges that need more blocks separately than together; tar implementations disagree on this.
         const odd = Buffer.from(
           build(
             sparse(4096, [
@@ -165,7 +165,7 @@ describe("sparse members", () => {
   }
 
   for (const title of ["pax 0.1", "pax 1.0"]) {
-    it(`reads a map of 100,000 entries in few needs and refuses one of 300,000, in ${title}`, () => {
+    it(`reads a map of 100,000 entries in few needs and rejects one of 300,000, in ${title}`, () => {
       const many = Array.from({ length: 100_000 }, (_, i): Range => [i * 1024, 0]);
       const { members, needs } = walkArchive(tar, layouts[title]?.(new Uint8Array(2 ** 27), many) ?? END);
       assert.deepEqual(
@@ -182,7 +182,7 @@ describe("sparse members", () => {
     });
   }
 
-  it("refuses an old GNU map that goes on for ever", () => {
+  it("rejects an endless old GNU map", () => {
     const header = oldGnuSparse("disk", new Uint8Array(1024), []).subarray(0, 512);
     const endless = Buffer.alloc(512 * 13_000);
     for (let block = 0; block < endless.length; block += 512) {
@@ -194,7 +194,7 @@ describe("sparse members", () => {
     assertRefused(Buffer.concat([header, endless]), "FORMAT_OUT_OF_BOUNDS", /more than 262144 entries/);
   });
 
-  it("refuses a count of entries that is not true", () => {
+  it("rejects a wrong entry count", () => {
     const build = (key: string, value: string): Uint8Array =>
       paxSparse(
         [
@@ -214,7 +214,7 @@ describe("sparse members", () => {
     assertRefused(build("GNU.sparse.major", "2"), "FORMAT_UNSUPPORTED", /2\.0/);
   });
 
-  it("refuses a 1.0 map that is no list of numbers or longer than the member", () => {
+  it("rejects a 1.0 map that is not numeric or is longer than the member", () => {
     const records: [string, string][] = [
       ["GNU.sparse.major", "1"],
       ["GNU.sparse.minor", "0"],

@@ -23,7 +23,7 @@ function assertRefused(file: Uint8Array, code: FormatErrorCode, message: RegExp)
 }
 
 describe("tar", () => {
-  it("announces regular files only, with the bytes of each", () => {
+  it("yields only regular files, with their content", () => {
     const file = buildTar([
       { name: "folder/", type: "5", size: 4096 },
       { name: "link", type: "2" },
@@ -46,7 +46,7 @@ describe("tar", () => {
     ]);
   });
 
-  it("announces everything else too where all entries are asked for", () => {
+  it("yields all entry types on request", () => {
     const file = buildTar([
       { name: "folder/", type: "5" },
       { name: "file", content: disk },
@@ -77,7 +77,7 @@ describe("tar", () => {
     ]);
   });
 
-  it("shows names without what leads them out of the folder", () => {
+  it("strips leading slashes and ./ from names", () => {
     const shown = names([".//a", "./b", "/c", "/./././d", ".e", "../f"].map((name) => ({ name })));
     assert.deepEqual(shown, ["a", "b", "c", "d", ".e", "../f"]);
   });
@@ -87,13 +87,13 @@ describe("tar", () => {
     assert.deepEqual(names([{ name: "disk", prefix: "vm/one", magic: "gnu" }]), ["disk"]);
   });
 
-  it("takes the name of pax before GNU's before the header's", () => {
+  it("prefers the pax name to the GNU long name, and that to the header's", () => {
     assert.deepEqual(names([longName("long"), { name: "short" }, { name: "next" }]), ["long", "next"]);
     assert.deepEqual(names([longName("long"), paxEntry([["path", "päx"]]), { name: "short" }]), ["päx"]);
     assert.deepEqual(names([{ name: "k", type: "K", content: disk }, { name: "short" }]), ["short"]);
   });
 
-  it("lets the last of repeated pax keys win, the file's own over the global, and an empty one take it back", () => {
+  it("lets later pax keys override earlier and global ones, and an empty value unset them", () => {
     const global = paxEntry(
       [
         ["path", "global"],
@@ -109,7 +109,7 @@ describe("tar", () => {
     assert.deepEqual(names([global, paxEntry([["path", ""]]), { name: "a" }]), ["a"]);
   });
 
-  it("takes either sum of bytes for a checksum", () => {
+  it("accepts signed and unsigned checksums", () => {
     for (const signedChecksum of [false, true]) assert.deepEqual(names([{ name: "dïsk", signedChecksum }]), ["dïsk"]);
   });
 
@@ -219,7 +219,7 @@ describe("tar", () => {
     }
   });
 
-  it("refuses more entries than it counts", () => {
+  it("rejects more entries than the limit", () => {
     const header = tarHeader({ name: "folder", type: "5" });
     const walk = tar.members();
     let entries = 0;
@@ -231,12 +231,12 @@ describe("tar", () => {
     assert.equal(entries, 262_143);
   });
 
-  it("refuses by name what it does not read", () => {
+  it("names unsupported features", () => {
     assertRefused(buildTar([{ name: "a", type: "M", magic: "gnu" }]), "FORMAT_UNSUPPORTED", /another volume/);
     assertRefused(buildTar([{ name: "a", type: "S" }]), "FORMAT_UNSUPPORTED", /star/);
   });
 
-  it("refuses what is damaged or hostile", () => {
+  it("rejects corrupt and hostile archives", () => {
     const spoilt = buildTar([{ name: "a", content: disk }]);
     spoilt[0] = 0x62;
     assertRefused(spoilt, "FORMAT_CORRUPT", /header at 0 has a wrong checksum/);

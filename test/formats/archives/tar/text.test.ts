@@ -4,16 +4,16 @@ import fc from "fast-check";
 import { decodeText, encodeText } from "../../../../formats/archives/tar/text.ts";
 
 describe("names of tar", () => {
-  it("are UTF-8 where they are", () => {
+  it("are decoded as UTF-8 if valid", () => {
     for (const text of ["", "disk.img", "größe", "磁盘", "💿", "\ufffd", "\ufeffbom", "a\0b"]) {
       assert.equal(decodeText(Buffer.from(text)), text);
       assert.deepEqual(Buffer.from(encodeText(text)), Buffer.from(text));
     }
   });
 
-  it("keep bytes that are not", () => {
+  it("preserve invalid bytes", () => {
     assert.equal(decodeText(Buffer.of(0x67, 0x72, 0xf6, 0xdf, 0x65)), "gr\udcf6\udcdfe");
-    // Overlong, a surrogate, beyond U+10FFFF, cut short.
+    // Overlong, a surrogate, beyond U+10FFFF, truncated.
     for (const bytes of [
       [0xc0, 0xaf],
       [0xe0, 0x80, 0xaf],
@@ -25,7 +25,7 @@ describe("names of tar", () => {
     }
   });
 
-  it("come back as the same bytes, whatever they are", () => {
+  it("round-trip any bytes", () => {
     const byte = fc.oneof(fc.integer({ min: 0, max: 255 }), fc.constantFrom(0xe0, 0xed, 0xf0, 0xf4, 0x80, 0xbf, 0x61));
     fc.assert(
       fc.property(fc.array(byte, { maxLength: 40 }), (bytes) => {

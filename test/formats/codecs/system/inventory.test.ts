@@ -10,7 +10,7 @@ import { openLiblzma } from "../../../../formats/codecs/system/liblzma.ts";
 import { openLibzstd } from "../../../../formats/codecs/system/libzstd.ts";
 
 describe("system decoders", () => {
-  it("are listed, in use exactly where they open", () => {
+  it("are listed, and in use exactly if they load", () => {
     const opened: Readonly<Record<string, unknown>> = {
       libisal2: openIsalInflater(),
       libdeflate0: openLibdeflate(),
@@ -27,13 +27,13 @@ describe("system decoders", () => {
     }
   });
 
-  it("tell their version where they have one", () => {
+  it("report their version if they have one", () => {
     for (const version of [openLibzstd()?.version, openLiblzma()?.version]) {
       if (version !== undefined) assert.match(version, /^\d+\.\d+\.\d+/);
     }
   });
 
-  it("are undefined where the library is not on the machine", () => {
+  it("are undefined if the library is not installed", () => {
     assert.equal(openLibrary(["libnothing-of-the-kind.so.9"]), undefined);
   });
 });

@@ -9,13 +9,14 @@ import { requireLibraries } from "../../../support/tools.ts";
 const inflater = openIsalInflater();
 
 describe("ISA-L", { skip: requireLibraries("libisal2") }, () => {
-  it("consumes a deflate stream to its last byte, wherever the input is cut, and reckons its CRC-32", () => {
+  it("consumes a deflate stream exactly, wherever the input is split, and computes its CRC-32", () => {
     assert.ok(inflater !== undefined);
     const plain = samplePlain(12_000, 9);
     const into = new Uint8Array(new SharedArrayBuffer(16_000));
     for (const level of [0, 1, 9]) {
       const packed = zlib.deflateRawSync(plain, { level });
-      // The library reads ahead by up to eight bytes: what it took of the trailer must come back, across a refill too.
+      // The library reads ahead by up to eight bytes. Trailer bytes that it took must be given back, even across a
+      // refill.
       for (let step = 1; step <= packed.length + 12; step += step < 40 ? 1 : 37) {
         const window = new InputWindow(new CountedInput(Buffer.concat([packed, Buffer.alloc(12, 0x55)]), step));
         inflater.begin();
@@ -34,7 +35,7 @@ describe("ISA-L", { skip: requireLibraries("libisal2") }, () => {
     }
   });
 
-  it("refuses data that does not decode", () => {
+  it("rejects corrupt data", () => {
     assert.ok(inflater !== undefined);
     const window = new InputWindow(new CountedInput(Buffer.alloc(100, 0xff)));
     void window.refill();

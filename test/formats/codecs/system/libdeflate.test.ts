@@ -7,7 +7,7 @@ import { requireLibraries } from "../../../support/tools.ts";
 
 const libdeflate = openLibdeflate();
 
-it("libdeflate fills the output or says no", { skip: requireLibraries("libdeflate0") }, () => {
+it("libdeflate fills the output or reports failure", { skip: requireLibraries("libdeflate0") }, () => {
   assert.ok(libdeflate !== undefined);
   const plain = samplePlain(5000);
   const raw = zlib.deflateRawSync(plain);

@@ -15,7 +15,7 @@ function compress(plain: Uint8Array, windowLog = 17): Buffer {
   return zlib.zstdCompressSync(plain, { params });
 }
 
-/** Data, zeros and repeated bytes that are none, so that all kinds of blocks come, and matches reach over the ring's end. */
+/** Mixes data, zeros and repeated nonzero bytes, to produce every block type and matches across the ring's end. */
 function mixed(): Buffer {
   const part = samplePlain(300 * KIB + 13);
   const sevens = Buffer.alloc(400 * KIB, 7);
@@ -36,7 +36,7 @@ function threeBytes(value: number): number[] {
   return [value & 0xff, (value >> 8) & 0xff, value >> 16];
 }
 
-/** @returns what came, zeros that were told of among it, and how many these are */
+/** @returns the output, including reported zeros, and the number of those zeros */
 async function decodeSparsely(frames: Uint8Array, length: number) {
   const input = streamOf(frames, (i) => 1 + ((i * 7919) % 50_000));
   const stream = zstd.decode(input, { decoders: "auto", memoryLimit: 2 ** 27 });
@@ -58,7 +58,7 @@ describe("frames through libzstd", { skip: requireLibraries("libzstd1") }, () =>
   const plain = mixed();
 
   for (const windowLog of [10, 14, 17, 21]) {
-    it(`come whole with a window of 2^${windowLog}, in pieces of any size`, async () => {
+    it(`decode completely with a window of 2^${windowLog}, in pieces of any size`, async () => {
       const frame = compress(plain, windowLog);
       for (const length of [1000, 128 * KIB, 1024 * KIB]) {
         assert.ok((await decodeAll(zstd, frame, "auto", length)).equals(plain), `${length}`);
@@ -82,7 +82,7 @@ describe("frames through libzstd", { skip: requireLibraries("libzstd1") }, () =>
     assert.ok(bytes.equals(Buffer.concat(parts)));
   });
 
-  it("fail where their checksum, or a block, is another's, and where they end early", async () => {
+  it("fail on a wrong checksum, a wrong block or truncation", async () => {
     const frame = compress(plain);
     const changed = Buffer.from(frame);
     changed[frame.length - 1] = (changed[frame.length - 1] ?? 0) ^ 1;
@@ -92,7 +92,7 @@ describe("frames through libzstd", { skip: requireLibraries("libzstd1") }, () =>
     }
   });
 
-  it("give a FormatError or the same bytes, whatever is changed in them", async () => {
+  it("give a FormatError or the same bytes after any mutation", async () => {
     const frame = compress(plain, 12);
     for (let round = 0; round < 100; round++) {
       const changed = Buffer.from(frame);

@@ -8,7 +8,7 @@ import { requireLibraries } from "../../../support/tools.ts";
 
 const libzstd = openLibzstd();
 
-it("libzstd decodes one frame or says no", { skip: requireLibraries("libzstd1") }, () => {
+it("libzstd decodes one frame or reports failure", { skip: requireLibraries("libzstd1") }, () => {
   const context = libzstd?.blockContext();
   assert.ok(context !== undefined);
   const plain = samplePlain(5000);
