@@ -97,7 +97,7 @@ export function overlay(top: DiskView, backing: DiskView): DiskView {
         if (extent.kind !== "hole" || extent.offset >= backing.size) merged.push(extent);
         else merged.push(...(yield* backing.extents(extent.offset, Math.min(end, backing.size) - extent.offset)));
         const last = merged.at(-1) ?? extent;
-        // An answer may be short, but must have no gap.
+        // A result may be partial, but must have no gap.
         if (last.offset + last.length < end || merged.length >= MAX_ANNOUNCED) break;
       }
       return merged.slice(0, MAX_ANNOUNCED);

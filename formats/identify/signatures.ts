@@ -172,7 +172,7 @@ export const ZLIB_STREAM: FileType = container(
   "pigz -dz < FILE, or qemu-img convert -f dmg -O raw FILE disk.raw",
 );
 
-/** Magic numbers of readable wrappers, to recognise a file whose first bytes are damaged. `?` is any byte. */
+/** Magic numbers of supported wrappers, to recognise a file whose first bytes are corrupt. `?` is any byte. */
 export const WRAPPER_MAGICS: readonly (readonly [name: string, magic: string])[] = [
   ["bzip2", "BZh?1AY&SY"],
   ["lzma", "\x5d\0\0??\xff\xff\xff\xff\xff\xff\xff\xff\0"],

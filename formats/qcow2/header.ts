@@ -50,7 +50,7 @@ const MAX_BACKING_NAME = 1023;
 // Our own limit: a cluster may be 2 MiB, but QEMU writes only about 500 bytes of header and extensions.
 const MAX_HEAD_LENGTH = 64 * KIB;
 
-// incompatible_features; bit 2, the external data file, is refused.
+// incompatible_features; bit 2, the external data file, is unsupported.
 const DIRTY = 1;
 const CORRUPT = 2;
 const COMPRESSION_TYPE = 8;

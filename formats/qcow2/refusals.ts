@@ -30,7 +30,7 @@ export function refuseBackingFile(name: Uint8Array): FormatError {
 export function refuseEncryption(method: number): FormatError {
   const name = method === 1 ? "AES" : method === 2 ? "LUKS" : `method ${method}`;
   return unsupported(
-    `the image is encrypted (${name}), which is not supported`,
+    `the image is encrypted (${name}) and cannot be read without its key`,
     "Decrypt it first with qemu-img convert --object secret,... and use the unencrypted image.",
   );
 }

@@ -33,7 +33,7 @@ export const vpc: DiskFormat = {
   name: "vpc",
   probe(head, tail) {
     if (hasMagic(head, FOOTER_COOKIE)) return true;
-    // A dynamic image whose first bytes are damaged still has its header.
+    // A dynamic image whose first bytes are corrupt still has its header.
     if (hasMagic(head, DYNAMIC_HEADER_COOKIE, FOOTER_LENGTH)) return true;
     return tail !== undefined && isIntactFooter(tail) && diskType(tail) === TYPE_FIXED;
   },

@@ -11,5 +11,5 @@ it("yields one Need and returns the answer", () => {
 
   const unanswered = ask(need);
   unanswered.next();
-  assert.throws(() => unanswered.next(undefined), /need at 3/);
+  assert.throws(() => unanswered.next(undefined), /request at offset 3/);
 });

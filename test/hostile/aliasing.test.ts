@@ -26,15 +26,15 @@ describe("two table entries that name one place", { skip }, () => {
       const image = fs.readFileSync(file);
       const at = tableOf(image);
       fs.writeFileSync(file, image.copyWithin(at + width, at, at + width));
-      await expectRefusal(image, "FORMAT_CORRUPT", [/same place/]);
-      await assert.rejects(map(file), /same place/);
-      await assert.rejects(compare(file, file), /same place/);
+      await expectRefusal(image, "FORMAT_CORRUPT", [/same host offset/]);
+      await assert.rejects(map(file), /same host offset/);
+      await assert.rejects(compare(file, file), /same host offset/);
     });
   }
 
   for (const cluster of ["data", "zero", "compressed"] as const) {
     it(`are refused where 16,384 L1 entries name one table of ${cluster} clusters`, async () => {
-      await expectRefusal(buildTableBomb(16_384, cluster), "FORMAT_CORRUPT", [/same place/]);
+      await expectRefusal(buildTableBomb(16_384, cluster), "FORMAT_CORRUPT", [/same host offset/]);
     });
   }
 });

@@ -124,7 +124,7 @@ describe("expansion bombs", { skip }, () => {
   it("a zstd window of 2 GiB is refused with both figures", async () => {
     for (const decoders of ["auto", "portable"]) {
       const bomb = rawZstdFrame(Buffer.alloc(MIB, 1), { windowDescriptor: (31 - 10) << 3 });
-      const phrases = [/2147483648/, /536870912|\d{8,} are allowed|limit/];
+      const phrases = [/2147483648/, /exceeds the limit of \d{8,}/];
       await expectRefusal(bomb, "FORMAT_OUT_OF_BOUNDS", phrases, { env: { DECANT_DECODERS: decoders } });
     }
   });
@@ -132,7 +132,7 @@ describe("expansion bombs", { skip }, () => {
   it("an xz dictionary of 1.5 GiB is refused with both figures", async () => {
     const bomb = withDictionary(compressWith("xz", "-6")(Buffer.alloc(MIB, 1)), dictionaryByte(30, true));
     for (const decoders of ["auto", "portable"]) {
-      const phrases = [/needs 16\d{8} bytes/, /\d{8,} are allowed/];
+      const phrases = [/needs 16\d{8} bytes/, /exceeds the limit of \d{8,}/];
       await expectRefusal(bomb, "FORMAT_OUT_OF_BOUNDS", phrases, { env: { DECANT_DECODERS: decoders } });
     }
   });

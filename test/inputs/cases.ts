@@ -147,8 +147,8 @@ export const VARIANTS: readonly Case[] = [
   ["BCJ2 in 7z", "sevenzip -mf=BCJ2 disk.img", /BCJ2.*7z x/],
   ["first part of a split zip", "infozip -s 64k disk.img; mv out.z01 out", /split zip/],
   ["last part of a split zip", "infozip -s 64k disk.img", /split/],
-  ["two zips in one file", "infozip disk.img; cat out out > two; mv two out", /unexpected bytes/],
-  ["gzip with junk", "{ gzip < disk.img; echo junk; } > out", /after the last gzip member/],
+  ["two zips in one file", "infozip disk.img; cat out out > two; mv two out", /trailing data/],
+  ["gzip with junk", "{ gzip < disk.img; echo junk; } > out", /last gzip member is followed by trailing data/],
   ["two disks", "cp disk.img other.img; sevenzip disk.img other.img", /2 disks.*--member/],
   ["numbered pieces", "split -b 1536k -d disk.img part; infozip part*", /one piece.*--member/],
   [

@@ -49,7 +49,7 @@ for (const decoders of ["auto", "portable"]) {
     it("C03: an xz dictionary of 512 MiB is compared with the limit before it is taken", async () => {
       const image = withDictionary(compressWith("xz", "-6")(base), dictionaryByte(29));
       const before = process.memoryUsage();
-      await expectRefusal(image, "FORMAT_OUT_OF_BOUNDS", [/needs 53\d{7} bytes/, /536870912|\d+ are allowed/], { env });
+      await expectRefusal(image, "FORMAT_OUT_OF_BOUNDS", [/needs 53\d{7} bytes/, /exceeds the limit of \d+/], { env });
       assert.ok(process.memoryUsage().rss - before.rss < 100 * MIB);
     });
 
@@ -84,7 +84,7 @@ for (const decoders of ["auto", "portable"]) {
       for (const tool of [["zstd", "-q"], ["gzip"], ["xz"]]) {
         const image = compressWith(...tool)(base);
         for (const missing of [1, 50, 4000]) {
-          await expectRefusal(image.subarray(0, image.length - missing), "FORMAT_CORRUPT", [/ends|end of/], { env });
+          await expectRefusal(image.subarray(0, image.length - missing), "FORMAT_CORRUPT", [/is truncated/], { env });
         }
       }
     });

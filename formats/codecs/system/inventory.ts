@@ -7,13 +7,13 @@ import { openLiblzma } from "./liblzma.ts";
 import { openLibzstd } from "./libzstd.ts";
 
 export interface DecoderEntry {
-  /** What it decodes. */
+  /** The data that the library decodes. */
   readonly job: string;
   /** The Debian package. */
   readonly library: string;
   /** Undefined if the library or koffi is not installed. The soname if the library reports no version. */
   readonly version: string | undefined;
-  /** What is used without it. */
+  /** The decoder that is used without the library. */
   readonly fallback: string;
   /** The benefit over the fallback. */
   readonly gain: string;

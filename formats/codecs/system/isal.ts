@@ -49,7 +49,7 @@ export function openIsalInflater(): Inflater | undefined {
   return isal === undefined ? undefined : new IsalInflater(isal);
 }
 
-/** Several times as fast as node:zlib's. Undefined where the library or koffi is not installed. */
+/** Several times as fast as node:zlib's. Undefined if the library or koffi is not installed. */
 export function openIsalCrc32(): Crc32 | undefined {
   const library = openLibrary(ISAL_SONAMES);
   if (library === undefined) return undefined;

@@ -74,7 +74,7 @@ describe("the member that is the disk", () => {
       { name: "a.img", content: disk },
       { name: "b.img", content: other },
     ];
-    assertRefused(disks, "FORMAT_UNSUPPORTED", /holds 2 disks: "a.img", "b.img"$/);
+    assertRefused(disks, "FORMAT_UNSUPPORTED", /contains 2 disks: "a.img", "b.img"$/);
     const texts = Array.from({ length: 25 }, (_, i) => ({ name: `${i}\n`, content: text }));
     assertRefused(texts, "FORMAT_UNSUPPORTED", /none of the 25 files .*: "0\\n", "1\\n", .* and 5 more$/);
     assertRefused([{ name: "folder/", type: "5" }], "FORMAT_INVALID", /no regular file/);
@@ -119,10 +119,10 @@ describe("the member that is the disk", () => {
     assertRefused(
       [entries[0], entries[2]].filter((each) => each !== undefined),
       "FORMAT_UNSUPPORTED",
-      /2 files are called "a.img": "x\/a.img", "y\/a.img"/,
+      /2 files are named "a.img": "x\/a.img", "y\/a.img"/,
       "a.img",
     );
-    assertRefused(entries, "FORMAT_UNRECOGNISED", /no file "c.img", but "x\/a.img", .*"x\/b.img"$/, "c.img");
+    assertRefused(entries, "FORMAT_UNRECOGNISED", /no file "c.img"; it contains "x\/a.img", .*"x\/b.img"$/, "c.img");
     assertRefused(
       Array.from({ length: 30 }, (_, i) => ({ name: `f${i}` })),
       "FORMAT_UNRECOGNISED",
@@ -137,7 +137,7 @@ describe("the member that is the disk", () => {
       const choice = new MemberChoice({ member, hash });
       for (let i = 0; i < 10_000; i++) choice.consider({ name: `${name}${i}`, size: 0 }, { kind: "unknown" });
     };
-    assert.throws(() => considerMany(undefined), /more than 8388608 characters/);
+    assert.throws(() => considerMany(undefined), /exceed the limit of 8388608 characters/);
     considerMany("a");
   });
 });

@@ -29,12 +29,16 @@ describe("parseManifest", () => {
   });
 
   it("rejects invalid lines and names unsupported algorithms", () => {
-    assertRefused(`SHA256(a)= ${hex(40)}`, "FORMAT_INVALID", /line 1 .* wrong digest/);
-    assertRefused(`SHA1(a)= ${hex(40)}\nSHA1(a)= ${"0".repeat(40)}`, "FORMAT_INVALID", /line 2 .* wrong digest/);
-    assertRefused("\nManifest-Version: 1.0\n", "FORMAT_INVALID", /line 2 .* is no digest/);
-    assertRefused(`MD5(a)= ${hex(32)}`, "FORMAT_UNSUPPORTED", /"MD5", not SHA1/);
+    assertRefused(`SHA256(a)= ${hex(40)}`, "FORMAT_INVALID", /line 1 .* malformed or conflicting digest/);
+    assertRefused(
+      `SHA1(a)= ${hex(40)}\nSHA1(a)= ${"0".repeat(40)}`,
+      "FORMAT_INVALID",
+      /line 2 .* malformed or conflicting digest/,
+    );
+    assertRefused("\nManifest-Version: 1.0\n", "FORMAT_INVALID", /line 2 .* is not a valid checksum line/);
+    assertRefused(`MD5(a)= ${hex(32)}`, "FORMAT_UNSUPPORTED", /"MD5" \(supported: SHA1/);
     assertRefused(`constructor(a)= ${hex(32)}`, "FORMAT_UNSUPPORTED", /"constructor"/);
     assertRefused(" ".repeat(MAX_MANIFEST_LENGTH + 1), "FORMAT_OUT_OF_BOUNDS", /1048577 bytes/);
-    assertRefused(`SHA1(${")= 0".repeat(200_000)}!`, "FORMAT_INVALID", /no digest/);
+    assertRefused(`SHA1(${")= 0".repeat(200_000)}!`, "FORMAT_INVALID", /not a valid checksum line/);
   });
 });

@@ -18,7 +18,7 @@ describe("a member that is cut off", () => {
       (error) =>
         error instanceof FormatError &&
         error.code === "FORMAT_CORRUPT" &&
-        /ends at 1511, inside a member/.test(error.message),
+        /truncated at offset 1511, inside a member/.test(error.message),
     );
   });
 

@@ -49,7 +49,7 @@ describe("the disk of an OVA", () => {
         const file = buildOva({ disks: one, order, ...(manifest === undefined ? {} : { manifest }) });
         assert.ok(content.equals(pourFile(tar, file).content));
         const late = manifest === "sha512" && !(order[0] === "ovf" && order[1] === "mf");
-        if (late) assert.throws(() => pourStream(tar, file), /comes after the disk and has a sha512/);
+        if (late) assert.throws(() => pourStream(tar, file), /follows the disk and uses sha512/);
         else assert.ok(content.equals(pourStream(tar, file).content));
       });
     }
@@ -63,7 +63,10 @@ describe("the disk of an OVA", () => {
       ...ovaEntries({ disks: one, order: ["disks", "ovf"] }),
     ]);
     assert.ok(content.equals(pourFile(tar, descriptorLast).content));
-    assert.throws(() => pourStream(tar, descriptorLast), /the disk is "disk1.vmdk", which had gone by/);
+    assert.throws(
+      () => pourStream(tar, descriptorLast),
+      /the disk "disk1.vmdk" was identified only after the stream had passed it/,
+    );
   });
 
   it("is written again if the descriptor comes after the wrong one and before the right one", () => {
@@ -82,7 +85,7 @@ describe("the disk of an OVA", () => {
       assertRefused(file, "FORMAT_UNSUPPORTED", /the OVA has 2 disks: "disk1.vmdk", "disk2.vmdk"/);
       assertPoured(file, boot, "disk2.vmdk");
     }
-    assertRefused(buildOva({ disks: [], extra: [iso] }), "FORMAT_UNSUPPORTED", /no disk with a file/);
+    assertRefused(buildOva({ disks: [], extra: [iso] }), "FORMAT_UNSUPPORTED", /lists no disk file/);
     assertRefused(
       buildTar([...ovaEntries({ disks: one }), { name: "b.ovf", content: Buffer.from("<Envelope/>") }]),
       "FORMAT_UNSUPPORTED",
@@ -94,12 +97,12 @@ describe("the disk of an OVA", () => {
     assertRefused(
       buildOva({ disks: [{ name: "a.vmdk", content, chunkSize: 7 }] }),
       "FORMAT_UNSUPPORTED",
-      /"a.vmdk" is stored in pieces of 7 bytes \(ovf:chunkSize\)/,
+      /"a.vmdk" is split into chunks of 7 bytes \(ovf:chunkSize\)/,
     );
     assertRefused(
       buildOva({ disks: [{ name: "a.vmdk", content, parentRef: "base" }] }),
       "FORMAT_UNSUPPORTED",
-      /differences from "base"/,
+      /needs its parent "base"/,
     );
     assertRefused(
       buildOva({ disks: [{ name: "a.vmdk", content: undefined }], extra: [iso] }),
@@ -132,12 +135,16 @@ describe("the disk of an OVA", () => {
           spoilt[spoilt.length - 1] = 0x20; // the descriptor's last newline
           return entry.name === name ? { ...entry, content: spoilt } : entry;
         });
-        assertRefused(buildTar(entries), "FORMAT_CORRUPT", new RegExp(`the sha256 of "${name}" is not the one`));
+        assertRefused(
+          buildTar(entries),
+          "FORMAT_CORRUPT",
+          new RegExp(`the sha256 checksum of "${name}" does not match`),
+        );
       }
       const named = ovaEntries({ disks: two, manifest: "sha256", order }).map((entry) =>
         entry.name === "disk2.vmdk" ? { ...entry, content } : entry,
       );
-      assertRefused(buildTar(named), "FORMAT_CORRUPT", /the sha256 of "disk2.vmdk"/, "disk2.vmdk");
+      assertRefused(buildTar(named), "FORMAT_CORRUPT", /the sha256 checksum of "disk2.vmdk"/, "disk2.vmdk");
       assertPoured(buildTar(named), content, "disk1.vmdk");
     }
     assertRefused(
@@ -172,12 +179,12 @@ describe("the disk of an OVA", () => {
     assertRefused(
       buildTar([{ name: "vm.ovf", content: Buffer.alloc(MAX_OVF_LENGTH + 1) }]),
       "FORMAT_OUT_OF_BOUNDS",
-      /descriptor has 4194305/,
+      /descriptor of 4194305/,
     );
     assertRefused(
       buildTar([{ name: "vm.mf", content: Buffer.alloc(2 ** 20 + 1) }]),
       "FORMAT_OUT_OF_BOUNDS",
-      /manifest has 1048577/,
+      /manifest of 1048577/,
     );
   });
 

@@ -98,9 +98,17 @@ describe("parseOvf", () => {
   });
 
   it("rejects inconsistent descriptors", () => {
-    assertRefused(one('ovf:diskId="d" ovf:fileRef="other"'), "FORMAT_INVALID", /"d" .* refers to no file: "other"/);
-    assertRefused(one('ovf:fileRef="f"'), "FORMAT_INVALID", /a Disk without diskId/);
-    assertRefused(one('ovf:diskId="d" ovf:fileRef="f"', 'ovf:id="f"'), "FORMAT_INVALID", /a File without href/);
+    assertRefused(
+      one('ovf:diskId="d" ovf:fileRef="other"'),
+      "FORMAT_INVALID",
+      /"d" .* refers to the undefined file "other"/,
+    );
+    assertRefused(one('ovf:fileRef="f"'), "FORMAT_INVALID", /a Disk element .* has no diskId/);
+    assertRefused(
+      one('ovf:diskId="d" ovf:fileRef="f"', 'ovf:id="f"'),
+      "FORMAT_INVALID",
+      /a File element .* has no href/,
+    );
     assertRefused(
       one('ovf:diskId="d"', 'ovf:id="f" ovf:href="a"/><File ovf:id="f" ovf:href="b"'),
       "FORMAT_INVALID",
@@ -125,7 +133,7 @@ describe("parseOvf", () => {
 
   it("rejects hostile documents quickly", () => {
     const entity = '<!DOCTYPE a [<!ENTITY b "bbbbbbbb">]>';
-    assertRefused(entity + one('ovf:diskId="&b;"'), "FORMAT_UNSUPPORTED", /document type/);
+    assertRefused(entity + one('ovf:diskId="&b;"'), "FORMAT_UNSUPPORTED", /DOCTYPE or ENTITY declaration/);
     assertRefused(Buffer.alloc(MAX_OVF_LENGTH + 1, " "), "FORMAT_OUT_OF_BOUNDS", /4194305 bytes/);
     const megabyte = 2 ** 20;
     assertRefused("<a>".repeat(megabyte), "FORMAT_OUT_OF_BOUNDS", /32768 elements/);

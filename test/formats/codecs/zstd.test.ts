@@ -77,7 +77,7 @@ describe("zstd", { skip }, () => {
       it("rejects a file truncated by 50 bytes (C10)", async () => {
         for (const check of ["--check", "--no-check"]) {
           const file = compressWith("zstd", "-q", check)(plain);
-          await assertCode(decode(file.subarray(0, -50)), "FORMAT_CORRUPT", /ends before/);
+          await assertCode(decode(file.subarray(0, -50)), "FORMAT_CORRUPT", /zstd data is truncated/);
         }
       });
 

@@ -59,15 +59,15 @@ describe("qcow2 header from qemu-img", { skip: requireTools("qemu-img") }, () =>
 
   it("Q17: rejects encryption", () => {
     const image = encryptedQcow2();
-    assertRefused(image, "FORMAT_UNSUPPORTED", /encrypted \(LUKS\), and .* key/);
+    assertRefused(image, "FORMAT_UNSUPPORTED", /encrypted \(LUKS\) and .* key/);
     image.writeUInt32BE(1, 32); // AES can no longer be created
-    assertRefused(image, "FORMAT_UNSUPPORTED", /encrypted \(AES\), and .* key/);
+    assertRefused(image, "FORMAT_UNSUPPORTED", /encrypted \(AES\) and .* key/);
   });
 
   it("Q10: rejects an unknown incompatible feature by its number if the table does not name it", () => {
     const image = guestImage("1M", "", []);
     image[79] = 0x20;
-    assertRefused(image, "FORMAT_UNSUPPORTED", /not known: bit 5$/);
+    assertRefused(image, "FORMAT_UNSUPPORTED", /unknown incompatible features: bit 5$/);
   });
 });
 
@@ -122,7 +122,7 @@ describe("qcow2 header", () => {
   });
 
   for (const [name, image, code, message] of [
-    ["another magic", withField(0, 4, 1), "FORMAT_UNRECOGNISED", /does not begin/],
+    ["another magic", withField(0, 4, 1), "FORMAT_UNRECOGNISED", /is not a qcow2 image/],
     ["version 1", withField(4, 4, 1), "FORMAT_UNSUPPORTED", /^qcow version 1 /],
     ["version 4", withField(4, 4, 4), "FORMAT_UNSUPPORTED", /^qcow2 version 4 /],
     ["Q19: cluster_bits 99", withField(20, 4, 99), "FORMAT_OUT_OF_BOUNDS", /cluster_bits is 99/],
@@ -147,8 +147,18 @@ describe("qcow2 header", () => {
     ["a header_length of 96", withField(100, 4, 96), "FORMAT_INVALID", /header_length is 96/],
     ["a header longer than a cluster", withField(100, 4, 65537), "FORMAT_INVALID", /header_length is 65537/],
     ["compression type 2", buildQcow2({ incompatible: 8n, compressionType: 2 }), "FORMAT_UNSUPPORTED", /type 2/],
-    ["zstd without its bit", buildQcow2({ compressionType: 1 }), "FORMAT_INVALID", /contradict/],
-    ["zlib with the bit", buildQcow2({ incompatible: 8n }), "FORMAT_INVALID", /contradict/],
+    [
+      "zstd without its bit",
+      buildQcow2({ compressionType: 1 }),
+      "FORMAT_INVALID",
+      /does not match the compression type bit/,
+    ],
+    [
+      "zlib with the bit",
+      buildQcow2({ incompatible: 8n }),
+      "FORMAT_INVALID",
+      /does not match the compression type bit/,
+    ],
     ["extended L2 in small clusters", buildQcow2({ incompatible: 16n, clusterBits: 13 }), "FORMAT_INVALID", /16 KiB/],
   ] as const) {
     it(`rejects ${name}`, () => assertRefused(image, code, message));
@@ -187,7 +197,7 @@ describe("qcow2 header", () => {
       assertRefused(
         image.subarray(0, length),
         "FORMAT_INVALID",
-        new RegExp(`ends at ${length}, inside the qcow2 header`),
+        new RegExp(`truncated at offset ${length}, inside the qcow2 header`),
       );
     }
   });

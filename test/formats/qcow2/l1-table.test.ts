@@ -20,7 +20,7 @@ describe("qcow2 L1 table", () => {
   });
 
   it("points to whole clusters in the file", () => {
-    assert.throws(() => offsetOf(0x20200n), { code: "FORMAT_CORRUPT", message: /start of a cluster/ });
+    assert.throws(() => offsetOf(0x20200n), { code: "FORMAT_CORRUPT", message: /not cluster-aligned/ });
     assert.equal(offsetOf(0x20000n, 0x30000), 0x20000);
     assert.throws(() => offsetOf(0x20000n, 0x2ffff), { code: "FORMAT_CORRUPT", message: /beyond the end/ });
     assert.throws(() => offsetOf(1n << 53n), { code: "FORMAT_OUT_OF_BOUNDS" });

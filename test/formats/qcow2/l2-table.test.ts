@@ -49,7 +49,7 @@ describe("qcow2 L2 table", () => {
   });
 
   it("rejects invalid entries", () => {
-    assert.throws(() => decode([0x50200n], someGeometry()), { code: "FORMAT_CORRUPT", message: /start of a cluster/ });
+    assert.throws(() => decode([0x50200n], someGeometry()), { code: "FORMAT_CORRUPT", message: /not cluster-aligned/ });
     assert.throws(() => decode([0x50201n], someGeometry()), { code: "FORMAT_CORRUPT" });
     assert.throws(() => decode([1n << 53n], someGeometry()), { code: "FORMAT_OUT_OF_BOUNDS" });
     assert.throws(() => decode([1n], someGeometry({ version: 2 })), { code: "FORMAT_CORRUPT", message: /version 2/ });

@@ -91,7 +91,7 @@ describe("qcow2 in one pass, by hand", () => {
       content: Buffer.concat([Buffer.alloc(clusterSize, 1), Buffer.alloc(clusterSize, 2)]),
     });
     image.writeBigUInt64BE(image.readBigUInt64BE(clusterSize), clusterSize + 8);
-    assert.throws(() => scanDisk(qcow2, image, undefined), { code: "FORMAT_CORRUPT", message: /same place/ });
+    assert.throws(() => scanDisk(qcow2, image, undefined), { code: "FORMAT_CORRUPT", message: /same host offset/ });
   });
 
   it("announces no more extents at once than allowed", () => {

@@ -115,8 +115,7 @@ describe("vhdx BAT", () => {
     file.writeBigUInt64LE(0xffff_ffff_fff0_0006n, build.BAT);
     assert.throws(
       () => readDisk(vhdx, file),
-      (e) =>
-        e instanceof FormatError && /block 0 lies at host offset 0xfffffffffff00006, outside any file/.test(e.message),
+      (e) => e instanceof FormatError && /block 0 has the out-of-range host offset 0xfffffffffff00006/.test(e.message),
     );
   });
 });

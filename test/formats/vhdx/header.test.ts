@@ -67,14 +67,14 @@ describe("vhdx header", () => {
       equal(file);
       file[build.HEADER_2 + 20] = 1;
     };
-    assert.throws(() => read(differing), fails("FORMAT_CORRUPT", /sequence number 1 and they differ/));
+    assert.throws(() => read(differing), fails("FORMAT_CORRUPT", /differ but have the same sequence number 1/));
   });
 
   it("names an unsupported file or log version", () => {
     const version = (file: Buffer) => file.writeUInt16LE(2, build.HEADER_2 + 66);
-    assert.throws(() => read(version), fails("FORMAT_UNSUPPORTED", /VHDX file has version 2/));
+    assert.throws(() => read(version), fails("FORMAT_UNSUPPORTED", /VHDX version 2 is not supported/));
     const logVersion = (file: Buffer) => file.writeUInt16LE(1, build.HEADER_2 + 64);
-    assert.throws(() => read(logVersion), fails("FORMAT_UNSUPPORTED", /VHDX log has version 1/));
+    assert.throws(() => read(logVersion), fails("FORMAT_UNSUPPORTED", /VHDX log version 1 is not supported/));
   });
 
   it("rejects a log that is not aligned or inside the header section", () => {
@@ -84,7 +84,7 @@ describe("vhdx header", () => {
       [72, 0],
     ] as const) {
       const change = (file: Buffer) => file.writeUInt32LE(value, build.HEADER_2 + at);
-      assert.throws(() => read(change), fails("FORMAT_INVALID", /the log lies at/));
+      assert.throws(() => read(change), fails("FORMAT_INVALID", /the log at .* is not aligned to 1 MiB or overlaps/));
     }
   });
 

@@ -267,7 +267,7 @@ describe("vhdx log", () => {
     for (const header of [build.HEADER_1, build.HEADER_2]) file.writeUInt32LE(0xfff0_0000, header + 68);
     build.guidBytes(build.LOG_GUID).copy(file, build.HEADER_2 + 48);
     build.sealVhdx(file);
-    assert.throws(() => openImage(vhdx, file), fails("FORMAT_OUT_OF_BOUNDS", /above the limit of 33554432/));
+    assert.throws(() => openImage(vhdx, file), fails("FORMAT_OUT_OF_BOUNDS", /exceeds the limit of 33554432/));
   });
 
   it("limits the checksum work", () => {
@@ -276,7 +276,7 @@ describe("vhdx log", () => {
     const header = build.logEntry({ position: 0, sequenceNumber: 1n, changes: [] }, file.length);
     header.writeUInt32LE(MIB, 8);
     for (let at = 0; at < MIB; at += 4096) header.copy(file, build.LOG + at);
-    assert.throws(() => openImage(vhdx, file), fails("FORMAT_OUT_OF_BOUNDS", /the entries of the log overlap/));
+    assert.throws(() => openImage(vhdx, file), fails("FORMAT_OUT_OF_BOUNDS", /the log entries overlap/));
   });
 
   it("rejects more zero descriptors than the limit", () => {

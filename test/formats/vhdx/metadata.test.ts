@@ -41,7 +41,7 @@ describe("vhdx metadata", () => {
 
   it("rejects an unknown required item with its GUID, and skips one that is not required", () => {
     const required = build.buildVhdx({ disk, extraItems: [{ guid: UNKNOWN, required: true }] });
-    assertRefused(required, "FORMAT_UNSUPPORTED", new RegExp(`metadata item that is not known: ${UNKNOWN}`));
+    assertRefused(required, "FORMAT_UNSUPPORTED", new RegExp(`unknown metadata item: ${UNKNOWN}`));
     const optional = build.buildVhdx({ disk, extraItems: [{ guid: UNKNOWN, required: false }] });
     assert.equal(Buffer.compare(readDisk(vhdx, optional), disk), 0);
   });
@@ -62,7 +62,7 @@ describe("vhdx metadata", () => {
 
   it("rejects virtual sizes above 64 TiB or not a multiple of the sector size", () => {
     const sized = (size: number) => changed((f) => f.writeBigUInt64LE(BigInt(size), build.VIRTUAL_DISK_SIZE));
-    assertRefused(sized(64 * TIB + 512), "FORMAT_OUT_OF_BOUNDS", /above the limit of 64 TiB/);
+    assertRefused(sized(64 * TIB + 512), "FORMAT_OUT_OF_BOUNDS", /exceeds the limit of 64 TiB/);
     assertRefused(sized(MIB + 1), "FORMAT_INVALID", /not a multiple of the logical sector size 512/);
     const odd4k = build.buildVhdx({ disk, logicalSectorSize: 4096 });
     odd4k.writeBigUInt64LE(BigInt(MIB + 512), build.VIRTUAL_DISK_SIZE);
@@ -78,7 +78,7 @@ describe("vhdx metadata", () => {
     assertRefused(
       changed((f) => f.writeUInt16LE(2048, build.METADATA + 10)),
       "FORMAT_OUT_OF_BOUNDS",
-      /2048 entries, above the limit of 2047/,
+      /2048 entries, which exceeds the limit of 2047/,
     );
     assertRefused(
       changed((f) => f.writeUInt16LE(1, build.METADATA + 10)),
@@ -95,10 +95,10 @@ describe("vhdx metadata", () => {
       [20, 9],
     ] as const) {
       const file = changed((f) => f.writeUInt32LE(value, entry + at));
-      assertRefused(file, "FORMAT_INVALID", /the file parameters lie at/);
+      assertRefused(file, "FORMAT_INVALID", /the file parameters item .* is outside the metadata region/);
     }
     const twice = changed((f) => f.copy(f, entry + 64, entry, entry + 32));
-    assertRefused(twice, "FORMAT_CORRUPT", /names the file parameters twice/);
+    assertRefused(twice, "FORMAT_CORRUPT", /lists the file parameters twice/);
   });
 
   it("reads items that lie far apart", () => {

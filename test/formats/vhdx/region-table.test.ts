@@ -48,7 +48,7 @@ describe("vhdx region table", () => {
     assertRefused(
       build.buildVhdx({ disk, extraRegions: [{ ...extra, required: true }] }),
       "FORMAT_UNSUPPORTED",
-      new RegExp(`not known: ${UNKNOWN}`),
+      new RegExp(`unknown region: ${UNKNOWN}`),
     );
     const optional = build.buildVhdx({ disk, extraRegions: [{ ...extra, required: false }] });
     assert.equal(Buffer.compare(readDisk(vhdx, optional), disk), 0);
@@ -83,7 +83,11 @@ describe("vhdx region table", () => {
       [24, MIB + 4096],
     ] as const) {
       const file = withTables((f, table) => f.writeUInt32LE(value, table + BAT_ENTRY + at));
-      assertRefused(file, "FORMAT_INVALID", /region 2DC27766-F623-4200-9D64-115E9BFD4A08 lies at/);
+      assertRefused(
+        file,
+        "FORMAT_INVALID",
+        /region 2DC27766-F623-4200-9D64-115E9BFD4A08 at .* is not aligned to 1 MiB or overlaps/,
+      );
     }
   });
 
@@ -100,7 +104,7 @@ describe("vhdx region table", () => {
     });
     assertRefused(doubled, "FORMAT_CORRUPT", /more than one BAT/);
     const full = withTables((f, table) => f.writeUInt32LE(2048, table + 8));
-    assertRefused(full, "FORMAT_OUT_OF_BOUNDS", /2048 entries, above the limit of 2047/);
+    assertRefused(full, "FORMAT_OUT_OF_BOUNDS", /2048 entries, which exceeds the limit of 2047/);
   });
 
   it("finds what overlaps a range", () => {

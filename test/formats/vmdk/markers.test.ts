@@ -150,7 +150,11 @@ describe("markers", () => {
   it("must end in end-of-stream where the tables do not come first", () => {
     for (const directory of ["footer", "header"] as const) {
       const image = buildStreamOptimized(smallDisk(1, 2), { ...SMALL, directory, endOfStream: false });
-      assert.throws(() => scanned(image), { code: "FORMAT_INVALID", remedy: /cut short/ });
+      assert.throws(() => scanned(image), {
+        code: "FORMAT_INVALID",
+        message: /truncated/,
+        remedy: /Download the file again/,
+      });
     }
   });
 
@@ -187,7 +191,10 @@ describe("markers", () => {
     assert.throws(() => openImage(vmdk, other), { code: "FORMAT_CORRUPT", message: /virtualSize/ });
     const pointless = Buffer.from(smallStream);
     pointless.fill(0xff, markerAt(3) + 512 + 56, markerAt(3) + 512 + 64);
-    assert.throws(() => openImage(vmdk, pointless), { code: "FORMAT_CORRUPT", message: /does not say/ });
+    assert.throws(() => openImage(vmdk, pointless), {
+      code: "FORMAT_CORRUPT",
+      message: /has no grain directory offset/,
+    });
   });
 
   it("give an error or a disk for every prefix", () => {

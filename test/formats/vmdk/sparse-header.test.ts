@@ -59,7 +59,7 @@ describe("the header of a sparse extent", () => {
     ["version 0", { version: 0 }, "FORMAT_UNSUPPORTED", /version 0/],
     ["version 4", { version: 4 }, "FORMAT_UNSUPPORTED", /version 4/],
     ["an unknown compression", { compression: 2 }, "FORMAT_UNSUPPORTED", /algorithm 2/],
-    ["compression without algorithm", { flags: 0x10001 }, "FORMAT_INVALID", /no algorithm/],
+    ["compression without algorithm", { flags: 0x10001 }, "FORMAT_INVALID", /no compression algorithm/],
     ["a grain of 0", { grainSize: 0 }, "FORMAT_OUT_OF_BOUNDS", /grain size 0/],
     ["a grain of 100 sectors", { grainSize: 100 }, "FORMAT_OUT_OF_BOUNDS", /grain size 51200/],
     ["a grain of 2 GiB", { grainSize: 4194304 }, "FORMAT_OUT_OF_BOUNDS", /grain size/],
@@ -68,7 +68,7 @@ describe("the header of a sparse extent", () => {
     ["513 entries per table", { entriesPerTable: 513 }, "FORMAT_OUT_OF_BOUNDS", /513 entries/],
     ["more than 64 TiB", { capacity: 2 ** 37 + 1 }, "FORMAT_OUT_OF_BOUNDS", /directory has 2097153 entries/],
     ["a capacity above 2^52 bytes", { capacity: 2 ** 44 }, "FORMAT_OUT_OF_BOUNDS", /capacity/],
-    ["a directory in the header", { directory: 0 }, "FORMAT_INVALID", /directory cannot be at 0x0/],
+    ["a directory in the header", { directory: 0 }, "FORMAT_INVALID", /directory offset 0x0 is invalid/],
     ["an offset above 2^52 bytes", { overhead: 2 ** 44 }, "FORMAT_OUT_OF_BOUNDS", /overhead/],
   ] as const) {
     it(`is rejected with ${name}`, () => {

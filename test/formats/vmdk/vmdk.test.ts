@@ -144,7 +144,8 @@ describe("vmdk", () => {
     assert.throws(() => openImage(vmdk, empty), { code: "FORMAT_INVALID", message: /capacity is 0/ });
     assert.throws(() => openImage(vmdk, sparse().subarray(0, 5 * 512)), {
       code: "FORMAT_INVALID",
-      remedy: /cut short/,
+      message: /truncated/,
+      remedy: /Download the file again/,
     });
     assert.throws(() => openImage(vmdk, sparse().subarray(0, 100)), { code: "FORMAT_INVALID", message: /100 bytes/ });
     assert.throws(() => openImage(vmdk, Buffer.alloc(512)), { code: "FORMAT_UNRECOGNISED" });

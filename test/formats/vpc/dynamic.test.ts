@@ -102,7 +102,7 @@ describe("a dynamic VHD", () => {
     for (const [sector, text] of [
       [0x1000, /sector 4096 ends at/],
       [0xfffffffe, /outside the file/],
-      [2, /in the block table/],
+      [2, /overlaps the block table/],
     ] as const) {
       const image = mixed(4096);
       image.writeUInt32BE(sector, TABLE_AT + 4);

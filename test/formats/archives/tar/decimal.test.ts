@@ -20,6 +20,6 @@ describe("parseDecimal", () => {
     for (const text of ["", "-1", "+1", "1.0", "1e3", " 1", "1 ", "0x1"])
       assert.throws(() => parseDecimalText(text, "it"), /it is not a decimal/);
     for (const text of ["9007199254740992", "9".repeat(500)])
-      assert.throws(() => parseDecimalText(text, "it"), /it is above the limit/);
+      assert.throws(() => parseDecimalText(text, "it"), /it exceeds the limit/);
   });
 });

@@ -200,7 +200,7 @@ describe("tar as GNU tar writes it", { skip }, () => {
     execFileSync("tar", ["-C", folder, "-c", "-M", "-L", "20", "--format=gnu", ...names, "disk.img"]);
     const [first, second] = volumes.map((name) => fs.readFileSync(name));
     assert.ok(first !== undefined && second !== undefined);
-    assert.throws(() => walkArchive(tar, first), /ends at 20480, inside a member/);
+    assert.throws(() => walkArchive(tar, first), /truncated at offset 20480, inside a member/);
     assert.throws(() => walkArchive(tar, second), /continued from another volume/);
   });
 

@@ -34,7 +34,9 @@ describe("readHeader", () => {
       assert.throws(
         () => readHeader(block, 512),
         (error) =>
-          error instanceof FormatError && error.code === "FORMAT_CORRUPT" && /header at 512 /.test(error.message),
+          error instanceof FormatError &&
+          error.code === "FORMAT_CORRUPT" &&
+          /header at offset 512 /.test(error.message),
       );
     }
   });

@@ -75,7 +75,7 @@ describe("parsePax", () => {
 
   it("rejects a name that is too long", () => {
     assert.equal(parse(["path", "x".repeat(65_536)]).values.get("path")?.length, 65_536);
-    assert.throws(() => parse(["path", "x".repeat(65_537)]), /record path has 65537 bytes, above the limit of 65536/);
+    assert.throws(() => parse(["path", "x".repeat(65_537)]), /record path of 65537 bytes exceeds the limit of 65536/);
     assert.deepEqual([...parse(["comment", "x".repeat(65_537)]).values], []);
   });
 });

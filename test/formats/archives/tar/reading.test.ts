@@ -36,7 +36,7 @@ describe("readCopy", () => {
       (error) =>
         error instanceof FormatError &&
         error.code === "FORMAT_CORRUPT" &&
-        /ends at 3000000, inside a header/.test(error.message),
+        /truncated at offset 3000000, inside a header/.test(error.message),
     );
   });
 });

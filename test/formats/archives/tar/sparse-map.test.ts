@@ -19,12 +19,12 @@ describe("SparseMap", () => {
   });
 
   it("rejects ranges that are out of order or exceed the member, the stored size or 2^53", () => {
-    assert.throws(() => mapOf([512, 512], [1023, 1]), /entry at 1023, before the end 1024/);
-    assert.throws(() => mapOf([512, 0], [0, 0]), /before the end 512/);
-    assert.throws(() => mapOf([0, 8]).extents(7, 0, 8), /ends at 8, the member at 7/);
-    assert.throws(() => mapOf([0, 513]).extents(600, 0, 512), /takes 513 stored bytes, the header says 512/);
-    assert.throws(() => mapOf([0, 512]).extents(600, 0, 1024), /takes 512 stored bytes, the header says 1024/);
-    assert.throws(() => mapOf([Number.MAX_SAFE_INTEGER, 1]), /above 2\^53 - 1/);
+    assert.throws(() => mapOf([512, 512], [1023, 1]), /entry starts at 1023, before the previous entry ends at 1024/);
+    assert.throws(() => mapOf([512, 0], [0, 0]), /before the previous entry ends at 512/);
+    assert.throws(() => mapOf([0, 8]).extents(7, 0, 8), /ends at 8, beyond the member's size of 7/);
+    assert.throws(() => mapOf([0, 513]).extents(600, 0, 512), /describes 513 stored bytes, but the header says 512/);
+    assert.throws(() => mapOf([0, 512]).extents(600, 0, 1024), /describes 512 stored bytes, but the header says 1024/);
+    assert.throws(() => mapOf([Number.MAX_SAFE_INTEGER, 1]), /exceeds the limit of 2\^53 - 1/);
   });
 
   it("enforces the entry limit", () => {

@@ -128,9 +128,13 @@ describe("sparse members", () => {
             [1024, 512],
           ]),
           "FORMAT_CORRUPT",
-          /before the end 1536/,
+          /before the previous entry ends at 1536/,
         );
-        assertRefused(build(new Uint8Array(1000), [[512, 1024]]), "FORMAT_CORRUPT", /ends at 1536, the member at 1000/);
+        assertRefused(
+          build(new Uint8Array(1000), [[512, 1024]]),
+          "FORMAT_CORRUPT",
+          /ends at 1536, beyond the member's size of 1000/,
+        );
         // Two unaligned ranges that need more blocks separately than together; tar implementations disagree on this.
         const odd = Buffer.from(
           build(
@@ -144,7 +148,8 @@ describe("sparse members", () => {
             ],
           ),
         );
-        if (title === "old GNU") assertRefused(odd, "FORMAT_CORRUPT", /takes 612 stored bytes, the header says 200/);
+        if (title === "old GNU")
+          assertRefused(odd, "FORMAT_CORRUPT", /describes 612 stored bytes, but the header says 200/);
       });
 
       it("gives the same member or one error for every prefix", () => {
@@ -207,10 +212,10 @@ describe("sparse members", () => {
         [[0, 512]],
       );
     assert.equal(walkArchive(tar, build("GNU.sparse.numblocks", "1")).members.length, 1);
-    assertRefused(build("GNU.sparse.numblocks", "2"), "FORMAT_CORRUPT", /1 entries, GNU.sparse.numblocks is 2/);
-    assertRefused(build("GNU.sparse.map", "0,512,3"), "FORMAT_CORRUPT", /odd count/);
+    assertRefused(build("GNU.sparse.numblocks", "2"), "FORMAT_CORRUPT", /1 entries, but GNU.sparse.numblocks is 2/);
+    assertRefused(build("GNU.sparse.map", "0,512,3"), "FORMAT_CORRUPT", /odd number of values/);
     assertRefused(build("GNU.sparse.map", "0,,512"), "FORMAT_CORRUPT", /not a decimal/);
-    assertRefused(build("GNU.sparse.offset", "7"), "FORMAT_CORRUPT", /take turns/);
+    assertRefused(build("GNU.sparse.offset", "7"), "FORMAT_CORRUPT", /do not alternate/);
     assertRefused(build("GNU.sparse.major", "2"), "FORMAT_UNSUPPORTED", /2\.0/);
   });
 
@@ -221,10 +226,10 @@ describe("sparse members", () => {
       ["GNU.sparse.realsize", "4096"],
     ];
     const withMap = (map: Uint8Array): Uint8Array => paxSparse(records, map, new Uint8Array(0), []);
-    assertRefused(withMap(mapBlocks([2, 0, 512])), "FORMAT_CORRUPT", /no number/);
+    assertRefused(withMap(mapBlocks([2, 0, 512])), "FORMAT_CORRUPT", /not a number/);
     assertRefused(withMap(Buffer.from("2\n0\n512\n")), "FORMAT_CORRUPT", /longer than the 8 bytes/);
     assertRefused(withMap(Buffer.alloc(512, "x\n")), "FORMAT_CORRUPT", /not a decimal/);
-    assertRefused(withMap(Buffer.alloc(1024, "0")), "FORMAT_CORRUPT", /no number/);
+    assertRefused(withMap(Buffer.alloc(1024, "0")), "FORMAT_CORRUPT", /not a number/);
     assertRefused(withMap(mapBlocks([999_999_999])), "FORMAT_OUT_OF_BOUNDS", /more than 262144/);
   });
 });

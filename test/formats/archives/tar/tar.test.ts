@@ -149,7 +149,7 @@ describe("tar", () => {
     }
 
     it("is not a single block of zeros before another member", () => {
-      assertRefused(Buffer.concat([one, new Uint8Array(512), one]), "FORMAT_CORRUPT", /single block of zeros at 2048/);
+      assertRefused(Buffer.concat([one, new Uint8Array(512), one]), "FORMAT_CORRUPT", /lone zero block at offset 2048/);
     });
 
     it("may be missing with the last member's padding", () => {
@@ -239,7 +239,7 @@ describe("tar", () => {
   it("rejects corrupt and hostile archives", () => {
     const spoilt = buildTar([{ name: "a", content: disk }]);
     spoilt[0] = 0x62;
-    assertRefused(spoilt, "FORMAT_CORRUPT", /header at 0 has a wrong checksum/);
+    assertRefused(spoilt, "FORMAT_CORRUPT", /header at offset 0 has an invalid checksum/);
     const withSize = (bytes: number[]): Uint8Array =>
       buildTar([{ name: "a", magic: "gnu", patch: (block) => block.set(bytes, 124) }]);
     assertRefused(withSize([0x39, 0x39]), "FORMAT_CORRUPT", /size in the tar header at 0 is not an octal number/);
@@ -249,16 +249,16 @@ describe("tar", () => {
     assertRefused(
       withSize([0x80, 0, 0, 0, 0, 0x1f, 255, 255, 255, 255, 255, 255]),
       "FORMAT_OUT_OF_BOUNDS",
-      /ends above/,
+      /end of the entry at \d+ exceeds/,
     );
     assertRefused(
       buildTar([{ name: "a", type: "x", size: 2 ** 25 }]),
       "FORMAT_OUT_OF_BOUNDS",
-      /33554432 bytes, above the limit of 16777216/,
+      /33554432 bytes exceeds the limit of 16777216/,
     );
-    assertRefused(buildTar([{ name: "a", type: "L", size: 2 ** 17 }]), "FORMAT_OUT_OF_BOUNDS", /long name has 131072/);
+    assertRefused(buildTar([{ name: "a", type: "L", size: 2 ** 17 }]), "FORMAT_OUT_OF_BOUNDS", /long name of 131072/);
     assertRefused(buildTar([paxEntry([["size", "1e3"]]), { name: "a" }]), "FORMAT_CORRUPT", /not a decimal/);
     assertRefused(buildTar([paxEntry([["size", "9007199254740992"]]), { name: "a" }]), "FORMAT_OUT_OF_BOUNDS", /2\^53/);
-    assertRefused(buildTar([paxEntry([["path", "a"]])], false), "FORMAT_CORRUPT", /extended header is the last/);
+    assertRefused(buildTar([paxEntry([["path", "a"]])], false), "FORMAT_CORRUPT", /has only its extended header/);
   });
 });
