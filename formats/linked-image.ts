@@ -1,12 +1,12 @@
 /**
- * Disks that span several files: extents one after the other, and an overlay over its backing file.
+ * Disks that span several files: concatenated extents, or an overlay on its backing file.
  *
  * The files are laid end to end in one address space, so the engine reads them like a single image file.
  */
 import { aliasCheck } from "./alias-check.ts";
 import { MAX_ANNOUNCED } from "./disk-format.ts";
 import type { DiskImage, Extent, Parsing } from "./disk-format.ts";
-import { FormatError } from "./errors.ts";
+import { FormatError, REMEDY } from "./errors.ts";
 import { partitionPoint } from "./partition-point.ts";
 
 /** The random-access half of a DiskImage, with host offsets in the common address space. */
@@ -51,7 +51,9 @@ export function viewOfImage(image: DiskImage, span: FileSpan, depth: number): Di
         if (stored.encoding === "inline") return { ...extent, depth };
         const storedLength = Math.min(stored.length, span.size - stored.offset);
         if (storedLength < (stored.encoding === "plain" ? extent.length : 1)) {
-          throw new FormatError("FORMAT_CORRUPT", "data of the disk lies beyond the end of one of its files");
+          throw new FormatError("FORMAT_CORRUPT", "disk data lies beyond the end of one of the image's files", {
+            remedy: REMEDY.truncatedOrCorrupt,
+          });
         }
         return { ...extent, depth, stored: { ...stored, offset: span.start + stored.offset, length: storedLength } };
       });
@@ -61,7 +63,7 @@ export function viewOfImage(image: DiskImage, span: FileSpan, depth: number): Di
 
 export interface DiskPart {
   readonly size: number;
-  /** Undefined: zeros. */
+  /** Undefined for a part that is all zeros. */
   readonly open: (() => Parsing<DiskView>) | undefined;
 }
 
@@ -84,7 +86,7 @@ export function concatenate(parts: readonly DiskPart[]): DiskView {
   };
 }
 
-/** The holes of `top` show `backing`, and zeros beyond its end. */
+/** Holes in `top` read from `backing`, or as zeros beyond its end. */
 export function overlay(top: DiskView, backing: DiskView): DiskView {
   return {
     size: top.size,
@@ -95,7 +97,7 @@ export function overlay(top: DiskView, backing: DiskView): DiskView {
         if (extent.kind !== "hole" || extent.offset >= backing.size) merged.push(extent);
         else merged.push(...(yield* backing.extents(extent.offset, Math.min(end, backing.size) - extent.offset)));
         const last = merged.at(-1) ?? extent;
-        // An answer may be short, but must have no gap.
+        // A result may be partial, but must have no gap.
         if (last.offset + last.length < end || merged.length >= MAX_ANNOUNCED) break;
       }
       return merged.slice(0, MAX_ANNOUNCED);

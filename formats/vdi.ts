@@ -1,17 +1,18 @@
 /**
  * VDI, the disk image of VirtualBox, version 1.1: dynamic and static.
  *
- * There is no document of the vendor. Field names are those of VirtualBox's `VDICore.h`, the layout was checked against
- * files of qemu-img 7.2. A header, a block map of one 32-bit entry per block, then the blocks. Little-endian.
+ * The vendor publishes no specification. Field names follow VirtualBox's `VDICore.h`, and the layout was checked
+ * against files from qemu-img 7.2. A file has a header, a block map with one 32-bit entry per block, and the blocks,
+ * all little-endian.
  *
- * Read further than qemu does: block sizes other than 1 MiB, which the format allows. Stricter than qemu: a block that
- * the file ends before is an error, not zeros, and images of types that need a parent are refused by their type.
- * Not read: differencing and undo images, other versions, extra bytes per block.
+ * Unlike QEMU, this supports block sizes other than 1 MiB, treats a block beyond the end of the file as an error rather
+ * than zeros, and rejects images that need a parent by their type. Differencing and undo images, other versions and
+ * extra bytes per block are unsupported.
  */
 import { ask } from "./ask.ts";
 import { alignUp, hex, isAligned, isPowerOfTwo, KIB, MIB, u64le, viewOf } from "./bytes.ts";
 import type { DiskFormat, DiskImage, Extent, Need, Parsing } from "./disk-format.ts";
-import { FormatError } from "./errors.ts";
+import { FormatError, REMEDY } from "./errors.ts";
 import { ExtentList, plainExtent } from "./extent-list.ts";
 import { announce, HostRuns } from "./host-runs.ts";
 import { PagedTable } from "./paged-table.ts";
@@ -28,7 +29,7 @@ const TYPE_STATIC = 2;
 const TYPE_UNDO = 3;
 const TYPE_DIFFERENCING = 4;
 
-/** Entries of the block map that are not the number of a block in the file. */
+/** Block map entries with a special meaning. */
 const BLOCK_FREE = 0xffff_ffff; // never written
 const BLOCK_ZERO = 0xffff_fffe; // discarded: reads as zeros
 
@@ -58,6 +59,7 @@ export const vdi: DiskFormat = {
       throw new FormatError(
         "FORMAT_INVALID",
         `the block map ends at ${hex(mapEnd)}, outside the file (${hex(hostSize)})`,
+        { remedy: REMEDY.truncatedOrCorrupt },
       );
     }
     return new VdiImage(header, hostSize);
@@ -127,14 +129,16 @@ class VdiImage implements DiskImage {
     }
   }
 
-  /** Where `length` bytes from `inBlock` of the block that the map calls `entry` lie in the file. */
+  /**
+   * The host offset of byte `inBlock` in stored block `entry`. Checks that `length` bytes from there are in the file.
+   */
   #hostOffset(entry: number, inBlock: number, length: number): number {
     const hostOffset = this.#header.dataOffset + entry * this.#header.blockSize + inBlock;
     const end = hostOffset + length;
     if (end > (this.#hostSize ?? Number.MAX_SAFE_INTEGER)) {
       const size = this.#hostSize === undefined ? "of any possible size" : `(${hex(this.#hostSize)})`;
       throw new FormatError("FORMAT_CORRUPT", `block ${entry} ends at ${hex(end)}, outside the file ${size}`, {
-        remedy: "The file is cut short or damaged: fetch it again.",
+        remedy: REMEDY.truncatedOrCorrupt,
         context: { format: "vdi", block: entry },
       });
     }
@@ -149,7 +153,7 @@ function decodeHeader(bytes: Uint8Array): VdiHeader {
   if (u32(68) !== VERSION_1_1) {
     throw new FormatError(
       "FORMAT_UNSUPPORTED",
-      `VDI version ${u32(68) >>> 16}.${u32(68) & 0xffff} is not read, only 1.1`,
+      `VDI version ${u32(68) >>> 16}.${u32(68) & 0xffff} is not supported, only 1.1`,
       {
         remedy: "Copy the image with VirtualBox: VBoxManage clonemedium disk <this image> <new image>.",
       },
@@ -158,9 +162,9 @@ function decodeHeader(bytes: Uint8Array): VdiHeader {
   const type = u32(76);
   checkType(type, bytes.subarray(424, 456));
   if (u32(360) !== SECTOR)
-    throw new FormatError("FORMAT_UNSUPPORTED", `VDI sector size ${u32(360)} is not read, only 512`);
+    throw new FormatError("FORMAT_UNSUPPORTED", `VDI sector size ${u32(360)} is not supported, only 512`);
   if (u32(380) !== 0)
-    throw new FormatError("FORMAT_UNSUPPORTED", `VDI with ${u32(380)} extra bytes per block is not read`);
+    throw new FormatError("FORMAT_UNSUPPORTED", `a VDI with ${u32(380)} extra bytes per block is not supported`);
   const header = {
     type,
     blockMapOffset: u32(340),
@@ -173,17 +177,17 @@ function decodeHeader(bytes: Uint8Array): VdiHeader {
   return header;
 }
 
-/** @param links the UUIDs of the linked and of the parent image; all zero in an image that stands alone */
+/** @param links the UUIDs of the linked and the parent image; all zeros in a standalone image */
 function checkType(type: number, links: Uint8Array): void {
   if (type === TYPE_DIFFERENCING || type === TYPE_UNDO) {
     const name = type === TYPE_UNDO ? "an undo" : "a differencing";
     throw new FormatError("FORMAT_UNSUPPORTED", `this VDI is ${name} image: it needs its parent`, { remedy: MERGE });
   }
   if (type !== TYPE_DYNAMIC && type !== TYPE_STATIC) {
-    throw new FormatError("FORMAT_UNSUPPORTED", `VDI image type ${type} is not known`);
+    throw new FormatError("FORMAT_UNSUPPORTED", `VDI image type ${type} is not supported`);
   }
   if (links.some((byte) => byte !== 0)) {
-    throw new FormatError("FORMAT_UNSUPPORTED", "this VDI names a parent image: it does not stand alone", {
+    throw new FormatError("FORMAT_UNSUPPORTED", "this VDI refers to a parent image, which is not supported", {
       remedy: MERGE,
     });
   }
@@ -197,7 +201,7 @@ function checkLayout({ blockMapOffset, dataOffset, virtualSize, blockSize, block
     );
   }
   if (blockCount > MAX_BLOCKS) {
-    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `VDI block count ${blockCount} is above the limit of ${MAX_BLOCKS}`);
+    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `VDI block count ${blockCount} exceeds the limit of ${MAX_BLOCKS}`);
   }
   if (virtualSize > blockCount * blockSize) {
     throw new FormatError(
@@ -206,10 +210,10 @@ function checkLayout({ blockMapOffset, dataOffset, virtualSize, blockSize, block
     );
   }
   if (blockMapOffset < HEADER_LENGTH || !isAligned(blockMapOffset, SECTOR)) {
-    throw new FormatError("FORMAT_INVALID", `the VDI's block map offset ${hex(blockMapOffset)} is impossible`);
+    throw new FormatError("FORMAT_INVALID", `the VDI's block map offset ${hex(blockMapOffset)} is invalid`);
   }
-  // Blocks after their map: a single pass forgets the map once it has read it.
+  // The blocks must follow the map, because a single pass discards the map's bytes after reading them.
   if (dataOffset < blockMapOffset + blockCount * 4 || !isAligned(dataOffset, SECTOR)) {
-    throw new FormatError("FORMAT_INVALID", `the VDI's data offset ${hex(dataOffset)} is impossible`);
+    throw new FormatError("FORMAT_INVALID", `the VDI's data offset ${hex(dataOffset)} is invalid`);
   }
 }

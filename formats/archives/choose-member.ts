@@ -1,10 +1,11 @@
 /**
- * Which member of an archive is the disk: the one named; in an OVA the one disk of its descriptor; else the only regular
- * file; else the only one that may be a disk, unless member-doubts.ts objects; else refused with the list of names.
+ * Chooses the archive member that is the disk. In order of precedence: the member that the user named, the single disk
+ * of an OVA's descriptor, the only regular file, or the only file that may be a disk (unless member-doubts.ts objects).
+ * Otherwise the archive is rejected with a list of names.
  *
- * A pure decision, for archives that are read at random and for such that pass once. In a stream a member must be taken
- * or left when it comes by, before what decides may be known, so the answer is provisional until `finish`.
- * A name that comes twice is the later one, as with tar.
+ * This does no I/O and serves both random access and streams. In a stream, a member must be taken or skipped as it
+ * arrives, possibly before the deciding information, so the answer is provisional until `finish`. If a name occurs
+ * twice the later member wins, as in tar.
  */
 import type { Warning } from "../disk-format.ts";
 import { FormatError } from "../errors.ts";
@@ -26,63 +27,65 @@ export interface MemberChoiceOptions {
 }
 
 /**
- * - `take`: as far as is known this is the disk; what was taken before it was not
- * - `maybe`: the same, but only for want of a better one
- * - `skip`: not the disk
- * - `read`: a small file that says which one is; hand all of it to `learn` before the next `consider`
+ * - `take`: this is the disk as far as is known; it replaces any member taken earlier
+ * - `maybe`: like `take`, but only because there is no better candidate yet
+ * - `skip`: this is not the disk
+ * - `read`: this is a descriptor or manifest; pass its whole content to `learn` before the next `consider`
  */
 export type Verdict = "take" | "maybe" | "skip" | "read";
 
 export interface ChosenMember {
   readonly name: string;
-  /** Its place among the members that were considered, from 0. */
+  /** Zero-based position among the members that were considered. */
   readonly index: number;
-  /** False if the last member that was taken is another one, or the disk was never taken. */
+  /** True if this is the member that was taken last, so the provisional choice was right. */
   readonly stands: boolean;
-  /** What the OVA's manifest says of the member's content as it is stored. */
+  /** The digest of the member's stored content according to the OVA's manifest. */
   readonly digest: ManifestDigest | undefined;
   readonly warnings: readonly Warning[];
   /** The size of the disk according to the OVF descriptor. */
   readonly capacity?: number | undefined;
 }
 
-/** Names are kept until the archive's end, for a descriptor that comes last: 65,536 names of 128 characters. */
+/** Names are kept to the end because the descriptor may come last. This allows 65,536 names of 128 characters. */
 const MAX_NAMES_LENGTH = 8 * 1024 * 1024;
 
-const NAME_IT = "Name the one to take with --member NAME.";
+const NAME_IT = "Select one with --member NAME.";
 
-/** What the archivers of macOS add beside each file. */
+/** Metadata files that macOS archivers add. */
 const MACOS_METADATA = /(?:^|\/)(?:\._[^/]*|\.DS_Store)$/;
 
 interface Remembered extends MemberClass {
   readonly index: number;
-  /** Read at the end, when a zip has told every size. */
+  /** Its size is read only at the end, because a zip may store sizes after the data. */
   readonly member: ArchiveEntry["member"];
 }
 
 /**
- * The protocol, for a driver:
+ * A driver uses this class as follows:
  *
  * 1. For each Member in archive order call `consider` with the class of its content.
  * 2. On `read`, read the whole content (`consider` has checked its length against a limit) and call `learn`.
  * 3. At the end of the archive call `finish`. It throws if no member, or more than one, may be the disk.
  *
- * Random access: walk the whole archive first, ignoring `take`, `maybe` and `skip`; keep the extents of nothing. Then walk
- * again up to member `index` and read it. Where `digest` is set, read it as a stream and hash it with that algorithm.
+ * With random access, walk the whole archive first, ignoring `take`, `maybe` and `skip` and keeping no extents. Then
+ * walk again up to member `index` and read it. If `digest` is set, read the member as a stream and hash it.
  *
- * Stream: on `take` and `maybe` write the member to the target, after undoing whatever was written of one before it (the
- * file truncated, the device's written ranges zeroed); hash it with `digestsWanted`. Nothing may become bootable before
- * `finish`. Read the archive to its end, and after it the source. If `finish` throws, undo and report. If it answers
- * `stands: false`, undo; begin again with `member: name` if the source can be read again, else throw `tooLate`.
+ * With a stream, on `take` and `maybe` first roll back any member written earlier (truncate the file, or zero the
+ * written ranges of the device). Then write the member to the target and hash it with `digestsWanted`. The target must
+ * not become bootable before `finish`. Read the archive to its end, and then the source. If `finish` throws, roll back
+ * and report the error. If it returns `stands: false`, roll back and restart with `member: name`, or throw `tooLate` if
+ * the source cannot be read again.
  *
- * Both: check every member with `checkMemberEnd` once the file's end is known, and call `checkDigest` last. Digests of
- * other members are not checked, but for the descriptor's; with `member` it is not read, so its faults do not matter.
+ * In both cases, check every member with `checkMemberEnd` once the file's length is known, and call `checkDigest` last.
+ * Only the digests of the disk and the descriptor are verified. With `member` the descriptor is not read, so errors in
+ * it do not matter.
  */
 export class MemberChoice {
   readonly #options: MemberChoiceOptions;
   readonly #ova = new OvaPackage();
   readonly #members = new Map<string, Remembered>();
-  readonly #others: string[] = []; // the first names that are not the one asked for, for the message
+  readonly #others: string[] = []; // the first few names that do not match `member`, for the error message
   #namesLength = 0;
   #sawDescriptor = false;
   #count = 0;
@@ -108,9 +111,9 @@ export class MemberChoice {
   }
 
   /**
-   * @param name of the member for which `consider` answered `read`
-   * @param bytes all of its content; copied where it is kept
-   * @throws FormatError if it is an OVF descriptor from which no single disk can be read; nothing later changes that
+   * @param name the member for which `consider` returned `read`
+   * @param bytes its whole content, which is copied if it is kept
+   * @throws FormatError for an OVF descriptor without exactly one readable disk; no later member can change that
    */
   learn(name: string, bytes: Uint8Array): void {
     if (isManifest(name)) {
@@ -127,9 +130,9 @@ export class MemberChoice {
   }
 
   /**
-   * With what a stream's driver hashes the member that it takes now: what the manifest asks for, or nothing, if the
-   * manifest has come by; else SHA-1 and SHA-256, which a manifest that comes later may name. SHA-512, rare there, is not
-   * computed on suspicion; `checkDigest` refuses it by name.
+   * The algorithms with which a streaming driver must hash the member it is taking. If the manifest has been read, that
+   * is the algorithm it lists, if any. Otherwise it is SHA-1 and SHA-256, in case a manifest follows. SHA-512 is too
+   * rare to compute speculatively; `checkDigest` reports it as unsupported.
    */
   get digestsWanted(): readonly DigestAlgorithm[] {
     if (!this.#sawDescriptor || !this.#ova.hasManifest || this.#taken === undefined) return ["sha1", "sha256"];
@@ -138,7 +141,7 @@ export class MemberChoice {
   }
 
   /**
-   * @throws FormatError FORMAT_UNSUPPORTED naming the candidates, FORMAT_UNRECOGNISED (none is called so),
+   * @throws FormatError FORMAT_UNSUPPORTED (several candidates), FORMAT_UNRECOGNISED (no member has that name),
    *         FORMAT_INVALID (the archive is empty, or the OVA's disk is missing), FORMAT_CORRUPT (the descriptor's digest)
    */
   finish(): ChosenMember {
@@ -158,11 +161,11 @@ export class MemberChoice {
     };
   }
 
-  /** What a stream's driver throws where the choice does not stand and the source cannot be read again. */
+  /** The error for a stream whose provisional choice was wrong and whose source cannot be read again. */
   tooLate(chosen: ChosenMember): FormatError {
-    const message = `the disk is ${quoted(chosen.name)}, which had gone by before the archive said so`;
+    const message = `the disk ${quoted(chosen.name)} was identified only after the stream had passed it`;
     return new FormatError("FORMAT_UNSUPPORTED", message, {
-      remedy: `Ask for it with --member ${quoted(chosen.name)}.`,
+      remedy: `Select it with --member ${quoted(chosen.name)}.`,
     });
   }
 
@@ -174,7 +177,7 @@ export class MemberChoice {
     }
     if (!this.#members.has(name)) this.#namesLength += name.length;
     if (this.#namesLength > MAX_NAMES_LENGTH) {
-      const message = `the names in the archive have more than ${MAX_NAMES_LENGTH} characters`;
+      const message = `the file names in the archive exceed the limit of ${MAX_NAMES_LENGTH} characters in total`;
       throw new FormatError("FORMAT_OUT_OF_BOUNDS", message, { remedy: NAME_IT });
     }
     this.#members.set(name, member);
@@ -208,11 +211,11 @@ export class MemberChoice {
       const found = names.find((name) => this.#ova.refersTo(href, name));
       if (found !== undefined) return found;
       throw new FormatError("FORMAT_INVALID", `the OVA's disk ${quoted(href)} is not in the archive`, {
-        remedy: "Get the OVA again; its descriptor names a file that is missing.",
+        remedy: "Download or export the OVA again; its descriptor refers to a missing file.",
       });
     }
     const [first, ...others] = names;
-    if (first === undefined) throw new FormatError("FORMAT_INVALID", "the archive holds no regular file");
+    if (first === undefined) throw new FormatError("FORMAT_INVALID", "the archive contains no regular file");
     if (others.length === 0) return first;
     const members = [...this.#members].map(([name, { kind, minSize, member }]) => ({
       name,
@@ -223,16 +226,17 @@ export class MemberChoice {
     const disks = members.filter(mayBeDisk);
     if (disks.length > 1)
       throw ambiguous(
-        `the archive holds ${disks.length} disks`,
+        `the archive contains ${disks.length} disks`,
         disks.map(({ name }) => name),
       );
     const [disk] = disks;
-    if (disk === undefined) throw ambiguous(`none of the ${names.length} files in the archive starts as a disk`, names);
+    if (disk === undefined)
+      throw ambiguous(`none of the ${names.length} files in the archive looks like a disk image`, names);
     const doubt = doubtAbout(
       disk,
       members.filter((member) => member !== disk),
     );
-    if (doubt !== undefined) throw ambiguous(`${doubt}; it holds`, names);
+    if (doubt !== undefined) throw ambiguous(`${doubt}; it contains`, names);
     return disk.name;
   }
 
@@ -242,23 +246,23 @@ export class MemberChoice {
     const [first, ...others] = this.#members.keys();
     if (first === undefined) {
       const more = this.#count > this.#others.length ? " and more" : "";
-      const message = `the archive holds no file ${quoted(member)}, but ${listed(this.#others) || "none"}${more}`;
+      const message = `the archive has no file ${quoted(member)}; it contains ${listed(this.#others) || "no files"}${more}`;
       throw new FormatError("FORMAT_UNRECOGNISED", message, { context: { members: this.#others } });
     }
     if (others.length > 0)
-      throw ambiguous(`${others.length + 1} files are called ${quoted(member)}`, [first, ...others]);
+      throw ambiguous(`${others.length + 1} files are named ${quoted(member)}`, [first, ...others]);
     return first;
   }
 
   #warnings(name: string, size: number, digest: ManifestDigest | undefined): Warning[] {
     const warnings: Warning[] = [];
     if (this.#ova.hasManifest && digest === undefined) {
-      const message = `the OVA's manifest does not name ${quoted(name)}, so its content is not checked`;
+      const message = `the OVA's manifest does not list ${quoted(name)}, so its checksum is not verified`;
       warnings.push({ code: "OVA_DISK_NOT_IN_MANIFEST", message });
     }
     const declared = this.#options.member === undefined ? this.#ova.onlyDisk().fileSize : undefined;
     if (declared !== undefined && declared !== size) {
-      const message = `${quoted(name)} has ${size} bytes, the OVF descriptor says ${declared}`;
+      const message = `${quoted(name)} is ${size} bytes, but the OVF descriptor says ${declared}`;
       warnings.push({ code: "OVA_SIZE_DIFFERS", message });
     }
     return warnings;
@@ -275,13 +279,13 @@ export function checkDigest(chosen: ChosenMember, digests: ReadonlyMap<DigestAlg
   const { algorithm, hex } = chosen.digest;
   const actual = digests.get(algorithm);
   if (actual === undefined) {
-    const message = `the OVA's manifest comes after the disk and has a ${algorithm}, which was not computed in passing`;
-    throw new FormatError("FORMAT_UNSUPPORTED", message, { remedy: "Download the OVA and convert the file." });
+    const message = `the OVA's manifest follows the disk and uses ${algorithm}, which is not computed while streaming`;
+    throw new FormatError("FORMAT_UNSUPPORTED", message, { remedy: "Download the OVA and convert the local file." });
   }
   if (actual !== hex) throw digestDiffers(chosen.name, algorithm);
 }
 
-/** The most names that are kept for the message about a member that is not there. */
+/** The maximum number of member names kept for an error message. */
 const MAX_OTHERS = 20;
 
 function ambiguous(what: string, names: readonly string[]): FormatError {
@@ -304,7 +308,7 @@ function isManifest(name: string): boolean {
   return /\.mf$/i.test(name);
 }
 
-/** True if `wanted` is the name or its last part. */
+/** True if `wanted` is the full name or the base name. */
 function isCalled(name: string, wanted: string): boolean {
   return name === cleaned(wanted) || name.slice(name.lastIndexOf("/") + 1) === cleaned(wanted);
 }

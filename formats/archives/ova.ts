@@ -1,41 +1,41 @@
 /**
  * The OVF descriptor of an OVA (DMTF DSP0243, "References" and "DiskSection"), and version 0.9's older form of it.
  *
- * Only what leads to a disk's file is read. Files in pieces (`chunkSize`) and disks with a parent are reported here and
- * refused by whoever chooses the disk.
+ * Only the elements needed to find a disk's file are read. Chunked files (`chunkSize`) and disks with a parent are
+ * reported here and rejected in ova-package.ts.
  */
 import { FormatError } from "../errors.ts";
 import { quoted } from "./shown-names.ts";
 import { attribute, children, parseXml } from "./xml.ts";
 import type { XmlNode } from "./xml.ts";
 
-/** Descriptors have 10 to 100 KB; the largest part is hardware and licence texts. */
+/** Typical descriptors are 10 to 100 KB, mostly hardware sections and licence texts. */
 export const MAX_OVF_LENGTH = 4 * 1024 * 1024;
 
-/** Disks and files of one descriptor; a virtual machine has at most 256 disks. */
+/** The limit on disks and on files in one descriptor; a virtual machine has at most 256 disks. */
 const MAX_OVF_ENTRIES = 1024;
 
 export interface OvfDisk {
   readonly id: string;
   /** The file that holds it, as the descriptor spells it; undefined for a blank disk. */
   readonly href: string | undefined;
-  /** Bytes of that file in the archive, where the descriptor says so. */
+  /** The size of that file in bytes, if the descriptor gives it. */
   readonly fileSize: number | undefined;
-  /** Bytes of the disk that the guest sees; undefined where it is a variable (`${size}`) or has unknown units. */
+  /** The virtual size in bytes; undefined if it is a variable (`${size}`) or has unknown units. */
   readonly capacity: number | undefined;
   /** A URI: `http://www.vmware.com/interfaces/specifications/vmdk.html#streamOptimized`. */
   readonly format: string;
-  /** Of the file in the archive. */
+  /** How the file is compressed in the archive. */
   readonly compression: "gzip" | "identity";
-  /** If present, the file lies in the archive in pieces of so many bytes. */
+  /** If set, the file is split into chunks of this many bytes. */
   readonly chunkSize: number | undefined;
-  /** If present, the disk holds only what differs from this one. */
+  /** If set, this is a delta disk on top of that parent. */
   readonly parent: string | undefined;
 }
 
 /**
  * @param xml the descriptor, UTF-8
- * @returns its disks in their order, blank ones too
+ * @returns the disks in document order, including blank ones
  * @throws FormatError FORMAT_INVALID, FORMAT_UNSUPPORTED (a document type, a compression), FORMAT_OUT_OF_BOUNDS (a limit)
  */
 export function parseOvf(xml: Uint8Array): OvfDisk[] {
@@ -67,7 +67,7 @@ function toDisk(disk: XmlNode, files: ReadonlyMap<string, XmlNode>): OvfDisk {
   if (fileRef !== undefined && file === undefined) {
     throw new FormatError(
       "FORMAT_INVALID",
-      `disk ${quoted(id)} of the OVF descriptor refers to no file: ${quoted(fileRef)}`,
+      `disk ${quoted(id)} of the OVF descriptor refers to the undefined file ${quoted(fileRef)}`,
     );
   }
   return {
@@ -87,9 +87,9 @@ function compressionOf(id: string, value: string | undefined): OvfDisk["compress
   if (value === "gzip") return "gzip";
   throw new FormatError(
     "FORMAT_UNSUPPORTED",
-    `disk ${quoted(id)} of the OVF descriptor has the compression ${quoted(value)}`,
+    `disk ${quoted(id)} of the OVF descriptor uses the unsupported compression ${quoted(value)}`,
     {
-      remedy: "Unpack the OVA and decompress the disk first.",
+      remedy: "Extract the OVA and decompress the disk first.",
     },
   );
 }
@@ -100,10 +100,7 @@ function capacityOf(disk: XmlNode): number | undefined {
   const units = unitsOf(attribute(disk, "capacityAllocationUnits") ?? "byte");
   if (capacity === undefined || units === undefined) return undefined;
   if (Number.isSafeInteger(capacity * units)) return capacity * units;
-  throw new FormatError(
-    "FORMAT_OUT_OF_BOUNDS",
-    "the OVF descriptor has a disk with a capacity above the limit of 2^53 - 1",
-  );
+  throw new FormatError("FORMAT_OUT_OF_BOUNDS", "a disk capacity in the OVF descriptor exceeds the limit of 2^53 - 1");
 }
 
 /** The names that OVF 0.9 used before units were formulas. */
@@ -130,7 +127,7 @@ function wholeNumber(text: string | undefined): number | undefined {
 function required(node: XmlNode, name: string, element: string): string {
   const value = attribute(node, name);
   if (value !== undefined && value !== "") return value;
-  throw new FormatError("FORMAT_INVALID", `the OVF descriptor has a ${element} without ${name}`);
+  throw new FormatError("FORMAT_INVALID", `a ${element} element of the OVF descriptor has no ${name} attribute`);
 }
 
 function bounded(nodes: XmlNode[]): XmlNode[] {
@@ -138,10 +135,10 @@ function bounded(nodes: XmlNode[]): XmlNode[] {
   throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the OVF descriptor has more than ${MAX_OVF_ENTRIES} files or disks`);
 }
 
-/** The descriptor is longer than what is read of one. */
+/** The error for a descriptor that exceeds MAX_OVF_LENGTH. */
 export function tooLong(length: number): FormatError {
   return new FormatError(
     "FORMAT_OUT_OF_BOUNDS",
-    `the OVF descriptor has ${length} bytes, above the limit of ${MAX_OVF_LENGTH}`,
+    `the OVF descriptor of ${length} bytes exceeds the limit of ${MAX_OVF_LENGTH}`,
   );
 }

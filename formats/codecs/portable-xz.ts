@@ -1,21 +1,21 @@
 /**
  * xz through the WebAssembly decoder of the package xz-decompress.
  *
- * The package's own stream is passed by: it lets only one stream at a time decode in the whole thread (an xz inside an xz
- * would wait for itself), and its memory never shrinks. Its decoder is driven here instead, one instance per stream; the
- * version is pinned. It knows no SHA-256 check, no filter but LZMA2 and no dictionary above 64 MiB: such blocks are
- * refused by name before it sees them.
+ * The package's stream class is bypassed: it decodes only one stream at a time per thread, so nested xz would deadlock,
+ * and its memory never shrinks. This drives the package's decoder directly, one instance per stream, which is why the
+ * version is pinned. The decoder supports neither SHA-256 checks, filters other than LZMA2, nor dictionaries above 64
+ * MiB; such blocks are rejected with a specific error before they reach it.
  */
 import { createRequire } from "node:module";
 import { copyBytes } from "../bytes.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import type { Decoder } from "./decoding-stream.ts";
 import { MEMORY_REMEDY } from "./errors.ts";
 import type { InputWindow } from "./input-window.ts";
 import { LZMA2_FILTER, XzWalker } from "./xz-walker.ts";
 import type { XzBlock } from "./xz-walker.ts";
 
-/** What the decoder takes besides the dictionary. Measured: the instance starts with 128 KiB and its context takes 192. */
+/** The decoder's memory besides the dictionary: 128 KiB for the instance and 192 KiB for its context. */
 const OVERHEAD = 320 * 1024;
 const MAX_DICTIONARY = 64 * 1024 * 1024; // compiled into the package
 
@@ -42,7 +42,7 @@ interface Exports {
   readonly memory: { readonly buffer: ArrayBuffer };
   create_context(): number;
   destroy_context(context: number): void;
-  /** @param length of what was put into the input buffer; 0 says that there is no more */
+  /** @param length the number of bytes in the input buffer; 0 signals the end of the input */
   supply_input(context: number, length: number): void;
   get_next_output(context: number): number;
 }
@@ -59,7 +59,7 @@ export class PortableXz implements Decoder {
   readonly #walker: XzWalker;
   #exports: Exports | undefined;
   #context = 0;
-  #outputAt = 0; // of the output buffer, handed out so far
+  #outputAt = 0; // how much of the output buffer has been returned
   #closed = false;
 
   constructor(memoryLimit: number) {
@@ -90,13 +90,13 @@ export class PortableXz implements Decoder {
     const { XzReadableStream } = createRequire(import.meta.url)("xz-decompress") as XzPackage;
     await XzReadableStream._getModuleInstance();
     const exports = XzReadableStream._moduleInstance?.exports;
-    if (exports === undefined) throw new Error("xz-decompress is not the version that it is pinned to");
+    if (exports === undefined) throw new Error("the installed xz-decompress is not the pinned version");
     if (this.#closed) throw new Error("the stream was closed while it was read");
     this.#exports = exports;
     this.#context = exports.create_context();
   }
 
-  /** Gives what the decoder has put into its output buffer. */
+  /** Copies pending bytes from the decoder's output buffer. */
   #handOut(exports: Exports, into: Uint8Array): number {
     const fields = this.#fields(exports);
     const address = fields[OUTPUT_ADDRESS] ?? 0;
@@ -130,15 +130,17 @@ export class PortableXz implements Decoder {
       return;
     }
     if (window.ended && window.length === 0 && !this.#walker.mayEnd) {
-      throw new FormatError("FORMAT_CORRUPT", "the xz data ends inside a stream, or has junk behind its last one", {
-        remedy: "The file is cut short; fetch it again.",
+      throw new FormatError("FORMAT_CORRUPT", "the xz data is truncated or has trailing data", {
+        remedy: REMEDY.truncatedOrCorrupt,
       });
     }
-    throw new FormatError("FORMAT_CORRUPT", `the xz data does not decode (xz-embedded ${result})`);
+    throw new FormatError("FORMAT_CORRUPT", `the xz data cannot be decompressed (xz-embedded error ${result})`, {
+      remedy: REMEDY.corrupt,
+    });
   }
 
   #fields(exports: Exports): Uint32Array {
-    // The memory's buffer is another one after each growth.
+    // Growing the memory replaces its buffer, so the view cannot be cached.
     return new Uint32Array(exports.memory.buffer, this.#context, OUTPUT_POSITION + 1);
   }
 }
@@ -148,7 +150,7 @@ function checkBlock(block: XzBlock, memoryLimit: number): void {
   if (required > memoryLimit) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",
-      `the xz data needs ${required} bytes of memory to decode, and ${memoryLimit} are allowed`,
+      `the xz data needs ${required} bytes of memory to decompress, which exceeds the limit of ${memoryLimit}`,
       {
         remedy: MEMORY_REMEDY,
         context: { required, allowed: memoryLimit },
@@ -160,7 +162,7 @@ function checkBlock(block: XzBlock, memoryLimit: number): void {
   }
   if (!SUPPORTED_CHECKS.has(block.checkId)) {
     const name = block.checkId === SHA256_CHECK ? "SHA-256" : `number ${block.checkId}`;
-    throw onlyLiblzma(`the xz data is protected by the check ${name}`);
+    throw onlyLiblzma(`the xz data uses the integrity check ${name}`);
   }
   if (block.dictionaryLength > MAX_DICTIONARY) {
     throw onlyLiblzma(`the xz data has a dictionary of ${block.dictionaryLength} bytes`);
@@ -168,7 +170,7 @@ function checkBlock(block: XzBlock, memoryLimit: number): void {
 }
 
 function onlyLiblzma(what: string): FormatError {
-  return new FormatError("FORMAT_UNSUPPORTED", `${what}, which the portable decoder does not read`, {
-    remedy: "Install liblzma5, which is then used instead.",
+  return new FormatError("FORMAT_UNSUPPORTED", `${what}, which the portable decoder does not support`, {
+    remedy: "Install liblzma5 and leave DECANT_DECODERS unset.",
   });
 }

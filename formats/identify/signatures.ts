@@ -129,13 +129,13 @@ export const TAIL_SIGNATURES: readonly Signature[] = [
   container("a Nero image", /NER5\0\0\0.{5}$/s, "nrg2iso FILE disk.iso"),
 ];
 
-/** In the last 512 bytes of a file whose length no disk has. */
+/** Matched against the last 512 bytes, only if the file's length is not a whole number of sectors. */
 export const UNALIGNED_TAIL_SIGNATURES: readonly Signature[] = [
-  archive("a split, self-extracting or damaged zip archive", /PK\x05\x06.\0.\0.{14}/s),
-  other("an xz file without its start", /\0[\0\x01\x04\x0a]YZ$/, "Download the whole file again."),
+  archive("a split, self-extracting or corrupt zip archive", /PK\x05\x06.\0.\0.{14}/s),
+  other("an xz file without its start", /\0[\0\x01\x04\x0a]YZ$/, "an xz file whose beginning is missing"),
 ];
 
-/** Only for a start that is text throughout, after leading white space. */
+/** Matched only if the head is all text, after leading white space is removed. */
 export const TEXT_SIGNATURES: readonly Signature[] = [
   other(
     "a Git LFS pointer",
@@ -172,7 +172,7 @@ export const ZLIB_STREAM: FileType = container(
   "pigz -dz < FILE, or qemu-img convert -f dmg -O raw FILE disk.raw",
 );
 
-/** Magic numbers of readable wrappers, to recognise a file whose first bytes are damaged. `?` is any byte. */
+/** Magic numbers of supported wrappers, to recognise a file whose first bytes are corrupt. `?` is any byte. */
 export const WRAPPER_MAGICS: readonly (readonly [name: string, magic: string])[] = [
   ["bzip2", "BZh?1AY&SY"],
   ["lzma", "\x5d\0\0??\xff\xff\xff\xff\xff\xff\xff\xff\0"],

@@ -1,12 +1,12 @@
 /**
  * Compressed clusters: an L2 entry with bit 62 holds a byte offset and a count of 512-byte sectors.
  *
- * The count's width is cluster_bits - 8, so the offset's is 62 minus that. The first sector is the one the offset lies
- * in; the count is of sectors after it. So the bytes may start inside a sector and straddle host clusters, and the length
- * is an upper bound, which may reach beyond the end of the file.
+ * The count is cluster_bits - 8 bits wide, and the offset takes the rest of the 62 bits. The count excludes the sector
+ * that contains the offset. So the data may start inside a sector and straddle host clusters, and its length is only an
+ * upper bound that may reach beyond the end of the file.
  */
 import { hex } from "../bytes.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import type { ExtentList } from "../extent-list.ts";
 import type { Geometry } from "./geometry.ts";
 import { MAX_HIGH_HALF, TWO_32 } from "./host-cluster.ts";
@@ -26,12 +26,13 @@ export function addCompressed(high: number, low: number, offset: number, geometr
   const hostHigh = fields & (2 ** offsetBitsInHigh - 1);
   const host = hostHigh * TWO_32 + low;
   if (hostHigh > MAX_HIGH_HALF) {
-    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `${describe(offset, host)}, above the limit of 2^53 - 1`);
+    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `${describe(offset, host)}, which exceeds the limit of 2^53 - 1`);
   }
   if (host >= geometry.hostEnd) {
     throw new FormatError(
       "FORMAT_CORRUPT",
       `${describe(offset, host)}, beyond the end of the file at ${hex(geometry.hostEnd)}`,
+      { remedy: REMEDY.truncatedOrCorrupt },
     );
   }
   const sectors = (fields >>> offsetBitsInHigh) + 1;

@@ -1,10 +1,10 @@
 /**
  * Host offsets of clusters, as L2 entries and subclusters use them, and the checks that they share.
  *
- * The two halves of a 64-bit entry are joined by the callers, without an object or a BigInt for each of millions.
+ * Callers pass a 64-bit entry as two halves, to avoid an object or BigInt for each of millions of entries.
  */
 import { hex } from "../bytes.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import { NOWHERE } from "../extent-list.ts";
 import type { Geometry } from "./geometry.ts";
 
@@ -26,17 +26,17 @@ export function hostOffsetOf(high: number, low: number, offset: number, geometry
   if (hostHigh === 0 && hostLow === 0) return NOWHERE;
   const host = hostHigh * TWO_32 + hostLow;
   if (hostHigh > MAX_HIGH_HALF) {
-    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `${describe(offset, host)}, above the limit of 2^53 - 1`);
+    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `${describe(offset, host)}, which exceeds the limit of 2^53 - 1`);
   }
   if ((hostLow & (geometry.clusterSize - 1)) !== 0) {
-    throw new FormatError("FORMAT_CORRUPT", `${describe(offset, host)}, which is not the start of a cluster`);
+    throw new FormatError("FORMAT_CORRUPT", `${describe(offset, host)}, which is not cluster-aligned`);
   }
   return host;
 }
 
 /**
- * Checks that plain data lies in the file: all of it that is on the disk. QEMU reads what is missing as zeros; here a
- * file that lost its end is not poured as if it were whole.
+ * Checks that the file contains all of the plain data that lies within the virtual size. QEMU reads missing data as
+ * zeros; decant rejects it so that a truncated file is not imported as complete.
  * @param host   host offset of the first byte
  * @param offset virtual offset of the first byte
  * @throws FormatError FORMAT_CORRUPT
@@ -44,7 +44,9 @@ export function hostOffsetOf(high: number, low: number, offset: number, geometry
 export function checkInFile(host: number, offset: number, length: number, geometry: Geometry): void {
   if (host + Math.min(length, geometry.virtualSize - offset) > geometry.hostEnd) {
     const end = hex(geometry.hostEnd);
-    throw new FormatError("FORMAT_CORRUPT", `${describe(offset, host)}, beyond the end of the file at ${end}`);
+    throw new FormatError("FORMAT_CORRUPT", `${describe(offset, host)}, beyond the end of the file at ${end}`, {
+      remedy: REMEDY.truncatedOrCorrupt,
+    });
   }
 }
 

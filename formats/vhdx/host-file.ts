@@ -4,7 +4,7 @@
 import { hex } from "../bytes.ts";
 import { MAX_NEED_LENGTH } from "../disk-format.ts";
 import type { Parsing } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import type { LogOverlay } from "./overlay.ts";
 
 export class HostFile {
@@ -22,7 +22,7 @@ export class HostFile {
   }
 
   /**
-   * Reads `length` bytes, which the caller has bounded; the result belongs to the caller.
+   * Reads `length` bytes into a new buffer. The caller must have checked `length` against a limit.
    * @throws FormatError FORMAT_INVALID past the end of the file
    */
   *read(offset: number, length: number): Parsing<Uint8Array> {
@@ -30,7 +30,8 @@ export class HostFile {
     if (this.size !== undefined && end > this.size) {
       throw new FormatError(
         "FORMAT_INVALID",
-        `the file ends at ${hex(this.size)}, inside a structure of ${length} bytes at ${hex(offset)}`,
+        `the file is truncated at ${hex(this.size)}, inside a structure of ${length} bytes at ${hex(offset)}`,
+        { remedy: REMEDY.truncated },
       );
     }
     const bytes = new Uint8Array(length);

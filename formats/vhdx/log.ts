@@ -1,13 +1,13 @@
 /**
- * The log ([MS-VHDX] 2.3): updates of metadata that a writer which died may not have written to their place.
+ * The log ([MS-VHDX] 2.3): metadata updates that a crashed writer may not have applied.
  *
- * The active sequence is the valid one with the greatest sequence number; its entries, from the tail that its newest
- * entry names, are replayed into an overlay in memory. A log that a header names but that has no valid sequence means
- * a damaged file, as the specification says.
+ * The active sequence is the valid one with the greatest sequence number. Its entries are replayed into an in-memory
+ * overlay, starting at the tail that the newest entry records. As the specification requires, a log that is in use but
+ * has no valid sequence makes the file corrupt.
  */
 import { alignUp, hex, MIB } from "../bytes.ts";
 import type { Parsing } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import type { HostFile } from "./host-file.ts";
 import { LogRing } from "./log-entry.ts";
 import type { LogEntry } from "./log-entry.ts";
@@ -27,8 +27,8 @@ export interface ReplayedLog {
  * @param file the stored file, without an overlay
  * @param logOffset host offset
  * @param guid the header's LogGuid, not nil, in binary form
- * @throws FormatError FORMAT_OUT_OF_BOUNDS beyond a limit; FORMAT_CORRUPT without a valid sequence, or if the file was cut
- *         short after the log was written
+ * @throws FormatError FORMAT_OUT_OF_BOUNDS beyond a limit; FORMAT_CORRUPT without a valid sequence, or if the file was
+ *   truncated after the log was written
  */
 export function* replayLog(
   file: HostFile,
@@ -39,9 +39,9 @@ export function* replayLog(
   if (logLength > MAX_LOG_LENGTH) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",
-      `the log has ${logLength} bytes, above the limit of ${MAX_LOG_LENGTH}`,
+      `the log of ${logLength} bytes exceeds the limit of ${MAX_LOG_LENGTH}`,
       {
-        remedy: "Attach the disk once where it was written, so that the log is replayed.",
+        remedy: "Attach the disk once on the system that wrote it to replay the log.",
       },
     );
   }
@@ -53,22 +53,20 @@ export function* replayLog(
       "FORMAT_CORRUPT",
       `the log at host offset ${hex(logOffset)} is in use but has no valid sequence of entries`,
       {
-        remedy: "The file is damaged; attach the disk once where it was written, or take another copy of it.",
+        remedy: "The file is corrupt; attach the disk once on the system that wrote it, or download it again.",
       },
     );
   }
   if (file.storedSize !== undefined && file.storedSize < head.flushedFileOffset) {
     throw new FormatError(
       "FORMAT_CORRUPT",
-      `the file has ${hex(file.storedSize)} bytes, but had ${hex(head.flushedFileOffset)} when its log was written`,
-      {
-        remedy: "The file was cut short; copy it again.",
-      },
+      `the file is truncated: it has ${hex(file.storedSize)} bytes, but had ${hex(head.flushedFileOffset)} when its log was written`,
+      { remedy: REMEDY.truncated },
     );
   }
   const overlay = overlayOf(ring, sequence);
   overlay.growTo(alignUp(head.lastFileOffset, MIB));
-  // Oldest of all: what the replay appends to the file is zeros unless an update says otherwise.
+  // Space that the replay appends to the file is zeros unless an update covers it, so add it as the oldest update.
   if (file.storedSize !== undefined) overlay.addOlderZeros(file.storedSize, overlay.fileSize);
   overlay.seal();
   return { overlay, entryCount: sequence.length };
@@ -86,12 +84,12 @@ function activeSequence(ring: LogRing): readonly LogEntry[] {
       continue;
     }
     if (head.sequenceNumber > (active.at(-1)?.sequenceNumber ?? 0n)) active = run.slice(tailIndex);
-    for (const entry of run) position += entry.length; // past the ring's end if it wrapped: then all was seen
+    for (const entry of run) position += entry.length; // a wrapped run moves past the ring's end, which ends the search
   }
   return active;
 }
 
-/** Valid entries one after the other from `start`, their sequence numbers rising by one; at most once around. */
+/** Returns the consecutive valid entries from `start` whose sequence numbers increase by one, for at most one lap. */
 function runFrom(ring: LogRing, start: number): LogEntry[] {
   const run: LogEntry[] = [];
   let length = 0;

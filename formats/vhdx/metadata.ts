@@ -1,12 +1,12 @@
 /**
  * The metadata region: sizes of the disk, of its blocks and sectors ([MS-VHDX] 2.6).
  *
- * A table of 64 KiB names items by GUID. An item that is marked required and not known is refused, and so is a
- * differencing disk: its parent is another file. The disk's identity and physical sector size are not needed.
+ * A 64 KiB table lists items by GUID. Unknown required items are rejected, and so are differencing disks, whose parent
+ * is another file. The disk ID and the physical sector size are not needed.
  */
 import { GIB, hasMagic, isPowerOfTwo, KIB, MIB, TIB, u64le, viewOf } from "../bytes.ts";
 import type { Parsing } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import { guidAt } from "./guid.ts";
 import type { HostFile } from "./host-file.ts";
 import type { Region } from "./region-table.ts";
@@ -17,14 +17,14 @@ export interface DiskParameters {
   /** Bytes of a payload block; a power of two. */
   readonly blockSize: number;
   readonly logicalSectorSize: 512 | 4096;
-  /** The file was made with all its blocks allocated: qemu-img's `fixed`. */
+  /** The file was created with all blocks allocated: qemu-img's `fixed`. */
   readonly leaveBlocksAllocated: boolean;
 }
 
 const TABLE_LENGTH = 64 * KIB;
-const ENTRY_LENGTH = 32; // of the table's header too
-const MAX_ITEMS = 2047; // the specification's; as many as fit
-const ITEM_WINDOW = 64 * KIB; // items this close together are read at once: qemu's and Hyper-V's are
+const ENTRY_LENGTH = 32; // also the length of the table's header
+const MAX_ITEMS = 2047; // the specification's limit, which fills the table
+const ITEM_WINDOW = 64 * KIB; // items within this span are read together, as in QEMU's and Hyper-V's files
 
 const MIN_BLOCK_SIZE = MIB;
 const MAX_BLOCK_SIZE = GIB / 4;
@@ -41,7 +41,7 @@ const READ_ITEMS: Readonly<Record<string, { readonly name: string; readonly leng
   [LOGICAL_SECTOR_SIZE]: { name: "logical sector size", length: 4 },
 };
 
-/** Known, and of no use for reading a disk without a parent. */
+/** Known items that are not needed to read a disk without a parent. */
 const SKIPPED_ITEMS: readonly string[] = [
   "BECA12AB-B2E6-4523-93EF-C309E000C746", // virtual disk ID
   "CDA348C7-445D-4471-9CC9-E9885251C556", // physical sector size
@@ -67,7 +67,7 @@ interface Item {
  */
 export function* readMetadata(file: HostFile, region: Region): Parsing<DiskParameters> {
   if (region.length < TABLE_LENGTH) {
-    throw new FormatError("FORMAT_INVALID", `the metadata region has ${region.length} bytes, fewer than its table`);
+    throw new FormatError("FORMAT_INVALID", `the metadata region of ${region.length} bytes is too small for its table`);
   }
   const items = parseTable(yield* file.read(region.offset, TABLE_LENGTH), region);
   const values = yield* readItems(file, region, items);
@@ -83,7 +83,7 @@ function parseTable(table: Uint8Array, region: Region): Item[] {
   if (count > MAX_ITEMS) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",
-      `the metadata table has ${count} entries, above the limit of ${MAX_ITEMS}`,
+      `the metadata table has ${count} entries, which exceeds the limit of ${MAX_ITEMS}`,
     );
   }
   const items: Item[] = [];
@@ -97,15 +97,15 @@ function parseTable(table: Uint8Array, region: Region): Item[] {
       if (length !== item.length || offset < TABLE_LENGTH || offset + length > region.length) {
         throw new FormatError(
           "FORMAT_INVALID",
-          `the ${item.name} lie at ${offset} of the metadata region with length ${length}, which is not inside it or not the length of ${item.length}`,
+          `the ${item.name} item (offset ${offset}, length ${length}) is outside the metadata region or is not ${item.length} bytes long`,
         );
       }
       if (items.some((other) => other.guid === guid)) {
-        throw new FormatError("FORMAT_CORRUPT", `the metadata table names the ${item.name} twice`);
+        throw new FormatError("FORMAT_CORRUPT", `the metadata table lists the ${item.name} twice`);
       }
       items.push({ guid, offset, length });
     } else if ((flags & IS_REQUIRED) !== 0 && !((flags & IS_USER) === 0 && SKIPPED_ITEMS.includes(guid))) {
-      throw new FormatError("FORMAT_UNSUPPORTED", `the VHDX file requires a metadata item that is not known: ${guid}`, {
+      throw new FormatError("FORMAT_UNSUPPORTED", `the VHDX file requires an unknown metadata item: ${guid}`, {
         remedy: "Convert it with the program that wrote it.",
         context: { guid },
       });
@@ -146,34 +146,28 @@ function checkedParameters(values: ReadonlyMap<string, DataView>): DiskParameter
     throw new FormatError(
       "FORMAT_INVALID",
       `the block size is ${blockSize}; it must be a power of two from 1 MiB to 256 MiB`,
-      {
-        remedy: "The file is damaged; take another copy of it.",
-      },
+      { remedy: REMEDY.corrupt },
     );
   }
   const logicalSectorSize = required(values, LOGICAL_SECTOR_SIZE).getUint32(0, true);
   if (logicalSectorSize !== 512 && logicalSectorSize !== 4096) {
     throw new FormatError("FORMAT_INVALID", `the logical sector size is ${logicalSectorSize}; it must be 512 or 4096`, {
-      remedy: "The file is damaged; take another copy of it.",
+      remedy: REMEDY.corrupt,
     });
   }
   const virtualSize = u64le(required(values, VIRTUAL_DISK_SIZE), 0, "VirtualDiskSize");
   if (virtualSize > MAX_VIRTUAL_SIZE) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",
-      `the virtual size is ${virtualSize} bytes, above the limit of 64 TiB`,
-      {
-        remedy: "The file is damaged; take another copy of it.",
-      },
+      `the virtual size of ${virtualSize} bytes exceeds the limit of 64 TiB`,
+      { remedy: REMEDY.corrupt },
     );
   }
   if (virtualSize % logicalSectorSize !== 0) {
     throw new FormatError(
       "FORMAT_INVALID",
       `the virtual size of ${virtualSize} bytes is not a multiple of the logical sector size ${logicalSectorSize}`,
-      {
-        remedy: "The file is damaged; take another copy of it.",
-      },
+      { remedy: REMEDY.corrupt },
     );
   }
   return { virtualSize, blockSize, logicalSectorSize, leaveBlocksAllocated: (flags & LEAVE_BLOCKS_ALLOCATED) !== 0 };

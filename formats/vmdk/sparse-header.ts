@@ -20,10 +20,10 @@ const NEWLINES_AT = 73;
 const NEWLINES = "\n \r\n";
 
 const MAX_VERSION = 3;
-const MAX_PLAIN_GRAIN = 1024 * MIB; // qemu's limit; 64 KiB is what everybody writes
+const MAX_PLAIN_GRAIN = 1024 * MIB; // QEMU's limit; in practice grains are 64 KiB
 const MAX_COMPRESSED_GRAIN = 2 * MIB; // decoded in memory
 const MAX_ENTRIES_PER_TABLE = 512; // qemu's limit, and the value of the specification
-const MAX_DIRECTORY_ENTRIES = 2 ** 21; // 64 TiB of usual grains; VMware's largest disk has 62
+const MAX_DIRECTORY_ENTRIES = 2 ** 21; // 64 TiB of 64 KiB grains; VMware's maximum is 62 TiB
 const MAX_OFFSET = 2 ** 52;
 
 export interface SparseHeader {
@@ -37,7 +37,7 @@ export interface SparseHeader {
   readonly entriesPerTable: number;
   /** How many grain tables the disk needs. */
   readonly directoryEntries: number;
-  /** Host offset of the grain directory; undefined: only the footer says. The redundant one is never read. */
+  /** Host offset of the grain directory; undefined if only the footer has it. The redundant directory is never read. */
   readonly directoryOffset: number | undefined;
   /** Bytes before the first grain. */
   readonly overhead: number;
@@ -57,15 +57,15 @@ export interface SparseHeader {
 export function decodeSparseHeader(bytes: Uint8Array): SparseHeader {
   const view = viewOf(bytes);
   const flags = view.getUint32(8, true);
-  // First, because every field behind a changed line end has moved.
+  // Check this first, because a changed line ending shifts every later field.
   if ((flags & FLAG_NEWLINE_TEST) !== 0 && !hasMagic(bytes, NEWLINES, NEWLINES_AT)) {
-    throw new FormatError("FORMAT_INVALID", "the VMDK's line ends were changed: it was transferred in text mode", {
+    throw new FormatError("FORMAT_INVALID", "the VMDK's line endings were changed: it was transferred in text mode", {
       remedy: "Transfer it again in binary mode.",
     });
   }
   const version = view.getUint32(4, true);
   if (version < 1 || version > MAX_VERSION) {
-    throw new FormatError("FORMAT_UNSUPPORTED", `VMDK version ${version} is not read, only 1 to ${MAX_VERSION}`);
+    throw new FormatError("FORMAT_UNSUPPORTED", `VMDK version ${version} is not supported, only 1 to ${MAX_VERSION}`);
   }
   const compressed = isCompressed(view.getUint16(77, true), (flags & FLAG_COMPRESSED) !== 0);
   const virtualSize = bytesOf(view, 12, "capacity");
@@ -76,7 +76,7 @@ export function decodeSparseHeader(bytes: Uint8Array): SparseHeader {
   if (directoryEntries > MAX_DIRECTORY_ENTRIES) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",
-      `the VMDK's grain directory has ${directoryEntries} entries, above the limit of ${MAX_DIRECTORY_ENTRIES}`,
+      `the VMDK's grain directory has ${directoryEntries} entries, which exceeds the limit of ${MAX_DIRECTORY_ENTRIES}`,
     );
   }
   const header = {
@@ -97,7 +97,7 @@ export function decodeSparseHeader(bytes: Uint8Array): SparseHeader {
   if (header.directoryOffset === undefined && !(compressed && header.markers)) {
     throw new FormatError(
       "FORMAT_INVALID",
-      "the VMDK's grain directory is said to be at its end, but it has no markers",
+      "the VMDK's header puts the grain directory at the end of the file, but the image has no markers",
     );
   }
   return header;
@@ -108,18 +108,21 @@ export function grainTableLength(header: SparseHeader): number {
   return alignUp(header.entriesPerTable * 4, SECTOR);
 }
 
-/** The most bytes that a grain takes in the file; as much as qemu reads for one. */
+/** The maximum stored size of a grain, which is as much as QEMU reads for one. */
 export function longestStoredGrain(header: SparseHeader): number {
   return header.compressed ? header.grainSize * 2 + SECTOR : header.grainSize;
 }
 
-/** As qemu: the algorithm decides. */
+/** As in QEMU, the algorithm field decides rather than the flag. */
 function isCompressed(algorithm: number, flag: boolean): boolean {
   if (algorithm > COMPRESS_DEFLATE) {
-    throw new FormatError("FORMAT_UNSUPPORTED", `VMDK compression algorithm ${algorithm} is not known`);
+    throw new FormatError("FORMAT_UNSUPPORTED", `VMDK compression algorithm ${algorithm} is not supported`);
   }
   if (flag && algorithm !== COMPRESS_DEFLATE) {
-    throw new FormatError("FORMAT_INVALID", "the VMDK's grains are said to be compressed, but with no algorithm");
+    throw new FormatError(
+      "FORMAT_INVALID",
+      "the VMDK's header marks the grains as compressed but sets no compression algorithm",
+    );
   }
   return algorithm === COMPRESS_DEFLATE;
 }
@@ -145,7 +148,7 @@ function directoryOffset(view: DataView): number | undefined {
   if (view.getUint32(56, true) === all && view.getUint32(60, true) === all) return undefined;
   const offset = bytesOf(view, 56, "grain directory offset");
   if (offset < SPARSE_HEADER_LENGTH) {
-    throw new FormatError("FORMAT_INVALID", `the VMDK's grain directory cannot be at ${hex(offset)}`);
+    throw new FormatError("FORMAT_INVALID", `the VMDK's grain directory offset ${hex(offset)} is invalid`);
   }
   return offset;
 }
@@ -156,7 +159,7 @@ function bytesOf(view: DataView, at: number, field: string): number {
   if (sectors > MAX_OFFSET / SECTOR) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",
-      `VMDK ${field} is ${sectors} sectors, above the limit of ${MAX_OFFSET / SECTOR}`,
+      `VMDK ${field} is ${sectors} sectors, which exceeds the limit of ${MAX_OFFSET / SECTOR}`,
     );
   }
   return sectors * SECTOR;

@@ -1,17 +1,18 @@
 /**
  * VMDK, the disk image of VMware: one sparse extent that is the whole disk (monolithicSparse, streamOptimized).
  *
- * VMware "Virtual Disk Format 5.0", hosted sparse and stream-optimized extents, versions 1 to 3; checked against files
- * and readings of qemu-img 7.2, whose own stream-optimized files have their tables in front and no end-of-stream marker.
- * Stricter than qemu: an extent of a split disk is not taken for a disk, and a grain that the file ends before is an error.
- * Recognised and refused, each by its name: descriptors, unless their flat or split extents are followed (`links`);
- * parents (snapshots, linked clones); seSparse; COWD (vmfsSparse).
+ * VMware "Virtual Disk Format 5.0", hosted sparse and stream-optimized extents, versions 1 to 3. Checked against
+ * qemu-img 7.2, whose stream-optimized files have their tables first and no end-of-stream marker.
+ *
+ * Unlike QEMU, this rejects a single extent of a split disk and a grain beyond the end of the file. It also rejects,
+ * each with its own message: descriptor files (unless their extents are followed through `links`), disks with a parent
+ * (snapshots, linked clones), seSparse and COWD (vmfsSparse).
  */
 import { ask } from "../ask.ts";
 import type { Asking } from "../ask.ts";
 import { hasMagic, hex, MIB } from "../bytes.ts";
 import type { DiskFormat, DiskImage, ExtentLink, Parsing, Warning } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import { namedRaw } from "../raw.ts";
 import {
   checkEmbeddedDescriptor,
@@ -32,7 +33,7 @@ import type { SparseHeader } from "./sparse-header.ts";
 
 const COWD_MAGIC = "COWD";
 const SE_SPARSE_MAGIC = "\xbe\xba\xfe\xca\0\0\0\0"; // the 64-bit number 0xcafebabe
-const MAX_DESCRIPTOR_OFFSET = 64 * MIB; // it is at 512 in every known file; a stream is not read far for it
+const MAX_DESCRIPTOR_OFFSET = 64 * MIB; // 512 in every known file; this bounds how far a stream is read to find it
 
 export const vmdk: DiskFormat = {
   name: "vmdk",
@@ -48,12 +49,15 @@ export const vmdk: DiskFormat = {
     const bytes = yield { offset: 0, length: MAX_DESCRIPTOR_LENGTH, shortAtEnd: true };
     if (!isDescriptorFile(bytes)) return undefined;
     if (hostSize > MAX_DESCRIPTOR_LENGTH) {
-      throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the VMDK descriptor has more than ${MAX_DESCRIPTOR_LENGTH} bytes`);
+      throw new FormatError(
+        "FORMAT_OUT_OF_BOUNDS",
+        `the VMDK descriptor exceeds the limit of ${MAX_DESCRIPTOR_LENGTH} bytes`,
+      );
     }
     const descriptor = parseDescriptor(bytes, true);
     refuseParent(descriptor);
     const extents = descriptor.extents.filter(({ sizeInSectors }) => sizeInSectors > 0).map(linkTo);
-    if (extents.length === 0) throw new FormatError("FORMAT_INVALID", "the VMDK descriptor names no extent");
+    if (extents.length === 0) throw new FormatError("FORMAT_INVALID", "the VMDK descriptor lists no extent");
     return { kind: "extents", extents };
   },
 };
@@ -87,7 +91,9 @@ function sparseHeaderOf(start: Uint8Array): SparseHeader {
   refuseOtherExtents(start);
   if (!hasMagic(start, SPARSE_MAGIC)) throw new FormatError("FORMAT_UNRECOGNISED", "the file is not a VMDK image");
   if (start.length < SPARSE_HEADER_LENGTH) {
-    throw new FormatError("FORMAT_INVALID", `the VMDK ends inside its header, after ${start.length} bytes`);
+    throw new FormatError("FORMAT_INVALID", `the VMDK is truncated inside its header, after ${start.length} bytes`, {
+      remedy: REMEDY.truncated,
+    });
   }
   return decodeSparseHeader(start);
 }
@@ -99,8 +105,8 @@ function* openSparse(
 ): Parsing<DiskImage> {
   if (header.virtualSize === 0) throw new FormatError("FORMAT_INVALID", "the VMDK's capacity is 0");
   if (hostSize !== undefined && header.overhead > hostSize) {
-    const message = `the VMDK ends at ${hex(hostSize)}, inside its metadata of ${header.overhead} bytes`;
-    throw new FormatError("FORMAT_INVALID", message, { remedy: "The file is cut short: fetch it again." });
+    const message = `the VMDK is truncated at ${hex(hostSize)}, inside its metadata of ${header.overhead} bytes`;
+    throw new FormatError("FORMAT_INVALID", message, { remedy: REMEDY.truncated });
   }
   let directoryOffset = header.directoryOffset;
   if (directoryOffset === undefined && hostSize !== undefined) directoryOffset = yield* readFooter(header, hostSize);
@@ -118,8 +124,8 @@ function* checkDescriptor({ descriptorOffset, descriptorLength, virtualSize }: S
   if (descriptorOffset > MAX_DESCRIPTOR_OFFSET || descriptorLength > MAX_DESCRIPTOR_LENGTH) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",
-      `the VMDK's descriptor, ${descriptorLength} bytes at ${hex(descriptorOffset)}, is beyond the limit of ` +
-        `${MAX_DESCRIPTOR_LENGTH} bytes within ${MAX_DESCRIPTOR_OFFSET}`,
+      `the VMDK's descriptor, ${descriptorLength} bytes at ${hex(descriptorOffset)}, exceeds the limit of ` +
+        `${MAX_DESCRIPTOR_LENGTH} bytes or starts beyond offset ${MAX_DESCRIPTOR_OFFSET}`,
     );
   }
   const descriptor = parseDescriptor(yield* ask({ offset: descriptorOffset, length: descriptorLength }));
@@ -135,15 +141,23 @@ function* checkDescriptor({ descriptorOffset, descriptorLength, virtualSize }: S
 
 function refuseOtherExtents(start: Uint8Array): void {
   if (hasMagic(start, COWD_MAGIC)) {
-    throw new FormatError("FORMAT_UNSUPPORTED", "this VMDK is a COWD extent (vmfsSparse), a snapshot of ESX", {
-      remedy:
-        "Consolidate the snapshots of the virtual machine first, or clone the disk: vmkfstools -i <disk> <new disk>.",
-    });
+    throw new FormatError(
+      "FORMAT_UNSUPPORTED",
+      "this VMDK is an ESX snapshot (COWD, vmfsSparse), which is not supported",
+      {
+        remedy:
+          "Consolidate the snapshots of the virtual machine first, or clone the disk: vmkfstools -i <disk> <new disk>.",
+      },
+    );
   }
   if (hasMagic(start, SE_SPARSE_MAGIC)) {
-    throw new FormatError("FORMAT_UNSUPPORTED", "this VMDK is a space-efficient sparse extent (seSparse) of ESXi", {
-      remedy:
-        "Consolidate the snapshots of the virtual machine first, or clone the disk: vmkfstools -i <disk> <new disk>.",
-    });
+    throw new FormatError(
+      "FORMAT_UNSUPPORTED",
+      "this VMDK is an ESXi space-efficient sparse extent (seSparse), which is not supported",
+      {
+        remedy:
+          "Consolidate the snapshots of the virtual machine first, or clone the disk: vmkfstools -i <disk> <new disk>.",
+      },
+    );
   }
 }

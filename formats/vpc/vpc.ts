@@ -1,17 +1,19 @@
 /**
  * VHD, the disk image of Virtual PC, Hyper-V and Azure, which qemu-img calls vpc: fixed and dynamic.
  *
- * Virtual Hard Disk Image Format Specification 1.0 (Microsoft). Every image ends in a footer; a dynamic one starts with a
- * copy of it. Decided by content: a raw file named .vhd has no footer and is raw. `diskSize` in footer.ts says which of
- * the two sizes in a footer holds. Stricter than qemu: the dynamic header's checksum must hold and every block must lie
- * in the file. More tolerant: where the copy at the start is damaged, the footer at the end serves.
- * Not read: differencing disks. A fixed image in a stream of unknown length is recognised at its end, by raw.
+ * Virtual Hard Disk Image Format Specification 1.0 (Microsoft). Every image ends with a footer, and a dynamic one also
+ * starts with a copy of it. Detection is by content, so a file named .vhd without a footer is raw. `diskSize` in
+ * footer.ts chooses between the footer's two sizes.
+ *
+ * Unlike QEMU, this verifies the dynamic header's checksum, requires every block to be within the file, and falls back
+ * to the footer at the end if the copy is corrupt. Differencing disks are unsupported. A fixed image in a stream of
+ * unknown length is recognised at its end, in raw.ts.
  */
 import { ask } from "../ask.ts";
 import type { Asking } from "../ask.ts";
 import { hasMagic } from "../bytes.ts";
 import type { DiskFormat, Warning } from "../disk-format.ts";
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 import { decodeDynamicHeader, DYNAMIC_HEADER_COOKIE, DYNAMIC_HEADER_LENGTH } from "./dynamic-header.ts";
 import { DynamicImage } from "./dynamic.ts";
 import { FixedImage } from "./fixed.ts";
@@ -31,7 +33,7 @@ export const vpc: DiskFormat = {
   name: "vpc",
   probe(head, tail) {
     if (hasMagic(head, FOOTER_COOKIE)) return true;
-    // A dynamic image whose first bytes are damaged still has its header.
+    // A dynamic image whose first bytes are corrupt still has its header.
     if (hasMagic(head, DYNAMIC_HEADER_COOKIE, FOOTER_LENGTH)) return true;
     return tail !== undefined && isIntactFooter(tail) && diskType(tail) === TYPE_FIXED;
   },
@@ -45,12 +47,12 @@ export const vpc: DiskFormat = {
     }
     if (type === TYPE_FIXED && hostSize !== undefined) return new FixedImage(decodeFooter(footer), hostSize);
     if (type !== TYPE_DYNAMIC) {
-      throw new FormatError("FORMAT_INVALID", `a VHD of type ${type} does not start with a footer`);
+      throw new FormatError("FORMAT_INVALID", `the VHD's footer has the unexpected disk type ${type}`);
     }
     const decoded = decodeFooter(footer);
     const headerOffset = dynamicHeaderOffset(footer);
     if (headerOffset < FOOTER_LENGTH || headerOffset + DYNAMIC_HEADER_LENGTH > (hostSize ?? Number.MAX_SAFE_INTEGER)) {
-      throw new FormatError("FORMAT_INVALID", `the VHD's dynamic header cannot be at ${headerOffset}`);
+      throw new FormatError("FORMAT_INVALID", `the VHD's dynamic header offset ${headerOffset} is invalid`);
     }
     const header = decodeDynamicHeader(yield* ask({ offset: headerOffset, length: DYNAMIC_HEADER_LENGTH }));
     return new DynamicImage(decoded, header, hostSize, warnings);
@@ -58,7 +60,7 @@ export const vpc: DiskFormat = {
 };
 
 interface FoundFooter {
-  /** Intact, and ours to keep. */
+  /** A copy of a valid footer. */
   readonly footer: Uint8Array;
   readonly warnings: readonly Warning[];
 }
@@ -70,14 +72,14 @@ function* findFooter(hostSize: number | undefined): Asking<FoundFooter> {
   if (hostSize !== undefined && hostSize >= FOOTER_LENGTH) {
     const tail = Uint8Array.from(yield* ask({ offset: hostSize - FOOTER_LENGTH, length: FOOTER_LENGTH }));
     if (isIntactFooter(tail)) {
-      const message = "the copy of the footer at the start of the VHD is damaged; the footer at the end was used";
+      const message = "the copy of the footer at the start of the VHD is corrupt; the footer at the end was used";
       const damaged = diskType(tail) === TYPE_FIXED ? [] : [{ code: "VPC_FOOTER_COPY_DAMAGED", message }];
       return { footer: tail, warnings: damaged };
     }
   }
   if (!hasMagic(head, FOOTER_COOKIE))
-    throw new FormatError("FORMAT_UNRECOGNISED", "the file is not a VHD image, or its footer is damaged");
+    throw new FormatError("FORMAT_UNRECOGNISED", "the file is not a VHD image, or its footer is corrupt");
   throw new FormatError("FORMAT_CORRUPT", "the checksum of the VHD's footer does not match", {
-    remedy: "The file is cut short or damaged: fetch it again.",
+    remedy: REMEDY.truncatedOrCorrupt,
   });
 }

@@ -1,19 +1,19 @@
 /**
  * The map of a sparse member: which ranges of it the archive stores, in any of GNU tar's four layouts.
  *
- * The stored ranges follow each other from the member's first data block. GNU tar starts each of them at a block, which
- * matters only where one that is not the last has a length that is no multiple of 512.
+ * The stored ranges follow each other from the member's first data block. GNU tar aligns each to a block, which matters
+ * only if a range other than the last is not a multiple of 512 bytes long.
  */
 import { alignUp } from "../../bytes.ts";
 import { FormatError } from "../../errors.ts";
 import type { MemberExtent } from "../archive.ts";
 import { BLOCK } from "./header.ts";
 
-/** A map of a disk in 256 Ki pieces; as extents they take about 25 MB, and no driver needs two such members at once. */
+/** This many extents take about 25 MB, and no driver holds two such members at once. */
 export const MAX_SPARSE_ENTRIES = 256 * 1024;
 
 export class SparseMap {
-  // Offset and length take turns: 16 bytes an entry, where an object has 64 or more.
+  // Alternating offsets and lengths: 16 bytes per entry, where an object would take 64 or more.
   readonly #numbers: number[] = [];
 
   get entries(): number {
@@ -23,7 +23,7 @@ export class SparseMap {
   /**
    * @param offset in the member
    * @param length stored bytes; 0 only marks the end of the member
-   * @throws FormatError FORMAT_CORRUPT if it does not lie behind the entry before it, FORMAT_OUT_OF_BOUNDS beyond limits
+   * @throws FormatError FORMAT_CORRUPT if it starts before the previous entry ends, FORMAT_OUT_OF_BOUNDS beyond limits
    */
   add(offset: number, length: number): void {
     const count = this.#numbers.length;
@@ -32,11 +32,11 @@ export class SparseMap {
     if (offset < end) {
       throw new FormatError(
         "FORMAT_CORRUPT",
-        `a sparse map has an entry at ${offset}, before the end ${end} of the last`,
+        `a sparse map entry starts at ${offset}, before the previous entry ends at ${end}`,
       );
     }
     if (!Number.isSafeInteger(offset + length)) {
-      throw new FormatError("FORMAT_OUT_OF_BOUNDS", `a sparse map has an entry that ends above 2^53 - 1`);
+      throw new FormatError("FORMAT_OUT_OF_BOUNDS", "the end of a sparse map entry exceeds the limit of 2^53 - 1");
     }
     this.#numbers.push(offset, length);
   }
@@ -46,7 +46,7 @@ export class SparseMap {
    * @param size of the member, holes included
    * @param dataOffset where the stored ranges start in the archive
    * @param storedSize how many bytes the header says are stored there
-   * @throws FormatError FORMAT_CORRUPT if the map leaves the member, or does not take the blocks that are stored
+   * @throws FormatError FORMAT_CORRUPT if the map exceeds the member's size or does not match the stored size
    */
   extents(size: number, dataOffset: number, storedSize: number): MemberExtent[] {
     const extents: MemberExtent[] = [];
@@ -55,7 +55,10 @@ export class SparseMap {
       const offset = this.#numbers[at] ?? 0;
       const length = this.#numbers[at + 1] ?? 0;
       if (offset + length > size) {
-        throw new FormatError("FORMAT_CORRUPT", `a sparse map ends at ${offset + length}, the member at ${size}`);
+        throw new FormatError(
+          "FORMAT_CORRUPT",
+          `a sparse map ends at ${offset + length}, beyond the member's size of ${size}`,
+        );
       }
       hostOffset = alignUp(hostOffset, BLOCK);
       if (length > 0) append(extents, { offset, length, hostOffset });
@@ -64,7 +67,7 @@ export class SparseMap {
     if (alignUp(hostOffset - dataOffset, BLOCK) !== alignUp(storedSize, BLOCK)) {
       throw new FormatError(
         "FORMAT_CORRUPT",
-        `a sparse map takes ${hostOffset - dataOffset} stored bytes, the header says ${storedSize}`,
+        `a sparse map describes ${hostOffset - dataOffset} stored bytes, but the header says ${storedSize}`,
       );
     }
     return extents;
@@ -73,7 +76,7 @@ export class SparseMap {
 
 export function tooManyEntries(): FormatError {
   return new FormatError("FORMAT_OUT_OF_BOUNDS", `a sparse map has more than ${MAX_SPARSE_ENTRIES} entries`, {
-    remedy: "Unpack the archive with tar first.",
+    remedy: "Extract the archive with tar first.",
   });
 }
 

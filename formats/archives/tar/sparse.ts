@@ -1,8 +1,9 @@
 /**
- * Where a sparse member's map is, in GNU tar's four layouts (GNU tar manual, "Storing Sparse Files").
+ * Reads the map of a sparse member in each of GNU tar's four layouts (GNU tar manual, "Storing Sparse Files").
  *
- * Old GNU: type `S`; four entries in the header, then blocks of 21 while a flag says so. Pax 0.0 and 0.1: in the pax
- * header. Pax 1.0: decimal lines at the start of the member's content, padded to a block, and counted in its size.
+ * - Old GNU (type `S`): four entries in the header, then extension blocks of 21 entries while a flag is set.
+ * - pax 0.0 and 0.1: records in the pax header.
+ * - pax 1.0: decimal lines at the start of the content, padded to a block and counted in the member's size.
  */
 import { alignUp } from "../../bytes.ts";
 import { FormatError } from "../../errors.ts";
@@ -15,14 +16,14 @@ import type { Reading } from "./reading.ts";
 import { MAX_SPARSE_ENTRIES, SparseMap, tooManyEntries } from "./sparse-map.ts";
 
 export interface SparseContent {
-  /** Of the member, holes included. */
+  /** The member's size, including holes. */
   readonly size: number;
   readonly extents: readonly MemberExtent[];
-  /** Where the next header is looked for, before rounding up to a block. */
+  /** The offset of the next header, before rounding up to a block. */
   readonly end: number;
 }
 
-/** What is stored of a member, as its header says: the offset after the header block, and the bytes. */
+/** Where a member's stored content starts and how long it is, according to its header. */
 export interface StoredContent {
   readonly offset: number;
   readonly size: number;
@@ -77,8 +78,8 @@ export function* readPaxSparse(pax: PaxRecords, stored: StoredContent): Reading<
   if (size === undefined) throw new FormatError("FORMAT_CORRUPT", "a sparse member's pax header has no real size");
   if (major === undefined || (major === 0 && (minor ?? 0) <= 1)) return fromHeader(pax, size, stored);
   if (major !== 1 || (minor ?? 0) !== 0) {
-    throw new FormatError("FORMAT_UNSUPPORTED", `GNU sparse format ${major}.${minor ?? 0} is not known`, {
-      remedy: "Unpack the archive with tar first.",
+    throw new FormatError("FORMAT_UNSUPPORTED", `GNU sparse format ${major}.${minor ?? 0} is not supported`, {
+      remedy: "Extract the archive with tar first.",
     });
   }
   const { map, length } = yield* readMapInContent(stored);
@@ -92,7 +93,7 @@ function fromHeader(pax: PaxRecords, size: number, stored: StoredContent): Spars
   if (count !== undefined && count !== map.entries) {
     throw new FormatError(
       "FORMAT_CORRUPT",
-      `a sparse map has ${map.entries} entries, GNU.sparse.numblocks is ${count}`,
+      `a sparse map has ${map.entries} entries, but GNU.sparse.numblocks is ${count}`,
     );
   }
   return { size, extents: map.extents(size, stored.offset, stored.size), end: stored.offset + stored.size };
@@ -106,14 +107,14 @@ function numberOf(pax: PaxRecords, key: PaxKey): number | undefined {
 /** The longest line of a 1.0 map: 16 digits, some zeros before them, and a newline. */
 const MAX_LINE = 32;
 
-/** The most that is asked for at once. */
+/** The maximum length of one read. */
 const MAX_STEP = 1024 * 1024;
 
 /**
- * Version 1.0: the count of entries, then offset and length of each, a line a number.
+ * Version 1.0: the entry count, then the offset and length of each entry, one number per line.
  *
- * Bytes of the content must not be asked for here. So many blocks are read at once as the numbers still owed take at the
- * least (a digit and a newline each), which are surely part of the map.
+ * This must not read into the member's data. So each read covers only the blocks that the remaining numbers occupy at
+ * minimum (one digit and a newline each).
  */
 function* readMapInContent(stored: StoredContent): Reading<{ readonly map: SparseMap; readonly length: number }> {
   const map = new SparseMap();
@@ -150,7 +151,7 @@ function* readMapInContent(stored: StoredContent): Reading<{ readonly map: Spars
     }
     if (owed === 0) break;
     line = joined(line, bytes.subarray(at));
-    if (line.length > MAX_LINE) throw new FormatError("FORMAT_CORRUPT", "a sparse map has a line that is no number");
+    if (line.length > MAX_LINE) throw new FormatError("FORMAT_CORRUPT", "a sparse map has a line that is not a number");
   }
   return { map, length };
 }

@@ -19,7 +19,7 @@ function withBootSector(seed: number): Buffer {
   return bytes;
 }
 
-/** Both ways to read must come to the same; answers the single pass. */
+/** Asserts that random access and a single pass agree, and returns the single pass's result. */
 function pour(entries: readonly TarEntry[], member?: string): Poured {
   const file = buildTar(entries);
   const atRandom = pourFile(tar, file, member);
@@ -69,12 +69,12 @@ describe("the member that is the disk", () => {
     contentIs(pour([{ name: "program.mf", content: Buffer.from("Manifest-Version: 1.0") }, image]), disk);
   });
 
-  it("C14: is none of several disks, and of none that looks like one", () => {
+  it("C14: is not chosen if there are several disks or none", () => {
     const disks = [
       { name: "a.img", content: disk },
       { name: "b.img", content: other },
     ];
-    assertRefused(disks, "FORMAT_UNSUPPORTED", /holds 2 disks: "a.img", "b.img"$/);
+    assertRefused(disks, "FORMAT_UNSUPPORTED", /contains 2 disks: "a.img", "b.img"$/);
     const texts = Array.from({ length: 25 }, (_, i) => ({ name: `${i}\n`, content: text }));
     assertRefused(texts, "FORMAT_UNSUPPORTED", /none of the 25 files .*: "0\\n", "1\\n", .* and 5 more$/);
     assertRefused([{ name: "folder/", type: "5" }], "FORMAT_INVALID", /no regular file/);
@@ -119,10 +119,10 @@ describe("the member that is the disk", () => {
     assertRefused(
       [entries[0], entries[2]].filter((each) => each !== undefined),
       "FORMAT_UNSUPPORTED",
-      /2 files are called "a.img": "x\/a.img", "y\/a.img"/,
+      /2 files are named "a.img": "x\/a.img", "y\/a.img"/,
       "a.img",
     );
-    assertRefused(entries, "FORMAT_UNRECOGNISED", /no file "c.img", but "x\/a.img", .*"x\/b.img"$/, "c.img");
+    assertRefused(entries, "FORMAT_UNRECOGNISED", /no file "c.img"; it contains "x\/a.img", .*"x\/b.img"$/, "c.img");
     assertRefused(
       Array.from({ length: 30 }, (_, i) => ({ name: `f${i}` })),
       "FORMAT_UNRECOGNISED",
@@ -131,13 +131,13 @@ describe("the member that is the disk", () => {
     );
   });
 
-  it("refuses more names than are kept", () => {
+  it("rejects an archive whose names exceed the limit", () => {
     const name = "n".repeat(1000);
     const considerMany = (member: string | undefined): void => {
       const choice = new MemberChoice({ member, hash });
       for (let i = 0; i < 10_000; i++) choice.consider({ name: `${name}${i}`, size: 0 }, { kind: "unknown" });
     };
-    assert.throws(() => considerMany(undefined), /more than 8388608 characters/);
+    assert.throws(() => considerMany(undefined), /exceed the limit of 8388608 characters/);
     considerMany("a");
   });
 });

@@ -10,7 +10,7 @@ describe("a member that is cut off", () => {
   const file = buildTar([{ name: "disk", content: Buffer.alloc(1000, 1) }]);
   const member = walkArchive(tar, file).members[0] ?? { name: "", size: 0, extents: [] };
 
-  it("is told by where its last byte should be", () => {
+  it("is detected by the offset of its last byte", () => {
     assert.equal(memberEnd(member), 512 + 1000);
     checkMemberEnd(member, 512 + 1000);
     assert.throws(
@@ -18,11 +18,11 @@ describe("a member that is cut off", () => {
       (error) =>
         error instanceof FormatError &&
         error.code === "FORMAT_CORRUPT" &&
-        /ends at 1511, inside a member/.test(error.message),
+        /truncated at offset 1511, inside a member/.test(error.message),
     );
   });
 
-  it("is never one of which nothing is stored", () => {
+  it("is never a member without stored content", () => {
     const hole = { name: "hole", size: 2 ** 40, extents: [] };
     assert.equal(memberEnd(hole), 0);
     checkMemberEnd(hole, 0);

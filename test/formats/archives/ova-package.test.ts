@@ -49,13 +49,13 @@ describe("the disk of an OVA", () => {
         const file = buildOva({ disks: one, order, ...(manifest === undefined ? {} : { manifest }) });
         assert.ok(content.equals(pourFile(tar, file).content));
         const late = manifest === "sha512" && !(order[0] === "ovf" && order[1] === "mf");
-        if (late) assert.throws(() => pourStream(tar, file), /comes after the disk and has a sha512/);
+        if (late) assert.throws(() => pourStream(tar, file), /follows the disk and uses sha512/);
         else assert.ok(content.equals(pourStream(tar, file).content));
       });
     }
   }
 
-  it("is not what starts as a disk beside it", () => {
+  it("is not another member that looks like a disk", () => {
     assertPoured(buildOva({ disks: one, extra: [iso] }), content);
     const descriptorLast = buildTar([
       ...ovaEntries({ disks: one, order: [] }),
@@ -63,7 +63,10 @@ describe("the disk of an OVA", () => {
       ...ovaEntries({ disks: one, order: ["disks", "ovf"] }),
     ]);
     assert.ok(content.equals(pourFile(tar, descriptorLast).content));
-    assert.throws(() => pourStream(tar, descriptorLast), /the disk is "disk1.vmdk", which had gone by/);
+    assert.throws(
+      () => pourStream(tar, descriptorLast),
+      /the disk "disk1.vmdk" was identified only after the stream had passed it/,
+    );
   });
 
   it("is written again if the descriptor comes after the wrong one and before the right one", () => {
@@ -73,7 +76,7 @@ describe("the disk of an OVA", () => {
     assert.ok(content.equals(poured.content));
   });
 
-  it("is none of several, unless one is named", () => {
+  it("is not chosen among several, unless one is named", () => {
     for (const order of [
       ["ovf", "disks"],
       ["disks", "ovf"],
@@ -82,7 +85,7 @@ describe("the disk of an OVA", () => {
       assertRefused(file, "FORMAT_UNSUPPORTED", /the OVA has 2 disks: "disk1.vmdk", "disk2.vmdk"/);
       assertPoured(file, boot, "disk2.vmdk");
     }
-    assertRefused(buildOva({ disks: [], extra: [iso] }), "FORMAT_UNSUPPORTED", /no disk with a file/);
+    assertRefused(buildOva({ disks: [], extra: [iso] }), "FORMAT_UNSUPPORTED", /lists no disk file/);
     assertRefused(
       buildTar([...ovaEntries({ disks: one }), { name: "b.ovf", content: Buffer.from("<Envelope/>") }]),
       "FORMAT_UNSUPPORTED",
@@ -90,16 +93,16 @@ describe("the disk of an OVA", () => {
     );
   });
 
-  it("is refused by name if it is in pieces, a difference, or missing", () => {
+  it("is rejected with the reason if it is chunked, a delta disk, or missing", () => {
     assertRefused(
       buildOva({ disks: [{ name: "a.vmdk", content, chunkSize: 7 }] }),
       "FORMAT_UNSUPPORTED",
-      /"a.vmdk" is stored in pieces of 7 bytes \(ovf:chunkSize\)/,
+      /"a.vmdk" is split into chunks of 7 bytes \(ovf:chunkSize\)/,
     );
     assertRefused(
       buildOva({ disks: [{ name: "a.vmdk", content, parentRef: "base" }] }),
       "FORMAT_UNSUPPORTED",
-      /differences from "base"/,
+      /needs its parent "base"/,
     );
     assertRefused(
       buildOva({ disks: [{ name: "a.vmdk", content: undefined }], extra: [iso] }),
@@ -132,12 +135,16 @@ describe("the disk of an OVA", () => {
           spoilt[spoilt.length - 1] = 0x20; // the descriptor's last newline
           return entry.name === name ? { ...entry, content: spoilt } : entry;
         });
-        assertRefused(buildTar(entries), "FORMAT_CORRUPT", new RegExp(`the sha256 of "${name}" is not the one`));
+        assertRefused(
+          buildTar(entries),
+          "FORMAT_CORRUPT",
+          new RegExp(`the sha256 checksum of "${name}" does not match`),
+        );
       }
       const named = ovaEntries({ disks: two, manifest: "sha256", order }).map((entry) =>
         entry.name === "disk2.vmdk" ? { ...entry, content } : entry,
       );
-      assertRefused(buildTar(named), "FORMAT_CORRUPT", /the sha256 of "disk2.vmdk"/, "disk2.vmdk");
+      assertRefused(buildTar(named), "FORMAT_CORRUPT", /the sha256 checksum of "disk2.vmdk"/, "disk2.vmdk");
       assertPoured(buildTar(named), content, "disk1.vmdk");
     }
     assertRefused(
@@ -152,7 +159,7 @@ describe("the disk of an OVA", () => {
     assert.deepEqual([before.chosen.digest?.algorithm, before.chosen.warnings], ["sha512", []]);
   });
 
-  it("is reported if the manifest does not name it, or its size is another", () => {
+  it("causes a warning if the manifest omits it or its size differs", () => {
     const entries = ovaEntries({ disks: one });
     const manifest = { name: "vm.mf", content: Buffer.from(manifestOf(entries.slice(0, 1), "sha256")) };
     const codes = (file: Uint8Array): string[] => pourStream(tar, file).chosen.warnings.map(({ code }) => code);
@@ -163,7 +170,7 @@ describe("the disk of an OVA", () => {
     assert.deepEqual(codes(buildTar(longer)), ["OVA_SIZE_DIFFERS"]);
   });
 
-  it("takes the manifest that is named like the descriptor, of several", () => {
+  it("uses the manifest named like the descriptor if there are several", () => {
     const stray = { name: "another.mf", content: Buffer.from("no digest") };
     assertPoured(buildTar([stray, ...ovaEntries({ disks: one, manifest: "sha256" })]), content);
   });
@@ -172,12 +179,12 @@ describe("the disk of an OVA", () => {
     assertRefused(
       buildTar([{ name: "vm.ovf", content: Buffer.alloc(MAX_OVF_LENGTH + 1) }]),
       "FORMAT_OUT_OF_BOUNDS",
-      /descriptor has 4194305/,
+      /descriptor of 4194305/,
     );
     assertRefused(
       buildTar([{ name: "vm.mf", content: Buffer.alloc(2 ** 20 + 1) }]),
       "FORMAT_OUT_OF_BOUNDS",
-      /manifest has 1048577/,
+      /manifest of 1048577/,
     );
   });
 

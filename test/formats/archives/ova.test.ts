@@ -97,10 +97,18 @@ describe("parseOvf", () => {
     );
   });
 
-  it("refuses what does not fit together", () => {
-    assertRefused(one('ovf:diskId="d" ovf:fileRef="other"'), "FORMAT_INVALID", /"d" .* refers to no file: "other"/);
-    assertRefused(one('ovf:fileRef="f"'), "FORMAT_INVALID", /a Disk without diskId/);
-    assertRefused(one('ovf:diskId="d" ovf:fileRef="f"', 'ovf:id="f"'), "FORMAT_INVALID", /a File without href/);
+  it("rejects inconsistent descriptors", () => {
+    assertRefused(
+      one('ovf:diskId="d" ovf:fileRef="other"'),
+      "FORMAT_INVALID",
+      /"d" .* refers to the undefined file "other"/,
+    );
+    assertRefused(one('ovf:fileRef="f"'), "FORMAT_INVALID", /a Disk element .* has no diskId/);
+    assertRefused(
+      one('ovf:diskId="d" ovf:fileRef="f"', 'ovf:id="f"'),
+      "FORMAT_INVALID",
+      /a File element .* has no href/,
+    );
     assertRefused(
       one('ovf:diskId="d"', 'ovf:id="f" ovf:href="a"/><File ovf:id="f" ovf:href="b"'),
       "FORMAT_INVALID",
@@ -116,16 +124,16 @@ describe("parseOvf", () => {
     );
   });
 
-  it("refuses every cut and what is no XML", () => {
+  it("rejects truncated and non-XML input", () => {
     const xml = buildOvf({ disks: [{ name: "a.vmdk", content: Buffer.alloc(1) }] }).trimEnd();
     for (let length = 0; length < xml.length; length += 7)
       assertRefused(xml.slice(0, length), "FORMAT_INVALID", /Envelope|well-formed/);
     assertRefused(Buffer.alloc(1000, 0xff), "FORMAT_INVALID", /well-formed|Envelope/);
   });
 
-  it("answers hostile documents with an error, and soon", () => {
+  it("rejects hostile documents quickly", () => {
     const entity = '<!DOCTYPE a [<!ENTITY b "bbbbbbbb">]>';
-    assertRefused(entity + one('ovf:diskId="&b;"'), "FORMAT_UNSUPPORTED", /document type/);
+    assertRefused(entity + one('ovf:diskId="&b;"'), "FORMAT_UNSUPPORTED", /DOCTYPE or ENTITY declaration/);
     assertRefused(Buffer.alloc(MAX_OVF_LENGTH + 1, " "), "FORMAT_OUT_OF_BOUNDS", /4194305 bytes/);
     const megabyte = 2 ** 20;
     assertRefused("<a>".repeat(megabyte), "FORMAT_OUT_OF_BOUNDS", /32768 elements/);

@@ -121,17 +121,21 @@ describe("sparse members", () => {
         );
       });
 
-      it("refuses ranges that overlap, leave the member, or are not all stored", () => {
+      it("rejects ranges that overlap, exceed the member, or are not fully stored", () => {
         assertRefused(
           build(new Uint8Array(4096), [
             [512, 1024],
             [1024, 512],
           ]),
           "FORMAT_CORRUPT",
-          /before the end 1536/,
+          /before the previous entry ends at 1536/,
         );
-        assertRefused(build(new Uint8Array(1000), [[512, 1024]]), "FORMAT_CORRUPT", /ends at 1536, the member at 1000/);
-        // Two odd ranges whose sum takes fewer blocks than they do: no two programs read it alike.
+        assertRefused(
+          build(new Uint8Array(1000), [[512, 1024]]),
+          "FORMAT_CORRUPT",
+          /ends at 1536, beyond the member's size of 1000/,
+        );
+        // Two unaligned ranges that need more blocks separately than together; tar implementations disagree on this.
         const odd = Buffer.from(
           build(
             sparse(4096, [
@@ -144,7 +148,8 @@ describe("sparse members", () => {
             ],
           ),
         );
-        if (title === "old GNU") assertRefused(odd, "FORMAT_CORRUPT", /takes 612 stored bytes, the header says 200/);
+        if (title === "old GNU")
+          assertRefused(odd, "FORMAT_CORRUPT", /describes 612 stored bytes, but the header says 200/);
       });
 
       it("gives the same member or one error for every prefix", () => {
@@ -165,7 +170,7 @@ describe("sparse members", () => {
   }
 
   for (const title of ["pax 0.1", "pax 1.0"]) {
-    it(`reads a map of 100,000 entries in few needs and refuses one of 300,000, in ${title}`, () => {
+    it(`reads a map of 100,000 entries in few needs and rejects one of 300,000, in ${title}`, () => {
       const many = Array.from({ length: 100_000 }, (_, i): Range => [i * 1024, 0]);
       const { members, needs } = walkArchive(tar, layouts[title]?.(new Uint8Array(2 ** 27), many) ?? END);
       assert.deepEqual(
@@ -182,7 +187,7 @@ describe("sparse members", () => {
     });
   }
 
-  it("refuses an old GNU map that goes on for ever", () => {
+  it("rejects an endless old GNU map", () => {
     const header = oldGnuSparse("disk", new Uint8Array(1024), []).subarray(0, 512);
     const endless = Buffer.alloc(512 * 13_000);
     for (let block = 0; block < endless.length; block += 512) {
@@ -194,7 +199,7 @@ describe("sparse members", () => {
     assertRefused(Buffer.concat([header, endless]), "FORMAT_OUT_OF_BOUNDS", /more than 262144 entries/);
   });
 
-  it("refuses a count of entries that is not true", () => {
+  it("rejects a wrong entry count", () => {
     const build = (key: string, value: string): Uint8Array =>
       paxSparse(
         [
@@ -207,24 +212,24 @@ describe("sparse members", () => {
         [[0, 512]],
       );
     assert.equal(walkArchive(tar, build("GNU.sparse.numblocks", "1")).members.length, 1);
-    assertRefused(build("GNU.sparse.numblocks", "2"), "FORMAT_CORRUPT", /1 entries, GNU.sparse.numblocks is 2/);
-    assertRefused(build("GNU.sparse.map", "0,512,3"), "FORMAT_CORRUPT", /odd count/);
+    assertRefused(build("GNU.sparse.numblocks", "2"), "FORMAT_CORRUPT", /1 entries, but GNU.sparse.numblocks is 2/);
+    assertRefused(build("GNU.sparse.map", "0,512,3"), "FORMAT_CORRUPT", /odd number of values/);
     assertRefused(build("GNU.sparse.map", "0,,512"), "FORMAT_CORRUPT", /not a decimal/);
-    assertRefused(build("GNU.sparse.offset", "7"), "FORMAT_CORRUPT", /take turns/);
+    assertRefused(build("GNU.sparse.offset", "7"), "FORMAT_CORRUPT", /do not alternate/);
     assertRefused(build("GNU.sparse.major", "2"), "FORMAT_UNSUPPORTED", /2\.0/);
   });
 
-  it("refuses a 1.0 map that is no list of numbers or longer than the member", () => {
+  it("rejects a 1.0 map that is not numeric or is longer than the member", () => {
     const records: [string, string][] = [
       ["GNU.sparse.major", "1"],
       ["GNU.sparse.minor", "0"],
       ["GNU.sparse.realsize", "4096"],
     ];
     const withMap = (map: Uint8Array): Uint8Array => paxSparse(records, map, new Uint8Array(0), []);
-    assertRefused(withMap(mapBlocks([2, 0, 512])), "FORMAT_CORRUPT", /no number/);
+    assertRefused(withMap(mapBlocks([2, 0, 512])), "FORMAT_CORRUPT", /not a number/);
     assertRefused(withMap(Buffer.from("2\n0\n512\n")), "FORMAT_CORRUPT", /longer than the 8 bytes/);
     assertRefused(withMap(Buffer.alloc(512, "x\n")), "FORMAT_CORRUPT", /not a decimal/);
-    assertRefused(withMap(Buffer.alloc(1024, "0")), "FORMAT_CORRUPT", /no number/);
+    assertRefused(withMap(Buffer.alloc(1024, "0")), "FORMAT_CORRUPT", /not a number/);
     assertRefused(withMap(mapBlocks([999_999_999])), "FORMAT_OUT_OF_BOUNDS", /more than 262144/);
   });
 });
