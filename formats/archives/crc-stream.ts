@@ -1,8 +1,9 @@
 /**
  * Verifies the length and CRC-32 of an archive member before reporting its end.
  */
-import { crc32 } from "node:zlib";
 import type { ByteStream } from "../byte-stream.ts";
+import type { DecodeOptions } from "../codecs/codec.ts";
+import { chooseCrc32 } from "../codecs/crc32.ts";
 import { corruptData } from "../codecs/errors.ts";
 import { quoted } from "./shown-names.ts";
 
@@ -18,8 +19,10 @@ export function crcChecked(
   format: string,
   content: ByteStream,
   member: MemberCheck,
+  options: DecodeOptions,
   atEnd?: () => Promise<void>,
 ): ByteStream {
+  const crc32 = chooseCrc32(options);
   let size = 0;
   let crc = 0;
   const mismatch = (what: string): Error => corruptData(format, `${quoted(member.name)} has the wrong ${what}`);

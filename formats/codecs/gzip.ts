@@ -10,6 +10,7 @@ import type { ByteStream } from "../byte-stream.ts";
 import { FormatError } from "../errors.ts";
 import type { Inflater } from "./backends.ts";
 import type { Codec, DecodeOptions } from "./codec.ts";
+import { chooseCrc32 } from "./crc32.ts";
 import { DecodingStream } from "./decoding-stream.ts";
 import type { Decoder } from "./decoding-stream.ts";
 import { openInflater } from "./deflate.ts";
@@ -17,7 +18,6 @@ import { truncatedData } from "./errors.ts";
 import { checkGzipTrailer, GZIP_TRAILER_LENGTH, gzipHeaderLength, isGzipMagic } from "./gzip-header.ts";
 import type { Crc32, InputWindow } from "./input-window.ts";
 import { isOpenWrtTrailer, MAX_OPENWRT_LENGTH } from "./openwrt-trailer.ts";
-import { openIsalCrc32 } from "./system/isal.ts";
 
 export const gzip: Codec = {
   name: "gzip",
@@ -40,7 +40,7 @@ class GzipDecoder implements Decoder {
 
   constructor(options: DecodeOptions) {
     this.#options = options;
-    this.inputCrc32 = (options.decoders === "auto" ? openIsalCrc32() : undefined) ?? crc32;
+    this.inputCrc32 = chooseCrc32(options);
   }
 
   run(window: InputWindow, into: Uint8Array): number | Promise<number> {

@@ -116,7 +116,11 @@ export class PortableXz implements Decoder {
   #supply(exports: Exports, fields: Uint32Array, window: InputWindow): void {
     const length = Math.min(fields[BUFFER_LENGTH] ?? 0, window.length);
     const piece = window.bytes().subarray(0, length);
-    this.#walker.walk(piece);
+    for (let at = 0; at < length;) {
+      const { length: walked, end } = this.#walker.walkPart(piece.subarray(at));
+      if (end?.of === "header") checkIntegrityCheck(end.checkId);
+      at += walked;
+    }
     new Uint8Array(exports.memory.buffer, fields[INPUT_ADDRESS], length).set(piece);
     exports.supply_input(this.#context, length);
     window.consume(length);
@@ -160,13 +164,15 @@ function checkBlock(block: XzBlock, memoryLimit: number): void {
   if (block.filterIds.length !== 1 || block.filterIds[0] !== LZMA2_FILTER) {
     throw onlyLiblzma(`the xz data uses the filters ${block.filterIds.map((id) => `0x${id.toString(16)}`).join(", ")}`);
   }
-  if (!SUPPORTED_CHECKS.has(block.checkId)) {
-    const name = block.checkId === SHA256_CHECK ? "SHA-256" : `number ${block.checkId}`;
-    throw onlyLiblzma(`the xz data uses the integrity check ${name}`);
-  }
   if (block.dictionaryLength > MAX_DICTIONARY) {
     throw onlyLiblzma(`the xz data has a dictionary of ${block.dictionaryLength} bytes`);
   }
+}
+
+/** The decoder fails at the stream header already, which may arrive without the first block. */
+function checkIntegrityCheck(id: number): void {
+  if (SUPPORTED_CHECKS.has(id)) return;
+  throw onlyLiblzma(`the xz data uses the integrity check ${id === SHA256_CHECK ? "SHA-256" : `number ${id}`}`);
 }
 
 function onlyLiblzma(what: string): FormatError {

@@ -191,7 +191,7 @@ function readCompression(bytes: Uint8Array, headerLength: number, flagged: boole
   const type = headerLength > V3_LENGTH ? (bytes[V3_LENGTH] ?? 0) : 0;
   if (type > 1) {
     throw new FormatError("FORMAT_UNSUPPORTED", `compression type ${type} is not supported`, {
-      remedy: "Convert the image with qemu-img convert -O qcow2 -o compression_type=zstd first.",
+      remedy: "Only zlib and zstd are defined. Convert the image to raw with the program that wrote it.",
     });
   }
   if ((type !== 0) !== flagged) {

@@ -102,7 +102,7 @@ async function readHeader(
   if (folder === undefined) return parseHeader(stored);
   checkHeaderLength(folder.size);
   const packed = bytesStream(await readRange(folder.start, folder.end));
-  const content = crcChecked("7z", decodeFolder(folder, packed, decoding), { ...folder, name: "header" });
+  const content = crcChecked("7z", decodeFolder(folder, packed, decoding), { ...folder, name: "header" }, decoding);
   try {
     // Read one extra byte to reach the end of the stream, where the CRC is verified.
     const bytes = new Uint8Array(folder.size + 1);
@@ -132,7 +132,13 @@ async function* folderEntries(
   const open = (member: MemberCheck, start: number, end: number): ByteStream => {
     decoded ??= decodeFolder(folder, archive.slice(folder.start, folder.end), context.decoding);
     const solid = (reader ??= new ArchiveReader("7z", decoded, context));
-    return crcChecked("7z", solid.slice(start, end), member, end === folder.size ? () => solid.expectEnd() : undefined);
+    return crcChecked(
+      "7z",
+      solid.slice(start, end),
+      member,
+      context.decoding,
+      end === folder.size ? () => solid.expectEnd() : undefined,
+    );
   };
   try {
     let position = 0;

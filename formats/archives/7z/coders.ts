@@ -15,6 +15,7 @@ import { singleStream } from "../../codecs/step-decoder.ts";
 import { openRawLzma } from "../../codecs/system/liblzma-raw.ts";
 import type { LzmaFilter } from "../../codecs/system/liblzma-raw.ts";
 import { openLiblzma } from "../../codecs/system/liblzma.ts";
+import { skipZeroBlocks } from "../../codecs/xz-zero-blocks.ts";
 import { zstd } from "../../codecs/zstd.ts";
 import { extractFirst } from "../compressed-archive.ts";
 import type { Folder } from "./header.ts";
@@ -80,5 +81,5 @@ function decodeInParallel(
   const [dictionary = Infinity] = filter.properties;
   if (dictionary > MAX_PARALLEL_DICTIONARY || decoders !== "auto" || threads === 1) return undefined;
   const decoder = openLiblzma()?.streamDecoder(memoryLimit, threads, "7z");
-  return decoder && new DecodingStream(lzma2AsXz(packed, dictionary), decoder);
+  return decoder && skipZeroBlocks(lzma2AsXz(packed, dictionary), (kept) => new DecodingStream(kept, decoder));
 }

@@ -89,7 +89,7 @@ function openContent(member: ZipMember, stored: StoredData, options: DecodeOptio
   if (decode === undefined) {
     throw extractFirst(`the zip member ${quoted(name)} uses the unsupported method ${OTHER_METHODS[method] ?? method}`);
   }
-  return crcChecked("zip", decode(stored, options, size), member, () => stored.skip());
+  return crcChecked("zip", decode(stored, options, size), member, options, () => stored.skip());
 }
 
 function decodeLzma(input: ByteStream, options: DecodeOptions, size: number | undefined): ByteStream {

@@ -144,7 +144,7 @@ function writeOptions(
   if (required > allowed) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",
-      `the lzma data needs ${required} bytes of memory to decode, and ${allowed} are allowed`,
+      `the lzma data needs ${required} bytes of memory to decompress, which exceeds the limit of ${allowed}`,
       {
         remedy: MEMORY_REMEDY,
         context: { required, allowed },

@@ -1,16 +1,13 @@
 /**
- * xz through liblzma, with its multi-threaded decoder where it has one (5.4).
+ * xz through liblzma, with its multi-threaded decoder from version 5.4. It needs a third less CPU than the portable decoder.
  *
- * liblzma frames the file itself: streams, padding, index and checks. It compares what a block asks for with the limit
- * before it allocates.
- *
- * CPU time for 256 MiB (61 MB as `xz -1` writes it): 4.2 s, `xz -d` 3.9 s, the portable decoder 6.2 s.
+ * liblzma verifies the framing and the checks, and compares each block's memory with the limit before allocating.
  * @see lzma/base.h, lzma/container.h of XZ Utils
  */
 import { viewOf } from "../../bytes.ts";
-import { FormatError } from "../../errors.ts";
+import { FormatError, REMEDY } from "../../errors.ts";
 import type { Decoder } from "../decoding-stream.ts";
-import { corruptData, MEMORY_REMEDY, truncatedData } from "../errors.ts";
+import { corruptData, MEMORY_REMEDY } from "../errors.ts";
 import type { InputWindow } from "../input-window.ts";
 import { XzWalker } from "../xz-walker.ts";
 import { bindOr, openLibrary } from "./koffi.ts";
@@ -46,10 +43,7 @@ const LZMA_CONCATENATED = 0x08;
 const OVERHEAD = 64 * 1024; // of the LZMA2 decoder, besides the dictionary
 
 const MAX_THREADS = 8;
-// Blocks decoded at once are held whole. This is enough for two of `xz -6 -T0` (24 MiB each, 68 MiB measured for both);
-// what does not fit is decoded with fewer threads.
-// For 929 MiB in blocks of 16 MiB, two cores (`xz -T0` 8.7 s, `xz -T1` 15.8 s): 8.9 s and 192 MB resident with 96 MiB, 9.5 s and
-// 175 MB with 64, 11.1 s and 169 MB with 56, 12.0 s and 158 MB with 48.
+// Blocks that are decoded in parallel are held whole. Two of `xz -6 -T0` take 68 MiB; larger ones get fewer threads.
 const MAX_THREADING_MEMORY = 96 * 1024 * 1024;
 
 interface Functions {
@@ -100,10 +94,7 @@ interface StreamSettings {
 
 class LiblzmaStream implements Decoder {
   finished = false;
-  /**
-   * Threads wait for input, and liblzma for their output as soon as it has none left to give them. Asked for output first, it
-   * had one block at work at a time: 15.7 s for what now takes 8.9.
-   */
+  /** liblzma blocks on its output once the input is used up, which would leave only one thread busy. */
   worksAhead = false;
   readonly #library: SystemLibrary;
   readonly #functions: Functions;
@@ -112,7 +103,7 @@ class LiblzmaStream implements Decoder {
   readonly #name: string;
   readonly #stream = new Uint8Array(new ArrayBuffer(STREAM_LENGTH));
   readonly #fields = viewOf(this.#stream);
-  // Walks over what liblzma has taken, for the figure that its multi-threaded decoder does not give (5.4.1 says 32 KiB).
+  // Finds the dictionary size for the error message, which the multi-threaded decoder does not report.
   readonly #walker = new XzWalker((block) => {
     this.#dictionaryLength = block.dictionaryLength;
   });
@@ -165,7 +156,7 @@ class LiblzmaStream implements Decoder {
 
   #open(): void {
     const status = this.#openThreaded() ?? this.#functions.decoder(this.#stream, this.#memoryLimit, flags());
-    if (status !== LZMA_OK) throw new Error(`liblzma does not start: ${status}`);
+    if (status !== LZMA_OK) throw new Error(`liblzma failed to initialize: ${status}`);
     this.#isOpen = true;
   }
 
@@ -189,7 +180,7 @@ class LiblzmaStream implements Decoder {
       const allowed = this.#memoryLimit;
       return new FormatError(
         "FORMAT_OUT_OF_BOUNDS",
-        `the ${this.#name} data needs ${required} bytes of memory to decode, and ${allowed} are allowed`,
+        `the ${this.#name} data needs ${required} bytes of memory to decompress, which exceeds the limit of ${allowed}`,
         {
           remedy: MEMORY_REMEDY,
           context: { required, allowed },
@@ -197,7 +188,9 @@ class LiblzmaStream implements Decoder {
       );
     }
     if (status === LZMA_BUF_ERROR) {
-      return truncatedData(this.#name);
+      return new FormatError("FORMAT_CORRUPT", `the ${this.#name} data is truncated or has trailing data`, {
+        remedy: REMEDY.truncatedOrCorrupt,
+      });
     }
     if (status === LZMA_UNSUPPORTED_CHECK) {
       const check = this.#functions.check(this.#stream);
@@ -207,7 +200,7 @@ class LiblzmaStream implements Decoder {
       return new FormatError("FORMAT_UNSUPPORTED", "the xz data uses a filter or a flag that liblzma does not support");
     }
     if (status === LZMA_MEM_ERROR) {
-      return new FormatError("FORMAT_OUT_OF_BOUNDS", `there is not enough memory to decode the ${this.#name} data`);
+      return new FormatError("FORMAT_OUT_OF_BOUNDS", `there is not enough memory to decompress the ${this.#name} data`);
     }
     return corruptData(this.#name, `liblzma error ${status}`);
   }

@@ -101,12 +101,12 @@ describe("xz", { skip }, () => {
 
       it("compares the memory that is asked for with the limit, and says both (C01, C03)", async () => {
         const file = xzOf("--lzma2=preset=0,dict=512MiB");
-        await assertCode(decode(file), "FORMAT_OUT_OF_BOUNDS", /needs 53\d{7} bytes.*536870912 are allowed/);
+        await assertCode(decode(file), "FORMAT_OUT_OF_BOUNDS", /needs 53\d{7} bytes.*exceeds the limit of 536870912/);
         const small = xzOf("-T1", "--lzma2=preset=0,dict=1MiB");
         const limited = (memoryLimit: number): Promise<Buffer> =>
           readAll(xz.decode(new CountedInput(small), { decoders, memoryLimit }));
         assert.ok((await limited(2 * MIB)).equals(plain));
-        await assertCode(limited(MIB), "FORMAT_OUT_OF_BOUNDS", /needs 1\d{6} bytes.*1048576 are allowed/);
+        await assertCode(limited(MIB), "FORMAT_OUT_OF_BOUNDS", /needs 1\d{6} bytes.*exceeds the limit of 1048576/);
       });
 
       it("compares the memory of a later block too", async () => {
