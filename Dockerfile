@@ -71,7 +71,7 @@ RUN for name in decant cdi-importer cdi-image-size-detection; do ln -s ../lib/de
     $as_107 decant convert --progress none --threads 2 - null: < images/qcow2/two-partitions.qcow2 && \
     $as_107 env IMPORTER_SOURCE=none IMPORTER_CONTENTTYPE=kubevirt IMPORTER_IMAGE_SIZE=1Mi PREALLOCATION=false \
       DECANT_METRICS_PORT=0 DECANT_DATA_DIR=/tmp/warm DECANT_TERMINATION_LOG=/tmp/warm/log cdi-importer && \
-    $as_107 env NODE_COMPILE_CACHE=$PWD/node_modules/.cache/decant sh bin/node24 --max-semi-space-size=1 --heap-growing-percent=30 -e ' \
+    $as_107 env NODE_COMPILE_CACHE=$PWD/node_modules/.cache/decant sh bin/node24 -e ' \
       for (const file of fs.globSync("dist/*-[A-Z0-9]*.js")) import("./" + file).catch(() => undefined);' && \
     chown -R 0:0 node_modules/.cache && chmod -R a+rX,go-w node_modules/.cache && rm -rf images /tmp/warm
 USER 107:107

@@ -43,6 +43,16 @@ function at(time: number, files: readonly string[]): Record<string, number> {
 }
 
 describe("bin/decant", () => {
+  it("passes no flag that invalidates the code cache of Node.js's own modules", () => {
+    const script = "import v8 from 'node:v8'; console.log(v8.cachedDataVersionTag()); process.exit()";
+    const NODE_OPTIONS = `${process.env.NODE_OPTIONS ?? ""} --import=data:text/javascript,${encodeURIComponent(script)}`;
+    const tagOf = (...command) =>
+      spawnSync(command[0], command.slice(1), { env: { ...process.env, NODE_OPTIONS }, encoding: "utf8" }).stdout;
+    const plain = tagOf(process.execPath, "--input-type=module", "-e", "0");
+    assert.match(plain, /^\d+\n$/);
+    for (const command of ["convert", "controller", "map"]) assert.equal(tagOf(LAUNCHER, command, "--help"), plain);
+  });
+
   it("runs what was built where there are no sources, as in the image", async () => {
     assert.equal(await entryOf(at(EARLIER, BUILT)), "dist/decant.js");
     assert.equal(await entryOf(at(EARLIER, BUILT), "cdi-importer"), "dist/importer.js");
