@@ -10,7 +10,7 @@ import { aliasCheck } from "../../formats/alias-check.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { copyBytes, hex } from "../../formats/bytes.ts";
 import type { DiskImage, Extent, Need, Parsing } from "../../formats/disk-format.ts";
-import { FormatError } from "../../formats/errors.ts";
+import { FormatError, REMEDY } from "../../formats/errors.ts";
 import { Interrupted } from "../errors.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 import { checkAnswer, checkNeed } from "../io/drive-parser.ts";
@@ -218,11 +218,7 @@ export class StreamCopier {
     });
   }
 
-  /**
-   * Found here, while the bytes are in the processor's cache, and not by a job: a sparse disk is mostly this, and to wake a
-   * thread for each megabyte takes longer. A gzip of 10 GiB, nine tenths of them zeros, on a busy machine: 1.65 s for messages
-   * before, 0.25 s now and 0.65 s for looking.
-   */
+  /** Checked here and not in a job: most of a sparse disk is zeros, and waking a thread for each slot takes longer. */
   #isZero(slot: LiveSlot, hostOffset: number, length: number): boolean {
     const start = slot.slabAt + hostOffset - slot.start;
     return length >= MIN_ZERO_RANGE && (slot.isUnwritten || isZero(this.#slab.bytes, start, start + length));
@@ -322,8 +318,8 @@ export class StreamCopier {
     const extent = this.#future.take();
     throw new FormatError(
       "FORMAT_CORRUPT",
-      `the image ends at ${hex(this.#buffer.position)}, and its tables refer to data at ${hex(extent.stored.offset)}`,
-      { remedy: "It is probably truncated; fetch it again." },
+      `the image ends at ${hex(this.#buffer.position)}, but its tables refer to data at ${hex(extent.stored.offset)}`,
+      { remedy: REMEDY.truncatedOrCorrupt },
     );
   }
 
@@ -342,7 +338,7 @@ function checkEncodedLength(stored: DataExtent["stored"]): void {
   if (stored.length <= MAX_ENCODED_LENGTH) return;
   throw new FormatError(
     "FORMAT_OUT_OF_BOUNDS",
-    `compressed data at ${hex(stored.offset)} takes ${stored.length} bytes`,
+    `compressed data at ${hex(stored.offset)} has ${stored.length} bytes, which exceeds the limit of ${MAX_ENCODED_LENGTH}`,
     {
       context: { limit: MAX_ENCODED_LENGTH },
     },
@@ -350,7 +346,11 @@ function checkEncodedLength(stored: DataExtent["stored"]): void {
 }
 
 function goneBy(offset: number): FormatError {
-  return new FormatError("FORMAT_UNSUPPORTED", `the image refers back to bytes at ${hex(offset)} that have gone by`, {
-    remedy: "A stream passes once; give the image as a file.",
-  });
+  return new FormatError(
+    "FORMAT_UNSUPPORTED",
+    `the image refers back to offset ${hex(offset)}, which the stream has passed`,
+    {
+      remedy: "Use a local file or a server that supports range requests.",
+    },
+  );
 }

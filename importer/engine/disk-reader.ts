@@ -7,11 +7,10 @@ import { createBlockDecoder } from "../../formats/codecs/block-decoder.ts";
 import type { BlockDecoder } from "../../formats/codecs/block-decoder.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import type { DiskImage, Extent, Stored } from "../../formats/disk-format.ts";
-import { FormatError } from "../../formats/errors.ts";
-import { hex } from "../../formats/bytes.ts";
 import { dataRanges } from "../io/data-ranges.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import type { RandomAccess } from "../io/random-access.ts";
+import { beyondEnd, decodingFailed } from "./extent-errors.ts";
 
 /** A piece of the disk; without bytes it is zeros. The bytes are valid until the next piece is asked for. */
 export interface DiskPiece {
@@ -86,10 +85,7 @@ class ExtentReader {
     try {
       this.#decoder.decode(stored.encoding, bytes, into, stored.skip + length);
     } catch (error) {
-      if (!(error instanceof FormatError)) throw error;
-      throw new FormatError(error.code, `compressed data of the disk at ${hex(offset)} does not decode`, {
-        cause: error,
-      });
+      throw decodingFailed(error, offset, stored.offset);
     }
     return into.subarray(stored.skip, stored.skip + length);
   }
@@ -99,8 +95,4 @@ class ExtentReader {
     const into = this.#stored.subarray(0, length);
     return into.subarray(0, await this.#file.readAt(into, hostOffset));
   }
-}
-
-function beyondEnd(offset: number): FormatError {
-  return new FormatError("FORMAT_CORRUPT", `data of the disk at ${hex(offset)} lies beyond the end of the image`);
 }

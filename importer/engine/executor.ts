@@ -6,8 +6,7 @@ import { performance } from "node:perf_hooks";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import { createBlockDecoder } from "../../formats/codecs/block-decoder.ts";
 import type { BlockDecoder } from "../../formats/codecs/block-decoder.ts";
-import { FormatError } from "../../formats/errors.ts";
-import { alignUp, hex, MIB } from "../../formats/bytes.ts";
+import { alignUp, MIB } from "../../formats/bytes.ts";
 import { openRandomAccess } from "../io/read-spec.ts";
 import { loadKernel } from "../system/kernel.ts";
 import { pageAligned } from "../system/page-aligned.ts";
@@ -15,6 +14,7 @@ import type { ReadSpec, SyncAccess } from "../io/random-access.ts";
 import { PositionedWriter } from "../targets/positioned-writer.ts";
 import type { WriterSpec } from "../targets/positioned-writer.ts";
 import { Counters } from "./counters.ts";
+import { beyondEnd, decodingFailed } from "./extent-errors.ts";
 import { ITEM, ITEM_FIELDS, itemEncoding, itemField, PLAIN } from "./job.ts";
 import type { Job, JobInput, JobResult } from "./job.ts";
 import { openReflink } from "./reflink.ts";
@@ -125,11 +125,7 @@ export class JobExecutor {
     this.#flush();
     const offset = itemField(items, row, ITEM.offset);
     const length = itemField(items, row, ITEM.length);
-    if (stored.length < length) {
-      throw new FormatError("FORMAT_CORRUPT", `data of the disk at ${hex(offset)} lies beyond the end of the image`, {
-        context: { offset },
-      });
-    }
+    if (stored.length < length) throw beyondEnd(offset);
     this.#put(stored.subarray(0, length), offset, hostOffset);
   }
 
@@ -148,11 +144,7 @@ export class JobExecutor {
     try {
       this.#decoder.decode(itemEncoding(items, row), stored, into, skip + length);
     } catch (error) {
-      if (!(error instanceof FormatError)) throw error;
-      throw new FormatError(error.code, `compressed data of the disk at ${hex(offset)} does not decode`, {
-        context: { offset, hostOffset: itemField(items, row, ITEM.storedAt) },
-        cause: error,
-      });
+      throw decodingFailed(error, offset, itemField(items, row, ITEM.storedAt));
     }
     this.counters.add("decodeMs", performance.now() - started);
     this.counters.add("bytesDecoded", decodedLength);

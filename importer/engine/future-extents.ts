@@ -30,8 +30,8 @@ export class FutureExtents {
     if (this.#count === MAX_FUTURE) {
       throw new FormatError(
         "FORMAT_OUT_OF_BOUNDS",
-        `the image announces more than ${MAX_FUTURE} pieces ahead of their bytes`,
-        { remedy: "Give it as a file instead of a stream." },
+        `the image's tables list more than ${MAX_FUTURE} extents ahead of their data, too many for a stream`,
+        { remedy: "Use a local file or a server that supports range requests." },
       );
     }
     if ((this.#count + 1) * FIELDS > this.#rows.length) {

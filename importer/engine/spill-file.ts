@@ -25,9 +25,9 @@ export function spillInto(folder: SpillPlace): Spill {
   if (folder === undefined) {
     throw new FormatError(
       "FORMAT_UNSUPPORTED",
-      "the image's tables lie so far behind its data that a stream needs space to wait in",
+      "the image's tables follow its data, so reading it as a stream needs a spill file",
       {
-        remedy: "Give it as a file, or name a folder with --scratch.",
+        remedy: "Use a local file, or specify a directory with --scratch.",
       },
     );
   }

@@ -76,7 +76,7 @@ export class ChecksummedStream implements ByteStream {
     if (actual === this.#expected.hex) return;
     const { algorithm, hex } = this.#expected;
     throw new SourceError("SOURCE_CHECKSUM", `the source's ${algorithm} is ${actual}, not ${hex}`, {
-      remedy: "The image is damaged or not the one that was meant; nothing of it was kept.",
+      remedy: "Check the URL and the checksum; if both are right, the file is corrupt. No disk was kept.",
       context: { algorithm, expected: hex, actual },
     });
   }

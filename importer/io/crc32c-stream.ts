@@ -34,7 +34,7 @@ export class Crc32cStream implements ByteStream {
     const sums = { expected: hex(this.#expected), actual: hex(this.#sum) };
     throw new SourceError(
       "SOURCE_CHANGED",
-      `${this.#name} came damaged: its CRC-32C is ${sums.actual}, and the server says ${sums.expected}`,
+      `${this.#name} was corrupted in transit: its CRC-32C is ${sums.actual}, but the server reports ${sums.expected}`,
       { context: { ...sums, restart: "from-zero" } },
     );
   }

@@ -3,7 +3,7 @@
  */
 import { MAX_NEED_LENGTH } from "../../formats/disk-format.ts";
 import type { Need, Parsing } from "../../formats/disk-format.ts";
-import { FormatError } from "../../formats/errors.ts";
+import { FormatError, REMEDY } from "../../formats/errors.ts";
 import { hex } from "../../formats/bytes.ts";
 import type { RandomAccess } from "./random-access.ts";
 
@@ -39,7 +39,7 @@ export function checkAnswer(need: Need, count: number): number {
     throw new FormatError(
       "FORMAT_INVALID",
       `the image ends at ${hex(need.offset + count)}, inside a structure of ${need.length} bytes at ${hex(need.offset)}`,
-      { remedy: "It is probably truncated; fetch it again." },
+      { remedy: REMEDY.truncatedOrCorrupt },
     );
   }
   return count;

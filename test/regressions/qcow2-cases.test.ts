@@ -75,7 +75,7 @@ describe("reported cases: qcow2", { skip }, () => {
     );
     assert.ok(encoded?.kind === "data" && encoded.stored.encoding === "deflate");
     image.fill(0xff, encoded.stored.offset, encoded.stored.offset + 200);
-    await expectRefusal(image, "FORMAT_CORRUPT", [/compressed data of the disk at 0x[0-9a-f]+ does not decode/]);
+    await expectRefusal(image, "FORMAT_CORRUPT", [/data for disk offset 0x[0-9a-f]+ cannot be decompressed/]);
   });
 
   it("Q03: compressed clusters that straddle host clusters", async () => {

@@ -158,7 +158,7 @@ describe("StreamCopier", () => {
     const second = secondTable(file);
     await assert.rejects(
       pour(qcow2, second, undefined, undefined, 0),
-      (error) => error instanceof FormatError && /gone by/.test(error.message),
+      (error) => error instanceof FormatError && /the stream has passed/.test(error.message),
     );
   });
 });

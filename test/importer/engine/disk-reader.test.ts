@@ -42,7 +42,7 @@ describe("readPieces", () => {
     const packed = sampleBytes("qcow2/zlib.qcow2");
     await assert.rejects(read(Buffer.from(packed).fill(0xff, packed.length - 2000), "auto"), (error) => {
       assert.ok(error instanceof FormatError && error.code === "FORMAT_CORRUPT" && error.cause instanceof FormatError);
-      assert.match(error.message, /^compressed data of the disk at 0x[0-9a-f]+ does not decode$/);
+      assert.match(error.message, /^the data for disk offset 0x[0-9a-f]+ cannot be decompressed$/);
       return true;
     });
     const plain = sampleBytes("qcow2/plain.qcow2");

@@ -199,7 +199,8 @@ describe("JobExecutor", () => {
     await assert.rejects(execute(image, whole(image, extents)), (error) => {
       assert.ok(error instanceof FormatError && error.cause instanceof FormatError);
       assert.equal(error.code, "FORMAT_CORRUPT");
-      assert.match(error.message, /0x30000 does not decode/);
+      assert.match(error.message, /0x30000 cannot be decompressed/);
+      assert.match(error.remedy, /download it again/);
       assert.deepEqual(error.context, { offset: 3 * CLUSTER, hostOffset: 0 });
       return true;
     });

@@ -40,7 +40,7 @@ describe("CRC-32C stream", () => {
         assert.equal(consequences[error.code].retry, "transient");
         assert.match(
           error.message,
-          /^gs:\/\/b\/k came damaged: its CRC-32C is [0-9a-f]{8}, and the server says [0-9a-f]{8}$/,
+          /^gs:\/\/b\/k was corrupted in transit: its CRC-32C is [0-9a-f]{8}, but the server reports [0-9a-f]{8}$/,
         );
         return true;
       });
