@@ -11,9 +11,11 @@ const BUSY = 3;
 
 const TITLES = ["", "decant s", "ratio", "best", "goal", "", "CPU", "goal", "", "MB", "goal", "", "portable"];
 
-const LEGEND = `ratio: the seconds of the line it is compared with by decant's, medians; best: the same of each one's
-quickest run; portable: the ratio without the system's libraries.
-CPU: decant's CPU seconds by the line's. MB: decant's highest peak.`.replaceAll("\n", " ");
+const LEGEND = `ratio: the peer's median time divided by decant's; best: the same for the fastest runs; portable: the
+ratio without system libraries. CPU: decant's CPU time divided by the peer's. MB: decant's peak memory.`.replaceAll(
+  "\n",
+  " ",
+);
 
 /** @param columns of the terminal: for what is no table */
 export function goalTable(verdicts: readonly Verdict[], startUp: StartUp, columns: number): string {

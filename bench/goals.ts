@@ -1,6 +1,5 @@
 /**
- * What decant is to show: the works, whom each is compared with, and by how much decant is to be faster. `npm run bench` races
- * every row and says which goals hold.
+ * The workloads of `npm run bench`, each with its peer and its goals.
  */
 export const PLACES = ["local", "http", "http 100 ms", "https", "https 750m", "registry"] as const;
 /** Where the image lies; `100 ms`: each response starts that late; `750m`: under that CPU limit. */
@@ -13,20 +12,20 @@ export interface Row {
   /** The line that decant is compared with, by its name in cmd/bench/peers.ts or limits.ts. */
   readonly line: string;
   readonly goal: Goal;
-  /** decant's CPU seconds by the line's. */
+  /** decant's CPU time divided by the peer's. */
   readonly cpuAtMost: number;
   /** Bytes that the image itself makes a decoder keep. */
   readonly window: number;
-  /** With --quick too. */
+  /** Included in --quick. */
   readonly isQuick: boolean;
 }
 
-/** `ratio`: the line's seconds by decant's, at least; `seconds`: decant's, below. */
+/** `ratio`: the least peer time divided by decant's; `seconds`: the most that decant may take. */
 export type Goal = { readonly ratio: number } | { readonly seconds: number };
 
-/** decant over the image whose content an image of 1 TiB holds. */
+/** The baseline for the 1 TiB image: the same data in a small image. */
 export const DATA_ALONE = "decant over the data alone";
-/** "The same time", where two runs of one program differ by a tenth. */
+/** Counts as the same time, since two runs differ by a tenth. */
 const SAME_TIME = 1.2;
 
 const LOCAL = "qemu-img -W -m 16";
@@ -103,6 +102,6 @@ export function chooseRows(rows: readonly Row[], isQuick: boolean, only: readonl
   const names = new Set(rows.map(nameOf));
   const means = (part: string, name: string): boolean => (names.has(part) ? name === part : name.includes(part));
   const chosen = rows.filter((one) => only.some((part) => means(part, nameOf(one))));
-  // Whoever names a row wants it.
+  // A row that is named explicitly runs even with --quick.
   return only.every((part) => part === "") ? chosen.filter((one) => one.isQuick || !isQuick) : chosen;
 }

@@ -1,9 +1,7 @@
 /**
- * What a work cannot be faster than on this machine, each measured by itself in the same race: the disk that takes the bytes,
- * the decoder that makes them, the network that brings them. And decant with its portable decoders, for whom no system library
- * is there.
+ * Lower bounds for a workload: the disk, the decoder and the network, each measured alone. Also decant with its portable decoders.
  *
- * The lines refer to $DISK, the disk that the image holds, to $FILE, the image as a file here, and to $ALONE, an image.
+ * $DISK is the raw disk, $FILE the image as a local file, and $ALONE the baseline image.
  */
 import { decantWith } from "../cmd/bench/decant-contender.ts";
 import type { Contender } from "../cmd/bench/peers.ts";
@@ -33,12 +31,12 @@ export interface BesideOptions {
   readonly withLimits: boolean;
 }
 
-/** Who takes part beside decant and its peers, into a file. */
+/** The commands that run in addition to decant and its peers. */
 export function contendersBeside(row: Row, options: BesideOptions): Contender[] {
   const { threads, isDiskKept, withLimits } = options;
   const found: Contender[] = [];
   if (withLimits && isCompressed(row.image)) found.push(decantWith(threads, "file", "portable"));
-  if (row.line === DATA_ALONE) found.push(limit(DATA_ALONE, poured(`"$ALONE" "$TARGET"`, threads)));
+  if (row.line === DATA_ALONE) found.push(limit(DATA_ALONE, convertLine(`"$ALONE" "$TARGET"`, threads)));
   if (row.line === HTTP_CHECKSUM)
     found.push({ ...limit(HTTP_CHECKSUM, CHECKSUM_LINE), peer: "curl", writesDisk: true });
   return withLimits ? [...found, ...limits(row, threads, isDiskKept)] : found;
@@ -48,7 +46,7 @@ function limits({ image, place }: Row, threads: number, isDiskKept: boolean): Co
   const found: Contender[] = [];
   if (isCompressed(image)) {
     const decoder = Object.entries(DECODERS).find(([end]) => image.endsWith(end))?.[1];
-    const decode = decoder === undefined ? poured(`"$FILE" null:`, threads) : `${decoder} "$FILE" > /dev/null`;
+    const decode = decoder === undefined ? convertLine(`"$FILE" null:`, threads) : `${decoder} "$FILE" > /dev/null`;
     found.push(limit(decoder === undefined ? "decoder alone: decant to null:" : `decoder alone: ${decoder}`, decode));
   }
   if (isDiskKept) {
@@ -69,7 +67,7 @@ function isCompressed(image: string): boolean {
   return /zlib|zstd|optimized|\.gz$|\.zst$|\.xz$/.test(image);
 }
 
-function poured(names: string, threads: number): string {
+function convertLine(names: string, threads: number): string {
   return `"$DECANT" convert --json --threads ${threads} ${names}`;
 }
 

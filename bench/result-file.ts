@@ -1,5 +1,5 @@
 /**
- * What a benchmark has found so far, kept in a file after each work: hours of a run that is interrupted are not lost.
+ * Saves the results after each workload, so that an interrupted run keeps them.
  */
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";

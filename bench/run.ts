@@ -1,8 +1,8 @@
 /**
- * `npm run bench`: decant against what people use instead, on a corpus and servers of its own, and which goals hold (goals.ts).
- * `npm run bench -- --help` says what it takes. Prints the tables; every figure goes to bench/results as JSON, after each work.
- * Needs a quiet machine: no test depends on it.
+ * `npm run bench`: benchmarks decant against other tools on a generated corpus and local servers, and checks the goals of goals.ts.
+ * Results are saved to bench/results after each workload. It needs a quiet machine, and no test depends on its figures.
  */
+import { execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
 import fs from "node:fs";
 import os from "node:os";
@@ -36,17 +36,17 @@ const USAGE = `Usage: npm run bench -- [options]
 
 Benchmarks decant against the fastest other tools, and reports which goals hold.
 
-  (no option)           a 4 GiB disk with 600 MB of files; about 15 minutes
+  (no option)           a 4 GiB disk with 600 MB of files; under 20 minutes
   --quick               a 1 GiB disk and fewer rows; two minutes
   --only zlib,registry  the rows of these names, or whose names contain one of them
-  --runs 3              counted rounds, after one to warm up; default 5, quick 2
+  --runs 3              rounds; default 5, quick 2
   --limits              also the portable decoders, and disk, decoder and network alone
   --to /var/tmp         the directory of the target; default /dev/shm, where no disk hides the cost
 `;
 
 interface Settings extends RunSettings {
   readonly rows: readonly Row[];
-  /** Measured, too. */
+  /** Also measure the disk, decoder and network alone. */
   readonly withLimits: boolean;
 }
 
@@ -56,7 +56,7 @@ process.env["PATH"] = [process.env["PATH"], "/usr/local/sbin", "/usr/sbin", "/sb
 const settings = settingsOrHelp(process.argv.slice(2));
 if (settings !== undefined) await main(settings);
 
-/** Undefined: nothing is to be done, and why was said. */
+/** Undefined after printing the help or a usage error. */
 function settingsOrHelp(args: readonly string[]): Settings | undefined {
   if (args.includes("--help") || args.includes("-h")) {
     process.stdout.write(USAGE);
@@ -84,9 +84,10 @@ function readSettings(args: readonly string[]): Settings {
   });
   const isQuick = values.quick;
   const runs = Number(values.runs ?? (isQuick ? 2 : 5));
-  if (!Number.isInteger(runs) || runs < 1) throw new Error("--runs is a whole number");
+  if (!Number.isInteger(runs) || runs < 1) throw new Error("--runs must be a positive integer");
   const rows = chooseRows(ROWS, isQuick, values.only.split(","));
-  if (rows.length === 0) throw new Error(`no work is called ${values.only}: ${ROWS.map(nameOf).join(", ")}`);
+  if (rows.length === 0)
+    throw new Error(`no workload matches ${values.only}; choose from: ${ROWS.map(nameOf).join(", ")}`);
   const command = ["npm run bench --", ...args].join(" ");
   const to = path.resolve(values.to);
   const withLimits = values.limits === true;
@@ -108,7 +109,7 @@ async function main(settings: Settings): Promise<void> {
       const { caFile } = servers;
       if (caFile !== undefined) Object.assign(process.env, { SSL_CERT_FILE: caFile, CURL_CA_BUNDLE: caFile });
       const stage: Stage = { settings, corpus, servers, registry, target: path.join(target, "target.raw"), io };
-      const sources: string[] = []; // all that must be pushed, before anything is measured
+      const sources: string[] = []; // push everything before measuring
       for (const row of rows) sources.push(await sourceOf(row, stage));
       for (const [at, row] of rows.entries()) {
         say(`${nameOf(row)}, ${at + 1} of ${rows.length}`);
@@ -137,7 +138,7 @@ interface Stage {
   readonly io: CommandIo;
 }
 
-/** As decant and its peers are given it. */
+/** The source argument for decant and its peers. */
 async function sourceOf({ image, place }: Row, { corpus, servers, registry }: Stage): Promise<string> {
   if (place === "local") return image;
   if (place === "registry") return await pushDisk(servers.registry(), registry, corpus.make(image), say);
@@ -152,9 +153,10 @@ async function raceRow(row: Row, name: string, stage: Stage, results: Results): 
   const threads = hasQuota ? 1 : stage.settings.threads;
   const conditions = { threads, load: os.loadavg()[0] ?? 0 };
   try {
+    warmPageCache(stage.corpus.make(row.image));
     using quota = hasQuota ? openCpuQuota(0.75) : undefined;
     const sources = [await benchSource(row, name, stage, { threads, cpuGroup: quota?.door ?? "" })];
-    const options = { sources, to: stage.target, runs, warmup: 1, threads: [threads], peers: undefined, command };
+    const options = { sources, to: stage.target, runs, warmup: 0, threads: [threads], peers: undefined, command };
     const report = await benchmark(options, stage.io, say);
     const [work] = report.works;
     if (work === undefined) throw new Error("a benchmark of one source has one work");
@@ -185,6 +187,11 @@ async function benchSource(
       CPU_GROUP: cpuGroup,
     },
   };
+}
+
+/** Much faster than a warm-up round. The median absorbs any other first-run cost. */
+function warmPageCache(file: string): void {
+  execFileSync("cat", [file], { stdio: "ignore" });
 }
 
 function say(text: string): void {

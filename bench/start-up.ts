@@ -1,5 +1,5 @@
 /**
- * How long decant takes to say its version: what every use of it costs.
+ * Measures start-up time with `decant --version`.
  */
 import { execFileSync } from "node:child_process";
 import { performance } from "node:perf_hooks";

@@ -1,5 +1,5 @@
 /**
- * Whether a work's goals hold: one row of the table, from the figures of one race.
+ * Checks the measurements of one workload against its goals.
  */
 import type { Entry, Figures, Work } from "../cmd/bench/bench-report.ts";
 import { noteOf } from "../cmd/bench/result-table.ts";
@@ -9,16 +9,16 @@ import { LIMIT } from "./limits.ts";
 
 export interface Verdict {
   readonly row: string;
-  /** Whom it is compared with. */
+  /** The peer command. */
   readonly line: string;
   readonly goal: Goal;
   /** decant's; null: it failed. */
   readonly seconds: number | null;
-  /** The line's seconds by decant's. */
+  /** The peer's time divided by decant's. */
   readonly ratio: number | null;
-  /** The same of each one's quickest run. Far from `ratio`: the machine held up one of them more often than the other. */
+  /** The same for the fastest runs. A large difference from `ratio` indicates noise. */
   readonly bestRatio: number | null;
-  /** Null: it cannot be told, for the line failed. */
+  /** Null if the peer failed. */
   readonly held: boolean | null;
   readonly cpu: Checked;
   readonly memory: Checked;
@@ -27,9 +27,9 @@ export interface Verdict {
   /** The quickest of all peers that wrote the disk; above 1 decant was quicker. */
   readonly fastestPeer: { readonly name: string; readonly ratio: number } | null;
   readonly limits: readonly Limit[];
-  /** Who failed, or wrote another disk. */
+  /** The commands that failed or wrote a different disk. */
   readonly troubles: readonly string[];
-  /** The machine's, over the minute before the race. */
+  /** The load average before the workload. */
   readonly load: number;
 }
 
@@ -39,7 +39,7 @@ export interface Conditions {
   readonly load: number;
 }
 
-/** A figure that is to be at most something; null: there is none. */
+/** A figure and its limit; null if it was not measured. */
 export interface Checked {
   readonly value: number | null;
   readonly atMost: number;
@@ -84,7 +84,7 @@ export function judge(row: Row, work: Pick<Work, "entries">, { threads, load }: 
   };
 }
 
-/** Of a work that could not even begin. */
+/** The verdict of a workload that could not start. */
 export function cannotBegin(row: Row, reason: string, conditions: Conditions): Verdict {
   return { ...judge(row, { entries: [] }, conditions), troubles: [reason] };
 }
@@ -93,7 +93,7 @@ function secondsOf(entry: Entry): number | null {
   return soundFigures(entry)?.seconds.median ?? null;
 }
 
-/** An entry that failed in its second run has figures of its first, and they are none. */
+/** Ignores the figures of a command that failed in a later run. */
 function soundFigures(entry: Entry): Figures | null {
   return noteOf(entry) === undefined ? entry.figures : null;
 }
