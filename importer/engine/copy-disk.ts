@@ -1,5 +1,5 @@
 /**
- * Pours a random-access image into a target: extents in virtual order, batches in host order, jobs on all threads.
+ * Copies a random-access image to a target: extents in virtual order, batches in host order, jobs on all threads.
  */
 import type { DiskImage, Extent } from "../../formats/disk-format.ts";
 import { dataRanges } from "../io/data-ranges.ts";
@@ -49,7 +49,7 @@ export async function copyDisk(
     await outlet.settle();
     const turn = turns.due();
     if (turn === undefined) continue;
-    // Tables without data start no job, and signals and progress wait for a turn.
+    // Tables without data start no job, so yield here for signals and progress.
     await turn;
     if (signal?.aborted === true) throw new Interrupted();
   }

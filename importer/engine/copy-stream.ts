@@ -1,10 +1,8 @@
 /**
- * Copies a stream that passes once to a target: runs the format's scan, places each byte as soon as its place is known,
- * and holds what is not known yet.
+ * Copies a stream to a target: runs the format's scan, writes each byte once its disk offset is known, and holds the others.
  *
- * Extents that a scan announces ahead of their bytes wait in a heap by host offset; those announced late are served from
- * the slots still in memory and from the hold. After the scan has ended nothing unknown can matter and is dropped, but the
- * stream is read to its end: a decoder upstream has yet to see its trailer.
+ * Extents announced before their data wait in a heap, by host offset. Those announced later are served from the slots in memory
+ * and from the hold. After the scan the stream is still read to its end, so that a decoder upstream verifies its trailer.
  */
 import { aliasCheck } from "../../formats/alias-check.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
@@ -46,7 +44,7 @@ export class StreamCopier {
   #step: ReturnType<ReturnType<DiskImage["scan"]>["next"]> | undefined;
   #checkAliases: ((extent: Extent) => void) | undefined;
   readonly #future = new FutureExtents();
-  /** Encoded extents of which a part has come. */
+  /** Encoded extents that have arrived only in part. */
   #incomplete: DataExtent[] = [];
   #rows = new Float64Array(JOB_ROWS * ITEM_FIELDS);
   #rowCount = 0;
@@ -72,12 +70,12 @@ export class StreamCopier {
     return this.#hold.spilledBytes;
   }
 
-  /** Bytes of the stream that came by so far. */
+  /** Bytes of the stream read so far. */
   get position(): number {
     return this.#buffer.position;
   }
 
-  /** Whatever is under way ends at its next step. */
+  /** Running work stops at its next step. */
   close(): void {
     this.#closed = true;
     this.#hold.close();
@@ -140,7 +138,7 @@ export class StreamCopier {
   async #answer(need: Need): Promise<Uint8Array> {
     checkNeed(need);
     const end = need.offset + need.length;
-    // Before the copy no more than the headers: what is refused by them is refused without its first megabyte.
+    // Before the copy, read only what is asked for, so that a bad header is refused without waiting for a full slot.
     const enough = (): number | undefined => (this.#outlet === undefined ? end - this.#buffer.position : undefined);
     while (this.#buffer.position < end && (await this.#advance(enough())));
     const available = Math.max(0, Math.min(need.length, this.#buffer.position - need.offset));
@@ -305,14 +303,14 @@ export class StreamCopier {
     });
   }
 
-  /** @param bytes handed over to the job's thread, all of their memory */
+  /** @param bytes their whole buffer is transferred to the job's thread */
   async #sendBytes(extent: DataExtent, bytes: Uint8Array): Promise<void> {
     const items = new Float64Array(ITEM_FIELDS);
     setItem(items, 0, extent, 0, bytes.length);
     await this.#out.pool.submit({ input: { kind: "bytes", bytes }, items }, (result) => this.#out.jobDone(result));
   }
 
-  /** At the end of the stream compressed data may have been cut short by it, plain data must not. */
+  /** An encoded extent's length is an upper bound and may pass the end of the stream; a plain one's may not. */
   #checkNothingWaits(): void {
     if (this.#future.isEmpty) return;
     const extent = this.#future.take();

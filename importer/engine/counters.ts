@@ -1,13 +1,12 @@
 /**
- * What a thread has done so far. Each thread has its own row in shared memory and is the only one that writes to it, so
- * progress is read at any time without a message and without atomics; a sum that is a write behind does no harm.
+ * A thread's statistics, in shared memory. Each thread writes only its own, so progress is read without messages or atomics.
  */
 const COUNTERS = [
   "bytesRead",
   "reads",
   "bytesDecoded",
   "bytesWritten",
-  /** Those of `bytesWritten` that are blocks of the image file too. */
+  /** The part of `bytesWritten` that was reflinked. */
   "bytesShared",
   "writes",
   "bytesZeroed",

@@ -1,5 +1,5 @@
 /**
- * Where the extents of a disk go: data to the job pool, zeros to the target's own means.
+ * Routes a disk's extents: data to the job pool, zeros to the target.
  */
 import { TargetError } from "../errors.ts";
 import type { Target } from "../targets/target.ts";
@@ -10,21 +10,20 @@ import type { ZeroRanges } from "./zero-ranges.ts";
 
 export interface DiskOutlet {
   readonly pool: JobPool;
-  /** Of an import that can be resumed. */
+  /** Set for a resumable import. */
   readonly ledger?: JobLedger | undefined;
   /**
-   * Called with the end of each range whose place is known: zeros past a device's end would else go unnoticed, and for a
-   * stream of unknown length all of it would be read first.
+   * Checks the end of each range. Otherwise zeros beyond a device would go unnoticed, and an oversized stream would be read in full.
    * @throws TargetError TARGET_TOO_SMALL
    */
   checkFits(end: number): void;
   /** A range that reads as zeros. */
   zero(offset: number, length: number): void;
-  /** Data that the parser itself brought. */
+  /** Data that the parser supplies itself. */
   inline(bytes: Uint8Array, offset: number): void;
-  /** A job's end: it may have found zeros that the target must be told of. */
+  /** Records the zero ranges that a finished job found. */
   jobDone(result: JobResult): void;
-  /** A good moment to zero what was gathered: called between batches. */
+  /** Called between batches, to zero the collected ranges. */
   settle(): Promise<void>;
 }
 

@@ -1,6 +1,5 @@
 /**
- * Does one job after the other: read or take the bytes, decode, drop zeros, write. One executor a thread; all its buffers
- * are its own, are reused, and have named sizes.
+ * Runs jobs: reads or receives the bytes, decodes them, skips zeros and writes. Each thread has one executor, which reuses its buffers.
  */
 import { performance } from "node:perf_hooks";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
@@ -21,24 +20,24 @@ import { openReflink } from "./reflink.ts";
 import type { Reflink } from "./reflink.ts";
 import { splitZeros } from "../io/zero-search.ts";
 
-/** Plain data: what an executor is made from, in whichever thread. */
+/** Plain data, so that it can be sent to a thread. */
 export interface ExecutorSpec {
   /** A local image file, for jobs that read. */
   readonly read: ReadSpec | undefined;
   readonly slab: SharedArrayBuffer | undefined;
   /** Undefined: decode and throw away. */
   readonly writer: WriterSpec | undefined;
-  /** What is not written reads as zeros, so zeros need no more. */
+  /** Unwritten ranges read as zeros. */
   readonly startsZeroed: boolean;
   /** Plain data is shared with the image file where that is possible. */
   readonly reflink?: boolean;
   readonly decoders: DecoderChoice;
   readonly counters: SharedArrayBuffer;
-  /** One word, shared by all threads; once it is not 0, whatever is left of a job is given up. Undefined: nobody stops it. */
+  /** A flag shared by all threads; once it is set, the rest of a job is abandoned. */
   readonly stopped?: SharedArrayBuffer;
 }
 
-/** The bytes that a job works on, and which offset of its items their first one has. */
+/** A job's input, and the `storedAt` position of its first byte. */
 interface LoadedInput {
   readonly bytes: Uint8Array;
   readonly base: number;
@@ -164,7 +163,7 @@ export class JobExecutor {
     this.#put(this.#gathered.subarray(0, length), this.#gatheredOffset);
   }
 
-  /** @param hostOffset where the image file has these very bytes, if it does */
+  /** @param hostOffset where the image file stores these bytes unencoded, if it does */
   #put(bytes: Uint8Array, offset: number, hostOffset?: number): void {
     const started = performance.now();
     let writeMs = 0;

@@ -4,7 +4,7 @@
 import { isZero } from "../io/zero-search.ts";
 import type { DiskPiece } from "./disk-reader.ts";
 
-/** Offset of the first byte that differs; a disk that ends counts on as zeros. */
+/** The offset of the first differing byte. The shorter disk is padded with zeros. */
 export async function firstDifference(
   a: AsyncIterable<DiskPiece>,
   b: AsyncIterable<DiskPiece>,
@@ -32,7 +32,7 @@ function differenceIn(a: Uint8Array | undefined, b: Uint8Array | undefined, leng
   return undefined;
 }
 
-/** Pieces taken in whatever lengths the other side has. After the end: zeros without end. */
+/** Reads pieces in arbitrary lengths, and zeros after the end. */
 class PieceCursor {
   readonly #pieces: AsyncIterator<DiskPiece>;
   #piece: DiskPiece | undefined;

@@ -1,6 +1,5 @@
 /**
- * Bytes of a stream that went by before anybody knew what they are for: in memory up to a bound, then in a spill file at
- * their host offsets, if there is a place for one.
+ * Holds bytes of a stream that arrive before their table: in memory up to a limit, then in a spill file at their host offsets.
  */
 import { partitionPoint } from "../../formats/partition-point.ts";
 import { SourceError } from "../errors.ts";
@@ -15,8 +14,8 @@ const HELD_PIECE = 64 * 1024;
 const RANGE_OVERHEAD = 128;
 
 /**
- * How far a stream moves on before the tail of a compressed cluster is forgotten. Such a tail (the last 511 bytes of the
- * upper bound) belongs to nobody, or to the next cluster written, whose L2 table then follows within a cluster or two.
+ * The distance after which the tail of a compressed cluster is dropped. These last 511 bytes are unused, or belong to the next
+ * cluster, whose L2 table follows within a cluster or two.
  */
 const TAIL_WINDOW = 16 * 1024 * 1024;
 

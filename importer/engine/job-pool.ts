@@ -1,5 +1,5 @@
 /**
- * What runs jobs: a bounded number of them at once; the first error stops all.
+ * Runs a bounded number of jobs at once. The first error stops all of them.
  */
 import type { Totals } from "./counters.ts";
 import type { ExecutorSpec } from "./executor.ts";
@@ -8,7 +8,7 @@ import type { Job, JobResult } from "./job.ts";
 export type PoolSpec = Omit<ExecutorSpec, "counters" | "stopped">;
 
 export interface JobPool {
-  /** Something will have to be decoded: whoever has not started threads yet does so. */
+  /** Starts the threads if they are not running yet. */
   expectDecoding(): void;
   /** Waits for a place, then hands the job over. `done` is called once it has succeeded. Rejects with the first error of any job. */
   submit(job: Job, done?: (result: JobResult) => void): Promise<void>;
@@ -21,17 +21,13 @@ export interface JobPool {
   close(): Promise<void>;
 }
 
-/** Each thread has one job at work and one waiting, so that it never idles while a message is under way. */
+/** One running and one queued job, so that a thread does not idle while a message is in transit. */
 const JOBS_PER_THREAD = 2;
 
-/**
- * Out of a stream a decoder hands out several at a time, and goes on while they are done; their bytes are in the slab, which
- * bounds them. A zlib qcow2 in a gzip layer of a registry took 5.8 s with 2, 5.3 with 4, 4.5 with 8 and 4.9 with 16, a plain
- * one 5.1, 4.7, 4.1 and 4.1.
- */
+/** A decoder produces jobs in bursts, and the slab bounds their memory. Eight were a fifth faster than two. */
 const STREAM_JOBS_PER_THREAD = 8;
 
-/** Those at work and those that wait. Downloads arrive in bursts, like a stream's jobs. */
+/** Running and queued jobs. Downloads arrive in bursts, like the jobs of a stream. */
 export function jobsPerThread({ read }: PoolSpec): number {
   return read === undefined ? STREAM_JOBS_PER_THREAD : JOBS_PER_THREAD;
 }

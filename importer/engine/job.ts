@@ -1,7 +1,7 @@
 /**
- * A job: what one thread does in one go. Reads a run of the image file (or is given its bytes), decodes, writes.
+ * A job is a thread's unit of work: a run of the image file to read, decode and write.
  *
- * Jobs cross between threads, so a job is small typed arrays: one row of ITEM_FIELDS numbers an extent.
+ * Jobs are sent between threads, so they are typed arrays with one row of ITEM_FIELDS numbers per extent.
  */
 import type { EncodedStored, Stored } from "../../formats/disk-format.ts";
 
@@ -39,7 +39,7 @@ export type JobInput =
   | { readonly kind: "downloaded"; readonly offset: number; readonly bytes: Uint8Array }
   /** Bytes in the slab that all threads share; positions count from its start. */
   | { readonly kind: "slab" }
-  /** Bytes of the job's own, handed over. */
+  /** Bytes whose buffer is transferred to the thread. */
   | { readonly kind: "bytes"; readonly bytes: Uint8Array };
 
 export interface Job {

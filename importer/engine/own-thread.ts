@@ -1,5 +1,5 @@
 /**
- * A job pool without workers: jobs are done by whoever hands them in.
+ * A job pool that runs jobs on the calling thread.
  */
 import { asError, Interrupted } from "../errors.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";

@@ -1,8 +1,7 @@
 /**
- * Plans: gathers data extents in batches, sorts them by host offset, and cuts them into jobs that each read one contiguous
- * run of the image file.
+ * Collects data extents in batches, sorts them by host offset, and splits them into jobs that each read one contiguous run.
  *
- * Host order makes a run of many clusters one read (or one HTTP range), whatever the order in which the guest wrote them.
+ * Host order turns many clusters into one read or HTTP range, in whatever order the guest wrote them.
  */
 import type { Stored } from "../../formats/disk-format.ts";
 import { ITEM, ITEM_FIELDS, PLAIN, setItem } from "./job.ts";
@@ -14,13 +13,13 @@ export const MAX_BATCH = 65_536;
 /** The most bytes one job reads, unless a single extent's encoded bytes are more. */
 export const RUN_LENGTH = 2 * 1024 * 1024;
 
-/** Over the network, where every connection holds one too. */
+/** Shorter, because every connection buffers a run. */
 export const REMOTE_RUN_LENGTH = 1024 * 1024;
 
-/** The same for encoded extents, whose decoding takes far longer than a second read: it is memory of every thread. */
+/** Shorter, because every thread buffers a run and decoding dwarfs the cost of more reads. */
 const ENCODED_RUN_LENGTH = 1024 * 1024;
 
-/** A gap between two extents up to this is read along: a second read costs more. */
+/** Reading through a gap up to this length is cheaper than a second read. */
 const MAX_GAP = 64 * 1024;
 
 export interface DataExtent {

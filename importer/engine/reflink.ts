@@ -1,12 +1,7 @@
 /**
- * Lets a disk share blocks with its image instead of having them written, where both are files of one filesystem that can do
- * it (XFS, Btrfs). The filesystem copies a block when either file changes it.
+ * Shares blocks between the image and the disk on XFS and Btrfs, which takes a third to half of the time of writing them.
  *
- * Not copy_file_range: where nothing can be shared it copies without saying so, and the bytes are in memory already, because
- * zeros are looked for in them.
- *
- * A plain qcow2 of 926 MiB, flush included, on a device in memory: XFS 0.36 s instead of 0.72, Btrfs 0.32 instead of 0.92.
- * `qemu-img convert -C` takes 0.02 s: it reads no data, and so leaves no holes where clusters hold zeros.
+ * copy_file_range is not used: it falls back to copying silently, and the bytes are already in memory for the zero search.
  * @see ioctl_ficlonerange(2)
  */
 import fs from "node:fs";
@@ -23,10 +18,10 @@ import type { WriterSpec } from "../targets/positioned-writer.ts";
  */
 export type Reflink = (hostOffset: number, offset: number, length: number) => boolean;
 
-/** Two filesystems; a file that is used for swap. */
+/** Different filesystems, or a swap file. */
 const NOT_THESE_FILES: readonly Errno[] = ["EXDEV", "ETXTBSY"];
 
-/** Undefined where it is certain that nothing can be shared: the image is no local file by itself, or the disk is no file. */
+/** Undefined unless both the image and the disk are whole local files. */
 export function openReflink(
   image: ReadSpec | undefined,
   disk: Pick<WriterSpec, "fd" | "name"> | undefined,

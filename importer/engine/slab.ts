@@ -1,6 +1,5 @@
 /**
- * The memory that a stream passes through: slots of one shared buffer, which the reading thread fills and the workers write
- * out from, so that bytes are copied by nobody on their way.
+ * A shared buffer divided into slots. The main thread reads a stream into them, and workers write from them without a copy.
  */
 
 import { PAGE, pageStart } from "../system/page-aligned.ts";

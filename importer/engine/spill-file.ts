@@ -1,6 +1,6 @@
 /**
- * The spill file: bytes of a stream that neither could be placed when they went by nor fit in memory, at their host
- * offsets. It has no name from the moment it is open, so nothing is left behind, whatever happens.
+ * The spill file holds stream bytes that can be neither written yet nor kept in memory. It is unlinked once open, so it never
+ * outlives the process.
  */
 import fs from "node:fs";
 import type { Spill } from "./hold.ts";
@@ -8,10 +8,10 @@ import { FormatError } from "../../formats/errors.ts";
 import { toTargetError } from "../errors.ts";
 import { openUnnamed } from "../io/temporary-file.ts";
 
-/** A folder for the file, or who decides once a file is needed; undefined: there is no place. */
+/** A directory, or a function that chooses one when it is needed; undefined if there is none. */
 export type SpillPlace = string | (() => Spill) | undefined;
 
-/** There is no place here, and whoever started this run can start it again with one. No failure: an outcome. */
+/** The caller can restart the run with scratch space. This is an outcome, not a failure. */
 export class ScratchNeeded extends Error {
   constructor(message: string, options?: ErrorOptions) {
     super(message, options);

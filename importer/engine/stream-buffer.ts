@@ -1,6 +1,6 @@
 /**
- * The part of a stream that is in memory: fills slots, remembers which of their bytes somebody knows, and moves what nobody
- * knows yet into the hold when a slot is needed again.
+ * The part of a stream that is in memory. It fills slots, tracks which bytes an extent or table has claimed, and moves unclaimed
+ * bytes to the hold before a slot is reused.
  */
 import { readSparse } from "../../formats/byte-stream.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
@@ -9,7 +9,7 @@ import type { Hold } from "./hold.ts";
 import { SLOT_LENGTH } from "./slab.ts";
 import type { Slab } from "./slab.ts";
 
-/** So many slots stay where they are before their unknown bytes are copied: raw, and most formats, know them by then. */
+/** Unclaimed bytes stay in place for this many slots; most formats claim them by then. */
 const RECENT_SLOTS = 4;
 
 /** The stored length of a compressed cluster is an upper bound, in sectors: so many of its last bytes may be the next one's. */
@@ -24,9 +24,9 @@ export interface LiveSlot {
   readonly end: number;
   /** Position of its first byte in the slab. */
   readonly slabAt: number;
-  /** [start, end, is it encoded] of what somebody knows, by start: shared clusters may name it any number of times. */
+  /** Claimed ranges as [start, end, is encoded], by start, since shared clusters may be claimed repeatedly. */
   readonly known: Map<number, readonly [number, number, boolean]>;
-  /** The stream has told that nothing but zeros is in it, and nobody has written them to the slab yet. */
+  /** The stream reported only zeros, which have not been written to the slab. */
   isUnwritten: boolean;
   /** Jobs that still need its bytes. */
   users: number;
@@ -37,7 +37,7 @@ export class StreamBuffer {
   /** Bytes of the stream so far. */
   position = 0;
   ended = false;
-  /** Once nobody will ask for unknown bytes any more, they are dropped instead of held. */
+  /** False once the scan has ended: unclaimed bytes are then dropped. */
   holding = true;
   readonly #stream: ByteStream;
   readonly #slab: Slab;
@@ -94,7 +94,7 @@ export class StreamBuffer {
     return this.#live.find((slot) => slot.start <= offset && offset < slot.end);
   }
 
-  /** Somebody knows what [start, end) is for: it need not be held. */
+  /** Claims [start, end), so that it is not held. */
   know(start: number, end: number, encoded: boolean): void {
     for (const slot of this.#recent) {
       const from = Math.max(start, slot.start);
@@ -119,7 +119,7 @@ export class StreamBuffer {
     return bytes.subarray(0, done);
   }
 
-  /** Reads until the slot has at least `wanted` bytes, or the stream has ended. Where only zeros are told nothing is written. */
+  /** Reads until the slot has `wanted` bytes or the stream ends. A slot of reported zeros is left unwritten. */
   async #fill(slot: number, wanted: number): Promise<{ readonly count: number; readonly isUnwritten: boolean }> {
     const view = this.#slab.view(slot);
     let count = 0;
@@ -137,7 +137,7 @@ export class StreamBuffer {
     return { count, isUnwritten };
   }
 
-  /** To be called before somebody looks at a slot's memory in the slab. */
+  /** Must be called before a slot's memory is read. */
   materialize(slot: LiveSlot): void {
     if (!slot.isUnwritten) return;
     slot.isUnwritten = false;
@@ -156,7 +156,7 @@ export class StreamBuffer {
   #piece(offset: number, length: number): Uint8Array | undefined {
     const slot = this.slotAt(offset);
     if (slot === undefined) return this.#hold.read(offset, length);
-    // Bytes that are looked at, to see whether more come, are no reason to write a megabyte.
+    // A peek does not justify writing a whole slot of zeros.
     if (slot.isUnwritten) return ZEROS.subarray(0, Math.min(length, slot.end - offset, ZEROS.length));
     const from = slot.slabAt + offset - slot.start;
     return this.#slab.bytes.subarray(from, from + Math.min(length, slot.end - offset));

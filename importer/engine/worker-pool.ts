@@ -24,7 +24,7 @@ const END_GRACE_MS = 10_000;
 
 interface Slot {
   readonly worker: Worker;
-  /** Who is to be told, by the jobs' numbers. */
+  /** Completion callbacks by job number. */
   readonly pending: Map<number, ((result: JobResult) => void) | undefined>;
 }
 
@@ -32,9 +32,8 @@ export class WorkerPool implements JobPool {
   readonly #slots: Slot[] = [];
   readonly #counters: Counters[] = [];
   /**
-   * Plain jobs of a local file that find no room are done here until the first worker answers, which takes 50 to 100 ms after
-   * its start: 1 MB a millisecond that else nobody would copy. No encoded ones: the portable zstd decoder brings 15 MB to each
-   * thread.
+   * Runs plain jobs on the main thread while the workers start, which takes 50 to 100 ms. Encoded jobs wait, because the portable
+   * zstd decoder adds 15 MB to each thread that uses it.
    */
   #standIn: OwnThread | undefined;
   #submitted = 0;
@@ -161,7 +160,7 @@ export class WorkerPool implements JobPool {
   }
 }
 
-/** Nothing of it has to be decoded. */
+/** True if the job needs no decoding. */
 function isPlain({ items }: Job): boolean {
   for (let row = 0; row < items.length / ITEM_FIELDS; row++) {
     if (itemField(items, row, ITEM.encoding) !== PLAIN) return false;
@@ -170,8 +169,8 @@ function isPlain({ items }: Job): boolean {
 }
 
 /**
- * Lets a thread end by itself, and ends it if it does not. To end it first would be quicker, but a thread that is ended while
- * it loads a native package takes the process with it (SIGABRT in napi_throw, koffi 3.3.4, Node.js 24).
+ * Waits for a thread to exit before terminating it. Terminating a thread while it loads a native addon aborts the process
+ * (SIGABRT in napi_throw, koffi 3.3.4, Node.js 24).
  */
 async function ended(worker: Worker): Promise<void> {
   if (worker.threadId === -1) return;
@@ -182,7 +181,7 @@ async function ended(worker: Worker): Promise<void> {
   clearTimeout(late);
 }
 
-/** The compiled program has .js files beside it, the development tree .ts. */
+/** The build has .js files, and a checkout .ts. */
 function workerFile(): string {
   return import.meta.url.endsWith(".ts") ? "./worker-thread.ts" : "./worker-thread.js";
 }

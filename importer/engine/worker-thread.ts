@@ -1,5 +1,5 @@
 /**
- * The main of a worker thread: makes an executor from the plain data it was started with and runs the jobs it is sent.
+ * The entry point of a worker thread: runs the jobs that it is sent.
  */
 import { parentPort, workerData } from "node:worker_threads";
 import { JobExecutor } from "./executor.ts";
@@ -10,7 +10,7 @@ import { describeError } from "./thread-error.ts";
 import type { ThreadError } from "./thread-error.ts";
 
 export type WorkerAnswer = {
-  /** Of the job. */
+  /** The job's number. */
   readonly number: number;
 } & ({ readonly result: JobResult } | { readonly error: ThreadError });
 

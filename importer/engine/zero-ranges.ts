@@ -1,12 +1,11 @@
 /**
- * Ranges of the disk that must read as zeros on a target that does not start zeroed: gathered, merged, and zeroed by the
- * target's own means, or else written.
+ * Collects and merges the ranges to be zeroed on a target with old content, then zeroes them by ioctl or by writing.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Interrupted } from "../errors.ts";
 import type { Target } from "../targets/target.ts";
 
-/** One call zeroes at most this, so that signals and progress are not kept waiting by a device that has to write it all. */
+/** The most that one call zeroes, so that a slow device does not delay signals and progress. */
 const MAX_ZERO_LENGTH = 64 * 1024 * 1024;
 
 /** At most this many ranges are gathered before they are merged and zeroed. */
@@ -50,7 +49,7 @@ export class ZeroRanges {
     this.#zeroUntil = Math.max(this.#zeroUntil, size);
   }
 
-  /** Zeroes what was gathered if it has become much. */
+  /** Zeroes the collected ranges once there are many. */
   async settle(): Promise<void> {
     if (this.#ranges.length >= MAX_RANGES) await this.apply();
   }

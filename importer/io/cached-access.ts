@@ -1,6 +1,6 @@
 /**
- * Remembers small pieces of a file that is read over the network, for parsers: they ask for a header here and a table there,
- * and a request takes as long for a kilobyte as for many. Long reads pass by.
+ * Caches small reads of a remote file, since parsers read scattered headers and tables and each request costs a round trip.
+ * Long reads bypass the cache.
  */
 import type { RandomAccess, ReadSpec } from "./random-access.ts";
 
@@ -18,7 +18,7 @@ type Block = Uint8Array | Promise<Uint8Array>;
 export class CachedAccess implements RandomAccess {
   readonly #file: RandomAccess;
   readonly #head: Uint8Array;
-  /** By number, those used last at the end. */
+  /** By block number, least recently used first. */
   readonly #blocks = new Map<number, Block>();
 
   /** @param head the file's first bytes, which are there already */
@@ -71,7 +71,7 @@ export class CachedAccess implements RandomAccess {
     return into.length;
   }
 
-  /** A block that is there or on its way; else it is fetched, together with those up to `last` that are missing too. */
+  /** Returns a cached or pending block, or fetches it together with the missing blocks up to `last`. */
   #block(number: number, last: number): Block {
     const known = this.#blocks.get(number);
     if (known !== undefined) {
@@ -104,7 +104,7 @@ export class CachedAccess implements RandomAccess {
       const bytes = await block;
       if (this.#blocks.get(number) === block) this.#blocks.set(number, bytes);
     } catch {
-      // Whoever waits for it is told; whoever asks again gets another request.
+      // Waiting readers get the error, and a later read makes a new request.
       if (this.#blocks.get(number) === block) this.#blocks.delete(number);
     }
   }

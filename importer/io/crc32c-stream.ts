@@ -1,5 +1,5 @@
 /**
- * A stream that fails at its end if its bytes are not those that a CRC-32C was told for: they were damaged on the way.
+ * Verifies the CRC-32C of a stream at its end.
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { crc32c } from "../../formats/crc32c.ts";

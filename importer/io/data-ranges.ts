@@ -1,8 +1,7 @@
 /**
- * The holes of an image file itself: plain data that lies in one is zeros and need not be read.
+ * Finds holes in the image file itself (a sparse raw file or tar member, a preallocated qcow2), which need not be read.
  *
- * A raw file that is sparse, a preallocated qcow2, a member of a sparse tar. Asked lazily (SEEK_DATA, SEEK_HOLE) and the last
- * answer remembered, so that a file without holes costs two calls in all. Where nobody can tell, all is data.
+ * SEEK_DATA and SEEK_HOLE are called lazily, so a file without holes costs two calls. Without them everything counts as data.
  */
 import type { Extent } from "../../formats/disk-format.ts";
 import { loadKernel } from "../system/kernel.ts";
@@ -20,7 +19,7 @@ interface Range {
   readonly end: number;
 }
 
-/** The first range of data that ends after a host offset. Past its end a file is "data": whoever reads there is told. */
+/** The first data range that ends after a host offset. Beyond the end it is data, so that the read reports truncation. */
 type FindData = (offset: number) => Range;
 
 export function dataRanges(file: RandomAccess): DataRanges {

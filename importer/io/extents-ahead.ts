@@ -1,8 +1,6 @@
 /**
- * All extents of an image in virtual order, with several windows of its tables parsed at once where reading takes time.
- *
- * Over the network a table is a round trip away: 320 of them one after the other are six seconds at 20 ms. A local file
- * answers at once, and there is one window.
+ * Lists an image's extents in virtual order. For a remote file several windows of tables are parsed concurrently, since each
+ * table costs a round trip.
  */
 import { aliasCheck } from "../../formats/alias-check.ts";
 import type { DiskImage, Extent } from "../../formats/disk-format.ts";

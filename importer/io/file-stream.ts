@@ -1,6 +1,5 @@
 /**
- * A file with random access, read as a stream from its first byte. Its bytes are there at once, mostly: now and then a read
- * answers later, so that whoever reads to the end does not keep signals waiting for it.
+ * Reads a random-access file as a stream. An occasional read is asynchronous, so that signals are handled.
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { Interrupted } from "../errors.ts";

@@ -1,5 +1,5 @@
 /**
- * Ranges of a file or disk of which several are on their way at once, taken in order: what streams over a network are made of.
+ * Fetches several ranges concurrently and delivers them in order.
  */
 import { copyBytes } from "../../formats/bytes.ts";
 import { Interrupted } from "../errors.ts";
@@ -47,10 +47,10 @@ export class PieceQueue {
     return this.#pieces.length >= this.#atOnce;
   }
 
-  /** Sends for a range behind those that were sent for before. */
+  /** Requests the next range. */
   add({ start, end }: PieceRange): void {
     const piece: Piece = { start, end, coming: this.#source.fetch({ start, end }) };
-    // Whoever takes the piece sees an error; nobody does if the stream is closed before.
+    // `take` reports the error, unless the queue is closed first.
     piece.coming.then(
       (bytes) => (piece.bytes = bytes),
       () => undefined,

@@ -21,11 +21,11 @@ export interface RandomAccess {
    */
   readAt(into: Uint8Array, offset: number): number | Promise<number>;
   readonly spec: ReadSpec;
-  /** How often the network broke off and was asked again so far. */
+  /** The number of requests that were retried. */
   readonly retries?: number;
   /** Of a remote file: reads its data in long responses. */
   readonly downloader?: Downloader | undefined;
-  /** Ends what is on its way. Whoever opened a descriptor closes it. */
+  /** Cancels pending reads. The descriptor is closed by its owner. */
   close(): void;
 }
 
@@ -53,7 +53,7 @@ export interface FilePart extends FileSpan {
 
 export type LocalSpec = Extract<ReadSpec, { readonly fd: number }>;
 
-/** Answers at once. */
+/** Reads are synchronous. */
 export interface SyncAccess extends RandomAccess {
   readAt(into: Uint8Array, offset: number): number;
 }

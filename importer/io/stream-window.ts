@@ -1,5 +1,5 @@
 /**
- * A stream with positions: looks ahead, skips, and reads on, always forward. What was looked at still comes.
+ * A forward-only stream that can skip and peek.
  */
 import { copyBytes } from "../../formats/bytes.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";

@@ -1,8 +1,5 @@
 /**
- * Finds zeros in data, so that they need not be written.
- *
- * Blocks of 4 KiB, which is what file systems and devices can leave out. Comparing with one shared zero buffer in steps
- * of 64 KiB first took 0.04 ms a MiB, in steps of 4 KiB 0.13 to 0.25 ms, a loop over bytes 1.3 ms.
+ * Finds 4 KiB blocks of zeros, which need not be written. Comparing 64 KiB at a time first is several times faster.
  */
 
 /** The grain in which zeros are dropped. */
