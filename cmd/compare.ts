@@ -14,13 +14,13 @@ const SAME = 0;
 const DIFFERENT = 1;
 const CANNOT_TELL = 2;
 
-const HELP = `Two images of the same content but different size are the same if what the longer one has more is zeros; --strict
-asks for equal sizes too.
+const HELP = `Images of different sizes count as identical if the rest of the larger one is all zeros.
+--strict also requires equal sizes.
 
 Exit codes:
   0    the disks are the same
   1    they differ; the first differing offset is printed
-  2    cannot tell: an image is missing, damaged or refused, or wrong usage
+  2    error: an image is missing, corrupt or refused, or the usage is invalid
 `;
 
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
@@ -30,7 +30,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
       .argument("<b>", "another")
       .addOption(followOption())
       .addOption(memoryLimitOption())
-      .option("--strict", "different sizes are a difference, even where the rest is zeros");
+      .option("--strict", "treat different sizes as a difference, even if the excess is all zeros");
     addConnectionOptions(command);
     if (parseCommand(command, args) === HELP_SHOWN) return SAME;
     const [a = "", b = ""] = command.args;

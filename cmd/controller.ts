@@ -36,8 +36,8 @@ Ports:
 
 Exit codes:
   0    stopped by a signal
-  1    the Lease was lost, there is no cluster, or another controller is running
-  2    wrong usage
+  1    the Lease was lost, the cluster is unreachable, or another controller is running
+  2    usage error
 `;
 
 const EXIT_FAILED = 1;
@@ -73,8 +73,8 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
         `pull policy of worker pods: ${PULL_POLICIES.join(", ")}`,
         PULL_POLICIES[0],
       )
-      .option("--max-imports <n>", "limit on importer pods; 0 sets none", "0")
-      .option("--max-imports-per-node <n>", "the same per node", "0")
+      .option("--max-imports <n>", "maximum number of importer pods; 0 means unlimited", "0")
+      .option("--max-imports-per-node <n>", "maximum number of importer pods per node; 0 means unlimited", "0")
       .option(
         "--metrics-port <port>",
         "port of /healthz, /readyz and /metrics; 0 picks a free one",
@@ -87,7 +87,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
         PEER_NAMESPACES,
       )
       .option("--restart-terminal-errors", "restart importers after errors that a retry cannot fix, as CDI does")
-      .option("--kubeconfig <file>", "for running outside the cluster")
+      .option("--kubeconfig <file>", "kubeconfig file, for running outside the cluster")
       .option("-v, --verbosity <n>", "log verbosity of the controller and its workers: 0 to 9", "1");
     if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
     return await control(command.opts<ControllerOptions>(), io);
@@ -162,16 +162,16 @@ function imageFinder(options: ControllerOptions, env: CommandIo["env"]): GivenSe
   const { POD_NAMESPACE: namespace = "", POD_NAME: pod = "" } = env;
   if (namespace !== "" && pod !== "")
     return async (connection) => await ownImage(new ApiClient(connection), namespace, pod);
-  throw new UsageError("which image workers are started from is missing: --worker-image");
+  throw new UsageError("no worker image is configured: pass --worker-image or set DECANT_WORKER_IMAGE");
 }
 
 function pullPolicy(text: string): string {
   if (PULL_POLICIES.includes(text)) return text;
-  throw new UsageError(`--image-pull-policy takes ${PULL_POLICIES.join(", ")}, not ${JSON.stringify(text)}`);
+  throw new UsageError(`--image-pull-policy must be one of ${PULL_POLICIES.join(", ")}, got ${JSON.stringify(text)}`);
 }
 
 function wholeNumber(option: string, text: string, max: number): number {
   const number = /^\d{1,7}$/.test(text) ? Number(text) : Number.NaN;
   if (number <= max) return number;
-  throw new UsageError(`${option} takes a whole number from 0 to ${max}, not ${JSON.stringify(text)}`);
+  throw new UsageError(`${option} must be an integer from 0 to ${max}, got ${JSON.stringify(text)}`);
 }

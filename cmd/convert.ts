@@ -35,7 +35,7 @@ export interface ConvertJson extends Omit<ConvertResult, "phases" | "spilledByte
 }
 
 const EXAMPLES = `Source: a path, - for standard input, http(s)://…, s3://BUCKET/KEY, gs://BUCKET/OBJECT, docker://HOST/NAME:TAG,
-oci-archive:FILE, or blank:SIZE for a disk without an image. Target: a new file, a block device, or null: to decode and throw away.
+oci-archive:FILE, or blank:SIZE for a blank disk. Target: a new file, a block device, or null: to decode and discard.
 Compression and archives are detected by content and unpacked on the fly.
 
 Passwords and tokens come from files and the environment: netrc, AWS profiles and variables, GOOGLE_APPLICATION_CREDENTIALS,
@@ -65,10 +65,10 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .addOption(memoryLimitOption())
     .option(
       "--checksum <[algorithm:]hex>",
-      "what the source's bytes must hash to as they are stored: md5, sha1, sha256 or sha512; of a container image the bytes " +
-        "of its disk's file, of an artifact those of its blob",
+      "expected checksum of the source as stored: md5, sha1, sha256 or sha512; for a container image it covers the " +
+        "disk file, for an artifact the blob",
     )
-    .option("--verify", "read the target again and compare it with the source")
+    .option("--verify", "read the target back and compare it with the source")
     .option("--digest", "print the SHA-256 of the disk")
     .addOption(threadsOption())
     .option("--direct", "bypass the page cache (O_DIRECT)")
@@ -77,7 +77,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .option("--strict", "treat warnings as errors")
     .option(
       "--scratch <folder>",
-      "directory for the spill file of a stream whose tables follow its data; default: beside the target",
+      "directory for the spill file of a stream whose tables follow its data; default: the target's directory",
     )
     .option("--json", "print one JSON object instead of the summary")
     .addOption(
@@ -88,7 +88,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .option("-p", "show progress, as in qemu-img; it is on by default")
     .addOption(new Option("-O <format>", "the output format, as in qemu-img").choices(["raw"]))
     .option("--resume", "keep a checkpoint, and continue an interrupted import of the same remote image")
-    .option("--force", "replace an existing file; it stays until the new one is complete");
+    .option("--force", "replace an existing file once the new one is complete");
   addConnectionOptions(command);
   if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
   const [source = "", target = ""] = command.args;

@@ -22,7 +22,7 @@ const subcommands: Readonly<Record<string, Subcommand>> = {
     summary: "show an image's format, size and features, or why it is refused",
     load: () => import("./inspect.ts"),
   },
-  info: { summary: "the same as inspect, under qemu-img's name", load: () => import("./inspect.ts") },
+  info: { summary: "alias of inspect, as in qemu-img", load: () => import("./inspect.ts") },
   map: { summary: "list the disk's allocated extents", load: () => import("./map.ts") },
   compare: { summary: "compare the contents of two images of any format", load: () => import("./compare.ts") },
   bench: { summary: "benchmark decant against qemu-img and other tools", load: () => import("./bench/bench.ts") },
@@ -36,7 +36,7 @@ const subcommands: Readonly<Record<string, Subcommand>> = {
     summary: "run the Kubernetes controller for DataVolumes",
     load: () => import("./controller.ts"),
   },
-  "upload-proxy": { summary: "run the server that takes uploads", load: () => import("./upload-proxy.ts") },
+  "upload-proxy": { summary: "run the upload proxy", load: () => import("./upload-proxy.ts") },
   doctor: { summary: "show which decoders and kernel features are in use", load: () => import("./doctor.ts") },
 };
 
@@ -75,7 +75,7 @@ async function main(args: readonly string[], io: CommandIo): Promise<number> {
   }
   const subcommand = Object.hasOwn(subcommands, name) ? subcommands[name] : undefined;
   if (subcommand === undefined) {
-    io.stderr.write(`decant: there is no command "${name}"; decant --help lists them\n`);
+    io.stderr.write(`decant: unknown command "${name}"; see decant --help\n`);
     return 2;
   }
   const command = await subcommand.load();

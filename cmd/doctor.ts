@@ -33,11 +33,12 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .argument("[place]", "target directory or block device to check")
     .option("--cluster", "check a cluster instead: installation, storage, and what blocks a switch from CDI")
     .option("--context <name>", "kubeconfig context; default: the current one")
-    .option("--kubeconfig <file>", "default: $KUBECONFIG, else ~/.kube/config");
+    .option("--kubeconfig <file>", "kubeconfig file; default: $KUBECONFIG, else ~/.kube/config");
   if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
   const flags = command.opts<KubectlFlags & { readonly cluster?: true }>();
   if (flags.cluster) {
-    if (command.args.length > 0) throw new UsageError("--cluster takes no directory or device");
+    if (command.args.length > 0)
+      throw new UsageError("--cluster and a directory or device argument are mutually exclusive");
     return await (await import("./doctor-cluster.ts")).doctorCluster(flags, io);
   }
   if ((flags.context ?? flags.kubeconfig) !== undefined)
@@ -59,7 +60,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
 function programRows(kernel: Kernel | undefined): Row[] {
   return [
     ["Node.js", process.versions.node],
-    ["kernel calls (koffi)", kernel === undefined ? "no: zeros are written, nothing is reserved or unmapped" : "yes"],
+    ["system calls (koffi)", kernel === undefined ? "no: zeros are written out; no fallocate or hole punching" : "yes"],
     ["O_DIRECT (@ronomon/direct-io)", canAlignBuffers() ? "yes" : "no: --direct writes through the page cache"],
   ];
 }
@@ -69,7 +70,7 @@ function decoderRows(io: CommandIo): Row[] {
   return listDecoders().map(({ job, library, version, fallback, gain }) => {
     if (portable) return [job, `${fallback} (DECANT_DECODERS=portable)`];
     if (version !== undefined) return [job, `${library} (${version})`];
-    return [job, `${fallback}; apt-get install ${library} brings: ${gain}`];
+    return [job, `${fallback}; apt-get install ${library}: ${gain}`];
   });
 }
 
@@ -79,8 +80,8 @@ function networkRows(io: CommandIo): Row[] {
   return [
     ["proxy for http://", proxyText(http)],
     ["proxy for https://", proxyText(https)],
-    ...(except === "" ? [] : ([["without a proxy (no_proxy)", except]] as Row[])),
-    ["certificates", systemBundle() ?? `those that Node.js ${process.versions.node} brings: the system has no bundle`],
+    ...(except === "" ? [] : ([["proxy exceptions (no_proxy)", except]] as Row[])),
+    ["certificates", systemBundle() ?? `bundled with Node.js ${process.versions.node} (no system CA bundle found)`],
   ];
 }
 
@@ -96,7 +97,7 @@ function proxyText(named: string | undefined): string {
 
 function placeRows(place: string, kernel: Kernel | undefined): Row[] {
   const stat = fs.statSync(place, { throwIfNoEntry: false });
-  if (stat === undefined) throw new UsageError(`there is no ${place}`);
+  if (stat === undefined) throw new UsageError(`${place} does not exist`);
   if (stat.isBlockDevice()) return deviceRows(place, stat.rdev, kernel);
   return folderRows(stat.isDirectory() ? place : path.dirname(place), kernel);
 }
@@ -107,7 +108,7 @@ function deviceRows(place: string, rdev: number, kernel: Kernel | undefined): Ro
     const { size, logicalSectorSize, physicalSectorSize } = deviceGeometry(fd, rdev, kernel);
     return [
       ["size", `${showBytes(size)} (${size} bytes)`],
-      ["sectors", `${logicalSectorSize} bytes, physically ${physicalSectorSize}`],
+      ["sectors", `${logicalSectorSize} bytes logical, ${physicalSectorSize} physical`],
     ];
   } finally {
     fs.closeSync(fd);
@@ -128,11 +129,11 @@ function folderRows(folder: string, kernel: Kernel | undefined): Row[] {
     const data = kernel.seek(fd, "hole", 0);
     rows.push(
       [
-        "finding holes (SEEK_HOLE)",
-        typeof data === "string" ? `no (${data})` : data < length ? "yes" : "no: all is data",
+        "hole detection (SEEK_HOLE)",
+        typeof data === "string" ? `no (${data})` : data < length ? "yes" : "no: holes are reported as data",
       ],
-      ["reserving space (fallocate)", ability(kernel.fallocate(fd, "allocate", 0, length))],
-      ["punching holes", ability(kernel.fallocate(fd, "punch-hole", 0, length))],
+      ["preallocation (fallocate)", ability(kernel.fallocate(fd, "allocate", 0, length))],
+      ["hole punching", ability(kernel.fallocate(fd, "punch-hole", 0, length))],
       ["O_DIRECT", directRow(folder)],
     );
     return rows;

@@ -27,7 +27,7 @@ ${exitCodesHelp()}`;
 
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
   const command = newCommand("inspect", "Shows an image's format, size and features.", HELP, io)
-    .argument("<source>", "image to look at, or - for standard input")
+    .argument("<source>", "image to read, or - for standard input")
     .addOption(formatOption())
     .addOption(memberOption())
     .addOption(followOption())
@@ -51,9 +51,9 @@ function text(inspection: Inspection): string {
   const rows: [string, string][] = [
     ["source", inspection.source],
     ["wrappers", inspection.wrappers.join(" → ") || "none"],
-    ["format", inspection.format ?? "not known"],
+    ["format", inspection.format ?? "unknown"],
     ["virtual size", inspection.virtualSize === null ? unknownSize(inspection) : bytes(inspection.virtualSize)],
-    ["stored size", inspection.storedSize === null ? "not known" : bytes(inspection.storedSize)],
+    ["stored size", inspection.storedSize === null ? "unknown" : bytes(inspection.storedSize)],
     ...inspection.features.map((feature, i): [string, string] => [i === 0 ? "features" : "", feature]),
     ...inspection.warnings.map(({ code, message }): [string, string] => ["warning", `${message} [${code}]`]),
   ];
@@ -63,7 +63,7 @@ function text(inspection: Inspection): string {
 
 /** Only of a stream that may be read to its end. */
 function unknownSize(inspection: Inspection): string {
-  return inspection.refused === null ? "known only at its end" : "not known";
+  return inspection.refused === null ? "unknown until the stream is read to its end" : "unknown";
 }
 
 function bytes(value: number): string {

@@ -20,8 +20,8 @@ import {
   outputOption,
 } from "./options/image-options.ts";
 
-const HELP = `Without --json or --svg a table of the ranges that hold data. A compressed image, or one in an archive behind a
-compression, is unwrapped into a temporary file first; offsets are then in the unwrapped image.
+const HELP = `Without --json or --svg, prints a table of the ranges that hold data. A compressed image or compressed
+archive is first unpacked into a temporary file; offsets then refer to the unpacked image.
 
 Examples:
   decant map --json disk.qcow2
@@ -31,9 +31,9 @@ ${exitCodesHelp()}`;
 
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
   const command = newCommand("map", "Lists the disk's allocated extents.", HELP, io)
-    .argument("<source>", "image to look at, or - for standard input")
+    .argument("<source>", "image to read, or - for standard input")
     .option("--json", "print what `qemu-img map --output=json` prints")
-    .option("--svg <file>", "draw the disk as a picture")
+    .option("--svg <file>", "write the map as an SVG image")
     .addOption(formatOption())
     .addOption(memberOption())
     .addOption(followOption())
@@ -47,7 +47,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     svg,
     ...flags
   } = command.opts<ImageOptions & ConnectionFlags & { json?: boolean; output?: string; svg?: string }>();
-  if (json && svg !== undefined) throw new UsageError("choose one of --json and --svg");
+  if (json && svg !== undefined) throw new UsageError("--json and --svg are mutually exclusive");
   const opened = await openMap(command.args[0] ?? "", libraryOptions(flags, io));
   try {
     tellWarnings(opened.warnings, io);

@@ -32,16 +32,16 @@ async function run(args: readonly string[], { env }: CommandIo): Promise<number>
   try {
     size = await readVirtualSize(readImagePath(args));
   } catch (error) {
-    log.error("the size of the image is not known", error);
+    log.error("cannot determine the image size", error);
     return exitOf(error);
   }
-  log.info("the size of the image is known", { virtualSize: size });
+  log.info("detected the image size", { virtualSize: size });
   const path = workerPaths(env).terminationLog;
   try {
     writeTerminationLog(path, String(size));
     return EXITS.found;
   } catch (error) {
-    log.error("the termination message cannot be written", error, { path });
+    log.error("cannot write the termination message", error, { path });
     return EXITS.messageNotWritten;
   }
 }
@@ -49,9 +49,9 @@ async function run(args: readonly string[], { env }: CommandIo): Promise<number>
 /** @throws UsageError */
 function readImagePath(args: readonly string[]): string {
   const { "image-path": path = "", scheme } = parse(args);
-  if (path === "") throw new UsageError("-image-path is missing");
+  if (path === "") throw new UsageError("-image-path is required");
   if (scheme !== SCHEME && scheme !== "") {
-    throw new UsageError(`-scheme=${scheme.slice(0, 100)} is not supported; ${SCHEME} is`);
+    throw new UsageError(`unsupported -scheme=${scheme.slice(0, 100)}: only ${SCHEME} is supported`);
   }
   return path;
 }
@@ -78,7 +78,7 @@ async function readVirtualSize(path: string): Promise<number> {
     await file.readAt(head, 0);
     await file.readAt(tail, file.size - tail.length);
     const image = await driveParser(detectFormat(head, tail).open(file.size), file);
-    if (image.virtualSize === undefined) throw new Error("an image in a file has a size");
+    if (image.virtualSize === undefined) throw new Error("an image file must have a virtual size");
     return image.virtualSize;
   } finally {
     source.close();

@@ -27,9 +27,13 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
   const command = newCommand("upload-proxy", "Forwards uploads from clients to upload workers.", HELP, io)
     .option("--port <port>", "port to listen on", Number, TRANSFER_PORT)
     .option("--worker-port <port>", "port of upload workers", Number, TRANSFER_PORT)
-    .option("--tls-dir <directory>", "holds tls.key, tls.crt, ca.crt and token.pub", TLS_DIRECTORY)
-    .option("--serving-dir <directory>", "may hold your own tls.key and tls.crt for clients", "/etc/serving-tls")
-    .option("--kubeconfig <file>", "outside a pod: how to reach the cluster");
+    .option("--tls-dir <directory>", "directory with tls.key, tls.crt, ca.crt and token.pub", TLS_DIRECTORY)
+    .option(
+      "--serving-dir <directory>",
+      "optional directory with your own tls.key and tls.crt to serve to clients",
+      "/etc/serving-tls",
+    )
+    .option("--kubeconfig <file>", "kubeconfig file, for running outside the cluster");
   if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
 
   const { kubeconfig = io.env["KUBECONFIG"], ...flags } = command.opts<ProxyFlags>();
@@ -39,7 +43,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     await runUploadProxy({ ...flags, api, log, signal: io.signal });
     return EXIT_OK;
   } catch (error) {
-    log.error("the upload proxy cannot run", { error });
+    log.error("the upload proxy failed", { error });
     return EXIT_FAILED;
   }
 }

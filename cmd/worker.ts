@@ -31,12 +31,14 @@ const TASKS = {
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
   const command = newCommand("worker", "Runs a clone, upload or poll pod.", HELP, io)
     .addArgument(new Argument("<task>").choices(Object.keys(TASKS)))
-    .option("--uid <uid>", "UID of the target PVC, as the certificates name it", "")
-    .option("--tls-dir <directory>", "holds tls.key, tls.crt and ca.crt", TLS_DIRECTORY)
+    .option("--uid <uid>", "UID of the target PVC, as used in the certificates", "")
+    .option("--tls-dir <directory>", "directory with tls.key, tls.crt and ca.crt", TLS_DIRECTORY)
     .option("--port <port>", "port to listen on or connect to", Number, TRANSFER_PORT)
     .option("--source <path>", "the source volume: a directory or a block device", "")
     .option("--sender <address>", "the pod that serves the source volume")
-    .addOption(new Option("--content <what>", "what to copy of a filesystem").choices(CLONE_CONTENTS).default("all"))
+    .addOption(
+      new Option("--content <what>", "what to copy from a filesystem volume").choices(CLONE_CONTENTS).default("all"),
+    )
     .option("-v, --verbosity <n>", "log verbosity: 0 to 9", Number, 1);
   if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
 

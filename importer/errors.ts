@@ -110,25 +110,25 @@ interface Translation {
   readonly remedy: string;
 }
 
-const NO_SPACE = "Free space, or choose a target on a larger filesystem.";
-const PERMISSION = "Run as a user who may write there, or have its owner or group changed.";
+const NO_SPACE = "Free up space, or choose a target on a larger filesystem.";
+const PERMISSION = "Run as a user with write permission, or change the owner or group.";
 
 const TRANSLATIONS: Readonly<Record<string, Translation>> = {
-  ENOSPC: { code: "TARGET_NO_SPACE", because: "no space is left", remedy: NO_SPACE },
-  EDQUOT: { code: "TARGET_NO_SPACE", because: "the quota is used up", remedy: NO_SPACE },
+  ENOSPC: { code: "TARGET_NO_SPACE", because: "no space left", remedy: NO_SPACE },
+  EDQUOT: { code: "TARGET_NO_SPACE", because: "quota exceeded", remedy: NO_SPACE },
   EFBIG: {
     code: "TARGET_TOO_SMALL",
-    because: "that is more than the largest file of its filesystem",
+    because: "file too large for the filesystem",
     remedy:
-      "Choose a filesystem with larger files (XFS), or a block device; ext4 with 4 KiB blocks holds files below 16 TiB.",
+      "Use a filesystem that supports larger files (XFS), or a block device; ext4 with 4 KiB blocks limits files to under 16 TiB.",
   },
-  EACCES: { code: "TARGET_DENIED", because: "permission is denied", remedy: PERMISSION },
-  EPERM: { code: "TARGET_DENIED", because: "the operation is not permitted", remedy: PERMISSION },
-  EROFS: { code: "TARGET_DENIED", because: "it is read-only", remedy: "Mount or attach it writable." },
+  EACCES: { code: "TARGET_DENIED", because: "permission denied", remedy: PERMISSION },
+  EPERM: { code: "TARGET_DENIED", because: "operation not permitted", remedy: PERMISSION },
+  EROFS: { code: "TARGET_DENIED", because: "read-only filesystem or device", remedy: "Mount or attach it read-write." },
   EBUSY: {
     code: "TARGET_BUSY",
-    because: "it is in use",
-    remedy: "Unmount it, and stop what holds it (lsblk and fuser show what).",
+    because: "device or resource busy",
+    remedy: "Unmount it, or stop the process that uses it (see lsblk and fuser).",
   },
 };
 

@@ -31,13 +31,13 @@ const EXIT_UNEQUAL = 1;
 
 const MAX_ROUNDS = 1000;
 
-const HELP = `Peers: ${PEER_NAMES.join(", ")}. Those take part that are installed and can read the
-source; the others are named, with the reason. All write to the same target, one after the other, and are through when it
-is safely on the disk; what they wrote is compared each time. The target is a new file, which is removed at the end, a
-device, whose contents are lost, or null:, where all write a temporary file once, to be compared.
-
-Memory is measured from outside, with all processes of a line: the peak of what is resident, and what the kernel would
-charge a container for, where a control group can be made. A figure counts on a quiet machine only.
+const HELP = `Peers: ${PEER_NAMES.join(", ")}.
+Every peer that is installed and can read the source is run; the others are listed as skipped, with the reason.
+All write to the same target in turn. A run ends when its data is synced, and its output is compared each time.
+The target is a new file (removed at the end), a block device (its contents are lost), or null:. With null:, each
+tool also writes a temporary file once, so that the outputs can be compared.
+Memory is measured externally, over all processes of a command: peak RSS and, if a cgroup can be created, the
+cgroup's peak. Results are reliable only on an idle machine.
 
 Examples:
   decant bench disk.qcow2
@@ -116,7 +116,7 @@ function rounds(least: number): (text: string) => number {
   return (text) => {
     const count = Number(text);
     if (/^\d+$/.test(text) && count >= least && count <= MAX_ROUNDS) return count;
-    throw new InvalidArgumentError(`It is a whole number from ${least} to ${MAX_ROUNDS}.`);
+    throw new InvalidArgumentError(`Expected an integer from ${least} to ${MAX_ROUNDS}.`);
   };
 }
 
@@ -124,7 +124,7 @@ function threads(text: string): number[] {
   return text.split(",").map((part) => {
     const count = Number(part);
     if (/^\d+$/.test(part) && count >= 1 && count <= MAX_THREADS_ASKED) return count;
-    throw new InvalidArgumentError(`They are whole numbers from 1 to ${MAX_THREADS_ASKED}, with commas between.`);
+    throw new InvalidArgumentError(`Expected comma-separated integers from 1 to ${MAX_THREADS_ASKED}.`);
   });
 }
 
@@ -133,12 +133,12 @@ function peers(text: string): BenchOptions["peers"] {
   const names = text.split(",");
   const unknown = names.find((name) => !PEER_NAMES.includes(name));
   if (unknown === undefined) return names;
-  throw new InvalidArgumentError(`"${unknown}" is none of ${PEER_NAMES.join(", ")}.`);
+  throw new InvalidArgumentError(`Unknown peer "${unknown}"; expected one of ${PEER_NAMES.join(", ")}.`);
 }
 
 /** An hour of work would have nowhere to go. */
 function checkFolder(file: string): void {
-  if (!fs.existsSync(path.dirname(path.resolve(file)))) throw new UsageError(`there is no directory for ${file}`);
+  if (!fs.existsSync(path.dirname(path.resolve(file)))) throw new UsageError(`the directory of ${file} does not exist`);
 }
 
 function writeReport(file: string, text: string): void {

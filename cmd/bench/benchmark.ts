@@ -89,7 +89,7 @@ async function findRacer(
   options: BenchmarkOptions,
   io: CommandIo,
 ): Promise<Racer> {
-  if (name === "-") throw new UsageError("standard input passes once, and cannot be raced over");
+  if (name === "-") throw new UsageError("cannot benchmark standard input: it can be read only once");
   const inspection = await inspect(name, { env: io.env });
   if (inspection.refused !== null) {
     const { code, message } = inspection.refused;
@@ -125,6 +125,6 @@ function placeOf(name: string): Subject["place"] {
 function launcher(): string {
   const places = ["../bin/decant", "../../bin/decant"].map((place) => path.resolve(import.meta.dirname, place));
   const found = places.find((place) => fs.existsSync(place));
-  if (found === undefined) throw new Error(`there is no ${places.join(", and no ")}`);
+  if (found === undefined) throw new Error(`launcher not found at ${places.join(" or ")}`);
   return found;
 }

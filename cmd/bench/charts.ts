@@ -40,7 +40,7 @@ export function timeChart(drawn: readonly Drawn[]): string {
     const bar = `<i class="bar ${colour}" style="width:${share(median, most)}"></i>`;
     return row(entry.name, `${bar}${range}${dots}`, `${median.toFixed(2)} s`);
   });
-  return chart("Wall time", "median; the line is the range of all runs, each dot one of them", rows.join(""));
+  return chart("Wall time", "median; the line spans all runs, and each dot is one run", rows.join(""));
 }
 
 /** How long each peer took for what decant did in one unit of time. */
@@ -57,7 +57,7 @@ export function ratioChart(drawn: readonly Drawn[]): string {
     const bar = `<i class="bar ${peer.colour}" style="width:${share(ratio, most)}"></i>`;
     return row(name, `${bar}<i class="one" style="left:${share(1, most)}"></i>`, `${ratio.toFixed(2)} ×`);
   });
-  return chart("Ratio to each peer", "its time by decant's; beyond the line at 1 decant is faster", rows.join(""));
+  return chart("Ratio to each peer", "peer's time divided by decant's; above 1, decant is faster", rows.join(""));
 }
 
 /** Working is plain, waiting is hatched. */
@@ -83,7 +83,7 @@ export function stageChart(drawn: readonly Drawn[]): string {
     const figures = own.map(({ stages }) => seconds(stages[key])).join(", ");
     return swatch(colour, `${name}${kind === "wait" ? " (waiting)" : ""} ${figures}`);
   });
-  const note = "of the run in the middle, all threads together; waiting is hatched";
+  const note = "median run, summed over all threads; waiting is hatched";
   return chart("Where decant's time went", note, `${rows.join("")}${legendOf(legend)}`);
 }
 
@@ -110,8 +110,8 @@ export function rateChart(drawn: readonly Drawn[], keeps: boolean): string {
   const axes = `<div class="lines"><b class="top">${(most / 1e6).toFixed(0)} MB/s</b>${drawing}<b class="start">0 s</b><b class="end">${end.toFixed(2)} s</b></div>`;
   const legend = lines.map(({ name, colour }) => swatch(colour, name));
   const note = keeps
-    ? "what arrived in the target, of the run in the middle"
-    : "as decant says it, for null: keeps nothing: of the disk, or of the source where the disk's size is not known before";
+    ? "bytes written to the target, in the median run"
+    : "as reported by decant, since null: discards the output: bytes of the disk, or of the source if the disk size is not known in advance";
   return chart("Throughput over time", note, `${axes}${legendOf(legend)}`);
 }
 

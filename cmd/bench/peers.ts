@@ -98,7 +98,7 @@ function withFileLines(found: readonly Line[], files: readonly Line[] | string):
 
 function notInstalled(missing: readonly (readonly [tool: string, packageName: string])[]): string {
   const [tools, packages] = [missing.map(([tool]) => tool), missing.map(([, name]) => name)];
-  return `not installed: apt-get install ${packages.join(" ")}${tools.join() === packages.join() ? "" : ` brings ${tools.join(", ")}`}`;
+  return `not installed: apt-get install ${packages.join(" ")}${tools.join() === packages.join() ? "" : ` (provides ${tools.join(", ")})`}`;
 }
 
 function contender(peer: string, name: string, line: string): Line {
@@ -122,34 +122,34 @@ function qemuConvert({ format }: Subject, sink: SinkKind, image: string): Conver
 
 /** Why qemu-img cannot write it to nothing. */
 function sizeUnknown({ virtualSize }: Subject, sink: SinkKind): string | undefined {
-  return sink === "null" && virtualSize === null ? "needs the disk's size beforehand" : undefined;
+  return sink === "null" && virtualSize === null ? "needs the disk size in advance" : undefined;
 }
 
 function qemuImgLines(subject: Subject, sink: SinkKind): readonly Line[] | string {
-  if (subject.place !== "file") return "for local files";
-  if (subject.wrappers.length > 0) return "unpacks nothing";
+  if (subject.place !== "file") return "local files only";
+  if (subject.wrappers.length > 0) return "cannot decompress or unpack";
   const convert = qemuConvert(subject, sink, `"$SOURCE"`);
   return qemuImgTwice("qemu-img", "qemu-img", (line) => line, convert);
 }
 
 function curlLines(subject: Subject, sink: SinkKind): readonly Line[] | string {
-  if (subject.place !== "http") return "for web servers";
-  if (subject.wrappers.length > 0) return "unpacks nothing";
+  if (subject.place !== "http") return "HTTP sources only";
+  if (subject.wrappers.length > 0) return "cannot decompress or unpack";
   const image = `"$SCRATCH/image"`;
   const download = (line: string): string => `${CURL} -o ${image} && ${line}`;
   return qemuImgTwice("curl", "curl; qemu-img", download, qemuConvert(subject, sink, image)).slice(1);
 }
 
 function nbdkitLines(subject: Subject, sink: SinkKind): readonly Line[] | string {
-  if (subject.place !== "http") return "for web servers";
-  if (subject.wrappers.length > 0) return "unpacks nothing";
+  if (subject.place !== "http") return "HTTP sources only";
+  if (subject.wrappers.length > 0) return "cannot decompress or unpack";
   const convert = qemuConvert(subject, sink, `"$uri"`);
   return qemuImgTwice("nbdkit", "nbdkit + qemu-img", (line) => `nbdkit curl url="$SOURCE" --run '${line}'`, convert);
 }
 
 function nbdcopyLines({ place, wrappers, format }: Subject, sink: SinkKind): readonly Line[] | string {
-  if (place !== "http" && place !== "file") return "for local files and web servers";
-  if (format !== "raw" || wrappers.length > 0) return "for raw disks";
+  if (place !== "http" && place !== "file") return "local files and HTTP sources only";
+  if (format !== "raw" || wrappers.length > 0) return "raw disks only";
   const target = sink === "null" ? "null:" : `--flush "$TARGET"`;
   if (place === "file") return [contender("nbdcopy", "nbdcopy", `nbdcopy "$SOURCE" ${target}${synced(sink)}`)];
   const line = `nbdkit curl url="$SOURCE" --run 'nbdcopy "$uri" ${target}${synced(sink)}'`;
@@ -159,15 +159,15 @@ function nbdcopyLines({ place, wrappers, format }: Subject, sink: SinkKind): rea
 /** The tools cannot read from a pipe. They print every member, so the archive must hold only the image. */
 function archiveLines(tool: string, wrapper: string, flags: string): Peer["lines"] {
   const lines = decoderLines(tool, wrapper, flags);
-  return (subject, sink) => (subject.place === "file" ? lines(subject, sink) : "for local files");
+  return (subject, sink) => (subject.place === "file" ? lines(subject, sink) : "local files only");
 }
 
 /** A decoder, and what writes the disk behind it. */
 function decoderLines(tool: string, wrapper: string, flags = "-dc"): Peer["lines"] {
   return (subject, sink) => {
     const { place, wrappers, format } = subject;
-    if (place !== "http" && place !== "file") return "for local files and web servers";
-    if (wrappers.length !== 1 || wrappers[0] !== wrapper) return `for what is packed with ${wrapper} once`;
+    if (place !== "http" && place !== "file") return "local files and HTTP sources only";
+    if (wrappers.length !== 1 || wrappers[0] !== wrapper) return `${wrapper} files only`;
     const decode = `${tool} ${flags}`;
     const from = place === "file" ? `${decode} "$SOURCE"` : `${CURL} | ${decode}`;
     const name = place === "file" ? tool : `curl | ${tool}`;
@@ -178,7 +178,7 @@ function decoderLines(tool: string, wrapper: string, flags = "-dc"): Peer["lines
     const convert = qemuConvert(subject, sink, image);
     return [
       ...qemuImgTwice(tool, `${name}; qemu-img`, (line) => `${from} > ${image} && ${line}`, convert).slice(1),
-      { ...contender(tool, `${name} to nothing`, `${from} > /dev/null`), writesDisk: false },
+      { ...contender(tool, `${name} to /dev/null`, `${from} > /dev/null`), writesDisk: false },
     ];
   };
 }
@@ -199,8 +199,8 @@ function writeRaw(tool: string, name: string, from: string, sink: SinkKind): Lin
 
 function skopeoLines(subject: Subject, sink: SinkKind): readonly Line[] | string {
   const { place, wrappers, isLoopback } = subject;
-  if (place !== "registry" && place !== "oci-archive") return "for container images";
-  if (wrappers.length > 0) return "unpacks layers and nothing else";
+  if (place !== "registry" && place !== "oci-archive") return "container images only";
+  if (wrappers.length > 0) return "cannot decompress the disk inside a layer";
   const unknown = sizeUnknown(subject, sink);
   if (unknown !== undefined) return unknown;
   // A registry on this machine may speak plain http, for decant as well.

@@ -106,7 +106,7 @@ class Course {
     fs.mkdirSync(folder);
     const sink = fileSink(path.join(folder, "disk.raw"));
     for (const lane of lanes.filter(({ contender }) => contender.writesDisk)) {
-      this.#options.say(`${this.#racer.work.source}: ${lane.contender.name}, to compare what is written`);
+      this.#options.say(`${this.#racer.work.source}: ${lane.contender.name}, checking the output`);
       await this.run(lane, sink);
     }
     fs.rmdirSync(folder);

@@ -10,7 +10,7 @@ import { describeWork, figureCells, leftOutText, noteOf } from "./result-table.t
 
 export function resultPage(report: BenchReport): string {
   const { works, started, runs, warmup, sink } = report;
-  const rounds = `${runs} ${runs === 1 ? "run" : "runs"} of each, in turns, after ${warmup} to warm up`;
+  const rounds = `${runs} interleaved ${runs === 1 ? "run" : "runs"} of each, after ${warmup} warm-up`;
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -46,7 +46,7 @@ function section(work: Work, keeps: boolean): string {
 ${charts.filter((chart) => chart !== "").join("\n")}
 </div>
 <div class="wide">${table(work.entries)}</div>
-${leftOut === "" ? "" : `<p class="note">Left out: ${escape(leftOut)}</p>`}
+${leftOut === "" ? "" : `<p class="note">Skipped: ${escape(leftOut)}</p>`}
 <details><summary class="note">Commands</summary><dl>
 ${work.entries.map(({ name, command }) => `<dt>${escape(name)}</dt><dd><code>${escape(command)}</code></dd>`).join("\n")}
 </dl></details>

@@ -24,20 +24,21 @@ const TIME: readonly Column[] = [
 
 const BYTES: readonly Column[] = [
   { title: "peak MB", cell: ({ peakRssBytes }) => megabytes(peakRssBytes) },
-  { title: "group MB", cell: ({ groupPeakBytes }) => megabytes(groupPeakBytes) },
+  { title: "cgroup MB", cell: ({ groupPeakBytes }) => megabytes(groupPeakBytes) },
   { title: "read MB/s", cell: ({ sourceBytesPerSecond }) => megabytesPerSecond(sourceBytesPerSecond) },
   { title: "disk MB/s", cell: ({ virtualBytesPerSecond }) => megabytesPerSecond(virtualBytesPerSecond) },
   { title: "wrote MB", cell: ({ bytesWritten }) => megabytes(bytesWritten) },
 ];
 
-const LEGEND = `seconds: median, range: of all runs. ratio: seconds by those of the first row; above 1 the first row is
-faster. peak: of the resident memory of its processes; group: of all that the kernel charges a container for, page cache
-too. read: the stored image, disk: the virtual disk, by seconds.`.replaceAll("\n", " ");
+const LEGEND =
+  `seconds: median of all runs; range: their minimum and maximum. ratio: seconds divided by the first row's; above 1,
+the first row is faster. peak: peak RSS of all processes; cgroup: peak cgroup memory, including page cache.
+read: stored image size per second; disk: virtual size per second.`.replaceAll("\n", " ");
 
 /** @param columns of the terminal */
 export function resultTable(report: BenchReport, columns: number): string {
   const { works, machine } = report;
-  const rounds = `${report.runs} ${report.runs === 1 ? "run" : "runs"} after ${report.warmup} to warm up`;
+  const rounds = `${report.runs} ${report.runs === 1 ? "run" : "runs"} after ${report.warmup} warm-up`;
   const title = `${rounds}, into ${report.sink}; ${machine["cpu"]}, ${machine["cores"]} cores, load ${machine["load"]}`;
   const parts = [wrap(title, columns, 0), ...works.map((work) => workText(work, columns)), wrap(LEGEND, columns, 0)];
   return `${parts.join("\n\n")}\n`;
@@ -56,7 +57,7 @@ function workText(work: Work, columns: number): string {
     if (stages !== undefined) lines.push(wrap(`${entry.name} ${stagesText(stages)}`, columns, 2));
   }
   const leftOut = leftOutText(work.leftOut);
-  if (leftOut !== "") lines.push(wrap(`left out: ${leftOut}`, columns, 2));
+  if (leftOut !== "") lines.push(wrap(`skipped: ${leftOut}`, columns, 2));
   lines.push("commands:", ...work.entries.map(({ command }) => `  ${wrap(command, columns - 2, 6)}`));
   return lines.join("\n");
 }
@@ -77,7 +78,7 @@ export function leftOutText(leftOut: readonly LeftOut[]): string {
 /** What is wrong with an entry's figures. */
 export function noteOf({ failure, verdict }: Entry): string | undefined {
   if (failure !== null) return `failed, ${failure}`;
-  return verdict === "different" ? "what it wrote is another disk" : undefined;
+  return verdict === "different" ? "output differs from the reference" : undefined;
 }
 
 /** What every table shows of entries; columns that nobody has a figure for are left out. */

@@ -15,7 +15,7 @@ export const HELP_SHOWN = Symbol("help shown");
 export function newCommand(name: string, description: string, example: string, io: CommandIo): Command {
   return new Command(`decant ${name}`)
     .description(description)
-    .helpOption("-h, --help", "show this text")
+    .helpOption("-h, --help", "show this help")
     .addHelpText("after", `\n${example}`)
     .configureOutput({ writeOut: (text) => io.stdout.write(text), writeErr: () => undefined })
     .allowExcessArguments(false)
@@ -34,6 +34,6 @@ export function parseCommand(command: Command, args: readonly string[]): typeof 
     if (!(error instanceof CommanderError)) throw error;
     if (error.code === "commander.helpDisplayed") return HELP_SHOWN;
     const sentence = error.message.replace(/^error: /, "").replace(/\.$/, "");
-    throw new UsageError(sentence, { remedy: `${command.name()} --help shows what there is.`, cause: undefined });
+    throw new UsageError(sentence, { remedy: `See ${command.name()} --help.`, cause: undefined });
   }
 }

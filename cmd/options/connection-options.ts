@@ -37,7 +37,7 @@ export function addConnectionOptions(command: Command): Command {
     ),
     new Option("--insecure", "skip TLS certificate verification"),
     new Option("--header-file <file>", "extra HTTP headers, one `Name: value` per line").argParser(readHeaders),
-    new Option("--netrc-file <file>", "user and password by host; default: $NETRC, else ~/.netrc"),
+    new Option("--netrc-file <file>", "credentials by host; default: $NETRC, else ~/.netrc"),
     new Option("--limit-rate <bytes>", "limit the total download rate, in bytes per second, e.g. 10M").argParser(rate),
     new Option(
       "--stall-timeout <seconds>",
@@ -45,7 +45,7 @@ export function addConnectionOptions(command: Command): Command {
     ).argParser(seconds),
     new Option(
       "--outage-timeout <seconds>",
-      `keep retrying this long if the server goes away mid-transfer; default: ${DEFAULT_OUTAGE_SECONDS}`,
+      `keep retrying this long if the server becomes unavailable mid-transfer; default: ${DEFAULT_OUTAGE_SECONDS}`,
     ).argParser((text) => (text === "0" ? 0 : seconds(text))),
   ];
   for (const option of options) command.addOption(option.helpGroup(GROUP));
@@ -71,12 +71,12 @@ function readHeaders(file: string): [name: string, value: string][] {
 
 function rate(text: string): number {
   const bytesPerSecond = quantityArgument(text.replace(/\/s$/, ""));
-  if (bytesPerSecond < 1) throw new InvalidArgumentError("It is at least one byte a second.");
+  if (bytesPerSecond < 1) throw new InvalidArgumentError("Expected at least 1 byte per second.");
   return bytesPerSecond;
 }
 
 function seconds(text: string): number {
   const value = Number(text);
   if (text.trim() !== "" && value > 0 && value <= MAX_STALL_SECONDS) return value;
-  throw new InvalidArgumentError(`It is a number of seconds up to ${MAX_STALL_SECONDS}.`);
+  throw new InvalidArgumentError(`Expected a number of seconds up to ${MAX_STALL_SECONDS}.`);
 }

@@ -41,7 +41,8 @@ export function parseGoFlags(args: readonly string[]): WorkerFlags {
 
 function readVerbosity(text: string | undefined): number {
   if (text === undefined) return 0;
-  if (!/^\d{1,6}$/.test(text)) throw new UsageError(`-v=${text.slice(0, 100)} is no verbosity: it is a whole number`);
+  if (!/^\d{1,6}$/.test(text))
+    throw new UsageError(`invalid verbosity -v=${text.slice(0, 100)}: expected a non-negative integer`);
   return Number(text);
 }
 

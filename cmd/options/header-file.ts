@@ -26,7 +26,7 @@ export function parseHeaders(text: string, name: string): [name: string, value: 
     const header = line.slice(0, colon);
     const value = line.slice(colon + 1).trim();
     if (colon === -1 || !NAME.test(header) || !VALUE.test(value)) {
-      throw new UsageError(`line ${i + 1} of ${name} is no header of the form "Name: value"`);
+      throw new UsageError(`line ${i + 1} of ${name} is not a valid header: expected "Name: value"`);
     }
     return [[header, value]];
   });

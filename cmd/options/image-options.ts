@@ -41,7 +41,7 @@ export function threadsOption(): Option {
 function parseThreads(text: string): number {
   const threads = Number(text);
   if (Number.isInteger(threads) && threads >= 1 && threads <= MAX_THREADS_ASKED) return threads;
-  throw new InvalidArgumentError(`It is a whole number from 1 to ${MAX_THREADS_ASKED}.`);
+  throw new InvalidArgumentError(`Expected an integer from 1 to ${MAX_THREADS_ASKED}.`);
 }
 
 /** For options that take bytes. */

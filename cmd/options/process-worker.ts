@@ -15,7 +15,7 @@ export function processWorker(io: CommandIo, verbosity: number): Worker {
   const log = openLog({ verbosity, write: writeToStandardError, now: () => new Date() });
   // Node.js would print a library's error as it is, and it may hold a signed URL.
   process.on("uncaughtException", (error) => {
-    log.error("an error that nobody caught", error);
+    log.error("uncaught exception", error);
     io.exit(EXIT_BUG);
   });
   const engine = { threads: defaultThreads(), decoders: decoderChoice(env), memoryLimit: memoryLimit() };

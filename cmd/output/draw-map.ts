@@ -33,7 +33,7 @@ export async function drawMap(
   const height = TITLE_HEIGHT + ROWS * (CELL + GAP) + LEGEND_HEIGHT + MARGIN;
   const perCell = showBytes(size / (COLUMNS * ROWS));
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" role="img">
-<title>${escape(name)}: where its data lies</title>
+<title>${escape(name)}: allocation map</title>
 <style>
   svg { font: 13px system-ui, sans-serif; background: #fff }
   text { fill: #222 } .note { fill: #666 }

@@ -19,12 +19,12 @@ export function summaryText(result: ConvertResult, maxRssBytes: number): string 
     lines.push(`  ${showBytes(result.bytesShared)} of the data is shared with the image`);
   if (result.spilledBytes > 0) {
     lines.push(
-      `  ${showBytes(result.spilledBytes)} waited in a spill file: the image's tables lie far behind its data`,
+      `  ${showBytes(result.spilledBytes)} went through a spill file, because the image's tables come long after its data`,
     );
   }
   if (result.resumes > 0) {
     lines.push(
-      `  the connection broke off ${result.resumes === 1 ? "once" : `${result.resumes} times`} and was continued`,
+      `  the connection was interrupted and resumed ${result.resumes === 1 ? "once" : `${result.resumes} times`}`,
     );
   }
   for (const { code, message } of result.notes) lines.push(`  note: ${message} [${code}]`);

@@ -59,9 +59,9 @@ export class ProxyClient {
       throw new Outage("the upload token was refused");
     }
     if (response.status === 403 && !this.#route.isDirect) {
-      throw new TargetError("TARGET_DENIED", "you may not reach the upload proxy through the API server", {
+      throw new TargetError("TARGET_DENIED", "access to the upload proxy through the API server is forbidden", {
         remedy:
-          "Pass --proxy-url, or ask for uploadProxyURLOverride in CDIConfig or for access to services/proxy of cdi-uploadproxy.",
+          "Pass --proxy-url, or ask an administrator to set uploadProxyURLOverride in CDIConfig or to grant access to services/proxy of cdi-uploadproxy.",
       });
     }
     return response;
@@ -121,7 +121,7 @@ export class ProxyClient {
 function limitConnectTime(request: http.ClientRequest): void {
   request.once("socket", (socket) => {
     if (!socket.connecting) return;
-    const giveUp = (): void => void request.destroy(new Error(`not established within ${CONNECT_TIMEOUT_MS / 1000} s`));
+    const giveUp = (): void => void request.destroy(new Error(`timed out after ${CONNECT_TIMEOUT_MS / 1000} s`));
     const timer = setTimeout(giveUp, CONNECT_TIMEOUT_MS);
     for (const event of ["close", request.protocol === "https:" ? "secureConnect" : "connect"]) {
       socket.once(event, () => clearTimeout(timer));
@@ -144,5 +144,5 @@ function writeBody(request: http.ClientRequest, body: Uint8Array, onSent: (lengt
 function describe({ headers, statusCode = 0 }: http.IncomingMessage, text: string): string {
   const type = headers["content-type"] ?? "";
   if (type.startsWith("application/json")) return printable(apiErrorOf(statusCode, text).message);
-  return (type.startsWith("text/plain") && printable(text)) || `the upload proxy answered with status ${statusCode}`;
+  return (type.startsWith("text/plain") && printable(text)) || `the upload proxy returned status ${statusCode}`;
 }

@@ -195,5 +195,5 @@ function parseToken(text: string): string {
   } catch {
     // Reported below.
   }
-  throw new Error("the response holds no token");
+  throw new Error("the response contains no token");
 }

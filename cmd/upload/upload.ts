@@ -48,21 +48,25 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
   const command = newCommand("upload", "Uploads an image to a PVC.", HELP, io)
     .usage("[options] <image> <name>\n       decant upload [options] --link <name>")
     .argument("[image]", "a file or block device, in any format that decant converts")
-    .argument("[name]", "of the DataVolume and its PVC")
-    .option("-n, --namespace <name>", "default: the context's")
+    .argument("[name]", "name of the DataVolume and its PVC")
+    .option("-n, --namespace <name>", "namespace; default: the context's")
     .option("--context <name>", "kubeconfig context; default: the current one")
-    .option("--kubeconfig <file>", "default: $KUBECONFIG, else ~/.kube/config")
+    .option("--kubeconfig <file>", "kubeconfig file; default: $KUBECONFIG, else ~/.kube/config")
     .option("--size <size>", "size of a new DataVolume; default: fits the image", quantityArgument)
-    .option("--storage-class <name>", "of a new DataVolume")
+    .option("--storage-class <name>", "for a new DataVolume")
     .addOption(
-      choice("--access-mode <mode>", "of a new DataVolume", "ReadWriteOnce", "ReadWriteMany", "ReadWriteOncePod"),
+      choice("--access-mode <mode>", "for a new DataVolume", "ReadWriteOnce", "ReadWriteMany", "ReadWriteOncePod"),
     )
-    .addOption(choice("--volume-mode <mode>", "of a new DataVolume", "Filesystem", "Block"))
+    .addOption(choice("--volume-mode <mode>", "for a new DataVolume", "Filesystem", "Block"))
     .option("--no-force-bind", "on WaitForFirstConsumer storage, wait for a consumer instead of binding at once")
     .option("--archive", "unpack a tar into the volume as files")
     .addOption(formatOption())
     .addOption(memberOption())
-    .option("--checksum <[algorithm:]hex>", "what the file must hash to: md5, sha1, sha256 or sha512", checksumArgument)
+    .option(
+      "--checksum <[algorithm:]hex>",
+      "expected checksum of the file: md5, sha1, sha256 or sha512",
+      checksumArgument,
+    )
     .option("--proxy-url <url>", "default: CDIConfig's uploadProxyURL, else through the API server")
     .option("--cacert <file>", "also trust this CA for the proxy")
     .option("--insecure", "skip TLS certificate verification of the proxy")
@@ -110,7 +114,7 @@ async function upload(
   await image?.check(signal);
   const route = await findProxy(connection, flags, io.env);
   if (image === undefined && !route.isDirect) {
-    throw new UsageError("a browser needs the proxy's URL", {
+    throw new UsageError("--link requires the upload proxy's URL", {
       remedy: "Pass --proxy-url, or set uploadProxyURLOverride in CDIConfig.",
     });
   }
@@ -143,5 +147,5 @@ function checksumArgument(text: string): string {
 
 function secondsArgument(text: string): number {
   if (/^\d{1,7}$/.test(text)) return Number(text);
-  throw new UsageError("--wait takes a whole number of seconds");
+  throw new UsageError("--wait must be a whole number of seconds");
 }

@@ -50,7 +50,7 @@ function trustSettings({ cacert = [], insecure }: CommonOptions): TrustSettings 
   const folders: string[] = [];
   for (const place of [cacert].flat()) {
     const stat = fs.statSync(place, { throwIfNoEntry: false });
-    if (stat === undefined) throw new UsageError(`there is no file or folder ${place} with certificates`);
+    if (stat === undefined) throw new UsageError(`--cacert ${place} does not exist`);
     (stat.isDirectory() ? folders : files).push(place);
   }
   return { files, folders, insecure: insecure === true };
@@ -72,7 +72,7 @@ export function netrcCredentials(
     if (netrc.isOpenToOthers) warnings.push(openToOthers(netrc.file));
     return { kind: "basic", ...auth };
   } catch (error) {
-    const message = `${netrc.file} is no netrc file: ${error instanceof Error ? error.message : String(error)}`;
+    const message = `${netrc.file} is not a valid netrc file: ${error instanceof Error ? error.message : String(error)}`;
     if (netrcFile !== undefined) throw new UsageError(message);
     warnings.push({ code: "NETRC_DAMAGED", message });
     return undefined;
@@ -80,5 +80,5 @@ export function netrcCredentials(
 }
 
 function openToOthers(file: string): Warning {
-  return { code: "NETRC_OPEN", message: `the passwords in ${file} can be read by others; chmod 600 changes that` };
+  return { code: "NETRC_OPEN", message: `the passwords in ${file} are readable by other users; run chmod 600 on it` };
 }

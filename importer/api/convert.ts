@@ -80,7 +80,7 @@ export async function convert(
 
 function openPlaces(source: Source, targetName: string, options: ConvertOptions, { env }: Call): ImportPlaces {
   if (source.path !== undefined && isSameStorage(source.path, targetName)) {
-    throw new UsageError(`${targetName} is the source itself`);
+    throw new UsageError(`the target ${targetName} is the same as the source`);
   }
   const { force = false, preallocate = "off", direct = false, assumeZero = false, resume = false } = options;
   const stateFolder = env["DECANT_STATE_DIR"] || undefined;
@@ -120,13 +120,15 @@ async function runWithProgress(
 
 function toRunOptions(targetName: string, options: ConvertOptions, { decoding, warnings }: Call): RunOptions {
   if (options.reflink === true && (options.preallocate ?? "off") !== "off") {
-    throw new UsageError("--reflink and --preallocate exclude each other: a shared block has no space of its own");
+    throw new UsageError("--reflink and --preallocate are mutually exclusive: shared blocks cannot be preallocated");
   }
   if (options.follow === true && options.checksum !== undefined) {
-    throw new UsageError("--follow and --checksum exclude each other: one checksum cannot cover several files");
+    throw new UsageError("--follow and --checksum are mutually exclusive: one checksum cannot cover several files");
   }
   if (options.resume === true && options.assumeZero === true) {
-    throw new UsageError("--resume and --assume-zero exclude each other: an interrupted run leaves data on the device");
+    throw new UsageError(
+      "--resume and --assume-zero are mutually exclusive: an interrupted run leaves data on the device",
+    );
   }
   if (NOT_RAW_SUFFIX.test(targetName)) {
     warnings.push({
@@ -157,5 +159,5 @@ function toRunOptions(targetName: string, options: ConvertOptions, { decoding, w
 /** @throws UsageError where --size would cut the disk */
 function grownSize(virtualSize: number, size: number | undefined): number {
   if (size === undefined || size >= virtualSize) return size ?? virtualSize;
-  throw new UsageError(`--size ${size} is smaller than the disk, which has ${virtualSize} bytes; it can only grow`);
+  throw new UsageError(`--size ${size} is smaller than the disk (${virtualSize} bytes); shrinking is not supported`);
 }

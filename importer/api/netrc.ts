@@ -97,7 +97,7 @@ class Words {
   value(): string {
     const start = this.#at;
     const word = this.#word();
-    if (word === undefined) throw new Error(`line ${this.#lineOf(start)} ends where a word is missing`);
+    if (word === undefined) throw new Error(`missing value on line ${this.#lineOf(start)}`);
     return word;
   }
 
@@ -129,7 +129,7 @@ class Words {
     const quoted = /"((?:[^"\\]|\\[^])*)"/y;
     quoted.lastIndex = this.#at;
     const found = quoted.exec(this.#text);
-    if (found === null) throw new Error(`line ${this.#lineOf(this.#at)} begins a quoted word that has no end`);
+    if (found === null) throw new Error(`unterminated quote on line ${this.#lineOf(this.#at)}`);
     this.#at = quoted.lastIndex;
     return (found[1] ?? "").replaceAll(/\\([^])/g, (_, letter: string) => ESCAPES[letter] ?? letter);
   }

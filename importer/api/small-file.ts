@@ -39,12 +39,12 @@ function readUpTo(fd: number, file: string, limit: number): Buffer {
   } catch (error) {
     throw unreadable(file, error);
   }
-  if (length > limit) throw new UsageError(`${file} has more than ${limit} bytes`);
+  if (length > limit) throw new UsageError(`${file} is larger than the limit of ${limit} bytes`);
   return bytes.subarray(0, length);
 }
 
 function unreadable(file: string, error: unknown): UsageError {
   const { code = "unknown" } = error as NodeJS.ErrnoException;
-  if (code === "ENOENT") return new UsageError(`there is no file ${file}`, { cause: error });
+  if (code === "ENOENT") return new UsageError(`${file} does not exist`, { cause: error });
   return new UsageError(`cannot read ${file} (${code})`, { cause: error });
 }

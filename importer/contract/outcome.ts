@@ -43,12 +43,12 @@ export const consequences: Readonly<Record<ErrorCode, Consequence>> = {
 /** What the exit statuses mean, for the help text and the docs. */
 export const exitMeanings: readonly (readonly [exit: number, meaning: string])[] = [
   [0, "done"],
-  [1, "failed: the target refused, lost or does not allow a write"],
-  [2, "wrong usage"],
-  [3, "input refused: damaged, unsafe or not supported"],
+  [1, "I/O error, permission denied or busy target"],
+  [2, "usage error"],
+  [3, "input refused: corrupt, unsafe or unsupported"],
   [4, "target too small or full"],
-  [5, "source missing, denied or out of reach"],
-  [6, "checksum differs"],
+  [5, "source not found, access denied or unreachable"],
+  [6, "checksum mismatch"],
   [70, "internal error: a bug in decant"],
   [130, "interrupted; cleaned up"],
 ];

@@ -11,7 +11,7 @@ interface Setting {
 
 export const settings = {
   IMPORTER_SOURCE: { meaning: "http, s3, gcs, registry, imageio, vddk or none (a blank disk)", default: "refused" },
-  IMPORTER_ENDPOINT: { meaning: "URL or image reference", default: "refused, except for a blank disk" },
+  IMPORTER_ENDPOINT: { meaning: "URL or image reference", default: "required, except for a blank disk" },
   IMPORTER_CONTENTTYPE: {
     meaning: "kubevirt (a disk) or archive (a tar that is unpacked)",
     default: "a disk over http, s3, gcs, vddk",
@@ -22,11 +22,11 @@ export const settings = {
   },
   OWNER_UID: { meaning: "label of the progress metric", default: "no progress metric" },
   FILESYSTEM_OVERHEAD: {
-    meaning: "share of the volume that its filesystem takes, 0.06 for instance",
+    meaning: "fraction of the volume reserved for filesystem overhead, e.g. 0.06",
     default: "0, also if malformed",
   },
-  INSECURE_TLS: { meaning: "no certificate is verified", default: "false, also if malformed" },
-  PREALLOCATION: { meaning: "reserve the whole disk: true or false; malformed: exit 1", default: "exit 1" },
+  INSECURE_TLS: { meaning: "skip TLS certificate verification", default: "false, also if malformed" },
+  PREALLOCATION: { meaning: "preallocate the whole disk: true or false; malformed: exit 1", default: "exit 1" },
   CACHE_MODE: {
     meaning: "TRYNONE: bypass the page cache where the target allows it",
     default: "through the page cache, bounded",
@@ -34,34 +34,34 @@ export const settings = {
   IMPORTER_ACCESS_KEY_ID: { meaning: "user name or access key", default: "none" },
   IMPORTER_SECRET_KEY: { meaning: "password or secret key", default: "none" },
   IMPORTER_SESSION_TOKEN: { meaning: "s3: session token of the access key", default: "none" },
-  GOOGLE_APPLICATION_CREDENTIALS: { meaning: "file with a service account's JSON", default: "anonymous" },
-  IMPORTER_CERT_DIR: { meaning: "directory of certificates to trust besides the system's", default: "none" },
+  GOOGLE_APPLICATION_CREDENTIALS: { meaning: "path of a service account's JSON key", default: "anonymous" },
+  IMPORTER_CERT_DIR: { meaning: "directory of additional CA certificates", default: "none" },
   IMPORTER_PROXY_CERT_DIR: {
-    meaning: "directory of certificates to trust for proxies and servers",
+    meaning: "directory of CA certificates for proxies and servers",
     default: "/proxycerts/",
   },
-  http_proxy: { meaning: "proxy for http; HTTP_PROXY wins", default: "none" },
-  https_proxy: { meaning: "proxy for https; HTTPS_PROXY wins", default: "none" },
-  no_proxy: { meaning: "hosts that are reached without a proxy; NO_PROXY wins", default: "none" },
+  http_proxy: { meaning: "proxy for http; HTTP_PROXY takes precedence", default: "none" },
+  https_proxy: { meaning: "proxy for https; HTTPS_PROXY takes precedence", default: "none" },
+  no_proxy: { meaning: "hosts that are reached without a proxy; NO_PROXY takes precedence", default: "none" },
   "IMPORTER_EXTRA_HEADER_<n>": { meaning: "an HTTP header, as Name: value", default: "none" },
   IMPORTER_CHECKSUM: {
     meaning: "md5, sha1, sha256 or sha512 of the image as it is stored, as algorithm:hex",
     default: "not checked",
   },
   IMPORTER_REGISTRY_IMAGE_ARCHITECTURE: {
-    meaning: "architecture of the container image, arm64 for instance",
+    meaning: "architecture of the container image, e.g. arm64",
     default: "the worker's own",
   },
   IMPORTER_PULL_METHOD: {
     meaning: "node: the image is served by a container of the same pod",
     default: "pulled by the worker",
   },
-  IMPORTER_READY_FILE: { meaning: "file to wait for; its content names the disk's file", default: "no waiting" },
+  IMPORTER_READY_FILE: { meaning: "file to wait for; it contains the disk's file name", default: "no waiting" },
   IMPORTER_DONE_FILE: { meaning: "file to create when done", default: "none" },
-  IMPORTER_DISK_ID: { meaning: "imageio: the disk", default: "none" },
-  IMPORTER_UUID: { meaning: "vddk: the virtual machine", default: "none" },
+  IMPORTER_DISK_ID: { meaning: "imageio: the disk ID", default: "none" },
+  IMPORTER_UUID: { meaning: "vddk: the virtual machine's UUID", default: "none" },
   IMPORTER_BACKING_FILE: { meaning: "vddk: path of the disk", default: "none" },
-  IMPORTER_THUMBPRINT: { meaning: "vddk: the server's certificate", default: "none" },
+  IMPORTER_THUMBPRINT: { meaning: "vddk: thumbprint of the server's certificate", default: "none" },
   IMPORTER_CURRENT_CHECKPOINT: { meaning: "imageio, vddk: snapshot to copy", default: "none" },
   IMPORTER_PREVIOUS_CHECKPOINT: { meaning: "imageio, vddk: its parent, or a change id", default: "none" },
   IMPORTER_FINAL_CHECKPOINT: { meaning: "imageio, vddk: whether this copy is the last", default: "none" },
@@ -76,10 +76,13 @@ export const settings = {
   DECANT_FORMAT: { meaning: "the disk format: raw, qcow2, vmdk, vpc, vhdx or vdi", default: "detected" },
   DECANT_MEMBER: { meaning: "the archive member or container image file that holds the disk", default: "detected" },
   DECANT_STALL_SECONDS: {
-    meaning: "seconds of silence before a connection is reopened",
+    meaning: "seconds without data before reconnecting",
     default: "60",
   },
-  DECANT_OUTAGE_SECONDS: { meaning: "how long to keep retrying a server that goes away mid-transfer", default: "300" },
+  DECANT_OUTAGE_SECONDS: {
+    meaning: "seconds to keep retrying a server that becomes unavailable mid-transfer",
+    default: "300",
+  },
   DECANT_STATE_DIR: {
     meaning: "directory for the checkpoint of a block volume",
     default: "no resume on a block volume",
@@ -90,7 +93,10 @@ export const settings = {
   DECANT_SCRATCH_DIR: { meaning: "for other runtimes: directory of the scratch volume", default: "/scratch" },
   DECANT_TERMINATION_LOG: { meaning: "for other runtimes: the termination message", default: "/dev/termination-log" },
   DECANT_EXTRA_HEADERS_DIR: { meaning: "for other runtimes: directory of secret headers", default: "/extraheaders" },
-  DECANT_METRICS_PORT: { meaning: "for other runtimes: port of the metrics page; 0: any", default: "8443" },
+  DECANT_METRICS_PORT: {
+    meaning: "for other runtimes: port of the metrics endpoint; 0 picks a free one",
+    default: "8443",
+  },
 } as const satisfies Readonly<Record<string, Setting>>;
 
 export type SettingName = keyof typeof settings;

@@ -74,7 +74,7 @@ export function requireRoom(virtualSize: number, volume: Volume, known: "exactly
     "TARGET_TOO_SMALL",
     `virtual image size ${size} is larger than the reported available storage ${available}`,
     {
-      remedy: `A larger PVC is required: ${figures(volume)}, ${least}${shortfall} more are needed, and a claim of ${least}${claim}Mi would work`,
+      remedy: `A larger PVC is required: ${figures(volume)}, ${least}${shortfall} more are needed, and a PVC of ${least}${claim}Mi would work`,
       context: { virtualSize, available, shortfall, claim: `${claim}Mi` },
     },
   );
@@ -94,7 +94,7 @@ function claimFor(virtualSize: number, volume: Volume): number {
 function figures(volume: Volume): string {
   if (volume.kind === "block") return `the volume has ${volume.capacity} bytes, all usable`;
   const { free, requested, overhead } = volume;
-  const claim = requested === undefined ? "" : ` of ${requested} claimed`;
+  const claim = requested === undefined ? "" : ` of ${requested} requested`;
   const usable = usableSpace(overhead, availableSpace(volume));
   return `the volume has ${free} bytes free${claim}, ${usable} usable at an overhead of ${overhead}`;
 }

@@ -41,19 +41,19 @@ export function checkRangeAnswer(
   place: Place,
 ): RangeAnswer {
   const now = representationOf(answer.headers, 0);
-  if (!isSame(whole, now) || answer.status === 412) throw changed(place, "it is another file than before");
+  if (!isSame(whole, now) || answer.status === 412) throw changed(place, "its ETag or Last-Modified date differs");
   if (answer.status === 200) {
-    if (whole.size !== now.size) throw changed(place, "its length is another than before");
+    if (whole.size !== now.size) throw changed(place, "its size differs");
     // The server sent all of it because it would not compare, or because it compared: only its validator tells which.
     if (now.validator === undefined || whole.validator === undefined)
-      throw changed(place, "it may be another file than before");
+      throw changed(place, "the server sent the whole file, with no validator to show that it is unchanged");
     throw noRanges(place);
   }
   const said = parseContentRange(answer.headers.get("content-range"));
   if (said?.total !== undefined && whole.size !== undefined && said.total !== whole.size) {
-    throw changed(place, `it has ${said.total} bytes and had ${whole.size}`);
+    throw changed(place, `its size is now ${said.total} bytes instead of ${whole.size}`);
   }
-  if (answer.status === 416) throw changed(place, `it does not reach byte ${range.start} any more`);
+  if (answer.status === 416) throw changed(place, `it now ends before byte ${range.start}`);
   const length = contentLength(answer.headers);
   if (
     said?.start !== range.start ||
@@ -61,7 +61,7 @@ export function checkRangeAnswer(
     said.end > (range.end ?? Infinity) ||
     (length !== undefined && length !== said.end - said.start)
   ) {
-    throw new SourceError("SOURCE_UNAVAILABLE", `${place.name} answers with another range than the one asked for`, {
+    throw new SourceError("SOURCE_UNAVAILABLE", `${place.name} returned a different range than requested`, {
       context: { restart: "from-zero", ranges: "unusable", offset: range.start },
     });
   }
@@ -69,14 +69,18 @@ export function checkRangeAnswer(
 }
 
 export function changed(place: Place, how: string): SourceError {
-  return new SourceError("SOURCE_CHANGED", `${place.name} changed while it was read: ${how}`, {
+  return new SourceError("SOURCE_CHANGED", `${place.name} changed during the download: ${how}`, {
     context: { restart: "from-zero", ranges: "unusable" },
   });
 }
 
 /** The server sends all of it or nothing. */
 export function noRanges(place: Place): SourceError {
-  return new SourceError("SOURCE_TRUNCATED", `${place.name} broke off, and its server cannot continue where it did`, {
-    context: { restart: "from-zero", ranges: "unusable" },
-  });
+  return new SourceError(
+    "SOURCE_TRUNCATED",
+    `the download of ${place.name} was interrupted and cannot be resumed: the server does not support range requests`,
+    {
+      context: { restart: "from-zero", ranges: "unusable" },
+    },
+  );
 }

@@ -30,9 +30,13 @@ export async function readDocument(
   try {
     const length = await readFully(body, bytes);
     if (length > maxLength) {
-      throw new SourceError("SOURCE_UNAVAILABLE", `${place.name} answers with more than ${maxLength} bytes`, {
-        context: { maxLength },
-      });
+      throw new SourceError(
+        "SOURCE_UNAVAILABLE",
+        `the response from ${place.name} is larger than the limit of ${maxLength} bytes`,
+        {
+          context: { maxLength },
+        },
+      );
     }
     return { status, headers, bytes: bytes.slice(0, length) };
   } catch (error) {

@@ -47,7 +47,7 @@ export function connectionFailure(error: unknown, place: Place, proxy?: URL): Fa
   // Node.js recommends a flag of its own.
   const reason = reasonOf(error).replace(/; if the root CA is installed locally.*/, "");
   if (TLS_CODES.test(code)) {
-    const message = `the TLS connection to ${place.current.host} was refused: ${reason}`;
+    const message = `the TLS handshake with ${place.current.host} failed: ${reason}`;
     return {
       error: new SourceError("SOURCE_TLS", message, { remedy: TLS_REMEDY, context: { reason: code } }),
       mayRetry: false,
@@ -63,22 +63,23 @@ export function connectionFailure(error: unknown, place: Place, proxy?: URL): Fa
   return { error: failed, mayRetry: PASSING_CODES.has(code) };
 }
 
-const TLS_REMEDY = "Pass its CA certificate with --cacert (in a cluster: certConfigMap), or turn verification off.";
+const TLS_REMEDY =
+  "Pass its CA certificate with --cacert (in a cluster: certConfigMap), or disable TLS certificate verification.";
 
 export function stallFailure(place: Place, limitMs: number): Failure {
-  const message = `${place.name} gave no byte for ${limitMs / 1000} seconds`;
+  const message = `${place.name} timed out: no data for ${limitMs / 1000} seconds`;
   return { error: new SourceError("SOURCE_UNAVAILABLE", message, { context: { stalled: true } }), mayRetry: true };
 }
 
 function proxyFailure(status: number, place: Place): Failure {
-  const message = `the proxy does not connect to ${place.current.host}: it answers ${statusText(status)}`;
+  const message = `the proxy refused to connect to ${place.current.host}: it returned ${statusText(status)}`;
   const context = { status, proxy: true };
   if (status === 407)
     return { error: new SourceError("SOURCE_DENIED", message, { remedy: PROXY_REMEDY, context }), mayRetry: false };
   return { error: new SourceError("SOURCE_UNAVAILABLE", message, { context }), mayRetry: isPassingStatus(status) };
 }
 
-const PROXY_REMEDY = "Put user and password into the proxy's URL.";
+const PROXY_REMEDY = "Add the user name and password to the proxy URL.";
 
 /**
  * An answer that is none of those that were hoped for.
@@ -92,7 +93,7 @@ export function statusFailure(
   asRegistry = false,
 ): Failure {
   const remedy = remedyFor(status, headers, place, asRegistry);
-  const error = new SourceError(codeFor(status), `${place.name} answers ${statusText(status)}`, {
+  const error = new SourceError(codeFor(status), `${place.name} returned ${statusText(status)}`, {
     ...(remedy === undefined ? {} : { remedy }),
     context: { status },
   });
@@ -123,8 +124,8 @@ function remedyFor(status: number, headers: AnswerHeaders, place: Place, asRegis
   const challenge = headers.get("www-authenticate") ?? "";
   const isRegistry = /^\s*bearer\b.*\bservice=/i.test(challenge) || /^\/v2(\/|$)/.test(place.first.pathname);
   if (isRegistry && !asRegistry)
-    return `This looks like a container registry: name the image as docker://${place.first.host}/NAME:TAG.`;
+    return `This looks like a container registry: specify the image as docker://${place.first.host}/NAME:TAG.`;
   return codeFor(status) === "SOURCE_DENIED"
-    ? "Check user and password, or whether a signed URL has expired."
+    ? "Check the credentials, or whether a signed URL has expired."
     : undefined;
 }

@@ -154,7 +154,7 @@ export class HttpClient {
     const hops = [start];
     for (;;) {
       const hop = hops.at(-1);
-      if (hop === undefined) throw new Error("no URL to ask");
+      if (hop === undefined) throw new Error("no URL to request");
       const outcome = await this.#askAsSomebody(place, hop, request, signal);
       if ("error" in outcome) return outcome;
       const isAnswer = !isRedirect(outcome.status) || request.statuses.includes(outcome.status);

@@ -44,9 +44,9 @@ export class Place {
    */
   static parse(text: string, name?: string): Place {
     const url = URL.parse(text);
-    if (url === null) throw new UsageError("the URL of the source cannot be read");
+    if (url === null) throw new UsageError("the source URL is invalid");
     if (url.protocol !== "http:" && url.protocol !== "https:") {
-      throw new UsageError(`${name ?? redactUrl(url)} is neither an http nor an https URL`);
+      throw new UsageError(`${name ?? redactUrl(url)} is not an http or https URL`);
     }
     return new Place(withoutAuth(url), authOf(url), name);
   }

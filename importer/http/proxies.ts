@@ -41,9 +41,9 @@ export function proxyFor(url: URL, settings: ProxySettings): URL | undefined {
 /** @throws UsageError for a proxy that is neither http nor https */
 export function parseProxy(text: string): URL {
   const proxy = URL.parse(/^[a-z][a-z0-9+.-]*:\/\//i.test(text) ? text : `http://${text}`);
-  if (proxy === null || proxy.hostname === "") throw new UsageError("the proxy in the environment is no URL");
+  if (proxy === null || proxy.hostname === "") throw new UsageError("the proxy URL in the environment is invalid");
   if (proxy.protocol === "http:" || proxy.protocol === "https:") return proxy;
-  throw new UsageError(`proxies of the kind ${proxy.protocol}// are not supported; http:// and https:// are`);
+  throw new UsageError(`unsupported proxy scheme ${proxy.protocol}//: use http:// or https://`);
 }
 
 /** Without the brackets of an IPv6 address, and without the dot that ends a full name. */

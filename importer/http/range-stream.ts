@@ -91,7 +91,8 @@ export class RangeStream implements ByteStream {
       const count = await body.read(into);
       if (count === 0) return this.#brokeOff(undefined);
       if (this.#position + count === end) {
-        if ((await body.read(new Uint8Array(1))) > 0) throw changed(place, "more bytes came than the range has");
+        if ((await body.read(new Uint8Array(1))) > 0)
+          throw changed(place, "the response is longer than the requested range");
         this.#drop();
       }
       this.#position += count;
@@ -113,10 +114,14 @@ export class RangeStream implements ByteStream {
 
   #brokeOff(cause: unknown): SourceError {
     const { place, whole } = this.#context;
-    return new SourceError("SOURCE_TRUNCATED", `${place.name} broke off at byte ${this.#position} of ${whole.size}`, {
-      context: { offset: this.#position },
-      cause,
-    });
+    return new SourceError(
+      "SOURCE_TRUNCATED",
+      `the download of ${place.name} was truncated at byte ${this.#position} of ${whole.size}`,
+      {
+        context: { offset: this.#position },
+        cause,
+      },
+    );
   }
 }
 

@@ -11,7 +11,7 @@ const MAX_TEXT_LENGTH = 400;
 /** `scheme://host:port/path`. What is no URL is not shown at all: nobody can tell which part of it is the password. */
 export function redactUrl(url: string | URL): string {
   const parsed = typeof url === "string" ? URL.parse(url) : url;
-  return parsed === null ? "a URL that cannot be read" : `${parsed.protocol}//${parsed.host}${parsed.pathname}`;
+  return parsed === null ? "an invalid URL" : `${parsed.protocol}//${parsed.host}${parsed.pathname}`;
 }
 
 /** Text from a server or a library, on one line and not endless. */

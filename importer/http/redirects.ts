@@ -38,18 +38,18 @@ export function nextHop(hops: readonly Hop[], location: string | null, rules: Re
   const name = redactUrl(first.url);
   const named = location === null ? null : URL.parse(percentEncoded(location), from.url.href);
   if (named === null || (named.protocol !== "http:" && named.protocol !== "https:")) {
-    throw new SourceError("SOURCE_UNAVAILABLE", `${name} redirects to something that is no http or https URL`);
+    throw new SourceError("SOURCE_UNAVAILABLE", `${name} redirects to a location that is not an http or https URL`);
   }
   const url = withoutAuth(named);
   if (hops.some((hop) => hop.url.href === url.href)) {
-    throw new SourceError("SOURCE_UNAVAILABLE", `${name} redirects in a circle, by way of ${redactUrl(url)}`);
+    throw new SourceError("SOURCE_UNAVAILABLE", `${name} has a redirect loop through ${redactUrl(url)}`);
   }
   if (hops.length > MAX_REDIRECTS) {
     throw new SourceError("SOURCE_UNAVAILABLE", `${name} redirects more than ${MAX_REDIRECTS} times`);
   }
   if (from.url.protocol === "https:" && url.protocol === "http:" && !rules.allowsDowngrade) {
     throw new SourceError("SOURCE_TLS", `${name} redirects from https to ${redactUrl(url)}, which is not encrypted`, {
-      remedy: "Give the checksum of the image, which makes that safe, or the URL of an encrypted place.",
+      remedy: "Specify the image's checksum to allow this redirect, or use a URL that stays on https.",
     });
   }
   const isUpgrade = from.url.protocol === "http:" && url.protocol === "https:" && url.hostname === from.url.hostname;

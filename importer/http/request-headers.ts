@@ -48,7 +48,7 @@ export async function requestHeaders(
 export function checkHeaders({ headers }: HttpOptions): void {
   if (headers.every(([name, value]) => isHeader(name, value.trim()))) return;
   // Neither name nor value is shown: a header without its colon is all name, and the secret is in it.
-  throw new UsageError("an extra header has a name or a value that HTTP does not allow");
+  throw new UsageError("an extra header has an invalid name or value");
 }
 
 /** Whether HTTP allows both. */

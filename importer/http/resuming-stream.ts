@@ -128,7 +128,7 @@ export class ResumingStream implements ByteStream {
   #passed(bytes: Uint8Array): number {
     this.#at += bytes.length;
     if (this.#at > (this.#until ?? this.#whole.size ?? Infinity)) {
-      throw changed(this.#place, `more than ${this.#until ?? this.#whole.size} bytes came`);
+      throw changed(this.#place, `received more than the expected ${this.#until ?? this.#whole.size} bytes`);
     }
     if (this.#at - this.#from >= WORTHWHILE_LENGTH) this.#vain = 0;
     this.#overlap?.push(bytes);
@@ -138,7 +138,7 @@ export class ResumingStream implements ByteStream {
   #truncated(cause: unknown): SourceError {
     const { size } = this.#whole;
     const came = size === undefined ? `after ${this.#at} bytes` : `after ${this.#at} of ${size} bytes`;
-    return new SourceError("SOURCE_TRUNCATED", `${this.#place.name} broke off ${came}`, {
+    return new SourceError("SOURCE_TRUNCATED", `the download of ${this.#place.name} was truncated ${came}`, {
       context: { offset: this.#at },
       cause,
     });
@@ -210,7 +210,7 @@ export class ResumingStream implements ByteStream {
       return this.#passingFailure(error);
     }
     if (Buffer.compare(before, again) === 0) return undefined;
-    throw changed(this.#place, `other bytes came before byte ${this.#at}`);
+    throw changed(this.#place, `the data before byte ${this.#at} differs from what was received earlier`);
   }
 
   #nextEnd(): number | undefined {

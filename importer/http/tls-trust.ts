@@ -45,7 +45,7 @@ export function readOwnCertificates(places: Pick<TrustSettings, "folders" | "fil
     try {
       certificates.push(...parseCertificates(readSmallFile(file)));
     } catch (error) {
-      warnings.push(`certificates in ${file} are left out: ${reason(error)}`);
+      warnings.push(`skipped the certificates in ${file}: ${reason(error)}`);
     }
   }
   return { certificates, warnings };
@@ -121,7 +121,7 @@ function filesIn(folder: string, warnings: string[]): string[] {
       .map((name) => path.join(folder, name))
       .filter((file) => isFile(file, warnings));
   } catch (error) {
-    warnings.push(`certificates in ${folder} are left out: ${reason(error)}`);
+    warnings.push(`skipped the certificates in ${folder}: ${reason(error)}`);
     return [];
   }
 }
@@ -130,14 +130,14 @@ function isFile(file: string, warnings: string[]): boolean {
   try {
     return fs.statSync(file).isFile();
   } catch (error) {
-    warnings.push(`certificates in ${file} are left out: ${reason(error)}`);
+    warnings.push(`skipped the certificates in ${file}: ${reason(error)}`);
     return false;
   }
 }
 
 function readSmallFile(file: string): Buffer {
   const { size } = fs.statSync(file);
-  if (size > MAX_FILE_BYTES) throw new Error(`it has ${size} bytes, more than ${MAX_FILE_BYTES}`);
+  if (size > MAX_FILE_BYTES) throw new Error(`the file has ${size} bytes, more than the limit of ${MAX_FILE_BYTES}`);
   return fs.readFileSync(file);
 }
 
@@ -155,7 +155,7 @@ function parseCertificates(bytes: Buffer): string[] {
     .match(PEM_BLOCK);
   if (blocks !== null) return blocks.map((block) => new X509Certificate(block).toString());
   if (bytes[0] === 0x30) return [new X509Certificate(bytes).toString()];
-  throw new Error("there is no certificate in it");
+  throw new Error("no certificate found");
 }
 
 function reason(error: unknown): string {

@@ -72,7 +72,7 @@ export class ImportAttempts {
   }
 
   async #startAgain(error: unknown): Promise<void> {
-    this.#restarts.push(`started again from the first byte: ${errorText(error)}`);
+    this.#restarts.push(`restarted from the beginning: ${errorText(error)}`);
     const reopening = this.#places.source.reopen?.();
     if (reopening === undefined) throw error;
     const source = await orInterrupted(reopening, this.#signal, (late) => late.close());

@@ -84,5 +84,7 @@ export function reportOf(
 
 function reflinkNotes({ reflink }: RunOptions, { bytesWritten, bytesShared }: Totals): string[] {
   if (reflink !== true || bytesShared > 0 || bytesWritten === 0) return [];
-  return ["no block is shared: that takes an uncompressed image with aligned data, on the disk's own XFS or Btrfs"];
+  return [
+    "no blocks were shared: --reflink needs an uncompressed image with aligned data, on the same XFS or Btrfs filesystem as the target",
+  ];
 }

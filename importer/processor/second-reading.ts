@@ -26,7 +26,8 @@ export async function openSecondReading(
   if (file !== undefined) return { image: await driveParser(format.open(file.size), file), file };
   if (again) await unwrapped.stream?.close();
   const option = options.verify ? "--verify" : "--digest with null:";
-  throw new UsageError(`${option} needs a source that can be read twice: a file that is not compressed`, {
-    remedy: "For others --checksum proves what comes in, and --digest with a file or device what is written.",
+  throw new UsageError(`${option} needs a source that can be read twice: an uncompressed file`, {
+    remedy:
+      "For other sources, use --checksum to verify the input, or --digest with a file or device target to hash the output.",
   });
 }

@@ -38,7 +38,7 @@ function compare(target: Target, offset: number, buffer: Buffer, expected: Uint8
   while (at < count && buffer[at] === (expected?.[at] ?? 0)) at += 1;
   throw new TargetError(
     "TARGET_IO",
-    `${target.name} does not hold what was written to it: it differs at ${hex(offset + at)}`,
+    `verification failed: ${target.name} differs from the source at offset ${hex(offset + at)}`,
     {
       context: { offset: offset + at },
     },

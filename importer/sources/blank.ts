@@ -17,7 +17,9 @@ export const BLANK = "blank:";
 export function openBlank(name: string): Source {
   const size = quantityInBytes(name.slice(BLANK.length));
   if (size === undefined || size === 0 || !Number.isSafeInteger(size)) {
-    throw new UsageError(`${name.slice(0, 100)} has no size`, { remedy: "Write it behind the colon: blank:10Gi" });
+    throw new UsageError(`${name.slice(0, 100)} has no valid size`, {
+      remedy: "Put the size after the colon, e.g. blank:10Gi",
+    });
   }
   // A file of which no part is stored anywhere, so its descriptor is never used.
   const file = openLocalAccess({ fd: -1, name, size, segments: new Float64Array(0) });

@@ -29,10 +29,10 @@ function openDescriptor(path: string): number {
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code;
     if (code === "ENOENT" || code === "ENOTDIR") {
-      throw new SourceError("SOURCE_NOT_FOUND", `there is no file ${path}`, { cause: error });
+      throw new SourceError("SOURCE_NOT_FOUND", `${path} does not exist`, { cause: error });
     }
     if (code === "EACCES" || code === "EPERM") {
-      throw new SourceError("SOURCE_DENIED", `no permission to read ${path}`, { cause: error });
+      throw new SourceError("SOURCE_DENIED", `cannot read ${path}: permission denied`, { cause: error });
     }
     throw new SourceError("SOURCE_UNAVAILABLE", `cannot open ${path}`, { cause: error });
   }

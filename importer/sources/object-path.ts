@@ -27,11 +27,11 @@ export interface UrlParts {
 export function splitUrl(text: string): UrlParts {
   const [, before = "", path = ""] = /^(https?:\/\/[^/?#]*)([^?#]*)/i.exec(text) ?? [];
   const origin = URL.parse(before);
-  if (origin === null) throw new UsageError("the address of the object is no http or https URL");
+  if (origin === null) throw new UsageError("the object's address is not an http or https URL");
   try {
     return { origin, path: decodeURIComponent(path).replace(/^\/+|\/+$/g, "") };
   } catch (error) {
-    throw new UsageError("the path of the object's URL is not encoded as a URL's is", { cause: error });
+    throw new UsageError("the path of the object's URL has invalid percent-encoding", { cause: error });
   }
 }
 
@@ -61,9 +61,10 @@ export function splitPath(path: string): { readonly bucket: string; readonly key
  * @throws UsageError for what names no object, or one that no URL leads to
  */
 export function checkObject(name: string, bucket: string, key: string): void {
-  if (bucket === "" || key === "") throw new UsageError(`${name} names no object: a bucket and a key are needed`);
+  if (bucket === "" || key === "")
+    throw new UsageError(`${name} does not name an object: a bucket and a key are required`);
   if (!/(?:^|\/)\.\.?(?:\/|$)/.test(`${bucket}/${key}`)) return;
-  throw new UsageError(`${name} cannot be asked for: no URL can say . or .. between slashes`, {
-    remedy: "Copy the object to a key without it.",
+  throw new UsageError(`cannot request ${name}: a URL cannot contain . or .. as a path segment`, {
+    remedy: "Copy the object to a key without such segments.",
   });
 }

@@ -96,9 +96,7 @@ export function sourceTypeOf(name: string, urlKind: UrlKind = "http"): SourceTyp
   if (type !== undefined) return type === "http" ? urlKind : (type as SourceTypeName);
   const scheme = SCHEME.exec(name)?.[1]?.toLowerCase();
   if (scheme === undefined) return "file";
-  throw new UsageError(
-    `sources of the kind ${scheme}:// are not supported; a path, -, http(s)://, s3://, gs:// and docker:// are`,
-  );
+  throw new UsageError(`unsupported source scheme ${scheme}://; use a path, -, http(s)://, s3://, gs:// or docker://`);
 }
 
 /** @throws UsageError, SourceError, FormatError, Interrupted */

@@ -147,7 +147,7 @@ export function deviceNumber(rdev: number): string {
 
 function readNumber(file: string): number {
   const value = Number(fs.readFileSync(file, "latin1"));
-  if (!Number.isSafeInteger(value)) throw new Error(`${file} holds no number`);
+  if (!Number.isSafeInteger(value)) throw new Error(`${file} does not contain a number`);
   return value;
 }
 

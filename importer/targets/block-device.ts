@@ -52,7 +52,7 @@ export function openBlockDevice(name: string, options: BlockDeviceOptions): Targ
     return new BlockDeviceTarget(name, fd, fs.fstatSync(fd).rdev, { ...options, direct }, notes);
   } catch (error) {
     fs.closeSync(fd);
-    throw toTargetError(error, "learn the size of", name);
+    throw toTargetError(error, "get the size of", name);
   }
 }
 
@@ -67,7 +67,7 @@ function openDescriptor(name: string, wantsDirect: boolean, notes: string[]): { 
     const errno = errnoName(error);
     if (errno === "EBUSY") throw busy(name, "in use by the system or another process", error);
     if (errno === "EINVAL" && direct) {
-      notes.push(`${name} refuses O_DIRECT, so it is written through the page cache`);
+      notes.push(`${name} does not support O_DIRECT; writing through the page cache`);
       return openDescriptor(name, false, notes);
     }
     if (errno === "EACCES" || errno === "EPERM") throw denied(name, error);
@@ -288,10 +288,14 @@ class BlockDeviceTarget implements Target {
   #fits(size: number): void {
     this.#size = size;
     if (alignUp(size, this.sectorSize) <= this.capacity) return;
-    throw new TargetError("TARGET_TOO_SMALL", `the disk has ${size} bytes and ${this.name} holds ${this.capacity}`, {
-      remedy: "Choose a larger device.",
-      context: { path: this.name, size, capacity: this.capacity },
-    });
+    throw new TargetError(
+      "TARGET_TOO_SMALL",
+      `the disk (${size} bytes) does not fit on ${this.name} (${this.capacity} bytes)`,
+      {
+        remedy: "Choose a larger device.",
+        context: { path: this.name, size, capacity: this.capacity },
+      },
+    );
   }
 
   #readDevice(into: Uint8Array, offset: number): number {
@@ -308,7 +312,7 @@ class BlockDeviceTarget implements Target {
 
 function busy(name: string, use: string, cause: unknown): TargetError {
   return new TargetError("TARGET_BUSY", `${name} is ${use}`, {
-    remedy: "Unmount it, or stop what holds it (lsblk shows what).",
+    remedy: "Unmount it, or stop whatever uses it (see lsblk).",
     context: { path: name },
     cause,
   });
@@ -316,8 +320,8 @@ function busy(name: string, use: string, cause: unknown): TargetError {
 
 function denied(name: string, cause: unknown): TargetError {
   const { uid, gid } = fs.statSync(name);
-  return new TargetError("TARGET_DENIED", `no permission to write the device ${name}`, {
-    remedy: `It belongs to user ${uid} and group ${gid}: run as one of them, or have its owner changed.`,
+  return new TargetError("TARGET_DENIED", `cannot write to the device ${name}: permission denied`, {
+    remedy: `It is owned by user ${uid} and group ${gid}: run as that user or group, or change its owner.`,
     context: { path: name, uid, gid },
     cause,
   });

@@ -58,7 +58,7 @@ export function openFileTarget(name: string, place: string, options: FileOptions
       kept === undefined ? openPartial(partial, direct, options.kernel) : { fd: kept, isDirect: direct };
     if (kept === undefined) removeCheckpoint(checkpointPath(place));
     if (direct && !isDirect)
-      notes.push(`the filesystem of ${name} refuses O_DIRECT, so it is written through the page cache`);
+      notes.push(`the filesystem of ${name} does not support O_DIRECT; writing through the page cache`);
     return new FileTarget({ name, place, partial, fd }, { ...options, direct: isDirect }, notes);
   } catch (error) {
     throw toTargetError(error, "create", name);
@@ -68,7 +68,7 @@ export function openFileTarget(name: string, place: string, options: FileOptions
 /** It could not be replaced, and that would be found out when all is written. */
 function refuseFolder(name: string, place: string): void {
   if (fs.lstatSync(place, { throwIfNoEntry: false })?.isDirectory() !== true) return;
-  throw new TargetError("TARGET_DENIED", `${name} is a folder, and the disk is to have its name`, {
+  throw new TargetError("TARGET_DENIED", `cannot create the disk: ${name} is a directory`, {
     remedy: "Remove it.",
     context: { path: name },
   });
@@ -230,7 +230,7 @@ class FileTarget implements Target {
     try {
       fs.ftruncateSync(this.#fd, size);
     } catch (error) {
-      throw toTargetError(error, `make a disk of ${size} bytes in`, this.name);
+      throw toTargetError(error, `create a disk of ${size} bytes in`, this.name);
     }
     this.#size = size;
   }
@@ -246,8 +246,8 @@ class FileTarget implements Target {
       this.#options.kernel === undefined ? "ENOSYS" : this.#options.kernel.fallocate(this.#fd, "allocate", 0, size);
     if (errno === undefined) return;
     if (!isUnsupported(errno))
-      throw toTargetError(kernelError(errno, "fallocate"), `reserve ${size} bytes for`, this.name);
-    this.notes.push(`space for ${this.name} cannot be reserved here, so zeros are written`);
+      throw toTargetError(kernelError(errno, "fallocate"), `preallocate ${size} bytes for`, this.name);
+    this.notes.push(`fallocate is not supported for ${this.name}; preallocating by writing zeros`);
     this.#startsZeroed = false;
   }
 
@@ -257,7 +257,7 @@ class FileTarget implements Target {
     const free = bavail * bsize;
     if (size - allocated <= free) return;
     throw new TargetError("TARGET_NO_SPACE", `${this.name} needs ${size} bytes, and its filesystem has ${free} left`, {
-      remedy: "Free space, choose a target on a larger filesystem, or do without --preallocate.",
+      remedy: "Free up space, choose a target on a larger filesystem, or omit --preallocate.",
       context: { path: this.name, size, free },
     });
   }
@@ -306,5 +306,9 @@ class FileTarget implements Target {
 }
 
 export function targetExists(name: string, cause?: unknown): UsageError {
-  return new UsageError(`${name} exists`, { remedy: "Use --force to replace it.", context: { path: name }, cause });
+  return new UsageError(`${name} already exists`, {
+    remedy: "Use --force to replace it.",
+    context: { path: name },
+    cause,
+  });
 }

@@ -18,7 +18,7 @@ export function openNullTarget(): Target {
     begin: nothing,
     writeAt: nothing,
     readAt() {
-      throw new UsageError(`${NULL_TARGET} keeps nothing that could be read again`);
+      throw new UsageError(`${NULL_TARGET} discards its data and cannot be read back`);
     },
     nextData: (offset) => offset,
     zeroAt: () => true,

@@ -43,8 +43,8 @@ export function openTarget(name: string, options: TargetOptions = {}): Target {
   if (name === NULL_TARGET) return openNullTarget();
   if (name === "-") {
     // qemu-img makes a file called "-", which nobody means.
-    throw new UsageError("a disk cannot go to standard output, for it is not written in order", {
-      remedy: "Name a file or a block device.",
+    throw new UsageError("cannot write a disk to standard output: the target must be seekable", {
+      remedy: "Specify a file or a block device.",
     });
   }
   const kernel = options.kernelCalls === false ? undefined : loadKernel();
@@ -66,10 +66,10 @@ export function openTarget(name: string, options: TargetOptions = {}): Target {
       kernel,
     });
   }
-  if (stat.isDirectory()) throw new UsageError(`${name} is a directory`, { remedy: "Name a file in it." });
+  if (stat.isDirectory()) throw new UsageError(`${name} is a directory`, { remedy: "Specify a file in it." });
   if (!stat.isFile()) {
     throw new UsageError(`${name} is neither a file nor a block device`, {
-      remedy: `To throw the disk away, use ${NULL_TARGET}`,
+      remedy: `To discard the output, use ${NULL_TARGET}`,
     });
   }
   if (!force) throw targetExists(name);
@@ -90,20 +90,20 @@ function statTarget(name: string): fs.Stats | undefined {
   } catch (error) {
     if (errnoName(error) === "ENOENT") return undefined;
     if (errnoName(error) === "ENOTDIR") throw noFolder(name, error);
-    throw toTargetError(error, "look at", name);
+    throw toTargetError(error, "stat", name);
   }
 }
 
 function checkFolder(name: string): void {
-  if (name === "" || name.endsWith("/")) throw new UsageError(`"${name}" names no file`);
+  if (name === "" || name.endsWith("/")) throw new UsageError(`"${name}" is not a file name`);
   if (fs.lstatSync(name, { throwIfNoEntry: false }) !== undefined) {
-    throw new UsageError(`${name} is a link that leads nowhere`, { remedy: "Remove it, or name the file itself." });
+    throw new UsageError(`${name} is a dangling symbolic link`, { remedy: "Remove it, or specify the file directly." });
   }
   if (!fs.existsSync(path.dirname(path.resolve(name)))) throw noFolder(name, undefined);
 }
 
 function noFolder(name: string, cause: unknown): UsageError {
-  return new UsageError(`there is no directory ${path.dirname(path.resolve(name))}`, {
+  return new UsageError(`the directory ${path.dirname(path.resolve(name))} does not exist`, {
     context: { path: name },
     cause,
   });

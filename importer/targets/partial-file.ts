@@ -103,7 +103,7 @@ export function removeLeftover(partial: string, kernel: Kernel | undefined): voi
   const stat = fs.lstatSync(partial, { throwIfNoEntry: false });
   if (stat === undefined) return;
   if (!stat.isFile()) {
-    throw new TargetError("TARGET_DENIED", `${partial} is in the way, and it is no file that this program left`, {
+    throw new TargetError("TARGET_DENIED", `${partial} already exists and is not a regular file`, {
       remedy: "Remove it.",
       context: { path: partial },
     });
@@ -113,7 +113,7 @@ export function removeLeftover(partial: string, kernel: Kernel | undefined): voi
     fd = fs.openSync(partial, O_RDWR | O_NOFOLLOW);
   } catch (error) {
     if (errnoName(error) === "ENOENT") return;
-    throw toTargetError(error, "open what was left behind in", partial);
+    throw toTargetError(error, "open the leftover file", partial);
   }
   try {
     // The other process may do without locks, or the filesystem may know none.

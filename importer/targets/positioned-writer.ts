@@ -62,7 +62,7 @@ export class PositionedWriter {
   write(bytes: Uint8Array, offset: number): void {
     const { capacity, name } = this.#spec;
     if (capacity !== undefined && offset + bytes.length > capacity) {
-      throw new TargetError("TARGET_TOO_SMALL", `the disk does not fit ${name}, which holds ${capacity} bytes`, {
+      throw new TargetError("TARGET_TOO_SMALL", `the disk does not fit on ${name} (${capacity} bytes)`, {
         context: { capacity, offset, length: bytes.length },
       });
     }

@@ -30,7 +30,7 @@ export function* readTarget(target: Target, size: number): Generator<TargetPiece
     }
     const piece = buffer.subarray(0, Math.min(buffer.length, size - offset));
     if (target.readAt(piece, offset) < piece.length) {
-      throw new TargetError("TARGET_IO", `${target.name} ends before ${offset + piece.length}`, {
+      throw new TargetError("TARGET_IO", `${target.name} ends before byte ${offset + piece.length}`, {
         context: { offset, size },
       });
     }

@@ -17,13 +17,17 @@ const MAX_DEPTH = 1024;
 export function namesOf(path: string): readonly string[] {
   const names = path.split("/").filter((name) => name !== "" && name !== ".");
   if (names.includes("..")) {
-    throw new FormatError("FORMAT_UNSUPPORTED", `the entry ${quoted(path)} contains "..", which may lead anywhere`, {
-      remedy: "Pack the archive again from the folder that is meant.",
-    });
+    throw new FormatError(
+      "FORMAT_UNSUPPORTED",
+      `the entry ${quoted(path)} contains "..", which could escape the target directory`,
+      {
+        remedy: 'Create the archive again without ".." in its paths.',
+      },
+    );
   }
   if (path.includes("\0")) throw new FormatError("FORMAT_INVALID", `the entry ${quoted(path)} has a NUL in its name`);
   if (names.length > MAX_DEPTH) {
-    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `an entry lies more than ${MAX_DEPTH} folders deep`);
+    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `an entry is nested more than ${MAX_DEPTH} directories deep`);
   }
   return names;
 }

@@ -38,7 +38,7 @@ export class FolderWalk {
     try {
       this.root = HeldFolder.open(options.root);
     } catch (error) {
-      throw toTargetError(error, "open the folder", options.root);
+      throw toTargetError(error, "open the directory", options.root);
     }
     this.#levels.push({ name: "", folder: this.root, attributes: undefined });
   }
@@ -146,13 +146,18 @@ function enter(folder: HeldFolder, name: string): HeldFolder | undefined {
     return folder.enter(bytesOf(name));
   } catch (error) {
     if (errnoName(error) !== "ENOTDIR") throw error;
-    throw new FormatError("FORMAT_UNSUPPORTED", `an entry lies below ${quoted(name)}, which is a link or a file`, {
-      remedy: "No link is followed: it might lead out of the folder. Pack the archive from a tree without such paths.",
-      cause: error,
-    });
+    throw new FormatError(
+      "FORMAT_UNSUPPORTED",
+      `an entry's parent ${quoted(name)} is a link or a file, not a directory`,
+      {
+        remedy:
+          "Links are not followed, because they could escape the target directory. Create the archive without such paths.",
+        cause: error,
+      },
+    );
   }
 }
 
 function missing(name: string): never {
-  throw new FormatError("FORMAT_CORRUPT", `an entry refers to ${quoted(name)}, which is not there`);
+  throw new FormatError("FORMAT_CORRUPT", `an entry refers to ${quoted(name)}, which does not exist`);
 }

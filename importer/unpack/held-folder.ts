@@ -145,7 +145,7 @@ export class HeldFolder {
 
   #place(name: Uint8Array): Buffer {
     if (name.length === 0 || name.includes(SLASH) || name.includes(0) || isDots(name)) {
-      throw new Error("not the name of anything in a folder");
+      throw new Error("invalid directory entry name");
     }
     return Buffer.concat([Buffer.from(`${this.#self}/`), name]);
   }

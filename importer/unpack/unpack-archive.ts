@@ -119,7 +119,8 @@ class Unpacker {
     const head = await this.#window.peek(0, HEAD_LENGTH);
     if (tar.probe(head) || isZero(head)) return;
     throw new FormatError("FORMAT_UNRECOGNISED", "this does not look like a tar archive", {
-      remedy: "Give a tar, plain or compressed with gzip, xz or zstd; or ask for a disk in the place of an archive.",
+      remedy:
+        "Provide a tar, plain or compressed with gzip, xz or zstd. For a disk image, use the content type kubevirt.",
     });
   }
 
@@ -182,7 +183,7 @@ class Unpacker {
   #makeSymbolicLink(entry: TarEntry): void {
     const target = bytesOf(entry.link);
     if (target.length === 0 || target.includes(0)) {
-      throw new FormatError("FORMAT_CORRUPT", `the link ${quoted(entry.name)} leads nowhere`);
+      throw new FormatError("FORMAT_CORRUPT", `the symbolic link ${quoted(entry.name)} has an invalid target`);
     }
     const { parent, name } = this.#place(entry);
     parent.remove(name);
@@ -197,7 +198,7 @@ class Unpacker {
     this.#walk.visit(fromFolder, (from) => {
       const found = from.stat(fromName);
       if (found === undefined || found.isDirectory()) {
-        const what = `the hard link ${quoted(entry.name)} is to ${quoted(entry.link)}, which is no file here`;
+        const what = `the hard link ${quoted(entry.name)} points to ${quoted(entry.link)}, which is missing or a directory`;
         throw new FormatError("FORMAT_CORRUPT", what);
       }
       const old = parent.stat(name);
@@ -213,14 +214,14 @@ class Unpacker {
     if (kind === "folder") this.#walk.makeFolder(namesOf(entry.name), readAttributes(entry));
     else if (kind === "pipe") this.#makePipe(entry);
     else if (kind === "character-device" || kind === "block-device") throw isDevice(entry);
-    else if (kind === undefined) this.#warn(`the entry ${quoted(entry.name)} is of no known kind, and was passed over`);
+    else if (kind === undefined) this.#warn(`skipped the entry ${quoted(entry.name)}: unknown type`);
   }
 
   #makePipe(entry: TarEntry): void {
     const { kernel } = this.#options;
     if (kernel === undefined) {
-      throw new FormatError("FORMAT_UNSUPPORTED", `the archive holds the named pipe ${quoted(entry.name)}`, {
-        remedy: "Making one needs the package koffi.",
+      throw new FormatError("FORMAT_UNSUPPORTED", `the archive contains the named pipe ${quoted(entry.name)}`, {
+        remedy: "Creating a named pipe requires the koffi package.",
       });
     }
     const { parent, name } = this.#place(entry);
@@ -239,7 +240,7 @@ class Unpacker {
     try {
       this.#walk.leaveAll();
       for (const name of this.#walk.keptFolders) {
-        this.#warn(`the folder ${quoted(name)} belongs to somebody else, and keeps its permissions and time`);
+        this.#warn(`cannot set the mode and time of the directory ${quoted(name)}: it is owned by another user`);
       }
       if (kernel !== undefined) this.#walk.root.syncFilesystem(kernel);
     } catch (error) {
@@ -276,7 +277,7 @@ function lastOf(names: readonly string[], entry: TarEntry): [name: Uint8Array, f
 }
 
 function isDevice(entry: TarEntry): FormatError {
-  return new FormatError("FORMAT_UNSUPPORTED", `the archive holds the device ${quoted(entry.name)}`, {
-    remedy: "Only root may make one, and a disk's data needs none; pack the archive without it.",
+  return new FormatError("FORMAT_UNSUPPORTED", `the archive contains the device ${quoted(entry.name)}`, {
+    remedy: "Only root can create device nodes. Create the archive without it.",
   });
 }

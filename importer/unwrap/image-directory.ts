@@ -57,7 +57,7 @@ export class ImageDirectory {
     const { fd, stat } = this.#openInside(named, quoted(name));
     const inode = `${stat.dev}:${stat.ino}`;
     if (inode === `${this.#target?.dev}:${this.#target?.ino}`)
-      throw new UsageError(`the target is ${quoted(name)}, a file of the image`);
+      throw new UsageError(`the target is ${quoted(name)}, one of the image's own files`);
     const known = this.#byInode.get(inode);
     if (known !== undefined) return { ...known, path: named };
     const last = this.parts.at(-1);

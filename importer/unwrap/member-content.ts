@@ -52,6 +52,6 @@ export class MemberContent {
 
 export function truncated(member: Member): FormatError {
   return new FormatError("FORMAT_CORRUPT", `the archive ends inside its member "${member.name.slice(0, 200)}"`, {
-    remedy: "It is probably truncated; fetch it again.",
+    remedy: "It is probably truncated; download it again.",
   });
 }

@@ -155,9 +155,13 @@ function addWrapper(found: Findings, wrapper: Wrapper): void {
   const { wrappers } = found;
   if ("isSlow" in wrapper) found.isSlow = true;
   if (wrappers.length === MAX_WRAPPERS) {
-    throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the image is wrapped more than ${MAX_WRAPPERS} times`, {
-      context: { wrappers: [...wrappers] },
-    });
+    throw new FormatError(
+      "FORMAT_OUT_OF_BOUNDS",
+      `the image has more than ${MAX_WRAPPERS} nested layers of compression or archives`,
+      {
+        context: { wrappers: [...wrappers] },
+      },
+    );
   }
   wrappers.push(wrapper.name);
 }

@@ -38,8 +38,8 @@ function basicAuth({ accessKey, secretKey }: WorkerConfig): Credentials | undefi
 /** A volume for a proxy's certificates is mounted only where there are some. */
 function certificateFolders({ certDir, proxyCertDir, insecureTls }: WorkerConfig): readonly string[] {
   if (certDir !== undefined && !insecureTls && !fs.existsSync(certDir)) {
-    throw new UsageError(`there is no folder ${certDir} with certificates`, {
-      remedy: "Mount it, or leave IMPORTER_CERT_DIR out.",
+    throw new UsageError(`the certificate directory ${certDir} does not exist`, {
+      remedy: "Mount it, or unset IMPORTER_CERT_DIR.",
     });
   }
   const own = certDir === undefined ? [] : [certDir];

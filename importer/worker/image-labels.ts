@@ -18,10 +18,11 @@ export async function askLabels(
   if (ask === undefined) return {};
   try {
     const { labels, refused } = await orInterrupted(ask(), signal, () => undefined);
-    if (refused.length > 0) log.warn("variables of the image that are no labels are left out", { keys: refused });
+    if (refused.length > 0)
+      log.warn("skipped image environment variables that are not valid labels", { keys: refused });
     return labels;
   } catch (error) {
-    log.error("the labels of the image cannot be had", error);
+    log.error("cannot read the image's labels", error);
     return {};
   }
 }

@@ -91,14 +91,14 @@ export function namedFormat({ format }: WorkerConfig): RunOptions["format"] {
 
 /** What was done, once it is done. */
 export function logReport(report: Report, source: Source, config: WorkerConfig, log: Log): void {
-  for (const { code, message } of report.warnings) log.warn("odd, but no reason to stop", { code, text: message });
+  for (const { code, message } of report.warnings) log.warn("warning", { code, text: message });
   for (const { code, message } of report.notes) log.info("note", { code, text: message });
-  if (report.resumes > 0) log.info("the connection broke off and was continued", { times: report.resumes });
+  if (report.resumes > 0) log.info("the connection was interrupted and resumed", { times: report.resumes });
   const checksum = requireChecksum(config);
   if (checksum !== undefined) log.info(contractLines.checksumPassed(checksum.algorithm, checksum.hex));
   const { wrappers, format, virtualSize, bytesRead, bytesWritten, bytesZeroed, spilledBytes, phases } = report;
   for (const { phase, outcome, seconds } of phases) log.detail(2, "phase finished", { phase, outcome, seconds });
-  log.info(unpacksArchive(config) ? "the archive is unpacked" : "the disk is on its volume", {
+  log.info(unpacksArchive(config) ? "archive unpacked" : "disk written", {
     source: source.name,
     wrappers,
     format,

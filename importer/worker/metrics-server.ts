@@ -122,7 +122,7 @@ async function makeCertificate(): Promise<Certificate> {
   return await new Promise<Certificate>((resolve, reject) => {
     thread.once("message", resolve);
     thread.once("error", reject);
-    thread.once("exit", (code) => reject(new Error(`the thread for the certificate ended with ${code}`)));
+    thread.once("exit", (code) => reject(new Error(`the certificate thread exited with code ${code}`)));
   });
 }
 

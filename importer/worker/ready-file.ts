@@ -63,7 +63,7 @@ function readName(path: string): Buffer | undefined {
   const bytes = readStart(path);
   if (bytes === undefined || bytes.length === 0) return undefined;
   if (bytes.length <= MAX_NAME_LENGTH) return bytes;
-  throw new SourceError("SOURCE_UNAVAILABLE", `the file ${path} holds more than the name of a file`);
+  throw new SourceError("SOURCE_UNAVAILABLE", `the content of ${path} is too long for a file name`);
 }
 
 /** No link is followed, and no pipe waited for: the folder is shared with the image's container. */
@@ -77,7 +77,7 @@ function readStart(path: string): Buffer | undefined {
     throw new SourceError("SOURCE_UNAVAILABLE", `cannot read the file ${path}`, { cause: error });
   }
   try {
-    if (!fs.fstatSync(fd).isFile()) throw new SourceError("SOURCE_UNAVAILABLE", `${path} is no file`);
+    if (!fs.fstatSync(fd).isFile()) throw new SourceError("SOURCE_UNAVAILABLE", `${path} is not a regular file`);
     const bytes = Buffer.alloc(MAX_NAME_LENGTH + 1);
     return bytes.subarray(0, fs.readSync(fd, bytes, 0, bytes.length, 0));
   } finally {
@@ -87,7 +87,7 @@ function readStart(path: string): Buffer | undefined {
 
 /** RFC 3986 unreserved characters stay. `.` and `..` are no names of files, and would be paths. */
 function escapeName(name: Uint8Array): string {
-  if (isDots(name)) throw new SourceError("SOURCE_UNAVAILABLE", "the disk's file has the name of a folder");
+  if (isDots(name)) throw new SourceError("SOURCE_UNAVAILABLE", "the disk's file name must not be . or ..");
   return Array.from(name, (byte) => {
     const character = String.fromCharCode(byte);
     return /[A-Za-z0-9._~-]/.test(character) ? character : `%${byte.toString(16).toUpperCase().padStart(2, "0")}`;

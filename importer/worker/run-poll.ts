@@ -15,6 +15,6 @@ export async function runPoll({ env, paths, engine, log, signal }: Worker): Prom
   if (kind === "none") throw new UsageError("a blank disk cannot be polled");
   const options = { config, servedName: undefined, env, decoding: engine, signal, log };
   const digest = await sourceDigest(requireEndpoint(config), workerSourceOptions(kind, options), kind);
-  log.info("the source was polled", { digest });
+  log.info("polled the source", { digest });
   return { message: digest };
 }

@@ -89,7 +89,7 @@ export async function serveMetrics(
       progress: () => attempt.progress,
     });
   } catch (error) {
-    log.error("there is no metrics page", error, { port: paths.metricsPort });
+    log.error("cannot start the metrics server", error, { port: paths.metricsPort });
     return undefined;
   }
 }
@@ -130,7 +130,7 @@ class Attempt {
     if (warning !== undefined) log.warn(warning);
     this.#stage = "choice";
     const source = requireSource(config);
-    log.info("the import starts", { source, volume: kind });
+    log.info("import started", { source, volume: kind });
     return source === "none" ? await this.#makeBlank(volume, config) : await this.#import(source, volume, config);
   }
 
@@ -138,12 +138,12 @@ class Attempt {
   failed(error: unknown): Ending {
     const { env, log } = this.#worker;
     if (error instanceof ScratchNeeded) {
-      log.info("scratch space is needed, and there is none", { reason: error.message });
+      log.info("scratch space is required, but none is mounted", { reason: error.message });
       return scratchEnding();
     }
     const secrets = this.#config === undefined ? [] : secretsOf(this.#config);
     const ending = failureEnding(error, this.#site(), { ownController: reportsTerminalErrors(env), secrets });
-    if (errorCode(error) === "INTERRUPTED") log.warn("told to stop; what was half done is gone");
+    if (errorCode(error) === "INTERRUPTED") log.warn("interrupted by a signal; cleaned up");
     else log.error("the import failed", error, { stage: this.#stage });
     return ending;
   }
@@ -152,13 +152,14 @@ class Attempt {
   tell({ exit, message, droppedLabels }: Ending): number {
     const { log, paths } = this.#worker;
     if (exit === EXIT_OK) this.#sayDone();
-    if (droppedLabels.length > 0) log.warn("labels do not fit the termination message", { keys: droppedLabels });
+    if (droppedLabels.length > 0)
+      log.warn("dropped labels that do not fit in the termination message", { keys: droppedLabels });
     if (message !== undefined) log.info("termination message", { text: message });
     try {
       writeTerminationLog(paths.terminationLog, message);
       return exit;
     } catch (error) {
-      log.error("the termination message cannot be written", error, { path: paths.terminationLog });
+      log.error("cannot write the termination message", error, { path: paths.terminationLog });
       return exit === EXIT_OK ? EXIT_UNTOLD : exit;
     }
   }
@@ -169,7 +170,7 @@ class Attempt {
     this.#stage = "choice";
     const keepsDisk = unpacksArchive(config) || config.checkpoint.previous !== undefined;
     for (const path of removeLeftovers(paths, keepsDisk, resumes(config)))
-      log.info("removed what an earlier attempt left", { path });
+      log.info("removed a leftover of an earlier attempt", { path });
     this.#stage = "start-up";
   }
 
@@ -219,7 +220,7 @@ class Attempt {
     const { doneFile } = this.#config ?? {};
     if (doneFile === undefined) return;
     const failure = makeDoneFile(doneFile);
-    if (failure !== undefined) this.#worker.log.error("the done file cannot be made", failure, { path: doneFile });
+    if (failure !== undefined) this.#worker.log.error("cannot create the done file", failure, { path: doneFile });
   }
 
   #sync({ kind }: Volume, config: WorkerConfig): void {

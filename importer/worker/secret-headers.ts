@@ -29,7 +29,7 @@ export function readSecretHeaders(folder: string): readonly string[] {
     for (const file of filesUnder(folder, 0, count)) headers.push(readHeader(file));
   } catch (error) {
     if (error instanceof UsageError) throw error;
-    throw new UsageError(`the headers in ${folder} cannot be read`, { cause: error });
+    throw new UsageError(`cannot read the headers in ${folder}`, { cause: error });
   }
   return headers;
 }
@@ -41,7 +41,7 @@ function* filesUnder(folder: string, depth: number, count: { entries: number }):
     const place = path.join(folder, name);
     const stat = fs.lstatSync(place);
     if (stat.isDirectory()) {
-      if (depth + 1 === MAX_DEPTH) throw new UsageError(`the folders of headers in ${folder} are too deep`);
+      if (depth + 1 === MAX_DEPTH) throw new UsageError(`the header directories in ${folder} are nested too deeply`);
       yield* filesUnder(place, depth + 1, count);
     } else if (stat.isFile() || (stat.isSymbolicLink() && fs.statSync(place).isFile())) {
       yield place;
@@ -64,7 +64,8 @@ function readHeader(file: string): string {
   const fd = fs.openSync(file, "r");
   try {
     const length = fs.readSync(fd, bytes);
-    if (length > MAX_HEADER_BYTES) throw new UsageError(`${file} is no header: it is longer than ${MAX_HEADER_BYTES}`);
+    if (length > MAX_HEADER_BYTES)
+      throw new UsageError(`the header file ${file} is larger than the limit of ${MAX_HEADER_BYTES} bytes`);
     return decodeText(bytes.subarray(0, length));
   } finally {
     fs.closeSync(fd);

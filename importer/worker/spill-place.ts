@@ -25,11 +25,11 @@ export interface SpillSite {
 export function openSpill(site: SpillSite): Spill {
   const { paths, kind, log } = site;
   if (isScratch(paths.scratch)) {
-    log.info("the image is badly out of order, so a part of it waits on the scratch volume");
+    log.info("the image is too far out of order to stream; spilling to the scratch volume");
     return spillInto(paths.scratch);
   }
   if (kind === "block" || !hasRoomForBoth(site)) throw needed();
-  log.info("the image is badly out of order, so a part of it waits beside the disk");
+  log.info("the image is too far out of order to stream; spilling to the target volume");
   return askingOnceFull(spillInto(paths.data));
 }
 
@@ -60,5 +60,5 @@ function askingOnceFull(spill: Spill): Spill {
 }
 
 function needed(cause?: Error): ScratchNeeded {
-  return new ScratchNeeded("the image is badly out of order, and a part of it needs space to wait in", { cause });
+  return new ScratchNeeded("the image is too far out of order to stream and needs scratch space", { cause });
 }

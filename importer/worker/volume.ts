@@ -46,7 +46,7 @@ export function removeLeftovers(paths: WorkerPaths, keepsDisk: boolean, resumes 
       else if (name === checkpoint) removeCheckpoint(checkpoint);
       else fs.rmSync(name, { force: true });
     } catch (error) {
-      throw toTargetError(error, "remove what an earlier attempt left in", name);
+      throw toTargetError(error, "remove the leftover file", name);
     }
   }
   return leftovers;
@@ -75,7 +75,7 @@ export function freeSpace(folder: string): number {
     const { bavail, bsize } = fs.statfsSync(folder);
     return bavail * bsize;
   } catch (error) {
-    throw toTargetError(error, "look at the space of", folder);
+    throw toTargetError(error, "get the free space of", folder);
   }
 }
 
@@ -85,22 +85,22 @@ function probeDevice(device: string): number {
     try {
       const stat = fs.fstatSync(fd);
       if (stat.isBlockDevice()) return deviceSize(fd, stat.rdev);
-      throw new TargetError("TARGET_DENIED", `${device} is no block device`, { context: { path: device } });
+      throw new TargetError("TARGET_DENIED", `${device} is not a block device`, { context: { path: device } });
     } finally {
       fs.closeSync(fd);
     }
   } catch (error) {
     const errno = errnoName(error);
     if (errno === "EACCES" || errno === "EPERM") throw notOurs(device, error);
-    throw toTargetError(error, "learn the size of", device);
+    throw toTargetError(error, "get the size of", device);
   }
 }
 
 /** Container runtimes leave devices to root unless they are told otherwise: by far the most frequent reason. */
 function notOurs(device: string, cause: unknown): TargetError {
   const stat = fs.statSync(device, { throwIfNoEntry: false });
-  const owner = stat === undefined ? "somebody else" : `user ${stat.uid} and group ${stat.gid}`;
-  return new TargetError("TARGET_DENIED", `cannot open ${device}: Permission denied, it belongs to ${owner}`, {
+  const owner = stat === undefined ? "another user" : `user ${stat.uid} and group ${stat.gid}`;
+  return new TargetError("TARGET_DENIED", `cannot open ${device}: Permission denied, it is owned by ${owner}`, {
     remedy: "Set device_ownership_from_security_context = true in the node's container runtime (containerd, CRI-O).",
     context: { path: device, uid: stat?.uid, gid: stat?.gid },
     cause,

@@ -42,7 +42,7 @@ export function openWorkerTarget(
 /** A tree of files is unpacked beside the engine. */
 function openForTree(kind: Volume["kind"]): Target {
   if (kind === "filesystem") return openNullTarget();
-  throw new UsageError("an archive is a tree of files, and a block volume takes none", {
-    remedy: "Claim a filesystem volume.",
+  throw new UsageError("cannot unpack an archive to a block volume", {
+    remedy: "Use a PVC with volumeMode Filesystem.",
   });
 }

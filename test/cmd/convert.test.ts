@@ -108,7 +108,7 @@ describe("decant convert", () => {
   it("never pours an image into itself", async () => {
     const itself = await inFolder("qcow2/plain.qcow2", (image) => ["--force", image, image]);
     assert.deepEqual([itself.status, itself.files], [2, ["image"]]);
-    assert.match(itself.stderr, /is the source itself/);
+    assert.match(itself.stderr, /is the same as the source/);
     const link = (folder: string): void => fs.symlinkSync("image", path.join(folder, "disk.raw"));
     assert.equal((await inFolder("qcow2/plain.qcow2", toDisk("--force"), link)).status, 2);
   });

@@ -41,7 +41,7 @@ describe("decant", () => {
     for (const name of ["frobnicate", "constructor", "--json"]) {
       const { status, stdout, stderr } = await runDecant([name]);
       assert.deepEqual([status, stdout], [2, ""]);
-      assert.equal(stderr, `decant: there is no command "${name}"; decant --help lists them\n`);
+      assert.equal(stderr, `decant: unknown command "${name}"; see decant --help\n`);
     }
   });
 

@@ -37,11 +37,11 @@ describe("decant doctor", () => {
     const { stdout } = await runCommand(doctor, [], { env });
     assert.match(stdout, /^ +proxy for http:\/\/ +http:\/\/proxy\.example:3128$/m);
     assert.match(stdout, /^ +proxy for https:\/\/ +https:\/\/proxy\.example$/m);
-    assert.match(stdout, /^ +without a proxy \(no_proxy\) +localhost,\.example\.org$/m);
-    assert.match(stdout, /^ +certificates +(\/|those that Node\.js)/m);
+    assert.match(stdout, /^ +proxy exceptions \(no_proxy\) +localhost,\.example\.org$/m);
+    assert.match(stdout, /^ +certificates +(\/|bundled with Node\.js)/m);
     const odd = await runCommand(doctor, [], { env: { https_proxy: "socks5://me:hunter2@proxy.example" } });
     assert.match(odd.stdout, /^ +proxy for http:\/\/ +none$/m);
-    assert.match(odd.stdout, /^ +proxy for https:\/\/ +proxies of the kind socks5:\/\/ are not supported/m);
+    assert.match(odd.stdout, /^ +proxy for https:\/\/ +unsupported proxy scheme socks5:\/\//m);
     assert.doesNotMatch(stdout + odd.stdout, /hunter/);
   });
 
@@ -73,6 +73,6 @@ describe("decant doctor", () => {
   it("says that a place is not there", async () => {
     const { status, stdout, stderr } = await runCommand(doctor, ["/no/such/place"]);
     assert.deepEqual([status, stdout], [2, ""]);
-    assert.match(stderr, /there is no \/no\/such\/place/);
+    assert.match(stderr, /\/no\/such\/place does not exist/);
   });
 });

@@ -73,6 +73,6 @@ describe("decant inspect", () => {
   it("fails where there is nothing to look at", async () => {
     const missing = await runCommand(inspect, ["no such image"]);
     assert.deepEqual([missing.status, missing.stdout], [5, ""]);
-    assert.match(missing.stderr, /there is no file no such image/);
+    assert.match(missing.stderr, /no such image does not exist/);
   });
 });

@@ -18,6 +18,6 @@ describe("the connection to the upload proxy", () => {
     const sending = client.send({ method: "HEAD", id: "image" });
     await once(server, "connection");
     t.mock.timers.tick(15_000);
-    await assert.rejects(sending, { message: `the connection to ${url} failed: not established within 15 s` });
+    await assert.rejects(sending, { message: `the connection to ${url} failed: timed out after 15 s` });
   });
 });

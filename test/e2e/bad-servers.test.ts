@@ -63,7 +63,7 @@ const rows: readonly Row[] = [
   {
     what: "cuts every answer before its first byte",
     server: () => ({ misdeed: () => ({ cutAfter: 0 }) }),
-    fails: { exit: 5, code: "SOURCE_TRUNCATED", words: /broke off/ },
+    fails: { exit: 5, code: "SOURCE_TRUNCATED", words: /was truncated/ },
   },
   {
     what: "falls silent in one answer, the socket open",
@@ -76,7 +76,7 @@ const rows: readonly Row[] = [
     ways: ["stream"],
     server: () => ({ misdeed: () => ({ stallAfter: 0 }) }),
     args: ["--stall-timeout", "0.2"],
-    fails: unavailable(/gave no byte for 0\.2 seconds/),
+    fails: unavailable(/timed out: no data for 0\.2 seconds/),
   },
   {
     what: "answers 503 three times out of four",
@@ -86,15 +86,15 @@ const rows: readonly Row[] = [
     what: "answers 503 for ever",
     ways: ["stream"],
     server: () => ({ misdeed: () => ({ status: 503, headers: { "retry-after": "0" } }) }),
-    fails: unavailable(/answers 503 Service Unavailable/),
+    fails: unavailable(/returned 503 Service Unavailable/),
     check: (server) => assert.equal(server.requests.length, 6),
   },
-  { what: "answers 416 to every range", ways: ["ranges"], server: () => ({ misdeed: inRanges({ status: 416 }) }) },
+  { what: "returned 416 to every range", ways: ["ranges"], server: () => ({ misdeed: inRanges({ status: 416 }) }) },
   {
     what: "answers 416 where it cut",
     ways: ["stream"],
     server: () => ({ misdeed: (number) => (number % 2 === 1 ? { cutAfter: MIB } : { status: 416 }) }),
-    fails: { exit: 5, code: "SOURCE_CHANGED", words: /does not reach byte \d+ any more/ },
+    fails: { exit: 5, code: "SOURCE_CHANGED", words: /now ends before byte \d+/ },
   },
   {
     what: "sends everything where a range was asked for",
@@ -111,7 +111,11 @@ const rows: readonly Row[] = [
     what: "sends everything and cuts it again and again",
     ways: ["stream"],
     server: () => ({ misdeed: () => ({ ignoresRange: true, cutAfter: MIB }) }),
-    fails: { exit: 5, code: "SOURCE_TRUNCATED", words: /its server cannot continue where it did/ },
+    fails: {
+      exit: 5,
+      code: "SOURCE_TRUNCATED",
+      words: /cannot be resumed: the server does not support range requests/,
+    },
     check: (server) => assert.ok(server.requests.length <= 6, "begun anew, but not for ever"),
   },
   {
@@ -124,7 +128,11 @@ const rows: readonly Row[] = [
   {
     what: "has another file with every request",
     server: () => ({ misdeed: (number) => ({ headers: { etag: `"${number}"` }, cutAfter: MIB }) }),
-    fails: { exit: 5, code: "SOURCE_CHANGED", words: /changed while it was read: it is another file than before/ },
+    fails: {
+      exit: 5,
+      code: "SOURCE_CHANGED",
+      words: /changed during the download: its ETag or Last-Modified date differs/,
+    },
   },
   { what: "does not say the length", server: () => ({ misdeed: () => ({ framing: "chunked" }) }) },
   { what: "ends by closing", ways: ["stream"], server: () => ({ misdeed: () => ({ framing: "until-closed" }) }) },
@@ -134,7 +142,7 @@ const rows: readonly Row[] = [
     server: () => ({
       misdeed: (_, { url }) => ({ status: 302, headers: { location: url === "/a" ? "/disk?sig=hunter2" : "/a" } }),
     }),
-    fails: unavailable(/redirects in a circle, by way of http:\/\/127\.0\.0\.1:\d+\/disk/),
+    fails: unavailable(/has a redirect loop through http:\/\/127\.0\.0\.1:\d+\/disk/),
     check: (server) => assert.equal(server.requests.length, 2),
   },
   {
@@ -166,7 +174,7 @@ const rows: readonly Row[] = [
     what: "continues elsewhere than where it cut",
     ways: ["stream"],
     server: () => ({ misdeed: (number) => ({ cutAfter: MIB, ...(number % 2 === 0 ? OTHER_RANGE : {}) }) }),
-    fails: unavailable(/answers with another range than the one asked for/),
+    fails: unavailable(/returned a different range than requested/),
   },
   {
     what: "sends a web page with status 200",
@@ -182,7 +190,7 @@ const rows: readonly Row[] = [
     what: "says that there is nothing",
     ways: ["stream"],
     server: () => ({ misdeed: () => ({ status: 404 }) }),
-    fails: { exit: 5, code: "SOURCE_NOT_FOUND", words: /answers 404 Not Found/ },
+    fails: { exit: 5, code: "SOURCE_NOT_FOUND", words: /returned 404 Not Found/ },
     check: (server) => assert.equal(server.requests.length, 1),
   },
 ];

@@ -118,7 +118,10 @@ describe("options for sources in the network", () => {
         const inspected = await runCommand(inspect, ["--json", `${origin}/disk`], { env: { NETRC: netrc } });
         assert.equal((JSON.parse(inspected.stdout) as Inspection).warnings[0]?.code, "NETRC_DAMAGED");
         const mapped = await runCommand(map, [`${origin}/disk`], { env: { NETRC: netrc } });
-        assert.match(mapped.stderr, /^decant: warning: \S+ is no netrc file: line 1 .* \[NETRC_DAMAGED\]\n$/);
+        assert.match(
+          mapped.stderr,
+          /^decant: warning: \S+ is not a valid netrc file: .* on line 1 \[NETRC_DAMAGED\]\n$/,
+        );
       });
     });
   });
@@ -137,10 +140,10 @@ describe("options for sources in the network", () => {
       const bad = path.join(folder, "bad");
       fs.writeFileSync(bad, `Authorization Bearer ${SECRET}\n`);
       for (const [args, words] of [
-        [["--header-file", bad], /line 1 of \S+bad is no header of the form "Name: value"/],
-        [["--header-file", path.join(folder, "none")], /there is no file \S+none/],
-        [["--netrc-file", path.join(folder, "none")], /there is no file \S+none/],
-        [["--limit-rate", "0"], /at least one byte a second/],
+        [["--header-file", bad], /line 1 of \S+bad is not a valid header: expected "Name: value"/],
+        [["--header-file", path.join(folder, "none")], /\S+none does not exist/],
+        [["--netrc-file", path.join(folder, "none")], /\S+none does not exist/],
+        [["--limit-rate", "0"], /at least 1 byte per second/],
         [["--limit-rate", "fast"], /is not a quantity of bytes/],
         [["--stall-timeout", "0"], /a number of seconds up to 86400/],
         [["--stall-timeout", "ten"], /a number of seconds up to 86400/],

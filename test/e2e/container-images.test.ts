@@ -144,10 +144,10 @@ describe("decant convert docker://", { skip }, () => {
       await refuses(
         `docker://${host}/two:v1`,
         3,
-        /2 files in its folder \/disk: "disk\/a.qcow2", "disk\/b.qcow2".*--member/,
+        /2 files in its \/disk directory: "disk\/a.qcow2", "disk\/b.qcow2".*--member/,
       );
       await pours(`docker://${host}/two:v1`, ["--member", "b.qcow2"]);
-      await refuses(`docker://${host}/astray:v1`, 3, /holds no file "\/etc\/passwd"/);
+      await refuses(`docker://${host}/astray:v1`, 3, /has no file "\/etc\/passwd"/);
     });
   });
 
@@ -174,7 +174,7 @@ describe("decant convert docker://", { skip }, () => {
     await withImages({ "a:v1": index, "b:v1": image }, {}, async ({ host }) => {
       await pours(`docker://${host}/a:v1`, ["--architecture", "amd64"]);
       const none =
-        /no image found in image index for architecture "s390x", variant "", OS "linux"\. It has "linux\/arm64", "linux\/amd64"/;
+        /no image found in image index for architecture "s390x", variant "", OS "linux"\. Available platforms: "linux\/arm64", "linux\/amd64"/;
       await refuses(`docker://${host}/a:v1`, 3, none, ["--architecture", "s390x"]);
       const wrong =
         /Error validating architecture: manifest image architecture: "amd64" doesn't match requested architecture: "arm64"/;
@@ -198,7 +198,7 @@ describe("decant convert docker://", { skip }, () => {
     };
     await withImages(images, {}, async ({ host }) => {
       for (const name of ["raw:v1", "zstd:v1"]) await pours(`docker://${host}/${name}`);
-      await refuses(`docker://${host}/two:v1`, 3, /the artifact holds 2 files: "disk.qcow2", "README"/);
+      await refuses(`docker://${host}/two:v1`, 3, /the artifact contains 2 files: "disk.qcow2", "README"/);
       await pours(`docker://${host}/two:v1`, ["--member", "disk.qcow2"]);
       await pours(`docker://${host}/raw@${images["raw:v1"].digest}`);
     });
@@ -223,7 +223,7 @@ describe("decant convert docker://", { skip }, () => {
       auth("hunter2");
       await pours(`docker://${host}/a:v1`, [], { REGISTRY_AUTH_FILE: config });
       auth("wrong");
-      await refuses(`docker://${host}/a:v1`, 5, /unauthorized.*Check user and password/, [], {
+      await refuses(`docker://${host}/a:v1`, 5, /unauthorized.*Check the credentials/, [], {
         REGISTRY_AUTH_FILE: config,
       });
     });
@@ -252,7 +252,7 @@ describe("decant convert docker://", { skip }, () => {
       await withTemporaryFolder(async (keys) => {
         const authority = makeAuthority(keys);
         await withImages({ "a:v1": image }, { tls: authority.issue("IP:127.0.0.1") }, async ({ host }) => {
-          await refuses(`docker://${host}/a:v1`, 5, /TLS connection .* was refused/);
+          await refuses(`docker://${host}/a:v1`, 5, /TLS handshake .* failed/);
           await pours(`docker://${host}/a:v1`, ["--cacert", path.join(keys, "ca.pem")]);
           await pours(`docker://${host}/a:v1`, ["--insecure"]);
         });
@@ -296,7 +296,7 @@ describe("decant convert oci-archive:", { skip: skip || skopeo }, () => {
       ]);
       await pours(`oci-archive:${archive}`);
       await pours(`oci-archive:${archive}:v1`);
-      await refuses(`oci-archive:${archive}:v2`, 3, /holds no image "v2".*It has "v1"/);
+      await refuses(`oci-archive:${archive}:v2`, 3, /contains no image "v2".*Available images: "v1"/);
       const zstd = ["--dest-compress-format", "zstd", "--dest-compress"];
       await withDockerRegistry(folder, {}, async ({ host }) => {
         const pushed = `docker://${host}/a:v1`;

@@ -134,7 +134,7 @@ describe("a target that becomes full", { skip: requireRoot() || requireTools("qe
                 assertFailed(
                   result,
                   4,
-                  /no space is left\. Free space, or choose a target on a larger filesystem\. \[TARGET_NO_SPACE\]$/m,
+                  /no space left\. Free up space, or choose a target on a larger filesystem\. \[TARGET_NO_SPACE\]$/m,
                 );
                 assert.deepEqual(
                   readdirSync(folder).filter((file) => file !== "lost+found"),

@@ -116,7 +116,7 @@ describe("through squid", { skip: requireTools("squid", "openssl"), concurrency:
       () => ({ auth: AUTH }),
       async ({ squid, servers, pour, asked }) => {
         const words =
-          /answers 407 Proxy Authentication Required\. Put user and password into the proxy's URL\. \[SOURCE_DENIED\]\n$/;
+          /returned 407 Proxy Authentication Required\. Add the user name and password to the proxy URL\. \[SOURCE_DENIED\]\n$/;
         for (const server of servers) {
           assertRefused(await pour(server, both(`http://${squid.host}`)), words);
           assertRefused(await pour(server, both(`http://me:hunter9@${squid.host}`)), words);

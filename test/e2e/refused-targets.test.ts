@@ -44,7 +44,7 @@ describe("a target or source that cannot be meant", { skip: requireTools("qemu-i
       name: "a source that is not there",
       args: ["nope", "disk.raw"],
       exit: 5,
-      says: /^decant: there is no file nope \[/,
+      says: /^decant: nope does not exist \[/,
     },
     {
       name: "a source that is a directory",
@@ -59,24 +59,29 @@ describe("a target or source that cannot be meant", { skip: requireTools("qemu-i
       says: /^decant: page\.qcow2 is a web page, not a disk image/,
       prepare: (folder) => writeFileSync(path.join(folder, "page.qcow2"), "<!DOCTYPE html>\n<title>Log in</title>"),
     },
-    { name: "a target that is a directory", args: ["image", "."], exit: 2, says: /is a directory\. Name a file in it/ },
+    {
+      name: "a target that is a directory",
+      args: ["image", "."],
+      exit: 2,
+      says: /is a directory\. Specify a file in it/,
+    },
     {
       name: "a target in no directory",
       args: ["image", "no/disk.raw"],
       exit: 2,
-      says: /there is no directory \/.*\/no \[/,
+      says: /the directory \/.*\/no does not exist \[/,
     },
     {
       name: "a target under a file",
       args: ["image", "image/disk.raw"],
       exit: 2,
-      says: /there is no directory|is no directory/,
+      says: /the directory .* does not exist/,
     },
     {
       name: "a target that exists",
       args: ["image", "old"],
       exit: 2,
-      says: /^decant: old exists\. Use --force to replace it/,
+      says: /^decant: old already exists\. Use --force to replace it/,
     },
     {
       name: "a target that is a character device",
@@ -84,27 +89,32 @@ describe("a target or source that cannot be meant", { skip: requireTools("qemu-i
       exit: 2,
       says: /neither a file nor a block device.*null:/,
     },
-    { name: "standard output as target", args: ["image", "-"], exit: 2, says: /standard output.*Name a file/ },
-    { name: "the source as target", args: ["--force", "image", "image"], exit: 2, says: /image is the source itself/ },
+    { name: "standard output as target", args: ["image", "-"], exit: 2, says: /standard output.*Specify a file/ },
+    {
+      name: "the source as target",
+      args: ["--force", "image", "image"],
+      exit: 2,
+      says: /image is the same as the source/,
+    },
     {
       name: "a link to the source as target",
       args: ["--force", "image", "link"],
       exit: 2,
-      says: /link is the source itself/,
+      says: /link is the same as the source/,
       prepare: (folder) => symlinkSync("image", path.join(folder, "link")),
     },
     {
       name: "another name of the source as target",
       args: ["--force", "image", "hard"],
       exit: 2,
-      says: /hard is the source itself/,
+      says: /hard is the same as the source/,
       prepare: (folder) => linkSync(path.join(folder, "image"), path.join(folder, "hard")),
     },
     {
       name: "a size that would cut the disk",
       args: ["--size", "7Mi", "image", "disk.raw"],
       exit: 2,
-      says: /--size .*smaller than the disk.*can only grow/,
+      says: /--size .*smaller than the disk.*shrinking is not supported/,
     },
     {
       name: "a size that is no quantity",
@@ -155,7 +165,7 @@ describe("a target or source that cannot be meant", { skip: requireTools("qemu-i
         const old = readFileSync(backing);
         const result = await startDecant(["convert", "--force", "-", device], { stdin }).ended;
         closeSync(stdin);
-        assertRefused(result, 2, /is the source itself/);
+        assertRefused(result, 2, /is the same as the source/);
         assert.ok(readFileSync(backing).equals(old));
       }
     });
@@ -170,7 +180,7 @@ describe("a target or source that cannot be meant", { skip: requireTools("qemu-i
         [device, device],
       ] as const) {
         const result = await startDecant(["convert", "--force", source, target]).ended;
-        assertRefused(result, 2, /is the source itself/);
+        assertRefused(result, 2, /is the same as the source/);
         assert.ok(readFileSync(backing).equals(old), `${source} to ${target}`);
       }
     });
@@ -205,7 +215,7 @@ describe("a target or source that cannot be meant", { skip: requireTools("qemu-i
             assertRefused(
               await decant.ended,
               4,
-              new RegExp(`disk has 8388608 bytes and ${device} holds 1048576\\. Choose a larger`),
+              new RegExp(`disk \\(8388608 bytes\\) does not fit on ${device} \\(1048576 bytes\\)\\. Choose a larger`),
             );
             assert.ok(readFileSync(backing).equals(old));
           });
@@ -223,7 +233,7 @@ describe("a target or source that cannot be meant", { skip: requireTools("qemu-i
       const old = readFileSync(backing);
       const decant = startDecant(["convert", "-", device], { stdin: "pipe" });
       decant.child.stdin?.end(large);
-      assertRefused(await decant.ended, 4, /disk has 17592186044416 bytes/);
+      assertRefused(await decant.ended, 4, /disk \(17592186044416 bytes\)/);
       assert.ok(readFileSync(backing).equals(old));
     });
   });
@@ -231,20 +241,20 @@ describe("a target or source that cannot be meant", { skip: requireTools("qemu-i
 
 describe("permissions", { skip: requireRoot() || requireTools("qemu-img") }, () => {
   const cases: readonly (readonly [name: string, args: readonly string[], exit: number, says: RegExp])[] = [
-    ["a source that may not be read", ["private", "own/disk.raw"], 5, /no permission to read private \[/],
+    ["a source that may not be read", ["private", "own/disk.raw"], 5, /cannot read private: permission denied \[/],
     [
       "a directory that may not be written",
       ["image", "theirs/disk.raw"],
       1,
-      /cannot create .*theirs\/disk\.raw: permission is denied\. Run as/,
+      /cannot create .*theirs\/disk\.raw: permission denied\. Run as/,
     ],
     [
       "a directory that may not be searched",
       ["image", "hidden/disk.raw"],
       1,
-      /hidden\/disk\.raw: permission is denied\. Run as/,
+      /hidden\/disk\.raw: permission denied\. Run as/,
     ],
-    ["a file in such a directory, with --force", ["--force", "image", "theirs/old"], 1, /permission is denied/],
+    ["a file in such a directory, with --force", ["--force", "image", "theirs/old"], 1, /permission denied/],
   ];
   for (const [name, args, exit, says] of cases) {
     it(`${name}: exit ${exit}`, async () => {

@@ -121,7 +121,7 @@ describe("--verify", { skip: requireTools("qemu-img", "strace") }, () => {
       });
       const { status, stderr } = await decant.ended;
       assert.equal(status, 1, stderr + readFileSync(log, "utf8"));
-      assert.match(stderr, /disk\.raw does not hold what was written to it: it differs at 0x[0-9a-f]+ \[TARGET_IO\]/);
+      assert.match(stderr, /disk\.raw differs from the source at offset 0x[0-9a-f]+ \[TARGET_IO\]/);
       assert.ok(!readdirSync(folder).some((name) => name.includes("disk.raw")));
     });
   });
@@ -166,7 +166,7 @@ describe("--json", { skip: requireTools("qemu-img") }, () => {
       assert.equal(status, 5);
       assert.equal(stderr, "");
       assert.deepEqual(JSON.parse(stdout), {
-        error: { code: "SOURCE_NOT_FOUND", message: "there is no file nope", retry: "transient" },
+        error: { code: "SOURCE_NOT_FOUND", message: "nope does not exist", retry: "transient" },
       });
     });
   });

@@ -107,7 +107,7 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
       const file = fileOf(cluster, zlib.gzipSync(disk));
       cluster.uploadProxyURL = "";
       cluster.allowsServiceProxy = false;
-      await fails(cluster, [file], 1, /may not reach the upload proxy through the API server.*--proxy-url/);
+      await fails(cluster, [file], 1, /access to the upload proxy through the API server is forbidden.*--proxy-url/);
       cluster.allowsServiceProxy = true;
       await uploaded(cluster, file);
       await assertUploaded(cluster.worker, disk);

@@ -87,7 +87,7 @@ describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, 
       for (const token of refused) assert.equal((await send(post(cluster, token), raw)).status, 401);
       assert.equal((await send({ ...post(cluster, good), headers: {} }, raw)).status, 400);
       assert.equal((await send({ ...post(cluster, good), path: "/v1beta1/tus/../../healthz" })).status, 404);
-      assert.doesNotMatch(worker.log(), /an upload starts/);
+      assert.doesNotMatch(worker.log(), /upload started/);
 
       assert.equal((await send({ ...post(cluster, good), method: "HEAD" })).status, 200);
       assert.equal((await send(post(cluster, good), sampleBytes("qcow2/zlib.qcow2"))).status, 200);
@@ -108,7 +108,7 @@ describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, 
         await until(() => leftIn(worker.place).length > 0);
         assert.equal((await send(post(cluster, token), raw)).status, 503);
         request.destroy();
-        await until(() => worker.log().split("was cut off").length > index + 1);
+        await until(() => worker.log().split("was interrupted").length > index + 1);
         assert.deepEqual(leftIn(worker.place), []);
       }
       const large = openRequest(post(cluster, token, { "content-length": 1024 * MIB }));
@@ -128,7 +128,7 @@ describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, 
       const tar = buildTar([{ name: "file", content: raw }]);
       const { request, reply } = openRequest(post(cluster, await cluster.token()));
       await write(request, tar.subarray(0, MIB));
-      await until(() => worker.log().includes("an upload starts"));
+      await until(() => worker.log().includes("upload started"));
       cluster.proxy.child.kill();
       request.end(tar.subarray(MIB));
       assert.equal((await reply).status, 200);

@@ -81,7 +81,7 @@ describe("a URL as a source", () => {
       const url = server.origin.replace("//", "//me:hunter2@");
       const { status, stdout, stderr } = await runDecant(["convert", `${url}/disk.qcow2?token=hunter3`, "null:"]);
       assert.equal(status, 5);
-      assert.equal(stderr, `decant: ${server.origin}/disk.qcow2 answers 404 Not Found [SOURCE_NOT_FOUND]\n`);
+      assert.equal(stderr, `decant: ${server.origin}/disk.qcow2 returned 404 Not Found [SOURCE_NOT_FOUND]\n`);
       assert.doesNotMatch(stdout + stderr, /hunter/);
     });
   });

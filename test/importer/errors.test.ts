@@ -5,13 +5,13 @@ import { kernelError } from "../../importer/system/kernel.ts";
 
 describe("toTargetError", () => {
   const rows: readonly [errno: string, code: string, message: RegExp][] = [
-    ["ENOSPC", "TARGET_NO_SPACE", /: no space is left$/],
-    ["EDQUOT", "TARGET_NO_SPACE", /: the quota is used up$/],
-    ["EACCES", "TARGET_DENIED", /: permission is denied$/],
-    ["EPERM", "TARGET_DENIED", /: the operation is not permitted$/],
-    ["EROFS", "TARGET_DENIED", /: it is read-only$/],
-    ["EFBIG", "TARGET_TOO_SMALL", /largest file of its filesystem$/],
-    ["EBUSY", "TARGET_BUSY", /: it is in use$/],
+    ["ENOSPC", "TARGET_NO_SPACE", /: no space left$/],
+    ["EDQUOT", "TARGET_NO_SPACE", /: quota exceeded$/],
+    ["EACCES", "TARGET_DENIED", /: permission denied$/],
+    ["EPERM", "TARGET_DENIED", /: operation not permitted$/],
+    ["EROFS", "TARGET_DENIED", /: read-only filesystem or device$/],
+    ["EFBIG", "TARGET_TOO_SMALL", /file too large for the filesystem$/],
+    ["EBUSY", "TARGET_BUSY", /: device or resource busy$/],
     ["EIO", "TARGET_IO", /^cannot write 512 bytes to \/data\/disk\.raw \(EIO\)$/],
   ];
   for (const [errno, code, message] of rows) {

@@ -38,9 +38,9 @@ function runOf(seconds: number, own: boolean): Run {
 }
 
 const LEFT_OUT = [
-  { peer: "igzip", reason: "not installed: apt-get install isal brings igzip" },
-  { peer: "zstd", reason: "for local files and web servers" },
-  { peer: "xz", reason: "for local files and web servers" },
+  { peer: "igzip", reason: "not installed: apt-get install isal (provides igzip)" },
+  { peer: "zstd", reason: "local files and HTTP sources only" },
+  { peer: "xz", reason: "local files and HTTP sources only" },
 ];
 
 /** @param source its name: from outside */

@@ -114,7 +114,7 @@ describe("an archive", { concurrency: 2 }, () => {
       fs.writeFileSync(device, "");
       const { status, log } = await unpackFrom(workerPlace(folder, { device }), archive);
       assert.equal(status, 1);
-      assert.match(log, /is no block device/);
+      assert.match(log, /is not a block device/);
     });
   });
 });
@@ -164,7 +164,7 @@ describe("an archive, unpacked by the importer's user", { skip: requireRoot() ||
         async (root) => await unpackFrom(ours, withDot, {}, { start: { user: QEMU, root } }),
       );
       assert.equal(again.status, 0, again.log);
-      assert.match(again.log, /belongs to somebody else/);
+      assert.match(again.log, /is owned by another user/);
       assert.equal(fs.statSync(ours.data).mode & 0o7777, 0o2775);
     });
   });

@@ -225,7 +225,7 @@ describe("a clone", { skip: requireTools("openssl"), concurrency: 2 }, () => {
       const sender = await site.sender(volumeWith(site, disk), "disk");
       sender.child.kill("SIGSTOP");
       const receiver = site.receiver(site.place(), sender.port);
-      await until(() => receiver.log().includes("the clone starts"));
+      await until(() => receiver.log().includes("clone started"));
       receiver.child.kill();
       assert.equal((await receiver.ended).status, 143);
     });

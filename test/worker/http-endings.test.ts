@@ -135,14 +135,14 @@ const ROWS: readonly Row[] = [
   {
     name: "an endpoint that is no URL",
     env: { IMPORTER_ENDPOINT: "://me:hunter2@" },
-    text: `${CONNECT}the URL of the source cannot be read`,
+    text: `${CONNECT}the source URL is invalid`,
     code: "USAGE",
     terminal: true,
   },
   {
     name: "a folder of certificates that is not there",
     env: { IMPORTER_CERT_DIR: "/nowhere/certs" },
-    text: `${CONNECT}there is no folder /nowhere/certs with certificates. Mount it, or leave IMPORTER_CERT_DIR out.`,
+    text: `${CONNECT}the certificate directory /nowhere/certs does not exist. Mount it, or unset IMPORTER_CERT_DIR.`,
     code: "USAGE",
     terminal: true,
   },
@@ -151,8 +151,8 @@ const ROWS: readonly Row[] = [
     serve: buildQcow2({ size: 2 ** 44 }),
     text: new RegExp(
       `^${CONVERT}virtual image size 17592186044416 is larger than the reported available storage 104857600\\. A larger PVC is required: ` +
-        "the volume has \\d+ bytes free of 104857600 claimed, 98566144 usable at an overhead of 0\\.06, " +
-        "17592081186816 more are needed, and a claim of 17783849Mi would work$",
+        "the volume has \\d+ bytes free of 104857600 requested, 98566144 usable at an overhead of 0\\.06, " +
+        "17592081186816 more are needed, and a PVC of 17783849Mi would work$",
     ),
     code: "TARGET_TOO_SMALL",
     terminal: true,

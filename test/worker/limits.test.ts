@@ -114,7 +114,7 @@ describe("labels that the message has no room for", () => {
         assert.equal(text, "Import Complete");
         assert.equal(Object.keys(labels)[0], "kubevirt.io/label-1000");
         assert.ok(Object.keys(labels).length > 50);
-        assert.ok(lines.includes("labels do not fit the termination message"));
+        assert.ok(lines.includes("dropped labels that do not fit in the termination message"));
       });
     });
   });
@@ -134,7 +134,7 @@ describe("a file that is removed in the middle of its import, and restored", () 
         isGone = true;
         const failed = await runWorker(place, { env });
         assert.equal(failed.status, 1);
-        assert.match(failed.message ?? "", /failed to pull image: .* answers 404 Not Found \[SOURCE_NOT_FOUND\]$/);
+        assert.match(failed.message ?? "", /failed to pull image: .* returned 404 Not Found \[SOURCE_NOT_FOUND\]$/);
         assert.deepEqual(leftIn(place), []);
         isGone = false;
         const { status, log } = await runWorker(place, { env });

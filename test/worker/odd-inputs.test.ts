@@ -68,10 +68,7 @@ async function fails(odd: Odd, text: RegExp): Promise<void> {
 describe("a volume", { concurrency: 2 }, () => {
   it("where disk.img is a folder is refused before anything is written", async () => {
     const prepare = ({ data }: WorkerPlace): void => fs.mkdirSync(path.join(data, "disk.img"));
-    await fails(
-      { prepare },
-      /disk\.img is a folder, and the disk is to have its name\. Remove it\. \[TARGET_DENIED\]$/,
-    );
+    await fails({ prepare }, /cannot create the disk: \S*disk\.img is a directory\. Remove it\. \[TARGET_DENIED\]$/);
   });
 
   it("where disk.img is a link loses the link, not the file that it leads to", async () => {
@@ -91,14 +88,17 @@ describe("a volume", { concurrency: 2 }, () => {
       ({ data }: WorkerPlace): void => fs.mkdirSync(path.join(data, ".disk.img.decant-partial")),
       ({ data }: WorkerPlace): void => fs.symlinkSync("/etc/hostname", path.join(data, ".disk.img.decant-partial")),
     ]) {
-      await fails({ prepare: make }, /decant-partial is in the way, .*\. Remove it\. \[TARGET_DENIED\]$/);
+      await fails(
+        { prepare: make },
+        /decant-partial already exists and is not a regular file\. Remove it\. \[TARGET_DENIED\]$/,
+      );
     }
   });
 
   it("that is not there is told to the log alone, and one that is a file to whoever looks at the pod", async () => {
     await withResult({ prepare: ({ data }) => fs.rmdirSync(data) }, ({ status, message, log }) => {
       assert.deepEqual([status, message], [1, undefined]);
-      assert.match(log, /cannot look at the space of [^"]*data/);
+      assert.match(log, /cannot get the free space of [^"]*data/);
     });
     const prepare = ({ data }: WorkerPlace): void => {
       fs.rmdirSync(data);
@@ -123,7 +123,7 @@ describe("a file of the pod's", { concurrency: 2 }, () => {
 
   it("that says ready is no folder", async () => {
     const env = (_: MisbehavingServer, { folder }: WorkerPlace): Env => ({ IMPORTER_READY_FILE: folder });
-    await fails({ env }, / is no file \[SOURCE_UNAVAILABLE\]$/);
+    await fails({ env }, / is not a regular file \[SOURCE_UNAVAILABLE\]$/);
   });
 });
 
@@ -153,14 +153,14 @@ describe("an address", { concurrency: 2 }, () => {
 
   it("of another kind is refused", async () => {
     for (const [source, endpoint, text] of [
-      ["http", "file:///etc/passwd", /file:\/\/\/etc\/passwd is neither an http nor an https URL \[USAGE\]$/],
+      ["http", "file:///etc/passwd", /file:\/\/\/etc\/passwd is not an http or https URL \[USAGE\]$/],
       [
         "s3",
         "https://host/bucket/?key=hunter2",
-        /host\/bucket names no object: a bucket and a key are needed \[USAGE\]$/,
+        /host\/bucket does not name an object: a bucket and a key are required \[USAGE\]$/,
       ],
-      ["gcs", "https://host/", /names no object/],
-      ["registry", "docker://host/Fedora:41", /"Fedora" is no part of a repository's name \(lower case only\)/],
+      ["gcs", "https://host/", /does not name an object/],
+      ["registry", "docker://host/Fedora:41", /"Fedora" is not a valid repository name component \(lower case only\)/],
       ["registry", "quay.io/fedora:41", /Invalid image name "quay\.io\/fedora:41", unknown transport/],
     ] as const) {
       await fails({ env: () => ({ IMPORTER_SOURCE: source, IMPORTER_ENDPOINT: endpoint }) }, text);
@@ -219,9 +219,9 @@ describe("an answer", { concurrency: 2 }, () => {
 
   it("that leads to a file, to nothing, or to itself is refused", async () => {
     for (const [location, text] of [
-      ["file:///etc/passwd", /redirects to something that is no http or https URL/],
-      ["", /redirects in a circle/],
-      ["/disk?again=hunter2", /redirects (in a circle|more than 10 times)/],
+      ["file:///etc/passwd", /redirects to a location that is not an http or https URL/],
+      ["", /has a redirect loop/],
+      ["/disk?again=hunter2", /has a redirect loop|redirects more than 10 times/],
     ] as const) {
       await fails({ server: { misdeed: () => ({ status: 302, headers: { location } }) } }, text);
     }

@@ -100,7 +100,7 @@ describe("an error that nobody caught", () => {
     };
     await importFrom({ misdeed: () => ({ stallAfter: 0 }) }, env, ({ status, lines, log }) => {
       assert.equal(status, 1, log);
-      assert.ok(lines.includes("an error that nobody caught"), log);
+      assert.ok(lines.includes("uncaught exception"), log);
       assert.doesNotMatch(log, /hunter2/);
     });
   });
@@ -125,7 +125,7 @@ describe("the termination log", () => {
       () => nowhere,
       ({ status, lines }) => {
         assert.equal(status, 1);
-        assert.ok(lines.includes("the termination message cannot be written"));
+        assert.ok(lines.includes("cannot write the termination message"));
       },
     );
   });
@@ -174,7 +174,7 @@ describe("SIGKILL", () => {
         assert.deepEqual(leftIn(place), [".disk.img.decant-partial"]);
         const { status, lines, log } = await runWorker(place, { env });
         assert.equal(status, 0, log);
-        assert.ok(lines.includes("removed what an earlier attempt left"));
+        assert.ok(lines.includes("removed a leftover of an earlier attempt"));
         checkDisk(place, disk);
       });
     });
@@ -218,7 +218,7 @@ describe("the metrics page", () => {
             DECANT_METRICS_PORT: new URL(origin).port,
           };
           const { child, ended, log } = startWorker(place, { env });
-          await until(() => log().includes("there is no metrics page"));
+          await until(() => log().includes("cannot start the metrics server"));
           child.kill("SIGTERM");
           assert.equal((await ended).status, 143);
           const { status, message } = await runWorker(place, { env });
@@ -313,7 +313,7 @@ describe("an http server", { concurrency: 2 }, () => {
       ({ status, lines }, { requests }, place) => {
         assert.equal(status, 0);
         assert.equal(requests.length, 3);
-        assert.ok(lines.includes("the connection broke off and was continued"));
+        assert.ok(lines.includes("the connection was interrupted and resumed"));
         checkDisk(place, imageDisk);
       },
     );

@@ -87,7 +87,7 @@ describe("docker-registry", { skip: requireTools("docker-registry", "openssl") }
         for (const given of [{}, { IMPORTER_CERT_DIR: certs }]) {
           await refuses(
             { ...endpoint, ...password, ...given },
-            new RegExp(`^${PULL}the TLS connection to ${host} was refused: .* \\[SOURCE_TLS\\]$`),
+            new RegExp(`^${PULL}the TLS handshake with ${host} failed: .* \\[SOURCE_TLS\\]$`),
           );
         }
         for (const given of [{}, { IMPORTER_ACCESS_KEY_ID: "me" }, { ...password, IMPORTER_SECRET_KEY: "hunter" }]) {
@@ -159,7 +159,7 @@ describe("a container image", { concurrency: 2 }, () => {
     await withImages(async (endpoint) => {
       for (const [name, text] of [
         ["none", new RegExp(`^${REGISTRY}Failed to find VM disk image file in the container image`)],
-        ["two", /the container image holds 2 files in its folder \/disk: "disk\/a\.img", "disk\/b\.img"/],
+        ["two", /the container image has 2 files in its \/disk directory: "disk\/a\.img", "disk\/b\.img"/],
         ["bootc", new RegExp(`^${REGISTRY}bootc image detected: `)],
       ] as const) {
         await refuses(endpoint(name), text);
@@ -198,7 +198,7 @@ describe("a container image that cannot be pulled", { concurrency: 2 }, () => {
       },
       async ({ host }) => {
         const env = { IMPORTER_ENDPOINT: `docker://${host}/disks/fedora:41`, INSECURE_TLS: "true" };
-        await refuses(env, new RegExp(`^${PULL}.* answers 404 Not Found \\[SOURCE_NOT_FOUND\\]$`));
+        await refuses(env, new RegExp(`^${PULL}.* returned 404 Not Found \\[SOURCE_NOT_FOUND\\]$`));
       },
     );
     await refuses(
@@ -207,7 +207,7 @@ describe("a container image that cannot be pulled", { concurrency: 2 }, () => {
     );
     await refuses(
       { IMPORTER_ENDPOINT: "oci-archive:/nowhere.tar" },
-      new RegExp(`^${PULL}there is no file /nowhere\\.tar`),
+      new RegExp(`^${PULL}/nowhere\\.tar does not exist`),
     );
   });
 });

@@ -125,16 +125,16 @@ describe("a POST", options, () => {
       for (const [index, [body, headers]] of bodies.entries()) {
         const { request } = openRequest({ ...post, headers });
         await write(request, body);
-        await untilLogged(worker, "an upload starts", index + 1);
+        await untilLogged(worker, "upload started", index + 1);
         request.destroy();
         await untilLogged(worker, "the upload failed", index + 1);
         assert.deepEqual(leftIn(worker.place), []);
       }
       const idle = openRequest(post);
       await write(idle.request, raw);
-      await untilLogged(worker, "an upload starts", 4);
+      await untilLogged(worker, "upload started", 4);
       assert.equal((await send(post, image)).status, 503);
-      assert.match((await idle.reply).text, /was idle for 2 s/);
+      assert.match((await idle.reply).text, /timed out \(idle for 2 s\)/);
       assert.equal((await send(post, Buffer.concat([image, raw]))).status, 200);
       await assertUploaded(worker, patterned);
     });

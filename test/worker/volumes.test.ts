@@ -92,7 +92,7 @@ describe("a filesystem volume", { skip: requireRoot(), concurrency: 2 }, () => {
         const { status, log, lines } = await importInto(place, { bytes: Buffer.alloc(12 * MIB, 1) });
         assert.equal(status, 0, log);
         assert.deepEqual(leftIn(place), [...others, "disk.img"].sort());
-        assert.equal(lines.filter((line) => line === "removed what an earlier attempt left").length, 3);
+        assert.equal(lines.filter((line) => line === "removed a leftover of an earlier attempt").length, 3);
       });
     });
   });
@@ -156,7 +156,7 @@ describe("a filesystem volume", { skip: requireRoot(), concurrency: 2 }, () => {
         );
         assert.match(
           message ?? "",
-          /\d+ bytes free of 33554432 claimed, 31457280 usable .* more are needed, and a claim of .*\dMi would work/,
+          /\d+ bytes free of 33554432 requested, 31457280 usable .* more are needed, and a PVC of .*\dMi would work/,
         );
         assert.deepEqual(leftIn(place), []);
       }
@@ -265,7 +265,7 @@ describe("a block volume", { skip: requireLoopDevices(), concurrency: 2 }, () =>
         const last = JSON.parse(result.log.trimEnd().split("\n").at(-1) ?? "") as { error: string };
         assert.match(
           last.error,
-          /^cannot open \/dev\/loop\d+: Permission denied, it belongs to user 0 and group \d+\. Set device_ownership_from_security_context = true in [^\n]*$/,
+          /^cannot open \/dev\/loop\d+: Permission denied, it is owned by user 0 and group \d+\. Set device_ownership_from_security_context = true in [^\n]*$/,
         );
       });
     });
@@ -287,7 +287,7 @@ describe("an image that is badly out of order", { skip: requireRoot(), concurren
         const place = workerPlace(folder, { data, scratch });
         const { status, message, log } = await importInto(place, { bytes: image, misdeed: asStream });
         assert.deepEqual([status, message], [0, COMPLETE], log);
-        assert.match(log, /waits on the scratch volume/);
+        assert.match(log, /spilling to the scratch volume/);
         assert.ok(fs.readFileSync(path.join(data, "disk.img")).subarray(0, content.length).equals(content));
         assert.deepEqual(fs.readdirSync(scratch), []);
       });
@@ -300,7 +300,7 @@ describe("an image that is badly out of order", { skip: requireRoot(), concurren
         const place = workerPlace(folder, { data });
         const { status, message, log } = await importInto(place, { bytes: image, misdeed: asStream });
         assert.deepEqual([status, message], [0, COMPLETE], log);
-        assert.match(log, /waits beside the disk/);
+        assert.match(log, /spilling to the target volume/);
         assert.ok(fs.readFileSync(path.join(data, "disk.img")).subarray(0, content.length).equals(content));
         assert.deepEqual(leftIn(place), ["disk.img"]);
       });

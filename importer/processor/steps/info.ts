@@ -71,7 +71,7 @@ async function openInput(context: Context, unwrapping: UnwrapOptions): Promise<I
   inputs.use(unwrapped.stream);
   if (unwrapped.head.length === 0) {
     throw new SourceError("SOURCE_TRUNCATED", `${source.name} is empty`, {
-      remedy: "Whatever was to deliver it has failed.",
+      remedy: "Check the download or command that produced it.",
     });
   }
   return { unwrapped, checksummed };

@@ -81,9 +81,9 @@ function isDenied(error: unknown): boolean {
 }
 
 const ANONYMOUS =
-  "No credentials were given or found (a service account's JSON, a login, a role), so it was asked for as anybody.";
+  "No credentials were found (service account key, gcloud login or workload identity), so the request was anonymous.";
 const NOT_ALLOWED =
-  "Give the credentials of somebody who may read it; the service also says so of what is not there, to whoever may not list.";
+  "Use credentials with read access. Without permission to list the bucket, a missing object is also reported as denied.";
 
 /** In the service's terms, for answers that have some. */
 function explained(error: unknown, { name }: GcsObject, token: GoogleToken | undefined): unknown {
@@ -92,7 +92,7 @@ function explained(error: unknown, { name }: GcsObject, token: GoogleToken | und
   const { status } = context;
   if (typeof status !== "number") return error;
   if (error.code === "SOURCE_NOT_FOUND") {
-    return new SourceError("SOURCE_NOT_FOUND", `there is no object ${name}`, { context });
+    return new SourceError("SOURCE_NOT_FOUND", `the object ${name} does not exist`, { context });
   }
   if (!isDenied(error)) return error;
   return new SourceError("SOURCE_DENIED", `access to ${name} is denied (${status})`, {

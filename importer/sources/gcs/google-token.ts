@@ -150,8 +150,8 @@ function unavailable(error: unknown, credentialsFile: string | undefined): Sourc
   const code = error instanceof Error && "code" in error ? String(error.code) : "";
   const reason = /^\w{1,64}$/.test(code) ? ` (${code})` : "";
   const whose = credentialsFile === undefined ? "of this machine" : `in ${credentialsFile}`;
-  return new SourceError("SOURCE_DENIED", `the Google credentials ${whose} give no token${reason}`, {
+  return new SourceError("SOURCE_DENIED", `cannot get an access token with the Google credentials ${whose}${reason}`, {
     remedy:
-      "Check that they are a service account's JSON, that it still has this key, and that this machine's clock is right.",
+      "Check that they are a service account's JSON key, that the key has not been revoked, and that the system clock is correct.",
   });
 }

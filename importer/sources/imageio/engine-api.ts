@@ -72,7 +72,7 @@ export class OvirtEngine {
     const answer = await this.#ask("GET", `disks/${encodeURIComponent(id)}`, { statuses: [200, 404], signal });
     if (answer.status === 200 && hasDisk(answer.bytes)) return;
     throw new SourceError("SOURCE_NOT_FOUND", `disk ${id} not found`, {
-      remedy: `Check the disk's id, and whether the user may see it at ${this.host}.`,
+      remedy: `Check the disk ID, and that the user has access to the disk at ${this.host}.`,
     });
   }
 
@@ -90,10 +90,14 @@ export class OvirtEngine {
     if (state !== undefined) return state;
     const fault = faultOf(answer.bytes);
     if (LOCKED.test(fault)) return "locked";
-    const why = fault === "" ? `it answers ${answer.status}` : this.#session.shown(fault);
-    throw new SourceError("SOURCE_UNAVAILABLE", `the oVirt engine at ${this.host} makes no image transfer: ${why}`, {
-      context: { status: answer.status },
-    });
+    const why = fault === "" ? `status ${answer.status}` : this.#session.shown(fault);
+    throw new SourceError(
+      "SOURCE_UNAVAILABLE",
+      `the oVirt engine at ${this.host} did not create an image transfer: ${why}`,
+      {
+        context: { status: answer.status },
+      },
+    );
   }
 
   /**
@@ -109,10 +113,7 @@ export class OvirtEngine {
     if (answer.status === 404) return undefined;
     const state = parseTransfer(answer.bytes);
     if (state !== undefined) return state;
-    throw new SourceError(
-      "SOURCE_UNAVAILABLE",
-      `the oVirt engine at ${this.host} does not say how the transfer stands`,
-    );
+    throw new SourceError("SOURCE_UNAVAILABLE", `the oVirt engine at ${this.host} returned an invalid transfer status`);
   }
 
   /** @throws SourceError */
@@ -149,7 +150,7 @@ function transferPath(id: string): string {
 function apiOf(endpoint: string): URL {
   const { first } = Place.parse(endpoint);
   const path = first.pathname.replace(/\/+$/, "");
-  if (first.search !== "") throw new UsageError("the URL of an oVirt engine has no query");
+  if (first.search !== "") throw new UsageError("the URL of an oVirt engine must not have a query string");
   return new URL(path === "" ? API_PATH : path, first.origin);
 }
 

@@ -23,7 +23,7 @@ const TOKEN = /^[\x21-\x7e]{1,8192}$/;
 /** The engine's ways to say no; what it answers tells why. */
 const REFUSALS: readonly number[] = [400, 401, 403];
 
-const REMEDY = "Check user and password; oVirt wants the user with its profile, admin@internal for instance.";
+const REMEDY = "Check the user name and password; oVirt expects the user name with its profile, e.g. admin@internal.";
 
 const FORM = { "Content-Type": "application/x-www-form-urlencoded", Accept: "application/json" };
 
@@ -56,12 +56,12 @@ export class EngineSession implements Authorizer {
       return;
     }
     const isRefused = answer.status !== 200 || "error" in rest;
-    const what = isRefused ? "refuses the login" : "answers a login with something else than a token";
+    const what = isRefused ? "rejected the login" : "returned no token for the login";
     throw new SourceError(
       isRefused ? "SOURCE_DENIED" : "SOURCE_UNAVAILABLE",
       `the oVirt engine at ${this.#engine.host} ${what}${this.#reason(rest)}`,
       {
-        remedy: isRefused ? REMEDY : "Check whether the URL is an oVirt engine's.",
+        remedy: isRefused ? REMEDY : "Check that the URL points to an oVirt engine.",
         context: { status: answer.status },
       },
     );

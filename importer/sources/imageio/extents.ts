@@ -30,17 +30,17 @@ export interface DiskExtents {
  */
 export function parseExtents(json: Uint8Array, name: string): DiskExtents {
   const list = parseList(json);
-  if (list === undefined) throw untrusted(name, "that is no list");
+  if (list === undefined) throw untrusted(name, "not a JSON array");
   const runs: { readonly start: number; end: number }[] = [];
   let at = 0;
   for (const [index, entry] of list.entries()) {
     const extent = parseExtent(entry);
-    if (extent === undefined) throw untrusted(name, `of which number ${index} is no extent`);
+    if (extent === undefined) throw untrusted(name, `entry ${index} is malformed`);
     if (extent.start !== at) {
-      throw untrusted(name, `out of order: one starts at ${extent.start} where ${at} comes next, cannot safely append`);
+      throw untrusted(name, `an extent starts at ${extent.start} instead of ${at}, cannot safely append`);
     }
     at += extent.length;
-    if (!Number.isSafeInteger(at)) throw untrusted(name, "that end beyond every disk");
+    if (!Number.isSafeInteger(at)) throw untrusted(name, "the total length is too large");
     if (extent.zero || extent.length === 0) continue;
     const last = runs.at(-1);
     if (last !== undefined && extent.start - last.end <= SHORT_ZEROS) last.end = at;
@@ -83,5 +83,5 @@ function isOffset(value: unknown): value is number {
 }
 
 function untrusted(name: string, how: string): SourceError {
-  return new SourceError("SOURCE_UNAVAILABLE", `the server of ${name} lists extents ${how}`);
+  return new SourceError("SOURCE_UNAVAILABLE", `the server of ${name} returned an invalid extent list: ${how}`);
 }

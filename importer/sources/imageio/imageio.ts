@@ -165,8 +165,8 @@ class ImageioSource implements Source {
 
 function refuseCheckpoints({ checkpoint: { current, previous } }: ImageioOptions): void {
   if (current === undefined && previous === undefined) return;
-  throw new UsageError("checkpoints of oVirt disks are not supported: warm migration copies snapshots one by one", {
-    remedy: "Import the disk as a whole, without checkpoints.",
+  throw new UsageError("checkpoints (warm migration) are not supported for oVirt disks", {
+    remedy: "Import the whole disk, without checkpoints.",
   });
 }
 
@@ -174,11 +174,14 @@ function refuseCheckpoints({ checkpoint: { current, previous } }: ImageioOptions
 function placeOf(text: string, engine: OvirtEngine, { http }: ImageioOptions, name: string): Place {
   const url = URL.parse(text);
   if (url === null || (url.protocol !== "https:" && url.protocol !== "http:")) {
-    throw new SourceError("SOURCE_UNAVAILABLE", `the oVirt engine at ${engine.host} gives no http or https URL`);
+    throw new SourceError(
+      "SOURCE_UNAVAILABLE",
+      `the oVirt engine at ${engine.host} returned a transfer URL that is not http or https`,
+    );
   }
   if (url.protocol === "http:" && engine.isEncrypted && !http.trust.insecure && !http.allowsDowngrade) {
     throw new SourceError("SOURCE_TLS", `${name} is served without encryption by ${url.host}`, {
-      remedy: "Have the host's imageio daemon use TLS, or switch verification off.",
+      remedy: "Enable TLS in the host's imageio daemon, or disable TLS certificate verification.",
     });
   }
   return Place.parse(url.href, name);
@@ -187,8 +190,8 @@ function placeOf(text: string, engine: OvirtEngine, { http }: ImageioOptions, na
 /** An answer that means: no such transfer any more. */
 function orEnded(error: unknown, name: string): unknown {
   if (!(error instanceof SourceError) || !OVER.includes(error.context["status"])) return error;
-  return new SourceError("SOURCE_UNAVAILABLE", `the image transfer of ${name} is over before all of it was read`, {
-    remedy: "The engine's events tell who or what ended it.",
+  return new SourceError("SOURCE_UNAVAILABLE", `the image transfer of ${name} ended before the download was complete`, {
+    remedy: "Check the engine's event log for the cause.",
     context: { status: error.context["status"] },
   });
 }

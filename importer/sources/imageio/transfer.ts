@@ -86,13 +86,13 @@ async function readyUrls(
   }
   if (state?.phase === "transferring" && state.urls.length > 0) return state.urls;
   throw new SourceError("SOURCE_UNAVAILABLE", `the image transfer of ${engine.host} ${troubleOf(state)}`, {
-    remedy: "The engine's events tell why.",
+    remedy: "Check the engine's event log for the cause.",
   });
 }
 
 function troubleOf(state: TransferState | undefined): string {
-  if (state === undefined) return "vanished before it began";
-  return state.phase === "transferring" ? "has no URL" : `does not begin: its phase is ${state.phase}`;
+  if (state === undefined) return "disappeared before it started";
+  return state.phase === "transferring" ? "has no URL" : `did not start: its phase is ${state.phase}`;
 }
 
 /** The engine may be out of reach for a moment, or not let go yet. Not to be interrupted: it is what follows an interruption. */
@@ -118,7 +118,7 @@ async function endTransfer(
 }
 
 function leftBehind(engine: OvirtEngine, id: string, error: SourceError): Warning {
-  const message = `image transfer ${id} of ${engine.host} could not be ended (${error.message}); the disk stays locked until the engine ends it`;
+  const message = `cannot end image transfer ${id} of ${engine.host} (${error.message}); the disk stays locked until the engine ends it`;
   return { code: "IMAGEIO_TRANSFER_LEFT", message };
 }
 

@@ -43,9 +43,9 @@ const ALLOCATION = "base:allocation";
 /** @throws SourceError SOURCE_NOT_FOUND if the server has no default export, SOURCE_UNAVAILABLE */
 export async function shakeHands(wire: Wire): Promise<Export> {
   const greeting = await wire.read(18);
-  if (greeting.toString("latin1", 0, 16) !== NBDMAGIC + IHAVEOPT) throw wire.violation("it greets otherwise");
+  if (greeting.toString("latin1", 0, 16) !== NBDMAGIC + IHAVEOPT) throw wire.violation("invalid greeting");
   const flags = greeting.readUInt16BE(16);
-  if ((flags & FLAG_FIXED_NEWSTYLE) === 0) throw wire.violation("it is too old");
+  if ((flags & FLAG_FIXED_NEWSTYLE) === 0) throw wire.violation("fixed newstyle negotiation is not supported");
   const answer = Buffer.alloc(4);
   answer.writeUInt32BE(flags & (FLAG_FIXED_NEWSTYLE | FLAG_NO_ZEROES));
   wire.write(answer);
@@ -68,14 +68,16 @@ async function go(wire: Wire): Promise<number> {
   if (refusal !== undefined) {
     const words = refusal.data.length === 0 ? "" : `: ${plainText(refusal.data.toString())}`;
     const code = refusal.type === REP_ERR_UNKNOWN ? "SOURCE_NOT_FOUND" : "SOURCE_UNAVAILABLE";
-    throw new SourceError(code, `${wire.name} does not give its disk${words}`, { context: { reply: refusal.type } });
+    throw new SourceError(code, `${wire.name} refused the default export${words}`, {
+      context: { reply: refusal.type },
+    });
   }
   const info = replies.find(
     ({ type, data }) => type === REP_INFO && data.length === 12 && data.readUInt16BE(0) === INFO_EXPORT,
   );
-  if (info === undefined) throw wire.violation("it does not say how long its disk is");
+  if (info === undefined) throw wire.violation("the export size is missing");
   const size = info.data.readBigUInt64BE(2);
-  if (size > BigInt(Number.MAX_SAFE_INTEGER)) throw wire.violation(`its disk has ${size} bytes`);
+  if (size > BigInt(Number.MAX_SAFE_INTEGER)) throw wire.violation(`the export size ${size} is too large`);
   return Number(size);
 }
 
@@ -96,13 +98,13 @@ async function ask(
     const head = await wire.read(20);
     const length = head.readUInt32BE(16);
     if (head.readBigUInt64BE(0) !== OPT_REPLY_MAGIC || head.readUInt32BE(8) !== option || length > MAX_REPLY_LENGTH) {
-      throw wire.violation("an answer to an option is none");
+      throw wire.violation("invalid option reply");
     }
     const reply = { type: head.readUInt32BE(12), data: await wire.read(length) };
     if (reply.type === REP_ACK) return { replies, refusal: undefined };
     if (reply.type >= REP_FLAG_ERROR) return { replies, refusal: reply };
-    if (reply.type === REP_META_CONTEXT && length < 4) throw wire.violation("a meta context without a number");
+    if (reply.type === REP_META_CONTEXT && length < 4) throw wire.violation("meta context reply without an ID");
     replies.push(reply);
   }
-  throw wire.violation("an option has no end of answers");
+  throw wire.violation("too many replies to an option");
 }

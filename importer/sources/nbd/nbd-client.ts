@@ -89,10 +89,11 @@ export class NbdClient {
 
   /** @throws SourceError SOURCE_UNAVAILABLE with the server's error */
   async read(offset: number, length: number): Promise<Buffer> {
-    if (length > MAX_READ_LENGTH || offset + length > this.size) throw new Error(`a read of ${length} at ${offset}`);
+    if (length > MAX_READ_LENGTH || offset + length > this.size)
+      throw new Error(`invalid read of ${length} bytes at ${offset}`);
     const { bytes, filled, error } = await this.#ask(CMD_READ, offset, length, Buffer.alloc(length));
     if (error !== undefined) throw this.#refused("read", offset, error);
-    if (filled !== length) throw this.#wire.violation("a read brought another number of bytes");
+    if (filled !== length) throw this.#wire.violation("read reply has the wrong length");
     return bytes;
   }
 
@@ -130,7 +131,7 @@ export class NbdClient {
         const magic = (await this.#wire.read(4)).readUInt32BE(0);
         if (magic === STRUCTURED_REPLY_MAGIC && this.#export.isStructured) await this.#receiveChunk();
         else if (magic === SIMPLE_REPLY_MAGIC) await this.#receiveSimple();
-        else throw this.#wire.violation("an answer is none");
+        else throw this.#wire.violation("invalid reply magic");
       }
     } catch (error) {
       this.#failure ??= asError(error);
@@ -162,37 +163,36 @@ export class NbdClient {
     else if (type === REPLY_TYPE_OFFSET_DATA) await this.#readData(pending, length);
     else if (type === REPLY_TYPE_OFFSET_HOLE) await this.#readHole(pending, length);
     else if (type === REPLY_TYPE_BLOCK_STATUS) await this.#readStatus(pending, length);
-    else if (type !== REPLY_TYPE_NONE || length > 0) throw this.#wire.violation(`an answer of type ${type}`);
+    else if (type !== REPLY_TYPE_NONE || length > 0) throw this.#wire.violation(`unexpected reply type ${type}`);
     if ((flags & REPLY_FLAG_DONE) !== 0) this.#finish(cookie);
   }
 
   async #readError(length: number): Promise<number> {
-    if (length < 6 || length > MAX_ERROR_LENGTH) throw this.#wire.violation("an error of another length");
+    if (length < 6 || length > MAX_ERROR_LENGTH) throw this.#wire.violation("invalid error chunk length");
     return (await this.#wire.read(length)).readUInt32BE(0);
   }
 
   async #readData(pending: Pending, length: number): Promise<void> {
-    if (length < 8) throw this.#wire.violation("data without an offset");
+    if (length < 8) throw this.#wire.violation("data chunk without an offset");
     pending.filled += await this.#fill(pending, await this.#readOffset(pending), length - 8);
   }
 
   async #readHole(pending: Pending, length: number): Promise<void> {
-    if (length !== 12) throw this.#wire.violation("a hole of another length");
+    if (length !== 12) throw this.#wire.violation("invalid hole chunk length");
     const start = await this.#readOffset(pending);
     const count = (await this.#wire.read(4)).readUInt32BE(0);
-    if (start + count > pending.bytes.length)
-      throw this.#wire.violation("a hole outside of the range that was asked for");
+    if (start + count > pending.bytes.length) throw this.#wire.violation("hole outside the requested range");
     pending.bytes.fill(0, start, start + count);
     pending.filled += count;
   }
 
   async #readStatus(pending: Pending, length: number): Promise<void> {
-    if (length % 8 !== 4 || length > MAX_STATUS_LENGTH) throw this.#wire.violation("a block status of another length");
+    if (length % 8 !== 4 || length > MAX_STATUS_LENGTH) throw this.#wire.violation("invalid block status length");
     const answer = await this.#wire.read(length);
     if (answer.readUInt32BE(0) !== this.#export.allocation) return;
     for (let at = 4; at < length && pending.status.length < MAX_KEPT_EXTENTS; at += 8) {
       const extent = { length: answer.readUInt32BE(at), isZero: (answer.readUInt32BE(at + 4) & STATE_ZERO) !== 0 };
-      if (extent.length === 0) throw this.#wire.violation("an extent without a length");
+      if (extent.length === 0) throw this.#wire.violation("zero-length extent");
       pending.status.push(extent);
     }
   }
@@ -200,19 +200,20 @@ export class NbdClient {
   /** From the offset in the disk to the one in the answer's buffer. */
   async #readOffset(pending: Pending): Promise<number> {
     const start = (await this.#wire.read(8)).readBigUInt64BE(0) - BigInt(pending.offset);
-    if (start < 0n || start > BigInt(pending.bytes.length)) throw this.#wire.violation("data that nobody asked for");
+    if (start < 0n || start > BigInt(pending.bytes.length))
+      throw this.#wire.violation("data outside the requested range");
     return Number(start);
   }
 
   async #fill(pending: Pending, start: number, count: number): Promise<number> {
-    if (start + count > pending.bytes.length) throw this.#wire.violation("more data than was asked for");
+    if (start + count > pending.bytes.length) throw this.#wire.violation("more data than requested");
     await this.#wire.readInto(pending.bytes.subarray(start, start + count));
     return count;
   }
 
   #waiting(cookie: number): Pending {
     const pending = this.#pending.get(cookie);
-    if (pending === undefined) throw this.#wire.violation("an answer to nothing");
+    if (pending === undefined) throw this.#wire.violation("reply to an unknown request");
     return pending;
   }
 

@@ -35,7 +35,7 @@ export class Wire {
       });
     } catch (error) {
       if (signal.aborted) throw new Interrupted();
-      const message = `no NBD server answers at ${path}`;
+      const message = `cannot connect to the NBD server at ${path}`;
       throw new SourceError("SOURCE_UNAVAILABLE", message, { context: { path, errno: codeOf(error) }, cause: error });
     }
     return new Wire(`the NBD server at ${path}`, socket, limitMs);
@@ -53,14 +53,14 @@ export class Wire {
       if ((await readFully(this.#reader, bytes)) === bytes.length) return;
     } catch (error) {
       if (this.#reader.stalled) {
-        const message = `${this.name} gave no byte for ${this.#limitMs / 1000} seconds`;
+        const message = `${this.name} timed out: no data for ${this.#limitMs / 1000} seconds`;
         throw new SourceError("SOURCE_UNAVAILABLE", message, { context: { stalled: true } });
       }
       if (this.#isClosed) throw new Interrupted();
-      throw new SourceError("SOURCE_TRUNCATED", `${this.name} hung up`, { cause: error });
+      throw new SourceError("SOURCE_TRUNCATED", `${this.name} closed the connection`, { cause: error });
     }
     if (this.#isClosed) throw new Interrupted();
-    throw new SourceError("SOURCE_TRUNCATED", `${this.name} hung up`);
+    throw new SourceError("SOURCE_TRUNCATED", `${this.name} closed the connection`);
   }
 
   write(bytes: Uint8Array): void {
@@ -69,7 +69,7 @@ export class Wire {
 
   /** What the server did that no server may do. */
   violation(what: string): SourceError {
-    return new SourceError("SOURCE_UNAVAILABLE", `${this.name} breaks the NBD protocol: ${what}`);
+    return new SourceError("SOURCE_UNAVAILABLE", `${this.name} violated the NBD protocol: ${what}`);
   }
 
   /** @param lastWords are sent before */

@@ -38,16 +38,16 @@ export function chooseBlob(manifest: ImageManifest, selector: string | undefined
   const fitting = selector === undefined ? blobs : blobs.filter((blob) => isSelected(blob, selector));
   const [first, ...others] = fitting;
   if (first !== undefined && others.length === 0) return first;
-  if (blobs.length === 0) throw new FormatError("FORMAT_INVALID", "the artifact holds no file");
+  if (blobs.length === 0) throw new FormatError("FORMAT_INVALID", "the artifact contains no files");
   // One that was named for the archive that it is.
   const [only] = blobs;
   if (only !== undefined && blobs.length === 1) return only;
   if (first === undefined) {
-    const message = `the artifact holds no file ${quoted(selector ?? "")}, but ${listed(names)}`;
+    const message = `the artifact has no file ${quoted(selector ?? "")}; it contains ${listed(names)}`;
     throw new FormatError("FORMAT_UNRECOGNISED", message, { context });
   }
-  throw new FormatError("FORMAT_UNSUPPORTED", `the artifact holds ${fitting.length} files: ${listed(names)}`, {
-    remedy: "Name the one to take with --member NAME; a digest or the value of an annotation is a name too.",
+  throw new FormatError("FORMAT_UNSUPPORTED", `the artifact contains ${fitting.length} files: ${listed(names)}`, {
+    remedy: "Select one with --member NAME, which also accepts a digest or an annotation value.",
     context,
   });
 }

@@ -37,7 +37,7 @@ export function choosePlatform(index: ImageIndex, architecture: string, selector
   const message = `no image found in image index for architecture "${architecture}", variant "", OS "${OS}"`;
   const platforms = platformsOf(index);
   throw new FormatError("FORMAT_UNSUPPORTED", message, {
-    remedy: platforms.length === 0 ? "It names no platforms." : `It has ${listed(platforms)}.`,
+    remedy: platforms.length === 0 ? "The index lists no platforms." : `Available platforms: ${listed(platforms)}.`,
     context: { architecture, platforms: platforms.slice(0, MAX_SHOWN) },
   });
 }

@@ -105,9 +105,9 @@ function givenLogin(reference: RegistryReference, options: ContainerImageOptions
   if (finding === undefined || "login" in finding) return finding?.login;
   throw new SourceError(
     "SOURCE_DENIED",
-    `the pull secret leaves the password to the program ${quoted(finding.helper)}`,
+    `the pull secret refers to the credential helper ${quoted(finding.helper)}, which is not supported`,
     {
-      remedy: "Make a secret that holds the password itself, with kubectl create secret docker-registry for instance.",
+      remedy: "Create a secret that contains the password, e.g. with kubectl create secret docker-registry.",
     },
   );
 }
@@ -117,7 +117,10 @@ async function chooseManifest(store: ImageStore, options: ContainerImageOptions)
   let manifest = await store.root();
   for (let indexes = 0; manifest.kind === "index"; indexes++) {
     if (indexes === MAX_INDEXES) {
-      throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the image has more than ${MAX_INDEXES} indexes of indexes`);
+      throw new FormatError(
+        "FORMAT_OUT_OF_BOUNDS",
+        `the image's indexes are nested more than ${MAX_INDEXES} levels deep`,
+      );
     }
     manifest = await store.manifest(choosePlatform(manifest, architecture, options.member).digest);
   }

@@ -37,7 +37,7 @@ export function checkHash(hash: Hash, digest: ContentDigest, what: string): void
   if (actual === digest.hex) return;
   const { algorithm, hex } = digest;
   throw new SourceError("SOURCE_CHECKSUM", `${what} has the digest ${algorithm}:${actual}, not ${digest.text}`, {
-    remedy: "It is damaged, or not what was pushed; nothing of it was kept.",
+    remedy: "The content is corrupt or differs from what was pushed; it was discarded.",
     context: { algorithm, expected: hex, actual, of: what },
   });
 }

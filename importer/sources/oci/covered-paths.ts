@@ -77,7 +77,10 @@ export class CoveredPaths {
     const before = this.#present.get(path);
     if (before === undefined) this.#length += path.length + 1;
     if (this.#length > MAX_LENGTH) {
-      throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the image's layers hide more paths than ${MAX_LENGTH} characters`);
+      throw new FormatError(
+        "FORMAT_OUT_OF_BOUNDS",
+        `the paths hidden by the image's layers exceed the limit of ${MAX_LENGTH} characters`,
+      );
     }
     this.#present.set(path, before === undefined ? effect : combined(before, effect));
   }

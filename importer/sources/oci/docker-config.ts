@@ -113,7 +113,7 @@ function readEntry(entry: JsonObject, what: string): RegistryLogin | undefined {
     .replace(/[\0\r\n]+$/, "");
   const colon = decoded.indexOf(":");
   if (auth !== "" && colon === -1) {
-    throw new FormatError("FORMAT_INVALID", `${what} has an entry whose "auth" is no user and password in base64`);
+    throw new FormatError("FORMAT_INVALID", `${what} has an entry whose "auth" is not base64 of user:password`);
   }
   const [user, password] = colon === -1 ? [] : [decoded.slice(0, colon), decoded.slice(colon + 1)];
   return loginOf(

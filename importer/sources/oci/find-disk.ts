@@ -42,7 +42,7 @@ const MAX_NAMES_LENGTH = 1024 * 1024;
 /** The most names that an error's context holds. */
 const MAX_NAMES = 20;
 
-const NAME_IT = "Name the one to take with --member NAME on the command line, or make an image with one.";
+const NAME_IT = "Select one with --member NAME, or build an image with a single disk.";
 
 /** What is looked for: any file in a folder, or one file; in the layer `from` and those below. */
 interface Wanted {
@@ -169,7 +169,7 @@ class LayerSearch {
   #countName(name: string): void {
     this.#namesLength += name.length + 1;
     if (this.#namesLength <= MAX_NAMES_LENGTH) return;
-    const message = `the names in the image's folder /${FOLDER} have more than ${MAX_NAMES_LENGTH} characters`;
+    const message = `the file names in the image's /${FOLDER} directory exceed the limit of ${MAX_NAMES_LENGTH} characters`;
     throw new FormatError("FORMAT_OUT_OF_BOUNDS", message);
   }
 
@@ -223,14 +223,14 @@ function joined(path: string, rest: string): string {
 function missing(wanted: Wanted, named: string | undefined): FormatError {
   if (wanted.kind === "folder" || named === undefined) {
     return new FormatError("FORMAT_UNRECOGNISED", "Failed to find VM disk image file in the container image", {
-      remedy: `The disk is taken from the folder /${FOLDER} of the image.`,
+      remedy: `The disk must be in the image's /${FOLDER} directory.`,
     });
   }
-  return new FormatError("FORMAT_UNRECOGNISED", `the container image holds no file ${quoted(named)}`);
+  return new FormatError("FORMAT_UNRECOGNISED", `the container image has no file ${quoted(named)}`);
 }
 
 function ambiguous(names: readonly string[]): FormatError {
-  const message = `the container image holds ${names.length} files in its folder /${FOLDER}: ${listed(names)}`;
+  const message = `the container image has ${names.length} files in its /${FOLDER} directory: ${listed(names)}`;
   return new FormatError("FORMAT_UNSUPPORTED", message, {
     remedy: NAME_IT,
     context: { members: names.slice(0, MAX_NAMES) },
@@ -240,9 +240,9 @@ function ambiguous(names: readonly string[]): FormatError {
 function tooManyLinks(): FormatError {
   return new FormatError(
     "FORMAT_UNSUPPORTED",
-    `the disk of the container image is behind more than ${MAX_LINKS} links`,
+    `too many levels of links (more than ${MAX_LINKS}) to the disk in the container image`,
     {
-      remedy: "They lead in a circle, or the image is made to be read for ever.",
+      remedy: "Check the image for a link loop.",
     },
   );
 }

@@ -40,8 +40,8 @@ export function parseImageConfig(bytes: Uint8Array): ImageConfig {
 export function refuseBootc({ labels }: ImageConfig): void {
   const label = BOOTC_LABELS.find((name) => labels[name] === "1");
   if (label === undefined) return;
-  const message = `bootc image detected: it holds a root file system (label ${label}=1), not a disk`;
+  const message = `bootc image detected: it contains a root filesystem (label ${label}=1), not a disk`;
   throw new FormatError("FORMAT_UNSUPPORTED", message, {
-    remedy: "Make a disk of it first, with bootc-image-builder for instance.",
+    remedy: "Convert it to a disk image first, e.g. with bootc-image-builder.",
   });
 }

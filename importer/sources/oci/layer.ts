@@ -57,7 +57,7 @@ export class Layer {
       const codec = detectCodec(peeked.head);
       const tar = codec?.decode(peeked.stream, decoding) ?? peeked.stream;
       const { head, stream } = await PeekedStream.peek(tar, HEAD_LENGTH);
-      if (!startsAsLayer(head)) throw new FormatError("FORMAT_UNRECOGNISED", "it is no tar archive");
+      if (!startsAsLayer(head)) throw new FormatError("FORMAT_UNRECOGNISED", "not a tar archive");
       return new Layer(descriptor, blob, stream);
     } catch (error) {
       await bytes.close();

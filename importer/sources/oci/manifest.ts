@@ -92,7 +92,7 @@ function readDescriptor(value: unknown, what: string): Descriptor {
   if (object === undefined) throw invalid(`has no descriptor of ${what}`);
   const text = textAt(object, "digest") ?? "";
   const digest = parseContentDigest(text);
-  if (digest === undefined) throw invalid(`has ${what} with the digest ${quoted(text)}, which is none`);
+  if (digest === undefined) throw invalid(`has ${what} with the invalid digest ${quoted(text)}`);
   const { size } = object;
   if (typeof size !== "number" || !Number.isSafeInteger(size) || size < 0) {
     throw invalid(`has ${what} without a size`);
@@ -116,13 +116,9 @@ function readPlatform(object: JsonObject | undefined): Platform | undefined {
 }
 
 function schemaOne(): FormatError {
-  return new FormatError(
-    "FORMAT_UNSUPPORTED",
-    "the image has a manifest of Docker's schema 1, which is not supported",
-    {
-      remedy: "Push it again with a present tool, for instance: skopeo copy --format oci.",
-    },
-  );
+  return new FormatError("FORMAT_UNSUPPORTED", "the image has a Docker schema 1 manifest, which is not supported", {
+    remedy: "Push it again with a current tool, e.g. skopeo copy --format oci.",
+  });
 }
 
 function tooMany(what: string, count: number, limit: number): FormatError {

@@ -67,7 +67,7 @@ export class OciArchive implements ImageStore {
 
   async root(): Promise<ImageIndex | ImageManifest> {
     const index = parseManifest(this.#read(INDEX, MAX_MANIFEST_LENGTH));
-    if (index.kind !== "index") throw new FormatError("FORMAT_INVALID", `${INDEX} of the archive is no image index`);
+    if (index.kind !== "index") throw new FormatError("FORMAT_INVALID", `the archive's ${INDEX} is not an image index`);
     const named = index.manifests.filter((manifest) => this.#isNamed(manifest));
     const [only, ...others] = named;
     if (only === undefined) throw this.#notFound(index);
@@ -101,11 +101,11 @@ export class OciArchive implements ImageStore {
 
   #notFound({ manifests }: ImageIndex): FormatError {
     const { tag } = this.#reference;
-    if (tag === undefined) return new FormatError("FORMAT_INVALID", "the archive holds no image");
-    const message = `the archive holds no image ${quoted(tag)}`;
+    if (tag === undefined) return new FormatError("FORMAT_INVALID", "the archive contains no image");
+    const message = `the archive contains no image ${quoted(tag)}`;
     const names = manifests.flatMap(refNames);
     return new FormatError("FORMAT_UNRECOGNISED", message, {
-      remedy: names.length === 0 ? "Its images have no names." : `It has ${listed(names)}.`,
+      remedy: names.length === 0 ? "Its images have no names." : `Available images: ${listed(names)}.`,
     });
   }
 
@@ -120,7 +120,7 @@ export class OciArchive implements ImageStore {
     if (file.size > maxLength) {
       throw new FormatError(
         "FORMAT_OUT_OF_BOUNDS",
-        `${name} of the archive has ${file.size} bytes, more than ${maxLength}`,
+        `the archive's ${name} has ${file.size} bytes, more than the limit of ${maxLength}`,
       );
     }
     const bytes = new Uint8Array(file.size);
@@ -148,8 +148,8 @@ function refNames({ annotations }: Descriptor): string[] {
 
 function severalImages(manifests: readonly Descriptor[]): FormatError {
   const names = manifests.flatMap(refNames);
-  return new FormatError("FORMAT_UNSUPPORTED", `the archive holds ${manifests.length} images: ${listed(names)}`, {
-    remedy: "Name one behind the path, as oci-archive:PATH:TAG.",
+  return new FormatError("FORMAT_UNSUPPORTED", `the archive contains ${manifests.length} images: ${listed(names)}`, {
+    remedy: "Select one with oci-archive:PATH:TAG.",
   });
 }
 
@@ -158,10 +158,7 @@ function localFile({ path, file }: Source): LocalAccess {
   if (path !== undefined && file !== undefined && fd !== undefined) {
     return openLocalAccess({ fd, name: file.spec.name, size: file.size });
   }
-  throw new SourceError(
-    "SOURCE_UNAVAILABLE",
-    "an OCI archive has to be a file: it is not read from its start to its end",
-  );
+  throw new SourceError("SOURCE_UNAVAILABLE", "an OCI archive must be a seekable file, not a stream");
 }
 
 /** Where index and blobs are. Everything else in the archive is passed over. */
@@ -180,7 +177,7 @@ function readMembers(file: LocalAccess): ReadonlyMap<string, Member> {
       isDockerArchive ||= value.name === "manifest.json";
       if (value.name === INDEX || BLOB.test(value.name)) members.set(value.name, value);
       if (members.size > MAX_BLOBS) {
-        throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the archive holds more than ${MAX_BLOBS} blobs`);
+        throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the archive contains more than ${MAX_BLOBS} blobs`);
       }
       step = walk.next();
       continue;
@@ -191,17 +188,17 @@ function readMembers(file: LocalAccess): ReadonlyMap<string, Member> {
     step = walk.next(into.subarray(0, checkAnswer(value, file.readAt(into, value.offset))));
   }
   if (members.has(INDEX)) return members;
-  throw new FormatError("FORMAT_UNRECOGNISED", `the archive holds no OCI image: there is no ${INDEX} in it`, {
+  throw new FormatError("FORMAT_UNRECOGNISED", `the archive contains no OCI image: ${INDEX} is missing`, {
     remedy: isDockerArchive
-      ? "It is an archive of docker save: skopeo copy docker-archive:… oci-archive:… makes one of the other kind."
-      : "skopeo copy … oci-archive:PATH makes one.",
+      ? "This is a docker save archive. Convert it with skopeo copy docker-archive:… oci-archive:…."
+      : "Create one with skopeo copy … oci-archive:PATH.",
   });
 }
 
 function notAnArchive(head: Uint8Array): FormatError {
   const codec = detectCodec(head)?.name;
-  const is = codec === undefined ? "is no tar file" : `is compressed (${codec})`;
+  const is = codec === undefined ? "is not a tar file" : `is compressed (${codec})`;
   return new FormatError("FORMAT_UNRECOGNISED", `the OCI archive ${is}`, {
-    remedy: codec === undefined ? "skopeo copy … oci-archive:PATH makes one." : "Decompress it first.",
+    remedy: codec === undefined ? "Create one with skopeo copy … oci-archive:PATH." : "Decompress it first.",
   });
 }

@@ -54,7 +54,7 @@ export function parseImageReference(text: string): ImageReference {
   if (registry !== undefined) return { ...parseRegistry(registry), ...(/^http:/i.test(text) && { isPlain: true }) };
   if (/^oci-archive:/i.test(text)) return parseArchive(text.slice("oci-archive:".length));
   throw new UsageError(`Invalid image name ${quoted(withoutAuth(text))}, unknown transport`, {
-    remedy: "Images are named docker://HOST/NAME:TAG or oci-archive:PATH.",
+    remedy: "Use docker://HOST/NAME:TAG or oci-archive:PATH.",
   });
 }
 
@@ -62,15 +62,15 @@ function parseRegistry(text: string): RegistryReference {
   const at = text.indexOf("@");
   const named = at === -1 ? text : text.slice(0, at);
   const digest = at === -1 ? undefined : parseContentDigest(text.slice(at + 1));
-  if (at !== -1 && digest === undefined) throw malformed("what follows the @ is no sha256 or sha512 digest");
+  if (at !== -1 && digest === undefined) throw malformed("the part after @ is not a sha256 or sha512 digest");
   const colon = named.indexOf(":", named.lastIndexOf("/"));
   const path = colon === -1 ? named : named.slice(0, colon);
   const tag = colon === -1 ? undefined : named.slice(colon + 1);
-  if (tag !== undefined && !TAG.test(tag)) throw malformed(`${quoted(tag)} is no tag`);
+  if (tag !== undefined && !TAG.test(tag)) throw malformed(`${quoted(tag)} is not a valid tag`);
   const { registry, repository } = splitPath(path);
-  if (path.length > MAX_NAME_LENGTH) throw malformed(`it has more than ${MAX_NAME_LENGTH} characters`);
+  if (path.length > MAX_NAME_LENGTH) throw malformed(`it is longer than ${MAX_NAME_LENGTH} characters`);
   const bad = repository.split("/").find((part) => !PART.test(part));
-  if (bad !== undefined) throw malformed(`${quoted(bad)} is no part of a repository's name (lower case only)`);
+  if (bad !== undefined) throw malformed(`${quoted(bad)} is not a valid repository name component (lower case only)`);
   const host = registry === HUB ? HUB_HOST : registry;
   const version = digest === undefined ? `:${tag ?? "latest"}` : `@${digest.text}`;
   return {
@@ -89,7 +89,7 @@ function splitPath(path: string): { readonly registry: string; readonly reposito
   const first = slash === -1 ? "" : path.slice(0, slash);
   const isHost = first === "localhost" || /[.:[]/.test(first);
   if (!isHost) return { registry: HUB, repository: slash === -1 ? `library/${path}` : path };
-  if (!HOST.test(first)) throw malformed(`${quoted(first)} is no host`);
+  if (!HOST.test(first)) throw malformed(`${quoted(first)} is not a valid host`);
   const rest = path.slice(slash + 1);
   if (!HUB_ALIASES.includes(first)) return { registry: first, repository: rest };
   return { registry: HUB, repository: rest.includes("/") ? rest : `library/${rest}` };
@@ -99,14 +99,14 @@ function parseArchive(text: string): ArchiveReference {
   const colon = text.indexOf(":");
   const path = colon === -1 ? text : text.slice(0, colon);
   const tag = colon === -1 ? undefined : text.slice(colon + 1);
-  if (path === "") throw malformed("there is no path");
+  if (path === "") throw malformed("the path is missing");
   return { kind: "archive", path, tag: tag === "" ? undefined : tag, name: `oci-archive:${text}` };
 }
 
 /** The text itself is not shown: who writes a password into it will have it wrong, for there is no place for one. */
 function malformed(why: string): UsageError {
-  return new UsageError(`the name of the image cannot be read: ${why}`, {
-    remedy: "Images are named docker://HOST/NAME:TAG or docker://HOST/NAME@sha256:DIGEST.",
+  return new UsageError(`invalid image reference: ${why}`, {
+    remedy: "Use docker://HOST/NAME:TAG or docker://HOST/NAME@sha256:DIGEST.",
   });
 }
 

@@ -153,7 +153,7 @@ export class RegistryStore implements ImageStore {
   /** In the words that users of CDI know. */
   #failure(what: string, { status, bytes }: Document): SourceError {
     const where = `${this.#reference.registry}/${this.#reference.repository}`;
-    const message = `reading ${what} in ${where}: ${reasonIn(bytes) ?? `the registry answers ${status}`}`;
+    const message = `reading ${what} in ${where}: ${reasonIn(bytes) ?? `the registry returned ${status}`}`;
     const context = { status };
     if (status === 404) {
       return new SourceError("SOURCE_NOT_FOUND", message, {
@@ -163,7 +163,7 @@ export class RegistryStore implements ImageStore {
     }
     if (status === 400) return new SourceError("SOURCE_UNAVAILABLE", message, { context });
     return new SourceError("SOURCE_DENIED", message, {
-      remedy: "Check user and password, and whether there is such an image: registries answer the same for both.",
+      remedy: "Check the credentials and the image name: registries also deny access to images that do not exist.",
       context,
     });
   }
@@ -211,7 +211,7 @@ const NO_TLS: readonly string[] = ["ERR_SSL_WRONG_VERSION_NUMBER", "ERR_SSL_PACK
 /** The registry's own reason: its code in small letters with blanks, for its sentences may hold anything. */
 function reasonIn(bytes: Uint8Array): string | undefined {
   try {
-    const first = asObject(arrayAt(parseObject(bytes, "the answer"), "errors")?.[0]);
+    const first = asObject(arrayAt(parseObject(bytes, "the response"), "errors")?.[0]);
     const code = first === undefined ? undefined : textAt(first, "code");
     if (code === undefined || !/^[A-Z][A-Z_]{2,40}$/.test(code)) return undefined;
     return code.toLowerCase().replaceAll("_", " ");

@@ -63,7 +63,7 @@ function readConfig(file: string): string | undefined {
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code;
     if (code === "ENOENT" || code === "ENOTDIR") return undefined;
-    throw new SourceError("SOURCE_DENIED", `the credentials in ${file} cannot be read (${code ?? "too long"})`);
+    throw new SourceError("SOURCE_DENIED", `cannot read the credentials in ${file} (${code ?? "file too large"})`);
   }
 }
 
@@ -79,13 +79,13 @@ function foundIn(text: string, reference: RegistryReference, file: string): Retu
 async function askHelper(helper: string, server: string, env: Environment): Promise<RegistryLogin | undefined> {
   const name = `docker-credential-${helper}`;
   if (!/^[A-Za-z0-9_][A-Za-z0-9_.-]*$/.test(helper)) {
-    throw new SourceError("SOURCE_DENIED", `the credential helper ${quoted(helper)} has a name that no program has`);
+    throw new SourceError("SOURCE_DENIED", `invalid credential helper name ${quoted(helper)}`);
   }
   const { failure, output } = await runHelper(name, server, env);
   if (failure === undefined) return answerOf(output, name);
   if (NOT_FOUND.test(output)) return undefined;
-  throw new SourceError("SOURCE_DENIED", `the credential helper ${name} gives no password for ${server} (${failure})`, {
-    remedy: "Log in with skopeo login, or write the credentials into a file and name it in REGISTRY_AUTH_FILE.",
+  throw new SourceError("SOURCE_DENIED", `the credential helper ${name} failed for ${server} (${failure})`, {
+    remedy: "Log in with skopeo login, or set REGISTRY_AUTH_FILE to a file with the credentials.",
   });
 }
 
@@ -107,7 +107,7 @@ function runHelper(
 
 function answerOf(output: string, name: string): RegistryLogin | undefined {
   try {
-    return readHelperAnswer(output, `the answer of ${name}`);
+    return readHelperAnswer(output, `the output of ${name}`);
   } catch (error) {
     if (error instanceof FormatError) throw new SourceError("SOURCE_DENIED", error.message);
     throw error;

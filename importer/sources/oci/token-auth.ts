@@ -104,11 +104,11 @@ export class TokenAuth implements Authorizer {
   #realm(text: string): URL {
     const url = URL.parse(text);
     if (url === null || (url.protocol !== "https:" && url.protocol !== "http:") || url.username + url.password !== "") {
-      throw new SourceError("SOURCE_DENIED", "the registry asks for a token and does not say where to get it");
+      throw new SourceError("SOURCE_DENIED", "the registry requires a token, but its challenge has no valid realm URL");
     }
     if (url.protocol === "https:" || this.#access.allowsPlain) return url;
-    throw new SourceError("SOURCE_TLS", `the registry has its tokens at ${redactUrl(url)}, which is not encrypted`, {
-      remedy: "Nothing is asked for there; the registry has to name an https URL.",
+    throw new SourceError("SOURCE_TLS", `the registry's token endpoint ${redactUrl(url)} is not encrypted`, {
+      remedy: "No request was sent to it. Configure the registry with an https token endpoint.",
     });
   }
 }
@@ -144,15 +144,15 @@ function networkOf({ trust, proxies, userAgent, tunnelUserAgent }: AgentSettings
 }
 
 function tokenIn(bytes: Uint8Array, place: Place): string {
-  const answer = parseObject(bytes, `the answer of ${place.name}`);
+  const answer = parseObject(bytes, `the response from ${place.name}`);
   const token = textAt(answer, "token") ?? textAt(answer, "access_token") ?? "";
   if (/^[\x21-\x7e]+$/.test(token) && token.length <= MAX_TOKEN_LENGTH) return token;
-  throw new SourceError("SOURCE_DENIED", `${place.name} answers without a token`);
+  throw new SourceError("SOURCE_DENIED", `${place.name} returned no token`);
 }
 
 function denied(place: Place, status: number, hasLogin: boolean): SourceError {
   const message = hasLogin
-    ? `${place.name} does not accept the credentials (${status})`
-    : `${place.name} gives no token to somebody without credentials (${status})`;
+    ? `${place.name} rejected the credentials (${status})`
+    : `${place.name} denied an anonymous token request (${status})`;
   return new SourceError("SOURCE_DENIED", message, { context: { status } });
 }

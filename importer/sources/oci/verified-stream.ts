@@ -47,9 +47,13 @@ export class VerifiedStream implements ByteStream {
     if (count > 0) {
       this.position += count;
       if (this.position > size) {
-        throw new SourceError("SOURCE_CHECKSUM", `${what} has more than the ${size} bytes that its manifest says`, {
-          context: { algorithm: digest.algorithm, expected: digest.hex, actual: "unknown", of: what },
-        });
+        throw new SourceError(
+          "SOURCE_CHECKSUM",
+          `${what} is larger than the ${size} bytes that its manifest declares`,
+          {
+            context: { algorithm: digest.algorithm, expected: digest.hex, actual: "unknown", of: what },
+          },
+        );
       }
       this.#hash.update(into.subarray(0, count));
     } else if (!this.#isChecked) {

@@ -41,7 +41,7 @@ export async function findAwsCredentials(
     return await askChain(region, network, env["AWS_PROFILE"] || undefined);
   }
   if (accessKeyId === undefined || secretAccessKey === undefined) {
-    throw new UsageError("one of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY is not set");
+    throw new UsageError("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY must be set together");
   }
   return {
     accessKeyId,
@@ -84,8 +84,8 @@ export async function askChain(
 /** Without the cause: its words are a service's or a program's, and may hold what was sent to it. */
 function unavailable(error: unknown): SourceError {
   const reason = error instanceof Error && /^\w{1,64}$/.test(error.name) ? error.name : "unknown";
-  return new SourceError("SOURCE_DENIED", `the AWS credentials that are set up here cannot be had (${reason})`, {
-    remedy: "Check the profile, the login or the role; `aws sts get-caller-identity` says more.",
+  return new SourceError("SOURCE_DENIED", `cannot load the configured AWS credentials (${reason})`, {
+    remedy: "Check the profile, login or role; `aws sts get-caller-identity` shows details.",
     context: { reason },
   });
 }

@@ -32,44 +32,47 @@ interface Meaning {
 }
 
 const ACCESS =
-  "Give credentials that may read it; a service also says so of what is not there, to whoever may not list.";
+  "Use credentials with read access. Without permission to list the bucket, a missing object is also reported as denied.";
 const KEYS = "Check the access key and the secret key.";
-const TOKEN = "Give a session token that is still valid, with the keys that belong to it.";
-const ARCHIVED = "Restore the object from the archive first.";
-const REGION = "Name the bucket's region in AWS_REGION.";
-const CLOCK = "Set the clock of this machine.";
+const TOKEN = "Use a valid session token with its matching keys.";
+const ARCHIVED = "Restore the object from its archive storage class first.";
+const REGION = "Set AWS_REGION to the bucket's region.";
+const CLOCK = "Correct the system clock.";
 
 const MEANINGS: Readonly<Record<string, Meaning>> = {
-  AccessDenied: { code: "SOURCE_DENIED", because: "access is denied", remedy: ACCESS },
+  AccessDenied: { code: "SOURCE_DENIED", because: "access denied", remedy: ACCESS },
   AccountProblem: { code: "SOURCE_DENIED", because: "there is a problem with the account" },
-  AllAccessDisabled: { code: "SOURCE_DENIED", because: "access to it is switched off" },
+  AllAccessDisabled: { code: "SOURCE_DENIED", because: "all access to it is disabled" },
   AuthorizationHeaderMalformed: {
     code: "SOURCE_DENIED",
     because: "the signature is for another region",
     remedy: REGION,
   },
   ExpiredToken: { code: "SOURCE_DENIED", because: "the session token has expired", remedy: TOKEN },
-  IllegalLocationConstraintException: { code: "SOURCE_DENIED", because: "it is in another region", remedy: REGION },
-  InvalidAccessKeyId: { code: "SOURCE_DENIED", because: "the access key is not known", remedy: KEYS },
-  InvalidBucketName: { code: "SOURCE_NOT_FOUND", because: "a bucket cannot have that name" },
-  InvalidObjectState: { code: "SOURCE_UNAVAILABLE", because: "the object is in an archive", remedy: ARCHIVED },
+  IllegalLocationConstraintException: {
+    code: "SOURCE_DENIED",
+    because: "the bucket is in another region",
+    remedy: REGION,
+  },
+  InvalidAccessKeyId: { code: "SOURCE_DENIED", because: "unknown access key", remedy: KEYS },
+  InvalidBucketName: { code: "SOURCE_NOT_FOUND", because: "invalid bucket name" },
+  InvalidObjectState: { code: "SOURCE_UNAVAILABLE", because: "the object is archived", remedy: ARCHIVED },
   InvalidToken: { code: "SOURCE_DENIED", because: "the session token is not valid", remedy: TOKEN },
-  KeyTooLongError: { code: "SOURCE_NOT_FOUND", because: "a key cannot be that long" },
+  KeyTooLongError: { code: "SOURCE_NOT_FOUND", because: "the key is too long" },
   MethodNotAllowed: { code: "SOURCE_NOT_FOUND", because: "the object was deleted" },
-  NoSuchBucket: { code: "SOURCE_NOT_FOUND", because: "there is no such bucket" },
-  NoSuchKey: { code: "SOURCE_NOT_FOUND", because: "there is no such object" },
-  NoSuchVersion: { code: "SOURCE_NOT_FOUND", because: "there is no such version of the object" },
-  PermanentRedirect: { code: "SOURCE_UNAVAILABLE", because: "it is in another region", remedy: REGION },
-  RequestTimeTooSkewed: { code: "SOURCE_DENIED", because: "the clocks differ too much", remedy: CLOCK },
+  NoSuchBucket: { code: "SOURCE_NOT_FOUND", because: "no such bucket" },
+  NoSuchKey: { code: "SOURCE_NOT_FOUND", because: "no such object" },
+  NoSuchVersion: { code: "SOURCE_NOT_FOUND", because: "no such object version" },
+  PermanentRedirect: { code: "SOURCE_UNAVAILABLE", because: "the bucket is in another region", remedy: REGION },
+  RequestTimeTooSkewed: { code: "SOURCE_DENIED", because: "the clock skew is too large", remedy: CLOCK },
   // versitygw's word for an access key that it does not know, with status 404.
-  XAdminUserNotFound: { code: "SOURCE_DENIED", because: "the access key is not known", remedy: KEYS },
+  XAdminUserNotFound: { code: "SOURCE_DENIED", because: "unknown access key", remedy: KEYS },
   SignatureDoesNotMatch: { code: "SOURCE_DENIED", because: "the signature does not match", remedy: KEYS },
 };
 
-const ANONYMOUS =
-  "No credentials were given or found (keys, a profile, a web identity, a role), so it was asked for as anybody.";
+const ANONYMOUS = "No credentials were found (keys, profile, web identity or role), so the request was anonymous.";
 const PLUS = "If a + in the URL stands for a space, as in URLs from the AWS console, write %20 instead.";
-const ELSEWHERE = "It redirects to another address, where credentials do not go along; name that address.";
+const ELSEWHERE = "Credentials are not forwarded on a redirect to another address; use that address directly.";
 
 export function readS3Answer({ status, headers, bytes }: Document): S3Answer {
   const { code, region } = readXml(bytes);
@@ -113,7 +116,7 @@ export function s3Failure(answer: S3Answer, name: string, anonymous: boolean): S
 function meaningOf(status: number): Meaning | undefined {
   if (status === 401 || status === 403) return MEANINGS["AccessDenied"];
   if (status === 404) return MEANINGS["NoSuchKey"];
-  if (status >= 300 && status < 400) return { code: "SOURCE_UNAVAILABLE", because: "it is somewhere else" };
+  if (status >= 300 && status < 400) return { code: "SOURCE_UNAVAILABLE", because: "the request was redirected" };
   return undefined;
 }
 

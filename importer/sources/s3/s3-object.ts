@@ -68,13 +68,13 @@ export function isS3Name(text: string): boolean {
 export function parseS3Object(text: string, settings: S3Settings): S3Object {
   const { env } = settings;
   const region = settings.region ?? env["AWS_REGION"] ?? env["AWS_DEFAULT_REGION"];
-  if (region !== undefined && !REGION.test(region)) throw new UsageError("the region is not the name of one");
+  if (region !== undefined && !REGION.test(region)) throw new UsageError("invalid region name");
   return isS3Name(text) ? fromName(text, region, settings) : fromUrl(text, region, settings);
 }
 
 /** The same object as another region has it. */
 export function inRegion(object: S3Object, region: string): S3Object {
-  if (!REGION.test(region)) throw new Error("a region without the name of one");
+  if (!REGION.test(region)) throw new Error("invalid region name");
   return { ...object, region };
 }
 
@@ -96,8 +96,8 @@ function bucketUrl({ bucket, region, service }: S3Object): string {
 function fromName(text: string, region: string | undefined, { env }: S3Settings): S3Object {
   const [, bucket = "", key = ""] = /^s3:\/\/([^/]*)\/?(.*)$/is.exec(text) ?? [];
   if (bucket.includes("@")) {
-    throw new UsageError("the name of an S3 object holds no user and no password", {
-      remedy: "Put them into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or into a profile.",
+    throw new UsageError("an s3:// URL must not contain credentials", {
+      remedy: "Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile.",
     });
   }
   const named = env["AWS_ENDPOINT_URL_S3"] || env["AWS_ENDPOINT_URL"] || undefined;
@@ -109,7 +109,7 @@ function fromName(text: string, region: string | undefined, { env }: S3Settings)
 function endpointUrl(text: string): URL {
   const url = URL.parse(text);
   if (url !== null && (url.protocol === "http:" || url.protocol === "https:")) return url;
-  throw new UsageError("AWS_ENDPOINT_URL is no http or https URL");
+  throw new UsageError("AWS_ENDPOINT_URL is not an http or https URL");
 }
 
 function fromUrl(text: string, region: string | undefined, settings: S3Settings): S3Object {

@@ -22,8 +22,8 @@ const DUMP_TIMEOUT_MS = 10_000;
 /** Empty: this machine could serve one. */
 export async function missingForVddk(searchPath = DEFAULT_PATH, library = VDDK_LIBRARY): Promise<readonly string[]> {
   const program = findProgram("nbdkit", searchPath);
-  const missing = program === undefined ? ["the program nbdkit"] : await missingPieces(program);
-  return hasLibrary(library) ? missing : [...missing, `VMware's library under ${library}`];
+  const missing = program === undefined ? ["nbdkit"] : await missingPieces(program);
+  return hasLibrary(library) ? missing : [...missing, `the VDDK library in ${library}`];
 }
 
 function findProgram(name: string, searchPath: string): string | undefined {
@@ -34,11 +34,11 @@ function findProgram(name: string, searchPath: string): string | undefined {
 /** Of nbdkit, which knows itself where its parts are. */
 async function missingPieces(program: string): Promise<readonly string[]> {
   const folders = await dumpConfig(program);
-  if (folders === undefined) return ["an nbdkit that starts"];
+  if (folders === undefined) return ["a working nbdkit"];
   const filters = FILTERS.filter((name) => !fs.existsSync(path.join(folders.filters, `nbdkit-${name}-filter.so`)));
-  const missing = filters.map((name) => `nbdkit's filter ${name}`);
+  const missing = filters.map((name) => `the nbdkit ${name} filter`);
   const hasPlugin = fs.existsSync(path.join(folders.plugins, "nbdkit-vddk-plugin.so"));
-  return hasPlugin ? missing : [...missing, "nbdkit's plugin vddk"];
+  return hasPlugin ? missing : [...missing, "the nbdkit vddk plugin"];
 }
 
 async function dumpConfig(

@@ -30,9 +30,9 @@ export interface VddkOptions {
 }
 
 const REMEDY =
-  "Have nbdkit serve the disk read-only on a Unix socket, with its vddk plugin and VMware's library (nbdkit --readonly --unix " +
-  "SOCKET --filter=retry --filter=cacheextents vddk libdir=… server=… user=… password=+FILE thumbprint=… vm=moref=… file=…), " +
-  "and name the socket in DECANT_NBDKIT_SOCKET.";
+  "Serve the disk read-only on a Unix socket with nbdkit's vddk plugin and the VDDK library (nbdkit --readonly " +
+  "--unix SOCKET --filter=retry --filter=cacheextents vddk libdir=… server=… user=… password=+FILE thumbprint=… " +
+  "vm=moref=… file=…), and set DECANT_NBDKIT_SOCKET to the socket's path.";
 
 /** @throws UsageError with what is missing; SourceError as the NBD server goes; Interrupted */
 export async function openVddk(options: VddkOptions): Promise<Source> {
@@ -41,12 +41,12 @@ export async function openVddk(options: VddkOptions): Promise<Source> {
     throw new UsageError("previous checkpoint set without current");
   }
   if (uuid === "" || backingFile === "") {
-    throw new UsageError("a VMware disk is named by its machine's UUID and its backing file; one of them is missing");
+    throw new UsageError("a VMware disk requires both the VM's UUID and the backing file");
   }
   if (socket === undefined) throw await missing(options);
   if (checkpoint.current !== undefined) {
-    throw new UsageError("checkpoints of VMware disks are not supported: warm migration copies changed blocks only", {
-      remedy: "Import the disk as a whole, without checkpoints.",
+    throw new UsageError("checkpoints (warm migration) are not supported for VMware disks", {
+      remedy: "Import the whole disk, without checkpoints.",
     });
   }
   const client = await NbdClient.connect(socket, stallMs, signal);
@@ -68,10 +68,10 @@ export async function openVddk(options: VddkOptions): Promise<Source> {
 async function missing({ arch, searchPath, library = VDDK_LIBRARY }: VddkOptions): Promise<UsageError> {
   if (arch !== "x64") {
     return new UsageError(`the ${arch} architecture does not support VDDK`, {
-      remedy: "VMware makes its library for amd64 only: have the importer run on such a node.",
+      remedy: "VDDK is available for amd64 only: run the importer on an amd64 node.",
     });
   }
   const pieces = await missingForVddk(searchPath, library);
   const what = [...pieces, "the socket of an nbdkit that serves the disk"].join(", ");
-  return new UsageError(`a VMware disk needs what is not here: ${what}`, { remedy: REMEDY });
+  return new UsageError(`missing requirements for a VMware disk: ${what}`, { remedy: REMEDY });
 }

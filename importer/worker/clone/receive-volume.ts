@@ -45,7 +45,7 @@ export class VolumeReceiver {
     this.#total = (diskSize ?? 0) + (filesSize ?? 0);
     const kind = volumeKind(paths);
     if (kind === "block" && (diskSize === undefined || filesSize !== undefined)) {
-      throw new UsageError("a block volume can hold a disk, but no files");
+      throw new UsageError("cannot clone files to a block volume, which can only hold a disk");
     }
 
     removeLeftovers(paths, false);

@@ -36,11 +36,11 @@ export async function runClone(worker: Worker, options: TaskOptions): Promise<Te
   const close = (): void => void wire.close();
   signal.addEventListener("abort", close);
   const metrics = serveMetrics(worker, receiver);
-  log.info("the clone starts", { from: host ?? options.source });
+  log.info("clone started", { from: host ?? options.source });
   try {
     const manifest = await receiver.receive(wire);
     syncDisk(volumeKind(paths) === "block" ? paths.device : paths.data, log);
-    log.info("the clone is complete", { ...manifest, bytesReceived: connection?.received });
+    log.info("clone complete", { ...manifest, bytesReceived: connection?.received });
     return { preallocationApplied: config.preallocation && manifest.diskSize !== undefined, message: "Clone Complete" };
   } finally {
     signal.removeEventListener("abort", close);

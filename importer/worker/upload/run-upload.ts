@@ -62,7 +62,8 @@ export async function runUpload(pod: Worker, options: TaskOptions): Promise<Term
 async function serve(response: ServerResponse, slot: UploadSlot, config: WorkerConfig): Promise<void> {
   const request = response.req;
   if (requestPath(request) === "/healthz") return reply(response, 200, "OK");
-  if (!isPeer(request.socket as TLSSocket, PROXY_IDENTITY)) throw new HttpError(401, "upload through the upload proxy");
+  if (!isPeer(request.socket as TLSSocket, PROXY_IDENTITY))
+    throw new HttpError(401, "uploads must go through the upload proxy");
 
   const route = uploadRoute(requestPath(request));
   if (route?.kind === "tus") return await serveTus(response, route.id, slot);

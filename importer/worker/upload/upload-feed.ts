@@ -42,7 +42,7 @@ export class UploadFeed implements ByteStream {
         if (error === undefined) resolve();
         else reject(error);
       };
-      const stopWatching = finished(stream, (error) => settle(error ? this.#cut("was cut off") : undefined));
+      const stopWatching = finished(stream, (error) => settle(error ? this.#cut("was interrupted") : undefined));
       this.#body = { stream, limit, settle };
       stream.on("readable", wake);
       wake();
@@ -103,7 +103,10 @@ export class UploadFeed implements ByteStream {
   }
 
   async #wait(): Promise<void> {
-    const idle = setTimeout(() => this.#body?.settle(this.#cut(`was idle for ${this.#idleMs / 1000} s`)), this.#idleMs);
+    const idle = setTimeout(
+      () => this.#body?.settle(this.#cut(`timed out (idle for ${this.#idleMs / 1000} s)`)),
+      this.#idleMs,
+    );
     await new Promise<void>((resolve) => (this.#wake = resolve));
     clearTimeout(idle);
   }

@@ -62,7 +62,7 @@ export class UploadSlot {
     const feed = new UploadFeed(readConfig(env).stallMs);
     const convert = async (): Promise<HttpError | undefined> => {
       await previous?.outcome;
-      log.info("an upload starts", { length: request.length, resumable: id !== undefined });
+      log.info("upload started", { length: request.length, resumable: id !== undefined });
       try {
         await convertUpload(feed, request, this.#worker);
         this.isComplete = true;

@@ -131,7 +131,7 @@ describe("decant bench", { skip }, () => {
       .split("\n")
       .map((line) => line.split(": ").at(-1));
     const both = (what: string): string[] => [`decant, 1 thread, ${what}`, `decant, 2 threads, ${what}`];
-    assert.deepEqual(said, ["to compare what is written", "warming up", "run 1 of 2", "run 2 of 2"].flatMap(both));
+    assert.deepEqual(said, ["checking the output", "warming up", "run 1 of 2", "run 2 of 2"].flatMap(both));
   });
 
   it("finds out who writes another disk, whatever the target", async () => {
@@ -144,7 +144,7 @@ describe("decant bench", { skip }, () => {
           entriesOf(outcome).map(({ verdict }) => verdict),
           ["same", "different"],
         );
-        assert.match(outcome.stdout, /^gzip.*: what it wrote is another disk$/m);
+        assert.match(outcome.stdout, /^gzip.*: output differs from the reference$/m);
       }
     } finally {
       fake.remove();
@@ -190,11 +190,11 @@ describe("decant bench", { skip }, () => {
       assert.equal(outcome.status, 0, outcome.stderr);
       assert.equal(entriesOf(outcome).length, 1);
       const reasons = new Map(outcome.report.works[0]?.leftOut.map(({ peer, reason }) => [peer, reason]));
-      assert.equal(reasons.get("qemu-img"), "not installed: apt-get install qemu-utils brings qemu-img");
-      assert.equal(reasons.get("skopeo"), "for container images");
+      assert.equal(reasons.get("qemu-img"), "not installed: apt-get install qemu-utils (provides qemu-img)");
+      assert.equal(reasons.get("skopeo"), "container images only");
       assert.match(
         outcome.stdout.replaceAll(/\s+/g, " "),
-        /left out: qemu-img \(not installed: apt-get install qemu-utils/,
+        /skipped: qemu-img \(not installed: apt-get install qemu-utils/,
       );
     } finally {
       fs.rmSync(place, { recursive: true });
@@ -270,16 +270,16 @@ describe("decant bench refuses", { skip }, () => {
   it("what cannot be meant, before anything is run", async () => {
     const source = path.join(folder, "disk.qcow2");
     await refuses([], 2, /missing required argument 'source'/);
-    await refuses(["-"], 2, /standard input passes once/);
-    await refuses(["--runs", "0", source], 2, /whole number from 1 to 1000/);
-    await refuses(["--warmup", "-1", source], 2, /whole number from 0 to 1000/);
-    await refuses(["--threads", "1,,2", source], 2, /whole numbers from 1 to 64/);
-    await refuses(["--peers", "cp", source], 2, /"cp" is none of qemu-img, curl, nbdkit/);
-    await refuses(["--json", "/nowhere/at/all.json", source], 2, /there is no directory/);
+    await refuses(["-"], 2, /cannot benchmark standard input/);
+    await refuses(["--runs", "0", source], 2, /integer from 1 to 1000/);
+    await refuses(["--warmup", "-1", source], 2, /integer from 0 to 1000/);
+    await refuses(["--threads", "1,,2", source], 2, /integers from 1 to 64/);
+    await refuses(["--peers", "cp", source], 2, /Unknown peer "cp"; expected one of qemu-img, curl, nbdkit/);
+    await refuses(["--json", "/nowhere/at/all.json", source], 2, /the directory of \S+ does not exist/);
     await refuses(["--to", source, path.join(folder, "raw.gz")], 2, /exists/);
     await refuses(["--to", source, source], 2, /is one of the sources/);
-    await refuses(["--to", "/nowhere/disk.raw", source], 2, /there is no directory/);
-    await refuses([path.join(folder, "none")], 5, /there is no file/);
+    await refuses(["--to", "/nowhere/disk.raw", source], 2, /the directory \S+ does not exist/);
+    await refuses([path.join(folder, "none")], 5, /none does not exist/);
   });
 
   it("an image that decant refuses", async () => {

@@ -59,7 +59,7 @@ describe("charts", () => {
   it("draw a line for everybody who was watched", () => {
     assert.equal([...rateChart(drawn, true).matchAll(/<polyline/g)].length, 4);
     assert.doesNotMatch(rateChart(drawn, true), /NaN|Infinity/);
-    assert.match(rateChart(drawn, false), /as decant says/);
+    assert.match(rateChart(drawn, false), /as reported by decant/);
   });
 });
 

@@ -94,7 +94,7 @@ describe("choosePeers", () => {
       contenders.map(({ name }) => name),
       ["gzip | dd conv=sparse"],
     );
-    assert.deepEqual(leftOut, [{ peer: "igzip", reason: "not installed: apt-get install isal brings igzip" }]);
+    assert.deepEqual(leftOut, [{ peer: "igzip", reason: "not installed: apt-get install isal (provides igzip)" }]);
   });
 
   it("ends every line with its target on the disk, and leaves names out of all of them", () => {
@@ -111,7 +111,7 @@ describe("choosePeers", () => {
   it("has nothing to do with a disk of unknown size where it is to be known", () => {
     const unknown = { ...subjectOf("qcow2.gz", "file"), virtualSize: null };
     assert.deepEqual(choosePeers(unknown, "null", ["gzip"], () => true).leftOut, [
-      { peer: "gzip", reason: "needs the disk's size beforehand" },
+      { peer: "gzip", reason: "needs the disk size in advance" },
     ]);
     assert.equal(choosePeers(unknown, "file", ["gzip"], () => true).contenders.length, 2);
   });

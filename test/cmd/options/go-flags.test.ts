@@ -20,8 +20,8 @@ describe("parseGoFlags", () => {
       [["--"], /not defined/],
       [["image.qcow2"], /not defined: image.qcow2/],
       [["-v"], /^flag needs an argument: -v$/],
-      [["-v=many"], /^-v=many is no verbosity/],
-      [["-v=-1"], /no verbosity/],
+      [["-v=many"], /^invalid verbosity -v=many/],
+      [["-v=-1"], /invalid verbosity/],
     ];
     for (const [args, text] of rows) {
       assert.throws(

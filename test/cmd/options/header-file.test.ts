@@ -20,7 +20,7 @@ describe("parseHeaders", () => {
     for (const line of ["hunter2", "hunter 2: x", ": hunter2", "X: hunter2\u0000", "X: hunter2\ry"]) {
       assert.throws(
         () => parseHeaders(`A: b\n${line}\n`, "file"),
-        (error) => error instanceof UsageError && error.message.startsWith("line 2 of file is no header"),
+        (error) => error instanceof UsageError && error.message.startsWith("line 2 of file is not a valid header"),
       );
     }
   });

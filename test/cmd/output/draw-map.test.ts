@@ -57,7 +57,7 @@ describe("drawMap", () => {
       assert.equal(XMLValidator.validate(svg), true, name);
       assert.ok(!svg.includes("<script") && !svg.includes("<!--"));
     }
-    assert.match(await drawMap("a<b", image, []), /<title>a&#60;b: where its data lies<\/title>/);
+    assert.match(await drawMap("a<b", image, []), /<title>a&#60;b: allocation map<\/title>/);
   });
 
   it("shows the smallest file on a large disk, and adds up to the disk", async () => {

@@ -84,7 +84,7 @@ describe("convert()", () => {
 
   it("does not replace the file that its stream reads", () =>
     withImage((source) =>
-      assert.rejects(convert(fs.createReadStream(source), source, { force: true }), /the source itself/),
+      assert.rejects(convert(fs.createReadStream(source), source, { force: true }), /is the same as the source/),
     ));
 
   it("reports progress from Info to Complete", () =>

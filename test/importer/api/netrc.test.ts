@@ -43,8 +43,8 @@ describe("netrcAuth", () => {
 
   it("names the line of what it cannot read, and no word of it", () => {
     const wrong: readonly (readonly [text: string, words: RegExp])[] = [
-      ['machine images.example\nlogin a password "hunter2', /^line 2 begins a quoted word/],
-      ["machine images.example login hunter2 password", /^line 1 ends where/],
+      ['machine images.example\nlogin a password "hunter2', /^unterminated quote on line 2/],
+      ["machine images.example login hunter2 password", /^missing value on line 1/],
     ];
     for (const [text, words] of wrong) {
       assert.throws(
@@ -77,7 +77,7 @@ describe("findNetrc", () => {
       const huge = path.join(folder, "huge");
       fs.writeFileSync(huge, "");
       fs.truncateSync(huge, 2 ** 30);
-      assert.throws(() => findNetrc(huge, {}), /has more than 262144 bytes/);
+      assert.throws(() => findNetrc(huge, {}), /is larger than the limit of 262144 bytes/);
     });
   });
 });

@@ -21,9 +21,9 @@ describe("readSmallFile", () => {
         fs.chmodSync(file, mode);
         assert.deepEqual(readSmallFile(file, 6), { bytes: Buffer.from("secret"), isOpenToOthers });
       }
-      assert.throws(() => readSmallFile(file, 5), /has more than 5 bytes/);
+      assert.throws(() => readSmallFile(file, 5), /is larger than the limit of 5 bytes/);
       assert.throws(() => readSmallFile(folder, 5), UsageError);
-      assert.throws(() => readSmallFile(path.join(folder, "none"), 5), /there is no file \S+none$/);
+      assert.throws(() => readSmallFile(path.join(folder, "none"), 5), /\S+none does not exist$/);
     });
   });
 

@@ -36,7 +36,7 @@ function thrownBy(work: () => unknown): unknown {
   return assert.fail("nothing was thrown");
 }
 
-const notFound = new SourceError("SOURCE_NOT_FOUND", "http://host/x answers 404 Not Found", {
+const notFound = new SourceError("SOURCE_NOT_FOUND", "http://host/x returned 404 Not Found", {
   context: { status: 404 },
 });
 const unknownHost = new SourceError("SOURCE_UNAVAILABLE", "cannot read http://host/disk.img", {

@@ -149,28 +149,28 @@ describe("requireRoom", () => {
         17592186044416,
         filesystem(500 * MIB, 100 * MIB),
         "virtual image size 17592186044416 is larger than the reported available storage 104857600. A larger PVC is required: " +
-          "the volume has 524288000 bytes free of 104857600 claimed, 98566144 usable at an overhead of 0.06, " +
-          "17592081186816 more are needed, and a claim of 17783849Mi would work",
+          "the volume has 524288000 bytes free of 104857600 requested, 98566144 usable at an overhead of 0.06, " +
+          "17592081186816 more are needed, and a PVC of 17783849Mi would work",
       ],
       [
         10737418240,
         block(268435456),
         "virtual image size 10737418240 is larger than the reported available storage 268435456. A larger PVC is required: " +
-          "the volume has 268435456 bytes, all usable, 10468982784 more are needed, and a claim of 10240Mi would work",
+          "the volume has 268435456 bytes, all usable, 10468982784 more are needed, and a PVC of 10240Mi would work",
       ],
       // An ext4 takes a fifth of so small a volume, and of a larger one not more.
       [
         64 * MIB,
         filesystem(28385280, 35567698),
         "virtual image size 67108864 is larger than the reported available storage 28385280. A larger PVC is required: " +
-          "the volume has 28385280 bytes free of 35567698 claimed, 26214400 usable at an overhead of 0.06, " +
-          "38723584 more are needed, and a claim of 81Mi would work",
+          "the volume has 28385280 bytes free of 35567698 requested, 26214400 usable at an overhead of 0.06, " +
+          "38723584 more are needed, and a PVC of 81Mi would work",
       ],
       [
         MIB,
         filesystem(1000, undefined, 0),
         "virtual image size 1048576 is larger than the reported available storage 1000. A larger PVC is required: " +
-          "the volume has 1000 bytes free, 0 usable at an overhead of 0, 1047576 more are needed, and a claim of 1Mi would work",
+          "the volume has 1000 bytes free, 0 usable at an overhead of 0, 1047576 more are needed, and a PVC of 1Mi would work",
       ],
     ];
     for (const [size, volume, text] of rows) {
@@ -185,7 +185,7 @@ describe("requireRoom", () => {
   it("speaks of the least where a stream has not ended yet", () => {
     const text =
       "virtual image size of at least 2097152 is larger than the reported available storage 1048576. A larger PVC is required: " +
-      "the volume has 1048576 bytes, all usable, at least 1048576 more are needed, and a claim of at least 2Mi would work";
+      "the volume has 1048576 bytes, all usable, at least 1048576 more are needed, and a PVC of at least 2Mi would work";
     assert.throws(
       () => requireRoom(2 * MIB, block(MIB), "at least"),
       (error) => error instanceof TargetError && errorText(error) === text,

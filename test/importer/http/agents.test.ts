@@ -74,7 +74,7 @@ describe("TLS", { skip }, () => {
     const unknown = get({ names: ["IP:127.0.0.1"] });
     await assert.rejects(
       unknown,
-      fails("SOURCE_TLS", /^the TLS connection to 127\.0\.0\.1:\d+ was refused: unable to .* certificate.*--cacert/),
+      fails("SOURCE_TLS", /^the TLS handshake with 127\.0\.0\.1:\d+ failed: unable to .* certificate.*--cacert/),
     );
   });
 
@@ -121,7 +121,7 @@ const HOST = "0.0.0.0";
 describe("a proxy", { skip }, () => {
   it("tunnels https, verified to its end", async () => {
     const setup = { host: HOST, options: through(({ host }) => host) };
-    await assert.rejects(get({ ...setup, names: ["IP:0.0.0.0"] }), fails("SOURCE_TLS", /was refused/));
+    await assert.rejects(get({ ...setup, names: ["IP:0.0.0.0"] }), fails("SOURCE_TLS", /TLS handshake .* failed/));
     await withTemporaryFolder(async (folder) => {
       const authority = makeAuthority(folder);
       fs.mkdirSync(path.join(folder, "trusted"));
@@ -164,7 +164,7 @@ describe("a proxy", { skip }, () => {
     });
     await assert.rejects(
       forged,
-      fails("SOURCE_UNAVAILABLE", /the proxy does not connect to 0\.0\.0\.0:\d+: it answers 206/),
+      fails("SOURCE_UNAVAILABLE", /the proxy refused to connect to 0\.0\.0\.0:\d+: it returned 206/),
     );
   });
 
@@ -184,7 +184,7 @@ describe("a proxy", { skip }, () => {
     const socks = get({ host: HOST, options: through(({ host }) => `socks5://me:secret@${host}`) });
     await assert.rejects(
       socks,
-      (error) => error instanceof UsageError && error.message.startsWith("proxies of the kind socks5:// are"),
+      (error) => error instanceof UsageError && error.message.startsWith("unsupported proxy scheme socks5://"),
     );
   });
 });

@@ -40,21 +40,21 @@ describe("readDocument", () => {
 
   it("takes a refusal for an answer where it was asked to", async () => {
     assert.equal((await read({ status: 404 }, 10, [200, 404])).status, 404);
-    await fails(read({ status: 404 }), "SOURCE_NOT_FOUND", /answers 404/);
+    await fails(read({ status: 404 }), "SOURCE_NOT_FOUND", /returned 404/);
   });
 
   it("refuses an answer that is too long, without reading all of it", async () => {
-    await fails(read(undefined, BYTES.length - 1), "SOURCE_UNAVAILABLE", /more than 13 bytes/);
+    await fails(read(undefined, BYTES.length - 1), "SOURCE_UNAVAILABLE", /larger than the limit of 13 bytes/);
     await fails(
       read({ bytes: Buffer.alloc(1 << 24), framing: "chunked" }),
       "SOURCE_UNAVAILABLE",
-      /more than 100 bytes/,
+      /larger than the limit of 100 bytes/,
     );
   });
 
   it("fails where the answer breaks off, or stops", async () => {
     await fails(read({ cutAfter: 5 }), "SOURCE_UNAVAILABLE", /cannot read/);
-    await fails(read({ stallAfter: 5 }), "SOURCE_UNAVAILABLE", /gave no byte for 0\.2 seconds/);
+    await fails(read({ stallAfter: 5 }), "SOURCE_UNAVAILABLE", /timed out: no data for 0\.2 seconds/);
   });
 
   it("ends with its signal", async () => {

@@ -43,10 +43,10 @@ describe("statusFailure", () => {
     const failure = statusFailure({ status: 503, headers }, PLACE, 0);
     assert.deepEqual(
       [failure.error.message, failure.mayRetry, failure.retryAfterMs],
-      ["http://host/disk answers 503 Service Unavailable", true, 9000],
+      ["http://host/disk returned 503 Service Unavailable", true, 9000],
     );
     assert.deepEqual(failure.error.context, { status: 503 });
     assert.equal(statusFailure({ status: 404, headers }, PLACE, 0).retryAfterMs, undefined);
-    assert.equal(statusFailure({ status: 999, headers }, PLACE, 0).error.message, "http://host/disk answers 999");
+    assert.equal(statusFailure({ status: 999, headers }, PLACE, 0).error.message, "http://host/disk returned 999");
   });
 });

@@ -167,7 +167,7 @@ describe("HttpClient", () => {
   it("stops at circles and after ten redirects", async () => {
     await assert.rejects(
       get("/a", (path) => redirect(path === "/a" ? "/b" : "/a")),
-      fails("SOURCE_UNAVAILABLE", /in a circle/),
+      fails("SOURCE_UNAVAILABLE", /redirect loop/),
     );
     let requests = 0;
     const endless = () => redirect(`/${(requests += 1)}`);
@@ -200,7 +200,7 @@ describe("HttpClient", () => {
     let count = 0;
     await assert.rejects(
       get("/disk", () => ({ status: ((count += 1), 500) })),
-      fails("SOURCE_UNAVAILABLE", /answers 500 Internal Server Error$/),
+      fails("SOURCE_UNAVAILABLE", /returned 500 Internal Server Error$/),
     );
     assert.equal(count, 6);
   });
@@ -208,27 +208,27 @@ describe("HttpClient", () => {
   it("gives each refusal its code", async () => {
     await assert.rejects(
       get("/x", () => ({ status: 401 })),
-      fails("SOURCE_DENIED", /answers 401 Unauthorized$/, /password/),
+      fails("SOURCE_DENIED", /returned 401 Unauthorized$/, /password/),
     );
     await assert.rejects(
       get("/x", () => ({ status: 407 })),
-      fails("SOURCE_DENIED", /answers 407/, /proxy/),
+      fails("SOURCE_DENIED", /returned 407/, /proxy/),
     );
     await assert.rejects(
       get("/x", () => ({ status: 404 })),
-      fails("SOURCE_NOT_FOUND", /\/x answers 404 Not Found$/),
+      fails("SOURCE_NOT_FOUND", /\/x returned 404 Not Found$/),
     );
     await assert.rejects(
       get("/x", () => ({ status: 410 })),
-      fails("SOURCE_NOT_FOUND", /answers 410 Gone$/),
+      fails("SOURCE_NOT_FOUND", /returned 410 Gone$/),
     );
     await assert.rejects(
       get("/x", () => ({ status: 206 })),
-      fails("SOURCE_UNAVAILABLE", /answers 206/),
+      fails("SOURCE_UNAVAILABLE", /returned 206/),
     );
     await assert.rejects(
       get("/x", () => ({ status: 418 })),
-      fails("SOURCE_UNAVAILABLE", /answers 418/),
+      fails("SOURCE_UNAVAILABLE", /returned 418/),
     );
   });
 
@@ -239,7 +239,7 @@ describe("HttpClient", () => {
     };
     await assert.rejects(
       get("/image", () => bearer),
-      fails("SOURCE_DENIED", /401/, /^This looks like a container registry: name the image as docker:\/\/127/),
+      fails("SOURCE_DENIED", /401/, /^This looks like a container registry: specify the image as docker:\/\/127/),
     );
     await assert.rejects(
       get("/v2/a/blobs/b", () => ({ status: 403 })),
@@ -273,7 +273,7 @@ describe("HttpClient", () => {
       await withClient({ stallMs: 20 }, async (client) => {
         await assert.rejects(
           client.get(Place.parse(url), { statuses: [200] }),
-          fails("SOURCE_UNAVAILABLE", /gave no byte for 0\.02 seconds$/),
+          fails("SOURCE_UNAVAILABLE", /timed out: no data for 0\.02 seconds$/),
         );
       });
       await withClient({}, async (client) => {
@@ -324,7 +324,7 @@ describe("HttpClient", () => {
         const place = Place.parse(`${server.origin}/ticket-secret`, "disk 1");
         await assert.rejects(
           client.get(place, { statuses: [200] }),
-          fails("SOURCE_UNAVAILABLE", /^disk 1 answers 302 Found$/),
+          fails("SOURCE_UNAVAILABLE", /^disk 1 returned 302 Found$/),
         );
       });
     });

@@ -37,7 +37,7 @@ describe("Place", () => {
     const place = Place.parse("https://host/images/secret", "disk 1");
     const other = Place.fromSpec(structuredClone(place.spec));
     assert.deepEqual([other.name, other.isSecret, other.current.pathname], ["disk 1", true, "/images/secret"]);
-    assert.throws(() => Place.parse("ftp://host/secret", "disk 1"), { message: /^disk 1 is neither/ });
+    assert.throws(() => Place.parse("ftp://host/secret", "disk 1"), { message: /^disk 1 is not an http/ });
   });
 
   it("refuses other schemes", () => {

@@ -7,7 +7,7 @@ describe("redactUrl", () => {
     assert.equal(redactUrl("https://me:secret@host:8443/a/b%20c?sig=secret#secret"), "https://host:8443/a/b%20c");
     assert.equal(redactUrl(new URL("http://secret@host")), "http://host/");
     assert.equal(redactUrl("s3://key:secret@bucket/key?x"), "s3://bucket/key");
-    assert.equal(redactUrl("http://me:secret@["), "a URL that cannot be read");
+    assert.equal(redactUrl("http://me:secret@["), "an invalid URL");
   });
 });
 

@@ -76,7 +76,7 @@ describe("RemoteFile", () => {
     await withFile({ misdeed: () => ({ status: 503 }) }, async (file) => {
       await assert.rejects(read(file, 0, 1000), (error) => {
         assert.ok(error instanceof SourceError);
-        assert.match(error.message, /answers 503/);
+        assert.match(error.message, /returned 503/);
         assert.deepEqual([error.context["ranges"], error.context["status"]], ["unusable", 503]);
         return true;
       });

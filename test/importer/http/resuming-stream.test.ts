@@ -103,7 +103,7 @@ describe("ResumingStream", () => {
   it("waits longer from cut to cut, and gives up when no connection brings anything", async () => {
     await assert.rejects(
       read({ misdeed: (number) => (number === 1 ? { cutAfter: 100_000 } : { cutAfter: 10 }) }),
-      isSource("SOURCE_TRUNCATED", false, /broke off after 100050 of 1000003 bytes$/),
+      isSource("SOURCE_TRUNCATED", false, /was truncated after 100050 of 1000003 bytes$/),
     );
     const { delays } = await read(cutting(200_000));
     assert.deepEqual(delays, [188, 188, 188, 188, 188], "a connection that brought something is none in vain");
@@ -130,7 +130,7 @@ describe("ResumingStream", () => {
     it(`refuses to continue when the server ${what}`, async () => {
       await assert.rejects(
         read({ misdeed: (number) => (number === 1 ? { cutAfter: 300_000 } : misdeed) }),
-        isSource("SOURCE_CHANGED", true, /changed while it was read/),
+        isSource("SOURCE_CHANGED", true, /changed during the download/),
       );
     });
   }
@@ -144,14 +144,14 @@ describe("ResumingStream", () => {
     ]) {
       await assert.rejects(
         read({ misdeed: (number) => (number === 1 ? { cutAfter: 300_000 } : { headers: { "content-range": range } }) }),
-        isSource("SOURCE_UNAVAILABLE", true, /another range than the one asked for/),
+        isSource("SOURCE_UNAVAILABLE", true, /a different range than requested/),
       );
     }
   });
 
   it("says that a server without ranges cannot continue (N02)", async () => {
     const cut = (number: number) => (number === 1 ? { cutAfter: 300_000 } : { ignoresRange: true });
-    await assert.rejects(read({ misdeed: cut }), isSource("SOURCE_TRUNCATED", true, /its server cannot continue/));
+    await assert.rejects(read({ misdeed: cut }), isSource("SOURCE_TRUNCATED", true, /does not support range requests/));
     let requests = 0;
     await assert.rejects(
       read({
@@ -160,7 +160,7 @@ describe("ResumingStream", () => {
           return { headers: { "accept-ranges": "none" }, cutAfter: 300_000 };
         },
       }),
-      isSource("SOURCE_TRUNCATED", true, /its server cannot continue/),
+      isSource("SOURCE_TRUNCATED", true, /does not support range requests/),
     );
     assert.equal(requests, 1, "who says none is not asked");
   });
@@ -188,7 +188,7 @@ describe("ResumingStream", () => {
   it("notices other bytes in what comes again, and survives a cut in it", async () => {
     await assert.rejects(
       read({ etag: undefined, misdeed: (number) => (number === 1 ? { cutAfter: 300_000 } : { bytes: OTHER }) }),
-      isSource("SOURCE_CHANGED", true, /other bytes came before byte 300000/),
+      isSource("SOURCE_CHANGED", true, /the data before byte 300000 differs/),
     );
     const cuts = [300_000, 5, 60_000];
     const { bytes } = await read({
@@ -230,7 +230,7 @@ describe("ResumingStream", () => {
           ignoresRange: true,
         }),
       }),
-      isSource("SOURCE_TRUNCATED", true, /broke off/),
+      isSource("SOURCE_TRUNCATED", true, /was interrupted and cannot be resumed/),
     );
     const longer = (number: number) =>
       number === 1
@@ -240,7 +240,10 @@ describe("ResumingStream", () => {
             framing: "chunked" as const,
             headers: { "content-range": "bytes 300000-1000002/1000003" },
           };
-    await assert.rejects(read({ misdeed: longer }), isSource("SOURCE_CHANGED", true, /more than 1000003 bytes came/));
+    await assert.rejects(
+      read({ misdeed: longer }),
+      isSource("SOURCE_CHANGED", true, /more than the expected 1000003 bytes/),
+    );
   });
 
   it("gives up a waiting read when it is closed, and gives nothing afterwards", async () => {
@@ -319,6 +322,6 @@ describe("ResumingStream that is read for its start", () => {
 
   it("notices that the file is another one by now", async () => {
     const misdeed = (number: number) => (number === 2 ? { headers: { etag: '"two"' } } : undefined);
-    await assert.rejects(readPart({ misdeed }), isSource("SOURCE_CHANGED", true, /another file than before/));
+    await assert.rejects(readPart({ misdeed }), isSource("SOURCE_CHANGED", true, /ETag or Last-Modified date differs/));
   });
 });

@@ -38,7 +38,7 @@ describe("readOwnCertificates", { skip: requireTools("openssl") }, () => {
       const { certificate } = makeAuthority(folder);
       const { certificates, warnings } = readOwnCertificates({ folders: [], files: [file, path.join(folder, "no")] });
       assert.deepEqual(certificates, [certificate]);
-      assert.match(warnings.join("\n"), /^certificates in \S+\/no are left out: ENOENT[^\n]*$/);
+      assert.match(warnings.join("\n"), /^skipped the certificates in \S+\/no: ENOENT[^\n]*$/);
     });
   });
 
@@ -56,9 +56,9 @@ describe("readOwnCertificates", { skip: requireTools("openssl") }, () => {
       const { certificates, warnings } = readOwnCertificates({ folders: [trusted, path.join(folder, "missing")] });
       assert.equal(certificates.length, 1);
       const starts = ["gone", "damaged", "empty", "huge"].map(
-        (name) => `certificates in ${path.join(trusted, name)} are left out: `,
+        (name) => `skipped the certificates in ${path.join(trusted, name)}: `,
       );
-      starts.push(`certificates in ${path.join(folder, "missing")} are left out: ENOENT`);
+      starts.push(`skipped the certificates in ${path.join(folder, "missing")}: ENOENT`);
       assert.equal(warnings.length, starts.length);
       for (const [i, start] of starts.entries()) assert.ok(warnings[i]?.startsWith(start), warnings[i]);
     });

@@ -147,7 +147,7 @@ describe("ImportAttempts", () => {
         assert.ok(disk.equals(DISK));
         assert.equal(wholeGets(server), 2);
         const [message, ...more] = restarts(report);
-        assert.match(message ?? "", /^started again from the first byte: /);
+        assert.match(message ?? "", /^restarted from the beginning: /);
         assert.deepEqual(more, []);
         assert.equal(report.bytesRead, DISK.length, "of the last attempt");
         assert.deepEqual(
@@ -184,7 +184,7 @@ describe("ImportAttempts", () => {
       assert.ok(disk.equals(NEW_DISK), "none of the old bytes is left");
       assert.equal(wholeGets(server), 2);
       assert.equal(restarts(report).length, 1);
-      assert.match(restarts(report)[0] ?? "", /changed while it was read/);
+      assert.match(restarts(report)[0] ?? "", /changed during the download/);
     }
   });
 

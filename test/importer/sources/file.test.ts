@@ -58,8 +58,8 @@ describe("openFile", () => {
     await withFolder((folder) => {
       const missing = path.join(folder, "missing.qcow2");
       const rows: readonly [string, string, RegExp][] = [
-        [missing, "SOURCE_NOT_FOUND", /there is no file .*missing\.qcow2/],
-        [path.join(import.meta.filename, "below"), "SOURCE_NOT_FOUND", /there is no file/],
+        [missing, "SOURCE_NOT_FOUND", /missing\.qcow2 does not exist/],
+        [path.join(import.meta.filename, "below"), "SOURCE_NOT_FOUND", /below does not exist/],
         [folder, "SOURCE_UNAVAILABLE", /is a directory/],
       ];
       const open = fs.readdirSync("/proc/self/fd").length;

@@ -29,7 +29,7 @@ describe("openSource", () => {
     for (const name of ["ftp://example.org/disk.raw", "FTP://example.org", "x+y.z-1://a"]) {
       await assert.rejects(
         openSource(name, options),
-        (error) => error instanceof UsageError && /(ftp|x\+y\.z-1):\/\/ are not supported/.test(error.message),
+        (error) => error instanceof UsageError && /unsupported source scheme (ftp|x\+y\.z-1):\/\//.test(error.message),
       );
     }
   });

@@ -187,7 +187,7 @@ describe("block device target in use", { skip: skipMounts }, () => {
         try { openTarget(${JSON.stringify(device)}); } catch (error) { console.log(error.code, error.remedy); }`;
       const args = ["--no-warnings", "--input-type=module", "-e", script];
       const text = execFileSync(process.execPath, args, { encoding: "utf8" });
-      assert.match(text, /^TARGET_DENIED It belongs to user 0 and group \d+/);
+      assert.match(text, /^TARGET_DENIED It is owned by user 0 and group \d+/);
     });
   });
 });

@@ -171,7 +171,7 @@ describe("file target", () => {
       const target = openTarget(path.join(folder, "disk.raw"));
       assert.throws(() => target.begin(32 * 1024 * 1024 * MIB), {
         code: "TARGET_TOO_SMALL",
-        message: /35184372088832.*largest file/,
+        message: /35184372088832.*file too large/,
       });
       target.abort();
       assert.deepEqual(

@@ -17,10 +17,10 @@ describe("openTarget", () => {
   }[] = [
     { what: "a file that exists", name: "file", message: /exists$/, remedy: /--force/ },
     { what: "a directory", name: "folder", message: /is a directory$/ },
-    { what: "a name that ends as a directory", name: "new/", message: /names no file$/ },
-    { what: "a missing directory", name: "missing/disk.raw", message: /there is no directory .*missing$/ },
-    { what: "a file as a directory", name: "file/disk.raw", message: /there is no directory .*file$/ },
-    { what: "a link that leads nowhere", name: "dangling", message: /leads nowhere$/ },
+    { what: "a name that ends as a directory", name: "new/", message: /is not a file name$/ },
+    { what: "a missing directory", name: "missing/disk.raw", message: /the directory .*missing does not exist$/ },
+    { what: "a file as a directory", name: "file/disk.raw", message: /the directory .*file does not exist$/ },
+    { what: "a link that leads nowhere", name: "dangling", message: /is a dangling symbolic link$/ },
     { what: "a pipe", name: "pipe", message: /neither a file nor a block device$/, remedy: /null:/ },
   ];
   for (const { what, name, message, remedy } of refused) {
@@ -68,7 +68,7 @@ describe("openTarget", () => {
         try { openTarget(${JSON.stringify(name)}); } catch (error) { console.log(error.code, error.message); }`;
       const args = ["--no-warnings", "--input-type=module", "-e", script];
       const text = execFileSync(process.execPath, args, { encoding: "utf8" });
-      assert.match(text, /^TARGET_DENIED cannot create .*disk\.raw: permission is denied$/m);
+      assert.match(text, /^TARGET_DENIED cannot create .*disk\.raw: permission denied$/m);
     });
   });
 });

@@ -60,9 +60,9 @@ describe("held folder", () => {
   it("takes no name that is a path", async () => {
     await withHeld((held) => {
       for (const bad of ["", ".", "..", "a/b", "/", "../x", "a\0"]) {
-        assert.throws(() => held.createFile(name(bad)), /not the name/, JSON.stringify(bad));
-        assert.throws(() => held.enter(name(bad)), /not the name/, JSON.stringify(bad));
-        assert.throws(() => held.remove(name(bad)), /not the name/, JSON.stringify(bad));
+        assert.throws(() => held.createFile(name(bad)), /invalid directory entry name/, JSON.stringify(bad));
+        assert.throws(() => held.enter(name(bad)), /invalid directory entry name/, JSON.stringify(bad));
+        assert.throws(() => held.remove(name(bad)), /invalid directory entry name/, JSON.stringify(bad));
       }
       fs.closeSync(held.createFile(name("...")));
     });

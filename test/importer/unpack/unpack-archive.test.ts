@@ -298,7 +298,7 @@ describe("unpacking what tar fails at", { skip }, () => {
         { name: "l/victim", content },
       ],
       "FORMAT_UNSUPPORTED",
-      /lies below "l", which is a link or a file/,
+      /parent "l" is a link or a file/,
     ],
     "a folder below an absolute link": [
       [
@@ -306,7 +306,7 @@ describe("unpacking what tar fails at", { skip }, () => {
         { name: "l/decant-evil", type: "5" },
       ],
       "FORMAT_UNSUPPORTED",
-      /lies below "l"/,
+      /parent "l"/,
     ],
     "a file below a file": [
       [
@@ -314,7 +314,7 @@ describe("unpacking what tar fails at", { skip }, () => {
         { name: "f/x", content },
       ],
       "FORMAT_UNSUPPORTED",
-      /lies below "f"/,
+      /parent "f"/,
     ],
     "a hard link out": [[{ name: "h", type: "1", link: "../victim" }], "FORMAT_UNSUPPORTED", /contains/],
     "a hard link through a link out": [
@@ -323,12 +323,12 @@ describe("unpacking what tar fails at", { skip }, () => {
         { name: "h", type: "1", link: "l/victim" },
       ],
       "FORMAT_UNSUPPORTED",
-      /lies below "l"/,
+      /parent "l"/,
     ],
     "a hard link to nothing": [
       [{ name: "h", type: "1", link: "gone" }],
       "FORMAT_CORRUPT",
-      /"gone", which is no file here/,
+      /"gone", which is missing or a directory/,
     ],
     "a hard link to a folder": [
       [
@@ -336,10 +336,10 @@ describe("unpacking what tar fails at", { skip }, () => {
         { name: "h", type: "1", link: "d" },
       ],
       "FORMAT_CORRUPT",
-      /no file/,
+      /missing or a directory/,
     ],
-    "a device": [[{ name: "n", type: "3" }], "FORMAT_UNSUPPORTED", /holds the device "n"/],
-    "a block device": [[{ name: "n", type: "4" }], "FORMAT_UNSUPPORTED", /holds the device "n"/],
+    "a device": [[{ name: "n", type: "3" }], "FORMAT_UNSUPPORTED", /contains the device "n"/],
+    "a block device": [[{ name: "n", type: "4" }], "FORMAT_UNSUPPORTED", /contains the device "n"/],
     "a part of another volume": [[{ name: "m", type: "M", content }], "FORMAT_UNSUPPORTED", /continued from another/],
     "a mode that is none": [[{ name: "m", patch: mode("rwxr-xr") }], "FORMAT_CORRUPT", /mode of "m"/],
   };
@@ -358,7 +358,7 @@ describe("unpacking what tar fails at", { skip }, () => {
 
   it("refuses what tar follows: links of the archive, and those that are there", async () => {
     const below: TarEntry[] = [{ name: "l/file", content }];
-    const through = { code: "FORMAT_UNSUPPORTED", message: /lies below "l"/ };
+    const through = { code: "FORMAT_UNSUPPORTED", message: /parent "l"/ };
     await assertRefused(buildTar([{ name: "d", type: "5" }, { name: "l", type: "2", link: "d" }, ...below]), through);
     await assertRefused(buildTar(below), through, (folder) => fs.symlinkSync("..", path.join(folder, "l")));
     await assertRefused(buildTar(below), through, (folder) => fs.symlinkSync("/tmp", path.join(folder, "l")));
@@ -419,7 +419,7 @@ describe("unpacking what tar fails at", { skip }, () => {
       );
       assert.deepEqual(fs.readdirSync(folder), ["f"]);
       assert.equal(entries, 2);
-      assert.match(warnings[0]?.message ?? "", /"q\\n" is of no known kind/);
+      assert.match(warnings[0]?.message ?? "", /"q\\n": unknown type/);
     });
   });
 

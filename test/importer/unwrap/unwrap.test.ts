@@ -111,7 +111,7 @@ describe("unwrap", () => {
     for (let i = 0; i < MAX_WRAPPERS; i++) bytes = i % 2 === 0 ? gzip(bytes) : tar(bytes);
     const [file, stream] = await both(bytes);
     assert.deepEqual([file.wrappers.length, file.digest, stream.digest], [MAX_WRAPPERS, digest, digest]);
-    await assertRefused(gzip(bytes), "FORMAT_OUT_OF_BOUNDS", /more than 8 times/);
+    await assertRefused(gzip(bytes), "FORMAT_OUT_OF_BOUNDS", /more than 8 nested layers/);
   });
 
   it("leaves an archive alone where archives are disks like any other", async () => {

@@ -25,7 +25,7 @@ describe("askLabels", () => {
   it("does without where they cannot be had", async () => {
     const ask = () => Promise.reject(new SourceError("SOURCE_UNAVAILABLE", "gone"));
     assert.deepEqual(await askLabels(ask, log, NEVER), {});
-    assert.match(lines.splice(0).join(""), /"error":"gone".*"msg":"the labels of the image cannot be had"/);
+    assert.match(lines.splice(0).join(""), /"error":"gone".*"msg":"cannot read the image's labels"/);
   });
 
   it("waits no longer once it is told to stop", async () => {

@@ -34,9 +34,9 @@ describe("readSecretHeaders", () => {
   it("refuses too many, too deep and too long ones, and links that lead nowhere", async () => {
     const makers: readonly (readonly [reason: RegExp, make: (folder: string) => void])[] = [
       [/more than 256/, (folder) => Array.from({ length: 257 }, (_, i) => write(folder, `h${i}`, "A: 1"))],
-      [/too deep/, (folder) => write(folder, "1/2/3/4/5/6/7/8/9/h", "A: 1")],
-      [/longer than 65536/, (folder) => write(folder, "h", Buffer.alloc(65_537, 65))],
-      [/cannot be read/, (folder) => fs.symlinkSync("nowhere", path.join(folder, "h"))],
+      [/nested too deeply/, (folder) => write(folder, "1/2/3/4/5/6/7/8/9/h", "A: 1")],
+      [/larger than the limit of 65536/, (folder) => write(folder, "h", Buffer.alloc(65_537, 65))],
+      [/cannot read the headers/, (folder) => fs.symlinkSync("nowhere", path.join(folder, "h"))],
     ];
     for (const [reason, make] of makers) {
       await withTemporaryFolder(async (folder) => {

@@ -37,7 +37,7 @@ describe("openSpill", { skip: requireRoot() }, () => {
         spill.read(back, 0);
         assert.ok(back.equals(PIECE));
         spill.close();
-        assert.match(lines.join(""), /on the scratch volume/);
+        assert.match(lines.join(""), /spilling to the scratch volume/);
         assert.deepEqual(fs.readdirSync(scratch), []);
       }
     });
@@ -47,7 +47,7 @@ describe("openSpill", { skip: requireRoot() }, () => {
     await withTmpfs(7 * MIB, (data) => {
       const { site, lines } = siteIn(data, "/nowhere");
       openSpill(site).close();
-      assert.match(lines.join(""), /beside the disk/);
+      assert.match(lines.join(""), /spilling to the target volume/);
     });
   });
 
@@ -68,7 +68,7 @@ describe("openSpill", { skip: requireRoot() }, () => {
       assert.throws(() => spill.write(PIECE, 0), ScratchNeeded);
       spill.close();
       const scratch = openSpill(siteIn("/nowhere", data).site);
-      assert.throws(() => scratch.write(PIECE, 0), /no space is left/);
+      assert.throws(() => scratch.write(PIECE, 0), /no space left/);
       scratch.close();
     });
   });

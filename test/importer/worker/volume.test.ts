@@ -113,10 +113,13 @@ describe("probeVolume", () => {
   it("fails where nobody can tell", async () => {
     await withTemporaryFolder(async (folder) => {
       const paths = pathsIn(folder);
-      assert.throws(() => probeVolume("filesystem", paths, config), isTargetError("TARGET_IO", /the space of .*data/));
+      assert.throws(
+        () => probeVolume("filesystem", paths, config),
+        isTargetError("TARGET_IO", /the free space of .*data/),
+      );
       assert.throws(() => probeVolume("block", paths, config), isTargetError("TARGET_IO", /the size of .*device/));
       fs.writeFileSync(paths.device, "");
-      assert.throws(() => probeVolume("block", paths, config), isTargetError("TARGET_DENIED", /is no block device/));
+      assert.throws(() => probeVolume("block", paths, config), isTargetError("TARGET_DENIED", /is not a block device/));
     });
   });
 });

@@ -138,7 +138,7 @@ describe("an archive in the phases", { skip: requireTools("gzip", "xz", "zstd", 
       const { failure } = await run(buildTar([{ name: "../victim", content }]), folder);
       assert.match(failure ?? "", untar);
       assert.match(failure ?? "", /"\.\.\/victim" contains "\.\."/);
-      assert.match((await run(archive, path.join(folder, "missing"))).failure ?? "", /cannot open the folder/);
+      assert.match((await run(archive, path.join(folder, "missing"))).failure ?? "", /cannot open the directory/);
     });
   });
 

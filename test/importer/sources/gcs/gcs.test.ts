@@ -85,7 +85,7 @@ describe("source: GCS, from fake-gcs-server", { skip: fakeGcs.skip }, () => {
       await withFakeGcs(fakeGcs.path, folder, async (endpoint) => {
         const failure = await openGcs(`${endpoint}/bucket/absent`, options()).catch((error: unknown) => error);
         assert.ok(failure instanceof SourceError && failure.code === "SOURCE_NOT_FOUND");
-        assert.equal(failure.message, `there is no object ${endpoint}/bucket/absent`);
+        assert.equal(failure.message, `the object ${endpoint}/bucket/absent does not exist`);
       });
     });
   });
@@ -179,7 +179,7 @@ describe("source: GCS", () => {
     await withServer({ bytes: BYTES, misdeed: () => ({ status: 403 }) }, async (server) => {
       const failure = await bytesOf(`${server.origin}/b/k`).catch((error: unknown) => error);
       assert.ok(failure instanceof SourceError && failure.code === "SOURCE_DENIED");
-      assert.match(errorText(failure), /is denied \(403\)\. No credentials were given or found/);
+      assert.match(errorText(failure), /is denied \(403\)\. No credentials were found/);
     });
   });
 });

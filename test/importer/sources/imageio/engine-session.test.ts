@@ -33,14 +33,14 @@ describe("EngineSession", () => {
   it("takes a token out of a list, and of nothing else", async () => {
     const answers: [body: string, outcome: RegExp | undefined][] = [
       ['[{"access_token":"abc"}]', undefined],
-      ['{"access_token":"abc def"}', /something else than a token/],
-      ['{"access_token":"abc\\nX-Header: 1"}', /something else than a token/],
-      ['{"access_token":7}', /something else than a token/],
-      ["null", /something else than a token/],
-      ["[]", /something else than a token/],
-      ['{"error":"access_denied","error_code":"7"}', /refuses the login: access_denied$/],
-      ['{"error":{}}', /refuses the login$/],
-      ["x".repeat(70_000), /more than 65536 bytes/],
+      ['{"access_token":"abc def"}', /returned no token/],
+      ['{"access_token":"abc\\nX-Header: 1"}', /returned no token/],
+      ['{"access_token":7}', /returned no token/],
+      ["null", /returned no token/],
+      ["[]", /returned no token/],
+      ['{"error":"access_denied","error_code":"7"}', /rejected the login: access_denied$/],
+      ['{"error":{}}', /rejected the login$/],
+      ["x".repeat(70_000), /larger than the limit of 65536 bytes/],
     ];
     for (const [body, outcome] of answers) {
       await withSession({ body }, async (session) => {

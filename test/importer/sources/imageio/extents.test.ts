@@ -56,15 +56,15 @@ describe("imageio extents", () => {
     };
     refused(
       '[{"start":0,"length":4096,"zero":false},{"start":0,"length":4096,"zero":false}]',
-      /starts at 0 where 4096/,
+      /starts at 0 instead of 4096/,
     );
     refused('[{"start":0,"length":4096,"zero":false},{"start":4097,"length":1,"zero":true}]', /cannot safely append/);
     refused(
       '[{"start":0,"length":9007199254740991,"zero":true},{"start":9007199254740991,"length":9,"zero":true}]',
-      /beyond/,
+      /total length is too large/,
     );
-    refused('[{"start":0,"length":1e300,"zero":true}]', /number 0 is no extent/);
-    refused('[{"start":"0","length":1,"zero":true}]', /number 0 is no extent/);
+    refused('[{"start":0,"length":1e300,"zero":true}]', /entry 0 is malformed/);
+    refused('[{"start":"0","length":1,"zero":true}]', /entry 0 is malformed/);
     const anything = fc.oneof(
       fc.json(),
       fc.json().map((text) => `[{"start":0,"length":${text},"zero":true}]`),

@@ -263,7 +263,7 @@ describe("source: imageio", () => {
         return fails(
           stub,
           "SOURCE_DENIED",
-          /refuses the login: Cannot authenticate user 'admin@internal'.*admin@internal for instance/,
+          /rejected the login: Cannot authenticate user 'admin@internal'.*e\.g\. admin@internal/,
         )(error);
       });
       await assert.rejects(open({ diskId: "else" }), fails(stub, "SOURCE_NOT_FOUND", /^disk else not found/));
@@ -276,7 +276,7 @@ describe("source: imageio", () => {
     await withEngine({ misdeed }, async ({ stub, open }) => {
       await assert.rejects(
         open(),
-        fails(stub, "SOURCE_UNAVAILABLE", /no image transfer: Operation Failed: \[Too many/),
+        fails(stub, "SOURCE_UNAVAILABLE", /did not create an image transfer: Operation Failed: \[Too many/),
       );
       assert.equal(stub.tokensInUse(), 0);
     });
@@ -285,9 +285,9 @@ describe("source: imageio", () => {
   it("refuses what is no engine", async () => {
     const page = { status: 200, body: "<html>Welcome</html>" };
     for (const [path, code, words] of [
-      ["oauth/token", "SOURCE_UNAVAILABLE", /something else than a token/],
+      ["oauth/token", "SOURCE_UNAVAILABLE", /returned no token/],
       ["/disks/", "SOURCE_NOT_FOUND", /not found/],
-      ["imagetransfers", "SOURCE_UNAVAILABLE", /no image transfer/],
+      ["imagetransfers", "SOURCE_UNAVAILABLE", /did not create an image transfer/],
     ] as const) {
       await withEngine({ misdeed: ({ what }) => (what.includes(path) ? page : undefined) }, async ({ stub, open }) => {
         await assert.rejects(open(), fails(stub, code, words));
@@ -310,7 +310,7 @@ describe("source: imageio", () => {
       misdeed: ({ what }: Call) => (/^GET .*imagetransfers\//.test(what) ? { status: 404 } : undefined),
     };
     await withEngine(gone, async ({ stub, open }) => {
-      await assert.rejects(open(), fails(stub, "SOURCE_UNAVAILABLE", /vanished/));
+      await assert.rejects(open(), fails(stub, "SOURCE_UNAVAILABLE", /disappeared/));
     });
     await withEngine({ urls: () => "" }, async ({ stub, open }) => {
       await assert.rejects(open(), fails(stub, "SOURCE_UNAVAILABLE", /has no URL/));
@@ -319,7 +319,7 @@ describe("source: imageio", () => {
     await withEngine(
       { urls: () => "<transfer_url>nbd://host/ticket-74ca180f</transfer_url>" },
       async ({ stub, open }) => {
-        await assert.rejects(open(), fails(stub, "SOURCE_UNAVAILABLE", /no http or https URL/));
+        await assert.rejects(open(), fails(stub, "SOURCE_UNAVAILABLE", /URL that is not http or https/));
         assert.equal(stub.ended(), "cancel");
       },
     );
@@ -340,7 +340,7 @@ describe("source: imageio", () => {
       JSON.stringify([{ ...disk, length: 2 ** 53 }]),
     ]) {
       await withEngine({ extents }, async ({ stub, open }) => {
-        await assert.rejects(open(), fails(stub, "SOURCE_UNAVAILABLE", /lists extents/));
+        await assert.rejects(open(), fails(stub, "SOURCE_UNAVAILABLE", /invalid extent list/));
         assert.equal(stub.ended(), "cancel");
         assert.equal(stub.tokensInUse(), 0);
       });
@@ -354,7 +354,7 @@ describe("source: imageio", () => {
         const source = await open();
         await assert.rejects(
           readAll(source.stream()),
-          fails(stub, "SOURCE_UNAVAILABLE", /transfer of disk .* is over before/),
+          fails(stub, "SOURCE_UNAVAILABLE", /transfer of disk .* ended before/),
         );
         await source.finish?.(false);
         assert.equal(stub.ended(), "cancel");
@@ -367,7 +367,7 @@ describe("source: imageio", () => {
       range.length > "bytes=0-0".length ? { headers: { "content-length": "5" } } : undefined;
     await withEngine({ misdeed }, async ({ stub, open }) => {
       const source = await open();
-      await assert.rejects(readAll(source.stream()), fails(stub, "SOURCE_UNAVAILABLE", /another range/));
+      await assert.rejects(readAll(source.stream()), fails(stub, "SOURCE_UNAVAILABLE", /different range/));
     });
   });
 
@@ -390,7 +390,7 @@ describe("source: imageio", () => {
       assert.equal(pace.delays.filter((ms) => ms === 2000).length, 9);
       const [warning] = source.warnings?.() ?? [];
       assert.equal(warning?.code, "IMAGEIO_TRANSFER_LEFT");
-      assert.match(warning.message, /could not be ended .* stays locked/);
+      assert.match(warning.message, /cannot end image transfer .* stays locked/);
       for (const secret of stub.secrets) assert.ok(!warning.message.includes(secret));
     });
   });
@@ -456,7 +456,7 @@ describe("source: imageio", () => {
         const http = { ...defaultHttpOptions, trust: { folders: [trusted], insecure: false } };
         await withEngine({ tls }, async ({ stub, open }) => {
           assert.ok((await readAll((await open({ http })).stream())).equals(DISK));
-          await assert.rejects(open(), fails(stub, "SOURCE_TLS", /refused/));
+          await assert.rejects(open(), fails(stub, "SOURCE_TLS", /TLS handshake .* failed/));
         });
         const plain = (url: string): string => `<transfer_url>${url.replace("https", "http")}</transfer_url>`;
         await withEngine({ tls, urls: plain }, async ({ stub, open }) => {

@@ -142,29 +142,33 @@ describe("NbdClient", () => {
 
   it("names a handshake that is none", async () => {
     const cases: [answers: Buffer[], code: string, words: RegExp][] = [
-      [[Buffer.from("SSH-2.0-OpenSSH_9.2p1 Debian")], "SOURCE_UNAVAILABLE", /greets otherwise/],
-      [[Buffer.from("NBDMAGICIHAVEOPT\0\0", "latin1")], "SOURCE_UNAVAILABLE", /too old/],
-      [[Buffer.from("NBDM")], "SOURCE_UNAVAILABLE", /no byte for 0.3 seconds/],
-      [handshake().with(1, reply(8, 1, Buffer.alloc(70_000))), "SOURCE_UNAVAILABLE", /answer to an option is none/],
-      [handshake().with(1, reply(9, 1)), "SOURCE_UNAVAILABLE", /answer to an option is none/],
+      [[Buffer.from("SSH-2.0-OpenSSH_9.2p1 Debian")], "SOURCE_UNAVAILABLE", /invalid greeting/],
+      [
+        [Buffer.from("NBDMAGICIHAVEOPT\0\0", "latin1")],
+        "SOURCE_UNAVAILABLE",
+        /fixed newstyle negotiation is not supported/,
+      ],
+      [[Buffer.from("NBDM")], "SOURCE_UNAVAILABLE", /no data for 0.3 seconds/],
+      [handshake().with(1, reply(8, 1, Buffer.alloc(70_000))), "SOURCE_UNAVAILABLE", /invalid option reply/],
+      [handshake().with(1, reply(9, 1)), "SOURCE_UNAVAILABLE", /invalid option reply/],
       [
         handshake().with(2, Buffer.concat(Array<Buffer>(70).fill(reply(10, 3)))),
         "SOURCE_UNAVAILABLE",
-        /no end of answers/,
+        /too many replies/,
       ],
-      [handshake().with(2, reply(10, 4, Buffer.alloc(3))), "SOURCE_UNAVAILABLE", /without a number/],
-      [handshake().with(3, reply(7, 1)), "SOURCE_UNAVAILABLE", /how long its disk is/],
+      [handshake().with(2, reply(10, 4, Buffer.alloc(3))), "SOURCE_UNAVAILABLE", /without an ID/],
+      [handshake().with(3, reply(7, 1)), "SOURCE_UNAVAILABLE", /export size is missing/],
       [
         handshake().with(3, reply(7, 0x80000006, Buffer.from("no\nsuch export"))),
         "SOURCE_NOT_FOUND",
-        /does not give its disk: no such export$/,
+        /refused the default export: no such export$/,
       ],
-      [handshake().with(3, reply(7, 0x80000002)), "SOURCE_UNAVAILABLE", /does not give its disk$/],
-      [handshake().slice(0, 3), "SOURCE_TRUNCATED", /hung up/],
+      [handshake().with(3, reply(7, 0x80000002)), "SOURCE_UNAVAILABLE", /refused the default export$/],
+      [handshake().slice(0, 3), "SOURCE_TRUNCATED", /closed the connection/],
       [
         handshake().with(3, Buffer.concat([reply(7, 3, numbers([16, 0], [64, 2 ** 53], [16, 1])), reply(7, 1)])),
         "SOURCE_UNAVAILABLE",
-        /its disk has 9007199254740992 bytes/,
+        /export size 9007199254740992 is too large/,
       ],
     ];
     for (const [answers, code, words] of cases) {
@@ -174,22 +178,22 @@ describe("NbdClient", () => {
 
   it("believes no answer that is not one to what was asked", async () => {
     const cases: [answer: Buffer, words: RegExp][] = [
-      [Buffer.from("HTTP/1.1 400 Bad Request\r\n"), /an answer is none/],
-      [chunk(1, Buffer.concat([numbers([64, 0]), Buffer.alloc(600)])), /more data than was asked for/],
-      [chunk(1, numbers([64, 5000])), /nobody asked for/],
+      [Buffer.from("HTTP/1.1 400 Bad Request\r\n"), /invalid reply magic/],
+      [chunk(1, Buffer.concat([numbers([64, 0]), Buffer.alloc(600)])), /more data than requested/],
+      [chunk(1, numbers([64, 5000])), /data outside the requested range/],
       [chunk(1, Buffer.alloc(4)), /without an offset/],
-      [chunk(1, Buffer.concat([numbers([64, 0]), Buffer.alloc(100)])), /another number of bytes/],
+      [chunk(1, Buffer.concat([numbers([64, 0]), Buffer.alloc(100)])), /read reply has the wrong length/],
       [chunk(2, numbers([64, 0], [32, 1000])), /hole outside/],
-      [chunk(2, numbers([64, 0])), /hole of another length/],
-      [chunk(0, Buffer.alloc(1)), /an answer of type 0/],
-      [chunk(77, Buffer.alloc(0)), /an answer of type 77/],
+      [chunk(2, numbers([64, 0])), /invalid hole chunk length/],
+      [chunk(0, Buffer.alloc(1)), /unexpected reply type 0/],
+      [chunk(77, Buffer.alloc(0)), /unexpected reply type 77/],
       [chunk(0x8001, numbers([32, 28], [16, 0])), /cannot read at 0: error 28/],
-      [chunk(0x8001, Buffer.alloc(5000)), /error of another length/],
-      [chunk(5, Buffer.alloc(8)), /block status of another length/],
-      [chunk(5, numbers([32, 9], [32, 0], [32, 0])), /without a length/],
-      [numbers([32, 0x67446698], [32, 0], [64, 2]), /answer to nothing/],
+      [chunk(0x8001, Buffer.alloc(5000)), /invalid error chunk length/],
+      [chunk(5, Buffer.alloc(8)), /invalid block status length/],
+      [chunk(5, numbers([32, 9], [32, 0], [32, 0])), /zero-length extent/],
+      [numbers([32, 0x67446698], [32, 0], [64, 2]), /reply to an unknown request/],
       [numbers([32, 0x67446698], [32, 5], [64, 1]), /error 5/],
-      [chunk(0, Buffer.alloc(0), 0), /no byte for/],
+      [chunk(0, Buffer.alloc(0), 0), /no data for/],
     ];
     for (const [answer, words] of cases) {
       await withAnswers(handshake(answer), async (connect) => {
@@ -203,8 +207,8 @@ describe("NbdClient", () => {
     await withAnswers(handshake(), async (connect) => {
       const client = await connect();
       const both = [client.read(0, 512), client.read(512, 512)];
-      for (const read of both) await assert.rejects(read, fails("SOURCE_TRUNCATED", /hung up/));
-      await assert.rejects(client.read(0, 512), fails("SOURCE_TRUNCATED", /hung up/));
+      for (const read of both) await assert.rejects(read, fails("SOURCE_TRUNCATED", /closed the connection/));
+      await assert.rejects(client.read(0, 512), fails("SOURCE_TRUNCATED", /closed the connection/));
     });
   });
 
@@ -222,7 +226,7 @@ describe("NbdClient", () => {
       const socket = path.join(folder, "none.sock");
       await assert.rejects(
         NbdClient.connect(socket, 1000, new AbortController().signal),
-        fails("SOURCE_UNAVAILABLE", /^no NBD server answers at .*none\.sock$/),
+        fails("SOURCE_UNAVAILABLE", /^cannot connect to the NBD server at .*none\.sock$/),
       );
     });
   });

@@ -57,13 +57,16 @@ describe("chooseBlob", () => {
   });
 
   it("refuses several with their names", () => {
-    assert.equal(refusal(two), `FORMAT_UNSUPPORTED: the artifact holds 2 files: "a.qcow2", "b.qcow2"`);
-    assert.match(refusal(two, "c"), /^FORMAT_UNRECOGNISED: the artifact holds no file "c", but "a.qcow2", "b.qcow2"$/);
+    assert.equal(refusal(two), `FORMAT_UNSUPPORTED: the artifact contains 2 files: "a.qcow2", "b.qcow2"`);
+    assert.match(
+      refusal(two, "c"),
+      /^FORMAT_UNRECOGNISED: the artifact has no file "c"; it contains "a.qcow2", "b.qcow2"$/,
+    );
   });
 
   it("passes over the empty blob that stands for nothing", () => {
     const empty = blob("{}", undefined, "application/vnd.oci.empty.v1+json");
-    assert.match(refusal(manifestOf(buildArtifact([empty]))), /holds no file$/);
+    assert.match(refusal(manifestOf(buildArtifact([empty]))), /contains no files$/);
     assert.equal(chooseBlob(manifestOf(buildArtifact([empty, blob("a")])), undefined).size, 1);
   });
 });

@@ -49,11 +49,11 @@ describe("choosePlatform", () => {
     const platforms = ["linux/amd64", "linux/arm64/v8", "unknown/unknown", "linux/amd64", undefined];
     assert.equal(
       message(() => chosen("s390x", ...platforms)),
-      `no image found in image index for architecture "s390x", variant "", OS "linux". It has "linux/amd64", "linux/arm64/v8".`,
+      `no image found in image index for architecture "s390x", variant "", OS "linux". Available platforms: "linux/amd64", "linux/arm64/v8".`,
     );
     assert.match(
       message(() => chosen("amd64", undefined, undefined)),
-      /It names no platforms\.$/,
+      /The index lists no platforms\.$/,
     );
     assert.match(
       message(() => chosen("amd64", "darwin/amd64")),

@@ -100,7 +100,7 @@ describe("openContainerImage", () => {
       ["amd", "arm"],
     );
     const text =
-      /^no image found in image index for architecture "s390x", variant "", OS "linux"\. It has "linux\/amd64"/;
+      /^no image found in image index for architecture "s390x", variant "", OS "linux"\. Available platforms: "linux\/amd64"/;
     await refused(read(index, { architecture: "s390x" }), "FORMAT_UNSUPPORTED", text);
     const mismatch =
       /^Error validating architecture: manifest image architecture: "amd64" doesn't match requested architecture: "arm64"$/;
@@ -182,14 +182,10 @@ describe("openContainerImage", () => {
           assert.equal((await readAll(source.stream())).toString(), "the disk");
           source.close();
         }
-        await refused(open(name), "SOURCE_DENIED", /the registry answers 401/);
-        await refused(open(name, { pullSecret: `{"auths":{}}` }), "SOURCE_DENIED", /the registry answers 401/);
+        await refused(open(name), "SOURCE_DENIED", /the registry returned 401/);
+        await refused(open(name, { pullSecret: `{"auths":{}}` }), "SOURCE_DENIED", /the registry returned 401/);
         const helper = `{"auths":{},"credsStore":"desktop"}`;
-        await refused(
-          open(name, { pullSecret: helper }),
-          "SOURCE_DENIED",
-          /leaves the password to the program "desktop"/,
-        );
+        await refused(open(name, { pullSecret: helper }), "SOURCE_DENIED", /refers to the credential helper "desktop"/);
       },
       guarded,
     );

@@ -108,7 +108,11 @@ describe("findDisk", () => {
 
   it("R02: refuses two files with their names, and takes the one that is named", async () => {
     const layers = [[file("disk/a.img", "one"), file("disk/b.img", "two")]];
-    const { message, remedy, context } = await refused(layers, "FORMAT_UNSUPPORTED", /holds 2 files in its folder/);
+    const { message, remedy, context } = await refused(
+      layers,
+      "FORMAT_UNSUPPORTED",
+      /has 2 files in its \/disk directory/,
+    );
     assert.match(message, /"disk\/a.img", "disk\/b.img"$/);
     assert.match(remedy ?? "", /--member NAME/);
     assert.deepEqual(context["members"], ["disk/a.img", "disk/b.img"]);
@@ -116,7 +120,7 @@ describe("findDisk", () => {
       assert.equal((await search(layers, member)).content, "two", member);
     }
     assert.equal((await search([[file("images/c.img", "three")]], "images/c.img")).content, "three");
-    await refused(layers, "FORMAT_UNRECOGNISED", /holds no file "c.img"$/, "c.img");
+    await refused(layers, "FORMAT_UNRECOGNISED", /has no file "c.img"$/, "c.img");
   });
 
   it("reads from the top down, and nothing below the layer that decides", async () => {
@@ -191,7 +195,7 @@ describe("findDisk", () => {
 
   it("refuses links that lead nowhere, in a circle, or to several disks", async () => {
     await refused([[symbolicLink("disk/x", "../nowhere")]], "FORMAT_UNRECOGNISED", /no file "\/nowhere"$/);
-    const circle = /behind more than 16 links/;
+    const circle = /too many levels of links \(more than 16\)/;
     await refused([[symbolicLink("disk/x", "x")]], "FORMAT_UNSUPPORTED", circle);
     await refused([[symbolicLink("disk/x", "y"), symbolicLink("disk/y", "x")]], "FORMAT_UNSUPPORTED", circle);
     await refused([[symbolicLink("disk/x", "/y"), symbolicLink("y", "disk/x")]], "FORMAT_UNSUPPORTED", circle);
@@ -199,17 +203,21 @@ describe("findDisk", () => {
     const growing = [symbolicLink("disk/x", "/a/x"), symbolicLink("a", "a/a")];
     await refused([growing], "FORMAT_UNSUPPORTED", circle);
     const two = [symbolicLink("disk/x", "/a"), symbolicLink("disk/y", "/b"), file("a", ""), file("b", "")];
-    await refused([two], "FORMAT_UNSUPPORTED", /holds 2 files/);
+    await refused([two], "FORMAT_UNSUPPORTED", /has 2 files/);
     await refused([[file("disk/x", "a"), symbolicLink("disk/y", "/b")]], "FORMAT_UNSUPPORTED", /"disk\/x", "disk\/y"$/);
   });
 
   it("refuses a disk that comes twice, for the second is the right one and the first has gone by", async () => {
-    await refused([[file("disk/x", "a"), file("disk/x", "b")]], "FORMAT_UNSUPPORTED", /holds 2 files/);
+    await refused([[file("disk/x", "a"), file("disk/x", "b")]], "FORMAT_UNSUPPORTED", /has 2 files/);
   });
 
   it("remembers only so many names", async () => {
     const names = Array.from({ length: 20 }, (_, i) => `disk/${i}${"n".repeat(60_000)}`);
     const links = names.flatMap((name) => [longName(name), symbolicLink("cut", "l".repeat(100))]);
-    await refused([links], "FORMAT_OUT_OF_BOUNDS", /have more than 1048576 characters|hide more paths/);
+    await refused(
+      [links],
+      "FORMAT_OUT_OF_BOUNDS",
+      /exceed the limit of 1048576 characters|paths hidden by the image's layers exceed/,
+    );
   });
 });

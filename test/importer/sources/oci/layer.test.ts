@@ -117,7 +117,7 @@ describe("Layer", () => {
       zlib.gzipSync(zlib.gzipSync(buildTar([]))),
     ]) {
       const layer = { bytes };
-      await fails(async () => await open(layer), "FORMAT_UNRECOGNISED", /it is no tar archive/, layer);
+      await fails(async () => await open(layer), "FORMAT_UNRECOGNISED", /not a tar archive/, layer);
     }
   });
 
@@ -133,7 +133,7 @@ describe("Layer", () => {
         layer,
       );
       const longer = Buffer.concat([layer.bytes, Buffer.from("x")]);
-      await fails(async () => await contents(await open(layer, longer)), "SOURCE_CHECKSUM", /more than the/, layer);
+      await fails(async () => await contents(await open(layer, longer)), "SOURCE_CHECKSUM", /larger than the/, layer);
     }
     const layer = buildLayer(ENTRIES, "none");
     const changed = Buffer.from(layer.bytes);

@@ -85,8 +85,8 @@ describe("OciArchive", () => {
     assert.equal(await chosen(both, "v1"), configOf(one));
     assert.equal(await chosen(both, "v2"), configOf(two));
     assert.equal(await chosen(both, "localhost:5000/x:v2"), configOf(two));
-    await refused(buildTar(both), /holds 2 images: "v1", "localhost:5000\/x:v2".*oci-archive:PATH:TAG/);
-    await refused(buildTar(both), /holds no image "v3".*It has "v1"/, "v3");
+    await refused(buildTar(both), /contains 2 images: "v1", "localhost:5000\/x:v2".*oci-archive:PATH:TAG/);
+    await refused(buildTar(both), /contains no image "v3".*Available images: "v1"/, "v3");
   });
 
   it("takes several for several platforms for an index", async () => {
@@ -117,14 +117,14 @@ describe("OciArchive", () => {
       zlib.gzipSync(buildTar(layout([one], [entryOf(one)]))),
       /is compressed \(gzip\). Decompress it first/,
     );
-    await refused(Buffer.from("QFI\xfb"), /is no tar file/);
-    await refused(buildTar([file("disk/x", "")]), /there is no index.json in it/);
+    await refused(Buffer.from("QFI\xfb"), /is not a tar file/);
+    await refused(buildTar([file("disk/x", "")]), /index.json is missing/);
     await refused(buildTar([file("manifest.json", "[]")]), /docker save/);
-    await refused(buildTar([file("index.json", `{"manifests":[]}`)]), /holds no image/);
+    await refused(buildTar([file("index.json", `{"manifests":[]}`)]), /contains no image/);
     await refused(buildTar([file("index.json", "[")]), /is not JSON/);
     await refused(
       buildTar([file("index.json", `{"layers":[],"config":${JSON.stringify(entryOf(one))}}`)]),
-      /no image index/,
+      /not an image index/,
     );
     await refused(buildTar(layout([], [entryOf(one)])), /blobs\/sha256\/\w+ is not in the archive/);
     const damaged = layout([one], [entryOf(one)]).map((entry) => {
@@ -142,6 +142,6 @@ describe("OciArchive", () => {
 
   it("does not read an index of any length", async () => {
     const index = { name: "index.json", content: Buffer.alloc(4 * 1024 * 1024 + 1, " ") };
-    await refused(buildTar([index]), /more than 4194304/);
+    await refused(buildTar([index]), /more than the limit of 4194304/);
   });
 });

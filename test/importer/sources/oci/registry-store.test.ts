@@ -109,7 +109,7 @@ describe("RegistryStore", () => {
     await serve(
       (path) => (path.includes("manifests") ? endless() : undefined),
       async ({ host }) => {
-        await fails(readLayer(`${host}/a/b:v1`), "SOURCE_UNAVAILABLE", /more than 4194304 bytes/);
+        await fails(readLayer(`${host}/a/b:v1`), "SOURCE_UNAVAILABLE", /larger than the limit of 4194304 bytes/);
       },
     );
   });
@@ -133,9 +133,9 @@ describe("RegistryStore", () => {
         "SOURCE_NOT_FOUND",
         /^reading manifest v2 in 127\.0\.0\.1:\d+\/a\/b: manifest unknown\. Check the name/,
       ],
-      [{}, 403, "SOURCE_DENIED", /: the registry answers 403\. Check user and password/],
-      [{ errors: [{ code: "<script>" }] }, 404, "SOURCE_NOT_FOUND", /: the registry answers 404/],
-      [{ errors: 5 }, 400, "SOURCE_UNAVAILABLE", /: the registry answers 400$/],
+      [{}, 403, "SOURCE_DENIED", /: the registry returned 403\. Check the credentials/],
+      [{ errors: [{ code: "<script>" }] }, 404, "SOURCE_NOT_FOUND", /: the registry returned 404/],
+      [{ errors: 5 }, 400, "SOURCE_UNAVAILABLE", /: the registry returned 400$/],
     ];
     for (const [body, status, code, text] of answers) {
       await withRefusals(status, JSON.stringify(body), async (host) => {
@@ -148,7 +148,7 @@ describe("RegistryStore", () => {
         await fails(
           readLayer(`${host}/a/b:v1`),
           "SOURCE_NOT_FOUND",
-          /^reading blob sha256:\w+ in .*: the registry answers 404/,
+          /^reading blob sha256:\w+ in .*: the registry returned 404/,
         );
       },
     );
@@ -213,7 +213,7 @@ describe("RegistryStore", () => {
       assert.equal(digestOf(await readLayer(`${host}/a/b:v1`, { login })), layerDigest);
       const sent = new Set(requests.map(({ headers }) => headers.authorization));
       assert.deepEqual([...sent], [undefined, `Basic ${Buffer.from("me:hunter2").toString("base64")}`]);
-      await fails(readLayer(`${host}/a/b:v1`), "SOURCE_DENIED", /the registry answers 401/);
+      await fails(readLayer(`${host}/a/b:v1`), "SOURCE_DENIED", /the registry returned 401/);
     });
   });
 
@@ -242,7 +242,7 @@ describe("RegistryStore", () => {
         fs.writeFileSync(path.join(folders, "ca.pem"), authority.certificate);
         await withStubRegistry({ images: { "a/b:v1": IMAGE }, tls }, async ({ host }) => {
           const name = `${host}/a/b:v1`;
-          await fails(readLayer(name), "SOURCE_TLS", /was refused/);
+          await fails(readLayer(name), "SOURCE_TLS", /TLS handshake .* failed/);
           const trust = { folders: [folders], insecure: false };
           assert.equal(digestOf(await readLayer(name, { http: { trust } })), layerDigest);
           assert.equal(digestOf(await readLayer(name, { insecure: true })), layerDigest);
@@ -256,7 +256,7 @@ describe("RegistryStore", () => {
       const port = host.split(":")[1] ?? "";
       // The same address as no list of names for this machine has it.
       const elsewhere = `127.1:${port}/a/b:v1`;
-      await fails(readLayer(elsewhere), "SOURCE_TLS", /TLS connection/);
+      await fails(readLayer(elsewhere), "SOURCE_TLS", /TLS handshake/);
       assert.equal(digestOf(await readLayer(elsewhere, { insecure: true })), layerDigest);
       assert.equal(digestOf(await readLayer(`localhost:${port}/a/b:v1`)), layerDigest);
     });

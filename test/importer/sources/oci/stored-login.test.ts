@@ -92,16 +92,16 @@ describe("storedLogin", () => {
       await denied({ REGISTRY_AUTH_FILE, PATH: helper(folder, "yes hunter2") }, /docker-credential-test/);
       await denied({ REGISTRY_AUTH_FILE, PATH: folder }, /docker-credential-test .*\(ENOENT\)/);
       write(REGISTRY_AUTH_FILE, { credsStore: "../../bin/sh" });
-      await denied({ REGISTRY_AUTH_FILE, PATH: folder }, /a name that no program has/);
+      await denied({ REGISTRY_AUTH_FILE, PATH: folder }, /invalid credential helper name/);
     });
   });
 
   it("says which file is damaged, and nothing of what is in it", async () => {
     await withTemporaryFolder(async (folder) => {
       await denied({ REGISTRY_AUTH_FILE: write(path.join(folder, "a"), "hunter2") }, /a is not JSON/);
-      await denied({ REGISTRY_AUTH_FILE: folder }, /cannot be read \(EISDIR\)/);
+      await denied({ REGISTRY_AUTH_FILE: folder }, /cannot read the credentials in .* \(EISDIR\)/);
       const long = write(path.join(folder, "b"), " ".repeat(1024 * 1024 + 1));
-      await denied({ REGISTRY_AUTH_FILE: long }, /cannot be read \(too long\)/);
+      await denied({ REGISTRY_AUTH_FILE: long }, /cannot read the credentials in .* \(file too large\)/);
     });
   });
 });

@@ -108,9 +108,9 @@ describe("TokenAuth", () => {
       assert.equal(server.requests.length, 0);
       for (const realm of ["", "/token", "ftp://x/", "file:///etc/passwd", "http://me:hunter2@127.0.0.1/"]) {
         const auth = new TokenAuth(ACCESS, defaultHttpOptions);
-        await denied(auth.refused(bearer(realm)), "SOURCE_DENIED", /does not say where to get it/);
+        await denied(auth.refused(bearer(realm)), "SOURCE_DENIED", /has no valid realm URL/);
       }
-      await denied(new TokenAuth(ACCESS, defaultHttpOptions).refused("Bearer"), "SOURCE_DENIED", /where to get it/);
+      await denied(new TokenAuth(ACCESS, defaultHttpOptions).refused("Bearer"), "SOURCE_DENIED", /no valid realm URL/);
     });
   });
 
@@ -128,21 +128,21 @@ describe("TokenAuth", () => {
     for (const body of bodies) {
       await withTokens([answer(body)], async (server) => {
         const work = new TokenAuth(ACCESS, defaultHttpOptions).refused(bearer(server.origin));
-        await assert.rejects(work, /without a token|is not (?:a )?JSON/);
+        await assert.rejects(work, /returned no token|is not (?:a )?JSON/);
       });
     }
     await withTokens([answer("x".repeat(300_000))], async (server) => {
       const work = new TokenAuth(ACCESS, defaultHttpOptions).refused(bearer(server.origin));
-      await denied(work, "SOURCE_UNAVAILABLE", /more than 262144 bytes/);
+      await denied(work, "SOURCE_UNAVAILABLE", /larger than the limit of 262144 bytes/);
     });
   });
 
   it("says whose credentials were refused", async () => {
     await withTokens([{ status: 401 }], async (server) => {
       const named = new TokenAuth({ ...ACCESS, login: LOGIN }, defaultHttpOptions);
-      await denied(named.refused(bearer(server.origin)), "SOURCE_DENIED", /does not accept the credentials \(401\)/);
+      await denied(named.refused(bearer(server.origin)), "SOURCE_DENIED", /rejected the credentials \(401\)/);
       const nobody = new TokenAuth(ACCESS, defaultHttpOptions);
-      await denied(nobody.refused(bearer(server.origin)), "SOURCE_DENIED", /without credentials \(401\)/);
+      await denied(nobody.refused(bearer(server.origin)), "SOURCE_DENIED", /anonymous token request \(401\)/);
     });
   });
 });

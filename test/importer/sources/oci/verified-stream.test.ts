@@ -47,7 +47,7 @@ for (const answer of ["at once", "later"] as const) {
 
     it("does not wait for the end of something endless", async () => {
       const stream = verified("x".repeat(1000), "the content", 11, answer);
-      await fails(stream, "SOURCE_CHECKSUM", /more than the 11 bytes/);
+      await fails(stream, "SOURCE_CHECKSUM", /larger than the 11 bytes/);
       assert.ok(stream.position <= 14);
     });
   });

@@ -54,10 +54,7 @@ describe("S3 answer", () => {
       const failure = s3Failure(answer(status, refusal(code)), "s3://b/k", anonymous);
       return [failure?.code, failure?.message];
     };
-    assert.deepEqual(meant(404, "NoSuchKey"), [
-      "SOURCE_NOT_FOUND",
-      "cannot read s3://b/k: there is no such object (NoSuchKey)",
-    ]);
+    assert.deepEqual(meant(404, "NoSuchKey"), ["SOURCE_NOT_FOUND", "cannot read s3://b/k: no such object (NoSuchKey)"]);
     assert.deepEqual(meant(404, "NoSuchBucket")[0], "SOURCE_NOT_FOUND");
     assert.deepEqual(meant(403, "SignatureDoesNotMatch"), [
       "SOURCE_DENIED",
@@ -65,14 +62,11 @@ describe("S3 answer", () => {
     ]);
     assert.deepEqual(meant(400, "ExpiredToken")[0], "SOURCE_DENIED");
     assert.deepEqual(meant(403, "InvalidObjectState")[0], "SOURCE_UNAVAILABLE");
-    assert.deepEqual(meant(403, "Whatever"), ["SOURCE_DENIED", "cannot read s3://b/k: access is denied (403)"]);
-    assert.deepEqual(meant(404, "Whatever"), [
-      "SOURCE_NOT_FOUND",
-      "cannot read s3://b/k: there is no such object (404)",
-    ]);
+    assert.deepEqual(meant(403, "Whatever"), ["SOURCE_DENIED", "cannot read s3://b/k: access denied (403)"]);
+    assert.deepEqual(meant(404, "Whatever"), ["SOURCE_NOT_FOUND", "cannot read s3://b/k: no such object (404)"]);
     assert.deepEqual(meant(302, "Whatever"), [
       "SOURCE_UNAVAILABLE",
-      "cannot read s3://b/k: it is somewhere else (302)",
+      "cannot read s3://b/k: the request was redirected (302)",
     ]);
     assert.deepEqual(meant(400, "Whatever"), [undefined, undefined], "the client's own words are better");
   });
@@ -80,9 +74,9 @@ describe("S3 answer", () => {
   it("tells whoever has no credentials that this is why", () => {
     const remedy = (status: number, code: string, anonymous: boolean) =>
       s3Failure(answer(status, refusal(code)), "s3://b/k", anonymous)?.remedy ?? "";
-    assert.match(remedy(403, "AccessDenied", true), /asked for as anybody/);
-    assert.match(remedy(403, "AccessDenied", false), /may not list/);
+    assert.match(remedy(403, "AccessDenied", true), /the request was anonymous/);
+    assert.match(remedy(403, "AccessDenied", false), /Without permission to list/);
     assert.doesNotMatch(remedy(404, "NoSuchKey", true), /anybody/);
-    assert.match(remedy(307, "Whatever", false), /redirects to another address/);
+    assert.match(remedy(307, "Whatever", false), /redirect to another address/);
   });
 });

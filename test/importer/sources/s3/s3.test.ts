@@ -129,7 +129,7 @@ describe("source: S3, from versitygw", { skip: versitygw.skip }, () => {
       assert.deepEqual(await told("absent/disk.raw", { credentials }), ["SOURCE_NOT_FOUND", "NoSuchBucket"]);
       const denied = await failureOf(`${endpoint}/images/disk.raw`, {});
       assert.equal(denied.code, "SOURCE_DENIED");
-      assert.match(denied.remedy ?? "", /^No credentials were given or found/);
+      assert.match(denied.remedy ?? "", /^No credentials were found/);
     });
   });
 

@@ -17,11 +17,11 @@ describe("missingForVddk", () => {
   it("names all that is missing at once", async () => {
     await withTemporaryFolder(async (folder) => {
       const library = path.join(folder, "library");
-      const needsLibrary = `VMware's library under ${library}`;
+      const needsLibrary = `the VDDK library in ${library}`;
       const ask = async (searchPath: string) => await missingForVddk(searchPath, library);
-      assert.deepEqual(await ask("/nowhere"), ["the program nbdkit", needsLibrary]);
+      assert.deepEqual(await ask("/nowhere"), ["nbdkit", needsLibrary]);
       fakeNbdkit(folder, "nbdkit-retry-filter.so");
-      const pieces = ["nbdkit's filter cacheextents", "nbdkit's plugin vddk"];
+      const pieces = ["the nbdkit cacheextents filter", "the nbdkit vddk plugin"];
       assert.deepEqual(await ask(`relative:${folder}`), [...pieces, needsLibrary]);
       fs.mkdirSync(path.join(library, "lib64"), { recursive: true });
       fakeNbdkit(folder, "nbdkit-cacheextents-filter.so", "nbdkit-vddk-plugin.so");
@@ -29,13 +29,13 @@ describe("missingForVddk", () => {
       fs.writeFileSync(path.join(library, "lib64", "libvixDiskLib.so.8.0.2"), "");
       assert.deepEqual(await ask(folder), []);
       fs.writeFileSync(path.join(folder, "nbdkit"), "#!/bin/sh\nexit 1\n");
-      assert.deepEqual(await ask(folder), ["an nbdkit that starts"]);
+      assert.deepEqual(await ask(folder), ["a working nbdkit"]);
     });
   });
 
   it("finds the filters of a real nbdkit", { skip: requireTools("nbdkit") }, async () => {
     const missing = await missingForVddk(process.env["PATH"], "/nowhere");
-    assert.deepEqual(missing, ["nbdkit's plugin vddk", "VMware's library under /nowhere"]);
+    assert.deepEqual(missing, ["the nbdkit vddk plugin", "the VDDK library in /nowhere"]);
   });
 
   it("looks where the contract says", () => {

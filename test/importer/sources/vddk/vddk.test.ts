@@ -34,11 +34,11 @@ async function refused(changes: Partial<VddkOptions>, words: RegExp): Promise<vo
 describe("source: vddk", () => {
   it("says what is missing, and what to do about it", async () => {
     const words =
-      /^a VMware disk needs what is not here: the program nbdkit, VMware's library under \/opt\/vmware-vix-disklib-distrib, the socket of an nbdkit .* DECANT_NBDKIT_SOCKET\.$/;
+      /^missing requirements for a VMware disk: nbdkit, the VDDK library in \/opt\/vmware-vix-disklib-distrib, the socket of an nbdkit .* DECANT_NBDKIT_SOCKET to the socket's path\.$/;
     await refused({}, words);
     await refused({ arch: "arm64" }, /^the arm64 architecture does not support VDDK\. .*amd64 only/);
-    await refused({ uuid: "" }, /missing$/);
-    await refused({ backingFile: "" }, /missing$/);
+    await refused({ uuid: "" }, /requires both the VM's UUID and the backing file$/);
+    await refused({ backingFile: "" }, /requires both the VM's UUID and the backing file$/);
   });
 
   it("names checkpoints", async () => {
@@ -47,7 +47,10 @@ describe("source: vddk", () => {
       /^previous checkpoint set without current$/,
     );
     const current = { current: "snapshot-7", previous: undefined };
-    await refused({ socket: "/nowhere", checkpoint: current }, /^checkpoints of VMware disks are not supported/);
+    await refused(
+      { socket: "/nowhere", checkpoint: current },
+      /^checkpoints \(warm migration\) are not supported for VMware disks/,
+    );
   });
 
   it("reads the disk that an nbdkit serves", { skip: requireTools("nbdkit") }, async () => {
