@@ -149,7 +149,7 @@ describe("a container image", { concurrency: 2 }, () => {
         { ...endpoint("several"), IMPORTER_REGISTRY_IMAGE_ARCHITECTURE: "s390x" },
         new RegExp(
           `^${REGISTRY}Error retrieving image: choosing image instance: no image found in image index for architecture "s390x", variant "", OS "linux"\\. ` +
-            `It has "linux/amd64", "linux/arm64"\\. \\[FORMAT_UNSUPPORTED\\]$`,
+            `Available platforms: "linux/amd64", "linux/arm64"\\. \\[FORMAT_UNSUPPORTED\\]$`,
         ),
       );
     });
