@@ -1,5 +1,5 @@
 /**
- * decant compare: do two images, of whatever formats, hold the same disk?
+ * decant compare: checks whether two images of any format contain the same disk.
  */
 import { compare } from "../importer/index.ts";
 import type { CompareOptions, Comparison } from "../importer/index.ts";

@@ -1,6 +1,6 @@
 /**
- * decant controller: fills the claims of a cluster. It runs in a pod of its own, or beside a cluster with a kubeconfig file;
- * what it does is in controller/.
+ * decant controller: runs the controller in a pod, or outside the cluster with a kubeconfig file. The logic is in
+ * controller/.
  */
 import { randomBytes } from "node:crypto";
 import os from "node:os";
@@ -108,7 +108,7 @@ async function control(options: ControllerOptions, io: CommandIo): Promise<numbe
   try {
     const connection = await connect({ kubeconfig: options.kubeconfig ?? io.env["KUBECONFIG"], env: io.env });
     const namespace = options.namespace ?? connection.namespace ?? DEFAULT_NAMESPACE;
-    // A replica that starts again on the same machine is another one.
+    // A replica that restarts on the same host needs a new identity.
     const identity = `${os.hostname()}_${randomBytes(4).toString("hex")}`;
     log.info("the controller starts", { server: connection.server, namespace, identity });
     const settings = { ...given, workerImage: await findImage(connection) };

@@ -1,5 +1,5 @@
 /**
- * decant convert: pours an image into a raw disk.
+ * decant convert: converts an image to a raw disk.
  */
 import { Option } from "commander";
 import { convert } from "../importer/index.ts";

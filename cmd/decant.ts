@@ -1,7 +1,6 @@
 #!/usr/bin/env node
 /**
- * decant: the command line. Finds the subcommand and runs it; each is one file, loaded only when it is asked for, so that
- * `decant --version` does not pay for all of them.
+ * The command line's entry point. Subcommands are loaded on demand, so that `decant --version` starts quickly.
  */
 import { readFileSync } from "node:fs";
 import { processIo } from "./output/command-io.ts";
@@ -56,7 +55,7 @@ Example: decant convert disk.qcow2 disk.raw
 }
 
 function version(): string {
-  // As deep from dist/ as from here.
+  // The relative path is the same from dist/ and from cmd/.
   const file = readFileSync(new URL("../package.json", import.meta.url), "utf8");
   return (JSON.parse(file) as { version: string }).version;
 }
@@ -88,5 +87,5 @@ async function main(args: readonly string[], io: CommandIo): Promise<number> {
 
 const io = processIo();
 const status = await main(process.argv.slice(2), io);
-// A read that waits on standard input would keep the process alive for ever.
+// A pending read on standard input would keep the process alive.
 io.exit(status);

@@ -1,5 +1,5 @@
 /**
- * decant doctor: versions, decoders in use and missing, the way to the network, and what the kernel and a place can do.
+ * decant doctor: shows versions, available decoders, network settings, and what the kernel and a target support.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -74,7 +74,7 @@ function decoderRows(io: CommandIo): Row[] {
   });
 }
 
-/** What the environment says. */
+/** Network settings from the environment. */
 function networkRows(io: CommandIo): Row[] {
   const { http, https, except } = proxySettings(io.env);
   return [
@@ -85,7 +85,7 @@ function networkRows(io: CommandIo): Row[] {
   ];
 }
 
-/** Without its password. */
+/** Omits the proxy's password. */
 function proxyText(named: string | undefined): string {
   if (named === undefined) return "none";
   try {

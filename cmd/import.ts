@@ -1,6 +1,6 @@
 /**
- * decant import: the worker. It is the program of an importer pod: everything comes in through the environment, everything
- * goes out through the volume, the termination message, the exit status, a metrics page and the log.
+ * decant import: the program of an importer pod. It is configured by the environment, and reports through the
+ * termination message, the exit status, a metrics endpoint and the log.
  */
 import { runWorker } from "../importer/worker/run-worker.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";

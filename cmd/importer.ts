@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /**
- * The worker as a program of its own, which is what an importer pod starts. The same as `decant import`.
+ * The entry point of an importer pod, equivalent to `decant import`.
  */
 import { processIo } from "./output/command-io.ts";
 import { report } from "./output/report-error.ts";
@@ -8,7 +8,7 @@ import { report } from "./output/report-error.ts";
 const io = processIo();
 let status: number;
 try {
-  // Listened to before the rest is loaded: the kernel keeps a signal from a container's first process that does not listen.
+  // Install the signal handlers before loading the rest: the kernel drops signals that PID 1 does not handle.
   io.signal.throwIfAborted();
   const { run } = await import("./import.ts");
   status = await run(process.argv.slice(2), io);

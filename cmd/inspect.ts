@@ -1,5 +1,5 @@
 /**
- * decant inspect: what an image is, and what would be refused and why. Reads no more than the headers.
+ * decant inspect: describes an image from its headers, and says why it would be refused.
  */
 import { inspect } from "../importer/index.ts";
 import type { ImageOptions, Inspection } from "../importer/index.ts";
@@ -61,7 +61,7 @@ function text(inspection: Inspection): string {
   return rows.map(([name, value]) => `${name.padEnd(14)}${value}\n`).join("");
 }
 
-/** Only of a stream that may be read to its end. */
+/** An accepted image lacks a size only if it is a stream. */
 function unknownSize(inspection: Inspection): string {
   return inspection.refused === null ? "unknown until the stream is read to its end" : "unknown";
 }

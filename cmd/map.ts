@@ -1,5 +1,5 @@
 /**
- * decant map: where on the disk data lies, as `qemu-img map` prints it, or as a picture.
+ * decant map: prints a disk's allocation as `qemu-img map` does, or draws it.
  */
 import fs from "node:fs";
 import { openMap } from "../importer/index.ts";

@@ -1,9 +1,9 @@
 #!/usr/bin/env node
 /**
- * The program that CDI's controller starts to learn how large the disk in a claim is: `cdi-image-size-detection`. The disk's
- * size in bytes goes out as the termination message, what went wrong as the exit status and in the log.
+ * `cdi-image-size-detection`, which CDI's controller runs to get the size of the disk in a PVC. The termination message
+ * is the size in bytes. Failures are reported by the exit status and the log.
  *
- * The image is taken as it is, like `qemu-img info` would: nothing is unwrapped. Only the headers are read.
+ * Like `qemu-img info`, it reads only the headers and does not decompress or unpack.
  */
 import { parseArgs } from "node:util";
 import { HEAD_LENGTH, TAIL_LENGTH } from "../formats/disk-format.ts";
@@ -18,7 +18,7 @@ import { writeTerminationLog } from "../importer/worker/termination-log.ts";
 import { processIo } from "./output/command-io.ts";
 import type { CommandIo } from "./output/command-io.ts";
 
-/** The contract's. */
+/** CDI's exit statuses. */
 const EXITS = { found: 0, wrongArguments: 1, wrongFile: 2, wrongPath: 3, messageNotWritten: 4, unknown: 5 } as const;
 
 const SCHEME = "file://";
@@ -57,7 +57,7 @@ function readImagePath(args: readonly string[]): string {
 }
 
 function parse(args: readonly string[]): { readonly "image-path"?: string | undefined; readonly scheme: string } {
-  // The Go program whose place this takes writes its flags with one dash.
+  // CDI passes Go-style flags with one dash.
   const twoDashes = args.map((arg) => (/^-[a-z]{2}/.test(arg) ? `-${arg}` : arg));
   try {
     const options = { "image-path": { type: "string" }, scheme: { type: "string", default: SCHEME } } as const;
@@ -67,7 +67,7 @@ function parse(args: readonly string[]): { readonly "image-path"?: string | unde
   }
 }
 
-/** Bytes. @throws SourceError, FormatError */
+/** Returns the size in bytes. @throws SourceError, FormatError */
 async function readVirtualSize(path: string): Promise<number> {
   const source = openFile(path);
   try {

@@ -1,6 +1,6 @@
 /**
- * What a benchmark gave: what `--json` writes, and what the table and the page are made of. Sizes in bytes, times in seconds
- * where the name says nothing else.
+ * The result of a benchmark: the `--json` output, and the input of the table and the HTML page. Sizes are in bytes and
+ * times in seconds unless the name says otherwise.
  */
 import type { ConvertJson } from "../convert.ts";
 import type { Measurement } from "./measure.ts";
@@ -12,15 +12,15 @@ export interface BenchReport {
   readonly started: string;
   readonly machine: Readonly<Record<string, string | number>>;
   readonly versions: Readonly<Record<string, string>>;
-  /** Where all of them wrote to. */
+  /** The target that every tool wrote to. */
   readonly sink: string;
   readonly runs: number;
-  /** Rounds that came first and do not count. */
+  /** Initial rounds that are not measured. */
   readonly warmup: number;
   readonly works: readonly Work[];
 }
 
-/** One source, and everybody who poured it. */
+/** One source and the results of every tool on it. */
 export interface Work {
   /** Safe to show. */
   readonly source: string;
@@ -28,32 +28,29 @@ export interface Work {
   readonly format: string;
   readonly storedBytes: number | null;
   readonly virtualSize: number | null;
-  /** decant's are the first; the ratios are to the first of all. */
+  /** decant's entries come first. Ratios are relative to the first entry. */
   readonly entries: readonly Entry[];
   readonly leftOut: readonly LeftOut[];
 }
 
-/** A peer that does not take part. */
+/** A peer that was skipped. */
 export interface LeftOut {
   readonly peer: string;
   readonly reason: string;
 }
 
-/**
- * `same`: the disk that it wrote is the one that decant wrote. `not-compared`: it writes no disk, or nobody had anything to
- * compare with.
- */
+/** `same`: its disk equals decant's. `not-compared`: it writes no disk, or there was no reference to compare with. */
 export type Verdict = "same" | "different" | "not-compared";
 
-/** One way to pour a source. */
+/** One command that converts a source. */
 export interface Entry {
   readonly name: string;
-  /** `decant`, or as `--peers` names it. */
+  /** `decant`, or a name accepted by `--peers`. */
   readonly peer: string;
-  /** For `sh`; $SOURCE, $TARGET and others are variables. */
+  /** A shell command that uses variables such as $SOURCE and $TARGET. */
   readonly command: string;
   readonly verdict: Verdict;
-  /** Why it did not come to its end; null: it did. */
+  /** Why it failed; null on success. */
   readonly failure: string | null;
   readonly runs: readonly Run[];
   /** Null without a run. */
@@ -61,27 +58,27 @@ export interface Entry {
 }
 
 export interface Run extends Pick<Measurement, "seconds" | "cpuSeconds" | "peakRssBytes"> {
-  /** Of its control group; null where there was none. */
+  /** Peak memory of its cgroup; null without one. */
   readonly groupPeakBytes: number | null;
-  /** Allocated in the target and in temporary files; null where nothing is kept. */
+  /** Bytes allocated in the target and in temporary files; null if the target discards its data. */
   readonly bytesWritten: number | null;
-  /** How `bytesWritten` grew; where nothing is kept, how much of the disk decant had done. */
+  /** `bytesWritten` over time, or decant's own progress if the target discards its data. */
   readonly samples: readonly Sample[];
-  /** What decant says of itself; null of a peer. */
+  /** The figures that decant reports itself; null for a peer. */
   readonly own: Pick<ConvertJson, "virtualSize" | "bytesRead" | "bytesWritten" | "stages"> | null;
 }
 
-/** Over all runs of an entry. */
+/** Statistics over all runs of an entry. */
 export interface Figures {
   readonly seconds: Spread;
   readonly cpuSeconds: Spread;
   readonly peakRssBytes: Spread;
   readonly groupPeakBytes: Spread | null;
   readonly bytesWritten: Spread | null;
-  /** Of the image as it is stored; at the median of the seconds, as the next. */
+  /** Stored image size divided by the median time. The next field uses the median too. */
   readonly sourceBytesPerSecond: number | null;
   readonly virtualBytesPerSecond: number | null;
-  /** This entry's median of the seconds by the first one's: 2 means that decant was twice as fast. */
+  /** This entry's median time divided by the first entry's: 2 means that decant was twice as fast. */
   readonly ratio: number | null;
 }
 
@@ -91,7 +88,7 @@ export interface Spread {
   readonly max: number;
 }
 
-/** The middle value; of an even number the mean of the two in the middle. */
+/** For an even count, this is the mean of the two middle values. */
 export function median(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);
   const middle = sorted.length / 2;
@@ -105,7 +102,7 @@ export function spreadOf(values: readonly number[]): Spread {
   return { median: median(values), min: Math.min(...values), max: Math.max(...values) };
 }
 
-/** @param reference the runs that the ratio is to */
+/** @param reference the runs that the ratio is relative to */
 export function figuresOf(
   runs: readonly Run[],
   reference: readonly Run[],
@@ -131,7 +128,7 @@ export function figuresOf(
   };
 }
 
-/** Of the run in the middle: what a chart of one run shows. */
+/** The run with the median time, for charts that show a single run. */
 export function middleRun(runs: readonly Run[]): Run | undefined {
   return [...runs].sort((a, b) => a.seconds - b.seconds)[Math.floor((runs.length - 1) / 2)];
 }

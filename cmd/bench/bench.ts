@@ -1,5 +1,5 @@
 /**
- * decant bench: races decant with what people use instead, on the same sources, in turns.
+ * decant bench: benchmarks decant against other tools on the same sources, with interleaved runs.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -26,7 +26,7 @@ interface BenchOptions {
   readonly html?: string;
 }
 
-/** A decant that failed, or an output that differs. */
+/** decant failed, or an output differs. */
 const EXIT_UNEQUAL = 1;
 
 const MAX_ROUNDS = 1000;
@@ -52,7 +52,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
   try {
     return await runBenchmark(args, io);
   } catch (error) {
-    // Here --json names a file, and does not ask for errors as JSON.
+    // Here --json names a file; it does not request JSON errors.
     return report(error, io, false);
   }
 }
@@ -86,7 +86,7 @@ async function runBenchmark(args: readonly string[], io: CommandIo): Promise<num
     io,
     say,
   ).finally(() => say(undefined));
-  io.stdout.write(resultTable(result, io.stdout.columns)); // first: the files may not be to be had any more
+  io.stdout.write(resultTable(result, io.stdout.columns)); // first, because writing the files may fail
   if (options.json !== undefined) writeReport(options.json, `${JSON.stringify(result, undefined, 2)}\n`);
   if (options.html !== undefined) {
     const { resultPage } = await import("./result-page.ts");
@@ -95,7 +95,7 @@ async function runBenchmark(args: readonly string[], io: CommandIo): Promise<num
   return isEqual(result) ? EXIT_OK : EXIT_UNEQUAL;
 }
 
-/** Nobody's disk is another, and decant came to its end. */
+/** Whether all outputs match and decant succeeded. */
 function isEqual({ works }: BenchReport): boolean {
   const entries = works.flatMap((work) => work.entries);
   return entries.every(
@@ -103,7 +103,7 @@ function isEqual({ works }: BenchReport): boolean {
   );
 }
 
-/** Without the names of the sources: each is told in its place, and may hold a password here. */
+/** Omits the source names, which may contain passwords. Each appears redacted in its own section. */
 function commandText(options: BenchOptions, sources: number): string {
   const { runs, warmup, to } = options;
   const own = options.threads === undefined ? "" : ` --threads ${options.threads.join(",")}`;
@@ -136,7 +136,7 @@ function peers(text: string): BenchOptions["peers"] {
   throw new InvalidArgumentError(`Unknown peer "${unknown}"; expected one of ${PEER_NAMES.join(", ")}.`);
 }
 
-/** An hour of work would have nowhere to go. */
+/** Fails early, so that the results of a long benchmark are not lost. */
 function checkFolder(file: string): void {
   if (!fs.existsSync(path.dirname(path.resolve(file)))) throw new UsageError(`the directory of ${file} does not exist`);
 }
@@ -149,7 +149,7 @@ function writeReport(file: string, text: string): void {
   }
 }
 
-/** One line that is written over on a terminal, lines elsewhere. Undefined: all is said. */
+/** Prints status: one overwritten line on a terminal, separate lines elsewhere. Undefined clears it. */
 function talk(io: CommandIo): (text: string | undefined) => void {
   const { stderr } = io;
   return (text) => {

@@ -1,5 +1,6 @@
 /**
- * A whole benchmark: looks at the sources, finds who can pour them, and races all of them, one source after the other.
+ * Runs a whole benchmark: inspects the sources, finds the tools that can convert them, and measures one source at a
+ * time.
  */
 import fs from "node:fs";
 import os from "node:os";
@@ -21,29 +22,29 @@ import type { Sink } from "./sink.ts";
 
 export interface BenchmarkOptions {
   readonly sources: readonly BenchSource[];
-  /** Target for all: `null:`, a new file, a device. */
+  /** The shared target: `null:`, a new file or a device. */
   readonly to: string;
   readonly runs: number;
   readonly warmup: number;
-  /** For each, decant takes part once. */
+  /** decant is measured once per thread count. */
   readonly threads: readonly number[];
   /** Names of peers; undefined: all. */
   readonly peers: readonly string[] | undefined;
-  /** As it is shown. */
+  /** The command line to show in the report. */
   readonly command: string;
 }
 
 export interface BenchSource {
   readonly name: string;
-  /** Digest of its disk (content-digest.ts), where somebody knows better than decant. */
+  /** Expected digest of the disk (see content-digest.ts), if known independently of decant. */
   readonly expected?: string | undefined;
-  /** The peers' lines that run, by their names; undefined: all. */
+  /** Names of the peer commands to run; undefined runs all. */
   readonly lines?: readonly string[] | undefined;
-  /** Who else takes part, behind the peers. */
+  /** Additional contenders, which run after the peers. */
   readonly more?: readonly Contender[];
-  /** For decant's line, each followed by a space. */
+  /** Extra flags for decant, each followed by a space. */
   readonly decantFlags?: string;
-  /** What the lines of those refer to. */
+  /** Shell variables that the additional commands use. */
   readonly variables?: Readonly<Record<string, string>>;
 }
 
@@ -53,7 +54,7 @@ export async function benchmark(
   io: CommandIo,
   say: (text: string) => void,
 ): Promise<BenchReport> {
-  const { signal, env } = io; // before there is anything to clean up
+  const { signal, env } = io; // installs the signal handlers before there is anything to clean up
   const started = new Date().toISOString();
   const sink = openSink(
     options.to,
@@ -62,7 +63,7 @@ export async function benchmark(
   const racers: (Racer & BenchSource)[] = [];
   for (const source of options.sources) racers.push({ ...source, ...(await findRacer(source, sink, options, io)) });
   const folder = sink.kind === "file" ? path.dirname(sink.target) : os.tmpdir();
-  const machine = describeMachine(sink.kind === "null" ? undefined : folder); // its load should be none
+  const machine = describeMachine(sink.kind === "null" ? undefined : folder); // before any run adds load
   const works = [];
   const temporary = fs.mkdtempSync(path.join(folder, "decant-bench-"));
   try {
@@ -100,7 +101,7 @@ async function findRacer(
   const hasTool = (tool: string): boolean => isOnPath(tool, io.env["PATH"] ?? "");
   const { contenders, leftOut } = choosePeers(subject, sink.kind, options.peers, hasTool);
   return {
-    // A path that begins with a dash is an option to some, one with a colon a protocol.
+    // Some tools read a leading dash as an option, and a colon as a protocol.
     name: subject.place === "file" ? path.resolve(name) : name,
     work: { source, wrappers, format: format ?? "raw", storedBytes: storedSize, virtualSize },
     peers: [...contenders.filter((one) => lines?.includes(one.name) ?? true), ...more],
@@ -121,7 +122,7 @@ function placeOf(name: string): Subject["place"] {
   return /^[a-z][a-z0-9+.-]+:\/\//i.test(name) ? "elsewhere" : "file";
 }
 
-/** The program as its users start it. What was built lies in one folder, not in two, and what is two above it is not ours. */
+/** Finds bin/decant. The bundle is one directory deep and the sources two, so the nearer path is tried first. */
 function launcher(): string {
   const places = ["../bin/decant", "../../bin/decant"].map((place) => path.resolve(import.meta.dirname, place));
   const found = places.find((place) => fs.existsSync(place));

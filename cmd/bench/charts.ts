@@ -1,26 +1,26 @@
 /**
- * The charts of the result page, as HTML: bars are boxes whose lengths are shares of their track, so that they fit a narrow
- * window and their words stay words; only lines over time are drawn.
+ * The charts of the result page. Bars are HTML boxes with relative widths, so that they fit a narrow window and their
+ * labels stay text. Only the line chart is SVG.
  */
 import { STAGES } from "../output/stages.ts";
 import type { Entry, Figures, Run } from "./bench-report.ts";
 import { middleRun } from "./bench-report.ts";
 import type { Sample } from "./samples.ts";
 
-/** An entry with runs, and its colour on the page: everywhere the same. */
+/** An entry that has runs, and the colour that it has in every chart. */
 interface Drawn {
   readonly entry: Entry;
   readonly figures: Figures;
   readonly colour: string;
 }
 
-/** Colours that page-style.ts has. */
+/** The number of colours in page-style.ts. */
 const COLOURS = 8;
 
-/** Rates are over so many parts of the time, and drawn between their middles. */
+/** Rates are averaged over this many intervals and plotted at their midpoints. */
 const RATE_STEPS = 40;
 
-/** Of the drawing of lines, which is stretched to its place. */
+/** Size of the line chart's viewBox, which is stretched to fit. */
 const WIDTH = 1000;
 const HEIGHT = 300;
 
@@ -30,7 +30,7 @@ export function drawable(entries: readonly Entry[]): Drawn[] {
   });
 }
 
-/** Median of the seconds as a bar, the range of all runs as a line across its end, every run as a dot. */
+/** Draws the median time as a bar, the range as a line and each run as a dot. */
 export function timeChart(drawn: readonly Drawn[]): string {
   const most = Math.max(...drawn.map(({ figures }) => figures.seconds.max));
   const rows = drawn.map(({ entry, figures: { seconds }, colour }) => {
@@ -43,7 +43,7 @@ export function timeChart(drawn: readonly Drawn[]): string {
   return chart("Wall time", "median; the line spans all runs, and each dot is one run", rows.join(""));
 }
 
-/** How long each peer took for what decant did in one unit of time. */
+/** Draws each peer's time relative to decant's. */
 export function ratioChart(drawn: readonly Drawn[]): string {
   const own = drawn.filter(({ entry }) => entry.peer === "decant");
   const peers = drawn.filter(({ entry }) => entry.peer !== "decant");
@@ -60,7 +60,7 @@ export function ratioChart(drawn: readonly Drawn[]): string {
   return chart("Ratio to each peer", "peer's time divided by decant's; above 1, decant is faster", rows.join(""));
 }
 
-/** Working is plain, waiting is hatched. */
+/** Draws work as solid and waiting as hatched. */
 export function stageChart(drawn: readonly Drawn[]): string {
   const own = drawn.flatMap(({ entry }) => {
     const stages = middleRun(entry.runs)?.own?.stages;
@@ -87,7 +87,7 @@ export function stageChart(drawn: readonly Drawn[]): string {
   return chart("Where decant's time went", note, `${rows.join("")}${legendOf(legend)}`);
 }
 
-/** @param keeps false: the sink keeps nothing, so only decant's own word is there */
+/** @param keeps false if the target discards its data, so that only decant's own progress is available */
 export function rateChart(drawn: readonly Drawn[], keeps: boolean): string {
   const lines = drawn.flatMap(({ entry, colour }) => {
     const run = middleRun(entry.runs);
@@ -115,7 +115,7 @@ export function rateChart(drawn: readonly Drawn[], keeps: boolean): string {
   return chart("Throughput over time", note, `${axes}${legendOf(legend)}`);
 }
 
-/** Bytes a second in equal parts of the run's time, at their middles. */
+/** Bytes per second over equal intervals of the run, at their midpoints. */
 export function rates(run: Pick<Run, "seconds" | "samples">): Sample[] {
   const { samples } = run;
   const step = run.seconds / RATE_STEPS;
@@ -126,7 +126,7 @@ export function rates(run: Pick<Run, "seconds" | "samples">): Sample[] {
   });
 }
 
-/** Between two samples on the line that joins them; 0 at the start. */
+/** Interpolates linearly between samples, starting from 0. */
 function valueAt(samples: readonly Sample[], seconds: number): number {
   let before: Sample = [0, 0];
   for (const sample of samples) {
@@ -163,7 +163,7 @@ function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(2)} s`;
 }
 
-/** For text and attributes of HTML. */
+/** Escapes HTML text and attribute values. */
 export function escape(text: string): string {
   const entities: Readonly<Record<string, string>> = {
     "&": "&amp;",

@@ -1,6 +1,6 @@
 /**
- * A digest of what a raw disk holds, which is the same for the same content however its zeros are kept: as holes, as written
- * zeros, or not at all behind the end. (A VHD's size is a multiple of its geometry, so two right answers may differ by zeros.)
+ * A digest of a raw disk that ignores how zeros are stored: as holes, as written zeros, or omitted at the end. A VHD's
+ * size is rounded to its geometry, so two correct outputs may differ in trailing zeros.
  */
 import { createHash } from "node:crypto";
 import type { Hash } from "node:crypto";
@@ -10,13 +10,13 @@ import { driveParser } from "../../importer/io/drive-parser.ts";
 import { isZero } from "../../importer/io/zero-search.ts";
 import { openFile } from "../../importer/sources/file.ts";
 
-/** What is zero is left out in units of this: no filesystem has smaller holes. */
+/** Zeros are skipped in units of this size. No filesystem has smaller holes. */
 const GRAIN = 512;
 
 /**
- * @param path   a file or a block device
- * @param length bytes of it that count
- * @returns hex of a SHA-256 over the places and bytes of what is not zero
+ * @param path a file or a block device
+ * @param length the number of bytes to include
+ * @returns the SHA-256, in hex, of the offsets and bytes of the non-zero data
  */
 export async function digestContent(path: string, length: number): Promise<string> {
   const source = openFile(path);
@@ -37,13 +37,13 @@ export async function digestContent(path: string, length: number): Promise<strin
 
 class SparseDigest {
   readonly #hash: Hash = createHash("sha256");
-  /** Where the last bytes ended. */
+  /** The end offset of the last hashed run. */
   #end = -1;
 
   add(bytes: Uint8Array, offset: number): void {
     if (isZero(bytes)) return;
     let runStart = -1;
-    // Up to a multiple of the grain on the disk, so that it does not matter where a piece begins.
+    // Grains are aligned to the disk, so the digest does not depend on where a piece begins.
     for (let at = 0, next; at < bytes.length; at = next) {
       next = Math.min(bytes.length, at + GRAIN - ((offset + at) % GRAIN));
       const zero = isZero(bytes, at, next);

@@ -1,5 +1,5 @@
 /**
- * decant as one of those that race, and what it says of itself: its own figures, how far it is, why it failed.
+ * decant's own benchmark command, and parsers for its figures, progress and errors.
  */
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import type { ConvertJson } from "../convert.ts";
@@ -9,8 +9,8 @@ import type { Samples } from "./samples.ts";
 import type { SinkKind } from "./sink.ts";
 
 /**
- * Where nothing is kept, nobody sees from outside how far it is, so it has to say so.
- * @param decoders `portable`: without the system's libraries
+ * With `null:` progress cannot be observed externally, so decant is asked to report it.
+ * @param decoders `portable` disables the system libraries
  * @param flags each followed by a space
  */
 export function decantWith(threads: number, sink: SinkKind, decoders: DecoderChoice = "auto", flags = ""): Contender {
@@ -22,13 +22,16 @@ export function decantWith(threads: number, sink: SinkKind, decoders: DecoderCho
   return { peer: "decant", name, line: ownLine, fileLine: line(""), writesDisk: true };
 }
 
-/** @param stdout of a run that succeeded */
+/** @param stdout the output of a successful run */
 export function ownFigures(stdout: string): NonNullable<Run["own"]> {
   const { virtualSize, bytesRead, bytesWritten, stages } = JSON.parse(stdout) as ConvertJson;
   return { virtualSize, bytesRead, bytesWritten, stages };
 }
 
-/** @param stdout of a run that failed; undefined: it says nothing */
+/**
+ * @param stdout the output of a failed run
+ * @returns undefined if it contains no error
+ */
 export function ownFailure(stdout: string): string | undefined {
   try {
     const { error } = JSON.parse(stdout) as { readonly error?: { readonly message: string; readonly code: string } };
@@ -39,8 +42,8 @@ export function ownFailure(stdout: string): string | undefined {
 }
 
 /**
- * Takes the last of some lines of `--progress json`.
- * @param seconds since the line began, its start included
+ * Records the last of the given `--progress json` lines.
+ * @param seconds time since the command was started
  */
 export function readProgress(text: string, seconds: number, into: Samples): void {
   const done = /"done":(\d+)/.exec(text.trimEnd().split("\n").at(-1) ?? "")?.[1];

@@ -1,5 +1,5 @@
 /**
- * On what a benchmark ran, and which programs took part: without that a figure is worth nothing.
+ * Describes the machine and the tool versions, without which results cannot be compared.
  */
 import { execFileSync } from "node:child_process";
 import os from "node:os";
@@ -7,7 +7,7 @@ import path from "node:path";
 import { isExecutable } from "../../importer/system/executable-file.ts";
 import type { BenchReport } from "./bench-report.ts";
 
-/** @param place what is written to lies in it; undefined: nothing is written */
+/** @param place the directory that is written to; undefined if nothing is written */
 export function describeMachine(place: string | undefined): BenchReport["machine"] {
   return {
     cpu: os.cpus()[0]?.model ?? "unknown",
@@ -22,13 +22,13 @@ export function describeMachine(place: string | undefined): BenchReport["machine
   };
 }
 
-/** First line of what each says of itself; programs that are not there are left out. */
+/** The first line of each tool's `--version`. Missing tools are omitted. */
 export function describeVersions(tools: readonly string[], search: string): Readonly<Record<string, string>> {
   const found = tools.filter((tool) => isOnPath(tool, search));
   return Object.fromEntries(found.map((tool) => [tool, firstLine(tool, ["--version"])]));
 }
 
-/** @param search as PATH has it */
+/** @param search a list of directories in the format of PATH */
 export function isOnPath(tool: string, search: string): boolean {
   return search.split(path.delimiter).some((folder) => folder !== "" && isExecutable(path.join(folder, tool)));
 }

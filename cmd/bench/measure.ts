@@ -1,10 +1,9 @@
 /**
- * Runs a line of shell and says what it took, seen from outside: wall time, CPU time, the peak resident memory of the
- * processes that it started, and how something that is watched meanwhile grew.
+ * Runs a shell command and measures it externally: wall time, CPU time, peak RSS of its processes, and samples of a
+ * watched value.
  *
- * The peak is the kernel's own (VmHWM), asked for every few milliseconds until the process is gone; what a process adds in
- * its very last moment is missed. CPU time is what the shell's `times` says of its children. Names reach the line as
- * variables, never as text of it.
+ * Peak RSS is the kernel's VmHWM, polled every few milliseconds, so growth just before a process exits is missed. CPU
+ * time comes from the shell's `times`. File names are passed as variables, never interpolated into the command.
  */
 import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
@@ -21,29 +20,29 @@ export interface Measurement {
   readonly cpuSeconds: number;
   /** The sum of each process's own peak, without the shell's. */
   readonly peakRssBytes: number;
-  /** Of the control group that the line ran in: page cache counts too. */
+  /** Peak memory of the command's cgroup, including page cache. */
   readonly groupPeakBytes: number | undefined;
   readonly samples: readonly Sample[];
-  /** What the line printed: its last 64 KiB of each. */
+  /** The last 64 KiB of each output stream. */
   readonly stdout: string;
   readonly stderr: string;
 }
 
 export interface MeasureOptions {
-  /** Ends the line, and all that it started. */
+  /** Terminates the command and its descendants. */
   readonly signal?: AbortSignal;
-  /** Asked every 50 ms. */
+  /** Sampled every 50 ms. */
   readonly watch?: () => number;
-  /** Called with what the line says on standard error, as it comes. */
+  /** Receives the command's standard error as it arrives. */
   readonly heard?: ((text: string, seconds: number) => void) | undefined;
   readonly group?: MemoryGroup | undefined;
-  /** The whole environment of the line; default: this process's. */
+  /** The command's whole environment. Default: this process's. */
   readonly env?: Readonly<Record<string, string | undefined>>;
 }
 
-/** A line that did not end with status 0. */
+/** The command did not exit with status 0. */
 export class LineFailed extends Error {
-  /** Null: a signal ended it. */
+  /** Null if a signal killed it. */
   readonly status: number | null;
   readonly stdout: string;
   readonly stderr: string;
@@ -60,15 +59,15 @@ export class LineFailed extends Error {
 const POLL_MS = 5;
 const SAMPLE_MS = 50;
 
-/** What a line may print that is kept. */
+/** How much of each output stream is kept. */
 const MAX_OUTPUT = 64 * 1024;
 
-/** How long those that were told to end may clean up. */
+/** The time between SIGTERM and SIGKILL. */
 const END_GRACE_MS = 5000;
 
 /**
- * Reports the children's times on descriptor 3, whatever the line prints. A pipeline has failed if any part of it has, which
- * Debian 12's sh cannot tell and bash can.
+ * Writes the children's times to descriptor 3, apart from the command's output. It prefers bash, because Debian 12's sh
+ * has no pipefail.
  */
 const WRAPPER = `[ -z "$GROUP" ] || echo $$ > "$GROUP"
 [ -z "$CPU_GROUP" ] || echo $$ > "$CPU_GROUP" || exit
@@ -76,13 +75,13 @@ command -v bash > /dev/null && set -- bash -o pipefail || set -- sh
 "$@" -c "$LINE"
 status=$?; times >&3; exit $status`;
 
-/** A shell becomes the program that it runs; until then it is not what is measured. */
+/** Shells are not measured until they exec a program. */
 const SHELLS = ["sh", "dash", "bash"];
 
 /**
- * @param line for `sh`
- * @param variables what the line refers to; CPU_GROUP: a further control group to join
- * @throws LineFailed with what it said on standard error; Interrupted once all that it started is gone
+ * @param line a shell command
+ * @param variables the variables that it uses; CPU_GROUP names an additional cgroup to join
+ * @throws LineFailed with its standard error; Interrupted, after all its processes have exited
  */
 export async function measure(
   line: string,
@@ -97,7 +96,7 @@ export async function measure(
     cwd: folder,
     env: { ...(options.env ?? process.env), ...variables, LINE: line, GROUP: group?.door ?? "" },
     stdio: ["ignore", "pipe", "pipe", "pipe"],
-    detached: true, // a process group of its own, which can be ended as a whole
+    detached: true, // its own process group, so that it can be killed as a whole
   });
   const peaks = new PeakMemory(child.pid ?? 0);
   const samples = new Samples();
@@ -137,14 +136,14 @@ function stopIfAborted({ signal }: MeasureOptions): void {
   if (signal?.aborted === true) throw new Interrupted();
 }
 
-/** @returns what takes the watch off again */
+/** @returns a function that removes the listener */
 function endOnSignal(child: ChildProcess, signal: AbortSignal | undefined): () => void {
   let late: NodeJS.Timeout | undefined;
   const end = (name: NodeJS.Signals): void => {
     try {
       process.kill(-(child.pid ?? 0), name);
     } catch {
-      // All of it is gone.
+      // The process group has already exited.
     }
   };
   const aborted = (): void => {
@@ -163,7 +162,7 @@ interface Output {
   text: string;
 }
 
-/** The end of what comes on a descriptor. */
+/** Collects the tail of a child's output. */
 function lastOf(child: ChildProcess, descriptor: number): Output {
   const output: Output = { text: "" };
   child.stdio[descriptor]?.on("data", (chunk: Buffer) => {
@@ -172,12 +171,12 @@ function lastOf(child: ChildProcess, descriptor: number): Output {
   return output;
 }
 
-/** The peaks of a process's descendants. */
+/** Tracks the peak RSS of a process's descendants. */
 class PeakMemory {
   readonly #root: number;
   readonly #peaks = new Map<number, number>();
 
-  /** @param root a process; its own memory does not count */
+  /** @param root a process ID; its own memory is not counted */
   constructor(root: number) {
     this.#root = root;
   }
@@ -187,7 +186,6 @@ class PeakMemory {
     return [...this.#peaks.values()].reduce((a, b) => a + b, 0);
   }
 
-  /** Asks the kernel again. */
   sample(): void {
     for (const pid of descendants(this.#root)) {
       const status = readProc(`/proc/${pid}/status`);
@@ -198,7 +196,7 @@ class PeakMemory {
   }
 }
 
-/** VmHWM of a process's status file, bytes; 0 if it has none any more. */
+/** VmHWM from /proc/PID/status, in bytes; 0 if the process has exited. */
 export function peakOf(status: string): number {
   return Number(/^VmHWM:\s*(\d+) kB$/m.exec(status)?.[1] ?? 0) * 1024;
 }

@@ -1,7 +1,6 @@
 /**
- * A control group for one run, so that the kernel itself counts the memory of all its processes, page cache included: what a
- * container would be charged for. Only where groups can be made (as root, or where the system hands them out); everywhere
- * else the peaks of the processes have to do.
+ * Creates a cgroup for one run, so that the kernel accounts the memory of all its processes including page cache, as it
+ * does for a container. This needs root or delegation; otherwise only peak RSS is available.
  * @see Linux Documentation/admin-guide/cgroup-v2.rst, memory.peak; cgroup-v1/memory.rst, memory.max_usage_in_bytes
  */
 import { randomUUID } from "node:crypto";
@@ -9,11 +8,11 @@ import fs from "node:fs";
 import path from "node:path";
 
 export interface MemoryGroup {
-  /** A process joins by writing its id here. */
+  /** Path of cgroup.procs. A process joins by writing its ID there. */
   readonly door: string;
-  /** Bytes; undefined where the kernel does not keep it. */
+  /** In bytes; undefined if the kernel does not track it. */
   peak(): number | undefined;
-  /** Once no process is in it. */
+  /** Removes the cgroup, which must be empty. */
   close(): void;
 }
 
@@ -24,7 +23,7 @@ interface Place {
 
 const ROOT = "/sys/fs/cgroup";
 
-/** @returns undefined where none can be made */
+/** @returns undefined if no cgroup can be created */
 export function openMemoryGroup(): MemoryGroup | undefined {
   for (const { folder, peakFile } of places(readOrNothing("/proc/self/cgroup"), ROOT)) {
     const group = path.join(folder, `decant-bench-${randomUUID()}`);
@@ -40,8 +39,8 @@ export function openMemoryGroup(): MemoryGroup | undefined {
 }
 
 /**
- * Where a group may be made, the best first.
- * @param own what /proc/self/cgroup says
+ * Candidate parent cgroups, in order of preference.
+ * @param own the content of /proc/self/cgroup
  */
 export function places(own: string, root: string): Place[] {
   const found: Place[] = [];
@@ -51,7 +50,7 @@ export function places(own: string, root: string): Place[] {
     if (controllers.split(",").includes("memory")) {
       found.push({ folder: path.join(root, "memory", inside), peakFile: "memory.max_usage_in_bytes" });
     } else if (controllers === "") {
-      // A group that holds processes has no groups with controllers below it, save the first of all.
+      // In cgroup v2, only the root may have both processes and children with controllers, so use the parent.
       found.push({ folder: path.join(root, path.dirname(inside)), peakFile: "memory.peak" });
     }
   }
@@ -69,12 +68,12 @@ function openedGroup(folder: string, peakFile: string): MemoryGroup {
   };
 }
 
-/** What a run left behind in it keeps it there. */
+/** Fails silently if the run left a process behind. */
 function remove(folder: string): void {
   try {
     fs.rmdirSync(folder);
   } catch {
-    // An empty group costs nothing.
+    // A leftover cgroup is harmless.
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * How the result page looks: light or dark as the reader prefers, in one column or two as the window allows. The colours of
- * series stay apart for eyes that do not tell red from green.
+ * The result page's style sheet: light or dark by preference, in one or two columns. The series colours are
+ * distinguishable with red-green colour blindness.
  */
 export const PAGE_STYLE = `
 :root { color-scheme: light dark; --ground: #fbfbfa; --card: #fff; --text: #1d2127; --note: #5c6670; --line: #dde1e6;

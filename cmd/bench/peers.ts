@@ -1,45 +1,45 @@
 /**
- * Who else pours images: the programs that people use instead of decant, and the line for each kind of source. Every line
- * ends with its target safely on the disk, as decant's does by itself.
+ * The tools that decant is compared with, and their commands for each kind of source. Every command syncs its target,
+ * as decant does.
  *
- * A line is for `sh`. $SOURCE is the image, $TARGET what to write, $SCRATCH an empty folder, $SIZE the disk's bytes; names
- * are never part of its text. nbdkit hands $uri to the line that it runs.
+ * Commands are for `sh`, and get names only through variables: $SOURCE is the image, $TARGET the output, $SCRATCH an
+ * empty directory and $SIZE the disk size in bytes. nbdkit sets $uri for the command that it runs.
  */
 import type { Entry, LeftOut } from "./bench-report.ts";
 import type { SinkKind } from "./sink.ts";
 
-/** What a line has to read. */
+/** The source that a command has to read. */
 export interface Subject {
   readonly place: "file" | "http" | "registry" | "oci-archive" | "elsewhere";
-  /** On the machine itself. */
+  /** Whether the registry is on this machine. */
   readonly isLoopback: boolean;
   readonly wrappers: readonly string[];
   readonly format: string;
-  /** Bytes; null where only its end tells. */
+  /** In bytes; null if unknown until the stream ends. */
   readonly virtualSize: number | null;
 }
 
 export interface Contender extends Pick<Entry, "name" | "peer"> {
   readonly line: string;
-  /** The same into a file: for a target that keeps nothing to compare. */
+  /** The same command with a file as its target, to check the output when the real target discards it. */
   readonly fileLine: string;
-  /** False: it decodes and writes no disk. */
+  /** False if it only decodes. */
   readonly writesDisk: boolean;
 }
 
 type Line = Omit<Contender, "fileLine">;
 
 interface Peer {
-  /** Debian's package for each program that it needs. */
+  /** Maps each required program to its Debian package. */
   readonly tools: Readonly<Record<string, string>>;
-  /** Its lines, or why it has none. */
+  /** Returns the commands, or the reason why the peer is skipped. */
   readonly lines: (subject: Subject, sink: SinkKind) => readonly Line[] | string;
 }
 
 const QEMU_IMG = { "qemu-img": "qemu-utils" } as const;
 const NBDKIT = { nbdkit: "nbdkit" } as const;
 
-/** No range of characters in a URL is a pattern, and no server leads to a file. */
+/** Disables URL globbing, and restricts protocols so that a redirect cannot reach a local file. */
 const CURL = `curl -sSfgL --proto =http,https --url "$SOURCE"`;
 
 const PEERS: Readonly<Record<string, Peer>> = {
@@ -59,15 +59,15 @@ const PEERS: Readonly<Record<string, Peer>> = {
   skopeo: { tools: { skopeo: "skopeo", tar: "tar", ...QEMU_IMG }, lines: skopeoLines },
 };
 
-/** What `--peers` may name. */
+/** The names that `--peers` accepts. */
 export const PEER_NAMES: readonly string[] = Object.keys(PEERS);
 
-/** Every program that a line starts, for their versions. */
+/** Every program that a command runs, for the version report. */
 export const PEER_TOOLS: readonly string[] = [
   ...new Set(Object.values(PEERS).flatMap(({ tools }) => Object.keys(tools))),
 ];
 
-/** @param asked undefined: all of them */
+/** @param asked the requested peers; undefined selects all */
 export function choosePeers(
   subject: Subject,
   sink: SinkKind,
@@ -105,14 +105,14 @@ function contender(peer: string, name: string, line: string): Line {
   return { peer, name, line, writesDisk: true };
 }
 
-/** qemu-img twice: as everybody calls it, and as it is fastest. */
+/** Two qemu-img variants: with its defaults, and with its fastest options. */
 function qemuImgTwice(peer: string, name: string, wrap: (convert: string) => string, convert: Convert): Line[] {
   return ["", " -W -m 16"].map((options) => contender(peer, `${name}${options}`, wrap(convert(options))));
 }
 
 type Convert = (options: string) => string;
 
-/** The call of qemu-img that reads an image of this format. */
+/** The qemu-img command for an image of this format. */
 function qemuConvert({ format }: Subject, sink: SinkKind, image: string): Convert {
   return (options) =>
     sink === "null"
@@ -120,7 +120,7 @@ function qemuConvert({ format }: Subject, sink: SinkKind, image: string): Conver
       : `qemu-img convert${options} -f ${format} -O raw ${image} "$TARGET" && sync "$TARGET"`;
 }
 
-/** Why qemu-img cannot write it to nothing. */
+/** Why qemu-img cannot use the null target, if it cannot. */
 function sizeUnknown({ virtualSize }: Subject, sink: SinkKind): string | undefined {
   return sink === "null" && virtualSize === null ? "needs the disk size in advance" : undefined;
 }
@@ -162,7 +162,7 @@ function archiveLines(tool: string, wrapper: string, flags: string): Peer["lines
   return (subject, sink) => (subject.place === "file" ? lines(subject, sink) : "local files only");
 }
 
-/** A decoder, and what writes the disk behind it. */
+/** Commands that run a decompressor and then write the disk. */
 function decoderLines(tool: string, wrapper: string, flags = "-dc"): Peer["lines"] {
   return (subject, sink) => {
     const { place, wrappers, format } = subject;
@@ -183,7 +183,9 @@ function decoderLines(tool: string, wrapper: string, flags = "-dc"): Peer["lines
   };
 }
 
-/** zstd and xz leave out what is zero, as decant does; for others dd does. A device keeps what was there, so it gets all. */
+/**
+ * zstd and xz write sparse output themselves; other tools need dd. A device keeps old data, so it gets the zeros too.
+ */
 function writeRaw(tool: string, name: string, from: string, sink: SinkKind): Line {
   if (sink === "null") return contender(tool, name, `${from} > /dev/null`);
   if (tool === "zstd") {
@@ -203,7 +205,7 @@ function skopeoLines(subject: Subject, sink: SinkKind): readonly Line[] | string
   if (wrappers.length > 0) return "cannot decompress the disk inside a layer";
   const unknown = sizeUnknown(subject, sink);
   if (unknown !== undefined) return unknown;
-  // A registry on this machine may speak plain http, for decant as well.
+  // A local registry may use plain HTTP, which decant allows too.
   const plain = isLoopback ? " --src-tls-verify=false" : "";
   const unpack = `for blob in "$SCRATCH"/image/*; do tar -xf "$blob" -C "$SCRATCH" --no-same-owner disk ./disk 2> /dev/null; done`;
   const line = (convert: string): string =>

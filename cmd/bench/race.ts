@@ -1,7 +1,7 @@
 /**
- * Races decant and its peers over one source: in turns, A B A B, so that what the machine does meanwhile hits all alike; each
- * from the same start, each to the same kind of sink. A disk that differs from decant's is a row that says so, as is a line
- * that fails.
+ * Benchmarks decant and its peers on one source. Runs are interleaved (A B A B), so that background load affects all
+ * alike, and each starts from the same state with the same kind of target. A failure or a differing disk is reported in
+ * its row.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -18,32 +18,32 @@ import type { Sink } from "./sink.ts";
 
 export interface RaceOptions {
   readonly sink: Sink;
-  /** Empty, and for this race only. */
+  /** An empty directory for this source only. */
   readonly scratch: string;
-  /** Rounds that count, and warm-up runs. */
+  /** The numbers of measured and warm-up rounds. */
   readonly runs: number;
   readonly warmup: number;
-  /** The program's launcher. */
+  /** Path of bin/decant. */
   readonly decant: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly signal: AbortSignal;
-  /** Digest of what every disk must hold; undefined: what decant writes. */
+  /** The digest that every disk must have; undefined uses decant's output as the reference. */
   readonly expected?: string | undefined;
   readonly say: (text: string) => void;
 }
 
 export interface Racer {
-  /** As it is given to programs; it may hold a password. */
+  /** The source as passed to the tools. It may contain a password. */
   readonly name: string;
   readonly work: Pick<Work, "source" | "wrappers" | "format" | "storedBytes" | "virtualSize">;
   readonly peers: readonly Contender[];
   readonly leftOut: readonly LeftOut[];
-  /** Each is decant once more. */
+  /** decant is measured once per thread count. */
   readonly threads: readonly number[];
   readonly decantFlags?: string;
 }
 
-/** What a row can show of the words of a program that failed. */
+/** The longest error message that a row shows. */
 const MAX_FAILURE = 200;
 
 /** @throws Interrupted */
@@ -68,7 +68,7 @@ export async function race(racer: Racer, options: RaceOptions): Promise<Work> {
   return { ...work, entries: lanes.map((lane) => lane.entry(reference, work)) };
 }
 
-/** One contender, and how it fares. */
+/** One contender and its results. */
 class Lane {
   readonly contender: Contender;
   readonly runs: Run[] = [];
@@ -87,7 +87,7 @@ class Lane {
 }
 
 class Course {
-  /** Once somebody knows it. */
+  /** Null until inspection or a run of decant reveals it. */
   virtualSize: number | null;
   readonly #racer: Racer;
   readonly #options: RaceOptions;
@@ -100,7 +100,7 @@ class Course {
     this.#expected = options.expected;
   }
 
-  /** A sink that keeps nothing says nothing of what was written: once, all write a file. */
+  /** The null target cannot be checked, so every contender writes a file once. */
   async compareInFiles(lanes: readonly Lane[]): Promise<void> {
     const folder = path.join(this.#options.scratch, "compared");
     fs.mkdirSync(folder);
@@ -112,7 +112,7 @@ class Course {
     fs.rmdirSync(folder);
   }
 
-  /** Undefined: it failed, and the lane says why. @throws Interrupted */
+  /** Returns undefined on failure, and records the reason in the lane. @throws Interrupted */
   async run(lane: Lane, sink = this.#options.sink): Promise<Run | undefined> {
     const scratch = path.join(this.#options.scratch, "scratch");
     fs.mkdirSync(scratch);
@@ -166,7 +166,7 @@ class Course {
     }
   }
 
-  /** Once different, always different. */
+  /** A `different` verdict is final. */
   async #compare(lane: Lane, sink: Sink): Promise<void> {
     const digest = await sink.digest(this.virtualSize ?? Infinity);
     if (digest === undefined || lane.verdict === "different") return;
@@ -174,7 +174,7 @@ class Course {
     if (this.#expected !== undefined) lane.verdict = digest === this.#expected ? "same" : "different";
   }
 
-  /** Without the source's name, which may hold a password. */
+  /** Redacts the source name, which may contain a password. */
   #failureText({ status, stdout, stderr }: LineFailed): string {
     const said = (ownFailure(stdout) ?? lastLine(stderr)).replaceAll(this.#racer.name, this.#racer.work.source);
     const end = status === null ? "killed" : `status ${status}`;
@@ -182,7 +182,6 @@ class Course {
   }
 }
 
-/** What a program says at its end. */
 function lastLine(text: string): string {
   return text.trimEnd().split("\n").at(-1) ?? "";
 }

@@ -1,6 +1,6 @@
 /**
- * The result of a benchmark as one page that needs nothing else: no network, no script. Everything that came from outside is
- * escaped, and the page's own policy forbids the browser to load or run anything.
+ * Renders a benchmark as a self-contained HTML page without scripts. All external text is escaped, and a Content
+ * Security Policy forbids loading or running anything.
  */
 import { showBytes } from "../output/units.ts";
 import type { BenchReport, Entry, Work } from "./bench-report.ts";

@@ -1,6 +1,6 @@
 /**
- * The result of a benchmark for a terminal: for each source a table, where decant's time went, who was left out, and the
- * lines that were run. What does not fit beside each other stands below each other.
+ * Renders a benchmark for a terminal. Each source gets a table, decant's time per stage, the skipped peers and the
+ * commands. A table that is too wide is split in two.
  */
 import { showBytes } from "../output/units.ts";
 import type { BenchReport, Entry, Figures, LeftOut, Spread, Work } from "./bench-report.ts";
@@ -35,7 +35,7 @@ const LEGEND =
 the first row is faster. peak: peak RSS of all processes; cgroup: peak cgroup memory, including page cache.
 read: stored image size per second; disk: virtual size per second.`.replaceAll("\n", " ");
 
-/** @param columns of the terminal */
+/** @param columns the terminal's width */
 export function resultTable(report: BenchReport, columns: number): string {
   const { works, machine } = report;
   const rounds = `${report.runs} ${report.runs === 1 ? "run" : "runs"} after ${report.warmup} warm-up`;
@@ -68,20 +68,20 @@ export function describeWork({ wrappers, format, storedBytes, virtualSize }: Wor
   return `${[...wrappers, format].join(" → ")}${stored}${disk}`;
 }
 
-/** Peers with the same reason stand together. */
+/** Groups peers by reason. */
 export function leftOutText(leftOut: readonly LeftOut[]): string {
   const reasons = [...new Set(leftOut.map(({ reason }) => reason))];
   const peersOf = (reason: string): string[] => leftOut.filter((one) => one.reason === reason).map(({ peer }) => peer);
   return reasons.map((reason) => `${peersOf(reason).join(", ")} (${reason})`).join("; ");
 }
 
-/** What is wrong with an entry's figures. */
+/** Why an entry's figures cannot be trusted, if they cannot. */
 export function noteOf({ failure, verdict }: Entry): string | undefined {
   if (failure !== null) return `failed, ${failure}`;
   return verdict === "different" ? "output differs from the reference" : undefined;
 }
 
-/** What every table shows of entries; columns that nobody has a figure for are left out. */
+/** The cells that both renderers show. Columns without any value are omitted. */
 export function figureCells(
   entries: readonly Entry[],
   all: readonly Column[] = [...TIME, ...BYTES],
@@ -97,7 +97,7 @@ function table(entries: readonly Entry[], columns: readonly Column[]): string[] 
   return alignColumns([["", ...titles], ...entries.map(({ name }, at) => [name, ...(cells[at] ?? [])])]);
 }
 
-/** The first column to the left, the others to the right. */
+/** Aligns the first column left and the others right. */
 export function alignColumns(rows: readonly (readonly string[])[]): string[] {
   const widths = (rows[0] ?? []).map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0)));
   const pad = (text: string, at: number): string =>
@@ -105,7 +105,7 @@ export function alignColumns(rows: readonly (readonly string[])[]): string[] {
   return rows.map((row) => row.map(pad).join("  ").trimEnd());
 }
 
-/** Lines of at most `columns`, broken at blanks; all but the first are indented. */
+/** Wraps at spaces to at most `columns`, and indents all lines but the first. */
 export function wrap(text: string, columns: number, indent: number): string {
   const lines: string[] = [];
   let line = "";
@@ -122,7 +122,7 @@ export function wrap(text: string, columns: number, indent: number): string {
   return [...lines, line].join("\n");
 }
 
-/** Names from outside move no cursor. */
+/** Replaces control characters, so that untrusted names cannot move the cursor. */
 function shown(text: string): string {
   return text.replaceAll(/\p{Cc}/gu, "?");
 }

@@ -1,16 +1,16 @@
 /**
- * How something grew over a run: a bounded list, however long the run.
+ * A time series whose size is bounded however long the run takes.
  */
 
-/** Seconds since the start, and what was seen then. */
+/** Seconds since the start, and the value at that time. */
 export type Sample = readonly [seconds: number, value: number];
 
-/** Half of them are dropped when there are so many: a run of hours has no more than one of seconds. */
+/** At this count every second sample is dropped. */
 const MAX_SAMPLES = 400;
 
 export class Samples {
   #list: Sample[] = [];
-  /** One of so many is kept. */
+  /** Every n-th sample is kept. */
   #step = 1;
   #count = 0;
 
@@ -18,7 +18,7 @@ export class Samples {
     return this.#list;
   }
 
-  /** @param value asked only if it is kept */
+  /** @param value called only if the sample is kept */
   add(seconds: number, value: () => number): void {
     this.#count += 1;
     if (this.#count % this.#step !== 0) return;

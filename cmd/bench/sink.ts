@@ -1,6 +1,6 @@
 /**
- * Where all contenders write to, each in its turn: nothing, a new file, or a device. Says how much has arrived, seen from
- * outside, and clears it away for the next one.
+ * The target that the contenders share: `null:`, a new file or a device. It measures the written bytes externally and
+ * is cleared between runs.
  */
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -17,32 +17,32 @@ export type SinkKind = "null" | "file" | "device";
 
 export interface Sink {
   readonly kind: SinkKind;
-  /** As $TARGET: absolute, so that no program takes it for an option or a protocol. */
+  /** The value of $TARGET. It is absolute, so that no tool mistakes it for an option or a protocol. */
   readonly target: string;
-  /** Makes it as it was before anybody wrote to it, for the next run. */
+  /** Resets the target for the next run. */
   prepare(): void;
-  /** Bytes that were written since; 0 where nothing is kept. */
+  /** Bytes written since `prepare`; 0 for `null:`. */
   bytesWritten(): number;
-  /** Of the disk in it, whose first `length` bytes count; undefined where nothing is kept. */
+  /** The digest of the first `length` bytes of the disk; undefined for `null:`. */
   digest(length: number): Promise<string | undefined>;
-  /** Leaves nothing behind. */
+  /** Removes the output. */
   clear(): void;
 }
 
-/** Sectors of the kernel's statistics, whatever the device's are. */
+/** The kernel's statistics count 512-byte sectors on every device. */
 const STAT_SECTOR = 512;
-/** Of /sys/block/…/stat (Documentation/block/stat.rst), counted from 0. */
+/** Zero-based field index in /sys/block/…/stat (Documentation/block/stat.rst). */
 const SECTORS_WRITTEN = 6;
 
 /**
- * @throws UsageError for what cannot be meant: a file that exists, one of the sources; TargetError for a device that is in
- *         use or may not be written
+ * @throws UsageError if the target is an existing file or one of the sources; TargetError if it is a busy or
+ *   unwritable device
  */
 export function openSink(name: string, sources: readonly string[]): Sink {
   if (name === NULL_TARGET) return nullSink();
   const target = path.resolve(name);
   if (sources.some((source) => isSameStorage(source, target))) throw new UsageError(`${name} is one of the sources`);
-  openTarget(target).abort(); // refuses what convert would refuse, before an hour has passed
+  openTarget(target).abort(); // fails early on any target that convert would refuse
   const stat = fs.statSync(target, { throwIfNoEntry: false });
   return stat?.isBlockDevice() === true ? deviceSink(target, stat.rdev) : fileSink(target);
 }
@@ -69,7 +69,7 @@ export function fileSink(target: string): Sink {
     target,
     prepare() {
       clear();
-      // What an earlier run wrote must not be on its way to the disk during this one.
+      // Writeback from an earlier run must not overlap this one.
       execFileSync("sync", ["-f", path.dirname(target)]);
     },
     // decant writes under another name until the disk is complete.
@@ -99,12 +99,12 @@ function deviceSink(target: string, rdev: number): Sink {
   };
 }
 
-/** Bytes that a file takes up; 0 while there is none. */
+/** Allocated bytes of a file; 0 if it does not exist yet. */
 function allocated(file: string): number {
   return (fs.statSync(file, { throwIfNoEntry: false })?.blocks ?? 0) * 512;
 }
 
-/** Bytes that the files in a folder take up, however deep. */
+/** Allocated bytes of all files under a directory. */
 export function allocatedBelow(folder: string): number {
   let bytes = 0;
   try {
@@ -112,7 +112,7 @@ export function allocatedBelow(folder: string): number {
       bytes += allocated(path.join(folder, name));
     }
   } catch {
-    // Something in it has just gone.
+    // An entry was removed during the walk.
   }
   return bytes;
 }

@@ -1,16 +1,16 @@
 /**
- * Options of a command through commander, without its exits: what is wrong becomes a UsageError.
+ * Parses options with commander, but throws UsageError where commander would exit.
  */
 import { Command, CommanderError } from "commander";
 import { UsageError } from "../../importer/errors.ts";
 import type { CommandIo } from "../output/command-io.ts";
 
-/** Help was asked for and shown. */
+/** Returned when the help text was printed. */
 export const HELP_SHOWN = Symbol("help shown");
 
 /**
- * @param name   of the subcommand
- * @param example shown under the options
+ * @param name the subcommand's name
+ * @param example text shown below the options
  */
 export function newCommand(name: string, description: string, example: string, io: CommandIo): Command {
   return new Command(`decant ${name}`)
@@ -23,8 +23,8 @@ export function newCommand(name: string, description: string, example: string, i
 }
 
 /**
- * Parses `args`. @returns HELP_SHOWN if `--help` was among them
- * @throws UsageError in commander's words
+ * @returns HELP_SHOWN if `args` contains `--help`
+ * @throws UsageError with commander's message
  */
 export function parseCommand(command: Command, args: readonly string[]): typeof HELP_SHOWN | undefined {
   try {

@@ -1,7 +1,7 @@
 /**
  * Network options of every command that opens an image.
  *
- * Credentials come from files and the environment, never from arguments: those are seen by every user of the machine.
+ * Credentials come from files and the environment, because every user of the machine can see arguments.
  */
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
@@ -26,7 +26,7 @@ export interface ConnectionFlags {
 
 const GROUP = "Network options:";
 
-/** Adds the options in a group of their own, after those that the command has. */
+/** Adds the options as a separate help group, after the command's own. */
 export function addConnectionOptions(command: Command): Command {
   const options = [
     new Option("--source <kind>", "the service behind an http(s) URL; default: http").choices(URL_KINDS),
@@ -59,13 +59,13 @@ export function libraryOptions<Flags extends ConnectionFlags>(
   return { ...others, service: source, headers: headerFile, env };
 }
 
-/** For commands whose output has no place for them. */
+/** Prints warnings to standard error, for commands whose output has no field for them. */
 export function tellWarnings(warnings: readonly Warning[], io: CommandIo): void {
   for (const { code, message } of warnings) io.stderr.write(`decant: warning: ${message} [${code}]\n`);
 }
 
 function readHeaders(file: string): [name: string, value: string][] {
-  // As bytes: what is not ASCII goes out as it stands in the file.
+  // Latin-1 preserves non-ASCII bytes exactly as they are in the file.
   return parseHeaders(readSmallFile(file, MAX_HEADER_FILE_BYTES).bytes.toString("latin1"), file);
 }
 

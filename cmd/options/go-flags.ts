@@ -1,6 +1,6 @@
 /**
- * The worker's flags, as the Go program takes them whose place it takes: `-name=value`, `--name value`, `-switch`. The pod's
- * arguments come from another controller, so its logging flags are accepted and, but for the verbosity, without effect.
+ * Parses the worker's flags in Go's syntax, as CDI's importer does: `-name=value`, `--name value`, `-switch`. CDI's
+ * controller may set the pod's arguments, so its logging flags are accepted; all but the verbosity are ignored.
  */
 import { UsageError } from "../../importer/errors.ts";
 
@@ -25,7 +25,7 @@ const WITH_VALUE = ["log_backtrace_at", "log_dir", "log_file", "log_file_max_siz
 
 const TRUE = ["", "1", "t", "T", "true", "TRUE", "True"];
 
-/** @throws UsageError for an unknown flag, or a value that is none: exit 2 */
+/** @throws UsageError (exit 2) for an unknown flag or an invalid value */
 export function parseGoFlags(args: readonly string[]): WorkerFlags {
   const given = new Map<string, string>();
   const rest = [...args];

@@ -1,22 +1,22 @@
 /**
- * A file of extra headers, one `Name: value` a line. Empty lines, and those that begin with #, are none.
+ * Parses a file of extra headers, one `Name: value` per line. Empty lines and lines that start with # are ignored.
  *
- * Headers are often tokens, so they come from a file: what stands on a command line is seen by every user of the machine.
+ * Headers often contain tokens, and every user of the machine can see a command line.
  */
 import { UsageError } from "../../importer/errors.ts";
 
-/** All headers of a request together; servers refuse more than a few KiB. */
+/** The limit for all headers together. Servers reject more than a few KiB. */
 export const MAX_HEADER_FILE_BYTES = 64 * 1024;
 
 /** RFC 9110 5.6.2. */
 const NAME = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/;
 
-/** No control characters but tabs. */
+/** Excludes control characters other than tab. */
 const VALUE = /^[\t\x20-\x7e\x80-\xff]*$/;
 
 /**
- * @param name of the file, for the error
- * @throws UsageError that names the line, and not what stands in it
+ * @param name the file's name, for the error message
+ * @throws UsageError with the line number, but not the line's content
  */
 export function parseHeaders(text: string, name: string): [name: string, value: string][] {
   return text.split("\n").flatMap((raw, i): [string, string][] => {

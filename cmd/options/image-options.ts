@@ -1,5 +1,5 @@
 /**
- * Options that every command which opens an image has.
+ * Options shared by every command that opens an image.
  */
 import { InvalidArgumentError, Option } from "commander";
 import { diskFormats } from "../../formats/registry.ts";

@@ -7,13 +7,13 @@ import type { Worker } from "../../importer/worker/run-worker.ts";
 import { decoderChoice, defaultThreads, memoryLimit } from "../../importer/api/defaults.ts";
 import { workerPaths } from "../../importer/worker/paths.ts";
 
-/** The kubelet restarts the container. */
+/** The kubelet restarts the container after this status. */
 const EXIT_BUG = 1;
 
 export function processWorker(io: CommandIo, verbosity: number): Worker {
   const { env, signal } = io;
   const log = openLog({ verbosity, write: writeToStandardError, now: () => new Date() });
-  // Node.js would print a library's error as it is, and it may hold a signed URL.
+  // Node.js would print a library's error unredacted, and it may contain a signed URL.
   process.on("uncaughtException", (error) => {
     log.error("uncaught exception", error);
     io.exit(EXIT_BUG);

@@ -1,5 +1,5 @@
 /**
- * What a command sees of the process: streams, environment, the signal that says stop. Tests bring their own.
+ * A command's view of the process: streams, environment and the stop signal. Tests substitute their own.
  */
 import { readFileSync, writeSync } from "node:fs";
 import { constants } from "node:os";
@@ -13,9 +13,9 @@ export interface TextOutput {
 }
 
 export interface CommandIo {
-  /** Data. */
+  /** Results. */
   readonly stdout: TextOutput;
-  /** Talk: progress, summaries, errors. */
+  /** Progress, summaries and errors. */
   readonly stderr: TextOutput;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Aborted by SIGINT, SIGTERM and SIGHUP. */
@@ -36,7 +36,7 @@ export function processIo(): CommandIo {
     stdout: output(1, process.stdout),
     stderr: output(2, process.stderr),
     env: process.env,
-    // A command that never asks for the signal has nothing to clean up, and is ended by the kernel at once.
+    // Handlers are installed lazily: a command that never uses the signal has no cleanup and can die at once.
     get signal() {
       stop ??= stopOnSignals();
       return stop.signal;
@@ -46,7 +46,7 @@ export function processIo(): CommandIo {
   };
 }
 
-/** What getrusage says begins with the memory of the process that started this one: Linux carries it over exec. */
+/** Prefers VmHWM, because on Linux getrusage's maximum is inherited from the parent across exec. */
 function peakMemory(): number {
   try {
     const kibibytes = /^VmHWM:\s+(\d+) kB$/m.exec(readFileSync("/proc/self/status", "utf8"))?.[1];
@@ -58,12 +58,12 @@ function peakMemory(): number {
 }
 
 /**
- * process.exit waits for Node.js's threads, and one may be in a read from standard input that never returns. Without kernel
- * calls the signal itself ends the process, which a shell shows as 130 too.
+ * process.exit waits for Node.js's threads, and one may be blocked reading standard input. Without native calls the
+ * process kills itself with SIGINT, which a shell also shows as 130.
  */
 function endInterrupted(status: number): never {
   loadKernel()?.exitNow(status);
-  // A program with a status of its own for this reads no standard input.
+  // Commands with their own status for an interrupt do not read standard input.
   if (status !== EXIT_INTERRUPTED) process.exit(status);
   process.removeAllListeners("SIGINT");
   process.kill(process.pid, "SIGINT");
@@ -84,7 +84,7 @@ function stopOnSignals(): AbortController {
   return stop;
 }
 
-/** Written at once and whole, so that nothing is lost when the process ends. */
+/** Writes synchronously and completely, so that nothing is lost on exit. */
 function output(fd: number, stream: NodeJS.WriteStream): TextOutput {
   return {
     isTTY: stream.isTTY,
@@ -97,7 +97,7 @@ function output(fd: number, stream: NodeJS.WriteStream): TextOutput {
           done += writeSync(fd, bytes, done);
         } catch (error) {
           const code = (error as NodeJS.ErrnoException).code;
-          if (code === "EPIPE") return; // whoever read it has enough
+          if (code === "EPIPE") return; // the reader has closed the pipe
           if (code !== "EAGAIN") throw error;
         }
       }

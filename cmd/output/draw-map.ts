@@ -1,5 +1,5 @@
 /**
- * Draws a disk as a picture: a grid of cells from the first byte to the last, each coloured by what lies there.
+ * Draws a disk as a grid of cells, each coloured by its allocation status.
  */
 import type { MapRow } from "../../importer/api/types.ts";
 import { showBytes } from "./units.ts";
@@ -51,7 +51,7 @@ ${legend(size, cells, height - MARGIN)}
 `;
 }
 
-/** For each cell the share of each kind, 0 to 1. */
+/** Computes the fraction (0 to 1) of each kind in each cell. */
 async function shares(size: number, rows: Iterable<MapRow> | AsyncIterable<MapRow>): Promise<Float64Array[]> {
   const cells = Array.from({ length: COLUMNS * ROWS }, () => new Float64Array(KINDS.length));
   const perCell = Math.max(1, size / cells.length);
@@ -72,7 +72,7 @@ function kindOf(row: MapRow): Kind {
   return row.present ? "zero" : "hole";
 }
 
-/** The kinds stacked from the bottom, so that a cell that is one tenth data shows it. */
+/** Stacks the kinds from the bottom, so that a partly filled cell is visible. */
 function drawCell(share: Float64Array, index: number): string {
   const x = MARGIN + (index % COLUMNS) * (CELL + GAP);
   const y = TITLE_HEIGHT + Math.floor(index / COLUMNS) * (CELL + GAP);
@@ -81,7 +81,7 @@ function drawCell(share: Float64Array, index: number): string {
   for (const [kind, name] of KINDS.entries()) {
     const part = share[kind] ?? 0;
     if (name === "hole" || part === 0) continue;
-    // A pixel at least: the smallest file is worth seeing.
+    // At least one pixel, so that small extents stay visible.
     const height = Math.min(bottom - y, Math.max(1, part * CELL));
     if (height <= 0) continue;
     bottom -= height;

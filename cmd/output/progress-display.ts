@@ -1,5 +1,5 @@
 /**
- * Shows how far a run is: a bar on a terminal, a line every five seconds elsewhere, ten lines of JSON a second for programs.
+ * Shows progress: a bar on a terminal, a line every five seconds elsewhere, or ten JSON lines per second.
  */
 import { createRequire } from "node:module";
 import { performance } from "node:perf_hooks";
@@ -11,7 +11,7 @@ export type ProgressStyle = "auto" | "bar" | "plain" | "json" | "none";
 
 const LINE_MS = 5000;
 
-/** Rates are over the last so many samples. */
+/** Rates are averaged over this many samples. */
 const WINDOW = 50;
 
 export interface ProgressDisplay {
@@ -28,7 +28,7 @@ export function progressDisplay(style: ProgressStyle, io: CommandIo): ProgressDi
 
 function barDisplay(): ProgressDisplay {
   const rate = new Rate();
-  // Loaded for a terminal only: it takes 2 MB and 13 ms.
+  // Loaded only for a terminal, because it costs 2 MB and 13 ms.
   const { SingleBar } = createRequire(import.meta.url)("cli-progress") as typeof import("cli-progress");
   const bar = new SingleBar({
     format: "{phase} [{bar}] {percent}  {done}  {rate}  {eta}",
@@ -80,7 +80,7 @@ function describe(
 class Rate {
   readonly #samples: [ms: number, done: number][] = [];
 
-  /** Bytes a second over the window. */
+  /** Returns bytes per second over the window. */
   sample(done: number): number {
     this.#samples.push([performance.now(), done]);
     if (this.#samples.length > WINDOW) this.#samples.shift();

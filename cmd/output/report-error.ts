@@ -1,10 +1,10 @@
 /**
- * Tells a person, or a program (`--json`), how a command failed, and gives its exit status.
+ * Reports a command's failure as text or JSON, and maps it to an exit status.
  */
 import { consequences, errorCode, errorText } from "../../importer/contract/outcome.ts";
 import type { CommandIo } from "./command-io.ts";
 
-/** @returns the exit status that the error's code stands for */
+/** @returns the exit status for the error's code */
 export function report(error: unknown, io: CommandIo, json: boolean): number {
   const code = errorCode(error);
   const { exit, retry } = consequences[code];

@@ -1,9 +1,9 @@
 /**
- * Where a run's time went, as it is shown: working apart from waiting.
+ * Formats a run's time per stage, separating work from waiting.
  */
 import type { Stages } from "../../importer/api/types.ts";
 
-/** What people call a stage, and what it is. */
+/** The display name and kind of each stage. */
 export const STAGES: readonly {
   readonly key: keyof Stages;
   readonly name: string;
@@ -18,7 +18,7 @@ export const STAGES: readonly {
   { key: "flushMs", name: "flush", kind: "wait" },
 ];
 
-/** One line: `worked: read 0.10 s, write 0.50 s; waited: flush 0.20 s`; what took no time is not in it. */
+/** For example `worked: read 0.10 s, write 0.50 s; waited: flush 0.20 s`. Stages under 5 ms are omitted. */
 export function stagesText(stages: Stages): string {
   const parts = (["work", "wait"] as const).map((kind) => {
     const rows = STAGES.filter((stage) => stage.kind === kind && stages[stage.key] >= 5);

@@ -1,5 +1,5 @@
 /**
- * The summary of a run: what a person wants to know after it, and before the next.
+ * The summary that convert prints after a run.
  */
 import type { ConvertResult } from "../../importer/index.ts";
 import { showBytes } from "./units.ts";

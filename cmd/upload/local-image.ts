@@ -21,11 +21,11 @@ export interface ImageFlags extends Pick<ImageOptions, "format" | "member"> {
 }
 
 export interface EncodedChunk {
-  /** Of `bytes` in the encoding. */
+  /** The offset of `bytes` in the encoded stream. */
   readonly offset: number;
   readonly bytes: Uint8Array;
   readonly isLast: boolean;
-  /** The part of the file that it stands for, roughly. */
+  /** The approximate range of the file that the chunk covers. */
   readonly from: number;
   readonly to: number;
 }
@@ -68,7 +68,7 @@ export class LocalImage implements Disposable {
     this.#virtualSize = virtualSize ?? undefined;
   }
 
-  /** Undefined for an archive, whose need of space depends on the filesystem. Call `check` first. */
+  /** Undefined for an archive, whose space requirement depends on the filesystem. Call `check` first. */
   async virtualSize(notify: (text: string) => void, signal: AbortSignal): Promise<number | undefined> {
     const { format, member, archive } = this.#flags;
     if (archive || this.#virtualSize !== undefined) return this.#virtualSize;

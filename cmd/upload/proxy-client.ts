@@ -15,7 +15,7 @@ export interface TusRequest {
   readonly id: string;
   readonly headers?: http.OutgoingHttpHeaders;
   readonly body?: Uint8Array;
-  /** Called with the length of each piece of the body that the kernel has taken. */
+  /** Called with the length of each piece of the body that was written to the socket. */
   readonly onSent?: (length: number) => void;
 }
 
@@ -26,7 +26,7 @@ export interface TusResponse {
   readonly text: string;
 }
 
-/** An established connection is silent: it is dead, or the volume is slow. */
+/** An established connection timed out: either it is dead, or the volume is slow. */
 export class Silence extends Outage {}
 
 /** Tokens last five minutes. */
@@ -111,7 +111,7 @@ export class ProxyClient {
       if (!CERTIFICATE_ERROR.test(String((error as NodeJS.ErrnoException).code))) throw new Outage(message);
       throw new TargetError("TARGET_DENIED", message, { remedy: "Pass its CA with --cacert." });
     } finally {
-      // After an early response the rest of the body is not wanted.
+      // After an early response, stop sending the body.
       if (request?.writableFinished === false) request.destroy();
     }
   }

@@ -60,7 +60,7 @@ function readCa({ cacert }: ProxyFlags): string[] {
   }
 }
 
-/** Like virtctl, takes a bare host for https. */
+/** Like virtctl, assumes https for a bare host. */
 function httpsUrl(text: string): string {
   const url = URL.parse(text.includes("://") ? text : `https://${text}`);
   if (url?.protocol !== "https:") throw new UsageError(`the proxy's URL must be https, not ${printable(text)}`);

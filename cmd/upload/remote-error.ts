@@ -10,7 +10,7 @@ import type { SourceErrorCode, TargetErrorCode } from "../../importer/errors.ts"
 
 const MAX_TEXT_LENGTH = 2048;
 
-/** A failure that may pass by itself. */
+/** A transient failure. */
 export class Outage extends TargetError {
   constructor(message: string) {
     super("TARGET_IO", message);

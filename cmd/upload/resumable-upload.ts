@@ -19,10 +19,10 @@ export interface UploadSettings extends Patience {
 
 const FIRST_DELAY_MS = 100;
 
-/** Well below the time for which a finished worker still answers. */
+/** Well below the time for which a finished worker keeps responding. */
 const MAX_DELAY_MS = 3000;
 
-/** A worker that keeps losing the upload is not going to take it. */
+/** Gives up on a worker that keeps losing the upload. */
 const MAX_STARTS = 5;
 
 export class ResumableUpload {
@@ -59,7 +59,7 @@ export class ResumableUpload {
     return { bytesSent: this.#bytesSent, resumes: this.#resumes };
   }
 
-  /** Learns the worker's offset, and creates the upload if there is none. @returns whether it is complete */
+  /** Queries the worker's offset, and creates the upload if needed. @returns whether it is complete */
   async #synchronise(): Promise<boolean> {
     const { id, metadata } = this.#image;
     const state = await this.#proxy.send({ method: "HEAD", id });
@@ -166,7 +166,7 @@ class ChunkReader {
     this.#next = this.#chunks.next();
   }
 
-  /** It cannot go back before this. */
+  /** The reader cannot seek before this offset. */
   get offset(): number {
     return this.#current?.offset ?? 0;
   }

@@ -32,7 +32,7 @@ export function defaultSize(virtualSize: number | undefined, { volumeMode }: Sto
 
 export interface Patience {
   readonly waitMs: number;
-  /** Tells the user why nothing moves. */
+  /** Tells the user what the command is waiting for. */
   readonly notify: (text: string) => void;
   readonly signal: AbortSignal;
 }

@@ -110,7 +110,7 @@ async function upload(
   };
   const patience = { waitMs: flags.wait * 1000, notify, signal };
   const target = new UploadTarget(connection, namespace, name, patience);
-  // Whatever can be refused is refused before anything is created.
+  // Validate everything before creating any object.
   await image?.check(signal);
   const route = await findProxy(connection, flags, io.env);
   if (image === undefined && !route.isDirect) {
