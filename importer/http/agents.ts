@@ -1,7 +1,7 @@
 /**
- * The connections of a client: direct or through a proxy, kept alive, with its own idea of whom TLS believes.
+ * The keep-alive agents of a client: direct or through a proxy, with the client's TLS trust settings.
  *
- * Agents are made when the first URL needs them: a plain http transfer never reads a certificate.
+ * Agents are created on demand, so a plain HTTP transfer never reads a certificate.
  */
 import http from "node:http";
 import https from "node:https";
@@ -20,13 +20,13 @@ import type { TrustSettings } from "./tls-trust.ts";
 export interface AgentSettings {
   readonly trust: TrustSettings;
   readonly proxies: ProxySettings;
-  /** Told to a proxy too. */
+  /** Also sent to proxies. */
   readonly userAgent: string;
-  /** What a proxy that makes a tunnel is told instead. */
+  /** Replaces `userAgent` in CONNECT requests. */
   readonly tunnelUserAgent?: string | undefined;
 }
 
-/** The most connections of a download; idle ones beyond this are closed. */
+/** The most connections that a download uses. Further idle ones are closed. */
 const KEPT_ALIVE = 16;
 
 export class Agents {
@@ -39,12 +39,12 @@ export class Agents {
     this.#settings = settings;
   }
 
-  /** What was left out of the certificates, once they were needed. */
+  /** Skipped certificates; empty until TLS is first used. */
   get warnings(): readonly string[] {
     return this.#warnings;
   }
 
-  /** @throws UsageError for a proxy of an unknown kind */
+  /** @throws UsageError for an unsupported proxy scheme */
   for(url: URL): http.Agent {
     const proxy = proxyFor(url, this.#settings.proxies);
     const key = `${url.protocol} ${proxy?.href ?? ""}`;
@@ -71,7 +71,7 @@ export class Agents {
     return isSecure ? tunnel(bare, settings, this.tlsOptions()) : new HttpProxyAgent(bare, settings);
   }
 
-  /** Given as a header, not in the URL: the agents show the URL to whoever listens. */
+  /** Credentials go in a header, because the agents expose the proxy URL to event listeners. */
   #proxyHeaders(proxy: URL, makesTunnel: boolean): Record<string, string> {
     const { userAgent, tunnelUserAgent = userAgent } = this.#settings;
     const headers = { "User-Agent": makesTunnel ? tunnelUserAgent : userAgent };
@@ -92,8 +92,8 @@ type TunnelSettings = ConstructorParameters<typeof HttpsProxyAgent<string>>[1];
 
 function tunnel(proxy: URL, settings: TunnelSettings, options: tls.ConnectionOptions): http.Agent {
   const agent = new HttpsProxyAgent<string>(proxy, settings);
-  // The agent's own options serve its connection to the proxy only; the server behind it has to be verified as well. An IP
-  // address would be lost on the way, and the certificate compared with "localhost".
+  // The agent's options apply only to the proxy connection, but the origin must be verified too. The host is passed
+  // explicitly: an IP address would be lost, and the certificate checked against "localhost".
   const connect = agent.connect.bind(agent);
   const { checkServerIdentity: check } = options;
   agent.connect = async (request, target) => {
@@ -102,7 +102,7 @@ function tunnel(proxy: URL, settings: TunnelSettings, options: tls.ConnectionOpt
       check === undefined ? {} : { checkServerIdentity: (_: string, peer: PeerCertificate) => check(host, peer) };
     return await connect(request, { ...target, ...options, ...verified } as typeof target);
   };
-  // Left to itself the agent passes a refusal on as if the server had answered it; a proxy could answer with an image.
+  // By default the agent passes a refused CONNECT on as the origin's response, so a proxy could inject an image.
   agent.on("proxyConnect", (answer: { readonly statusCode: number }) => {
     if (answer.statusCode === 200) return;
     throw Object.assign(new Error("refused"), { code: `${PROXY_STATUS}${answer.statusCode}` });

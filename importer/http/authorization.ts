@@ -1,8 +1,7 @@
 /**
- * How a request says who asks: user and password, a token, or a signature. Sent to the origin that the user named, never
- * further.
+ * Request authentication: basic, bearer token or signature. Credentials go only to the origin that the user specified.
  *
- * Credentials are plain data, so that worker threads can use them. A service whose credentials are signed or renewed
+ * They are plain data, so that worker threads can use them. A service that signs requests or renews credentials
  * supplies its own Authorizer.
  */
 import { basicHeader } from "./basic-auth.ts";
@@ -13,7 +12,7 @@ export type Credentials =
   | ({ readonly kind: "basic" } & BasicAuth)
   | { readonly kind: "bearer"; readonly token: string };
 
-/** POST is the only one that may change something. */
+/** Only POST may have side effects. */
 export type Method = "GET" | "OPTIONS" | "POST";
 
 /** A request as it is about to be sent. Signatures cover parts of it. */
@@ -24,11 +23,11 @@ export interface UnsignedRequest {
 }
 
 export interface Authorizer {
-  /** What is sent besides the request's own headers. @throws SourceError SOURCE_DENIED where there are no credentials to be had */
+  /** Returns the headers to add. @throws SourceError SOURCE_DENIED if no credentials are available */
   headers(request: UnsignedRequest): Promise<readonly (readonly [name: string, value: string])[]>;
   /**
-   * The server answered 401: whether there are other credentials now, so that the request is worth making once more.
-   * @param challenge its WWW-Authenticate, a stranger's text
+   * Called after a 401. Returns whether new credentials are available for a retry.
+   * @param challenge the untrusted WWW-Authenticate header
    */
   refused?(challenge: string | undefined): Promise<boolean>;
 }

@@ -1,5 +1,5 @@
 /**
- * User and password: in the user info of a URL, and as the value of an Authorization header. RFC 7617, in UTF-8.
+ * Basic authentication (RFC 7617, UTF-8), from a URL's user info to an Authorization header.
  */
 
 /** Plain data. */
@@ -8,13 +8,13 @@ export interface BasicAuth {
   readonly password: string;
 }
 
-/** What the URL's user info says; undefined: it has none. */
+/** The credentials in the URL's user info, if any. */
 export function authOf(url: URL): BasicAuth | undefined {
   if (url.username === "" && url.password === "") return undefined;
   return { user: decoded(url.username), password: decoded(url.password) };
 }
 
-/** A copy without user info and fragment: what may be asked for, and what other packages may hold. */
+/** A copy without user info and fragment, which is safe to request and to pass to other packages. */
 export function withoutAuth(url: URL): URL {
   const bare = new URL(url);
   bare.username = "";
@@ -27,7 +27,7 @@ export function basicHeader(auth: BasicAuth): string {
   return `Basic ${Buffer.from(`${auth.user}:${auth.password}`).toString("base64")}`;
 }
 
-/** A percent sign that belongs to no escape stands for itself. */
+/** A percent sign outside a valid escape is literal. */
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text);

@@ -6,11 +6,11 @@ import type { ByteStream } from "../../formats/byte-stream.ts";
 import { ReadableBody } from "./readable-body.ts";
 import type { StallWatch } from "./stall.ts";
 
-/** Holds a reader back to a pace. */
+/** Limits a reader's rate. */
 export interface Throttle {
-  /** Bytes that one read gives at most. */
+  /** The most bytes that one read returns. */
   readonly pieceLength: number;
-  /** Resolves when bytes that were taken may be handed on. Rejects once `signal` aborts. */
+  /** Resolves when the bytes just read may be delivered. Rejects if `signal` aborts. */
   taken(bytes: number, signal: AbortSignal): Promise<void>;
 }
 
@@ -30,12 +30,12 @@ export class BodyReader implements ByteStream {
     return this.#watch.stalled;
   }
 
-  /** Rejects with what the socket or the library said; it is not fit to be shown. */
+  /** Rejects with the raw socket or library error, which is not safe to show. */
   read(into: Uint8Array): number | Promise<number> {
     return this.#throttle === undefined ? this.#readNow(into) : this.#readSlowly(into, this.#throttle);
   }
 
-  /** Ends the request; a body that was read to its end leaves its connection to the next one. */
+  /** Ends the request. If the body was read completely, the connection can be reused. */
   close(): void {
     void this.#body.close();
     this.#watch.abort();

@@ -1,14 +1,14 @@
 /**
- * How many requests are under way at once: all that are asked for, until the server says that they are too many. Many a server
- * lets an address have four or ten connections and answers the others with 429 or 503; whoever goes on asking gets nowhere.
+ * Limits concurrent requests once the server pushes back. Many servers allow four or ten connections per address and
+ * answer further ones with 429 or 503, so retrying without a limit would not help.
  */
 
-/** What a server answers that has too much to do. */
+/** Whether the status means that the server is overloaded. */
 export function isRefusal(status: unknown): boolean {
   return status === 429 || status === 503;
 }
 
-/** After this many successes in a row one more request is allowed at once. */
+/** After this many consecutive successes the limit grows by one. */
 const SUCCESSES_TO_WIDEN = 16;
 
 export class ConcurrencyLimit {
@@ -21,7 +21,7 @@ export class ConcurrencyLimit {
     return this.#busy <= 1;
   }
 
-  /** To be called by work that the server accepted. */
+  /** Call after the server accepted a request. */
   widen(): void {
     this.#successes += 1;
     if (this.#successes % SUCCESSES_TO_WIDEN !== 0) return;
@@ -29,7 +29,7 @@ export class ConcurrencyLimit {
     this.#waiting.shift()?.();
   }
 
-  /** Runs `work` once there is a lane for it. Settles as it does. */
+  /** Runs `work` when a slot is free. */
   async run<T>(work: () => Promise<T>): Promise<T> {
     while (this.#busy >= this.#most) await new Promise<void>((resolve) => this.#waiting.push(resolve));
     this.#busy += 1;
@@ -42,9 +42,9 @@ export class ConcurrencyLimit {
   }
 
   /**
-   * To be called by work that was refused: half as many lanes as are in use. Not while more are in use than there are lanes:
-   * what they are told is about the time before.
-   * @returns false if there is a single lane, and that is too many
+   * Call after the server refused a request: lowers the limit to half the active requests. Refusals are ignored while
+   * more requests are active than the limit, because those predate the last reduction.
+   * @returns false if even a single request was refused
    */
   narrow(): boolean {
     this.#successes = 0;

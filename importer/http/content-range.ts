@@ -1,12 +1,12 @@
 /**
- * The Content-Range header of a 206 or 416 answer. RFC 9110 14.4.
+ * Parses the Content-Range header of a 206 or 416 response (RFC 9110 14.4).
  */
 
 export interface ContentRange {
   /** Half open: `[start, end)`; undefined in a 416 (`bytes *\/1000`). */
   readonly start: number | undefined;
   readonly end: number | undefined;
-  /** Bytes of the whole; undefined where the server does not say. */
+  /** The complete length; undefined if the server omits it. */
   readonly total: number | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Whether an answer to a request for a range is the rest of what was read before. Only a 206 of the same bytes is, at exactly
- * the offset that was asked for; everything else names why not.
+ * Checks that a range response continues the data read so far. It must be a 206 for the same version of the file at
+ * exactly the requested offset.
  */
 import { SourceError } from "../errors.ts";
 import { parseContentRange } from "./content-range.ts";
@@ -9,17 +9,17 @@ import type { Place } from "./place.ts";
 import { contentLength, isSame, representationOf } from "./representation.ts";
 import type { Representation } from "./representation.ts";
 
-/** What an answer may be when a range was asked for. */
+/** The expected statuses of a range request. */
 export const RANGE_STATUSES: readonly number[] = [200, 206, 412, 416];
 
 export interface RangeAnswer {
-  /** Where the body ends, exclusive; at most what was asked for, and perhaps less. */
+  /** The exclusive end of the body, which may be less than requested. */
   readonly end: number;
-  /** Bytes of the whole, where one of the answers said so. */
+  /** The complete length, if any response has stated it. */
   readonly total: number | undefined;
 }
 
-/** @param range `end` undefined: to the last byte */
+/** @param range an undefined `end` requests the rest of the file */
 export function rangeHeaders(
   range: { readonly start: number; readonly end: number | undefined },
   whole: Representation,
@@ -30,9 +30,9 @@ export function rangeHeaders(
 }
 
 /**
- * @param whole what the first answer said
- * @throws SourceError SOURCE_CHANGED if the bytes are others by now, SOURCE_TRUNCATED if the server serves no ranges,
- *         SOURCE_UNAVAILABLE if it serves another one
+ * @param whole the representation from the first response
+ * @throws SourceError SOURCE_CHANGED if the file has changed, SOURCE_TRUNCATED if the server does not support ranges,
+ *   SOURCE_UNAVAILABLE if it returns the wrong range
  */
 export function checkRangeAnswer(
   answer: Pick<Answer, "status" | "headers">,
@@ -44,7 +44,7 @@ export function checkRangeAnswer(
   if (!isSame(whole, now) || answer.status === 412) throw changed(place, "its ETag or Last-Modified date differs");
   if (answer.status === 200) {
     if (whole.size !== now.size) throw changed(place, "its size differs");
-    // The server sent all of it because it would not compare, or because it compared: only its validator tells which.
+    // A 200 means either that ranges are unsupported or that If-Range failed. Only a validator can tell which.
     if (now.validator === undefined || whole.validator === undefined)
       throw changed(place, "the server sent the whole file, with no validator to show that it is unchanged");
     throw noRanges(place);
@@ -74,7 +74,7 @@ export function changed(place: Place, how: string): SourceError {
   });
 }
 
-/** The server sends all of it or nothing. */
+/** The error for a server without range support. */
 export function noRanges(place: Place): SourceError {
   return new SourceError(
     "SOURCE_TRUNCATED",

@@ -1,5 +1,5 @@
 /**
- * A small answer as a whole: a manifest, a token, a list. Never the image itself.
+ * Reads a small response into memory, such as a manifest, a token or a list.
  */
 import { readFully } from "../../formats/byte-stream.ts";
 import { SourceError } from "../errors.ts";
@@ -15,9 +15,9 @@ export interface Document {
 }
 
 /**
- * @param request   a GET unless it says otherwise
- * @param maxLength bytes; a longer answer is refused before it is read
- * @throws SourceError as the request goes, SOURCE_UNAVAILABLE for an answer that is too long or breaks off
+ * @param request a GET by default
+ * @param maxLength the size limit of the body, in bytes
+ * @throws SourceError from the request; SOURCE_UNAVAILABLE if the body is too large or truncated
  */
 export async function readDocument(
   client: HttpClient,

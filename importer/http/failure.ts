@@ -1,5 +1,5 @@
 /**
- * What went wrong with a request, in our codes, and whether the same request may be made again.
+ * Maps request failures to error codes, and decides whether to retry.
  */
 import { SourceError } from "../errors.ts";
 import type { SourceErrorCode } from "../errors.ts";
@@ -11,13 +11,13 @@ import type { AnswerHeaders } from "./representation.ts";
 
 export interface Failure {
   readonly error: SourceError;
-  /** The same request may succeed in a moment. */
+  /** The failure is transient. */
   readonly mayRetry: boolean;
-  /** What the server asked for. */
+  /** The server's Retry-After. */
   readonly retryAfterMs?: number | undefined;
 }
 
-/** OpenSSL's reasons to refuse a certificate, Node.js's own, and a handshake that did not come about. */
+/** Certificate errors of OpenSSL and Node.js, and handshake failures. */
 const TLS_CODES =
   /^(ERR_TLS_|ERR_SSL_|CERT_|CRL_|UNABLE_TO_|DEPTH_ZERO_|SELF_SIGNED_|ERROR_IN_C|INVALID_|PATH_LENGTH_|HOSTNAME_MISMATCH$|EPROTO$)/;
 
@@ -34,17 +34,17 @@ const PASSING_CODES = new Set([
   "ERR_STREAM_PREMATURE_CLOSE",
 ]);
 
-/** The name of a failure that this client makes itself: what a proxy answered to CONNECT. */
+/** The prefix of this client's own error code for a refused CONNECT. The proxy's status follows it. */
 export const PROXY_STATUS = "PROXY_STATUS_";
 
 /**
- * A request without an answer, or a body that broke off.
- * @param proxy that stands between, so that who reads of a refusal knows that it may be the proxy's
+ * Describes a request that got no response, or a truncated body.
+ * @param proxy named in the message, since the failure may be the proxy's
  */
 export function connectionFailure(error: unknown, place: Place, proxy?: URL): Failure {
   const code = codeOf(error) ?? "";
   if (code.startsWith(PROXY_STATUS)) return proxyFailure(Number(code.slice(PROXY_STATUS.length)), place);
-  // Node.js recommends a flag of its own.
+  // Drop Node.js's advice, which names a flag that decant does not have.
   const reason = reasonOf(error).replace(/; if the root CA is installed locally.*/, "");
   if (TLS_CODES.test(code)) {
     const message = `the TLS handshake with ${place.current.host} failed: ${reason}`;
@@ -53,7 +53,7 @@ export function connectionFailure(error: unknown, place: Place, proxy?: URL): Fa
       mayRetry: false,
     };
   }
-  // The error of node-fetch holds the URL with its query; only the reason goes on.
+  // node-fetch's error contains the URL with its query string, so only the reason is kept.
   const cause = Object.assign(new Error(reason), code === "" ? {} : { code });
   const by = proxy === undefined ? "" : ` through the proxy ${proxy.host}`;
   const failed = new SourceError("SOURCE_UNAVAILABLE", `cannot read ${place.name}${by}`, {
@@ -82,9 +82,9 @@ function proxyFailure(status: number, place: Place): Failure {
 const PROXY_REMEDY = "Add the user name and password to the proxy URL.";
 
 /**
- * An answer that is none of those that were hoped for.
- * @param nowMs      for a Retry-After that is a date
- * @param asRegistry of HttpOptions
+ * Describes a response with an unexpected status.
+ * @param nowMs used if Retry-After is a date
+ * @param asRegistry see HttpOptions
  */
 export function statusFailure(
   { status, headers }: { readonly status: number; readonly headers: AnswerHeaders },
@@ -101,7 +101,7 @@ export function statusFailure(
   return { error, mayRetry, retryAfterMs: mayRetry ? parseRetryAfter(headers.get("retry-after"), nowMs) : undefined };
 }
 
-/** The server's own words are not repeated: they are a stranger's text. */
+/** Uses the standard reason phrase, because the server's is untrusted. */
 function statusText(status: number): string {
   const text = nodeHttp().STATUS_CODES[status];
   return text === undefined ? String(status) : `${status} ${text}`;

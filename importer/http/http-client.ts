@@ -1,8 +1,8 @@
 /**
- * The HTTP client: redirects, credentials, retries, stalls, and errors that hold no secret.
+ * The HTTP client: redirects, credentials, retries, idle timeouts, and errors without secrets.
  *
- * A request that fails for a passing reason before its body began is made again, with growing pauses. What happens to a body
- * that breaks off is decided by those who read it (`resuming-stream.ts`, `range-stream.ts`).
+ * A request that fails transiently before its body starts is retried with backoff. An interrupted body is handled by
+ * its reader (`resuming-stream.ts`, `range-stream.ts`).
  */
 import type { Agent } from "node:http";
 import type { Readable } from "node:stream";
@@ -32,29 +32,29 @@ import { MAX_ATTEMPTS, retryDelayMs } from "./retry-delay.ts";
 import { StallWatch } from "./stall.ts";
 
 export interface GetRequest {
-  /** Besides those of the options; to every origin. */
+  /** Added to the headers of the options, and sent to every origin. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** What is an answer and no failure: [200], or also 206, 412 and 416 for a range. A redirect among them is not followed. */
+  /** The accepted statuses: [200], plus 206, 412 and 416 for a range. A redirect listed here is not followed. */
   readonly statuses: readonly number[];
   readonly signal?: AbortSignal;
-  /** Data has come before, so an outage is worth waiting out. */
+  /** The transfer has already started, so an outage is waited out. */
   readonly isContinuation?: boolean;
   /** The body is an image: without a proxy it is received into fixed buffers. */
   readonly isBulk?: boolean;
-  /** Whether it is made again after a transient failure. Default: yes, except for a POST, which may have had its effect. */
+  /** Whether to retry after a transient failure. Default: yes, except for a POST, which may have taken effect. */
   readonly repeats?: boolean | ((error: SourceError) => boolean);
 }
 
 export interface SendRequest extends GetRequest {
   readonly method: Method;
-  /** Its type is one of the headers. */
+  /** Set its Content-Type in `headers`. */
   readonly body?: string;
 }
 
 export interface Answer {
   readonly status: number;
   readonly headers: AnswerHeaders;
-  /** To be closed. */
+  /** The caller must close it. */
   readonly body: BodyReader;
 }
 
@@ -73,8 +73,8 @@ export class HttpClient {
   readonly #closing = new AbortController();
 
   /**
-   * @param authorizer in the place of `options.auth`, for credentials that are renewed
-   * @throws UsageError for a header that HTTP does not allow
+   * @param authorizer replaces `options.auth`, for renewable credentials
+   * @throws UsageError for an invalid header
    */
   constructor(options: HttpOptions, pace: Pace = systemPace, authorizer: Authorizer = authorizerFor(options.auth)) {
     this.options = options;
@@ -85,21 +85,21 @@ export class HttpClient {
     checkHeaders(options);
   }
 
-  /** What was left out of the certificates. Complete once a request was made. */
+  /** Skipped certificates. The list is complete after the first request. */
   get warnings(): readonly string[] {
     return this.#agents.warnings;
   }
 
   /**
-   * Asks for `place`, again if need be.
-   * @throws SourceError; Interrupted once the signal or the client ended it
+   * Requests `place`, with retries.
+   * @throws SourceError; Interrupted if the signal aborts or the client is closed
    */
   async get(place: Place, request: GetRequest): Promise<Answer> {
     return await this.send(place, { ...request, method: "GET" });
   }
 
   /**
-   * As `get`. A POST follows no redirect: its body is for the one who was named.
+   * Like `get`. A POST does not follow redirects, because its body is meant for the given server only.
    * @throws SourceError, Interrupted
    */
   async send(place: Place, request: SendRequest): Promise<Answer> {
@@ -110,7 +110,7 @@ export class HttpClient {
     let outcome = await this.#try(place, request, signal, 1);
     using _ = "error" in outcome && outage !== undefined ? markWaiting(outage) : undefined;
     for (let attempt = 1; "error" in outcome; attempt++) {
-      // 429 is no outage: the caller answers it with fewer requests.
+      // 429 is not an outage: the caller responds by lowering its concurrency.
       const limitMs = outcome.error.context["status"] === 429 ? 0 : (outage?.limitMs ?? 0);
       const isExhausted = attempt >= MAX_ATTEMPTS && Number(this.pace.ticks() - started) / 1e6 >= limitMs;
       const isWanted = typeof repeats === "boolean" ? repeats : repeats(outcome.error);
@@ -121,7 +121,7 @@ export class HttpClient {
     return outcome;
   }
 
-  /** The pause after a failed attempt, counted from 1 on. */
+  /** Backs off after a failed attempt. `attempt` starts at 1. */
   async wait(attempt: number, retryAfterMs?: number, signal: AbortSignal = this.#closing.signal): Promise<void> {
     try {
       await this.pace.delay(retryDelayMs(attempt, this.pace.random(), retryAfterMs), signal);
@@ -138,18 +138,18 @@ export class HttpClient {
     this.#bulk.close();
   }
 
-  /** A redirect's target may have expired, with any status, or gone away: then the named URL is followed again. */
+  /** A redirect target may have expired, with any status, or become unreachable. Then the original URL is retried. */
   async #try(place: Place, request: SendRequest, signal: AbortSignal, attempt: number): Promise<Answer | Failure> {
     // Read before the request, since concurrent requests renew the same place.
     const { current, isTrusted, isPinned } = place;
     const outcome = await this.#follow(place, { url: current, isTrusted }, request, signal);
     if (!("error" in outcome) || !isPinned || (outcome.mayRetry && attempt < ATTEMPTS_AT_PINNED_URL)) return outcome;
     const renewed = await this.#follow(place, { url: place.first, isTrusted: true }, request, signal);
-    // The named URL may have been valid only once, while its target can still come back.
+    // The original URL may be single-use, while its target can still recover.
     return "error" in renewed && outcome.mayRetry ? outcome : renewed;
   }
 
-  /** One request and its redirects. Only a URL that answers well is pinned. */
+  /** Sends one request and follows its redirects. A URL is pinned only after an accepted response. */
   async #follow(place: Place, start: Hop, request: SendRequest, signal: AbortSignal): Promise<Answer | Failure> {
     const hops = [start];
     for (;;) {
@@ -171,7 +171,7 @@ export class HttpClient {
     }
   }
 
-  /** Once more with other credentials, where those that were sent are refused and there are others. */
+  /** Retries once after a 401 if the authorizer has new credentials. */
   async #askAsSomebody(place: Place, hop: Hop, request: SendRequest, signal: AbortSignal): Promise<Answer | Failure> {
     const outcome = await this.#ask(place, hop, request, signal);
     if ("error" in outcome || outcome.status !== 401 || !hop.isTrusted || place.auth !== undefined) return outcome;

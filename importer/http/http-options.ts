@@ -1,5 +1,5 @@
 /**
- * How a client reaches the network and who it says it is. Apart from the client, which is loaded for URLs only.
+ * Options of the HTTP client. They have their own module, because the client is loaded only for URLs.
  */
 import type { AgentSettings } from "./agents.ts";
 import type { Credentials } from "./authorization.ts";
@@ -9,25 +9,25 @@ import type { RateLimit } from "./rate-limit.ts";
 
 /** Plain data. It holds secrets. */
 export interface HttpOptions extends AgentSettings {
-  /** For the origin that the user named; user info in the URL goes before it. */
+  /** Sent only to the origin that the user specified. User info in the URL takes precedence. */
   readonly auth: Credentials | undefined;
-  /** Name and value; for the origin that the user named. */
+  /** Sent only to the origin that the user specified. */
   readonly headers: readonly (readonly [name: string, value: string])[];
-  /** How long no byte may come while some are waited for. */
+  /** The idle timeout while a read is waiting. */
   readonly stallMs: number;
-  /** Undefined: a few attempts, as for a first request. */
+  /** If undefined, a resumed request gets only as many attempts as a first one. */
   readonly outage?: OutagePolicy | undefined;
-  /** Whether a redirect may lead from https to http: a digest will be checked. */
+  /** Allows redirects from https to http. Set it only if a digest will be verified. */
   readonly allowsDowngrade: boolean;
-  /** The server is asked as the registry that it is, so nobody has to be told to name it as one. */
+  /** The server is already addressed as a registry, so errors omit the hint to use docker://. */
   readonly asRegistry?: boolean;
-  /** Bytes to ask for first, by those who look at the start only; more is asked for as it is read. Undefined: all at once. */
+  /** The size of the first range, for callers that need only the start. If undefined, the whole file is requested. */
   readonly firstLength?: number | undefined;
-  /** Shared by all clients that are made from these options or a copy of them, in whatever thread. Undefined: as fast as it comes. */
+  /** Shared across threads by all clients created from these options or a copy. Undefined means unlimited. */
   readonly rateLimit?: RateLimit | undefined;
 }
 
-/** Directly, as nobody, for everything else. */
+/** Anonymous requests without a proxy. */
 export const defaultHttpOptions: HttpOptions = {
   trust: { folders: [], insecure: false },
   proxies: noProxies,

@@ -1,6 +1,6 @@
 /**
- * Names to addresses: `localhost` is this machine (RFC 6761, section 6.3), whatever a resolver says of it or does not; a
- * container may have no hosts file. All other names are the system's to resolve.
+ * Resolves `localhost` to loopback without a resolver (RFC 6761, section 6.3), because a container may have no hosts
+ * file. Other names go to the system's resolver.
  */
 import dns from "node:dns";
 import type { LookupFunction } from "node:net";

@@ -1,8 +1,8 @@
 /**
- * node:http for those who need a table or a check of it, and no client.
+ * Loads node:http lazily, for modules that need only its tables or validators.
  *
- * They are part of each worker thread, most of which need neither: an import would load it there, 10 ms of CPU, and from the
- * sources a second client with it (`bin/used-exports.ts`).
+ * Every worker thread includes those modules. A static import would cost each thread 10 ms of CPU and, when run from
+ * source, load a second client too (`bin/used-exports.ts`).
  */
 type NodeHttp = typeof import("node:http");
 

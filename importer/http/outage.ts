@@ -1,5 +1,5 @@
 /**
- * How long a transfer that has begun waits for a server that is away.
+ * How long a started transfer waits for an unavailable server.
  */
 
 export const DEFAULT_OUTAGE_SECONDS = 300;

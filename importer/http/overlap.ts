@@ -1,9 +1,9 @@
 /**
- * The last bytes that went by, kept where no validator vouches for a file: what is fetched after a cut begins with them
- * again, and is believed only if they are the same.
+ * Keeps the last bytes of a download that has no validator. A resumed request fetches them again, and is trusted only
+ * if they match.
  */
 
-/** Bytes that have to come twice. */
+/** The number of bytes that are fetched twice. */
 export const OVERLAP_LENGTH = 64 * 1024;
 
 export class Overlap {
@@ -25,7 +25,7 @@ export class Overlap {
     return Math.min(this.#total, OVERLAP_LENGTH);
   }
 
-  /** A copy, in the order in which they went by. */
+  /** Returns a copy, oldest byte first. */
   bytes(): Uint8Array {
     if (this.#total <= OVERLAP_LENGTH) return this.#ring.slice(0, this.#total);
     const start = this.#total % OVERLAP_LENGTH;

@@ -1,12 +1,12 @@
 /**
- * Time and chance as the client sees them; a test brings its own, and waits for nothing.
+ * The client's clock and randomness. Tests substitute their own to avoid waiting.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 
 export interface Pace {
   /** Milliseconds since 1970. */
   now(): number;
-  /** Nanoseconds of a clock that never jumps, the same for all threads. */
+  /** Monotonic nanoseconds, the same in all threads. */
   ticks(): bigint;
   /** In [0, 1). */
   random(): number;

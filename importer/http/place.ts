@@ -1,8 +1,8 @@
 /**
- * Where a source's bytes are fetched: the URL that was named, and the one that its redirects led to.
+ * The location of a source: the URL that the user specified, and the one that it redirects to.
  *
- * Redirects are followed once and the end is kept, for each of thousands of ranges would else take them again. Credentials
- * and extra headers are for the origin that was named: a redirect to another one leaves them behind, for good.
+ * The redirect target is pinned, so that thousands of range requests do not each follow the redirects. Credentials and
+ * extra headers are dropped permanently at the first redirect to another origin.
  */
 import { UsageError } from "../errors.ts";
 import { authOf, withoutAuth } from "./basic-auth.ts";
@@ -15,7 +15,7 @@ export interface PlaceSpec {
   readonly auth: BasicAuth | undefined;
   readonly current: string;
   readonly isTrusted: boolean;
-  /** Of a secret one. */
+  /** The display name, if the path is secret. */
   readonly name?: string;
 }
 
@@ -25,7 +25,7 @@ export class Place {
   readonly first: URL;
   /** From the URL's user info. */
   readonly auth: BasicAuth | undefined;
-  /** The path is a secret: it is not shown, and no redirect may repeat it. */
+  /** The path is secret: it is never shown, and redirects are not followed because they could repeat it. */
   readonly isSecret: boolean;
   #current: URL;
   #isTrusted = true;
@@ -39,8 +39,8 @@ export class Place {
   }
 
   /**
-   * @param name what is shown in the place of a path that is a secret itself
-   * @throws UsageError if `text` is no http or https URL
+   * @param name shown instead of the URL if its path is secret
+   * @throws UsageError if `text` is not an http or https URL
    */
   static parse(text: string, name?: string): Place {
     const url = URL.parse(text);
@@ -57,7 +57,7 @@ export class Place {
     return place;
   }
 
-  /** What lies below this one, under the same name. */
+  /** Appends a path segment. A secret place keeps its display name. */
   below(name: string): Place {
     const url = new URL(this.first);
     url.pathname = `${url.pathname.replace(/\/+$/, "")}/${name}`;
@@ -69,7 +69,7 @@ export class Place {
     return this.isSecret ? { ...plain, name: this.name } : plain;
   }
 
-  /** Where the redirects ended. */
+  /** The URL after redirects. */
   get current(): URL {
     return this.#current;
   }

@@ -1,8 +1,8 @@
 /**
- * Which proxy a URL goes through, by the environment: `http_proxy`, `https_proxy` and `no_proxy`, in lower or upper case.
+ * Selects a URL's proxy from `http_proxy`, `https_proxy` and `no_proxy`, in lower or upper case.
  *
- * `no_proxy` is a list with commas: `*`, `host` (and what is below it), `.domain` (only what is below), either with `:port`,
- * an IP address, a CIDR block. This machine itself is never reached through a proxy: node pull asks localhost.
+ * `no_proxy` is a comma-separated list of `*`, `host` (with its subdomains), `.domain` (subdomains only), either with
+ * `:port`, IP addresses and CIDR blocks. Loopback never uses a proxy, because node pull connects to localhost.
  */
 import { BlockList, isIP } from "node:net";
 import { UsageError } from "../errors.ts";
@@ -16,7 +16,7 @@ export interface ProxySettings {
 
 export const noProxies: ProxySettings = { http: undefined, https: undefined, except: "" };
 
-/** Lower case goes first, as with curl. An empty variable is none. */
+/** Lower case takes precedence, as in curl. An empty variable counts as unset. */
 export function proxySettings(env: Readonly<Record<string, string | undefined>>): ProxySettings {
   const read = (name: string): string | undefined => {
     return [env[name], env[name.toUpperCase()]]
@@ -27,7 +27,7 @@ export function proxySettings(env: Readonly<Record<string, string | undefined>>)
 }
 
 /**
- * The proxy for `url`; undefined: none.
+ * Returns the proxy for `url`, or undefined for a direct connection.
  * @throws UsageError for a proxy that is neither http nor https
  */
 export function proxyFor(url: URL, settings: ProxySettings): URL | undefined {
@@ -46,7 +46,7 @@ export function parseProxy(text: string): URL {
   throw new UsageError(`unsupported proxy scheme ${proxy.protocol}//: use http:// or https://`);
 }
 
-/** Without the brackets of an IPv6 address, and without the dot that ends a full name. */
+/** Strips the brackets of an IPv6 address and the trailing dot of a fully qualified name. */
 function bareHost(url: URL): string {
   return url.hostname
     .replace(/^\[(.*)\]$/, "$1")

@@ -12,11 +12,11 @@ import type { Representation } from "./representation.ts";
 /** Holds secrets. */
 export interface RangeSpec {
   readonly place: PlaceSpec;
-  /** Without a validator the caller has to know that the bytes stay the same. */
+  /** Without a validator, the caller must know that the content cannot change. */
   readonly representation: Representation & { readonly size: number };
 }
 
-/** Undefined: the server has no ranges, or no validator. Not yet tried. */
+/** Undefined if the server has no ranges or no validator. Range support is not tested yet. */
 export function rangeSpecOf(place: Place, whole: Representation): RangeSpec | undefined {
   const { size, validator, ranges } = whole;
   if (size === undefined || validator === undefined || ranges === "none") return undefined;
@@ -28,7 +28,7 @@ export const MAX_RANGE_LENGTH = 64 * 1024 * 1024;
 
 export class RangeReader {
   readonly size: number;
-  /** How often a body broke off or stalled and its rest was requested. */
+  /** How often a body was interrupted or stalled, and then resumed. */
   retries = 0;
   readonly #context: RangeContext;
 

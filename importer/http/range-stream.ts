@@ -1,8 +1,8 @@
 /**
- * One range of a file as a stream that survives cuts and stalls.
+ * Reads one range of a file as a stream, and resumes after interruptions and stalls.
  *
- * Every response has to be a 206 of the same bytes. Otherwise the error has `ranges: "unusable"` in its context, and a single
- * GET may still succeed.
+ * Every response must be a 206 for the same version of the file. Otherwise the error has `ranges: "unusable"` in its
+ * context, and a single GET may still succeed.
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { Interrupted, SourceError } from "../errors.ts";
@@ -19,7 +19,7 @@ export interface RangeContext {
   readonly client: HttpClient;
   readonly place: Place;
   readonly whole: Representation;
-  /** A body broke off or stalled, and its rest is requested. */
+  /** Called when an interrupted or stalled body is resumed. */
   readonly onRetry: () => void;
 }
 
@@ -84,7 +84,7 @@ export class RangeStream implements ByteStream {
     this.#drop();
   }
 
-  /** @returns the count, or a failure that another request may mend */
+  /** @returns the number of bytes, or a retryable failure */
   async #readBody(body: BodyReader, into: Uint8Array, end: number): Promise<number | SourceError> {
     const { client, place } = this.#context;
     try {

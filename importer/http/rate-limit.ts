@@ -1,23 +1,23 @@
 /**
- * One pace for all connections of all threads: bytes a second that a command or a worker may take from the network.
+ * A download rate limit shared by all connections of all threads.
  *
- * It is not divided: an idle thread would waste its part. All clients book their bytes in one cell of shared memory, which
- * holds the moment up to which the network is spoken for; who books bytes waits until then. The memory crosses to worker
- * threads with the rest of HttpOptions, so that their clients keep the same pace.
+ * The limit is not divided among threads, because an idle one would waste its share. Clients reserve their bytes in one
+ * cell of shared memory, which holds the time up to which bandwidth is reserved, and wait until then. The cell reaches
+ * worker threads as part of HttpOptions.
  */
 
 /** Plain data for threads of this process. */
 export interface RateLimit {
   /** At least 1. */
   readonly bytesPerSecond: number;
-  /** One BigInt64: nanoseconds of the process's clock up to which all bytes are booked. */
+  /** One BigInt64: the process time, in nanoseconds, up to which bandwidth is reserved. */
   readonly booked: SharedArrayBuffer;
 }
 
-/** How much of a silence may be made up for, or the pause after each piece that is a little too long would slow all down. */
+/** The burst allowance. Without it, every slightly late timer would lower the rate. */
 const CREDIT_NS = 100_000_000n;
 
-/** So many pieces a second, or one of 256 KiB would come after a silence of minutes. */
+/** Keeps reads small, so that a low limit does not cause pauses of minutes. */
 const PIECES_PER_SECOND = 8;
 
 const NS_PER_SECOND = 1e9;
@@ -32,9 +32,9 @@ export function pieceLength(limit: RateLimit): number {
 }
 
 /**
- * Books bytes that were taken.
- * @param nowNs process.hrtime's, which is the same for all threads
- * @returns how many milliseconds to wait before they are handed on
+ * Reserves bandwidth for bytes that were read.
+ * @param nowNs from process.hrtime, which is the same in all threads
+ * @returns the milliseconds to wait before delivering them
  */
 export function book(limit: RateLimit, bytes: number, nowNs: bigint): number {
   const cell = new BigInt64Array(limit.booked);

@@ -1,17 +1,17 @@
 /**
- * A Node.js stream, read into the consumer's buffers.
+ * Reads a Node.js stream into the consumer's buffers.
  *
- * The pieces that the socket gives are kept as they are until they are copied, once, to where they are wanted; the socket
- * waits while enough of them lie here. (Reading the Node.js stream with `read()` or `for await` would join them first.)
+ * The socket's chunks are queued and copied only once; `read()` or `for await` would concatenate them first. The socket
+ * is paused while the queue is full.
  */
 import type { Readable } from "node:stream";
 import { copyBytes } from "../../formats/bytes.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 
-/** Bytes that lie here before the socket has to wait: four pieces of 64 KiB. */
+/** The high-water mark: four chunks of 64 KiB. */
 const ENOUGH = 256 * 1024;
 
-/** A body that ended before its end, as Node.js calls it. */
+/** Node.js's code for a stream that closed early. */
 const PREMATURE = "ERR_STREAM_PREMATURE_CLOSE";
 
 export class ReadableBody implements ByteStream {
@@ -37,7 +37,7 @@ export class ReadableBody implements ByteStream {
     return this.#waitAndTake(into);
   }
 
-  /** Drops what is queued; the stream is its owner's. */
+  /** Drops the queue. The stream's owner closes the stream. */
   close(): void {
     this.#pieces.length = 0;
     this.#queued = 0;

@@ -1,29 +1,29 @@
 /**
- * What of a URL or of a failed request may be shown: scheme, host, port and path.
+ * Redacts URLs and request errors down to scheme, host, port and path.
  *
- * User info is a password, a query string is often a signature, a header is often a token. None of them gets into a message,
- * a context or a cause, so no error of `node-fetch` is passed on as it is: its text holds the whole URL.
+ * User info, query strings and headers often contain secrets, so none of them may reach a message, context or cause.
+ * Errors of `node-fetch` contain the whole URL and are never passed on unchanged.
  */
 
-/** Longest text of another program's that is repeated. */
+/** The longest external text that is quoted. */
 const MAX_TEXT_LENGTH = 400;
 
-/** `scheme://host:port/path`. What is no URL is not shown at all: nobody can tell which part of it is the password. */
+/** Returns `scheme://host:port/path`. An invalid URL is hidden entirely, since any part could be a password. */
 export function redactUrl(url: string | URL): string {
   const parsed = typeof url === "string" ? URL.parse(url) : url;
   return parsed === null ? "an invalid URL" : `${parsed.protocol}//${parsed.host}${parsed.pathname}`;
 }
 
-/** Text from a server or a library, on one line and not endless. */
+/** Reduces text from a server or library to one line of bounded length. */
 export function plainText(text: string): string {
   // eslint-disable-next-line no-control-regex -- control characters are what it is about
   return text.replaceAll(/[\u0000-\u001f\u007f-\u009f\u2028\u2029]+/g, " ").slice(0, MAX_TEXT_LENGTH);
 }
 
-/** What `node-fetch` puts before the reason; a URL holds no blank, so the first one is its own. */
+/** `node-fetch` puts this before the reason. URLs contain no spaces, so the first match is the right one. */
 const REASON = ", reason: ";
 
-/** A socket's error, which knows no URL, so that its message may be shown. */
+/** A socket error. It contains no URL, so its message is safe to show. */
 export class SocketError extends Error {
   readonly code: string | undefined;
 
@@ -33,17 +33,17 @@ export class SocketError extends Error {
   }
 }
 
-/** Why a request failed, in the words of the system, without the URL. */
+/** The system's reason for a failed request, without the URL. */
 export function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return "unknown";
   const start = error.message.indexOf(REASON);
   const code = codeOf(error) ?? "unknown";
-  // Any other text may hold what must not be shown, so it is not.
+  // Any other text may contain secrets and is dropped.
   const text = start === -1 ? systemText(error, code) : error.message.slice(start + REASON.length);
   return text === "" ? code : plainText(text);
 }
 
-/** The system's or the library's name of a failure: `ECONNREFUSED`, `CERT_HAS_EXPIRED`. */
+/** The system's or library's error code, such as `ECONNREFUSED` or `CERT_HAS_EXPIRED`. */
 export function codeOf(error: unknown): string | undefined {
   if (!(error instanceof Error) || !("code" in error)) return undefined;
   return typeof error.code === "string" ? error.code : undefined;

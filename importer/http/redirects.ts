@@ -1,9 +1,8 @@
 /**
- * Where a redirect leads, and whether it may. Pure.
+ * Resolves and validates redirects. Location may be relative (RFC 9110 15.4).
  *
- * RFC 9110 15.4: Location may be relative. A hop to another origin loses the trust that the first one had, and no later hop
- * gets it back: who was led through a stranger's server does not know where the password goes. An upgrade from http
- * to https on the same host keeps it.
+ * A redirect to another origin drops the credentials for all later hops, because an untrusted server could send them
+ * anywhere. An upgrade from http to https on the same host keeps them.
  */
 import { SourceError } from "../errors.ts";
 import { withoutAuth } from "./basic-auth.ts";
@@ -11,12 +10,12 @@ import { redactUrl } from "./redact.ts";
 
 export interface Hop {
   readonly url: URL;
-  /** Whether credentials and extra headers go along. */
+  /** Whether credentials and extra headers are sent. */
   readonly isTrusted: boolean;
 }
 
 export interface RedirectRules {
-  /** From https to http; for those who check a digest. */
+  /** Allows https to http, for callers that verify a digest. */
   readonly allowsDowngrade: boolean;
 }
 
@@ -27,9 +26,9 @@ export function isRedirect(status: number): boolean {
 }
 
 /**
- * @param hops     from the first URL to the one that answered with the redirect
+ * @param hops from the first URL to the one that returned the redirect
  * @param location its Location header
- * @throws SourceError SOURCE_UNAVAILABLE for a redirect that leads nowhere, SOURCE_TLS for one that gives up encryption
+ * @throws SourceError SOURCE_UNAVAILABLE for an invalid or endless redirect, SOURCE_TLS for a downgrade to http
  */
 export function nextHop(hops: readonly Hop[], location: string | null, rules: RedirectRules): Hop {
   const from = hops.at(-1);

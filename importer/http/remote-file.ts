@@ -1,5 +1,5 @@
 /**
- * A file that is read in ranges over HTTP: tables with a request each, data through its downloader.
+ * Random access to a file over HTTP. Each table read is one range request; data goes through the downloader.
  */
 import { readFully } from "../../formats/byte-stream.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
@@ -29,7 +29,7 @@ export class RemoteFile implements RandomAccess, RangeServer {
   readonly #client: HttpClient;
   readonly #reader: RangeReader;
   readonly #limit = new ConcurrencyLimit();
-  /** Until a range has come, ranges may not work at all, and no outage is waited out. */
+  /** Outages are waited out only after one range has succeeded, since ranges may not work at all. */
   #isProved = false;
 
   /** @param client closed with the file */

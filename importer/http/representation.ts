@@ -1,36 +1,36 @@
 /**
- * What a server says about the bytes it serves, and whether a later answer speaks of the same ones.
+ * Describes the version of a file that a server sends, and checks whether a later response has the same one.
  *
- * Two answers may be put together only if something vouches for it. A strong ETag does (RFC 9110 8.8.3); so does a
- * Last-Modified date that is a minute old or more when it is served, for a file that changes twice within its resolution
- * shows the same date (8.8.2.2). A weak ETag says "as good as the same", which is not enough for a disk.
+ * Responses may be joined only under a strong validator: a strong ETag (RFC 9110 8.8.3), or a Last-Modified date at
+ * least a minute old, since two changes within its resolution give the same date (8.8.2.2). A weak ETag does not
+ * guarantee identical bytes.
  */
 
 /** Plain data, so that threads can share it. */
 export interface Representation {
-  /** Bytes; undefined where only the end tells. */
+  /** In bytes; undefined if unknown until the body ends. */
   readonly size: number | undefined;
-  /** What If-Range asks for: a strong ETag or an old enough date; undefined: nothing vouches. */
+  /** The value for If-Range: a strong ETag or an old enough date, if there is one. */
   readonly validator: string | undefined;
   readonly etag: string | undefined;
   readonly lastModified: string | undefined;
-  /** The Accept-Ranges header: `unsaid` is worth a try. */
+  /** From Accept-Ranges. With `unsaid`, ranges are still tried. */
   readonly ranges: "bytes" | "none" | "unsaid";
-  /** The server's word for what it serves; it decides nothing. */
+  /** Informational only. */
   readonly contentType: string | undefined;
 }
 
-/** The headers of an answer, as `node-fetch` and the web have them. */
+/** The subset of the Fetch API's Headers that is used. */
 export interface AnswerHeaders {
   get(name: string): string | null;
 }
 
-/** How old a date has to be to vouch. */
+/** The minimum age of a Last-Modified date that serves as a validator. */
 const SETTLED_MS = 60_000;
 
 const STRONG_ETAG = /^"[\x21\x23-\x7e\x80-\xff]*"$/;
 
-/** @param nowMs used where the server does not say what time it is */
+/** @param nowMs used if the response has no Date header */
 export function representationOf(headers: AnswerHeaders, nowMs: number): Representation {
   const etag = headers.get("etag") ?? undefined;
   const lastModified = headers.get("last-modified") ?? undefined;
@@ -47,13 +47,13 @@ export function representationOf(headers: AnswerHeaders, nowMs: number): Represe
   };
 }
 
-/** Undefined if it is missing or no number of ours. */
+/** Undefined if the header is missing or not a safe integer. */
 export function contentLength(headers: AnswerHeaders): number | undefined {
   const text = headers.get("content-length") ?? "";
   return /^\d+$/.test(text) && Number.isSafeInteger(Number(text)) ? Number(text) : undefined;
 }
 
-/** Whether `later` may be of the same bytes as `first`; a header that one of them lacks says nothing. */
+/** Whether `later` may be the same version as `first`. A header that either lacks is ignored. */
 export function isSame(first: Representation, later: Representation): boolean {
   const differ = (a: string | undefined, b: string | undefined) => a !== undefined && b !== undefined && a !== b;
   return !differ(first.etag, later.etag) && !differ(first.lastModified, later.lastModified);

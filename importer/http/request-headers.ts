@@ -1,6 +1,6 @@
 /**
- * The headers of a request: ours, those of the user, those of the request itself, and who asks. A redirect target of another
- * origin gets none of the user's.
+ * Builds a request's headers from the defaults, the user's headers, the request's own and the credentials. After a
+ * redirect to another origin, the user's headers and credentials are omitted.
  */
 import { UsageError } from "../errors.ts";
 import { basicAuthorizer } from "./authorization.ts";
@@ -16,9 +16,8 @@ export interface Asker {
 }
 
 /**
- * Names and values, ready to be sent. Those of the user win over ours, and those of the request itself over both: two ranges
- * would be none.
- * @throws SourceError where there are no credentials to be had
+ * The user's headers override the defaults. The request's own override both, since a second Range would be invalid.
+ * @throws SourceError if no credentials are available
  */
 export async function requestHeaders(
   { options, authorizer }: Asker,
@@ -29,7 +28,7 @@ export async function requestHeaders(
   const own: [string, string][] = [
     ["User-Agent", options.userAgent],
     ["Accept", "*/*"],
-    // Bytes as they are stored: those that are counted, hashed and asked for by range.
+    // Sizes, checksums and ranges refer to the stored bytes.
     ["Accept-Encoding", "identity"],
   ];
   const asked = Object.entries(request.headers ?? {});
@@ -44,14 +43,14 @@ export async function requestHeaders(
   );
 }
 
-/** @throws UsageError for a header of the user that HTTP does not allow */
+/** @throws UsageError if one of the user's headers is invalid */
 export function checkHeaders({ headers }: HttpOptions): void {
   if (headers.every(([name, value]) => isHeader(name, value.trim()))) return;
-  // Neither name nor value is shown: a header without its colon is all name, and the secret is in it.
+  // Show neither name nor value: if the colon was forgotten, the name contains the secret.
   throw new UsageError("an extra header has an invalid name or value");
 }
 
-/** Whether HTTP allows both. */
+/** Whether both the name and the value are valid. */
 export function isHeader(name: string, value: string): boolean {
   try {
     nodeHttp().validateHeaderName(name);
@@ -62,7 +61,7 @@ export function isHeader(name: string, value: string): boolean {
   }
 }
 
-/** All of `over`, and of `under` those with other names. */
+/** Headers in `over` replace those of the same name in `under`. */
 function merged(under: readonly [string, string][], over: readonly [string, string][]): [string, string][] {
   const named = new Set(over.map(([name]) => name.toLowerCase()));
   return [...under.filter(([name]) => !named.has(name.toLowerCase())), ...over];

@@ -1,12 +1,12 @@
 /**
- * All bytes of a place, as one stream that survives cuts and stalls.
+ * Downloads a whole file as one stream, and transparently resumes after interruptions and stalls.
  *
- * One GET decides: its status, length, validator. After a cut the rest is asked for, and only the rest of the same bytes
- * continues (`continuation.ts`); whoever reads does not notice. Where nothing vouches for the file, the last 64 KiB have to
- * come again. What cannot be continued fails with `restart: "from-zero"` in its context.
+ * The first GET supplies the status, length and validator. A resumed request must continue the same version
+ * (`continuation.ts`); without a validator, the last 64 KiB are fetched again and compared. If resuming is impossible,
+ * the error has `restart: "from-zero"` in its context.
  *
- * Who looks at the start only (`firstLength`) asks for a range of it first, and for more as it is read: what a server sends
- * ahead would be megabytes. One that serves no ranges is asked for everything.
+ * With `firstLength`, the file is requested in growing ranges, because a server would otherwise send megabytes ahead.
+ * If the server does not support ranges, the whole file is requested.
  */
 import { readFully } from "../../formats/byte-stream.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
@@ -31,14 +31,14 @@ export class ResumingStream implements ByteStream {
   #overlap: Overlap | undefined;
   /** Offset of the next byte. */
   #at = 0;
-  /** Where the present body began, and where it has to end if it is a range. */
+  /** The offset where the current body starts and, for a range, where it must end. */
   #from = 0;
   #until: number | undefined;
   #vain = 0;
   #resumes = 0;
   #isClosed = false;
   #hasEnded = false;
-  /** Bytes of the next range, where not all that is left is asked for at once. */
+  /** The length of the next range; undefined requests the whole rest. */
   #nextLength: number | undefined;
   readonly #closing = new AbortController();
 
@@ -56,31 +56,31 @@ export class ResumingStream implements ByteStream {
     return new ResumingStream(client, place, await ask(client, place));
   }
 
-  /** What the server said; that of the last answer, as long as no byte was read. */
+  /** From the first response, or from its replacement if it failed before any byte was read. */
   get representation(): Representation {
     return this.#whole;
   }
 
-  /** Of the answer whose bytes came first. */
+  /** The headers of the response that delivered the first bytes. */
   get headers(): AnswerHeaders {
     return this.#headers;
   }
 
-  /** How often the stream was continued after a cut or a stall. */
+  /** How often the stream was resumed after an interruption or a stall. */
   get resumes(): number {
     return this.#resumes;
   }
 
   /**
-   * @throws SourceError SOURCE_TRUNCATED, SOURCE_CHANGED, SOURCE_UNAVAILABLE, or what asking again gave; Interrupted for a
-   *         read that waits when the stream is closed
+   * @throws SourceError SOURCE_TRUNCATED, SOURCE_CHANGED, SOURCE_UNAVAILABLE, or the error of a retry; Interrupted if
+   *   the stream is closed during the read
    */
   read(into: Uint8Array): number | Promise<number> {
     if (this.#isClosed || this.#hasEnded || into.length === 0) return 0;
     return this.#read(into);
   }
 
-  /** Ends the request, whatever is being waited for. */
+  /** Aborts the request and any pending wait. */
   close(): void {
     this.#isClosed = true;
     this.#closing.abort();
@@ -97,7 +97,7 @@ export class ResumingStream implements ByteStream {
     }
   }
 
-  /** Bytes, or 0 at the end, or why there are none; undefined: the range that was asked for is over, the file is not. */
+  /** Returns a byte count, 0 at the end, a retryable error, or undefined if the range ended before the file. */
   async #readBody(into: Uint8Array): Promise<number | SourceError | undefined> {
     try {
       const answer = this.#body.read(into);
@@ -115,7 +115,7 @@ export class ResumingStream implements ByteStream {
     }
   }
 
-  /** @throws SourceError for what asking again would not mend */
+  /** @throws SourceError if a retry cannot help */
   #passingFailure(error: unknown): SourceError {
     if (error instanceof SourceError) throw error;
     if (this.#isClosed) throw new Interrupted();
@@ -144,7 +144,7 @@ export class ResumingStream implements ByteStream {
     });
   }
 
-  /** Asks for what is missing until there is a body to read from. */
+  /** Requests the rest of the file until a response succeeds. */
   async #resume(failure: SourceError): Promise<void> {
     for (let last = failure; ;) {
       this.#body.close();
@@ -158,7 +158,7 @@ export class ResumingStream implements ByteStream {
     this.#resumes += 1;
   }
 
-  /** Nothing was read: another answer is as good as the first. */
+  /** Starts over. No byte was read yet, so the new response may be a different version. */
   async #again(): Promise<undefined> {
     const answer = await ask(this.#client, this.#place, this.#closing.signal);
     this.#body = answer.body;
@@ -195,13 +195,13 @@ export class ResumingStream implements ByteStream {
     return this.#overlap === undefined ? undefined : await this.#compare(this.#overlap.bytes());
   }
 
-  /** A body without a length broke off where it would have ended. */
+  /** Detects a body of unknown length that was interrupted exactly at its end. */
   #isAtEnd(answer: Answer): boolean {
     if (answer.status !== 416 || this.#whole.size !== undefined) return false;
     return parseContentRange(answer.headers.get("content-range"))?.total === this.#at;
   }
 
-  /** @returns why the bytes could not be compared, should this body break off too */
+  /** @returns a retryable error if this body is interrupted during the comparison */
   async #compare(before: Uint8Array): Promise<SourceError | undefined> {
     const again = new Uint8Array(before.length);
     try {
@@ -229,7 +229,7 @@ export class ResumingStream implements ByteStream {
   }
 }
 
-/** For everything, or for its start where that is enough for now and the server understands. */
+/** Requests the whole file, or only its start if `firstLength` is set and the server supports ranges. */
 async function ask(client: HttpClient, place: Place, signal?: AbortSignal): Promise<Answer> {
   const { firstLength } = client.options;
   const common = { isBulk: true, ...(signal && { signal }) };

@@ -1,5 +1,5 @@
 /**
- * Ends a request that gives no byte for too long. Slow is allowed: only silence counts, and only while somebody waits.
+ * An idle timeout for a request. It runs only while a read is waiting, so slow transfers are not affected.
  */
 
 export class StallWatch {
@@ -9,7 +9,7 @@ export class StallWatch {
   #stalled = false;
   #detach: () => void;
 
-  /** @param outer ends the request too: the caller's own signal */
+  /** @param outer the caller's signal, which also aborts the request */
   constructor(limitMs: number, outer: AbortSignal | undefined) {
     this.#limitMs = limitMs;
     const abort = () => this.abort();
@@ -31,7 +31,7 @@ export class StallWatch {
     return this.#limitMs;
   }
 
-  /** From now on somebody waits for bytes. */
+  /** Starts the timer when a read begins to wait. */
   start(): void {
     this.stop();
     this.#timer = setTimeout(() => {
@@ -40,12 +40,12 @@ export class StallWatch {
     }, this.#limitMs);
   }
 
-  /** Bytes came, or nobody waits any more. */
+  /** Stops the timer when data arrives or the read ends. */
   stop(): void {
     clearTimeout(this.#timer);
   }
 
-  /** The request is over, one way or the other. */
+  /** Ends the request, whether or not it succeeded. */
   abort(): void {
     this.stop();
     this.#detach();

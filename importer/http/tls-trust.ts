@@ -1,8 +1,8 @@
 /**
- * Whom a TLS connection believes: the system's certificate authorities, and those in files and folders that were named.
+ * TLS trust: the system's certificate authorities, plus those in the given files and directories.
  *
- * In a folder every regular file counts, whatever its name; links are followed, names with a dot in front are not
- * looked at (a ConfigMap's own folders). PEM with any number of certificates, or one in DER.
+ * In a directory every regular file is read, and links are followed. Dot files are skipped, because a ConfigMap mount
+ * keeps its own directories there. A file is PEM with any number of certificates, or DER with one.
  */
 import { X509Certificate } from "node:crypto";
 import fs from "node:fs";
@@ -12,23 +12,23 @@ import { decodeText } from "../../formats/text.ts";
 
 export interface TrustSettings {
   readonly folders: readonly string[];
-  /** Certificates in files of their own. */
+  /** Paths of certificate files. */
   readonly files?: readonly string[];
-  /** Nothing is verified, and no certificate is read. */
+  /** Skips verification and reads no certificates. */
   readonly insecure: boolean;
 }
 
 export interface OwnCertificates {
-  /** PEM, one each. */
+  /** One PEM block each. */
   readonly certificates: readonly string[];
-  /** What could not be used, and why. */
+  /** Skipped files, with the reasons. */
   readonly warnings: readonly string[];
 }
 
-/** A certificate is one or two kilobytes, a bundle of all authorities 250. */
+/** A certificate has 1 or 2 kB, and a full CA bundle about 250 kB. */
 const MAX_FILE_BYTES = 4 * 1024 * 1024;
 
-/** Where the distributions keep their bundle; the first that is there. */
+/** CA bundle paths of the common distributions. The first readable one is used. */
 const SYSTEM_BUNDLES = [
   "/etc/ssl/certs/ca-certificates.crt",
   "/etc/pki/tls/certs/ca-bundle.crt",
@@ -37,7 +37,7 @@ const SYSTEM_BUNDLES = [
   "/etc/ssl/cert.pem",
 ];
 
-/** Reads all files and folders. What cannot be read or used is a warning, never a failure. */
+/** Reads all files and directories. An unusable one causes a warning, not an error. */
 export function readOwnCertificates(places: Pick<TrustSettings, "folders" | "files">): OwnCertificates {
   const certificates: string[] = [];
   const warnings: string[] = [];
@@ -51,24 +51,24 @@ export function readOwnCertificates(places: Pick<TrustSettings, "folders" | "fil
   return { certificates, warnings };
 }
 
-/** What every TLS connection of a client is made with. */
+/** The options for every TLS connection of a client. */
 export function tlsOptions(settings: TrustSettings, own: readonly string[]): tls.ConnectionOptions {
   if (settings.insecure) return { rejectUnauthorized: false };
-  // One context for all connections: to parse the system's bundle takes 60 ms, which each of them would spend.
+  // All connections share one context, because parsing the system's bundle takes 60 ms.
   const secureContext = tls.createSecureContext({ ca: [...systemCertificates(), ...own] });
   return { secureContext, checkServerIdentity };
 }
 
 interface TrustedConnection {
   readonly options: tls.ConnectionOptions;
-  /** Certificates that were left out. */
+  /** Skipped certificates. */
   readonly warnings: readonly string[];
 }
 
 /** The clients of one import share their settings, and with them the parsed certificates. */
 const connections = new WeakMap<TrustSettings, TrustedConnection>();
 
-/** The same with the certificates that the settings name. */
+/** Like `tlsOptions`, but reads the certificates that the settings name, and caches the result. */
 export function trustedConnection(settings: TrustSettings): TrustedConnection {
   const known = connections.get(settings);
   if (known !== undefined) return known;
@@ -80,7 +80,7 @@ export function trustedConnection(settings: TrustSettings): TrustedConnection {
   return connection;
 }
 
-/** The machine's own authorities: the file that they are read from; undefined where there is none. */
+/** The path of the system's CA bundle, if there is one. */
 export function systemBundle(): string | undefined {
   return SYSTEM_BUNDLES.find((bundle) => {
     try {
@@ -92,13 +92,13 @@ export function systemBundle(): string | undefined {
   });
 }
 
-/** Node.js brings the authorities of Mozilla for machines that have none. */
+/** Falls back to the Mozilla roots bundled with Node.js. */
 function systemCertificates(): readonly string[] {
   const bundle = systemBundle();
   return bundle === undefined ? tls.rootCertificates : [fs.readFileSync(bundle, "utf8")];
 }
 
-/** As Node.js checks it; the message names the names that the certificate is for. */
+/** Node.js's check, with a message that lists the certificate's names. */
 function checkServerIdentity(host: string, certificate: tls.PeerCertificate): Error | undefined {
   const error = tls.checkServerIdentity(host, certificate);
   if (error === undefined) return undefined;
@@ -143,7 +143,10 @@ function readSmallFile(file: string): Buffer {
 
 const PEM_BLOCK = /-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----[\s\S]*?-----END \1?CERTIFICATE-----/g;
 
-/** @throws Error if there is none, or one is damaged: left out in silence it would be missed much later */
+/**
+ * @throws Error if no certificate is found or one is corrupt; skipping it silently would cause a confusing failure
+ *   later
+ */
 function parseCertificates(bytes: Buffer): string[] {
   // PEM that was copied out of YAML is indented.
   const lines = decodeText(bytes)

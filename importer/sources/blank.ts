@@ -1,5 +1,5 @@
 /**
- * A disk without an image: zeros of a size, none of which is read or written where the target starts zeroed.
+ * A blank disk of a given size. Its zeros are never read, and are not written if the target starts zeroed.
  */
 import { UsageError } from "../errors.ts";
 import { FileStream } from "../io/file-stream.ts";
@@ -7,7 +7,7 @@ import { quantityInBytes } from "../contract/quantity.ts";
 import { openLocalAccess } from "../io/random-access.ts";
 import type { Source } from "./source.ts";
 
-/** How such a source is named; a file of that name is written `./blank:…`. */
+/** The prefix of a blank source. Write `./blank:…` for a file of that name. */
 export const BLANK = "blank:";
 
 /**
@@ -21,7 +21,7 @@ export function openBlank(name: string): Source {
       remedy: "Put the size after the colon, e.g. blank:10Gi",
     });
   }
-  // A file of which no part is stored anywhere, so its descriptor is never used.
+  // The file has no stored segments, so its descriptor is never used.
   const file = openLocalAccess({ fd: -1, name, size, segments: new Float64Array(0) });
   return { name, path: undefined, size, file, stream: () => new FileStream(file), close: () => undefined };
 }

@@ -1,6 +1,6 @@
 /**
- * A stream from a pipe, a socket or a character device: whatever a descriptor gives. Reads wait outside the main thread, so
- * that signals are served while nothing comes.
+ * A stream from a pipe, socket or character device. Reads block outside the main thread, so that signals are still
+ * handled.
  */
 import fs from "node:fs";
 import type { ByteStream } from "../../formats/byte-stream.ts";
@@ -38,7 +38,7 @@ export class DescriptorStream implements ByteStream {
     });
   }
 
-  /** A read that waits for bytes is given up: nobody can tell whether they ever come. */
+  /** Abandons a pending read, which may never return. */
   close(): void {
     this.#ended = true;
     this.#isClosed = true;

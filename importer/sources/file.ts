@@ -1,5 +1,5 @@
 /**
- * A file, a block device, or anything else that has a path. A pipe or a character device passes once.
+ * A source with a path: a file or block device, or a pipe or character device, which can be read only once.
  */
 import fs from "node:fs";
 import { SourceError } from "../errors.ts";

@@ -1,5 +1,5 @@
 /**
- * A URL of http or https. One GET decides what there is; it is also the stream, until ranges are asked for.
+ * An http or https source. The first GET supplies the metadata, and also serves as the stream until ranges are used.
  */
 import { HttpClient } from "../http/http-client.ts";
 import type { HttpOptions } from "../http/http-options.ts";
@@ -16,11 +16,11 @@ import type { Source } from "./source.ts";
 import { versionOf } from "../http/representation.ts";
 
 export interface HttpSource extends Source {
-  /** Of its first answer. */
+  /** The headers of the first response. */
   readonly headers: AnswerHeaders;
 }
 
-/** @throws SourceError as the request goes, UsageError for another scheme */
+/** @throws SourceError if the request fails, UsageError for another scheme */
 export async function openHttp(url: string, client: HttpClient): Promise<HttpSource> {
   const place = Place.parse(url);
   const resuming = await ResumingStream.open(client, place);

@@ -1,12 +1,12 @@
 /**
- * The key of an object as part of a URL, and back.
+ * Converts between object keys and URL paths.
  *
- * A key is any text. A URL is not: what is between its slashes must not be `.` or `..`, in whatever spelling, for it would
- * be resolved before it is sent, and another object would come.
+ * A key may be any text, but a URL cannot have `.` or `..` as a segment in any encoding: it would be normalised before
+ * sending, and fetch a different object.
  */
 import { UsageError } from "../errors.ts";
 
-/** As a signature has it: everything but letters, digits, `-._~` and the slashes is encoded, byte by byte of its UTF-8. */
+/** Encodes as signatures require: every UTF-8 byte except letters, digits, `-._~` and slashes. */
 export function encodeKey(key: string): string {
   return encodeURIComponent(key.toWellFormed())
     .replaceAll("%2F", "/")
@@ -16,13 +16,13 @@ export function encodeKey(key: string): string {
 export interface UrlParts {
   /** Without a path. */
   readonly origin: URL;
-  /** Decoded, without the slashes at either end; what follows a question mark is not of it. */
+  /** Decoded, without the query string and without leading and trailing slashes. */
   readonly path: string;
 }
 
 /**
- * Takes a URL apart without resolving its path.
- * @throws UsageError for what is no http or https URL
+ * Splits a URL without normalising its path.
+ * @throws UsageError if it is not an http or https URL
  */
 export function splitUrl(text: string): UrlParts {
   const [, before = "", path = ""] = /^(https?:\/\/[^/?#]*)([^?#]*)/i.exec(text) ?? [];
@@ -50,7 +50,7 @@ export function versionQuery(url: string, parameter: string): string {
   return `?${parameter}=${encodeKey(version).replaceAll("/", "%2F")}`;
 }
 
-/** The first part of a path, and the rest. */
+/** Splits a path into its first segment and the rest. */
 export function splitPath(path: string): { readonly bucket: string; readonly key: string } {
   const slash = path.indexOf("/");
   return slash === -1 ? { bucket: path, key: "" } : { bucket: path.slice(0, slash), key: path.slice(slash + 1) };
@@ -58,7 +58,7 @@ export function splitPath(path: string): { readonly bucket: string; readonly key
 
 /**
  * @param name safe to show
- * @throws UsageError for what names no object, or one that no URL leads to
+ * @throws UsageError if the bucket or key is missing, or cannot be expressed in a URL
  */
 export function checkObject(name: string, bucket: string, key: string): void {
   if (bucket === "" || key === "")

@@ -10,17 +10,17 @@ import { DownloadStream } from "../io/download-stream.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { RemoteRanges, Source } from "./source.ts";
 
-/** A shorter file has come by its first GET before ranges of it would. */
+/** A shorter file arrives on its first GET before range requests would pay off. */
 export const MIN_LENGTH_FOR_RANGES = 4 * 1024 * 1024;
 
 type RangedSource = Pick<Source, "name" | "ranges">;
 
-/** Told about a file that has to be closed, and with undefined when it is given up. */
+/** Receives a file that must be closed, or undefined when it is abandoned. */
 type OnOpened = (remote: RandomAccess | undefined) => void;
 
 /**
  * @param head the file's first bytes
- * @returns undefined if the server does not serve ranges of these bytes to a second request; its stream still comes
+ * @returns undefined if a trial range request fails; the first GET is still usable
  */
 export async function proveRanges(
   { name, ranges }: RangedSource,
@@ -43,8 +43,8 @@ export async function proveRanges(
 }
 
 /**
- * A file in order: by its first GET, or over several connections once they prove faster.
- * @param stream of the first GET
+ * Reads a file in order: from its first GET, or over several connections once they prove faster.
+ * @param stream the body of the first GET
  */
 export async function inOrder(
   { name, ranges }: RangedSource,
@@ -58,7 +58,7 @@ export async function inOrder(
   return new DownloadStream(file);
 }
 
-/** Not to look at the start only, not under a rate limit, and not through a proxy, which caches a whole GET best. */
+/** False if only the start is needed, under a rate limit, and through a proxy, which caches a whole GET best. */
 async function mayAddConnections({ http, spec }: RemoteRanges): Promise<boolean> {
   if (spec.representation.size < MIN_LENGTH_FOR_RANGES) return false;
   if (http.firstLength !== undefined || http.rateLimit !== undefined) return false;

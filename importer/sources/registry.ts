@@ -1,5 +1,5 @@
 /**
- * Every kind of source. The library and the command line choose one by name, the worker by its configuration.
+ * The registry of source types. The library and the command line choose one by name, the worker by its configuration.
  *
  * Network sources are imported on demand: the HTTP client alone would cost a local conversion 40 ms and 15 MB.
  */
@@ -16,10 +16,10 @@ import { openStandardInput } from "./standard-input.ts";
 import type { VddkOptions } from "./vddk/vddk.ts";
 import { createHash } from "node:crypto";
 
-/** `scheme://`, of two letters at least; a file name with a colon is written `./name`. */
+/** A scheme has at least two letters. Write `./name` for a file name with a colon. */
 const SCHEME = /^([a-z][a-z0-9+.-]+):\/\//i;
 
-/** What an http(s) URL may lead to: a file, or an object or image behind a service's own protocol. */
+/** The services that an http(s) URL can address. */
 export const URL_KINDS = ["http", "s3", "gcs", "registry"] as const;
 
 export type UrlKind = (typeof URL_KINDS)[number];

@@ -1,5 +1,5 @@
 /**
- * What a source is: where an image's bytes come from. It says what it can do and never what happens next.
+ * The interface of a source of image bytes. A source declares its capabilities; the processor decides how to use them.
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { Warning } from "../../formats/disk-format.ts";
@@ -16,13 +16,13 @@ export interface RemoteRanges extends HttpRanges {
 export interface Source {
   /** Safe to show: no credentials, no query string. */
   readonly name: string;
-  /** Path on this machine, where it is a file or device; to see whether source and target are the same. */
+  /** The local path of a file or device, used to check that the source is not the target. */
   readonly path: string | undefined;
-  /** Bytes of the image as it is stored; undefined where only the end of the stream tells. */
+  /** The stored size in bytes; undefined if unknown until the stream ends. */
   readonly size: number | undefined;
-  /** Undefined: the source passes once, as a stream. */
+  /** Undefined if the source is a stream. */
   readonly file: RandomAccess | undefined;
-  /** Of a source without `file`: how its bytes are had in any order. Not yet tried; where it fails the stream is left. */
+  /** Remote random access for a source without `file`. It is untested; the stream is the fallback. */
   readonly ranges?: RemoteRanges | undefined;
   /** A hypervisor serves the guest's own bytes, which may start like any image. */
   readonly isGuestDisk?: boolean;
@@ -32,29 +32,31 @@ export interface Source {
   readonly version?: string | undefined;
   /** `NAME=value` entries from the configuration of a container image. */
   readonly environment?: readonly string[];
-  /** How often the stream was continued after a cut so far. */
+  /** How often the stream has been resumed so far. */
   resumes?(): number;
   /**
-   * Of a source that is sent something else than its stream gives, a compressed layer for instance: how many bytes came,
-   * how many will have come at the end, and how long they were waited for.
+   * For a source whose download differs from its stream, such as a compressed layer: bytes received, bytes expected in
+   * total, and time spent waiting.
    */
   transferred?(): { readonly bytes: number; readonly total: number; readonly waitedMs: number };
-  /** What is odd about the way to it, once its first bytes came. The image has warnings of its own. */
+  /** Warnings about the connection, available after the first bytes. The image has its own. */
   warnings?(): readonly Warning[];
   /**
-   * The bytes from the first on. A source without random access has one stream only. It fails at its end where the source
-   * itself vouches for its bytes (a layer's digest) and they are others.
+   * Streams the bytes from the start. A source without random access has only one stream. If the source has its own
+   * digest, as a layer does, a mismatch fails the stream at its end.
    */
   stream(): ByteStream;
-  /** The two parts of `stream()`, for bytes that come partly by `ranges`; undefined: it has no check. */
+  /**
+   * `stream()` split into its bytes and its check, for data that arrives partly by `ranges`. Undefined without a check.
+   */
   readonly integrity?: { readonly unchecked: ByteStream; readonly check: (bytes: ByteStream) => ByteStream };
   /** Called before the disk is committed: confirms that the transfer was complete. @throws SourceError */
   verify?(): Promise<void>;
-  /** Opens the same source once more, when this one is closed; undefined: it passes once. @throws as opening it did */
+  /** Reopens the source after it was closed; undefined if it can be read only once. @throws the errors of opening */
   reopen?(): Promise<Source>;
   /**
-   * Tells the far side that the transfer is over, and how: the target is safe, or given up. Unlocks what is locked there.
-   * Never fails; a warning says what was left behind. Closing what was not finished gives it up.
+   * Tells the server whether the transfer succeeded, which releases its locks. It never fails; a warning reports
+   * anything left behind. Closing an unfinished source cancels the transfer.
    */
   finish?(succeeded: boolean): Promise<void>;
   /** May be called more than once. */

@@ -1,5 +1,5 @@
 /**
- * Standard input, written `-`: passes once.
+ * Standard input, written `-`. It can be read only once.
  */
 import { DescriptorStream } from "./descriptor-stream.ts";
 import type { Source } from "./source.ts";

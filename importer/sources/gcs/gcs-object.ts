@@ -1,8 +1,8 @@
 /**
- * Which object of Google Cloud Storage a name means, and the URL to ask for it. Pure.
+ * Parses the name of a Google Cloud Storage object into a request URL.
  *
- * `gs://bucket/object` takes the object's name as it is written; STORAGE_EMULATOR_HOST says where else than at Google.
- * `http(s)://host/bucket/object` is a URL, whose path is decoded and whose `generation` is kept.
+ * In `gs://bucket/object` the object name is literal, and STORAGE_EMULATOR_HOST overrides the endpoint. In
+ * `http(s)://host/bucket/object` the path is percent-decoded and `generation` is kept.
  */
 import { UsageError } from "../../errors.ts";
 import { checkObject, encodeKey, splitPath, splitUrl, versionQuery } from "../object-path.ts";
@@ -11,7 +11,7 @@ export interface GcsObject {
   /** Safe to show. */
   readonly name: string;
   readonly url: string;
-  /** `emulator`: nobody asks for credentials there. */
+  /** An `emulator` needs no credentials. */
   readonly service: "google" | "other" | "emulator";
 }
 
@@ -20,7 +20,7 @@ const GOOGLE = "https://storage.googleapis.com";
 /** `[bucket.]storage.googleapis.com` */
 const GOOGLE_HOST = /^(?:(?<bucket>[a-z0-9][a-z0-9._-]*)\.)?storage\.googleapis\.com$/i;
 
-/** @throws UsageError for what names no object */
+/** @throws UsageError if the text does not name an object */
 export function parseGcsObject(text: string, env: Readonly<Record<string, string | undefined>>): GcsObject {
   return /^gs:\/\//i.test(text) ? fromName(text, env) : fromUrl(text);
 }

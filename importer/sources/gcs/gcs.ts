@@ -1,9 +1,8 @@
 /**
- * An object of Google Cloud Storage, asked for over its XML API, however long it takes.
+ * Reads a Google Cloud Storage object through the XML API, with no overall timeout.
  *
- * It is asked for as it is stored: the service would otherwise unpack an object whose Content-Encoding is gzip, and neither
- * ranges nor checksums hold then. The CRC-32C that it tells is compared at the end of the stream. A token that this machine
- * offers of its own goes to Google only.
+ * The object is requested as stored. Otherwise the service would decompress a gzip-encoded object, which breaks ranges
+ * and checksums. Its CRC-32C is verified at the end of the stream. Ambient credentials are sent only to Google.
  */
 import type { ByteStream } from "../../../formats/byte-stream.ts";
 import { openUrl } from "../http.ts";
@@ -18,11 +17,13 @@ import type { AnswerHeaders } from "../../http/representation.ts";
 import type { HttpSource } from "../http.ts";
 
 export interface OpenGcsOptions {
-  /** Its `auth` is not used. */
+  /** `http.auth` is ignored. */
   readonly http: HttpOptions;
-  /** A service account's JSON. Undefined: GOOGLE_APPLICATION_CREDENTIALS, else what this machine offers, else nobody's. */
+  /**
+   * Path of a service account key. Default: GOOGLE_APPLICATION_CREDENTIALS, else ambient credentials, else anonymous.
+   */
   readonly credentialsFile?: string | undefined;
-  /** Whether what this machine offers counts. Default: yes. */
+  /** Whether ambient credentials may be used. Default: true. */
   readonly usesMachine?: boolean;
   /** Cancels opening. */
   readonly signal?: AbortSignal | undefined;
@@ -31,7 +32,7 @@ export interface OpenGcsOptions {
 
 /**
  * @param name `gs://bucket/object`, or `http(s)://host/bucket/object`
- * @throws UsageError for what names no object, SourceError, FormatError
+ * @throws UsageError if it does not name an object; SourceError, FormatError
  */
 export async function openGcs(name: string, options: OpenGcsOptions): Promise<HttpSource> {
   const { env, http, usesMachine = true } = options;
@@ -42,7 +43,7 @@ export async function openGcs(name: string, options: OpenGcsOptions): Promise<Ht
   try {
     return await openAs(token, object, options);
   } catch (error) {
-    // An object for everybody is refused to somebody whose token may do other things only.
+    // A token with the wrong scope is denied even a public object, so retry anonymously.
     if (token === undefined || file !== undefined || !isDenied(error)) throw explained(error, object, token);
     return await openAs(undefined, object, options).catch(() => {
       throw explained(error, object, token);
@@ -66,7 +67,7 @@ async function openAs(token: GoogleToken | undefined, object: GcsObject, options
 }
 
 /**
- * Of the bytes that come; undefined: the service does not say, or they are other bytes than it stores.
+ * Undefined if the service sends no CRC, or if it transcodes the object.
  * @see https://cloud.google.com/storage/docs/xml-api/reference-headers#xgooghash
  */
 function storedCrc32c(headers: AnswerHeaders): number | undefined {
@@ -85,7 +86,7 @@ const ANONYMOUS =
 const NOT_ALLOWED =
   "Use credentials with read access. Without permission to list the bucket, a missing object is also reported as denied.";
 
-/** In the service's terms, for answers that have some. */
+/** Rewords 404 and permission errors in terms of objects and credentials. */
 function explained(error: unknown, { name }: GcsObject, token: GoogleToken | undefined): unknown {
   if (!(error instanceof SourceError)) return error;
   const { context } = error;

@@ -1,8 +1,8 @@
 /**
- * Tokens for Google Cloud Storage: of a credentials file (a service account's JSON, a login's), else of what this machine
- * offers (gcloud's login, a federated identity, the metadata service).
+ * Gets access tokens for Google Cloud Storage from a credentials file (service account or user), else from ambient
+ * credentials (gcloud login, federated identity, metadata service).
  *
- * The token is plain data for worker threads. Each thread asks for a new one shortly before it expires, or once it is refused.
+ * A token is plain data for worker threads. Each thread renews it shortly before it expires, or when it is rejected.
  */
 import fs from "node:fs";
 import type { Agent } from "node:http";
@@ -17,9 +17,9 @@ import { EarlyRenewal } from "../early-renewal.ts";
 /** Plain data. It holds secrets. */
 export interface GoogleToken {
   readonly token: string;
-  /** Since 1970; undefined: unknown. */
+  /** Milliseconds since the epoch; undefined if unknown. */
   readonly expiresAtMs: number | undefined;
-  /** Where it came from; undefined: this machine. */
+  /** The token's origin; undefined for ambient credentials. */
   readonly credentialsFile: string | undefined;
   readonly isOwnFile?: boolean;
 }
@@ -31,17 +31,17 @@ interface ClientOptions {
 
 const SCOPE = "https://www.googleapis.com/auth/devstorage.read_only";
 
-/** What the library says where a machine has none. */
+/** The library's message if there are no ambient credentials. */
 const NONE_FOUND = /^Could not load the default credentials/;
 
-/** A service account's is 2.4 kB. */
+/** A service account key has about 2.4 kB. */
 const MAX_FILE_LENGTH = 64 * 1024;
 
 /**
- * Undefined: this machine has none, so one asks as anybody.
- * @param credentialsFile undefined: what this machine has
+ * Returns undefined if there are no credentials, so that the request is anonymous.
+ * @param credentialsFile undefined selects ambient credentials
  * @param isOwnFile the file is the user's, not a tenant's, so it may name other files and URLs to read
- * @throws SourceError SOURCE_DENIED for a file that cannot be read or is refused
+ * @throws SourceError SOURCE_DENIED if the file is unreadable or rejected
  */
 export async function findGoogleToken(
   credentialsFile: string | undefined,
@@ -54,7 +54,7 @@ export async function findGoogleToken(
   try {
     const client =
       credentialsFile === undefined
-        ? // The project is not needed; without a name for it the library would run gcloud to learn one.
+        ? // The project is not needed, but without one the library would run gcloud to find it.
           await new google.GoogleAuth({ scopes: [SCOPE], projectId: "none", clientOptions: options }).getClient()
         : clientFor(readJson(credentialsFile), google, options, isOwnFile);
     const { token } = await client.getAccessToken();
@@ -68,7 +68,7 @@ export async function findGoogleToken(
   }
 }
 
-/** By its kind: what else the library would take from a file could have a program run. */
+/** Accepts only known credential types, because others can make the library run a program. */
 function clientFor(
   json: JWTInput,
   google: typeof import("google-auth-library"),
@@ -99,7 +99,7 @@ function clientFor(
   );
 }
 
-/** Those that are text. */
+/** Keeps only the string fields. */
 function given(fields: Readonly<Record<string, unknown>>): Record<string, string> {
   return Object.fromEntries(
     Object.entries(fields).filter((entry): entry is [string, string] => typeof entry[1] === "string"),
@@ -132,7 +132,7 @@ export class GoogleAuthorizer implements Authorizer {
     return [["Authorization", `Bearer ${this.#current.token}`]];
   }
 
-  /** Many requests are refused at once, and one new token serves them all. */
+  /** Concurrent rejected requests share one renewal. */
   async refused(): Promise<boolean> {
     return await (this.#renewal ??= this.#renew().finally(() => (this.#renewal = undefined)));
   }
@@ -145,7 +145,7 @@ export class GoogleAuthorizer implements Authorizer {
   }
 }
 
-/** Without the cause: it holds the request, and the request the signed claim. */
+/** Omits the cause, which contains the request with its signed assertion. */
 function unavailable(error: unknown, credentialsFile: string | undefined): SourceError {
   const code = error instanceof Error && "code" in error ? String(error.code) : "";
   const reason = /^\w{1,64}$/.test(code) ? ` (${code})` : "";

@@ -1,8 +1,8 @@
 /**
- * What an oVirt engine answers, out of the XML of its REST API version 4: a disk, an image transfer, a fault.
+ * Parses XML responses of the oVirt engine's REST API v4: disks, image transfers and faults.
  *
- * XML, because the official clients speak nothing else, and some stand-ins of an engine neither. Every field is a stranger's:
- * what is missing or odd is undefined here, and refused with a name by those who need it.
+ * The official clients use only XML, and some mock engines support nothing else. All fields are untrusted: a missing or
+ * invalid one becomes undefined, and the caller reports it.
  */
 import { attribute, children, childText, parseXml } from "../../../formats/archives/xml.ts";
 import type { XmlNode } from "../../../formats/archives/xml.ts";
@@ -10,13 +10,13 @@ import { FormatError } from "../../../formats/errors.ts";
 
 export interface TransferState {
   readonly id: string;
-  /** As the engine calls it, `transferring` for instance. */
+  /** The engine's name for it, such as `transferring`. */
   readonly phase: string;
-  /** Where the image is served: the host, then the engine's proxy. Secrets. */
+  /** The host's URL, then that of the engine's proxy. Both are secrets. */
   readonly urls: readonly string[];
 }
 
-/** Of a transfer; it becomes part of a URL. Real ones are UUIDs. */
+/** A transfer ID becomes part of a URL. Real ones are UUIDs. */
 const TRANSFER_ID = /^[\w-]{1,100}$/;
 
 const PHASE = /^[a-z_]{1,40}$/;
@@ -25,7 +25,7 @@ export function hasDisk(answer: Uint8Array): boolean {
   return elementOf(answer, "disk") !== undefined;
 }
 
-/** Undefined: the answer is something else. */
+/** Undefined if the response is not a valid transfer. */
 export function parseTransfer(answer: Uint8Array): TransferState | undefined {
   const node = elementOf(answer, "image_transfer");
   if (node === undefined) return undefined;
@@ -35,14 +35,14 @@ export function parseTransfer(answer: Uint8Array): TransferState | undefined {
   return { id, phase, urls: ["transfer_url", "proxy_url"].flatMap((name) => childText(node, name) ?? []) };
 }
 
-/** Why the engine will not, in its own words; empty where it gives none. */
+/** The engine's error text; empty if there is none. */
 export function faultOf(answer: Uint8Array): string {
   const node = elementOf(answer, "fault");
   if (node === undefined) return "";
   return [childText(node, "reason"), childText(node, "detail")].filter((text) => text !== undefined).join(": ");
 }
 
-/** The element that the document is; undefined also for what is no XML at all. */
+/** The root element, if the response is XML and the root has this name. */
 function elementOf(answer: Uint8Array, name: string): XmlNode | undefined {
   try {
     const document = parseXml(answer);

@@ -1,6 +1,5 @@
 /**
- * The few calls of the oVirt engine's REST API (version 4) that a download needs: find the disk; make, watch, extend and end
- * an image transfer.
+ * The oVirt REST API (v4) calls that a download needs: find a disk, and create, poll, extend and end an image transfer.
  */
 import { SourceError, UsageError } from "../../errors.ts";
 import { readDocument } from "../../http/document.ts";
@@ -15,26 +14,26 @@ import { EngineSession } from "./engine-session.ts";
 import type { Login } from "./engine-session.ts";
 
 export interface EngineOptions extends Login {
-  /** Its credentials and extra headers are left out: an engine has its own way to log in. */
+  /** Its credentials and extra headers are ignored, because the engine has its own login. */
   readonly http: HttpOptions;
   /** `https://host/ovirt-engine/api` */
   readonly endpoint: string;
   readonly pace: Pace;
 }
 
-/** A disk's description is some KiB, a transfer's less. */
+/** Real responses have a few KiB. */
 const MAX_ANSWER_LENGTH = 1024 * 1024;
 
-/** Where the API is if the endpoint names the host only. */
+/** The default path if the endpoint has none. */
 const API_PATH = "/ovirt-engine/api";
 
-/** After so many seconds without a read the engine ends the transfer. It is what tidies up after a machine that lost power. */
+/** The engine ends a transfer after this long without a read, which cleans up after a crashed client. */
 const INACTIVITY_SECONDS = 60;
 
-/** What the engine says of a disk that something else works on. */
+/** The engine's message for a disk that another operation has locked. */
 const LOCKED = /\b(?:disk is|disks are) locked\b/i;
 
-/** A refusal's body says why. */
+/** For these statuses the body contains the reason. */
 const REFUSALS: readonly number[] = [400, 403, 404, 409, 500];
 
 const XML = { Accept: "application/xml", "Content-Type": "application/xml", Version: "4" };
@@ -45,7 +44,7 @@ export class OvirtEngine {
   readonly #session: EngineSession;
   readonly #api: URL;
 
-  /** @throws UsageError for an endpoint that is no URL */
+  /** @throws UsageError if the endpoint is not a valid URL */
   constructor(options: EngineOptions) {
     this.#api = apiOf(options.endpoint);
     const http = { ...options.http, auth: undefined, headers: [] };
@@ -62,7 +61,7 @@ export class OvirtEngine {
     return this.#api.protocol === "https:";
   }
 
-  /** @throws SourceError SOURCE_DENIED, or as the request goes */
+  /** @throws SourceError SOURCE_DENIED, or the request's error */
   async login(signal: AbortSignal): Promise<void> {
     await this.#session.login(signal);
   }
@@ -77,7 +76,7 @@ export class OvirtEngine {
   }
 
   /**
-   * Not to be interrupted: the engine may have made one that nobody would know of.
+   * Cannot be interrupted, because that could leave an orphaned transfer on the engine.
    * @throws SourceError SOURCE_UNAVAILABLE with the engine's reason
    */
   async createTransfer(diskId: string): Promise<TransferState | "locked"> {
@@ -101,8 +100,8 @@ export class OvirtEngine {
   }
 
   /**
-   * Undefined: there is none of this id any more.
-   * @param options `repeats`: whether the question is asked again where it fails for a passing reason
+   * Returns undefined if the transfer no longer exists.
+   * @param options `repeats`: whether to retry after a transient failure
    * @throws SourceError
    */
   async transfer(

@@ -1,6 +1,6 @@
 /**
- * A login to an oVirt engine: user and password for a token, as the official clients do it (OAuth 2, password grant, RFC 6749
- * 4.3). The token goes with each request; when it has expired the login is made again, once for each request.
+ * Logs in to an oVirt engine with the OAuth 2 password grant (RFC 6749 4.3), as the official clients do. If the token
+ * has expired, each request logs in again at most once.
  */
 import { SourceError } from "../../errors.ts";
 import type { Authorizer } from "../../http/authorization.ts";
@@ -14,13 +14,13 @@ const TOKEN_PATH = "/ovirt-engine/sso/oauth/token";
 const LOGOUT_PATH = "/ovirt-engine/services/sso-logout";
 const SCOPE = "ovirt-app-api";
 
-/** A token is some hundred bytes. */
+/** A token has a few hundred bytes. */
 const MAX_ANSWER_LENGTH = 64 * 1024;
 
-/** What a header can hold. */
+/** Only tokens that are valid in a header are accepted. */
 const TOKEN = /^[\x21-\x7e]{1,8192}$/;
 
-/** The engine's ways to say no; what it answers tells why. */
+/** The statuses of a rejected login. The body contains the reason. */
 const REFUSALS: readonly number[] = [400, 401, 403];
 
 const REMEDY = "Check the user name and password; oVirt expects the user name with its profile, e.g. admin@internal.";
@@ -45,7 +45,7 @@ export class EngineSession implements Authorizer {
     this.#login = login;
   }
 
-  /** @throws SourceError SOURCE_DENIED, or as the request goes */
+  /** @throws SourceError SOURCE_DENIED, or the request's error */
   async login(signal?: AbortSignal): Promise<void> {
     const { user, password } = this.#login;
     const form = { grant_type: "password", scope: SCOPE, username: user, password };
@@ -77,7 +77,7 @@ export class EngineSession implements Authorizer {
     return true;
   }
 
-  /** Gives the token back. It would expire by itself, so no failure counts. */
+  /** Revokes the token. Failures are ignored, since it expires anyway. */
   async logout(): Promise<void> {
     if (this.#token === undefined) return;
     const token = this.#token;
@@ -85,7 +85,7 @@ export class EngineSession implements Authorizer {
     await this.#post(LOGOUT_PATH, { scope: SCOPE, token }, [200], undefined, false).catch(() => undefined);
   }
 
-  /** The engine's own words, on one line; an engine that repeats what it was sent is not quoted with it. */
+  /** Reduces the engine's text to one line, and redacts the password and token in case it echoes them. */
   shown(text: string): string {
     const secrets = [this.#login.password, this.#token ?? ""].filter((secret) => secret !== "");
     return plainText(secrets.reduce((left, secret) => left.replaceAll(secret, "…"), text));
@@ -110,7 +110,7 @@ export class EngineSession implements Authorizer {
   }
 }
 
-/** Of a JSON object, or of the only one in a list; none of anything else. */
+/** The fields of a JSON object, or of the first object in an array. Anything else has none. */
 function fieldsOf(json: Uint8Array): Readonly<Record<string, unknown>> {
   try {
     const value: unknown = JSON.parse(new TextDecoder().decode(json));

@@ -1,8 +1,8 @@
 /**
- * A disk from its first byte to its last, of which only the data is fetched: zeros are made here.
+ * Streams a whole disk, but fetches only its data extents and generates the zeros locally.
  *
- * Data comes in pieces, each by a request of its own, some at once and in order; a cut costs the rest of one piece. Memory is
- * bounded by pieces times connections.
+ * Data is fetched in pieces, one request each, several at once and in order. An interruption costs only the rest of one
+ * piece. Memory is bounded by piece size times connections.
  */
 import { asRead } from "../../../formats/byte-stream.ts";
 import type { ByteStream } from "../../../formats/byte-stream.ts";
@@ -10,10 +10,10 @@ import type { RangeReader } from "../../http/range-reader.ts";
 import { PieceQueue } from "../../io/piece-queue.ts";
 import type { DataRun, DiskExtents } from "./extents.ts";
 
-/** Bytes of a piece: at 20 ms a request, four connections bring 400 MB/s. */
+/** At 20 ms per request, four connections reach 400 MB/s with this size. */
 const PIECE_LENGTH = 2 * 1024 * 1024;
 
-/** More do not help: one reader takes what they bring. */
+/** More connections do not help, because a single reader consumes them. */
 const MAX_AT_ONCE = 4;
 
 export class ExtentStream implements ByteStream {
@@ -25,7 +25,7 @@ export class ExtentStream implements ByteStream {
   #at = 0;
   #fetched = 0;
 
-  /** @param connections that the server allows at once */
+  /** @param connections the server's limit on concurrent readers */
   constructor(reader: RangeReader, { size, runs }: DiskExtents, connections: number) {
     this.#reader = reader;
     this.#size = size;
@@ -39,7 +39,7 @@ export class ExtentStream implements ByteStream {
     return this.#fetched;
   }
 
-  /** @throws SourceError as the requests go; Interrupted for a read that waits when the stream is closed */
+  /** @throws SourceError if a request fails; Interrupted if the stream is closed during the read */
   read(into: Uint8Array): number | Promise<number> {
     return asRead(this.readSparse(into), into);
   }
@@ -66,7 +66,7 @@ export class ExtentStream implements ByteStream {
     return count;
   }
 
-  /** Keeps as many requests going as may be. */
+  /** Keeps the request queue full. */
   #ask(): void {
     while (!this.#pieces.isFull) {
       const next = this.#wanted.next();

@@ -1,14 +1,13 @@
 /**
- * Which parts of a disk hold data, out of what an imageio server lists at `/extents`: one JSON object for each range of the
- * disk, `zero` where it reads as zeros, ascending and without gaps. (`hole`, that the range is not even allocated, makes no
- * difference to a copy.)
+ * Parses an imageio server's `/extents` response: ascending, contiguous ranges, with `zero` set on those that read as
+ * zeros. `hole` is ignored, because allocation does not matter to a copy.
  */
 import { SourceError } from "../../errors.ts";
 
-/** Bytes of a list, about 220,000 extents; a disk with a longer one is read as a whole. */
+/** Enough for about 220,000 extents. A disk with a longer list is read in full. */
 export const MAX_LIST_LENGTH = 16 * 1024 * 1024;
 
-/** Zeros between two ranges of data that are fetched with them: a request of its own takes longer. */
+/** Zero gaps up to this length are fetched with the surrounding data, which is faster than another request. */
 const SHORT_ZEROS = 64 * 1024;
 
 /** A range of the disk, `[start, end)`. */
@@ -18,15 +17,15 @@ export interface DataRun {
 }
 
 export interface DiskExtents {
-  /** Bytes of the disk: where the last extent ends. */
+  /** The disk size in bytes, which is the end of the last extent. */
   readonly size: number;
-  /** Ascending; between them are zeros. */
+  /** In ascending order. The gaps are zeros. */
   readonly runs: readonly DataRun[];
 }
 
 /**
- * @param name of the disk, for the errors
- * @throws SourceError SOURCE_UNAVAILABLE for a list that cannot be trusted
+ * @param name the disk's name, for error messages
+ * @throws SourceError SOURCE_UNAVAILABLE if the list is invalid
  */
 export function parseExtents(json: Uint8Array, name: string): DiskExtents {
   const list = parseList(json);
@@ -49,7 +48,7 @@ export function parseExtents(json: Uint8Array, name: string): DiskExtents {
   return { size: at, runs };
 }
 
-/** Without what lies beyond `size`: a host's volume may be longer than the disk that it holds. */
+/** Clips the extents to `size`, because a host's volume may be larger than its disk. */
 export function clipExtents(extents: DiskExtents, size: number): DiskExtents {
   if (extents.size <= size) return extents;
   const inside = extents.runs.filter((run) => run.start < size);

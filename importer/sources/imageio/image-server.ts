@@ -1,9 +1,9 @@
 /**
- * The server that an image transfer leads to, on one of oVirt's hosts: what it can do, where the disk holds data, its bytes.
+ * The client for the imageio server on an oVirt host: its features, extents and data.
  * <https://ovirt.github.io/ovirt-imageio/images.html>
  *
- * It gives no validators; that the bytes stay the same is the engine's word, which locks the disk for the transfer. Nor does
- * it ask for credentials: the URL is one.
+ * The server sends no validators; the data is stable because the engine locks the disk during the transfer. The URL
+ * itself is the credential.
  */
 import type { ByteStream } from "../../../formats/byte-stream.ts";
 import { SourceError } from "../../errors.ts";
@@ -22,22 +22,22 @@ import type { DiskExtents } from "./extents.ts";
 export interface ServedDisk {
   readonly size: number | undefined;
   readonly stream: ByteStream;
-  /** Bytes that came over the network, where only data does. */
+  /** Bytes received; present only if zeros are skipped. */
   fetched?(): number;
-  /** A read for its own sake. */
+  /** A small read that keeps the transfer alive. */
   touch?(): Promise<void>;
   resumes(): number;
 }
 
 interface Abilities {
   readonly extents: boolean;
-  /** Connections at once. */
+  /** The limit on concurrent connections. */
   readonly readers: number;
 }
 
 const MAX_OPTIONS_LENGTH = 64 * 1024;
 
-/** Answers of servers that know no OPTIONS. */
+/** Statuses of servers that do not implement OPTIONS. */
 const NO_OPTIONS: readonly number[] = [204, 404, 405, 501];
 
 const NO_ABILITIES: Abilities = { extents: false, readers: 1 };
@@ -88,7 +88,7 @@ async function askAbilities(client: HttpClient, place: Place): Promise<Abilities
   }
 }
 
-/** Undefined: this disk has none, or too many. */
+/** Undefined if the server has no extent list for this disk, or the list is too long. */
 async function askExtents(client: HttpClient, place: Place): Promise<DiskExtents | undefined> {
   try {
     const list = await readDocument(client, place.below("extents"), { statuses: [200, 404] }, MAX_LIST_LENGTH);
@@ -99,7 +99,7 @@ async function askExtents(client: HttpClient, place: Place): Promise<DiskExtents
   }
 }
 
-/** What the ticket allows to read, which may be less than the host's volume has; undefined where there are no ranges. */
+/** The size that the ticket allows, which may be less than the volume's. Undefined without range support. */
 async function askSize(client: HttpClient, place: Place, listed: number): Promise<number | undefined> {
   if (listed === 0) return undefined;
   const answer = await client.get(place, { headers: { Range: "bytes=0-0" }, statuses: [200, 206] });

@@ -1,8 +1,8 @@
 /**
- * A disk of oVirt, by way of its engine and of the host that serves the image for as long as a transfer lasts.
+ * Reads an oVirt disk through an image transfer: the engine creates it, and a host serves the data.
  *
- * What the engine was asked for has to be given back: `finish` ends the transfer, or the disk stays locked. Nothing that the
- * engine hands out is ever shown, the transfer's URL neither: who knows it can read the disk.
+ * `finish` must end the transfer, or the disk stays locked. Nothing that the engine issues is ever shown, since the
+ * transfer URL alone grants read access.
  */
 import type { ByteStream } from "../../../formats/byte-stream.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
@@ -27,20 +27,20 @@ export interface ImageioOptions {
   readonly password: string;
   readonly diskId: string;
   readonly checkpoint: { readonly current: string | undefined; readonly previous: string | undefined };
-  /** Ends the opening only. */
+  /** Cancels opening. */
   readonly signal: AbortSignal;
   readonly pace?: Pace;
 }
 
-/** After so long without a byte fetched, the engine is told that the transfer is still wanted. */
+/** The transfer is extended after this long without a fetch. */
 const KEEP_ALIVE_MS = 30_000;
 
-/** What the image's server answers once the transfer is over. */
+/** The image server's statuses after the transfer has ended. */
 const OVER: readonly unknown[] = [401, 403, 404, 410];
 
 /**
- * @throws SourceError SOURCE_DENIED, SOURCE_NOT_FOUND for a disk that is not there, SOURCE_UNAVAILABLE; UsageError for
- *         checkpoints; Interrupted
+ * @throws SourceError SOURCE_DENIED, SOURCE_NOT_FOUND for a missing disk, SOURCE_UNAVAILABLE; UsageError for
+ *   checkpoints; Interrupted
  */
 export async function openImageio(options: ImageioOptions): Promise<Source> {
   const { http, diskId, signal, pace = systemPace } = options;
@@ -122,9 +122,9 @@ class ImageioSource implements Source {
     await this.#end;
   }
 
-  /** What was not finished is given up. */
+  /** Cancels the transfer unless it was finished. */
   close(): void {
-    // Who finishes it is told.
+    // A caller of `finish` gets the error.
     this.finish(false).catch(() => undefined);
   }
 
@@ -145,7 +145,7 @@ class ImageioSource implements Source {
     await engine.close();
   }
 
-  /** A target that takes its time, or a long range of zeros, must not look like a client that is gone. */
+  /** Keeps the engine from timing out during a slow write or a long run of zeros. */
   async #keepAlive(): Promise<void> {
     const { disk, transfer, pace } = this.#parts;
     const { signal } = this.#closing;
@@ -157,7 +157,7 @@ class ImageioSource implements Source {
         await transfer.extend();
         await disk.touch?.();
       } catch {
-        // If the transfer is really over, the next read says so.
+        // If the transfer has really ended, the next read reports it.
       }
     }
   }
@@ -170,7 +170,7 @@ function refuseCheckpoints({ checkpoint: { current, previous } }: ImageioOptions
   });
 }
 
-/** @throws SourceError for a place that is no better than none */
+/** @throws SourceError if the URL is invalid, or unencrypted although the engine uses TLS */
 function placeOf(text: string, engine: OvirtEngine, { http }: ImageioOptions, name: string): Place {
   const url = URL.parse(text);
   if (url === null || (url.protocol !== "https:" && url.protocol !== "http:")) {
@@ -187,7 +187,7 @@ function placeOf(text: string, engine: OvirtEngine, { http }: ImageioOptions, na
   return Place.parse(url.href, name);
 }
 
-/** An answer that means: no such transfer any more. */
+/** Rewords the statuses that mean that the transfer no longer exists. */
 function orEnded(error: unknown, name: string): unknown {
   if (!(error instanceof SourceError) || !OVER.includes(error.context["status"])) return error;
   return new SourceError("SOURCE_UNAVAILABLE", `the image transfer of ${name} ended before the download was complete`, {

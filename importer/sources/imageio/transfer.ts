@@ -1,6 +1,6 @@
 /**
- * One image transfer of an oVirt engine, from its making to its end. While it lasts the disk is locked and one host serves it
- * at a URL of its own; a transfer that is not ended keeps the disk locked until the engine loses patience.
+ * The life cycle of an oVirt image transfer. While it lasts, the disk is locked and one host serves it at a unique URL.
+ * A transfer that is not ended keeps the disk locked until the engine times it out.
  */
 import type { Warning } from "../../../formats/disk-format.ts";
 import { Interrupted, SourceError } from "../../errors.ts";
@@ -8,21 +8,21 @@ import type { Pace } from "../../http/pace.ts";
 import type { TransferState } from "./engine-answer.ts";
 import type { OvirtEngine } from "./engine-api.ts";
 
-/** How long until the engine is asked again whether a host is ready. */
+/** The poll interval while a host is getting ready. */
 const INITIALIZING_MS = 1000;
 
-/** How long until a disk that something else works on is tried again; there is no limit to how often. */
+/** The retry interval for a locked disk. Retries are unlimited. */
 const LOCKED_MS = 15_000;
 
 const CLEAN_UP_TRIES = 10;
 const CLEAN_UP_MS = 2000;
 
-/** Phases in which there is nothing left to do. */
+/** Phases that need no cleanup. */
 const OVER = /^(?:cancelled|finalizing|finished)/;
 
 export class ImageTransfer {
   readonly id: string;
-  /** Secrets, best first. */
+  /** Secret URLs, in order of preference. */
   readonly urls: readonly string[];
   readonly #engine: OvirtEngine;
   readonly #pace: Pace;
@@ -35,7 +35,7 @@ export class ImageTransfer {
   }
 
   /**
-   * Makes a transfer and waits until it can begin. One that cannot is ended before this throws.
+   * Creates a transfer and waits until it is ready. If that fails, the transfer is ended first.
    * @throws SourceError SOURCE_UNAVAILABLE; Interrupted
    */
   static async start(engine: OvirtEngine, diskId: string, pace: Pace, signal: AbortSignal): Promise<ImageTransfer> {
@@ -49,12 +49,12 @@ export class ImageTransfer {
     }
   }
 
-  /** Keeps the engine from losing patience. */
+  /** Resets the engine's inactivity timeout. */
   async extend(): Promise<void> {
     await this.#engine.act(this.id, "extend");
   }
 
-  /** Unlocks the disk. Never fails; the answer says what was left behind. */
+  /** Unlocks the disk. Returns a warning instead of failing. */
   async end(succeeded: boolean): Promise<Warning | undefined> {
     return await endTransfer(this.#engine, this.id, succeeded, this.#pace);
   }
@@ -95,7 +95,9 @@ function troubleOf(state: TransferState | undefined): string {
   return state.phase === "transferring" ? "has no URL" : `did not start: its phase is ${state.phase}`;
 }
 
-/** The engine may be out of reach for a moment, or not let go yet. Not to be interrupted: it is what follows an interruption. */
+/**
+ * Retries, because the engine may be briefly unreachable or busy. It ignores interrupts, since it cleans up after one.
+ */
 async function endTransfer(
   engine: OvirtEngine,
   id: string,

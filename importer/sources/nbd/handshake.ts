@@ -1,6 +1,6 @@
 /**
- * The beginning of an NBD connection: fixed newstyle negotiation, structured replies and block status where the server has
- * them, then the default export. TLS and oldstyle servers are not supported: the socket is a Unix socket on this machine.
+ * The NBD handshake: fixed newstyle negotiation, structured replies and block status if the server supports them, then
+ * the default export. TLS and oldstyle servers are not supported, since the server is on a local Unix socket.
  */
 import { SourceError } from "../../errors.ts";
 import { plainText } from "../../http/redact.ts";
@@ -28,14 +28,14 @@ export interface Export {
   /** Bytes. */
   readonly size: number;
   readonly isStructured: boolean;
-  /** Number of the allocation map; undefined: there is none. */
+  /** The ID of the base:allocation context, if the server has one. */
   readonly allocation: number | undefined;
 }
 
-/** Longest answer to an option; real ones are below 100 bytes. */
+/** The longest option reply. Real ones are below 100 bytes. */
 const MAX_REPLY_LENGTH = 64 * 1024;
 
-/** How many answers one option may have; real servers give four. */
+/** The most replies to one option. Real servers send four. */
 const MAX_REPLIES = 64;
 
 const ALLOCATION = "base:allocation";
@@ -86,7 +86,7 @@ interface Reply {
   readonly data: Buffer;
 }
 
-/** Replies up to the acknowledgement, or the one that is an error. */
+/** Sends an option, and collects its replies up to the acknowledgement or an error. */
 async function ask(
   wire: Wire,
   option: number,

@@ -1,5 +1,5 @@
 /**
- * Reads a disk from an NBD server: several requests may be on their way, their answers come in any order and in pieces.
+ * An NBD client. Several requests may be in flight, and replies may arrive in chunks and in any order.
  */
 import { asError, Interrupted, SourceError } from "../../errors.ts";
 import { shakeHands } from "./handshake.ts";
@@ -21,31 +21,31 @@ import {
 } from "./protocol.ts";
 import { Wire } from "./wire.ts";
 
-/** What a range of the disk is, from where the one before ended. */
+/** The status of one extent, which starts where the previous one ended. */
 export interface BlockStatus {
   readonly length: number;
   readonly isZero: boolean;
 }
 
-/** Longest read: what every server must allow (32 MiB), and less than that. */
+/** Well below the 32 MiB that every server must accept. */
 const MAX_READ_LENGTH = 4 * 1024 * 1024;
 
 /** The protocol allows 2^20 extents after the context ID. */
 const MAX_STATUS_LENGTH = 4 + 8 * 2 ** 20;
 
-/** Bounds memory; the rest of the range is asked for again. */
+/** Bounds memory; the rest of the range is requested again. */
 const MAX_KEPT_EXTENTS = 65_536;
 
 const MAX_ERROR_LENGTH = 4096 + 32;
 
 interface Pending {
   readonly offset: number;
-  /** Of a read. */
+  /** The buffer of a read request. */
   readonly bytes: Buffer;
-  /** How many of them came. */
+  /** The number of bytes received. */
   filled: number;
   readonly status: BlockStatus[];
-  /** The server's number of an error. */
+  /** The server's error number. */
   error: number | undefined;
   readonly settle: (error: Error | undefined) => void;
 }
@@ -65,8 +65,8 @@ export class NbdClient {
   }
 
   /**
-   * @param path    of a Unix socket
-   * @param stallMs how long no byte may come while some are waited for
+   * @param path the path of a Unix socket
+   * @param stallMs the idle timeout
    * @throws SourceError; Interrupted
    */
   static async connect(path: string, stallMs: number, signal: AbortSignal): Promise<NbdClient> {
@@ -98,8 +98,8 @@ export class NbdClient {
   }
 
   /**
-   * What lies from `offset` on; it may be told of more or of less than `length`.
-   * @returns undefined where the server does not know
+   * The extents from `offset` on, which may cover more or less than `length`.
+   * @returns undefined if the server cannot tell
    */
   async blockStatus(offset: number, length: number): Promise<readonly BlockStatus[] | undefined> {
     if (this.#export.allocation === undefined) return undefined;
@@ -124,7 +124,7 @@ export class NbdClient {
     });
   }
 
-  /** As long as somebody waits; what goes wrong ends all of them. */
+  /** Receives while requests are pending. Any error fails all of them. */
   async #receive(): Promise<void> {
     try {
       while (this.#pending.size > 0) {
@@ -197,7 +197,7 @@ export class NbdClient {
     }
   }
 
-  /** From the offset in the disk to the one in the answer's buffer. */
+  /** Converts a chunk's disk offset to an offset in the request's buffer. */
   async #readOffset(pending: Pending): Promise<number> {
     const start = (await this.#wire.read(8)).readBigUInt64BE(0) - BigInt(pending.offset);
     if (start < 0n || start > BigInt(pending.bytes.length))

@@ -1,6 +1,6 @@
 /**
- * A disk of an NBD server from its first byte to its last. Block status is asked for piece by piece, never for the whole disk
- * at once: some servers take seconds for each gigabyte. What reads as zeros is not read.
+ * Streams a whole disk from an NBD server, and skips ranges that read as zeros. Block status is requested
+ * incrementally, because some servers take seconds per gigabyte.
  */
 import { asRead } from "../../../formats/byte-stream.ts";
 import type { ByteStream } from "../../../formats/byte-stream.ts";
@@ -8,13 +8,13 @@ import { Interrupted } from "../../errors.ts";
 import { PieceQueue } from "../../io/piece-queue.ts";
 import type { NbdClient } from "./nbd-client.ts";
 
-/** Bytes of a read: what vCenter servers are best asked for. */
+/** The read size that suits vCenter servers best. */
 const READ_LENGTH = 2 * 1024 * 1024;
 
-/** Reads at once: one is on its way while another is taken. */
+/** Concurrent reads, so that one is in flight while another is consumed. */
 const AT_ONCE = 3;
 
-/** How much of the disk one block status is asked for. */
+/** The range of one block status request. */
 const STATUS_LENGTH = 1024 * 1024 * 1024;
 
 interface Run {
@@ -24,7 +24,7 @@ interface Run {
 
 export class NbdStream implements ByteStream {
   readonly #client: NbdClient;
-  /** What comes from `#at` on, as far as it is known. */
+  /** The known extents from `#at` on. */
   readonly #runs: Run[] = [];
   readonly #pieces: PieceQueue;
   #at = 0;
@@ -35,7 +35,7 @@ export class NbdStream implements ByteStream {
     this.#pieces = new PieceQueue(AT_ONCE, { fetch: ({ start, end }) => client.read(start, end - start) });
   }
 
-  /** @throws SourceError; Interrupted for a read that waits when the stream is closed */
+  /** @throws SourceError; Interrupted if the stream is closed during the read */
   async read(into: Uint8Array): Promise<number> {
     return await asRead(this.readSparse(into), into);
   }
@@ -51,13 +51,13 @@ export class NbdStream implements ByteStream {
     return run.isZero ? -count : count;
   }
 
-  /** The client is its opener's. */
+  /** Does not close the client, which belongs to the caller. */
   close(): void {
     this.#runs.length = 0;
     this.#pieces.close();
   }
 
-  /** A server that does not know is read whole, a piece of the disk at a time. */
+  /** Fetches the next block status. Without one, the whole range counts as data. */
   async #learn(): Promise<void> {
     const { size } = this.#client;
     const until = Math.min(size, this.#at + STATUS_LENGTH);
@@ -79,7 +79,7 @@ export class NbdStream implements ByteStream {
     return count;
   }
 
-  /** Keeps reads of this run on their way. */
+  /** Keeps the read queue full within this run. */
   #ask(run: Run): void {
     let start = Math.max(this.#at, this.#asked);
     while (!this.#pieces.isFull && start < run.end) {

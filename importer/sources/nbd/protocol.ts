@@ -1,5 +1,5 @@
 /**
- * Numbers of the NBD protocol, under its own names, and the parts of both directions that have a fixed shape.
+ * NBD protocol constants, named as in the specification, and encoders for fixed-size messages.
  * <https://github.com/NetworkBlockDevice/nbd/blob/master/doc/proto.md>
  */
 
@@ -40,7 +40,7 @@ export const REPLY_TYPE_ERROR = 0x8000;
 
 export const STATE_ZERO = 2;
 
-/** An option of the handshake. */
+/** Encodes a handshake option. */
 export function optionRequest(option: number, data: Buffer): Buffer {
   const head = Buffer.alloc(16);
   head.write(IHAVEOPT, "latin1");
@@ -49,7 +49,7 @@ export function optionRequest(option: number, data: Buffer): Buffer {
   return Buffer.concat([head, data]);
 }
 
-/** A string with its length before it. */
+/** Encodes a length-prefixed string. */
 export function lengthAnd(text: string): Buffer {
   const bytes = Buffer.from(text);
   const length = Buffer.alloc(4);

@@ -1,5 +1,5 @@
 /**
- * A connection to an NBD server on a Unix socket: bytes in whole pieces, a limit on silence, errors in our words.
+ * A connection to an NBD server's Unix socket, with exact-length reads, an idle timeout and SourceErrors.
  */
 import net from "node:net";
 import { readFully } from "../../../formats/byte-stream.ts";
@@ -67,12 +67,12 @@ export class Wire {
     if (!this.#isClosed) this.#socket.write(bytes);
   }
 
-  /** What the server did that no server may do. */
+  /** The error for a protocol violation. */
   violation(what: string): SourceError {
     return new SourceError("SOURCE_UNAVAILABLE", `${this.name} violated the NBD protocol: ${what}`);
   }
 
-  /** @param lastWords are sent before */
+  /** @param lastWords sent before closing */
   close(lastWords?: Uint8Array): void {
     if (this.#isClosed) return;
     if (lastWords !== undefined) this.#socket.write(lastWords);

@@ -1,8 +1,8 @@
 /**
- * OCI artifacts: manifests whose blobs are files and not layers of a file system, so that a blob is the disk itself.
+ * OCI artifacts: manifests whose blobs are plain files instead of filesystem layers, so that a blob is the disk.
  *
- * A manifest is an artifact's if it says so, if its config is not that of a container image, or if none of its layers is
- * meant as a tar. Which blob: the one that is named; else the only one.
+ * A manifest is an artifact if it has an artifactType, if its config is not an image config, or if none of its layers
+ * is declared as a tar. The selected blob is used, else the only one.
  * @see OCI image specification, "Guidelines for artifact usage"
  */
 import { listed, quoted } from "../../../formats/archives/shown-names.ts";
@@ -12,13 +12,13 @@ import { isSelected, nameOf } from "./select-descriptor.ts";
 
 const IMAGE_CONFIGS = ["application/vnd.oci.image.config.v1+json", "application/vnd.docker.container.image.v1+json"];
 
-/** Stands where a manifest must have something and has nothing. */
+/** The placeholder for a required descriptor that has no content. */
 const EMPTY = "application/vnd.oci.empty.v1+json";
 
 /** Media types of layers: `…image.layer.v1.tar+gzip`, `…image.rootfs.diff.tar.gzip`. */
 const LAYER = /\btar\b/;
 
-/** The most names that an error's context holds. */
+/** The most names in an error's context. */
 const MAX_NAMES = 20;
 
 export function isArtifact({ artifactType, config, layers }: ImageManifest): boolean {
@@ -28,8 +28,8 @@ export function isArtifact({ artifactType, config, layers }: ImageManifest): boo
 }
 
 /**
- * @param selector digest, title or value of an annotation
- * @throws FormatError FORMAT_INVALID (no blob), FORMAT_UNRECOGNISED (none is called so), FORMAT_UNSUPPORTED with the names
+ * @param selector a digest, title or annotation value
+ * @throws FormatError FORMAT_INVALID (no blob), FORMAT_UNRECOGNISED (no match), FORMAT_UNSUPPORTED (several matches)
  */
 export function chooseBlob(manifest: ImageManifest, selector: string | undefined): Descriptor {
   const blobs = manifest.layers.filter(({ mediaType }) => mediaType !== EMPTY);
@@ -39,7 +39,7 @@ export function chooseBlob(manifest: ImageManifest, selector: string | undefined
   const [first, ...others] = fitting;
   if (first !== undefined && others.length === 0) return first;
   if (blobs.length === 0) throw new FormatError("FORMAT_INVALID", "the artifact contains no files");
-  // One that was named for the archive that it is.
+  // With a single blob, the selector may name a member of the archive that the blob contains.
   const [only] = blobs;
   if (only !== undefined && blobs.length === 1) return only;
   if (first === undefined) {

@@ -1,6 +1,6 @@
 /**
- * What a server says in WWW-Authenticate: which ways to say who asks it would take. A stranger's text.
- * @see RFC 9110, 11.6.1; several headers come joined with commas
+ * Parses the untrusted WWW-Authenticate header.
+ * @see RFC 9110, 11.6.1; multiple headers arrive joined with commas
  */
 
 export interface Challenge {
@@ -10,13 +10,13 @@ export interface Challenge {
   readonly parameters: Readonly<Record<string, string>>;
 }
 
-/** Characters that are looked at. */
+/** Longer headers are truncated. */
 const MAX_LENGTH = 8 * 1024;
 
-/** A scheme before its first parameter or a comma; or a parameter. */
+/** Matches a parameter, or a scheme before its first parameter or a comma. */
 const PIECE = /\s*,?\s*(?:([A-Za-z0-9_-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s,"]+))|([A-Za-z0-9_-]+)(?=[\s,]|$))/y;
 
-/** Stops at what cannot be read. */
+/** Stops at the first malformed part. */
 export function parseChallenges(header: string): Challenge[] {
   const text = header.slice(0, MAX_LENGTH);
   const challenges: { scheme: string; parameters: Record<string, string> }[] = [];

@@ -1,8 +1,8 @@
 /**
- * Which manifest of an index is the one: that of the platform asked for, else of this machine's. Pure.
+ * Selects a manifest from an index: that of the requested platform, else of this machine's.
  *
- * The operating system is always Linux: that of the container, not of the disk in it. Of several manifests for the platform
- * the one without a variant comes first, then the first. The texts are those that users of CDI know.
+ * The OS is always Linux, since it describes the container and not the guest. Among several matches the one without a
+ * variant is preferred, then the first. The error texts are CDI's.
  */
 import { listed } from "../../../formats/archives/shown-names.ts";
 import { FormatError } from "../../../formats/errors.ts";
@@ -11,7 +11,7 @@ import type { Descriptor, ImageIndex } from "./manifest.ts";
 
 const OS = "linux";
 
-/** Go's names, which registries use, of Node.js's. */
+/** Maps Node.js's architecture names to Go's, which registries use. */
 const GO_NAMES: Readonly<Record<string, string>> = { x64: "amd64", ia32: "386", ppc64: "ppc64le", loong64: "loong64" };
 
 /** @param nodeArch `process.arch` */
@@ -20,13 +20,13 @@ export function goArchitecture(nodeArch: string): string {
 }
 
 /**
- * @param architecture in Go's words
- * @param selector     digest or annotation of one manifest of several for the platform
- * @throws FormatError FORMAT_UNSUPPORTED naming the platforms that there are
+ * @param architecture a GOARCH name
+ * @param selector a digest or annotation that selects among several manifests
+ * @throws FormatError FORMAT_UNSUPPORTED with the available platforms
  */
 export function choosePlatform(index: ImageIndex, architecture: string, selector: string | undefined): Descriptor {
   const [only, ...others] = index.manifests;
-  // What is for no platform at all is for each.
+  // A sole manifest without a platform matches any.
   if (only !== undefined && others.length === 0 && only.platform === undefined) return only;
   const selected = selector === undefined ? [] : index.manifests.filter((manifest) => isSelected(manifest, selector));
   const candidates = selected.length > 0 ? selected : index.manifests;
@@ -43,6 +43,8 @@ export function choosePlatform(index: ImageIndex, architecture: string, selector
 }
 
 /**
+ * @param asked undefined accepts any architecture
+ * @param found from the image's config; empty if it has none
  * @param asked undefined: no architecture was asked for, and any will do
  * @param found of the image's config; empty: it does not say
  * @throws FormatError FORMAT_UNSUPPORTED
@@ -56,13 +58,13 @@ export function checkArchitecture(asked: string | undefined, found: string): voi
   });
 }
 
-/** The most platforms that an error's context holds. */
+/** The most platforms in an error's context. */
 const MAX_SHOWN = 20;
 
 /** The longest name of an architecture that a message shows. */
 const MAX_ARCHITECTURE_LENGTH = 40;
 
-/** As `linux/arm64/v8`; attestations, which are for `unknown/unknown`, are left out. */
+/** Formats platforms as `linux/arm64/v8`, and skips attestations, which use `unknown/unknown`. */
 function platformsOf(index: ImageIndex): string[] {
   const names = index.manifests.flatMap(({ platform }) => {
     if (platform === undefined || platform.os === "unknown") return [];

@@ -1,9 +1,9 @@
 /**
- * A disk in a container registry, or in an archive of one: the file in a container image's folder `/disk`, or the blob of an
- * OCI artifact.
+ * A disk from a registry or an OCI archive: the file in a container image's `/disk` directory, or the blob of an OCI
+ * artifact.
  *
- * Looked for when the source is opened, so what fails then is the image; from then on the disk's bytes pass as a stream, as
- * they come, without a copy. The registry vouches for them: a layer's or blob's digest is compared at the end of the stream.
+ * Opening the source locates the disk, so errors in the image's structure appear then. The disk is streamed without a
+ * copy, and the layer's or blob's digest is verified at the end of the stream.
  */
 import type { DecodeOptions } from "../../../formats/codecs/codec.ts";
 import { DEFAULT_MEMORY_LIMIT } from "../../../formats/codecs/codec.ts";
@@ -33,22 +33,22 @@ import { VerifiedStream } from "./verified-stream.ts";
 import type { Source } from "../source.ts";
 
 export interface ContainerImageOptions {
-  /** How the network is reached; user and password in it are for the registry. */
+  /** Network settings. Basic credentials in them are used for the registry. */
   readonly http: HttpOptions;
-  /** Undefined: those of `http`, else what the files that `env` leads to say. */
+  /** Default: the credentials in `http`, else those in the auth files that `env` points to. */
   readonly login?: RegistryLogin | undefined;
-  /** A secret that may be the text of a pull secret (`.dockerconfigjson`): then the credentials in it are taken. */
+  /** If this is a pull secret (`.dockerconfigjson`), its credentials are used. */
   readonly pullSecret?: string | undefined;
-  /** In Go's words (`amd64`); undefined: this machine's, and any where there is no choice. */
+  /** A GOARCH name such as `amd64`. Default: this machine's, or any if the image has only one. */
   readonly architecture?: string | undefined;
-  /** Certificates are not verified, and plain http will do; by default what `http` says. */
+  /** Skips certificate verification and allows plain HTTP. Default: as in `http`. */
   readonly insecure?: boolean;
-  /** Of several files the one to take: name or path in an image, digest or annotation of a blob. */
+  /** Selects one of several files: a name or path in an image, or a digest or annotation of a blob. */
   readonly member?: string | undefined;
   /** Cancels opening. */
   readonly signal?: AbortSignal | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Ranges have failed before. */
+  /** Set after range requests have failed. */
   readonly asOneStream?: boolean;
   /** How layers are decompressed. */
   readonly decoding?: DecodeOptions;
@@ -59,12 +59,12 @@ export interface ContainerImage extends Source {
   readonly environment: readonly string[];
 }
 
-/** The index of an index of an index; nobody makes deeper ones. */
+/** The deepest nesting of indexes, which is more than any real image has. */
 const MAX_INDEXES = 4;
 
 /**
- * @throws UsageError for a name that cannot be read; FormatError for an image that holds no disk, or several, or none for the
- *         platform; SourceError as the registry answers
+ * @throws UsageError for an invalid reference; FormatError if the image has no disk, several disks, or none for the
+ *   platform; SourceError if a request fails
  */
 export async function openContainerImage(text: string, options: ContainerImageOptions): Promise<ContainerImage> {
   const reference = parseImageReference(text);
@@ -166,7 +166,7 @@ async function openImage(
   });
 }
 
-/** Opens layers and counts what comes of all of them. */
+/** Opens layers, and sums their transfer statistics. */
 class LayerReading {
   readonly #store: ImageStore;
   readonly #manifest: ImageManifest;
@@ -180,7 +180,7 @@ class LayerReading {
     this.#decoding = options.decoding ?? { decoders, memoryLimit: DEFAULT_MEMORY_LIMIT };
   }
 
-  /** Bytes of blobs so far, as they are stored. */
+  /** Stored (compressed) bytes read so far. */
   get bytes(): number {
     return this.#opened.reduce((sum, { counted }) => sum + counted.bytes, 0);
   }

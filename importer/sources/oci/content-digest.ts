@@ -1,5 +1,5 @@
 /**
- * Digests by which a registry names content: `sha256:9f86d0…`, and the comparison of content with them.
+ * Parses and verifies content digests such as `sha256:9f86d0…`.
  * @see OCI image specification, "Descriptors: Digests"
  */
 import { createHash } from "node:crypto";
@@ -10,13 +10,13 @@ export interface ContentDigest {
   readonly algorithm: "sha256" | "sha512";
   /** Lower case. */
   readonly hex: string;
-  /** Both, as the registry writes it. */
+  /** The whole digest, as the registry writes it. */
   readonly text: string;
 }
 
 const HEX_LENGTHS: Readonly<Record<string, number>> = { sha256: 64, sha512: 128 };
 
-/** Undefined if `text` is no digest that can be checked. */
+/** Undefined if `text` is malformed or uses an unsupported algorithm. */
 export function parseContentDigest(text: string): ContentDigest | undefined {
   const [, algorithm = "", hex = ""] = /^([a-z0-9]+):([0-9a-f]+)$/.exec(text) ?? [];
   if (algorithm !== "sha256" && algorithm !== "sha512") return undefined;

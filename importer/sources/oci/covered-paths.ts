@@ -1,7 +1,7 @@
 /**
- * What the layers so far hide of those below them: whiteouts, opaque folders, and whatever stands where something stood.
+ * Tracks which paths upper layers hide from lower ones, through whiteouts, opaque directories and replaced entries.
  *
- * A layer hides nothing of its own, wherever in it a whiteout stands, so what it says counts from the next layer on.
+ * A whiteout never affects its own layer, so each layer's effects apply from the next one on.
  * @see OCI image specification, "Image layer filesystem changeset": Whiteouts
  */
 import { FormatError } from "../../../formats/errors.ts";
@@ -10,12 +10,12 @@ import { baseOf, folderOf, isBelow } from "./image-path.ts";
 const WHITEOUT = ".wh.";
 const OPAQUE = ".wh..wh..opq";
 
-/** Characters of all paths together: some ten thousand paths. */
+/** The limit on the total length of all paths, enough for tens of thousands. */
 const MAX_LENGTH = 4 * 1024 * 1024;
 
 type Effect = "removed" | "opaque" | "folder";
 
-/** What hides more wins over layers. */
+/** Across layers, the effect that hides more wins. */
 const RANKS: Readonly<Record<Effect, number>> = { folder: 1, opaque: 2, removed: 3 };
 
 export class CoveredPaths {
@@ -24,8 +24,8 @@ export class CoveredPaths {
   #length = 0;
 
   /**
-   * Whether the entry is a whiteout; what it hides is remembered if `isOfInterest`.
-   * @param isOfInterest asked for the path that is hidden
+   * Returns whether the entry is a whiteout, and records it if it is relevant.
+   * @param isOfInterest called with the hidden path
    */
   takeWhiteout(path: string, isOfInterest: (path: string) => boolean): boolean {
     const base = baseOf(path);
@@ -34,24 +34,24 @@ export class CoveredPaths {
     if (base === OPAQUE) {
       if (isOfInterest(folder)) this.#remember(folder, "opaque");
     } else if (!base.startsWith(`${WHITEOUT}${WHITEOUT}`)) {
-      // Names with the mark twice are AUFS's own.
+      // Names with a double prefix are AUFS metadata.
       const hidden = folder === "" ? base.slice(WHITEOUT.length) : `${folder}/${base.slice(WHITEOUT.length)}`;
       if (isOfInterest(hidden)) this.#remember(hidden, "removed");
     }
     return true;
   }
 
-  /** Something that is no folder stands here: nothing of below is seen. */
+  /** Records a non-directory, which hides everything at this path in lower layers. */
   replace(path: string): void {
     this.#remember(path, "removed");
   }
 
-  /** A folder stands here: of below only a folder shows through. */
+  /** Records a directory, which hides a lower entry unless that is a directory too. */
   addFolder(path: string): void {
     this.#remember(path, "folder");
   }
 
-  /** Whether a layer above hides what this one has at `path`. */
+  /** Whether an upper layer hides this layer's entry at `path`. */
   hides(path: string, isFolder: boolean): boolean {
     const here = this.#above.get(path);
     if (here === "removed" || (here !== undefined && !isFolder)) return true;
@@ -63,7 +63,7 @@ export class CoveredPaths {
     return false;
   }
 
-  /** The layer has ended. */
+  /** Applies the current layer's effects to the layers below. */
   endLayer(): void {
     for (const [path, effect] of this.#present) {
       const before = this.#above.get(path);
@@ -72,7 +72,7 @@ export class CoveredPaths {
     this.#present.clear();
   }
 
-  /** Of one path in one layer: a folder that was made anew hides as one that is opaque. */
+  /** A directory that one layer removes and recreates acts as opaque. */
   #remember(path: string, effect: Effect): void {
     const before = this.#present.get(path);
     if (before === undefined) this.#length += path.length + 1;
@@ -91,7 +91,7 @@ function combined(one: Effect, other: Effect): Effect {
   return one === "folder" || other === "folder" ? "opaque" : "removed";
 }
 
-/** Whether `path` is `wanted`, one of the folders that it lies in, or, with `below`, something in it. */
+/** Whether `path` is `wanted`, one of its ancestors or, with `below`, a descendant. */
 export function concerns(path: string, wanted: string, below: boolean): boolean {
   return path === wanted || isBelow(wanted, path) || (below && isBelow(path, wanted));
 }

@@ -1,9 +1,9 @@
 /**
- * Credentials for registries as docker, podman and Kubernetes keep them: `{"auths": {"quay.io": {"auth": "dXNlcjpwYXNz"}}}`.
+ * Parses registry credentials in the format of docker, podman and Kubernetes: `{"auths": {"quay.io": {"auth":
+ * "dXNlcjpwYXNz"}}}`.
  *
- * The same text stands in `~/.docker/config.json`, in podman's `auth.json` and in a pull secret of Kubernetes. Of several
- * entries the one that names most of the image's repository counts. Passwords in a keychain are asked for with docker's
- * credential helpers, which are programs: that is for the command line, a worker has none.
+ * `~/.docker/config.json`, podman's `auth.json` and pull secrets all use it. The entry with the longest matching
+ * repository prefix is used. Credential helpers are external programs, so only the command line supports them.
  * @see containers-auth.json(5); docker "Credential stores"
  */
 import path from "node:path";
@@ -13,7 +13,7 @@ import type { JsonObject } from "./json-object.ts";
 import type { RegistryReference } from "./reference.ts";
 import type { RegistryLogin } from "./token-auth.ts";
 
-/** Bytes; a file of a hundred registries takes some 20 KiB. */
+/** A file with a hundred registries has about 20 KiB. */
 export const MAX_CONFIG_LENGTH = 1024 * 1024;
 
 /** At most two wildcards, which bounds backtracking. */
@@ -22,10 +22,10 @@ const LABEL_GLOB = /^[\w-]{0,63}(?:\*[\w-]{0,63}){0,2}$/;
 /** Docker Hub's name in files that docker writes. */
 const HUB_KEY = "index.docker.io";
 
-/** Stands where a user name would, before an identity token. */
+/** The user name that marks the password as an identity token. */
 const TOKEN_USER = "<token>";
 
-/** What a file says of a registry: the credentials, or the helper that has them. */
+/** A file's entry for a registry: credentials, or the helper that has them. */
 export type Finding =
   | { readonly login: RegistryLogin }
   | { readonly helper: string; readonly server: string }
@@ -33,7 +33,7 @@ export type Finding =
 
 /**
  * @param what names the file in the message
- * @throws FormatError FORMAT_INVALID if it is no such file; nothing of it is shown
+ * @throws FormatError FORMAT_INVALID if the file is malformed; its content is never shown
  */
 export function findLogin(text: string, reference: RegistryReference, what: string): Finding {
   const document = parseObject(Buffer.from(text), what);
@@ -49,7 +49,7 @@ export function findLogin(text: string, reference: RegistryReference, what: stri
   return store === "" ? undefined : { helper: store, server: serverOf(host) };
 }
 
-/** Whether a secret is the text of such a file and no password. */
+/** Whether a secret is a docker config instead of a password. */
 export function isDockerConfig(text: string): boolean {
   if (!/^\s*\{/.test(text) || text.length > MAX_CONFIG_LENGTH) return false;
   try {
@@ -59,7 +59,7 @@ export function isDockerConfig(text: string): boolean {
   }
 }
 
-/** What a credential helper prints. @throws FormatError FORMAT_INVALID */
+/** Parses a credential helper's output. @throws FormatError FORMAT_INVALID */
 export function readHelperAnswer(text: string, what: string): RegistryLogin | undefined {
   const answer = parseObject(Buffer.from(text), what);
   return loginOf(textAt(answer, "Username"), textAt(answer, "Secret"), undefined);
@@ -80,7 +80,7 @@ function bestEntry(auths: JsonObject, names: readonly string[]): JsonObject | un
   for (const [key, value] of Object.entries(auths)) {
     const entry = asObject(value);
     const name = plainKey(key);
-    // A key as it is used now goes before one with a scheme and a path of an API.
+    // A plain key takes precedence over a legacy one with a scheme and an API path.
     if (entry !== undefined && (!entries.has(name) || name === key)) entries.set(name, entry);
   }
   const patterns = [...entries].filter(([key]) => key.includes("*"));

@@ -1,13 +1,12 @@
 /**
- * Finds the disk in a container image: the one file in its folder `/disk`, as it would be seen were the image unpacked.
+ * Finds the disk in a container image: the single file in `/disk` of the merged filesystem.
  *
- * Layers are read from the top down, each once and as a stream: the disk's bytes go on as they pass, nothing is kept. The
- * topmost layer that holds a file of the folder decides; files that lower layers hold there too are not looked for, because a
- * base image would have to be fetched for nothing. The rest of the deciding layer is read to its end, so that a second disk
- * in it is noticed and its digest is checked.
+ * Layers are streamed from the top down, and nothing is stored. The topmost layer with a file in the directory decides.
+ * Lower layers are not checked for more files, because that would download the base image. The deciding layer is read
+ * to its end, to detect a second disk and to verify its digest.
  *
- * A link leads to another path of the image, also in a lower layer, never outside; the search begins again with that path.
- * A hard link stands for content of its own layer or of one below, whatever layers above it have put in that place.
+ * A link restarts the search at its target, which may be in a lower layer but never outside the image. A hard link
+ * refers to its own layer or a lower one, even if an upper layer replaces that path.
  */
 import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 import type { TarEntry } from "../../../formats/archives/tar/tar.ts";
@@ -17,38 +16,38 @@ import { concerns, CoveredPaths } from "./covered-paths.ts";
 import { imagePath, isBelow, linkTarget } from "./image-path.ts";
 import type { Layer } from "./layer.ts";
 
-/** Opens a layer from its first byte; several times if links ask for it. */
+/** Opens a layer from its start. Following links may call it more than once. */
 export type OpenLayer = () => Promise<Layer>;
 
 export interface FoundDisk {
-  /** In the image, without a slash in front. */
+  /** The path in the image, without a leading slash. */
   readonly path: string;
-  /** Bytes of the file. */
+  /** The file's size in bytes. */
   readonly size: number;
-  /** Bytes of blobs that are still to come. */
+  /** Stored bytes that remain to be downloaded. */
   readonly rest: number;
-  /** Ends only after the layer has: it fails if the layer is damaged or holds a second disk. */
+  /** Ends only after the whole layer is read, and fails if the layer is corrupt or has a second disk. */
   readonly stream: ByteStream;
 }
 
 const FOLDER = "disk";
 
-/** Links that lead to links; each costs a pass over the layers. */
+/** The longest chain of links. Each link costs a pass over the layers. */
 const MAX_LINKS = 16;
 
-/** Characters of the names that are remembered of a folder with several files. */
+/** The limit on the total length of the recorded file names. */
 const MAX_NAMES_LENGTH = 1024 * 1024;
 
-/** The most names that an error's context holds. */
+/** The most names in an error's context. */
 const MAX_NAMES = 20;
 
 const NAME_IT = "Select one with --member NAME, or build an image with a single disk.";
 
-/** What is looked for: any file in a folder, or one file; in the layer `from` and those below. */
+/** The search target: any file in a directory, or one file, in the layer `from` or below. */
 interface Wanted {
   readonly kind: "folder" | "file";
   readonly path: string;
-  /** Index of the topmost layer that counts. */
+  /** Index of the topmost layer to search. */
   readonly from: number;
 }
 
@@ -56,9 +55,9 @@ type Outcome = { readonly found: FoundDisk } | { readonly next: Wanted } | undef
 
 /**
  * @param layers the topmost first
- * @param member name of a file in the folder, or its path in the image; undefined: the only one in the folder
- * @throws FormatError FORMAT_UNRECOGNISED (there is none), FORMAT_UNSUPPORTED (several, with their names; links without end);
- *         what the layers throw
+ * @param member a file name in /disk, or a path in the image; undefined selects the only file in /disk
+ * @throws FormatError FORMAT_UNRECOGNISED (no disk), FORMAT_UNSUPPORTED (several disks, or a link loop); any error of
+ *   a layer
  */
 export async function findDisk(layers: readonly OpenLayer[], member: string | undefined): Promise<FoundDisk> {
   let wanted: Wanted =
@@ -80,7 +79,7 @@ export async function findDisk(layers: readonly OpenLayer[], member: string | un
   throw tooManyLinks();
 }
 
-/** A name without a slash is one of the folder. */
+/** A name without a slash is relative to /disk. */
 function memberPath(member: string): string {
   const path = imagePath(member);
   return member.includes("/") ? path : `${FOLDER}/${path}`;
@@ -110,7 +109,7 @@ class LayerSearch {
   readonly #index: number;
   readonly #wanted: Wanted;
   readonly #covered: CoveredPaths;
-  /** Links that are, or may be, what is wanted: where each leads. */
+  /** Candidate links, mapped to their targets. */
   readonly #links = new Map<string, Wanted>();
   #detour: Wanted | undefined;
   #namesLength = 0;
@@ -132,7 +131,7 @@ class LayerSearch {
     return next === undefined ? undefined : { next };
   }
 
-  /** Goes on to the next file that is wanted, and takes notes of everything else. */
+  /** Advances to the next matching file, and records whiteouts and links on the way. */
   async #untilFile(): Promise<{ readonly path: string; readonly entry: TarEntry } | undefined> {
     const { path: wanted, kind: wantedKind } = this.#wanted;
     const isOfInterest = (path: string): boolean => concerns(path, wanted, wantedKind === "folder");
@@ -173,7 +172,7 @@ class LayerSearch {
     throw new FormatError("FORMAT_OUT_OF_BOUNDS", message);
   }
 
-  /** Links to links of the same folder stand for the last of them. */
+  /** A chain of links within the directory counts as its last target. */
   #onlyLink(): Wanted | undefined {
     if (this.#links.size === 0) return undefined;
     const ends = new Map([...this.#links.values()].map((next) => [next.path, next]));
@@ -197,7 +196,7 @@ class LayerSearch {
     return { path, size: entry.size, rest: this.#layer.rest, stream: { read, close: () => this.#layer.close() } };
   }
 
-  /** Everything behind the disk: no other one may be there, but links to it. */
+  /** Reads the rest of the layer, which may contain links to the disk but no other disk. */
   async #checkRest(path: string): Promise<void> {
     const names = [path];
     for (let file = await this.#untilFile(); file !== undefined; file = await this.#untilFile()) {

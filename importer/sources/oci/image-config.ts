@@ -1,25 +1,25 @@
 /**
- * The configuration of a container image: for which architecture it is, its environment and its labels.
+ * Parses a container image's configuration: architecture, environment and labels.
  * @see OCI image specification, "Image configuration"
  */
 import { FormatError } from "../../../formats/errors.ts";
 import { arrayAt, objectAt, parseObject, textAt, textsOf } from "./json-object.ts";
 
 export interface ImageConfig {
-  /** In Go's words; empty if it does not say. */
+  /** A GOARCH name; empty if the config has none. */
   readonly architecture: string;
   /** `NAME=value` lines. */
   readonly environment: readonly string[];
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** Of an artifact: it has none. */
+/** Artifacts have no image config. */
 export const NO_CONFIG: ImageConfig = { architecture: "", environment: [], labels: {} };
 
-/** Bytes; histories of hundreds of layers take some 100 KiB. */
+/** A history of hundreds of layers has about 100 KiB. */
 export const MAX_CONFIG_LENGTH = 4 * 1024 * 1024;
 
-/** Labels by which an image says that it is a bootable root file system. */
+/** Labels that mark an image as a bootable root filesystem. */
 const BOOTC_LABELS = ["containers.bootc", "ostree.bootable"];
 
 /**
@@ -36,7 +36,7 @@ export function parseImageConfig(bytes: Uint8Array): ImageConfig {
   };
 }
 
-/** @throws FormatError FORMAT_UNSUPPORTED for an image that is a root file system to boot from */
+/** @throws FormatError FORMAT_UNSUPPORTED for a bootc image */
 export function refuseBootc({ labels }: ImageConfig): void {
   const label = BOOTC_LABELS.find((name) => labels[name] === "1");
   if (label === undefined) return;

@@ -1,5 +1,5 @@
 /**
- * Paths inside a container image: from its root, without a slash in front, never outside. Pure.
+ * Paths inside a container image. They are relative to its root, and cannot escape it.
  */
 
 /** As `a/b`; empty for the root. `..` cannot leave the root. */
@@ -13,14 +13,14 @@ export function imagePath(name: string): string {
 }
 
 /**
- * Where a symbolic link leads.
- * @param path of the link itself
+ * Resolves a symbolic link's target.
+ * @param path the path of the link itself
  */
 export function linkTarget(path: string, link: string): string {
   return imagePath(link.startsWith("/") ? link : `${folderOf(path)}/${link}`);
 }
 
-/** Empty for what lies in the root. */
+/** Empty for an entry in the root. */
 export function folderOf(path: string): string {
   return path.slice(0, Math.max(0, path.lastIndexOf("/")));
 }
@@ -29,7 +29,7 @@ export function baseOf(path: string): string {
   return path.slice(path.lastIndexOf("/") + 1);
 }
 
-/** Everything lies below the root. */
+/** Every other path is below the root. */
 export function isBelow(path: string, folder: string): boolean {
   return folder === "" ? path !== "" : path.startsWith(`${folder}/`);
 }

@@ -1,27 +1,27 @@
 /**
- * Where the parts of an image are kept: a registry, or an archive of one.
+ * The interface to an image's manifests and blobs, in a registry or an OCI archive.
  */
 import type { ByteStream } from "../../../formats/byte-stream.ts";
 import type { ContentDigest } from "./content-digest.ts";
 import type { Descriptor, ImageIndex, ImageManifest } from "./manifest.ts";
 
 export interface ImageStore {
-  /** What was named: an image, or the index of it. */
+  /** The manifest or index that the reference names. */
   root(): Promise<ImageIndex | ImageManifest>;
-  /** @throws SourceError SOURCE_CHECKSUM if the digest is another one */
+  /** @throws SourceError SOURCE_CHECKSUM if the digest does not match */
   manifest(digest: ContentDigest): Promise<ImageIndex | ImageManifest>;
   /**
-   * A small blob as a whole, compared with its digest.
-   * @param maxLength bytes; a longer one is refused
+   * Reads a small blob into memory and verifies its digest.
+   * @param maxLength the size limit, in bytes
    */
   document(descriptor: Descriptor, maxLength: number): Promise<Uint8Array>;
-  /** A blob as it is stored; nobody has compared it with its digest. */
+  /** Opens a blob as stored. The caller must verify its digest. */
   blob(descriptor: Descriptor): Promise<StoredBlob>;
   close(): void;
 }
 
 export interface StoredBlob {
   readonly stream: ByteStream;
-  /** How often it was continued after a cut. */
+  /** How often the download was resumed. */
   resumes(): number;
 }

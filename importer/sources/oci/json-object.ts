@@ -1,5 +1,5 @@
 /**
- * JSON from strangers: whatever it holds, it is read field by field, and a field of another type is as good as none.
+ * Accessors for untrusted JSON. A field of the wrong type counts as absent.
  */
 import { FormatError } from "../../../formats/errors.ts";
 
@@ -7,8 +7,8 @@ export type JsonObject = Readonly<Record<string, unknown>>;
 
 /**
  * @param bytes bounded by the caller
- * @param what  names the document in the message
- * @throws FormatError FORMAT_INVALID if it is no JSON object
+ * @param what names the document in the message
+ * @throws FormatError FORMAT_INVALID if it is not a JSON object
  */
 export function parseObject(bytes: Uint8Array, what: string): JsonObject {
   let value: unknown;
@@ -41,7 +41,7 @@ export function arrayAt(object: JsonObject, key: string): readonly unknown[] | u
   return Array.isArray(value) ? (value as unknown[]) : undefined;
 }
 
-/** The members that are texts. */
+/** Keeps only the string members. */
 export function textsOf(object: JsonObject | undefined): Readonly<Record<string, string>> {
   if (object === undefined) return {};
   return Object.fromEntries(

@@ -1,12 +1,11 @@
 /**
- * A layer of a container image as it passes: its compression taken off, its entries one after the other, its digest
- * compared at the end.
+ * Streams a container image layer: decompresses it, iterates over its entries, and verifies its digest at the end.
  *
- * The digest is the blob's, which the manifest vouches for. The config's `diff_ids`, of the tar without its compression, are
- * not compared: they would be of the same bytes, and took 30 % of the time of a layer with a sparse disk.
+ * Only the blob's digest from the manifest is verified. The config's `diff_ids` cover the same data uncompressed, and
+ * hashing it again takes 30 % of the time for a layer with a sparse disk.
  *
- * How it is compressed and whether it is a tar is decided by content; media types are wrong often enough. What goes wrong
- * names the layer, and how many of its bytes had come.
+ * Compression and tar are detected by content, because media types are often wrong. Errors name the layer and the
+ * offset.
  */
 import type { Member } from "../../../formats/archives/archive.ts";
 import { isZero, startsAsTar } from "../../../formats/archives/tar/header.ts";
@@ -45,8 +44,8 @@ export class Layer {
   }
 
   /**
-   * @param bytes of the blob, from its first; closed with the layer, and if it cannot be opened
-   * @throws FormatError FORMAT_UNRECOGNISED if it is no tar; as codecs and the stream do
+   * @param bytes the blob from its start; closed with the layer, or if opening fails
+   * @throws FormatError FORMAT_UNRECOGNISED if it is not a tar; any error of the codec or the stream
    */
   static async open(bytes: ByteStream, options: LayerOptions): Promise<Layer> {
     const { descriptor, decoding } = options;
@@ -65,17 +64,17 @@ export class Layer {
     }
   }
 
-  /** Bytes of the blob that have not come yet. */
+  /** Bytes of the blob that have not been read yet. */
   get rest(): number {
     return Math.max(0, this.#descriptor.size - this.#blob.position);
   }
 
-  /** The next entry; undefined at the layer's end. What of the one before was not read is skipped. */
+  /** Returns the next entry, or undefined at the end. Unread content of the previous entry is skipped. */
   next(): Promise<TarEntry | undefined> {
     return this.#guarded(() => this.#next());
   }
 
-  /** The content of the entry that came last. */
+  /** The content of the current entry. */
   content(entry: TarEntry): ByteStream {
     const content = new MemberContent(entry, this.#window);
     return { read: (into) => this.#guarded(() => content.read(into)), close: () => this.close() };
@@ -121,12 +120,12 @@ export class Layer {
   }
 }
 
-/** An empty layer begins with the zeros that end a tar, or is nothing at all. */
+/** An empty layer has no bytes, or only tar's end marker. */
 function startsAsLayer(head: Uint8Array): boolean {
   return startsAsTar(head) || isZero(head.subarray(0, 1024));
 }
 
-/** @param offset how many bytes of the blob had come */
+/** @param offset the number of blob bytes read so far */
 function ofLayer(error: unknown, { digest }: Descriptor, offset: number): unknown {
   const isKnown = error instanceof FormatError || error instanceof SourceError;
   if (!isKnown || error.context["layer"] !== undefined) return error;

@@ -1,9 +1,8 @@
 /**
- * Manifests: what an image consists of, and the index of an image for several platforms.
+ * Parses OCI image manifests and indexes, and Docker's schema 2 manifests and lists.
  *
- * OCI image manifest and index, Docker's schema 2 manifest and list. Which one it is is decided by content, never by the media
- * type, which servers get wrong; a document that could be both is refused, for two readers would see two images in it.
- * Schema 1, gone since 2017, is refused by name.
+ * The kind is detected by content, because servers get media types wrong. A document that could be both kinds is
+ * rejected, since two readers could see different images in it. The obsolete schema 1 gets its own error.
  * @see OCI image specification, "Image manifest", "Image index"; Docker "Image manifest version 2, schema 2"
  */
 import { quoted } from "../../../formats/archives/shown-names.ts";
@@ -19,15 +18,15 @@ export interface Platform {
   readonly variant: string;
 }
 
-/** What a manifest says of one piece of content. */
+/** A manifest's reference to one piece of content. */
 export interface Descriptor {
-  /** A stranger's word; it decides nothing alone. */
+  /** Untrusted, and never decisive by itself. */
   readonly mediaType: string;
   readonly digest: ContentDigest;
   /** Bytes as they are stored. */
   readonly size: number;
   readonly annotations: Readonly<Record<string, string>>;
-  /** In an index. */
+  /** Present only in an index. */
   readonly platform: Platform | undefined;
 }
 
@@ -39,21 +38,21 @@ export interface ImageIndex {
 export interface ImageManifest {
   readonly kind: "image";
   readonly config: Descriptor;
-  /** The base first. */
+  /** The base layer comes first. */
   readonly layers: readonly Descriptor[];
   readonly artifactType: string | undefined;
 }
 
-/** Bytes; what registries take. */
+/** The size limit that registries apply. */
 export const MAX_MANIFEST_LENGTH = 4 * 1024 * 1024;
 
-/** The overlay file system takes 500. */
+/** overlayfs supports 500 layers. */
 const MAX_LAYERS = 1024;
 
-/** Platforms and attestations of an image; some registries' indexes list artifacts. */
+/** Generous, because an index also lists attestations and, in some registries, artifacts. */
 const MAX_MANIFESTS = 4096;
 
-/** What a manifest is asked for as. */
+/** The Accept header of a manifest request. */
 export const MANIFEST_TYPES = [
   "application/vnd.oci.image.index.v1+json",
   "application/vnd.oci.image.manifest.v1+json",

@@ -1,7 +1,7 @@
 /**
- * An OCI image layout in a tar file, as `skopeo copy … oci-archive:` and `docker buildx --output type=oci` make them.
+ * An OCI image layout in a tar file, as written by `skopeo copy … oci-archive:` and `docker buildx --output type=oci`.
  *
- * Read in place: the tar's headers are walked once, then each blob is a part of the file.
+ * The tar's headers are indexed once, and blobs are then read in place.
  * @see OCI image specification, "Image layout"
  */
 import { listed, quoted } from "../../../formats/archives/shown-names.ts";
@@ -29,10 +29,10 @@ import type { ArchiveReference } from "./reference.ts";
 const INDEX = "index.json";
 const BLOB = /^blobs\/sha(?:256|512)\/[0-9a-f]{64,128}$/;
 
-/** Blobs in one archive: names and places of so many take some 10 MiB. */
+/** The index of this many blobs takes about 10 MiB. */
 const MAX_BLOBS = 65_536;
 
-/** The annotation that holds a tag, and what containerd writes. */
+/** The standard tag annotation, and containerd's. */
 const REF_NAMES = ["org.opencontainers.image.ref.name", "io.containerd.image.name"];
 
 export class OciArchive implements ImageStore {
@@ -53,7 +53,7 @@ export class OciArchive implements ImageStore {
     this.#members = members;
   }
 
-  /** @throws SourceError; FormatError FORMAT_UNRECOGNISED if it is no tar with an image layout */
+  /** @throws SourceError; FormatError FORMAT_UNRECOGNISED if it is not a tar with an image layout */
   static open(reference: ArchiveReference): OciArchive {
     const source = openFile(reference.path);
     try {
@@ -161,7 +161,7 @@ function localFile({ path, file }: Source): LocalAccess {
   throw new SourceError("SOURCE_UNAVAILABLE", "an OCI archive must be a seekable file, not a stream");
 }
 
-/** Where index and blobs are. Everything else in the archive is passed over. */
+/** Locates the index and the blobs, and ignores all other members. */
 function readMembers(file: LocalAccess): ReadonlyMap<string, Member> {
   const head = new Uint8Array(Math.min(HEAD_LENGTH, file.size));
   file.readAt(head, 0);

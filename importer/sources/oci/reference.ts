@@ -1,10 +1,10 @@
 /**
- * Names of container images: `docker://host[:port]/repository[:tag][@digest]` and `oci-archive:path[:tag]`. A URL of http(s)
- * is taken for the first, when somebody said that it leads to a registry.
+ * Parses image references: `docker://host[:port]/repository[:tag][@digest]` and `oci-archive:path[:tag]`. An http(s)
+ * URL that the user declared to be a registry is parsed like `docker://`.
  *
- * As docker and skopeo read them: without a host it is Docker Hub, there without a folder it is `library`, without a tag it is
- * `latest`. A first part is a host if it has a dot or a port, or is `localhost`. With tag and digest the digest counts.
- * @see OCI distribution specification, "Pulling manifests": what names and tags may consist of
+ * As in docker and skopeo, the host defaults to Docker Hub, the namespace there to `library`, and the tag to `latest`.
+ * The first component is a host if it has a dot or a port, or is `localhost`. A digest takes precedence over a tag.
+ * @see OCI distribution specification, "Pulling manifests", for the syntax of names and tags
  */
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { UsageError } from "../../errors.ts";
@@ -13,17 +13,17 @@ import type { ContentDigest } from "./content-digest.ts";
 
 export interface RegistryReference {
   readonly kind: "registry";
-  /** The registry as it is called: `docker.io`, `localhost:5000`. Its credentials are kept under this name. */
+  /** The registry's name, such as `docker.io` or `localhost:5000`. Credentials are stored under it. */
   readonly registry: string;
-  /** Host and port where it answers. */
+  /** The host and port to connect to. */
   readonly host: string;
-  /** Named with `http://`: https is not tried. */
+  /** Set for `http://`, in which case https is not tried. */
   readonly isPlain?: true;
   readonly repository: string;
   /** Undefined where there is a digest. */
   readonly tag: string | undefined;
   readonly digest: ContentDigest | undefined;
-  /** All of it, to show. */
+  /** The full reference, for display. */
   readonly name: string;
 }
 
@@ -103,7 +103,7 @@ function parseArchive(text: string): ArchiveReference {
   return { kind: "archive", path, tag: tag === "" ? undefined : tag, name: `oci-archive:${text}` };
 }
 
-/** The text itself is not shown: who writes a password into it will have it wrong, for there is no place for one. */
+/** Does not quote the reference, since a password in it would be a reason for this error. */
 function malformed(why: string): UsageError {
   return new UsageError(`invalid image reference: ${why}`, {
     remedy: "Use docker://HOST/NAME:TAG or docker://HOST/NAME@sha256:DIGEST.",

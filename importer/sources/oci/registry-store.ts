@@ -1,8 +1,9 @@
 /**
- * A registry, by the OCI distribution specification ("Pulling manifests", "Pulling blobs").
+ * A registry client, following the OCI distribution specification ("Pulling manifests", "Pulling blobs").
  *
- * Over https; plain http only for a registry on this machine or one that is called insecure, after https was tried unless it is named with `http://`. Blobs are
- * often redirected to other hosts, which see no token: redirects.ts has the rule. A blob that breaks off is continued.
+ * Plain HTTP is allowed only for a local or insecure registry, and https is tried first unless the reference has
+ * `http://`. Blobs are often redirected to other hosts, which do not get the token (see redirects.ts). Interrupted blob
+ * downloads are resumed.
  */
 import { createHash } from "node:crypto";
 import { SourceError } from "../../errors.ts";
@@ -30,15 +31,15 @@ import type { RegistryLogin } from "./token-auth.ts";
 export interface RegistryOptions {
   readonly http: HttpOptions;
   readonly login: RegistryLogin | undefined;
-  /** Certificates are not verified, and plain http will do. */
+  /** Skips certificate verification and allows plain HTTP. */
   readonly insecure: boolean;
-  /** Ranges have failed before. */
+  /** Set after range requests have failed. */
   readonly asOneStream?: boolean | undefined;
   /** Cancels opening. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Answers of the API that are read: errors have a document of their own. */
+/** Statuses whose body is read, since errors come with a JSON document. */
 const STATUSES = [200, 400, 401, 403, 404];
 
 export class RegistryStore implements ImageStore {
@@ -102,7 +103,7 @@ export class RegistryStore implements ImageStore {
     try {
       const first = await ResumingStream.open(this.#client, place);
       let remote: RandomAccess | undefined;
-      // In order, several ranges or not: the digest is of the whole.
+      // The digest needs the bytes in order, even if several ranges fetch them.
       const source = { name: place.name, ranges: this.#asOneStream ? undefined : this.#ranges(first, place) };
       const stream = await inOrder(source, first, (file) => (remote = file));
       return { stream, resumes: () => first.resumes + (remote?.retries ?? 0) };
@@ -150,7 +151,7 @@ export class RegistryStore implements ImageStore {
     return Place.parse(`${this.#origin}/v2/${this.#reference.repository}/${path}`);
   }
 
-  /** In the words that users of CDI know. */
+  /** Uses the wording that CDI's users know. */
   #failure(what: string, { status, bytes }: Document): SourceError {
     const where = `${this.#reference.registry}/${this.#reference.repository}`;
     const message = `reading ${what} in ${where}: ${reasonIn(bytes) ?? `the registry returned ${status}`}`;
@@ -168,7 +169,7 @@ export class RegistryStore implements ImageStore {
     });
   }
 
-  /** The advice to use a registry's name is for those who did not. */
+  /** Rewords the generic HTTP error in terms of the registry. */
   #blobFailure(error: unknown, digest: ContentDigest): unknown {
     const status = error instanceof SourceError ? error.context["status"] : undefined;
     if (status !== 401 && status !== 403 && status !== 404) return error;
@@ -205,10 +206,10 @@ async function detectScheme(client: HttpClient, host: string): Promise<"https" |
   return await probeBoth(false).catch(() => probeBoth(true));
 }
 
-/** What OpenSSL says of an answer in plain text. */
+/** OpenSSL's errors for a plain-text response. */
 const NO_TLS: readonly string[] = ["ERR_SSL_WRONG_VERSION_NUMBER", "ERR_SSL_PACKET_LENGTH_TOO_LONG", "EPROTO"];
 
-/** The registry's own reason: its code in small letters with blanks, for its sentences may hold anything. */
+/** The registry's error code, in lower case with spaces. Its message is untrusted and not used. */
 function reasonIn(bytes: Uint8Array): string | undefined {
   try {
     const first = asObject(arrayAt(parseObject(bytes, "the response"), "errors")?.[0]);

@@ -1,9 +1,9 @@
 /**
- * How one of several manifests or blobs is named: by its digest, by its title, by the value of any annotation.
+ * Selects one of several manifests or blobs by digest, title or annotation value.
  */
 import type { Descriptor } from "./manifest.ts";
 
-/** Name of the file that a blob was, by the OCI image specification's "Annotations". */
+/** The annotation with a blob's file name (OCI image specification, "Annotations"). */
 export const TITLE = "org.opencontainers.image.title";
 
 export function isSelected(descriptor: Descriptor, selector: string): boolean {
@@ -11,7 +11,7 @@ export function isSelected(descriptor: Descriptor, selector: string): boolean {
   return digest.text === selector || digest.hex === selector || Object.values(annotations).includes(selector);
 }
 
-/** To show: the title, else the digest. */
+/** The display name: the title, else the digest. */
 export function nameOf(descriptor: Descriptor): string {
   return descriptor.annotations[TITLE] ?? descriptor.digest.text;
 }

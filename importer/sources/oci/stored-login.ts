@@ -1,6 +1,6 @@
 /**
- * Finds the credentials that this machine's user has for a registry: in podman's file, then in docker's, where they lead to a
- * credential helper by asking it.
+ * Finds the user's stored credentials for a registry: in podman's auth file, then in docker's, running a credential
+ * helper if the file names one.
  * @see containers-auth.json(5) for the order; docker-credential-helpers for the protocol
  */
 import { execFile } from "node:child_process";
@@ -16,18 +16,18 @@ import type { RegistryLogin } from "./token-auth.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** A keychain may ask its user. */
+/** Long, because a keychain may prompt the user. */
 const HELPER_TIMEOUT_MS = 60_000;
 
-/** Characters of a helper's answer. */
+/** The limit on a helper's output. */
 const MAX_ANSWER_LENGTH = 64 * 1024;
 
-/** Words of a helper that knows the registry not, which is no failure. */
+/** A helper's output if it has no entry for the registry, which is not an error. */
 const NOT_FOUND = /credentials not found|no credentials|not found in/i;
 
 /**
- * Undefined: there are none, and one asks as anybody.
- * @throws SourceError SOURCE_DENIED for a file that cannot be read or a helper that fails
+ * Returns undefined if there are no credentials, so that the request is anonymous.
+ * @throws SourceError SOURCE_DENIED if a file is unreadable or a helper fails
  */
 export async function storedLogin(reference: RegistryReference, env: Environment): Promise<RegistryLogin | undefined> {
   for (const file of configFiles(env)) {
@@ -41,7 +41,7 @@ export async function storedLogin(reference: RegistryReference, env: Environment
   return undefined;
 }
 
-/** In the order in which they count. A file that was named is the only one. */
+/** In order of precedence. REGISTRY_AUTH_FILE replaces all others. */
 function configFiles(env: Environment): string[] {
   const named = env["REGISTRY_AUTH_FILE"] ?? "";
   if (named !== "") return [named];
@@ -54,7 +54,7 @@ function configFiles(env: Environment): string[] {
   return folders.flatMap(([folder, file]) => (folder === undefined || folder === "" ? [] : [path.join(folder, file)]));
 }
 
-/** Undefined: there is no such file. */
+/** Undefined if the file does not exist. */
 function readConfig(file: string): string | undefined {
   try {
     const { size } = fs.statSync(file);
@@ -99,7 +99,7 @@ function runHelper(
     const child = execFile(name, ["get"], options, (error, stdout) => {
       resolve({ failure: error === null ? undefined : String(error.code ?? error.signal), output: stdout });
     });
-    // It may end without having listened.
+    // The helper may exit without reading its input.
     child.stdin?.on("error", () => undefined);
     child.stdin?.end(server);
   });

@@ -1,9 +1,9 @@
 /**
- * How a registry learns who asks: not at all, by user and password, or by a token that another server gives out.
+ * Registry authentication: anonymous, basic, or a bearer token from a token endpoint.
  *
- * The registry's first 401 says which. A token lasts some minutes; when the registry refuses it in the middle of a transfer
- * another one is asked for and the transfer goes on, in each thread for itself. User and password go to the token's server,
- * which the registry names, so they go there over https only, unless the registry itself is not encrypted.
+ * The registry's first 401 selects the scheme. Tokens last a few minutes; if one is rejected mid-transfer, each thread
+ * fetches a new one and continues. The registry chooses the token endpoint, so credentials go there only over https,
+ * unless plain HTTP is allowed for the registry itself.
  * @see distribution, "Token Authentication Specification", "OAuth2 Token Authentication"
  */
 import { SourceError } from "../../errors.ts";
@@ -22,24 +22,24 @@ import { parseObject, textAt } from "./json-object.ts";
 /** Plain data. It holds secrets. */
 export type RegistryLogin =
   | { readonly kind: "password"; readonly user: string; readonly password: string }
-  /** What a login left instead of a password: good for tokens only. */
+  /** Stored by a login instead of a password. It can only be exchanged for tokens. */
   | { readonly kind: "identity-token"; readonly token: string };
 
-/** Plain data, so that threads can ask by themselves. It holds secrets. */
+/** Plain data, so that threads can renew the token themselves. It holds secrets. */
 export interface RegistryAccess {
-  /** Whose images are read. */
+  /** The repository in the token's scope. */
   readonly repository: string;
   readonly login: RegistryLogin | undefined;
-  /** Whether a token may be asked for over plain http. */
+  /** Whether a token may be requested over plain HTTP. */
   readonly allowsPlain: boolean;
-  /** The Authorization header that was taken last; undefined: none yet. */
+  /** The current Authorization header; undefined before the first challenge. */
   readonly header: string | undefined;
 }
 
-/** Of the answer with a token; a token of a cloud takes some KiB. */
+/** The limit on a token response. Cloud registries issue tokens of several KiB. */
 const MAX_ANSWER_LENGTH = 256 * 1024;
 
-/** What fits into a header that servers take. */
+/** Servers reject longer headers. */
 const MAX_TOKEN_LENGTH = 64 * 1024;
 
 export class TokenAuth implements Authorizer {
@@ -52,7 +52,7 @@ export class TokenAuth implements Authorizer {
     this.#network = network;
   }
 
-  /** With what is sent at present. */
+  /** Includes the current Authorization header. */
   get access(): RegistryAccess {
     return this.#access;
   }
@@ -63,8 +63,8 @@ export class TokenAuth implements Authorizer {
   }
 
   /**
-   * Requests that are refused at the same time share one new token.
-   * @throws SourceError SOURCE_DENIED where the token's server refuses, SOURCE_TLS where it is not encrypted
+   * Concurrent rejected requests share one new token.
+   * @throws SourceError SOURCE_DENIED if the token endpoint refuses, SOURCE_TLS if it is not encrypted
    */
   async refused(challenge: string | undefined): Promise<boolean> {
     return await (this.#renewal ??= this.#renew(challenge ?? "").finally(() => (this.#renewal = undefined)));
@@ -115,7 +115,7 @@ export class TokenAuth implements Authorizer {
 
 type Query = Readonly<Record<string, string | undefined>>;
 
-/** A refusal is an answer here. */
+/** Refusals are handled here instead of by the client. */
 const STATUSES = [200, 400, 401, 403, 404];
 
 interface TokenRequest {
@@ -138,7 +138,7 @@ function exchange(url: URL, query: Query, identityToken: string): TokenRequest {
   };
 }
 
-/** Of the options only those: headers and credentials that were given for the registry are not for the token's server. */
+/** Copies only the network settings: the registry's headers and credentials must not reach the token endpoint. */
 function networkOf({ trust, proxies, userAgent, tunnelUserAgent }: AgentSettings): AgentSettings {
   return { trust, proxies, userAgent, tunnelUserAgent };
 }

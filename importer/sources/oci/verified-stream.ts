@@ -1,6 +1,6 @@
 /**
- * A blob that is compared with its descriptor as it passes: at its end it fails if it was another one. One that is longer than
- * the descriptor says fails at once.
+ * Verifies a blob against its descriptor while it is streamed. A wrong digest fails at the end, and excess length at
+ * once.
  */
 import { createHash } from "node:crypto";
 import type { Hash } from "node:crypto";
@@ -18,7 +18,7 @@ export interface ExpectedContent {
 }
 
 export class VerifiedStream implements ByteStream {
-  /** Bytes that have passed. */
+  /** Bytes read so far. */
   position = 0;
   readonly #stream: ByteStream;
   readonly #expected: ExpectedContent;

@@ -1,8 +1,8 @@
 /**
- * Signs requests to S3 with AWS Signature Version 4.
+ * Signs S3 requests with AWS Signature Version 4.
  *
- * Signed are the host, the range and every `x-amz-` header, the session token among them; the rest a proxy may change.
- * Credentials that expire are asked for anew shortly before: a transfer may last longer than they do.
+ * The signature covers the host, the range and every `x-amz-` header, including the session token; a proxy may change
+ * the rest. Temporary credentials are renewed shortly before they expire, since a transfer may outlast them.
  */
 import { Sha256 } from "@aws-crypto/sha256-js";
 import { SignatureV4 } from "@smithy/signature-v4";
@@ -17,9 +17,9 @@ import type { AwsCredentials } from "./aws-credentials.ts";
 export interface AwsSigning {
   readonly credentials: AwsCredentials;
   readonly region: string;
-  /** The profile that credentials which expire come from, if it was named. */
+  /** The profile to renew temporary credentials from, if one was named. */
   readonly profile: string | undefined;
-  /** What the server's clock is ahead of this one. */
+  /** How far the server's clock is ahead of the local one. */
   readonly clockOffsetMs: number;
 }
 
@@ -88,7 +88,7 @@ async function sign(
   return Object.entries(signed.headers).filter(([name]) => !(name.toLowerCase() in given));
 }
 
-/** What is sent more than once arrives as one header. */
+/** Joins repeated headers, as the server does. */
 function signedHeaders({ url, headers }: UnsignedRequest): Record<string, string> {
   const signed: Record<string, string> = { host: url.host };
   for (const [name, value] of headers) {

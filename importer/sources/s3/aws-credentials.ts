@@ -1,9 +1,9 @@
 /**
- * Who asks AWS: keys from the environment, else what its credential chain finds, in this order: a profile, the program that
- * a profile names, a web identity, the container's role, the instance's role.
+ * Finds AWS credentials: keys from the environment, else the SDK's provider chain (profile, credential process, web
+ * identity, container role, instance role).
  *
- * The chain is loaded where the environment has no keys. It reads the process's own environment and home folder, and asks
- * the network by the proxies and certificates of this run.
+ * The chain is loaded only if the environment has no keys. It reads the process's own environment and home directory,
+ * but uses this run's proxies and certificates.
  */
 import { UsageError, SourceError } from "../../errors.ts";
 import { Agents } from "../../http/agents.ts";
@@ -14,21 +14,21 @@ export interface AwsCredentials {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
   readonly sessionToken: string | undefined;
-  /** Since 1970; undefined: they last. */
+  /** Milliseconds since the epoch; undefined if they do not expire. */
   readonly expiresAtMs: number | undefined;
 }
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** What the chain says when none of its members has any. */
+/** The chain's message if no provider has credentials. */
 const NONE_FOUND = "Could not load credentials from any providers";
 
-/** How long the metadata service of an instance may take: most machines are no instance. */
+/** The instance metadata timeout is short, because most machines are not EC2 instances. */
 const METADATA_TIMEOUT_MS = 1000;
 
 /**
- * Undefined: there are none, so one asks as anybody.
- * @throws UsageError for half a pair, SOURCE_DENIED where credentials were named and cannot be had
+ * Returns undefined if there are no credentials, so that the request is anonymous.
+ * @throws UsageError if only one key is set; SOURCE_DENIED if configured credentials cannot be loaded
  */
 export async function findAwsCredentials(
   env: Environment,
@@ -51,7 +51,7 @@ export async function findAwsCredentials(
   };
 }
 
-/** As findAwsCredentials without the environment's keys, which do not expire. */
+/** Like findAwsCredentials, but ignores the environment's keys, which do not expire. */
 export async function askChain(
   region: string,
   network: AgentSettings,
@@ -81,7 +81,7 @@ export async function askChain(
   }
 }
 
-/** Without the cause: its words are a service's or a program's, and may hold what was sent to it. */
+/** Omits the cause, because a service or program may echo secrets in it. */
 function unavailable(error: unknown): SourceError {
   const reason = error instanceof Error && /^\w{1,64}$/.test(error.name) ? error.name : "unknown";
   return new SourceError("SOURCE_DENIED", `cannot load the configured AWS credentials (${reason})`, {

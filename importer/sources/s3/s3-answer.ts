@@ -1,8 +1,7 @@
 /**
- * What an S3 service's refusal means: its XML names a code, and now and then the region that should have been asked.
+ * Interprets S3 error responses, whose XML has a code and sometimes the bucket's region.
  *
- * Only codes of the table below are repeated. Everything else in the answer is a stranger's text, and some services repeat in
- * it what was sent to them.
+ * Only the codes in the table below are shown. The rest is untrusted, and some services echo the request in it.
  * @see https://docs.aws.amazon.com/AmazonS3/latest/API/ErrorResponses.html
  */
 import { children, parseXml } from "../../../formats/archives/xml.ts";
@@ -11,18 +10,18 @@ import type { SourceErrorCode } from "../../errors.ts";
 import type { Document } from "../../http/document.ts";
 import { isRegion } from "./s3-object.ts";
 
-/** What a refusal says that another request can do something about. */
+/** The parts of an error response that can correct the next request. */
 export interface S3Answer {
   readonly status: number;
-  /** Undefined: none that is known here. */
+  /** Undefined if the code is not in the table. */
   readonly code: string | undefined;
-  /** The bucket's. */
+  /** The bucket's region. */
   readonly region: string | undefined;
-  /** The server's clock, since 1970. */
+  /** The server's time, in milliseconds since the epoch. */
   readonly servedAtMs: number | undefined;
 }
 
-/** A refusal is a few hundred bytes. */
+/** An error response has a few hundred bytes. */
 export const MAX_ANSWER_LENGTH = 64 * 1024;
 
 interface Meaning {
@@ -65,7 +64,7 @@ const MEANINGS: Readonly<Record<string, Meaning>> = {
   NoSuchVersion: { code: "SOURCE_NOT_FOUND", because: "no such object version" },
   PermanentRedirect: { code: "SOURCE_UNAVAILABLE", because: "the bucket is in another region", remedy: REGION },
   RequestTimeTooSkewed: { code: "SOURCE_DENIED", because: "the clock skew is too large", remedy: CLOCK },
-  // versitygw's word for an access key that it does not know, with status 404.
+  // versitygw's code for an unknown access key, sent with status 404.
   XAdminUserNotFound: { code: "SOURCE_DENIED", because: "unknown access key", remedy: KEYS },
   SignatureDoesNotMatch: { code: "SOURCE_DENIED", because: "the signature does not match", remedy: KEYS },
 };
@@ -87,9 +86,9 @@ export function readS3Answer({ status, headers, bytes }: Document): S3Answer {
 }
 
 /**
- * The error for an answer that nothing more can be done about.
- * @param name      of the object, safe to show
- * @param anonymous nobody's credentials were sent
+ * The error for a response that no correction can fix.
+ * @param name the object's name, safe to show
+ * @param anonymous the request had no credentials
  */
 export function s3Failure(answer: S3Answer, name: string, anonymous: boolean): SourceError | undefined {
   const { status, code } = answer;
@@ -112,7 +111,7 @@ export function s3Failure(answer: S3Answer, name: string, anonymous: boolean): S
   });
 }
 
-/** Without a code that is known. */
+/** The fallback for a response without a known code. */
 function meaningOf(status: number): Meaning | undefined {
   if (status === 401 || status === 403) return MEANINGS["AccessDenied"];
   if (status === 404) return MEANINGS["NoSuchKey"];
@@ -126,12 +125,12 @@ function readXml(bytes: Uint8Array): { readonly code?: string | undefined; reado
     if (error === undefined) return {};
     return { code: textOf(error["Code"]), region: textOf(error["Region"]) };
   } catch {
-    // No XML at all: some other server's page.
+    // Not XML, so probably another server's error page.
     return {};
   }
 }
 
-/** The parser's shape of an element with nothing but text. */
+/** Extracts the content of a text-only element. */
 function textOf(element: unknown): string | undefined {
   const first: unknown = Array.isArray(element) ? element[0] : undefined;
   return typeof first === "string" ? first.trim() : undefined;

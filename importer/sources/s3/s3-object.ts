@@ -1,10 +1,10 @@
 /**
- * Which object of which S3 service a name means, and the URL to ask for it. Pure.
+ * Parses the name of an S3 object into its service, region and request URL.
  *
- * `s3://bucket/key` takes the key as it is written. `http(s)://endpoint/bucket/key` is a URL: its path is decoded, and of
- * its query only `versionId` is kept.
- * AWS is asked with the bucket in the host's name, where a certificate allows that; everybody else, an IP
- * address above all, with the bucket in the path. The region of a host of AWS is in its name, in one of four spellings.
+ * In `s3://bucket/key` the key is literal. In `http(s)://endpoint/bucket/key` the path is percent-decoded, and of the
+ * query only `versionId` is kept. AWS gets virtual-hosted-style requests if its certificate covers the bucket name; all
+ * other services, and IP addresses in particular, get path-style requests. An AWS host name contains the region, in one
+ * of four spellings.
  */
 import { UsageError } from "../../errors.ts";
 import { checkObject, encodeKey, splitPath, splitUrl, versionQuery } from "../object-path.ts";
@@ -16,12 +16,12 @@ export interface S3Object {
   readonly bucket: string;
   readonly key: string;
   readonly query?: string;
-  /** The one that requests are signed for. */
+  /** The signing region. */
   readonly region: string;
   readonly service: AwsService | OtherService;
 }
 
-/** A host of AWS follows from the region. */
+/** The AWS host name is derived from the region. */
 interface AwsService {
   readonly kind: "aws";
   readonly scheme: string;
@@ -31,30 +31,30 @@ interface AwsService {
 
 interface OtherService {
   readonly kind: "other";
-  /** With a path where the service has one, without a slash at its end. */
+  /** May include a path, but has no trailing slash. */
   readonly endpoint: string;
 }
 
 export interface S3Settings {
-  /** Over everything else that names one. */
+  /** Overrides the region from any other source. */
   readonly region?: string | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
 const DEFAULT_REGION = "us-east-1";
 
-/** What becomes part of a host's name, and of a signature. */
+/** A region becomes part of a host name and of a signature. */
 const REGION = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/i;
 
-/** With dots it would need a certificate that no service has. */
+/** Bucket names that are valid in a host name. The wildcard certificate does not cover names with dots. */
 const IN_A_HOST = /^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$/;
 
-/** `[bucket.]s3[-fips][.dualstack][.region|-region].amazonaws.com[.cn]`, all of them and the old spellings. */
+/** `[bucket.]s3[-fips][.dualstack][.region|-region].amazonaws.com[.cn]`, which includes the legacy spellings. */
 const AWS_HOST =
   /^(?:(?<bucket>[a-z0-9][a-z0-9.-]*)\.)?s3(?<fips>-fips)?(?<dualstack>\.dualstack)?(?:[.-](?<region>(?:[a-z]+-)+\d+))?\.amazonaws\.com(?:\.cn)?$/i;
-/** An interface endpoint in a private network. */
+/** A VPC interface endpoint. */
 const AWS_PRIVATE_HOST = /\.s3\.(?<region>[a-z0-9-]+)\.vpce\.amazonaws\.com$/i;
-/** How other services name theirs: `s3.eu-central-003.example.com`. */
+/** The convention of other providers: `s3.eu-central-003.example.com`. */
 const OTHER_HOST = /(?:^|\.)s3\.(?<region>[a-z]+(?:-[a-z0-9]+)+)\.[^.]+\.[^.]+$/i;
 
 export function isS3Name(text: string): boolean {
@@ -62,8 +62,8 @@ export function isS3Name(text: string): boolean {
 }
 
 /**
- * @param text `s3://bucket/key`, or a URL of http or https
- * @throws UsageError for what names no object
+ * @param text `s3://bucket/key`, or an http or https URL
+ * @throws UsageError if it does not name an object
  */
 export function parseS3Object(text: string, settings: S3Settings): S3Object {
   const { env } = settings;
@@ -72,7 +72,7 @@ export function parseS3Object(text: string, settings: S3Settings): S3Object {
   return isS3Name(text) ? fromName(text, region, settings) : fromUrl(text, region, settings);
 }
 
-/** The same object as another region has it. */
+/** The same object, addressed in another region. */
 export function inRegion(object: S3Object, region: string): S3Object {
   if (!REGION.test(region)) throw new Error("invalid region name");
   return { ...object, region };
@@ -126,12 +126,12 @@ function fromUrl(text: string, region: string | undefined, settings: S3Settings)
 
 type ServicePlace = Pick<S3Object, "region" | "service">;
 
-/** @param explicit goes before the region in a host's name; `region` may be one that was meant for something else */
+/** @param explicit overrides the region in the host name; `region` does not, as it may be meant for another service */
 function placeOf(url: URL, region: string | undefined, explicit?: string): ServicePlace {
   const aws = AWS_HOST.exec(url.hostname)?.groups;
   if (aws !== undefined) {
     const variant = `${aws["fips"] ?? ""}${aws["dualstack"] ?? ""}`.toLowerCase() as AwsService["variant"];
-    // s3-external-1 is one more name of us-east-1.
+    // s3-external-1 is an alias of us-east-1.
     const named = aws["region"]?.toLowerCase().replace(/^external-1$/, DEFAULT_REGION);
     return awsPlace(url.protocol, explicit ?? named ?? region, variant);
   }

@@ -1,8 +1,8 @@
 /**
- * An object of an S3 service: AWS, or whoever speaks the same protocol. It is a URL whose requests are signed.
+ * Reads an object from AWS S3 or a compatible service, as a URL with signed requests.
  *
- * A refusal is asked for once more, to be read: it may name the bucket's region, or show that the clocks differ. Either is
- * corrected once. Without credentials the object is asked for as anybody.
+ * A rejected request is repeated to read its error body, which may reveal the bucket's region or clock skew. Each is
+ * corrected once. Without credentials, requests are anonymous.
  */
 import { closeOnFailure } from "../../system/or-interrupted.ts";
 import { clientFor, openUrl } from "../http.ts";
@@ -28,11 +28,11 @@ export interface S3Keys {
 }
 
 export interface OpenS3Options {
-  /** Its `auth` is not used. */
+  /** `http.auth` is ignored. */
   readonly http: HttpOptions;
-  /** Undefined: the environment's, a profile's, a role's; where there are none, nobody's. */
+  /** Default: from the environment, a profile or a role, else anonymous. */
   readonly credentials?: S3Keys | undefined;
-  /** Over the one that the address or the environment names. */
+  /** Overrides the region in the URL or the environment. */
   readonly region?: string | undefined;
   /** Cancels opening. */
   readonly signal?: AbortSignal | undefined;
@@ -40,23 +40,23 @@ export interface OpenS3Options {
   readonly pace?: Pace;
 }
 
-/** An object, and how it is asked for. */
+/** An object and its signing parameters. */
 interface Asking {
   readonly object: S3Object;
   readonly signing: AwsSigning | undefined;
 }
 
-/** Which answer told it. */
+/** A request corrected after an error response. */
 interface Correction extends Asking {
   readonly kind: "region" | "clock";
 }
 
-/** Answers that are read to learn why; some say it with a redirect that leads nowhere. */
+/** Statuses whose body is read for the cause. Some services send it in a redirect without a location. */
 const READ_STATUSES: readonly number[] = [200, 206, 301, 302, 307, 308, 400, 401, 403, 404, 405, 410, 416];
 
 /**
  * @param name `s3://bucket/key`, or `http(s)://endpoint/bucket/key`
- * @throws UsageError for what names no object, SourceError, FormatError
+ * @throws UsageError if it does not name an object; SourceError, FormatError
  */
 export async function openS3(name: string, options: OpenS3Options): Promise<HttpSource> {
   const env = options.credentials === undefined ? await withProfileSettings(options.env) : options.env;
@@ -95,7 +95,7 @@ async function signingFor(object: S3Object, options: OpenS3Options): Promise<Aws
   return { credentials, region: object.region, profile: env["AWS_PROFILE"] || undefined, clockOffsetMs: 0 };
 }
 
-/** Undefined: the failure was not the service's answer, or the service answers otherwise by now. */
+/** Undefined if the failure was not an error response, or the request no longer fails that way. */
 async function askWhy(client: HttpClient, url: string, error: unknown): Promise<S3Answer | undefined> {
   if (!(error instanceof SourceError) || !isAnswer(error)) return undefined;
   const request = { headers: { Range: "bytes=0-0" }, statuses: READ_STATUSES };
@@ -107,7 +107,7 @@ async function askWhy(client: HttpClient, url: string, error: unknown): Promise<
   }
 }
 
-/** A service that is overloaded was asked often enough. */
+/** Excludes overload statuses, which were already retried. */
 function isAnswer({ code, context }: SourceError): boolean {
   const { proxy, errno, stalled, status } = context;
   if (proxy === true || errno !== undefined || stalled === true) return false;

@@ -1,6 +1,6 @@
 /**
- * What a machine needs to serve VMware disks: nbdkit with two filters and its vddk plugin, and VMware's own library, which
- * nobody but VMware may hand out. What is missing is named all at once, before anything is asked of a server.
+ * Checks the requirements for serving VMware disks: nbdkit with two filters and its vddk plugin, and the VDDK library,
+ * which only VMware may distribute. Everything missing is reported at once, before any server is contacted.
  */
 import { execFile } from "node:child_process";
 import fs from "node:fs";
@@ -11,15 +11,15 @@ import { isExecutable } from "../../system/executable-file.ts";
 /** Where an init container copies VMware's library. */
 export const VDDK_LIBRARY = "/opt/vmware-vix-disklib-distrib";
 
-/** They make a lost connection and slow block status bearable. */
+/** These filters handle lost connections and slow block status. */
 const FILTERS = ["retry", "cacheextents"] as const;
 
-/** Where programs are if nobody says so. */
+/** Used if PATH is unset. */
 const DEFAULT_PATH = "/usr/local/bin:/usr/bin:/usr/sbin:/bin";
 
 const DUMP_TIMEOUT_MS = 10_000;
 
-/** Empty: this machine could serve one. */
+/** Lists the missing requirements; empty if there are none. */
 export async function missingForVddk(searchPath = DEFAULT_PATH, library = VDDK_LIBRARY): Promise<readonly string[]> {
   const program = findProgram("nbdkit", searchPath);
   const missing = program === undefined ? ["nbdkit"] : await missingPieces(program);
@@ -31,7 +31,7 @@ function findProgram(name: string, searchPath: string): string | undefined {
   return folders.map((folder) => path.join(folder, name)).find(isExecutable);
 }
 
-/** Of nbdkit, which knows itself where its parts are. */
+/** Asks nbdkit for its plugin and filter directories, and checks them. */
 async function missingPieces(program: string): Promise<readonly string[]> {
   const folders = await dumpConfig(program);
   if (folders === undefined) return ["a working nbdkit"];
@@ -55,7 +55,7 @@ async function dumpConfig(
   }
 }
 
-/** A folder that is there but empty is what a failed init container leaves. */
+/** Checks for the library itself, because a failed init container leaves an empty directory. */
 function hasLibrary(folder: string): boolean {
   try {
     return fs.readdirSync(path.join(folder, "lib64")).some((name) => name.startsWith("libvixDiskLib.so"));

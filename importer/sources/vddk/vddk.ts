@@ -1,7 +1,6 @@
 /**
- * A disk of VMware, by way of an nbdkit that somebody else has started: its vddk plugin loads VMware's own library, which does
- * not come with decant. The disk is read over NBD from the Unix socket where that nbdkit serves it. Without one the error says
- * what to bring.
+ * Reads a VMware disk over NBD from the Unix socket of an nbdkit that the user has started. Its vddk plugin loads the
+ * VDDK library, which decant does not include. Without a socket, the error lists what is missing.
  */
 import { UsageError } from "../../errors.ts";
 import { plainText } from "../../http/redact.ts";
@@ -11,20 +10,20 @@ import { missingForVddk, VDDK_LIBRARY } from "./requirements.ts";
 import type { Source } from "../source.ts";
 
 export interface VddkOptions {
-  /** Of the disk's machine. */
+  /** The virtual machine's UUID. */
   readonly uuid: string;
   /** Path of the disk, `[datastore] folder/disk.vmdk`. */
   readonly backingFile: string;
   readonly checkpoint: { readonly current: string | undefined; readonly previous: string | undefined };
-  /** Where an nbdkit serves this disk; undefined: nowhere. */
+  /** The socket of the nbdkit that serves this disk, if there is one. */
   readonly socket: string | undefined;
-  /** How long no byte may come while some are waited for. */
+  /** The idle timeout. */
   readonly stallMs: number;
-  /** Ends the opening only. */
+  /** Cancels opening. */
   readonly signal: AbortSignal;
-  /** The machine's, as Node.js calls it. */
+  /** The machine's architecture, as in `process.arch`. */
   readonly arch: string;
-  /** Where programs are looked for. */
+  /** The PATH to search for nbdkit. */
   readonly searchPath: string | undefined;
   readonly library?: string;
 }
@@ -34,7 +33,7 @@ const REMEDY =
   "--unix SOCKET --filter=retry --filter=cacheextents vddk libdir=… server=… user=… password=+FILE thumbprint=… " +
   "vm=moref=… file=…), and set DECANT_NBDKIT_SOCKET to the socket's path.";
 
-/** @throws UsageError with what is missing; SourceError as the NBD server goes; Interrupted */
+/** @throws UsageError that lists what is missing; SourceError from the NBD server; Interrupted */
 export async function openVddk(options: VddkOptions): Promise<Source> {
   const { uuid, backingFile, checkpoint, socket, stallMs, signal } = options;
   if (checkpoint.previous !== undefined && checkpoint.current === undefined) {
