@@ -1,20 +1,20 @@
 /**
- * Errors of moving bytes: where they come from, where they go, and how that was asked for.
+ * Errors of sources, targets and usage.
  *
- * The same shape as FormatError: match on `code`, never on the text. The message is one sentence that names the thing and
- * the value and does not repeat the cause; `remedy` is a second sentence that says what a person can do about it. A broken
- * invariant of our own is a plain `Error`, never one of these. No message carries credentials or a query string.
+ * They have the same shape as FormatError: match on `code`, never on the text. The message is one sentence that names
+ * the object and the value, and does not repeat the cause. `remedy` tells the user what to do. A violated internal
+ * invariant is a plain `Error`. No message contains credentials or a query string.
  */
 import type { ErrorDetails, ErrorContext } from "../formats/errors.ts";
 
 /**
  * - `SOURCE_NOT_FOUND`: no such file, object, image or key
- * - `SOURCE_DENIED`: credentials are missing, wrong or not enough
- * - `SOURCE_TLS`: the certificate or the handshake was refused
+ * - `SOURCE_DENIED`: credentials are missing, wrong or insufficient
+ * - `SOURCE_TLS`: certificate verification or the handshake failed
  * - `SOURCE_CHANGED`: the validator differs on a resume, or between two ranges
- * - `SOURCE_TRUNCATED`: fewer bytes came than were promised
- * - `SOURCE_UNAVAILABLE`: cannot be reached, stalls, or answers with a failure of its own
- * - `SOURCE_CHECKSUM`: all bytes came and their digest is not the one asked for
+ * - `SOURCE_TRUNCATED`: fewer bytes arrived than were announced
+ * - `SOURCE_UNAVAILABLE`: the source is unreachable, times out or returns a server error
+ * - `SOURCE_CHECKSUM`: the data is complete, but its digest does not match
  */
 export type SourceErrorCode =
   | "SOURCE_NOT_FOUND"
@@ -62,7 +62,9 @@ export class TargetError extends Error {
   }
 }
 
-/** What was asked for cannot be meant: a wrong flag, a missing variable, a target that exists, a source that is the target. */
+/**
+ * The request is invalid: a wrong flag, a missing variable, an existing target, or a source that is also the target.
+ */
 export class UsageError extends Error {
   readonly code = "USAGE";
   readonly remedy: string | undefined;
@@ -76,7 +78,7 @@ export class UsageError extends Error {
   }
 }
 
-/** A signal asked to stop; what was half done has been cleaned up. */
+/** A signal stopped the run, and partial work has been cleaned up. */
 export class Interrupted extends Error {
   readonly code = "INTERRUPTED";
   readonly remedy: string | undefined = undefined;
@@ -93,12 +95,12 @@ function causeOf(details: ErrorDetails): ErrorOptions | undefined {
   return details.cause === undefined ? undefined : { cause: details.cause };
 }
 
-/** What was caught, where somebody may have thrown anything. */
+/** Converts any thrown value to an Error. */
 export function asError(caught: unknown): Error {
   return caught instanceof Error ? caught : new Error(String(caught));
 }
 
-/** The kernel's name of what went wrong, `ENOSPC` for instance; undefined for anything that is no system error. */
+/** The errno name, such as `ENOSPC`; undefined if this is not a system error. */
 export function errnoName(error: unknown): string | undefined {
   if (!(error instanceof Error) || !("code" in error) || typeof error.code !== "string") return undefined;
   return /^E[A-Z0-9]+$/.test(error.code) ? error.code : undefined;
@@ -133,9 +135,9 @@ const TRANSLATIONS: Readonly<Record<string, Translation>> = {
 };
 
 /**
- * A TargetError for what `fs` or the kernel threw; one that already is of our families comes back as it is.
- * @param doing what was tried, to follow "cannot": `write at 1048576`, `create`
- * @param path  safe to show
+ * Wraps a system error in a TargetError. A TargetError is returned unchanged.
+ * @param doing completes "cannot …": `write at 1048576`, `create`
+ * @param path safe to show
  */
 export function toTargetError(error: unknown, doing: string, path: string): TargetError {
   if (error instanceof TargetError) return error;

@@ -1,6 +1,6 @@
 /**
- * The phase machine: which outcome of a phase leads where. Data, not code: printed by `--explain`, drawn in
- * ARCHITECTURE.md, and tested. Edges only lead forward, so no loop is possible.
+ * The transition table of the phase machine. `--explain` prints it, ARCHITECTURE.md draws it, and tests check it.
+ * Transitions only lead forward, so it cannot loop.
  */
 export type Phase = "Info" | "Transfer" | "Convert" | "Resize" | "Complete";
 
@@ -18,7 +18,7 @@ export const transitions = {
   Complete: {},
 } as const satisfies Record<Phase, Record<string, Phase>>;
 
-/** What a step of phase P may report; anything else does not compile. */
+/** The outcomes that a step of phase P may return. */
 export type Outcome<P extends Phase> = keyof (typeof transitions)[P] & string;
 
 /** Where `outcome` of `phase` leads. */
@@ -29,7 +29,7 @@ export function nextPhase<P extends Phase>(phase: P, outcome: Outcome<P>): Phase
   return next;
 }
 
-/** One phase of a run, as it went. */
+/** The record of one completed phase. */
 export interface PhaseRecord {
   readonly phase: Phase;
   /** Undefined for Complete. */
@@ -37,18 +37,18 @@ export interface PhaseRecord {
   readonly seconds: number;
 }
 
-/** How far a run is. */
+/** The progress of a run. */
 export interface Progress {
   readonly phase: Phase;
-  /** Bytes of `total`: of the disk if the image has random access, else of the source. */
+  /** Bytes of the disk if the image has random access, else bytes of the source. */
   readonly done: number;
   /** Undefined if unknown. Shrinks as holes are found, since they take no time. */
   readonly total: number | undefined;
-  /** Present while the server is away and requests are being retried. */
+  /** Present while the server is unavailable and requests are being retried. */
   readonly reconnecting?: true;
 }
 
-/** The table as text, the path that a run took marked with its outcomes. */
+/** Formats the table, and marks the phases and outcomes that a run went through. */
 export function explainPhases(path: readonly PhaseRecord[] = []): string {
   const lines: string[] = [];
   for (const [phase, row] of Object.entries(transitions)) {

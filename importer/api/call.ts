@@ -35,7 +35,7 @@ export function adoptSource(source: ImageSource, resources: Resources): PendingS
 /** A path for a file URL; other names stay as they are. @throws UsageError */
 export function nameOf(name: string | URL): string {
   const text = String(name);
-  // A pasted URL often brings white space along; in a path it is part of the name.
+  // A pasted URL often has surrounding white space; in a path, white space is part of the name.
   if (/^\s*(?:https?|docker):\/\//i.test(text)) return text.trim();
   if (!/^file:\/\//i.test(text)) return text;
   try {
@@ -50,7 +50,7 @@ export class Call {
   readonly resources: Resources;
   readonly signal: AbortSignal;
   readonly decoding: DecodeOptions;
-  /** About the settings, such as a world-readable netrc file. */
+  /** Warnings about the settings, such as a world-readable netrc file. */
   readonly warnings: Warning[] = [];
   readonly env: Environment;
   readonly #http: HttpOptions;

@@ -29,7 +29,7 @@ export function httpOptionsOf(options: CommonOptions, env: Environment): HttpOpt
   };
 }
 
-/** @throws UsageError for a named file or directory that gives no certificate */
+/** @throws UsageError if a given file or directory contains no certificate */
 export async function checkCertificates({ files = [], folders, insecure }: TrustSettings): Promise<void> {
   if (insecure || files.length + folders.length === 0) return;
   const { readOwnCertificates } = await import("../http/tls-trust.ts");

@@ -44,7 +44,7 @@ export async function convert(
   if (typeof target !== "string" && !(target instanceof URL)) throw new UsageError("the target must be a path");
   const targetName = nameOf(target);
   const runOptions = toRunOptions(targetName, options, call);
-  // With a checksum it matters less who serves the bytes.
+  // With a checksum, a redirect from https to http is safe.
   const opened = await call.open(pending, { allowsDowngrade: options.checksum !== undefined });
   const places = openPlaces(opened, targetName, options, call);
   if (options.resume === true && places.target.kind === "block-device" && places.target.checkpoints === undefined) {
@@ -156,7 +156,7 @@ function toRunOptions(targetName: string, options: ConvertOptions, { decoding, w
   };
 }
 
-/** @throws UsageError where --size would cut the disk */
+/** @throws UsageError if --size is smaller than the disk */
 function grownSize(virtualSize: number, size: number | undefined): number {
   if (size === undefined || size >= virtualSize) return size ?? virtualSize;
   throw new UsageError(`--size ${size} is smaller than the disk (${virtualSize} bytes); shrinking is not supported`);

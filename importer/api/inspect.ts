@@ -24,7 +24,7 @@ const START_LENGTH = 256 * 1024;
 const SLOTS = 12;
 
 /**
- * Describes an image. One that `convert` would refuse is no error: the result gives the reason.
+ * Describes an image. If `convert` would refuse it, the result gives the reason instead of throwing.
  * @throws SourceError, UsageError, Interrupted
  */
 export async function inspect(source: ImageSource, options: ImageOptions = {}): Promise<Inspection> {

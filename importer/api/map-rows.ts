@@ -10,16 +10,16 @@ import type { RandomAccess } from "../io/random-access.ts";
 import type { ImageFile } from "../processor/state.ts";
 import type { MapRow } from "./types.ts";
 
-/** Formats without backing files: qemu-img calls their holes present. */
+/** qemu-img reports holes as present in these formats, which have no backing files. */
 const ALWAYS_PRESENT: readonly string[] = ["vdi", "vpc"];
 
-/** What stat counts space in, bytes. */
+/** The unit of st_blocks, in bytes. */
 const STAT_BLOCK = 512;
 
-/** Where a qcow2 header says how long a cluster is: a power of two, big-endian. */
+/** Offset of the big-endian cluster_bits field in a qcow2 header. */
 const QCOW2_CLUSTER_BITS = 20;
 
-/** Rows in virtual order, neighbours of one kind merged. Lazy: a map of a large disk is never held. */
+/** Yields rows in guest order and merges adjacent rows of one kind. It never holds the whole map. */
 export async function* mapRows({ image, file }: ImageFile): AsyncGenerator<MapRow> {
   const ranges = dataRanges(file);
   const hostHoles = await showsHostHoles(image, file);
@@ -41,7 +41,7 @@ export async function* mapRows({ image, file }: ImageFile): AsyncGenerator<MapRo
   if (last !== undefined) yield last;
 }
 
-/** Whether qemu-img looks for the image file's own holes under the format's plain data. */
+/** Whether qemu-img reports holes of the host file inside this image's uncompressed data. */
 async function showsHostHoles(image: DiskImage, file: RandomAccess): Promise<boolean> {
   if (image.format === "raw") return true;
   if (image.format === "qcow2") return await isMostlyUnwritten(file);
@@ -51,8 +51,8 @@ async function showsHostHoles(image: DiskImage, file: RandomAccess): Promise<boo
 }
 
 /**
- * A qcow2 with preallocated metadata: its file takes less space than its clusters would, by a tenth and by two clusters at
- * least. qemu-img counts the clusters by their refcounts; here the file's length stands for them, and freed ones count too.
+ * Detects a qcow2 with preallocated metadata: the file allocates at least a tenth and at least two clusters less than
+ * its clusters need. qemu-img counts clusters by refcount; this uses the file's length, which includes freed clusters.
  */
 async function isMostlyUnwritten(file: RandomAccess): Promise<boolean> {
   if (file.spec.segments !== undefined) return true;
@@ -70,7 +70,7 @@ function toRow(part: Extent, whole: Extent, image: DiskImage): MapRow {
     return { ...base, present: true, zero: false, data: true, ...(plain ? { offset: part.stored.offset } : {}) };
   }
   const offset = part.hostOffset === undefined ? {} : { offset: part.hostOffset };
-  // A hole of the file under an allocated cluster still counts as data there; a raw disk's is just a hole.
+  // qemu-img counts a host hole inside an allocated cluster as data, except in a raw disk.
   const data = whole.kind === "data" && image.format !== "raw";
   const present = part.kind === "zero" || ALWAYS_PRESENT.includes(image.format);
   return { ...base, present, zero: true, data, ...offset };

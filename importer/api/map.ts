@@ -1,5 +1,5 @@
 /**
- * map() and openMap(): where the data of a disk lies.
+ * map() and openMap(): the allocation map of a disk.
  */
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { Resources } from "../system/resources.ts";

@@ -1,15 +1,15 @@
 /**
- * User and password for a host out of a netrc file, as curl, wget and git read it.
+ * Looks up a host's credentials in a netrc file, as curl, wget and git do.
  *
- * Words with blanks between: `machine HOST`, `default`, `login`, `password`; `macdef` and what follows it up to an empty line
- * is for other programs. A word may be quoted ("…", with \" \\ \n \r \t in it); `#` where a word would begin
- * makes the rest of the line a comment, except after `login` and `password`. No text of the file is ever shown.
+ * Tokens are separated by white space: `machine HOST`, `default`, `login`, `password`. A `macdef` is skipped up to the
+ * next empty line. A token may be quoted, with the escapes \" \\ \n \r \t. A token that starts with `#` begins a
+ * comment, except after `login` and `password`. Messages never quote the file.
  */
 import path from "node:path";
 import type { BasicAuth } from "../http/basic-auth.ts";
 import { readSmallFile } from "./small-file.ts";
 
-/** A file of a person's own. */
+/** Generous for a hand-written file. */
 const MAX_NETRC_BYTES = 256 * 1024;
 
 export interface Netrc {
@@ -20,9 +20,9 @@ export interface Netrc {
 }
 
 /**
- * The file that was named, else that of the environment, else the one at home.
- * @returns undefined if none was named, and there is none or none that can be read
- * @throws UsageError for a named one that cannot be read
+ * Reads the given file, else $NETRC, else ~/.netrc.
+ * @returns undefined if no file was given and the default is missing or unreadable
+ * @throws UsageError if the given file cannot be read
  */
 export function findNetrc(
   named: string | undefined,
@@ -42,13 +42,13 @@ export function findNetrc(
 }
 
 interface Entry {
-  /** In lower case; undefined: `default`. */
+  /** Lower case; undefined for `default`. */
   readonly machine: string | undefined;
   login?: string;
   password?: string;
 }
 
-/** A machine that is named goes before `default`; among equals the first that has a password. */
+/** A matching machine takes precedence over `default`. Among equals, the first with a password is used. */
 export function netrcAuth(text: string, host: string): BasicAuth | undefined {
   const entries = parseNetrc(text).filter(({ password }) => password !== undefined);
   const wanted = host.replace(/^\[(.*)\]$/, "$1").toLowerCase();
@@ -57,7 +57,7 @@ export function netrcAuth(text: string, host: string): BasicAuth | undefined {
   return found === undefined ? undefined : { user: found.login ?? "", password: found.password ?? "" };
 }
 
-/** Words that it does not know are passed over, as curl does. @throws Error with a sentence that names a line, never its words */
+/** Ignores unknown tokens, as curl does. @throws Error with a line number, but never the line's content */
 function parseNetrc(text: string): Entry[] {
   const words = new Words(text);
   const entries: Entry[] = [];
@@ -83,7 +83,7 @@ class Words {
     this.#text = text;
   }
 
-  /** Undefined at the end. Comments are stepped over. */
+  /** Skips comments, and returns undefined at the end. */
   next(): string | undefined {
     for (;;) {
       const word = this.#word();
@@ -93,7 +93,7 @@ class Words {
     }
   }
 
-  /** What stands after a keyword: a password may begin with #. */
+  /** Reads a keyword's value, which may start with #. */
   value(): string {
     const start = this.#at;
     const word = this.#word();

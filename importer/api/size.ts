@@ -1,5 +1,5 @@
 /**
- * Sizes as users type them: Kubernetes quantities, and qemu-img's spellings where the two do not conflict.
+ * Parses sizes: Kubernetes quantities, and qemu-img's spellings where the two do not conflict.
  */
 import type { Warning } from "../../formats/disk-format.ts";
 import { quantityInBytes } from "../contract/quantity.ts";
@@ -10,9 +10,9 @@ const SIZE = /^(\d+(?:\.\d+)?) ?(?:([kmgtpe])(i)?)?(b)?$/i;
 const DECIMAL_UNITS = "kMGTP";
 
 /**
- * Whole bytes; a fraction of a byte is rounded up.
- * @param warnings gets one for a decimal unit
- * @throws UsageError naming the text
+ * Returns whole bytes, rounded up.
+ * @param warnings receives a warning if the unit is decimal
+ * @throws UsageError that quotes the text
  */
 export function parseQuantity(text: string, warnings: Warning[] = []): number {
   const trimmed = text.trim();

@@ -1,6 +1,6 @@
 /**
- * Files that a person names on the command line: headers, passwords. Bounded, and readable from a pipe too:
- * `--header-file <(pass show token)` leaves nothing on the disk.
+ * Reads small files given on the command line, such as headers and passwords. Pipes work too, so `--header-file <(pass
+ * show token)` keeps a secret off the disk.
  */
 import fs from "node:fs";
 import { toUtf8 } from "../../formats/text.ts";
@@ -9,11 +9,11 @@ import { UsageError } from "../errors.ts";
 export interface SmallFile {
   /** Without a byte order mark, and never UTF-16. */
   readonly bytes: Buffer;
-  /** A regular file that its group or everybody may read. */
+  /** Whether it is a regular file that is group- or world-readable. */
   readonly isOpenToOthers: boolean;
 }
 
-/** @throws UsageError if it is not there, cannot be read, or has more than `limit` bytes */
+/** @throws UsageError if it is missing, unreadable or larger than `limit` bytes */
 export function readSmallFile(file: string, limit: number): SmallFile {
   let fd: number;
   try {

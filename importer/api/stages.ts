@@ -6,7 +6,7 @@ import type { Stages } from "./types.ts";
 
 type Timed = Pick<Report, "totals" | "waitedForSourceMs" | "unwrapMs" | "flushMs">;
 
-/** @param isLocal the source is a file here: to wait for it is to read it */
+/** @param isLocal the source is a local file, so waiting for it counts as reading */
 export function stagesOf({ totals, waitedForSourceMs, unwrapMs, flushMs }: Timed, isLocal: boolean): Stages {
   return {
     sourceWaitMs: rounded(isLocal ? 0 : waitedForSourceMs),
@@ -19,7 +19,7 @@ export function stagesOf({ totals, waitedForSourceMs, unwrapMs, flushMs }: Timed
   };
 }
 
-/** Tenths of a millisecond. */
+/** Rounds to tenths of a millisecond. */
 function rounded(ms: number): number {
   return Math.round(ms * 10) / 10;
 }

@@ -114,25 +114,25 @@ export interface ConvertResult {
   readonly phases: readonly PhaseRecord[];
   readonly stages: Stages;
   readonly warnings: readonly Warning[];
-  /** What was dropped or overruled; never an error with `strict`. */
+  /** Information about what was dropped or overridden. Notes are not errors, even with `strict`. */
   readonly notes: readonly Warning[];
   /** SHA-256 of the disk in hex, with the `digest` option. */
   readonly digest?: string;
 }
 
-/** Milliseconds; what several threads spend at once is summed. In the order of the bytes. */
+/** Milliseconds per stage, summed over threads, in pipeline order. */
 export interface Stages {
-  /** There was nothing to do, for bytes were still on their way over the network or through a pipe. */
+  /** Idle time spent waiting for the network or a pipe. */
   readonly sourceWaitMs: number;
-  /** Local files. */
+  /** Reading local files. */
   readonly readMs: number;
-  /** Of wrappers: gzip, xz, tar. */
+  /** Decompressing and unpacking wrappers such as gzip, xz and tar. */
   readonly unwrapMs: number;
-  /** Clusters, grains. */
+  /** Decoding clusters and grains. */
   readonly decodeMs: number;
   readonly zeroSearchMs: number;
   readonly writeMs: number;
-  /** At the end, until all is safely on the disk. */
+  /** The final sync to stable storage. */
   readonly flushMs: number;
 }
 
@@ -150,7 +150,7 @@ export interface Inspection {
   readonly refused: { readonly code: FormatErrorCode; readonly message: string } | null;
 }
 
-/** A row of the map, in qemu-img's words. Bytes. */
+/** A row of the map, with qemu-img's field names. */
 export interface MapRow {
   readonly start: number;
   readonly length: number;
@@ -162,7 +162,7 @@ export interface MapRow {
   readonly zero: boolean;
   /** Takes space in the image file. */
   readonly data: boolean;
-  /** Where the bytes lie in the image file, if they lie there as they are. */
+  /** Offset in the image file, if the data is stored uncompressed. */
   readonly offset?: number;
 }
 

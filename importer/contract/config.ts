@@ -1,10 +1,10 @@
 /**
- * The worker's configuration: environment in, one typed, validated and frozen object out. Nothing else of the importer reads
- * a variable (settings.ts lists them). The names, defaults and what a malformed value does are CDI's contract; `DECANT_CONTROLLER` is our own.
+ * Parses the worker's environment into a typed, validated and frozen object. settings.ts lists the variables. Their
+ * names, defaults and handling of malformed values follow CDI; the `DECANT_` variables are our own.
  *
- * Only what must stop the worker before it can say a word is refused here (size, preallocation). What belongs to the source
- * or is answered with a text of its own (`requireEndpoint`, `requireSource`, `requireChecksum`) is asked for by its user.
- * The object holds credentials: it is never logged. `secretsOf` lists them for whoever redacts.
+ * Parsing rejects only what must stop the worker without a termination message (size, preallocation). Callers validate
+ * the rest with `requireEndpoint`, `requireSource` and `requireChecksum`. The object contains credentials and must not
+ * be logged; `secretsOf` lists them for redaction.
  */
 import { parseChecksum } from "../io/checksum.ts";
 import type { Checksum } from "../io/checksum.ts";
@@ -17,7 +17,7 @@ export const SOURCE_KINDS = ["http", "s3", "gcs", "registry", "imageio", "vddk",
 
 export type SourceKind = (typeof SOURCE_KINDS)[number];
 
-/** A header of the request for the image. Values of secret ones appear in no log. */
+/** An extra HTTP header for the image request. Secret values are never logged. */
 export interface ExtraHeader {
   readonly name: string;
   readonly value: string;
@@ -25,23 +25,23 @@ export interface ExtraHeader {
 }
 
 export interface WorkerConfig {
-  /** As written; `requireSource` says whether it is one. */
+  /** Unvalidated; see `requireSource`. */
   readonly source: string;
   readonly endpoint: string;
-  /** `kubevirt` or `archive`; empty, or where the source does not ask for it, it is a disk. */
+  /** `kubevirt` or `archive`. The content is a disk if this is empty or the source ignores it. */
   readonly contentType: string;
-  /** The claim's storage request, bytes; undefined: the disk keeps its image's size. */
+  /** The PVC's storage request in bytes; undefined keeps the image's size. */
   readonly imageSize: number | undefined;
   /** Value of the progress metric's label. */
   readonly ownerUid: string | undefined;
   readonly filesystemOverhead: number;
   readonly insecureTls: boolean;
   readonly preallocation: boolean;
-  /** Write past the page cache where the target can. */
+  /** Bypass the page cache if the target supports it. */
   readonly directIo: boolean;
   readonly accessKey: string | undefined;
   readonly secretKey: string | undefined;
-  /** Of keys that are lent for a while, by AWS for instance. */
+  /** Accompanies temporary credentials, such as those of AWS. */
   readonly sessionToken: string | undefined;
   /** Path of a service account's JSON. */
   readonly googleCredentials: string | undefined;
@@ -52,10 +52,10 @@ export interface WorkerConfig {
     readonly https: string | undefined;
     readonly none: string | undefined;
   };
-  /** The environment's first, then those from files, each in the order it came. */
+  /** Headers from the environment, then those from files, each in their original order. */
   readonly extraHeaders: readonly ExtraHeader[];
   readonly checksum: string | undefined;
-  /** As written; the import checks it. */
+  /** Unvalidated; the import checks it. */
   readonly format: string | undefined;
   readonly member: string | undefined;
   readonly architecture: string | undefined;
@@ -71,23 +71,23 @@ export interface WorkerConfig {
     readonly previous: string | undefined;
     readonly final: string | undefined;
   };
-  /** Where an nbdkit serves a VMware disk. */
+  /** The socket of an nbdkit that serves a VMware disk. */
   readonly nbdkitSocket: string | undefined;
-  /** How long no byte may come. */
+  /** The idle timeout of a connection. */
   readonly stallMs: number;
   readonly outageSeconds: number;
-  /** Our own controller listens: terminal errors are told apart from those worth a restart. */
+  /** Set under decant's controller, which distinguishes terminal errors from retryable ones. */
   readonly ownController: boolean;
 }
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Headers that carry credentials wherever they were written. */
+/** Headers with these names are secret even if they come from the environment. */
 const SECRET_NAME = /auth|cookie|token|secret|key/i;
 
 const EXTRA_HEADER_PREFIX = "IMPORTER_EXTRA_HEADER_";
 
-/** Go's words for a truth value; nothing else is one. */
+/** The values that Go's strconv.ParseBool accepts. */
 const TRUTHS: Readonly<Record<string, boolean>> = {
   "1": true,
   t: true,
@@ -104,9 +104,9 @@ const TRUTHS: Readonly<Record<string, boolean>> = {
 };
 
 /**
- * @param env           the process's environment, in its order
- * @param secretHeaders contents of the files under /extraheaders, in the order that they are to be sent
- * @throws UsageError for a size or a preallocation that is malformed: the worker exits without a termination message
+ * @param env the process's environment, in its original order
+ * @param secretHeaders contents of the files under /extraheaders, in sending order
+ * @throws UsageError for a malformed size or preallocation; the worker then exits without a termination message
  */
 export function readConfig(env: Environment, secretHeaders: readonly string[] = []): WorkerConfig {
   const text = (name: SettingName): string => env[name] ?? "";
@@ -161,7 +161,7 @@ export function readConfig(env: Environment, secretHeaders: readonly string[] = 
   return Object.freeze(config);
 }
 
-/** Also known where the rest of the environment is malformed. */
+/** Works even if the rest of the environment is malformed. */
 export function hasOwnController(env: Environment): boolean {
   return env["DECANT_CONTROLLER" satisfies SettingName] === "1";
 }
@@ -171,13 +171,13 @@ export function reportsTerminalErrors(env: Environment): boolean {
   return hasOwnController(env) && env["DECANT_RESTART_ERRORS" satisfies SettingName] !== "1";
 }
 
-/** @throws UsageError where archives are asked of a source that has none: the worker exits without a termination message */
+/** @throws UsageError if the source does not support archives; the worker then exits without a termination message */
 export function refuseContentType({ source, contentType }: WorkerConfig): void {
   if (contentType === "kubevirt" || (source !== "registry" && source !== "imageio")) return;
   throw new UsageError(`content type "${contentType.slice(0, 100)}" is not supported by the source ${source}`);
 }
 
-/** Whether a tar is to be unpacked. The sources that do not ask for the content type take theirs for a disk. */
+/** Whether to unpack a tar. Other sources ignore the content type and treat their data as a disk. */
 export function unpacksArchive({ source, contentType, nodePull }: WorkerConfig): boolean {
   return contentType === "archive" && (source === "http" || source === "upload") && !nodePull;
 }
@@ -202,7 +202,7 @@ export function requireEndpoint({ endpoint }: WorkerConfig): string {
 }
 
 /**
- * Undefined: none was asked for.
+ * Returns undefined if no checksum is configured.
  * @throws UsageError
  */
 export function requireChecksum({ checksum }: WorkerConfig): Checksum | undefined {
@@ -224,7 +224,10 @@ function checksumOrRefusal(text: string): Checksum | UsageError {
   }
 }
 
-/** Every text that must appear in no log, message, metric or file: passwords, secret headers, queries (they may sign). */
+/**
+ * Lists what must not appear in logs, messages, metrics or files: passwords, secret headers and query strings, which
+ * may be signatures.
+ */
 export function secretsOf(config: WorkerConfig): readonly string[] {
   const { secretKey, sessionToken, endpoint, proxy, extraHeaders } = config;
   const headers = extraHeaders.filter(({ secret }) => secret).map(({ value }) => value);
@@ -232,7 +235,7 @@ export function secretsOf(config: WorkerConfig): readonly string[] {
   return [secretKey ?? "", sessionToken ?? "", ...headers, ...urls].filter((text) => text !== "");
 }
 
-/** Held at 2^53 - 1: it is compared with what a volume has, which is less. */
+/** Clamps to 2^53 - 1, which is larger than any volume. */
 function readSize(text: string): number | undefined {
   if (text === "") return undefined;
   const size = quantityInBytes(text);
@@ -254,7 +257,7 @@ function readPreallocation(text: string | undefined): boolean {
   );
 }
 
-/** Up to a day. */
+/** Accepts at most one day. */
 function readSeconds(text: string): number | undefined {
   return /^\d{1,5}(\.\d{1,3})?$/.test(text) && Number(text) <= 86_400 ? Number(text) : undefined;
 }
@@ -271,7 +274,7 @@ function readHeaders(env: Environment, secretHeaders: readonly string[]): ExtraH
   ];
 }
 
-/** A text without a colon is no header and is passed over. Blanks around both halves go, a file's last newline too. */
+/** Ignores text without a colon. Trims the name and value, including a file's trailing newline. */
 function readHeader(text: string, secret: boolean): ExtraHeader[] {
   const colon = text.indexOf(":");
   if (colon === -1) return [];
@@ -285,7 +288,7 @@ function urlSecrets(text: string): string[] {
   return [password, decodePercents(password), search.slice(1)];
 }
 
-/** Nothing where it is not well formed. */
+/** Returns an empty string for malformed input. */
 function decodePercents(text: string): string {
   try {
     return decodeURIComponent(text);

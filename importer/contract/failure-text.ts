@@ -1,8 +1,8 @@
 /**
- * What the worker's termination message says of an error: a table from code and stage to the words that controllers and
- * their tests match on. They are CDI's words, also for what happens elsewhere here: CDI meets a damaged image when it
- * converts, we meet it in its first bytes, and who reads the message must not see a difference. Our own sentence follows
- * where the words alone would not say enough.
+ * Maps an error's code and stage to the termination message texts that controllers and their tests match on.
+ *
+ * The texts are CDI's, even where decant fails at another point: CDI detects a corrupt image when it converts, decant
+ * in the first bytes, and both must report it alike. decant's own message is appended where CDI's says too little.
  */
 import { STATUS_CODES } from "node:http";
 import type { ErrorContext } from "../../formats/errors.ts";
@@ -13,11 +13,11 @@ import type { ErrorCode } from "./outcome.ts";
 import type { Phase } from "../phases.ts";
 
 /**
- * Where the worker was, besides in a phase:
- * - `start-up`: before the source is looked at; the log alone tells of it
- * - `choice`: which source; waiting for its file
- * - `connect`: the source is made and asked for the first time
- * - `blank`: a disk without an image
+ * A phase, or one of the worker's stages outside the phases:
+ * - `start-up`: before the source is examined; failures are only logged
+ * - `choice`: selecting the source, and waiting for its ready file
+ * - `connect`: opening the source, and its first request
+ * - `blank`: creating a blank disk
  */
 export type Stage = "start-up" | "choice" | "connect" | "blank" | Phase;
 
@@ -31,7 +31,7 @@ export interface FailureSite {
 interface Words {
   readonly codes: readonly ErrorCode[];
   readonly when?: (site: FailureSite, context: ErrorContext) => boolean;
-  /** @param own our sentence with its causes and what to do */
+  /** @param own decant's message, with its causes and remedy */
   readonly text: (own: string, context: ErrorContext, site: FailureSite) => string;
 }
 
@@ -49,14 +49,14 @@ const TOO_LARGE = "is larger than the reported available";
 const ANSWERS: readonly ErrorCode[] = ["SOURCE_NOT_FOUND", "SOURCE_DENIED", "SOURCE_TLS", "SOURCE_UNAVAILABLE"];
 const BROKEN_TRANSFERS: readonly ErrorCode[] = ["SOURCE_TRUNCATED", "SOURCE_CHANGED"];
 
-/** The first row that fits; without one, our own sentence stands alone. */
+/** The first matching row applies. Without one, decant's message is used alone. */
 const WORDS: readonly Words[] = [
   {
     codes: ["SOURCE_CHECKSUM"],
     text: (own, { algorithm, expected, actual, of }) => {
       const both = `expected ${text(algorithm)}:${text(expected)}, calculated ${text(algorithm)}:${text(actual)}`;
       const words = `checksum validation failed: checksum mismatch: ${both}`;
-      // Nobody asked for the digest of a container image's layer: which one it is has to be said.
+      // The user did not supply a layer's digest, so the message must name the layer.
       return of === undefined ? words : `${words}: ${own}`;
     },
   },
@@ -106,7 +106,7 @@ const WORDS: readonly Words[] = [
 
 type Prefix = (code: ErrorCode, site: FailureSite) => string;
 
-/** What stands before the words, by stage. */
+/** The message prefix for each stage. */
 const PREFIXES: Readonly<Record<Stage, Prefix>> = {
   "start-up": () => "",
   choice: () => "",
@@ -119,23 +119,23 @@ const PREFIXES: Readonly<Record<Stage, Prefix>> = {
   Complete: (code, site) => (code === "SOURCE_CHECKSUM" ? pourPrefix(code, site) : PROCESS),
 };
 
-/** The whole sentence, but for the code in brackets; it may have several lines and any length. */
+/** The whole message except the bracketed code. It may have several lines and any length. */
 export function failureText(error: unknown, site: FailureSite): string {
   const code = errorCode(error);
   const context = contextOf(error);
   const words = WORDS.find(({ codes, when }) => codes.includes(code) && (when?.(site, context) ?? true));
-  // A pod has no command line.
+  // In a pod, these options are set through annotations.
   const own = errorText(error).replace(/--(format|member)\b(?: NAME)?/g, "the annotation decant.dev/$1");
   return PREFIXES[site.stage](code, site) + (words?.text(own, context, site) ?? own);
 }
 
-/** CDI opens a container image when it transfers. The words "failed to pull image" stand for an image that cannot be had. */
+/** CDI opens a container image during the transfer, and reports an unavailable one as "failed to pull image". */
 function connectPrefix(code: ErrorCode, { source }: FailureSite): string {
   if (source !== "registry") return `Unable to connect to ${source} data source: `;
   return isOfSource(code) ? `${REGISTRY}failed to pull image: ` : REGISTRY;
 }
 
-/** The first bytes of the image: what CDI knows when it has connected, and what it finds out later. */
+/** CDI reports errors in the first bytes at different stages, depending on their kind. */
 function infoPrefix(code: ErrorCode, site: FailureSite): string {
   if (ANSWERS.includes(code) || (site.source === "registry" && isOfSource(code))) return connectPrefix(code, site);
   if (code === "FORMAT_UNRECOGNISED" || BROKEN_TRANSFERS.includes(code)) {
@@ -147,7 +147,7 @@ function infoPrefix(code: ErrorCode, site: FailureSite): string {
 function pourPrefix(code: ErrorCode, site: FailureSite): string {
   if (site.contentType === "archive") {
     if (code === "SOURCE_CHECKSUM") return DIRECTORY;
-    // What tar says of an archive that it cannot read; tests of CDI's users wait for it.
+    // tar's status for an unreadable archive. CDI's tests match on it.
     return `${DIRECTORY}unable to untar files from endpoint: ${isOfImage(code) ? "exit status 2: " : ""}`;
   }
   if (code === "SOURCE_CHECKSUM") return SCRATCH;
@@ -168,7 +168,7 @@ function isFirstContact({ stage, source }: FailureSite, wanted: string): boolean
   return source === wanted && (stage === "connect" || stage === "Info");
 }
 
-/** Of the endpoint only what is no secret. */
+/** Shows only the parts of the endpoint that are not secret. */
 function lookupFailed(endpoint: string): string {
   if (!URL.canParse(endpoint)) return "dial tcp: lookup: no such host";
   const { origin, pathname, hostname } = new URL(endpoint);

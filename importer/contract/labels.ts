@@ -1,28 +1,27 @@
 /**
- * Labels for the claim, from the environment of a container image: `INSTANCETYPE_KUBEVIRT_IO_DEFAULT_PREFERENCE=fedora`
- * becomes `instancetype.kubevirt.io/default-preference=fedora`.
+ * Derives PVC labels from a container image's environment: `INSTANCETYPE_KUBEVIRT_IO_DEFAULT_PREFERENCE=fedora` becomes
+ * `instancetype.kubevirt.io/default-preference=fedora`.
  *
- * What the API server would not take as a label is left out: one bad variable in an image must not make every later update
- * of its claim fail.
+ * Invalid labels are skipped, because the API server would reject every later update of the PVC.
  */
 
 /** Splits a variable's name into the label's prefix and its name. */
 const DOMAIN = "KUBEVIRT_IO_";
 
-/** Of a label's name and of its value, in characters. */
+/** The longest label name or value. */
 const MAX_PART_LENGTH = 63;
 
-/** Of a label's prefix, in characters. */
+/** The longest label prefix. */
 const MAX_PREFIX_LENGTH = 253;
 
 export interface ImageLabels {
   /** Sorted by key. */
   readonly labels: Readonly<Record<string, string>>;
-  /** Keys of those that are no valid labels, for the log. */
+  /** Keys of invalid labels, for the log. */
   readonly refused: readonly string[];
 }
 
-/** @param environment `NAME=value` lines of the image's configuration; of equal names the last one counts */
+/** @param environment `NAME=value` entries of the image's configuration; the last duplicate wins */
 export function labelsFromEnvironment(environment: readonly string[]): ImageLabels {
   const labels = new Map<string, string>();
   const refused = new Set<string>();

@@ -1,5 +1,5 @@
 /**
- * How a run ended, as the outside sees it: the one table from error codes to exit status, and whether trying again can help.
+ * Maps error codes to exit statuses, and says whether a retry can help.
  */
 import { FormatError } from "../../formats/errors.ts";
 import type { FormatErrorCode } from "../../formats/errors.ts";
@@ -11,7 +11,7 @@ export type ErrorCode = FormatErrorCode | SourceErrorCode | TargetErrorCode | "U
 export interface Consequence {
   /** Exit status of the command line. */
   readonly exit: number;
-  /** `transient`: the same run may succeed later without anybody changing it. */
+  /** `transient`: an unchanged retry may succeed. */
   readonly retry: "transient" | "terminal";
 }
 
@@ -53,15 +53,15 @@ export const exitMeanings: readonly (readonly [exit: number, meaning: string])[]
   [130, "interrupted; cleaned up"],
 ];
 
-/** Of the worker: every failure that a restart may mend, or that nobody but our own controller would tell apart from one. */
+/** The worker's status for retryable failures, and for terminal ones under a controller that cannot tell them apart. */
 const WORKER_FAILED = 1;
 
-/** What a shell reports of a process that SIGTERM ended; the worker cleans up first. */
+/** 128 + SIGTERM. The worker cleans up before it exits. */
 const WORKER_TERMINATED = 143;
 
 /**
- * Exit status of the worker. Its restart policy is "on failure", so 0 stands for "over": the termination message says how.
- * A wrong checksum is over for every controller; what else is terminal, for our own.
+ * The worker's exit status. Pods restart on failure, so 0 means "do not retry" and the termination message has the
+ * result. A checksum mismatch exits with 0 under every controller, other terminal errors only under decant's.
  */
 export function workerExit(code: ErrorCode, ownController: boolean): number {
   if (code === "INTERRUPTED") return WORKER_TERMINATED;
@@ -69,7 +69,7 @@ export function workerExit(code: ErrorCode, ownController: boolean): number {
   return ownController && consequences[code].retry === "terminal" ? EXIT_OK : WORKER_FAILED;
 }
 
-/** The code of any error; one without a family of ours is a bug. */
+/** Returns an error's code. An error of an unknown class is a bug. */
 export function errorCode(error: unknown): ErrorCode {
   if (error instanceof FormatError || error instanceof SourceError || error instanceof TargetError) return error.code;
   if (error instanceof UsageError) return "USAGE";
@@ -77,10 +77,10 @@ export function errorCode(error: unknown): ErrorCode {
   return "INTERNAL";
 }
 
-/** Of these the kernel knows more than the sentence says. */
+/** For these codes the system error adds information to the message. */
 const EXPLAINED_BY_KERNEL: readonly ErrorCode[] = ["TARGET_IO", "SOURCE_UNAVAILABLE", "INTERNAL"];
 
-/** What a person is told: the sentence, its causes, and what to do about it. */
+/** Formats an error for users: its message, causes and remedy. */
 export function errorText(error: unknown): string {
   const parts = [messageOf(error)];
   const showsKernel = EXPLAINED_BY_KERNEL.includes(errorCode(error));

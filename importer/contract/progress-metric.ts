@@ -1,7 +1,7 @@
 /**
- * The worker's one metric: how far the import is, in percent. The controller finds it in the page by its text,
- * `kubevirt_cdi_import_progress_total{ownerUID="…"}`, one space, one to three digits and perhaps a fraction; so name, label
- * and spelling are fixed, and no value may ever be written with an exponent.
+ * The worker's progress metric, in percent. Controllers find it by a text match:
+ * `kubevirt_cdi_import_progress_total{ownerUID="…"}`, one space, one to three digits and an optional fraction. The name
+ * and label are therefore fixed, and the value must never have an exponent.
  */
 
 export const PROGRESS_METRIC = {
@@ -10,21 +10,21 @@ export const PROGRESS_METRIC = {
   label: "ownerUID",
 } as const;
 
-/** Fractions of a percent that are told apart. */
+/** The resolution is a hundredth of a percent. */
 const STEPS_PER_PERCENT = 100;
 
-/** The metric's line as it must stand in the page. */
+/** The metric's line exactly as it must appear in a scrape. */
 export function progressLine(ownerUid: string, percent: number): string {
   return `${PROGRESS_METRIC.name}{${PROGRESS_METRIC.label}="${ownerUid}"} ${percent}`;
 }
 
-/** EventLoopYielder samples of a run into a percentage that never falls, whatever phase or second attempt the samples are of. */
+/** Turns progress samples into a percentage that never decreases, even across phases and retries. */
 export class ProgressScale {
   #percent = 0;
 
   /**
-   * @param total undefined: unknown; the scale stays where it is
-   * @returns 0 to 100, rounded down to a hundredth: 100 only when all is done
+   * @param total if undefined, the percentage does not change
+   * @returns 0 to 100, rounded down to a hundredth, so that 100 means complete
    */
   update(done: number, total: number | undefined): number {
     if (total === undefined || total <= 0) return this.#percent;

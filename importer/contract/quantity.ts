@@ -1,16 +1,16 @@
 /**
- * Quantities as Kubernetes writes them: `10Gi`, `1.5G`, `500m`, `1e3`, `10737418240`.
+ * Parses Kubernetes quantities: `10Gi`, `1.5G`, `500m`, `1e3`, `10737418240`.
  *
- * The grammar is that of apimachinery's `resource.Quantity`: an optional sign, decimal digits with at most one point, and
- * one suffix of binary SI (`Ki` to `Ei`), decimal SI (`n`, `u`, `m`, none, `k` to `E`) or a decimal exponent (`e` or `E`
- * with a whole number; `E` alone is exa). Arithmetic is exact; a fraction of a byte is rounded up and what is beyond 63 bits
- * is held at 2^63 - 1, as Kubernetes does. Negative sizes are refused: there is nothing that they could mean here.
+ * The grammar is that of apimachinery's `resource.Quantity`: an optional sign, decimal digits with at most one point,
+ * and one suffix of binary SI (`Ki` to `Ei`), decimal SI (`n`, `u`, `m`, none, `k` to `E`) or a decimal exponent (`e`
+ * or `E` with an integer; `E` alone is exa). Arithmetic is exact. As in Kubernetes, a fraction of a byte is rounded up
+ * and values are clamped to 2^63 - 1. Negative sizes are rejected.
  */
 
-/** Digits, point, sign and suffix; longer ones are no quantity that anybody wrote. */
+/** Longer than any realistic quantity. */
 const MAX_TEXT_LENGTH = 100;
 
-/** Far beyond what MAX_TEXT_LENGTH digits can bring back into 63 bits, either way. */
+/** Beyond this exponent, in either direction, no number of MAX_TEXT_LENGTH digits changes the result. */
 const MAX_EXPONENT = 200;
 
 const LARGEST = 2n ** 63n - 1n;
@@ -40,8 +40,8 @@ const FACTORS: Readonly<Record<string, Factor>> = {
 };
 
 /**
- * Whole bytes, rounded up. Above 2^53 - 1 the number is the nearest that JavaScript has: compare, never calculate with it.
- * @returns undefined where the text is no quantity
+ * Returns whole bytes, rounded up. Above 2^53 - 1 the result is approximate and only good for comparisons.
+ * @returns undefined if the text is not a quantity
  */
 export function quantityInBytes(text: string): number | undefined {
   if (text.length > MAX_TEXT_LENGTH) return undefined;

@@ -1,11 +1,11 @@
 /**
- * Every variable that the worker reads, with what it means and what its absence stands for. config.ts reads by these names
- * alone, and the table of docs/worker.md is made of them.
+ * Every variable that the worker reads, with its meaning and default. config.ts reads only these names, and the table
+ * in docs/worker.md mirrors them.
  */
 
 interface Setting {
   readonly meaning: string;
-  /** What an unset variable stands for. */
+  /** The behaviour if the variable is unset. */
   readonly default: string;
 }
 

@@ -1,67 +1,69 @@
 /**
- * How large the disk becomes, and whether an image fits: pure arithmetic over what is known of the volume.
+ * Computes the final disk size and whether an image fits. All functions are pure, and all sizes are in bytes.
  *
- * The filesystem overhead is the share of a volume that its filesystem takes for itself. It limits how far a disk is grown;
- * it does not limit an image, which only has to fit what is really there. All sizes are bytes. The formulas are calculated
- * in doubles in exactly this order: others calculate the same ones, and the results must agree to the byte.
+ * The filesystem overhead is the fraction of a volume reserved for the filesystem. It limits how far a disk is grown,
+ * but an image only has to fit the actual free space. Keep the floating-point operations in this order: other programs
+ * use the same formulas, and the results must agree to the byte.
  */
 import { TargetError } from "../errors.ts";
 
 const MIB = 1024 * 1024;
 
-/** The volume that a disk is poured into, as it is found before anything is written. */
+/** The target volume before anything is written. */
 export type Volume =
   | { readonly kind: "block"; readonly capacity: number }
   | {
       readonly kind: "filesystem";
-      /** What an ordinary user may still write: f_bavail * f_bsize. */
+      /** Space available to an unprivileged user: f_bavail * f_bsize. */
       readonly free: number;
-      /** The claim's storage request; undefined: the disk keeps its image's size. */
+      /** The PVC's storage request; undefined keeps the image's size. */
       readonly requested: number | undefined;
       /** 0.06 for 6 %. */
       readonly overhead: number;
     };
 
-/** The largest disk of whole MiB for which a filesystem of `available` bytes has room besides its overhead. */
+/** The largest disk, in whole MiB, that fits in `available` bytes after the overhead. */
 export function usableSpace(overhead: number, available: number): number {
   return Math.floor(Math.ceil(available / (1 + overhead)) / MIB) * MIB;
 }
 
-/** The size of a filesystem volume on which a disk of `requested` bytes, rounded up to whole MiB, is usable. */
+/** The filesystem volume size needed for a disk of `requested` bytes, rounded up to whole MiB. */
 export function requiredSpace(overhead: number, requested: number): number {
   return Math.ceil(Math.ceil(requested / MIB) * MIB * (1 + overhead));
 }
 
-/** What an image is compared with. A filesystem shared with others may have more free than the claim asked for. */
+/** The space that an image must fit. A shared filesystem may have more free space than the PVC requested. */
 export function availableSpace(volume: Volume): number {
   if (volume.kind === "block") return volume.capacity;
   return Math.min(volume.free, volume.requested ?? volume.free);
 }
 
-/** The disk's size at the end: grown to what the claim asks for and its filesystem bears, never cut. A device has its size. */
+/**
+ * Grows the disk to the PVC's request, as far as the filesystem allows. It never shrinks, and never grows on a device.
+ */
 export function finalDiskSize(virtualSize: number, volume: Volume): number {
   if (volume.kind === "block" || volume.requested === undefined) return virtualSize;
   return Math.max(virtualSize, Math.min(usableSpace(volume.overhead, availableSpace(volume)), volume.requested));
 }
 
 /**
- * Size of a disk without an image. On a device: the bytes to fill with zeros, which is asked for by preallocation only.
- * @param requested of a device's claim; undefined: all of it
+ * The size of a blank disk. On a device this is the number of bytes to zero, which only preallocation requires.
+ * @param requested the request of a block PVC; undefined uses the whole device
  */
 export function blankDiskSize(volume: Volume, preallocation: boolean, requested?: number): number {
   if (volume.kind === "filesystem") return usableSpace(volume.overhead, availableSpace(volume));
   return preallocation ? Math.min(volume.capacity, requested ?? volume.capacity) : 0;
 }
 
-/** For the log, where the disk will be smaller than the claim promises; undefined where it is not. */
+/** A log message if the disk will be smaller than the PVC requests. */
 export function sizeWarning(volume: Volume): string | undefined {
   if (volume.kind === "block" || volume.requested === undefined || volume.free >= volume.requested) return undefined;
   return `available space ${volume.free} is less than the requested size ${volume.requested}: the disk will be smaller`;
 }
 
 /**
- * @param known `at least`: of a stream that has not ended yet
- * @throws TargetError TARGET_TOO_SMALL with every figure that is needed to choose a claim that works
+ * @param known `at least` for a stream that has not ended yet
+ * @throws TargetError TARGET_TOO_SMALL with the figures needed to choose a PVC size
  */
 export function requireRoom(virtualSize: number, volume: Volume, known: "exactly" | "at least" = "exactly"): void {
   const available = availableSpace(volume);
@@ -81,8 +83,8 @@ export function requireRoom(virtualSize: number, volume: Volume, known: "exactly
 }
 
 /**
- * A claim of whole MiB on which a disk of this size is usable, in MiB: the smallest one, unless this filesystem was seen to take
- * more for itself than the overhead says, as that of a small volume does.
+ * The smallest PVC size, in MiB, that fits the disk. It is raised if this filesystem's actual overhead exceeds the
+ * configured one, as it does on small volumes.
  */
 function claimFor(virtualSize: number, volume: Volume): number {
   if (volume.kind === "block") return Math.ceil(requiredSpace(0, virtualSize) / MIB);

@@ -1,10 +1,10 @@
 /**
- * How the worker ends: exit status and termination message, for every result and failure. Pure; writing is its caller's.
+ * Computes the worker's exit status and termination message. The caller writes the message.
  *
- * The message is one line of at most 4096 bytes, because the kubelet cuts longer ones, and half a JSON is none. A result is
- * a JSON object whose keys have a fixed order and are left out when they are empty; a failure is plain text with its code in
- * brackets at the end. Two kinds of failure are JSON with exit 0, so that nothing restarts them: a wrong checksum, and under
- * our own controller whatever no restart can mend.
+ * The message is one line of at most 4096 bytes, because the kubelet truncates longer ones, which breaks JSON. A result
+ * is a JSON object with a fixed key order and no empty keys. A failure is plain text that ends with its code in
+ * brackets. Failures that must not be restarted are JSON with exit status 0: a checksum mismatch and, under decant's
+ * controller, every terminal error.
  */
 import { failureText } from "./failure-text.ts";
 import type { FailureSite } from "./failure-text.ts";
@@ -14,17 +14,17 @@ import { withoutSecrets } from "./without-secrets.ts";
 
 export interface Ending {
   readonly exit: number;
-  /** Undefined: nothing is written. */
+  /** Undefined if no message is written. */
   readonly message: string | undefined;
-  /** Keys of the labels that the message has no room for, for the log. */
+  /** Keys of the labels that did not fit, for the log. */
   readonly droppedLabels: readonly string[];
 }
 
-/** The contract's keys, in its order, then ours. */
+/** CDI's keys in CDI's order, then decant's. */
 export interface TerminationMessage {
   readonly scratchSpaceRequired?: boolean | undefined;
   readonly preallocationApplied?: boolean | undefined;
-  /** Of the upload server. */
+  /** Set only by the upload server. */
   readonly deadlinePassed?: boolean | undefined;
   readonly vddkInfo?: { readonly Version: string; readonly Host: string } | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
@@ -37,14 +37,14 @@ export interface TerminationMessage {
 }
 
 export interface ImportResult {
-  /** Only what was done. */
+  /** True only if preallocation was actually done. */
   readonly preallocationApplied: boolean;
   readonly labels?: Readonly<Record<string, string>>;
   readonly vddkInfo?: TerminationMessage["vddkInfo"];
   readonly diskSize?: number | undefined;
 }
 
-/** Of a termination message, in bytes: the kubelet's. */
+/** The kubelet's limit for a termination message, in bytes. */
 export const MAX_MESSAGE_LENGTH = 4096;
 
 const COMPLETE = "Import Complete";
@@ -62,12 +62,12 @@ export function successEnding({ preallocationApplied, labels, vddkInfo, diskSize
   });
 }
 
-/** Asks to be started again with a scratch volume. */
+/** Requests a restart with a scratch volume. */
 export function scratchEnding(): Ending {
   return jsonEnding({ scratchSpaceRequired: true, preallocationApplied: false, message: COMPLETE });
 }
 
-/** A blank device that nobody filled is what it was: there is nothing to say. */
+/** A blank block volume without preallocation is untouched and gets no message. */
 export function blankEnding(kind: "block" | "filesystem", preallocationApplied: boolean): Ending {
   if (kind === "block" && !preallocationApplied) return { exit: EXIT_OK, message: undefined, droppedLabels: [] };
   return jsonEnding({ preallocationApplied, message: COMPLETE });
@@ -75,7 +75,7 @@ export function blankEnding(kind: "block" | "filesystem", preallocationApplied: 
 
 export interface FailureOptions {
   readonly ownController: boolean;
-  /** Texts that must not appear, whatever an error says. */
+  /** Strings to redact from the message. */
   readonly secrets: readonly string[];
 }
 
@@ -95,8 +95,8 @@ export function failureEnding(error: unknown, site: FailureSite, { ownController
 }
 
 /**
- * The JSON form, which always fits: labels go from the end until it does, and if that is not enough the message is cut.
- * @param suffix of the message, never cut
+ * Encodes the JSON form within the limit: drops labels from the end, and truncates the message if that is not enough.
+ * @param suffix appended to the message, and never truncated
  */
 export function encodeMessage(
   fields: TerminationMessage,
@@ -115,7 +115,7 @@ function jsonEnding(fields: TerminationMessage, suffix?: string): Ending {
   return { exit: EXIT_OK, ...encodeMessage(fields, suffix) };
 }
 
-/** JSON leaves out what is undefined. */
+/** JSON.stringify omits undefined values. */
 function serialise(fields: TerminationMessage, message: string): string {
   const { scratchSpaceRequired, preallocationApplied, deadlinePassed, vddkInfo, labels, code, terminal } = fields;
   return JSON.stringify({
@@ -131,7 +131,7 @@ function serialise(fields: TerminationMessage, message: string): string {
   });
 }
 
-/** How many of the first labels `room` bytes hold, besides what is around them. */
+/** Counts the leading labels that fit in `room` bytes, including their JSON syntax. */
 function countLabels(entries: readonly (readonly [string, string])[], room: number): number {
   let used = Buffer.byteLength(`"labels":{},`);
   for (const [index, [key, value]] of entries.entries()) {
@@ -142,8 +142,8 @@ function countLabels(entries: readonly (readonly [string, string])[], room: numb
 }
 
 /**
- * Cuts the text, where it must be cut, between two characters; the suffix stays.
- * @param lengthWith bytes of the whole message with this text in it: JSON takes up to six for one
+ * Truncates the text at a character boundary if necessary, and keeps the suffix.
+ * @param lengthWith returns the size of the whole message with this text; JSON escapes take up to six bytes each
  */
 function fit(text: string, suffix: string, lengthWith: (whole: string) => number): string {
   if (lengthWith(text + suffix) <= MAX_MESSAGE_LENGTH) return text + suffix;
@@ -159,8 +159,8 @@ function fit(text: string, suffix: string, lengthWith: (whole: string) => number
 }
 
 /**
- * The beginning of a text, and an ellipsis that shows that it is no more.
- * @param length of what is kept, in bytes; a character that it cuts through is left out
+ * Truncates a text and appends an ellipsis.
+ * @param length the bytes to keep; a partial character is dropped
  */
 export function cutBytes(bytes: Buffer, length: number): string {
   let end = length;

@@ -1,13 +1,13 @@
 /**
- * Blots secrets out of a text that is about to be shown: a last net under redact.ts, for what other programs and libraries say.
+ * Redacts secrets from text before it is shown. It backs up redact.ts for messages from other programs and libraries.
  */
 
-/** Shorter secrets would blot out half of every sentence, and are guessed sooner than read. */
+/** Redacting shorter secrets would garble ordinary text, and they are easy to guess anyway. */
 const MIN_SECRET_LENGTH = 4;
 
-/** `text` with `***` in the place of each secret. */
+/** Replaces each secret in `text` with `***`. */
 export function withoutSecrets(text: string, secrets: readonly string[]): string {
-  // The longest first: one may be part of another.
+  // Longest first, because one secret may contain another.
   const hidden = secrets.filter((secret) => secret.length >= MIN_SECRET_LENGTH).sort((a, b) => b.length - a.length);
   return hidden.reduce((shown, secret) => shown.replaceAll(secret, () => "***"), text);
 }

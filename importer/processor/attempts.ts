@@ -1,7 +1,7 @@
 /**
- * One import, tried again from the first byte where that may help: once as one stream, if the server's ranges turn out not to
- * be what it said they are; and once if the bytes changed on the way, or a cut cannot be continued. Each attempt is a run of
- * its own with a new source and a new target, so nothing of a failed one stays.
+ * Runs an import, and restarts it from the beginning where that can help: once as a single stream if the server's
+ * ranges prove unusable, and once if the source changed or a download cannot be resumed. Each attempt gets a new source
+ * and target, so nothing of a failed one remains.
  */
 import { DataProcessor } from "./data-processor.ts";
 import type { Report } from "./report.ts";
@@ -16,7 +16,7 @@ import type { Target } from "../targets/target.ts";
 export interface ImportPlaces {
   readonly source: Source;
   readonly target: Target;
-  /** Opens the target once more, after it was given up. */
+  /** Reopens the target after it was aborted. */
   readonly reopenTarget: () => Target;
 }
 
@@ -36,17 +36,17 @@ export class ImportAttempts {
     this.#processor = new DataProcessor(places.source, places.target, options, signal);
   }
 
-  /** Of the present attempt. */
+  /** The current attempt's progress. */
   get progress(): Progress {
     return this.#processor.progress;
   }
 
-  /** The path of the present attempt. */
+  /** The current attempt's phases. */
   get phases(): readonly PhaseRecord[] {
     return this.#processor.phases;
   }
 
-  /** As DataProcessor.run. @throws what the last attempt threw */
+  /** See DataProcessor.run. @throws the last attempt's error */
   async run(): Promise<Report> {
     for (;;) {
       try {

@@ -1,7 +1,7 @@
 /**
- * The data processor: runs the phase machine for one image, from its first byte to a disk that is safely on its target.
+ * Runs the phase machine for one image, from its first byte to a committed disk.
  *
- * There is no phase for errors: a step throws, and here everything is stopped and the target told to leave nothing usable.
+ * There is no error phase. When a step throws, the processor stops everything and aborts the target.
  */
 import { performance } from "node:perf_hooks";
 import { nextPhase, transitions } from "../phases.ts";
@@ -23,7 +23,7 @@ import { resize } from "./steps/resize.ts";
 import { transfer } from "./steps/transfer.ts";
 import type { Target } from "../targets/target.ts";
 
-/** How long a step may take to notice that everything it uses is closed. */
+/** How long a step may take to notice that its resources are closed. */
 const STOP_GRACE_MS = 1000;
 
 export class DataProcessor {
@@ -49,19 +49,19 @@ export class DataProcessor {
     return this.#context.meter.progress(this.#phase);
   }
 
-  /** Whether the image comes in ranges over the network, and not as one stream. */
+  /** Whether the image is read with range requests instead of as one stream. */
   get readsRanges(): boolean {
     return this.#context.meter.readsRanges;
   }
 
-  /** The path so far. */
+  /** The phases completed so far. */
   get phases(): readonly PhaseRecord[] {
     return this.#phases;
   }
 
   /**
-   * Runs to the end. Whatever happens, threads are gone and the source is closed when this settles; after a failure the
-   * target holds nothing that boots.
+   * Runs all phases. When this settles, the threads have stopped and the source is closed. After a failure the target
+   * is not bootable.
    * @throws the first error of any step; Interrupted if the signal came first; ScratchNeeded
    */
   async run(): Promise<Report> {

@@ -1,5 +1,5 @@
 /**
- * SHA-256 of a whole disk.
+ * Computes the SHA-256 of a whole disk.
  */
 import { createHash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -12,8 +12,8 @@ import type { Context, ImageFile } from "./state.ts";
 const zeros = Buffer.alloc(1024 * 1024);
 
 /**
- * Of what is on the target, read again; of the source's contents where the target is `null:`.
- * @param size bytes of the disk
+ * Reads the target back, or decodes the source again if the target is `null:`.
+ * @param size the disk size in bytes
  */
 export async function digestTarget(
   { target, options, signal }: Context,
@@ -30,7 +30,7 @@ export async function digestTarget(
   });
 }
 
-/** @param pause called after a MiB or so, that signals are served */
+/** @param pause called about once per MiB, so that signals are handled */
 async function sha256Of(
   pieces: Iterable<DiskPiece> | AsyncIterable<DiskPiece>,
   size: number,

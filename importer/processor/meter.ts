@@ -24,7 +24,7 @@ export class Meter {
     return (this.#counted = new CountedStream(stream));
   }
 
-  /** Times the unwrapped bytes: what they take beyond the source's own is the cost of the wrappers. */
+  /** Times the unwrapped stream. Its wait time minus the source's is the cost of the wrappers. */
   timeImage(stream: ByteStream): ByteStream {
     this.#image = { timed: new CountedStream(stream), waitedBeforeMs: this.sourceWaitMs };
     return this.#image.timed;

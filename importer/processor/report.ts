@@ -7,12 +7,12 @@ import type { PhaseRecord } from "../phases.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { Context } from "./state.ts";
 
-/** What a run did. Sizes in bytes. */
+/** Sizes are in bytes. */
 export interface Report {
   readonly wrappers: readonly string[];
-  /** The image's; `tar` where an archive was unpacked. */
+  /** The image's format, or `tar` if an archive was unpacked. */
   readonly format: string;
-  /** Of an archive the contents of its files. */
+  /** For an archive, the total size of its files. */
   readonly virtualSize: number;
   /** After growing. */
   readonly size: number;
@@ -21,11 +21,11 @@ export interface Report {
   readonly bytesWritten: number;
   /** Bytes of the disk that read as zeros and were not written. */
   readonly bytesZeroed: number;
-  /** Bytes that had to wait in a spill file. */
+  /** Bytes that went through a spill file. */
   readonly spilledBytes: number;
   /** Bytes of the disk that were kept from an earlier run. */
   readonly resumedBytes: number;
-  /** How often the source was continued after a cut. */
+  /** How often an interrupted download was resumed. */
   readonly resumes: number;
   readonly warnings: readonly Warning[];
   readonly notes: readonly Warning[];
@@ -33,9 +33,9 @@ export interface Report {
   /** Where the time went, summed over threads. */
   readonly totals: Totals;
   readonly waitedForSourceMs: number;
-  /** Taking off wrappers, where a stream passes. */
+  /** Time spent decompressing and unpacking a stream. */
   readonly unwrapMs: number;
-  /** At the end, until all is safely in its place. */
+  /** Time spent in the final sync and commit. */
   readonly flushMs: number;
   readonly digest: string | undefined;
 }

@@ -7,9 +7,7 @@ import type { Target } from "../targets/target.ts";
 import { mayRestart } from "./retry-hints.ts";
 import type { Context, StateOf } from "./state.ts";
 
-/**
- * Only a remote image with random access has one. It is a hash because the URL may be signed.
- */
+/** Only a remote image with random access has a key. It is a hash, because the URL may be signed. */
 export function resumeKey({ source }: Context, state: StateOf<"stream" | "random-access">): string | undefined {
   if (state.outcome === "stream" || source.ranges === undefined) return undefined;
   const { place, representation } = source.ranges.spec;

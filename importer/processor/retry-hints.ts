@@ -1,9 +1,8 @@
 /**
- * Two facts that stand in the context of a source's error, for whoever owns the target. `restart: "from-zero"`: the bytes that
- * came are worthless or cannot be continued, reading all of it again may help, once. `ranges: "unusable"`: this server does not
- * serve the ranges that were asked for, one stream may do.
+ * Reads the retry hints in a source error's context. `restart: "from-zero"` means that the download cannot be resumed,
+ * but one restart may help. `ranges: "unusable"` means that range requests failed, but a single stream may work.
  *
- * Apart from what sets them: every run asks, and Node.js's HTTP, which those load, is 9 MB and 20 ms of a local conversion.
+ * This module is separate from the HTTP code that sets the hints, which would cost a local conversion 9 MB and 20 ms.
  */
 import { SourceError } from "../errors.ts";
 

@@ -9,25 +9,25 @@ import type { SpillPlace } from "../engine/spill-file.ts";
 
 export interface RunOptions {
   /**
-   * The disk's size at the end for an image of this virtual size; both in bytes. Never less than the image's. Asked before
-   * the first byte is written, if it is known then, and at the end.
+   * Maps a virtual size to the final disk size, which is never smaller. Called before the first write if the virtual
+   * size is known, and again at the end.
    * @throws UsageError, TargetError TARGET_TOO_SMALL
    */
   readonly finalSize: (virtualSize: number) => number;
   readonly format: DiskFormat["name"] | undefined;
   readonly member: string | undefined;
-  /** False: a tar is a raw disk like any other file, as CDI's importer has it. */
+  /** If false, a tar is treated as a raw disk, as in CDI's importer. */
   readonly archives: boolean;
   readonly checksum: Checksum | undefined;
-  /** Read the target again and compare it with the source, decoded a second time. */
+  /** Read the target back and compare it with a second decoding of the source. */
   readonly verify: boolean;
   /** SHA-256 of the disk. */
   readonly digest: boolean;
-  /** The disk shares blocks with a local image where its filesystem can; else they are written. */
+  /** Share blocks with a local image if the filesystem supports it. */
   readonly reflink?: boolean;
   /** Open the files that a local image names. Never set by the worker. */
   readonly follow?: boolean;
-  /** Ranges have failed. */
+  /** Set after range requests have failed. */
   readonly asOneStream?: boolean;
   /** Called when a phase starts. */
   readonly onPhase?: (phase: Phase) => void;
@@ -35,19 +35,19 @@ export interface RunOptions {
   readonly decoders: DecoderChoice;
   /** Warnings are errors. */
   readonly strict: boolean;
-  /** Bytes that a zstd window or an xz dictionary may take. */
+  /** The largest zstd window or xz dictionary, in bytes. */
   readonly memoryLimit: number;
-  /** Where a stream's spill file goes, should it need one. */
+  /** Where a stream's spill file goes, if it needs one. */
   readonly spillFolder: SpillPlace;
   /**
-   * For a stream whose disk's size only its end tells: called with what it is at least.
-   * @throws TargetError TARGET_TOO_SMALL as soon as it is certain
+   * Called with a lower bound of the disk size, for a stream whose size is unknown until its end.
+   * @throws TargetError TARGET_TOO_SMALL as soon as the disk cannot fit
    */
   readonly checkRoom?: (leastSize: number) => void;
   /**
-   * Path of a folder that exists: the source is a tar, compressed or not, whose tree is unpacked into it. No disk is made, and
-   * the target is not used: give it `null:`. Format, member, size, verification and digest mean nothing then. After a wrong
-   * checksum the folder is empty; after another failure what was unpacked stays, and the next run replaces it.
+   * An existing directory to unpack the source into, which must be a plain or compressed tar. The target is unused
+   * (pass `null:`), and format, member, size, verification and digest are ignored. A checksum mismatch empties the
+   * directory. After other failures the unpacked files remain, and the next run replaces them.
    */
   readonly unpackInto?: string | undefined;
 }

@@ -1,8 +1,8 @@
 /**
- * The image once more, for what reads it a second time: --verify, and --digest where the target keeps nothing.
+ * Opens the image a second time, for --verify and for --digest with `null:`.
  *
- * Only a file can be read twice, and a compressed one only as a stream. A file whose checksum is asked for passes as a
- * stream too; here it is opened beside that.
+ * That needs an uncompressed file. With a checksum the first reading is a stream, so the file is opened again beside
+ * it.
  */
 import { driveParser } from "../io/drive-parser.ts";
 import { UsageError } from "../errors.ts";

@@ -62,7 +62,7 @@ function startPool(
   );
 }
 
-/** An unwrapped raw stream is as long as the server says, less a possible VHD footer. */
+/** An uncompressed raw stream has the size that the server states, less a possible VHD footer. */
 function checkMinimumSize({ source, options }: Context, { unwrapped }: Input): void {
   if (unwrapped.wrappers.length > 0 || source.size === undefined) return;
   options.checkRoom?.(Math.max(0, source.size - TAIL_LENGTH));

@@ -1,6 +1,6 @@
 /**
- * Takes the wrappers off a source by the best way that it has: a local file in place, a bare image on a server with
- * ranges by random access, all else as a stream.
+ * Removes a source's wrappers with the best available access: a local file in place, an unwrapped remote image by range
+ * requests, and anything else as a stream.
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { MIB } from "../../formats/bytes.ts";
@@ -19,15 +19,15 @@ import type { Unwrapped, UnwrapOptions } from "../unwrap/unwrap.ts";
 const REMOTE_HEAD_LENGTH = MIB / 2;
 
 export interface UnwrapSourceOptions extends UnwrapOptions {
-  /** All bytes have to pass, in order, for a checksum of them. */
+  /** Every byte must be read in order, for a checksum. */
   readonly inOrder: boolean;
   /** Undefined: files that the image names are never opened. */
   readonly follow?: FollowOptions | undefined;
-  /** Ranges have failed before. */
+  /** Set after range requests have failed. */
   readonly asOneStream: boolean;
-  /** Told what is to be read in ranges over the network, and if it cannot: to be closed, also while it waits. */
+  /** Receives the remote file, which the caller must close even during a read; or undefined if ranges are unusable. */
   readonly opened: (remote: RandomAccess | undefined) => void;
-  /** Put around the bytes as they are stored, where they pass as a stream. */
+  /** Wraps the stored bytes if they are read as a stream. */
   readonly passing: (stream: ByteStream) => ByteStream;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Compares the target, read again, with the source, decoded a second time.
+ * Reads the target back and compares it with a second decoding of the source.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { hex } from "../../formats/bytes.ts";
@@ -18,7 +18,7 @@ export async function verifyTarget({ target, options, signal }: Context, { image
   for await (const piece of readPieces(image, file, options.decoders)) {
     let at = 0;
     while (at < piece.length) {
-      // Zeros that are a hole of the target need no reading: a disk of many TiB is mostly that.
+      // Skip zeros that are holes in the target, which make up most of a very large disk.
       if (piece.bytes === undefined) at = Math.max(at, target.nextData(piece.offset + at) - piece.offset);
       const length = Math.min(COMPARE_LENGTH, piece.length - at);
       const expected = piece.bytes?.subarray(at, at + length);

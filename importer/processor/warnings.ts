@@ -17,7 +17,7 @@ export function checkWarnings({ unwrapped, image }: ImageInput, { strict }: RunO
   });
 }
 
-/** What was dropped or overruled. */
+/** Notes about what was dropped or overridden. */
 export function notesOf({ unwrapped, image }: ImageInput, virtualSize: number, finalSize: number): readonly Warning[] {
   const notes = [...unwrapped.notes, ...(image.notes ?? [])];
   for (const capacity of unwrapped.capacities.filter((size) => size !== virtualSize)) {

@@ -1,8 +1,8 @@
 /**
- * Aligned memory for O_DIRECT, over @ronomon/direct-io.
+ * Aligned memory for O_DIRECT, from @ronomon/direct-io.
  *
- * The package is native and optional. It is loaded when it is first asked for; without it O_DIRECT is not used and
- * everything is written through the page cache. Works from worker threads too.
+ * The package is native, optional and loaded on demand, also in worker threads. Without it, writes go through the page
+ * cache.
  */
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -32,8 +32,8 @@ function load(): DirectIo | undefined {
 }
 
 /**
- * Debian's node-gyp links an addon to Debian's own Node.js, as a library. Loaded in this one, it brings that one with it, and
- * the process ends with a segmentation fault.
+ * Debian's node-gyp links addons against Debian's libnode. Loading one into another Node.js pulls that library in and
+ * causes a segmentation fault.
  * @param addon path of a shared library
  */
 export function needsAnotherNode(addon: string): boolean {

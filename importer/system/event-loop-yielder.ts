@@ -1,16 +1,16 @@
 /**
- * Lets timers and signals run in loops that would else never wait: bytes that are there at once, tables that name no data.
+ * Lets timers and signals run during loops that never wait, such as over buffered data or empty tables.
  */
 import { performance } from "node:perf_hooks";
 import { setImmediate as nextTurn } from "node:timers/promises";
 
-/** How long others may be kept waiting. */
+/** The longest time that the event loop is blocked. */
 const TURN_MS = 50;
 
 export class EventLoopYielder {
   #last = performance.now();
 
-  /** A promise to wait for when it is time for a turn; undefined until then. */
+  /** Returns a promise to await if it is time to yield, else undefined. */
   due(): Promise<void> | undefined {
     return performance.now() - this.#last < TURN_MS ? undefined : this.#take();
   }

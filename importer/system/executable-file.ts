@@ -1,9 +1,9 @@
 /**
- * Programs of the machine, looked for before they are started.
+ * Checks for a program before it is started.
  */
 import fs from "node:fs";
 
-/** Whether `file` is there, is a file, and may be run by this user. */
+/** Whether `file` is a regular file that this user may execute. */
 export function isExecutable(file: string): boolean {
   try {
     fs.accessSync(file, fs.constants.X_OK);

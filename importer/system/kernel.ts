@@ -1,16 +1,15 @@
 /**
- * Kernel calls that Node.js lacks, over koffi and the C library.
+ * System calls that Node.js lacks, through koffi and the C library.
  *
- * koffi is native and optional, and is loaded when `loadKernel` is first called, in each thread for itself. Where it or glibc
- * is missing there is no kernel, and callers do with writes and truncation. A call answers with the name of an error number
- * (`EOPNOTSUPP`) or undefined for success: "cannot here" is a value, and callers decide what is a failure.
- * Every call is retried after a signal. Offsets and lengths are bytes.
+ * koffi is native and optional, and each thread loads it on its first `loadKernel`. Without koffi or glibc, callers
+ * fall back to writes and truncation. A call returns an errno name (`EOPNOTSUPP`) or undefined on success, so that
+ * callers decide what counts as a failure. Calls are retried on EINTR. Offsets and lengths are in bytes.
  */
 import fs from "node:fs";
 import { createRequire } from "node:module";
 import os from "node:os";
 
-/** The name of an error number, `ENOSPC` for instance. */
+/** An errno name, such as `ENOSPC`. */
 export type Errno = string;
 
 /**
@@ -22,34 +21,34 @@ export type FallocateMode = "allocate" | "keep-size" | "punch-hole" | "zero-rang
 export interface DeviceGeometry {
   /** Bytes. */
   readonly size: number;
-  /** Bytes; what a write must be a multiple of. */
+  /** In bytes. Writes must be a multiple of it. */
   readonly logicalSectorSize: number;
   readonly physicalSectorSize: number;
 }
 
 export interface Kernel {
   fallocate(fd: number, mode: FallocateMode, offset: number, length: number): Errno | undefined;
-  /** Makes a device's range read as zeros; the kernel writes them where the device has no command for it. Unmaps nothing. */
+  /** Zeroes a device's range without unmapping it. The kernel writes zeros if the device has no command for that. */
   blockZeroOut(fd: number, offset: number, length: number): Errno | undefined;
   deviceGeometry(fd: number): DeviceGeometry | Errno;
-  /** Lets a range of one file share the blocks of another's. Whole blocks; a length of 0 means up to the end of `fromFd`. */
+  /** Reflinks a range of whole blocks from another file. A length of 0 extends to the end of `fromFd`. */
   cloneRange(fromFd: number, fromOffset: number, fd: number, offset: number, length: number): Errno | undefined;
-  /** Waits for pages that are on their way to the disk, then starts to write all dirty ones, and does not wait for those. */
+  /** Waits for writeback in progress, then starts writeback of all dirty pages without waiting for it. */
   waitAndStartWriteback(fd: number): Errno | undefined;
   /** Drops the file's clean pages from the cache. */
   dropCleanPages(fd: number): Errno | undefined;
   /**
-   * The first data (or hole) at or after `offset`; moves the descriptor's position. At the end of the file, or where
-   * nothing but a hole follows, ENXIO.
+   * Seeks to the first data or hole at or after `offset`. Returns ENXIO at the end of the file, or if only a hole
+   * follows.
    */
   seek(fd: number, what: "data" | "hole", offset: number): number | Errno;
-  /** An exclusive lock on the open file, without waiting. EWOULDBLOCK (as EAGAIN): somebody else has it. */
+  /** Takes an exclusive flock without waiting. Returns EAGAIN (EWOULDBLOCK) if it is held elsewhere. */
   lock(fd: number): Errno | undefined;
-  /** Everything that was written to the filesystem of this descriptor is on stable storage when this returns. */
+  /** syncfs(2): flushes the descriptor's whole filesystem to stable storage. */
   syncFilesystem(fd: number): Errno | undefined;
-  /** Makes a named pipe. @param path bytes, without the NUL at their end */
+  /** Creates a named pipe. @param path without a trailing NUL */
   makePipe(path: Uint8Array, mode: number): Errno | undefined;
-  /** The address of the first byte, as long as somebody holds the buffer: V8 does not move array buffers. */
+  /** The address of the first byte. It is valid while the buffer is alive, because V8 does not move array buffers. */
   address(bytes: Uint8Array): bigint;
   /** _exit(2): ends the process at once, where exit() would wait for a thread whose read may never return. */
   exitNow(status: number): void;
@@ -86,39 +85,39 @@ const SEEK_HOLE = 4;
 
 const LOCK_EX_NB = 2 | 4; // asm-generic/fcntl.h, flock
 
-/** sysfs counts a device's size in these, whatever its sector. */
+/** sysfs reports sizes in 512-byte units on every device. */
 const SYSFS_SECTOR = 512;
 
-/** Error numbers that mean "not here": by the filesystem, the device, the kernel's version, or a container's filter. */
+/** Errors that mean that the filesystem, device, kernel version or seccomp filter does not support a call. */
 const UNSUPPORTED: readonly Errno[] = ["EOPNOTSUPP", "ENOTSUP", "ENOSYS", "EINVAL", "ENOTTY", "ESPIPE", "EPERM"];
 
 export function isUnsupported(errno: Errno): boolean {
   return UNSUPPORTED.includes(errno);
 }
 
-/** An error as node:fs throws it, for what a call answered. */
+/** Builds an error like those of node:fs from an errno name. */
 export function kernelError(errno: Errno, call: string): Error {
   return Object.assign(new Error(`${errno}: ${call}`), { code: errno, syscall: call });
 }
 
 let loaded: { readonly kernel: Kernel | undefined } | undefined;
 
-/** The kernel calls; undefined without koffi or glibc. Loads them on the first call: 19 ms (Node.js 24, x86-64). */
+/** Undefined without koffi or glibc. The first call loads them, which takes about 19 ms. */
 export function loadKernel(): Kernel | undefined {
   loaded ??= { kernel: openKernel() };
   return loaded.kernel;
 }
 
 /**
- * Bytes of an open block device, from the kernel or, without koffi, from sysfs.
- * @param rdev as fs.Stats has it
- * @throws Error where neither tells
+ * The size of an open block device in bytes, from an ioctl or, without koffi, from sysfs.
+ * @param rdev from fs.Stats
+ * @throws Error if neither works
  */
 export function deviceSize(fd: number, rdev: number): number {
   return deviceGeometry(fd, rdev, loadKernel()).size;
 }
 
-/** As `deviceSize`, and the sectors. */
+/** Like `deviceSize`, but includes the sector sizes. */
 export function deviceGeometry(fd: number, rdev: number, kernel: Kernel | undefined): DeviceGeometry {
   const known = kernel?.deviceGeometry(fd);
   if (typeof known === "object") return known;
@@ -132,12 +131,12 @@ export function deviceGeometry(fd: number, rdev: number, kernel: Kernel | undefi
   };
 }
 
-/** Where sysfs describes a block device. @param rdev as fs.Stats has it (glibc's makedev) */
+/** A block device's directory in sysfs. @param rdev from fs.Stats (glibc's makedev) */
 export function deviceFolder(rdev: number): string {
   return `/sys/dev/block/${deviceNumber(rdev)}`;
 }
 
-/** `major:minor`. @param rdev as fs.Stats has it (glibc's makedev) */
+/** Formats `major:minor`. @param rdev from fs.Stats (glibc's makedev) */
 export function deviceNumber(rdev: number): string {
   const bits = BigInt(rdev);
   const major = ((bits >> 8n) & 0xfffn) | ((bits >> 32n) & 0xfffff000n);
@@ -179,7 +178,7 @@ function bindCalls(koffi: Koffi): Kernel {
   const syncfs = libc.func("int syncfs(int fd)");
   const mkfifo = libc.func("int mkfifo(const uint8_t *path, uint32_t mode)");
 
-  /** Calls until no signal comes between. The answer, or the error's name. */
+  /** Retries on EINTR. Returns the result or the errno name. */
   function retried(call: () => number): number | Errno {
     for (;;) {
       const answer = call();
@@ -218,7 +217,7 @@ function bindCalls(koffi: Koffi): Kernel {
     waitAndStartWriteback: (fd) =>
       failure(() => syncFileRange(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE)), // 0, 0: the whole file
     dropCleanPages(fd) {
-      const number = fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); // answers with the error number itself
+      const number = fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); // returns the error number instead of setting errno
       return number === 0 ? undefined : errnoOf(number);
     },
     seek: (fd, what, offset) => retried(() => lseek(fd, offset, what === "data" ? SEEK_DATA : SEEK_HOLE)),

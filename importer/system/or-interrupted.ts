@@ -3,6 +3,7 @@ import { addAbortListener } from "node:events";
 import { Interrupted } from "../errors.ts";
 
 /**
+ * @param late disposes of a result that arrives after the interrupt
  * @param late what the work has brought to nobody's use after that
  * @throws Interrupted as soon as the signal is aborted
  */

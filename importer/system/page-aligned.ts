@@ -1,16 +1,15 @@
 /**
- * Memory for reads and writes, at the start of a page.
+ * Page-aligned buffers for reads and writes.
  *
- * The kernel copies faster to and from memory that is aligned, and what V8 allocates lies 16 bytes after a page's start
- * (glibc's header). Copying 929 MiB from one file to another through a buffer of 2 MiB, median of four, on a busy machine:
- * 1.6 s in the kernel as it comes, 1.1 s aligned to a cache line or to a page.
+ * V8's allocations start 16 bytes into a page, after glibc's header. The kernel copies a file in about 30 % less time
+ * through aligned memory.
  */
 import { loadKernel } from "./kernel.ts";
 
-/** Bytes; what memory has to be longer by for a page to start in it where it should. */
+/** The page size, and so the extra length needed to align a buffer. */
 export const PAGE = 4096;
 
-/** glibc's header before large memory: all that is known of an address where nobody can be asked. */
+/** glibc's header before a large allocation. It is assumed if the real address is unavailable. */
 const LIKELY_REMAINDER = 16;
 
 /** Not zeroed. */
@@ -20,7 +19,7 @@ export function pageAligned(length: number): Buffer<ArrayBuffer> {
   return memory.subarray(start, start + length);
 }
 
-/** Bytes to the first start of a page: 0 to 4095. */
+/** The distance to the next page boundary: 0 to 4095. */
 export function pageStart(memory: Uint8Array): number {
   const address = loadKernel()?.address(memory);
   const remainder = address === undefined ? LIKELY_REMAINDER : Number(address % BigInt(PAGE));

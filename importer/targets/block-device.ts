@@ -1,9 +1,9 @@
 /**
  * A block device as a target.
  *
- * It is never assumed to hold zeros. Its first and last MiB are zeroed before anything is written, and what goes to its first
- * MiB waits in memory until commit, so that a run that ends in any other way, killed or without power, leaves nothing that
- * boots. After a commit what lies behind a shorter disk is as it was. All writes are whole logical sectors.
+ * The device is not assumed to be zeroed. Its first and last MiB are zeroed before any write, and the disk's first MiB
+ * is held in memory until commit, so that a killed run or a power loss leaves nothing bootable. A commit preserves data
+ * beyond the end of a shorter disk. All writes are whole logical sectors.
  */
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
@@ -29,7 +29,7 @@ export interface BlockDeviceOptions {
   readonly assumeZero: boolean;
   /** Keep a checkpoint in this directory, and continue from one. */
   readonly stateFolder?: string | undefined;
-  /** Undefined: no kernel calls. */
+  /** Undefined if native calls are unavailable. */
   readonly kernel: Kernel | undefined;
 }
 
@@ -40,7 +40,7 @@ function newMark(): string {
 
 const { O_DIRECT, O_EXCL, O_RDWR } = fs.constants;
 
-/** @throws TargetError TARGET_BUSY (mounted, or part of something), TARGET_DENIED, TARGET_IO */
+/** @throws TargetError TARGET_BUSY (mounted, or held by another device), TARGET_DENIED, TARGET_IO */
 export function openBlockDevice(name: string, options: BlockDeviceOptions): Target {
   const notes: string[] = [];
   const { rdev } = fs.statSync(name);
@@ -48,7 +48,7 @@ export function openBlockDevice(name: string, options: BlockDeviceOptions): Targ
   if (use !== undefined) throw busy(name, use, undefined);
   const { fd, direct } = openDescriptor(name, options.direct, notes);
   try {
-    // The name may have been given to another device between the two.
+    // The path may have been reassigned between the stat and the open.
     return new BlockDeviceTarget(name, fd, fs.fstatSync(fd).rdev, { ...options, direct }, notes);
   } catch (error) {
     fs.closeSync(fd);
@@ -61,7 +61,7 @@ function openDescriptor(name: string, wantsDirect: boolean, notes: string[]): { 
   if (wantsDirect && !direct)
     notes.push("O_DIRECT needs the package @ronomon/direct-io, which is not installed; writing through the page cache");
   try {
-    // On a device O_EXCL asks for exclusive use, which a mount or a device built on it has already.
+    // On a device, O_EXCL fails if it is mounted or another device is stacked on it.
     return { fd: fs.openSync(name, O_RDWR | O_EXCL | (direct ? O_DIRECT : 0)), direct };
   } catch (error) {
     const errno = errnoName(error);
@@ -89,11 +89,11 @@ class BlockDeviceTarget implements Target {
   readonly #direct: boolean;
   readonly #head: Uint8Array;
   readonly #writer: PositionedWriter;
-  /** The device without the held head: what makes the device's own ends. */
+  /** Writes past the held head, directly to the device. */
   readonly #unheld: PositionedWriter;
   readonly #zeroing: DeviceZeroing;
   #size: number | undefined;
-  /** What the device's ends held before begin: behind a shorter disk it comes back at commit. */
+  /** The device's ends before `begin`. Commit restores whatever lies beyond a shorter disk. */
   #oldEnds: readonly { readonly offset: number; readonly bytes: Uint8Array }[] = [];
   #begun = false;
   #open = true;
@@ -121,7 +121,7 @@ class BlockDeviceTarget implements Target {
       writeBehind: options.direct ? undefined : writeBehindSpec(fd, options.kernel !== undefined),
     };
     this.#writer = new PositionedWriter(this.writer);
-    // Locks of its own: a thread that was ended may hold one of the others for ever.
+    // Separate locks, because a terminated thread may still hold one of the shared ones.
     this.#unheld = new PositionedWriter({
       ...this.writer,
       heldHead: undefined,
@@ -158,7 +158,7 @@ class BlockDeviceTarget implements Target {
     this.#oldEnds = this.#ends().map(([offset, length]) => ({ offset, bytes: this.#readBefore(offset, length) }));
     this.#zeroEnds();
     if (this.checkpoints?.isInUse === true) this.#writeMark();
-    // On the disk before any data is: a node that loses power now must not boot what was there before.
+    // Flushed before any data, so that the old content cannot boot after a power loss.
     this.flush();
   }
 
@@ -235,7 +235,7 @@ class BlockDeviceTarget implements Target {
         fs.fsyncSync(this.#fd);
       }
     } catch {
-      // The device fails; its head was zeroed by begin and was not written since, unless in commit.
+      // The device is failing. `begin` zeroed its head, and only commit writes it again.
     }
     try {
       fs.closeSync(this.#fd);
@@ -278,7 +278,7 @@ class BlockDeviceTarget implements Target {
     }
   }
 
-  /** A disk that is shorter than the device has its copy of a GPT at its own end. */
+  /** A disk shorter than the device has its backup GPT at its own end. */
   #zeroDiskTail(): void {
     const end = Math.min(this.capacity, alignUp(this.#size ?? this.capacity, this.sectorSize));
     const start = Math.max(this.#head.length, end - BOOT_AREA);
@@ -300,7 +300,7 @@ class BlockDeviceTarget implements Target {
 
   #readDevice(into: Uint8Array, offset: number): number {
     if (!this.#direct) return readFully(this.#fd, into, offset);
-    // Unaligned memory cannot be read into through O_DIRECT.
+    // O_DIRECT cannot read into unaligned memory.
     const fd = fs.openSync(`/proc/self/fd/${this.#fd}`, "r");
     try {
       return readFully(fd, into, offset);

@@ -1,7 +1,7 @@
 /**
- * The checkpoint of an unfinished disk: a small JSON file that says which jobs are on stable storage.
+ * The checkpoint of an unfinished disk: a small JSON file that records which jobs are on stable storage.
  *
- * Anything doubtful about it means that there is none. Its format is described in docs/sources.md.
+ * A checkpoint that fails any check is ignored. docs/sources.md describes the format.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -25,9 +25,9 @@ export interface Checkpoint {
 export interface CheckpointedTarget {
   readonly name: string;
   readonly fd: number;
-  /** As it was found. */
+  /** The target's length when it was opened. */
   readonly length: number;
-  /** Tells this unfinished disk from any other in the same place. */
+  /** Distinguishes this unfinished disk from any other at the same path. */
   readonly id: () => string;
   readonly notes: string[];
 }
@@ -86,13 +86,13 @@ export class CheckpointStore {
     }
   }
 
-  /** Removes the checkpoint durably. @throws what node:fs does */
+  /** Removes the checkpoint durably. @throws errors of node:fs */
   discard(): void {
     this.#stored = undefined;
     removeCheckpoint(this.#file);
   }
 
-  /** A save that is under way records nothing. */
+  /** A save in progress then records nothing. */
   close(): void {
     this.#isClosed = true;
   }
@@ -113,7 +113,7 @@ export class CheckpointStore {
   }
 }
 
-/** @throws what node:fs does */
+/** @throws errors of node:fs */
 export function removeCheckpoint(file: string): void {
   const found = [file, nextPath(file)].filter((name) => fs.lstatSync(name, { throwIfNoEntry: false }) !== undefined);
   for (const name of found) fs.rmSync(name, { force: true });

@@ -1,14 +1,14 @@
 /**
- * Who uses a block device, for a sentence that helps: mounts of it or of its partitions, and devices built on it.
+ * Finds what uses a block device, for error messages: mounts of it or its partitions, and devices stacked on it.
  *
- * The kernel has the last word (an exclusive open); this names what it found.
+ * The exclusive open is the authoritative check; this only names the user.
  */
 import fs from "node:fs";
 import { deviceFolder, deviceNumber } from "../system/kernel.ts";
 
 /**
- * A phrase such as `mounted at /data`; undefined if nothing is known to use it.
- * @param rdev as fs.Stats has it
+ * Returns a phrase such as `mounted at /data`, or undefined if no use is found.
+ * @param rdev from fs.Stats
  */
 export function deviceUse(rdev: number): string | undefined {
   const folder = deviceFolder(rdev);
@@ -34,7 +34,7 @@ function mountPointOf(numbers: readonly string[]): string | undefined {
   return undefined;
 }
 
-/** Blanks and backslashes are written as `\040`. */
+/** mountinfo escapes spaces and backslashes in octal, as in `\040`. */
 function unescaped(text: string): string {
   return text.replaceAll(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
 }
@@ -51,6 +51,6 @@ function readOrEmpty(file: string): string {
   try {
     return fs.readFileSync(file, "utf8");
   } catch {
-    return ""; // no /proc in here
+    return ""; // /proc is not mounted
   }
 }

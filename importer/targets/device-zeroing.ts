@@ -1,9 +1,9 @@
 /**
- * Makes ranges of a block device read as zeros, by the first method that works here.
+ * Zeroes ranges of a block device with the first method that works.
  *
- * Punching a hole promises zeros and may unmap; with BLKZEROOUT the kernel writes them. A discard is not used: what the range
- * reads as afterwards may change between two reads. A method that is not supported is not tried again. All drop the range's
- * pages from the cache, so ranges are whole pages, and no other thread may be writing in them.
+ * Punching a hole guarantees zeros and may unmap; BLKZEROOUT makes the kernel write them. Discard is not used, because
+ * a discarded range may read differently each time. An unsupported method is not tried again. All methods drop the
+ * range from the page cache, so ranges are whole pages that no other thread may be writing.
  */
 import { alignDown, alignUp } from "../../formats/bytes.ts";
 import { isUnsupported, kernelError } from "../system/kernel.ts";
@@ -13,17 +13,17 @@ type Method = "zero-range" | "punch-hole" | "zero-out";
 
 const PAGE = 4096;
 
-/** What the kernel answers when a SCSI disk does not know a command that it had announced. */
+/** The kernel's error if a SCSI disk rejects a command that it advertised. */
 const REFUSED_BY_DISK = "EREMOTEIO";
 
 export interface DeviceZeroingOptions {
   readonly fd: number;
   readonly sectorSize: number;
   readonly capacity: number;
-  /** Zeros are to take space: nothing is unmapped. */
+  /** Keep zeroed ranges allocated instead of unmapping them. */
   readonly preallocate: boolean;
   readonly kernel: Kernel | undefined;
-  /** For the edges of a range. */
+  /** Writes the unaligned edges of a range. */
   writeZeros(offset: number, length: number): void;
 }
 
@@ -44,8 +44,8 @@ export class DeviceZeroing {
   }
 
   /**
-   * @returns false if no method works here; some of the range may read as zeros already
-   * @throws what node:fs throws, or an error of the same shape
+   * @returns false if no method works; part of the range may be zeroed already
+   * @throws errors of node:fs, or of the same shape
    */
   zero(offset: number, length: number): boolean {
     if (this.#methods.length === 0) return false;
@@ -67,7 +67,7 @@ export class DeviceZeroing {
     return false;
   }
 
-  /** The part of a range that is whole pieces. The device's last piece may be shorter. */
+  /** The part of a range that is aligned to `piece`. The device's last piece may be shorter. */
   #inside(offset: number, end: number, piece: number): { start: number; end: number } {
     const start = alignUp(offset, piece);
     return { start, end: end === this.#options.capacity ? end : alignDown(end, piece) };

@@ -1,12 +1,9 @@
 /**
- * Flushes what was written of a disk while the rest is being written.
+ * Flushes the disk in the background while it is still being written.
  *
- * Write-behind hands pages to the disk, but a disk, and even more one of a virtual machine, keeps them in a cache of its own
- * and puts them away when it is told to flush. One flush at the end found all of the data there. A flush holds up nobody who
- * writes, so it runs in a thread of Node.js's own.
- *
- * A plain qcow2 of 929 MiB to ext4 on a virtual disk, in turns, seconds with the flush: 3.9, 3.4 and 3.7 with one at the end,
- * 3.0, 3.0 and 2.8 with this; zlib 4.6, 6.2 and 4.8, and 5.7, 3.6 and 3.3.
+ * Write-behind sends pages to the storage device, but a device, especially a virtual one, keeps them in its own cache
+ * until a flush. Flushing early shortens the final flush, which saves about a fifth of the time for a plain qcow2. It
+ * runs on Node.js's thread pool and does not block writers.
  */
 import fs from "node:fs";
 import { MIB } from "../../formats/bytes.ts";
@@ -15,7 +12,7 @@ import type { TargetError } from "../errors.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
 import { bytesWritten } from "./write-behind.ts";
 
-/** So much is written between two flushes, at least. */
+/** The least data between two flushes. */
 const FLUSH_LENGTH = 64 * MIB;
 const LOOK_MS = 50;
 
@@ -28,8 +25,8 @@ export class EarlyFlush {
   #failure: TargetError | undefined;
 
   /**
-   * Begins at once.
-   * @param fail told at once of a flush that fails
+   * Starts immediately.
+   * @param fail called as soon as a flush fails
    */
   constructor(writer: WriterSpec, fail: (error: TargetError) => void) {
     this.#writer = writer;
@@ -38,8 +35,8 @@ export class EarlyFlush {
   }
 
   /**
-   * No flush begins any more; settles when the last one has ended.
-   * @throws TargetError what a flush failed with: the kernel says it once, and the flush at the end would not hear of it
+   * Stops flushing, and waits for a flush in progress.
+   * @throws TargetError if a flush failed: the kernel reports an error only once, so the final flush would miss it
    */
   async close(): Promise<void> {
     clearInterval(this.#timer);

@@ -1,9 +1,9 @@
 /**
- * A file as a target. It is written under a hidden name and gets its own name at commit; a file that it replaces stays until
- * then. It starts as one hole, so zeros are not written unless preallocation asks for them.
+ * A file as a target. It is written under a hidden name and renamed at commit, so a file that it replaces stays until
+ * then. It starts as one hole, so zeros are written only for preallocation.
  *
- * O_DIRECT is used if asked for and possible. Then the file is written in blocks of 4096 bytes and may for a while be longer
- * than the disk; `resize` and `commit` cut it.
+ * With O_DIRECT the file is written in 4096-byte blocks and may temporarily be longer than the disk; `resize` and
+ * `commit` truncate it.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -24,26 +24,26 @@ import { writeBehindSpec } from "./write-behind.ts";
 
 export interface FileOptions {
   readonly preallocate: Preallocation;
-  /** Replace the file that has the name at commit. */
+  /** Replace an existing file at commit. */
   readonly force: boolean;
   readonly direct: boolean;
   /** Keep a checkpoint beside the partial file, and continue from one. */
   readonly resume?: boolean;
-  /** Of the finished file. */
+  /** The mode of the finished file. */
   readonly mode: number;
-  /** Who the finished file should belong to; tried, not enforced. */
+  /** The owner of the finished file, set if permitted. */
   readonly owner: { readonly uid: number; readonly gid: number } | undefined;
-  /** Undefined: no kernel calls. */
+  /** Undefined if native calls are unavailable. */
   readonly kernel: Kernel | undefined;
 }
 
-/** What O_DIRECT writes to a file are multiples of: no disk has larger sectors. */
+/** The block size of O_DIRECT writes. No disk has larger sectors. */
 const DIRECT_BLOCK = 4096;
 
 /**
- * Creates the partial file beside `place`, whose folder exists.
- * @param name  as it is shown
- * @param place absolute path that the disk gets at commit
+ * Creates the partial file beside `place`, whose directory must exist.
+ * @param name the name to show
+ * @param place the absolute path that the disk gets at commit
  * @throws TargetError TARGET_BUSY, TARGET_DENIED, TARGET_NO_SPACE
  */
 export function openFileTarget(name: string, place: string, options: FileOptions): Target {
@@ -65,7 +65,7 @@ export function openFileTarget(name: string, place: string, options: FileOptions
   }
 }
 
-/** It could not be replaced, and that would be found out when all is written. */
+/** Fails early, since the rename at commit could not replace a directory. */
 function refuseFolder(name: string, place: string): void {
   if (fs.lstatSync(place, { throwIfNoEntry: false })?.isDirectory() !== true) return;
   throw new TargetError("TARGET_DENIED", `cannot create the disk: ${name} is a directory`, {
@@ -86,7 +86,7 @@ function openPartial(partial: string, direct: boolean, kernel: Kernel | undefine
       return { fd: createPartial(partial, kernel, fs.constants.O_DIRECT), isDirect: true };
     } catch (error) {
       if (errnoName(error) !== "EINVAL") throw error;
-      fs.rmSync(partial, { force: true }); // a kernel may create the file before it finds that it cannot be direct
+      fs.rmSync(partial, { force: true }); // the kernel may create the file before it rejects O_DIRECT
     }
   }
   return { fd: createPartial(partial, kernel), isDirect: false };
@@ -154,7 +154,7 @@ class FileTarget implements Target {
         fs.ftruncateSync(this.#fd, 0);
       });
     }
-    if (virtualSize === undefined) return; // a stream's end will tell; resize does the rest
+    if (virtualSize === undefined) return; // the size is unknown until the stream ends; resize sets it then
     this.#setLength(virtualSize);
     this.#reserve(virtualSize);
   }
@@ -166,7 +166,7 @@ class FileTarget implements Target {
   readAt(into: Uint8Array, offset: number): number {
     try {
       if (!this.#options.direct) return readFully(this.#fd, into, offset);
-      // Unaligned memory cannot be read into through O_DIRECT.
+      // O_DIRECT cannot read into unaligned memory.
       const fd = fs.openSync(this.#partial, "r");
       try {
         return readFully(fd, into, offset);
@@ -204,7 +204,7 @@ class FileTarget implements Target {
       fs.fsyncSync(this.#fd);
       this.checkpoints?.discard();
       this.#rename();
-      // From here on the disk is whole and in its place: abort must not touch it.
+      // The disk is now complete and in place, so abort must not touch it.
       this.#open = false;
       syncFolder(path.dirname(this.#place));
       fs.closeSync(this.#fd);
@@ -217,12 +217,12 @@ class FileTarget implements Target {
     try {
       if (this.checkpoints?.exists !== true && leadsTo(this.#partial, this.#fd)) fs.unlinkSync(this.#partial);
     } catch {
-      // The hidden name is found and removed by the next run.
+      // The next run removes the partial file.
     }
     try {
       fs.closeSync(this.#fd);
     } catch {
-      // What could not be written was given up anyway.
+      // The data is being discarded anyway.
     }
   }
 
@@ -235,7 +235,7 @@ class FileTarget implements Target {
     this.#size = size;
   }
 
-  /** Preallocation for what the disk has become longer by. */
+  /** Preallocates the part by which the disk has grown. */
   #reserve(size: number): void {
     const { preallocate } = this.#options;
     if (preallocate === "off" || size <= this.#reserved) return;
@@ -268,7 +268,7 @@ class FileTarget implements Target {
       try {
         fs.fchownSync(this.#fd, owner.uid, owner.gid);
       } catch {
-        // Only root gives files away; the disk is then its maker's, as a new file would be.
+        // Only root can change the owner. The disk then belongs to this user, like any new file.
       }
     }
     const errno = refusalOf(() => fs.fchmodSync(this.#fd, mode));
@@ -282,7 +282,7 @@ class FileTarget implements Target {
       fs.renameSync(this.#partial, this.#place);
       return;
     }
-    // A link, because rename would replace a file that came meanwhile.
+    // Link instead of rename, which would replace a file created in the meantime.
     try {
       fs.linkSync(this.#partial, this.#place);
     } catch (error) {

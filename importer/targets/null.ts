@@ -1,5 +1,5 @@
 /**
- * `null:`, a target that keeps nothing: decode and throw away, to check an image or to measure.
+ * `null:`, a target that discards its data. It is for checking an image and for benchmarks.
  */
 import { UsageError } from "../errors.ts";
 import type { Target } from "./target.ts";

@@ -1,8 +1,7 @@
 /**
- * Opens a target by its name: `null:`, a block device, or a file that exists or will.
+ * Opens a target by name: `null:`, a block device, or a new or existing file.
  *
- * A link to a block device (/dev/disk/by-id/…) is followed; a link to a file means the file it leads to, which is replaced
- * in its real place, so that the link stays.
+ * Symbolic links such as /dev/disk/by-id/… are followed. A linked file is replaced at its real path, so the link stays.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -14,19 +13,19 @@ import { NULL_TARGET, openNullTarget } from "./null.ts";
 import type { Preallocation, Target } from "./target.ts";
 
 export interface TargetOptions {
-  /** Replace a file that exists, once the new one is complete. Default: refuse. */
+  /** Replace an existing file once the new one is complete. Default: refuse. */
   readonly force?: boolean;
   /** Default `off`. On a device `falloc` and `full` both mean that zeros are written and nothing is unmapped. */
   readonly preallocate?: Preallocation;
-  /** Write past the page cache, if the target takes that. Default: through it. */
+  /** Bypass the page cache if the target supports it. Default: false. */
   readonly direct?: boolean;
-  /** A device reads as zeros already, on the user's word. Default: never assumed. */
+  /** Trust that a device already reads as zeros. Default: false. */
   readonly assumeZero?: boolean;
   /** Keep a checkpoint, and continue from one. */
   readonly resume?: boolean;
-  /** Holds the checkpoint of a device, which has none without it. */
+  /** The directory for a device's checkpoint. Without it, a device has none. */
   readonly stateFolder?: string | undefined;
-  /** What a new file's mode is cut by. Default: the process's. */
+  /** The umask for a new file. Default: the process's. */
   readonly umask?: number;
   /** Default true. False: writes and truncation only, as without koffi. */
   readonly kernelCalls?: boolean;
@@ -36,13 +35,13 @@ const NEW_FILE_MODE = 0o666;
 const PERMISSION_BITS = 0o777;
 
 /**
- * @throws UsageError if the name cannot be meant (exists, a directory, no such directory);
- *         TargetError TARGET_DENIED, TARGET_BUSY, TARGET_IO
+ * @throws UsageError if the target exists, is a directory or is in a missing directory; TargetError TARGET_DENIED,
+ *   TARGET_BUSY, TARGET_IO
  */
 export function openTarget(name: string, options: TargetOptions = {}): Target {
   if (name === NULL_TARGET) return openNullTarget();
   if (name === "-") {
-    // qemu-img makes a file called "-", which nobody means.
+    // qemu-img would create a file named "-", which is never intended.
     throw new UsageError("cannot write a disk to standard output: the target must be seekable", {
       remedy: "Specify a file or a block device.",
     });

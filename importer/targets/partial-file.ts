@@ -1,9 +1,9 @@
 /**
- * The hidden, locked file that a disk is written to before it gets its name: `.<name>.decant-partial` beside its place.
+ * The hidden, locked file that a disk is written to until commit: `.<name>.decant-partial` in the target's directory.
  *
- * Whoever has the lock on it is at work; a partial file without one was left behind and is removed. The lock belongs to the
- * open file, so it ends with the process, however that ends. A lock proves something only while the name still leads to the
- * file that is locked: between two processes that find the same leftover, the slower one would else remove the other's file.
+ * A locked partial file is in use; an unlocked one is a leftover and is removed. The lock ends with its process,
+ * however that exits. A lock counts only while the name still refers to the locked file. Otherwise, if two processes
+ * found the same leftover, the slower would remove the other's new file.
  */
 import { createHash } from "node:crypto";
 import fs from "node:fs";
@@ -14,7 +14,7 @@ import type { Kernel } from "../system/kernel.ts";
 
 const { O_CREAT, O_EXCL, O_NOFOLLOW, O_RDWR } = fs.constants;
 
-/** Nobody else looks into a disk that is not finished. */
+/** An unfinished disk is private. */
 const PARTIAL_MODE = 0o600;
 
 const SUFFIX = ".decant-partial";
@@ -22,10 +22,10 @@ const SUFFIX = ".decant-partial";
 const CHECKPOINT_SUFFIX = ".decant-resume";
 const NAME_MAX = 255; // linux/limits.h, bytes
 
-/** Others may take a leftover away at the same time; so often is it tried again. */
+/** Retries, because other processes may be removing the same leftover. */
 const MAX_TRIES = 16;
 
-/** @param finalPath where the disk will be */
+/** @param finalPath the disk's path after commit */
 export function partialPath(finalPath: string): string {
   return hiddenPath(finalPath, SUFFIX);
 }
@@ -43,10 +43,10 @@ function hiddenPath(finalPath: string, suffix: string): string {
 }
 
 /**
- * Creates and locks the partial file; removes one that was left behind.
- * @param flags more open flags (O_DIRECT)
+ * Creates and locks the partial file, and removes a leftover first.
+ * @param flags additional open flags (O_DIRECT)
  * @returns its descriptor
- * @throws TargetError TARGET_BUSY if a process is at work on it, else by errno
+ * @throws TargetError TARGET_BUSY if another process is using it, else by errno
  */
 export function createPartial(partial: string, kernel: Kernel | undefined, flags = 0): number {
   for (let tries = 0; tries < MAX_TRIES; tries++) {
@@ -63,7 +63,7 @@ export function createPartial(partial: string, kernel: Kernel | undefined, flags
 
 /**
  * Opens and locks a partial file that this user left behind.
- * @returns undefined if there is none, or it is not fit to be continued
+ * @returns undefined if there is none, or it cannot be resumed
  */
 export function reopenPartial(partial: string, kernel: Kernel | undefined, flags = 0): number | undefined {
   let fd: number;
@@ -79,7 +79,7 @@ export function reopenPartial(partial: string, kernel: Kernel | undefined, flags
   return undefined;
 }
 
-/** True if `path` is a name of the open file. */
+/** Whether `name` refers to the open file. */
 export function leadsTo(name: string, fd: number): boolean {
   const opened = fs.fstatSync(fd);
   const named = fs.lstatSync(name, { throwIfNoEntry: false });
@@ -96,8 +96,8 @@ function tryCreate(partial: string, flags: number): number | undefined {
 }
 
 /**
- * Removes a partial file that nobody is at work on.
- * @throws TargetError TARGET_BUSY if a process is; TARGET_DENIED for what is no file
+ * Removes a partial file that is not in use.
+ * @throws TargetError TARGET_BUSY if it is in use; TARGET_DENIED if it is not a regular file
  */
 export function removeLeftover(partial: string, kernel: Kernel | undefined): void {
   const stat = fs.lstatSync(partial, { throwIfNoEntry: false });
@@ -116,7 +116,7 @@ export function removeLeftover(partial: string, kernel: Kernel | undefined): voi
     throw toTargetError(error, "open the leftover file", partial);
   }
   try {
-    // The other process may do without locks, or the filesystem may know none.
+    // The other process may not use locks, or the filesystem may not support them.
     if (!isLockedHere(fd, kernel) || isOpenElsewhere(fd)) throw busy(partial);
     if (leadsTo(partial, fd)) fs.unlinkSync(partial);
   } finally {
@@ -124,7 +124,7 @@ export function removeLeftover(partial: string, kernel: Kernel | undefined): voi
   }
 }
 
-/** False if somebody else has the lock. Where locks are not to be had, everything counts as locked. */
+/** Takes the lock, and returns false if another process has it. Without lock support it returns true. */
 function isLockedHere(fd: number, kernel: Kernel | undefined): boolean {
   const errno = kernel?.lock(fd);
   if (errno === undefined || isUnsupported(errno) || errno === "ENOLCK") return true;
@@ -132,7 +132,7 @@ function isLockedHere(fd: number, kernel: Kernel | undefined): boolean {
   throw new Error(`flock: ${errno}`);
 }
 
-/** Whether any process that can be looked at has the file open, this one's `fd` aside. */
+/** Whether any visible process has the file open, other than through `fd`. */
 function isOpenElsewhere(fd: number): boolean {
   const { dev, ino } = fs.fstatSync(fd);
   for (const id of listOrNothing("/proc")) {

@@ -1,10 +1,10 @@
 /**
- * Writes to a target's descriptor, from any thread, in whole sectors.
+ * Writes to a target's descriptor from any thread, in whole sectors.
  *
- * A disk's extents come in units of 512 bytes or less, a device may take only multiples of 4096: the first and last sector
- * of a write that covers them partly are read, patched and written back under a lock that all threads share, so that two
- * threads write the two halves of a sector in any order. The held head (a device's first MiB) goes to shared memory; the
- * target writes it at its commit. O_DIRECT also wants aligned memory: there bytes pass through an aligned buffer.
+ * Extents have a granularity of 512 bytes or less, but a device may need multiples of 4096. A partial sector is
+ * therefore read, patched and written under a shared lock, so two threads can write its halves in any order. The held
+ * head (a device's first MiB) goes to shared memory until commit. For O_DIRECT, data is copied through an aligned
+ * buffer.
  */
 import fs from "node:fs";
 import { alignDown, alignUp, MIB } from "../../formats/bytes.ts";
@@ -19,7 +19,7 @@ export interface WriterSpec {
   readonly fd: number;
   /** Safe to show. */
   readonly name: string;
-  /** Every write is a multiple of it, at a multiple of it; 1: any. */
+  /** The alignment of every write's offset and length; 1 for none. */
   readonly sectorSize: number;
   /** Bytes; a write past it is TARGET_TOO_SMALL. */
   readonly capacity: number | undefined;
@@ -36,7 +36,7 @@ export interface WriterSpec {
 /** Memory for O_DIRECT is aligned to a page, which every device accepts. */
 const MEMORY_ALIGNMENT = 4096;
 
-/** Bytes that one O_DIRECT write takes. */
+/** The size of one O_DIRECT write. */
 const DIRECT_LENGTH = MIB;
 
 const ZERO_LENGTH = MIB;
@@ -56,7 +56,7 @@ export class PositionedWriter {
   }
 
   /**
-   * Writes all of `bytes`; they stay the caller's.
+   * Writes all of `bytes`, and keeps no reference to them.
    * @throws TargetError TARGET_TOO_SMALL past the capacity, else by errno
    */
   write(bytes: Uint8Array, offset: number): void {
@@ -95,7 +95,7 @@ export class PositionedWriter {
     if (end > wholeEnd) this.#patch(bytes.subarray(wholeEnd - offset), wholeEnd);
   }
 
-  /** `bytes` lie in one sector. */
+  /** `bytes` must lie within one sector. */
   #patch(bytes: Uint8Array, offset: number): void {
     const { fd, locks, sectorSize } = this.#spec;
     const start = alignDown(offset, sectorSize);
@@ -127,14 +127,14 @@ export class PositionedWriter {
   }
 }
 
-/** Writes all of `bytes`, however short the kernel's writes are. @throws what node:fs throws */
+/** Writes all of `bytes`, retrying short writes. @throws errors of node:fs */
 export function writeFully(fd: number, bytes: Uint8Array, offset: number): void {
   for (let done = 0; done < bytes.length;) {
     done += fs.writeSync(fd, bytes, done, bytes.length - done, offset + done);
   }
 }
 
-/** Reads until `into` is full or the file ends; returns how many bytes. @throws what node:fs throws */
+/** Reads until `into` is full or the file ends, and returns the count. @throws errors of node:fs */
 export function readFully(fd: number, into: Uint8Array, offset: number): number {
   let done = 0;
   while (done < into.length) {

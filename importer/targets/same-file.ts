@@ -1,18 +1,17 @@
 /**
- * Whether two paths lead to the same storage, so that writing one would change the other.
+ * Checks whether two paths share storage, so that writing one would change the other.
  *
- * A loop device is the file behind it. A partition lies on its disk and a mapped device on its slaves: writing the disk
- * writes the partition and the other way round, but two partitions of one disk are two things. What sysfs does not tell is
- * taken for different.
+ * A loop device counts as its backing file. A partition overlaps its disk, and a mapped device its slaves, but two
+ * partitions of one disk do not overlap. Paths count as distinct if sysfs shows no relation.
  */
 import fs from "node:fs";
 import path from "node:path";
 import { deviceFolder, deviceNumber } from "../system/kernel.ts";
 
-/** Devices on devices on devices: no set-up is deeper. */
+/** Deeper than any real device stack. */
 const MAX_DEPTH = 16;
 
-/** False also where one of them does not exist. Links are followed. */
+/** Follows links, and returns false if either path does not exist. */
 export function isSameStorage(sourcePath: string, targetPath: string): boolean {
   const source = storageOf(statOrNothing(sourcePath));
   const target = storageOf(statOrNothing(targetPath));
@@ -22,7 +21,7 @@ export function isSameStorage(sourcePath: string, targetPath: string): boolean {
 
 interface Storage {
   readonly identity: string;
-  /** Identities of what it consists of, itself included. */
+  /** The identities of this storage and of everything below it. */
   readonly liesOn: ReadonlySet<string>;
 }
 
@@ -42,7 +41,7 @@ function fileIdentity(stat: fs.Stats): string {
   return `file ${stat.dev} ${stat.ino}`;
 }
 
-/** Adds a device and all below it. Returns its identity: that of the file behind it, for a loop device. */
+/** Adds a device and those below it. Returns its identity, which for a loop device is its backing file's. */
 function addDevice(folder: string, number: string, into: Set<string>, depth: number): string {
   const backing = depth > MAX_DEPTH ? undefined : backingFile(folder);
   if (backing?.isBlockDevice() === true) {

@@ -9,7 +9,7 @@ export function syncFolder(folder: string): void {
   try {
     fs.fsyncSync(fd);
   } catch (error) {
-    if (errnoName(error) !== "EINVAL") throw error; // some filesystems in user space cannot
+    if (errnoName(error) !== "EINVAL") throw error; // some FUSE filesystems do not support it
   } finally {
     fs.closeSync(fd);
   }

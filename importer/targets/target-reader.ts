@@ -1,11 +1,11 @@
 /**
- * Reads a finished target again, in order, and passes over what its file has as holes.
+ * Reads a finished target back in order, and skips its holes.
  */
 import { MIB } from "../../formats/bytes.ts";
 import { TargetError } from "../errors.ts";
 import type { Target } from "./target.ts";
 
-/** A piece of the disk; without bytes it is zeros. The bytes are valid until the next piece is asked for. */
+/** A piece of the disk; without bytes it is zeros. The bytes are valid until the next piece is requested. */
 export interface TargetPiece {
   readonly offset: number;
   readonly length: number;

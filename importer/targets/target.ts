@@ -1,70 +1,76 @@
 /**
- * What a target is: where a disk is poured to. A file, a block device, or nothing.
+ * The interface of a target: a file, a block device, or `null:`.
  *
- * Everything is synchronous. A target lives in the main thread; worker threads write beside it with a PositionedWriter made
- * from its `writer`. The order is: begin, writes and zeros in any order and from any thread, resize, flush, commit. Until
- * commit has returned nothing is in place: a file has a hidden name, a device no first MiB. All offsets and lengths are
- * bytes of the disk; ranges of zeros and writes are disjoint.
+ * All methods are synchronous. A target lives in the main thread; worker threads write through a PositionedWriter
+ * created from its `writer`. The order is: begin, writes and zeros in any order and from any thread, resize, flush,
+ * commit. Until commit returns, a file has a hidden name and a device lacks its first MiB. Offsets and lengths are in
+ * bytes of the disk. Zeroed and written ranges never overlap.
  */
 import { MIB } from "../../formats/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import type { CheckpointStore } from "./checkpoint-store.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
 
-/** Bytes at either end of a disk without which nothing boots: partition tables, boot sectors, and the copy of a GPT. */
+/** The area at each end of a disk that booting depends on: partition tables, boot sectors and the backup GPT. */
 export const BOOT_AREA = MIB;
 
-/** qemu-img's words. `falloc`: the space is reserved. `full`: zeros are written like data. */
+/** qemu-img's modes. `falloc` reserves the space, and `full` writes the zeros. */
 export type Preallocation = "off" | "falloc" | "full";
 
 export interface Target {
   readonly kind: "file" | "block-device" | "null";
   /** Safe to show. */
   readonly name: string;
-  /** What is not written reads as zeros. Certain once `begin` has returned. */
+  /** Whether unwritten ranges read as zeros. Final once `begin` has returned. */
   readonly startsZeroed: boolean;
   /** Bytes. The disk is padded to a multiple of it: 1 for a file, a device's logical sector (512 or 4096). */
   readonly sectorSize: number;
-  /** Bytes that it can hold; undefined where nobody knows. */
+  /** The capacity in bytes, if known. */
   readonly capacity: number | undefined;
-  /** What worker threads write with; undefined: they need not write. Certain once `begin` has returned. */
+  /** The writer for worker threads; undefined if they need not write. Final once `begin` has returned. */
   readonly writer: WriterSpec | undefined;
-  /** Sentences about what was asked for and could not be done as asked, for the log. */
+  /** Log messages about options that could not be honoured. */
   readonly notes: readonly string[];
-  /** Where resuming was asked for. `begin` keeps earlier data only if a checkpoint was restored, `abort` only if one exists. */
+  /**
+   * Present if resuming was requested. `begin` keeps earlier data only if a checkpoint was restored, `abort` only if
+   * one exists.
+   */
   readonly checkpoints?: CheckpointStore | undefined;
 
   /**
-   * The image is known and nothing is written yet: compares sizes, sets the length, reserves space, makes a device's first
-   * and last MiB unbootable.
-   * @param virtualSize of the disk as it will be; undefined where only the end of a stream tells
-   * @throws TargetError TARGET_TOO_SMALL, TARGET_NO_SPACE with both figures; TARGET_IO
+   * Called before the first write. Checks the size, sets the length, preallocates, and zeroes a device's first and last
+   * MiB.
+   * @param virtualSize the final disk size; undefined if unknown until the stream ends
+   * @throws TargetError TARGET_TOO_SMALL or TARGET_NO_SPACE with both sizes; TARGET_IO
    */
   begin(virtualSize: number | undefined): void;
-  /** Writes all of `bytes`, which stay the caller's. @throws TargetError */
+  /** Writes all of `bytes`, and keeps no reference to them. @throws TargetError */
   writeAt(bytes: Uint8Array, offset: number): void;
   /**
-   * Reads the disk as commit will leave it.
-   * @returns how many bytes; fewer than asked only at the target's end
-   * @throws TargetError TARGET_IO; UsageError from `null:`, which keeps nothing
+   * Reads the disk as it will be after commit.
+   * @returns the number of bytes, which is short only at the target's end
+   * @throws TargetError TARGET_IO; UsageError for `null:`
    */
   readAt(into: Uint8Array, offset: number): number;
-  /** The first offset at or after `offset` that may hold anything but zeros; Infinity: none. Passes over a file's holes. */
+  /** Skips holes: returns the first offset from `offset` on that may hold data, or Infinity. */
   nextData(offset: number): number;
   /**
-   * Makes a range read as zeros without writing them all, while other threads may write around it.
-   * @returns false: cannot, and the caller writes zeros; some of them may be there already
-   * @throws TargetError for a failure that is not "cannot"
+   * Zeroes a range without writing it. Other threads may write around it.
+   * @returns false if unsupported, in which case the caller writes zeros; part of the range may be zeroed already
+   * @throws TargetError for any other failure
    */
   zeroAt(offset: number, length: number): boolean;
-  /** Sets the final length. A device only takes note. @throws TargetError as begin does */
+  /** Sets the final length. A device only checks and records it. @throws TargetError as `begin` does */
   resize(size: number): void;
-  /** All that was written is on stable storage when this returns, but for a device's held first MiB. @throws TargetError */
+  /** Syncs everything written, except a device's held first MiB. @throws TargetError */
   flush(): void;
-  /** Everything was checked: puts the disk in its place, durably, and closes it. @throws TargetError, UsageError */
+  /** Durably puts the verified disk in place, and closes it. @throws TargetError, UsageError */
   commit(): void;
   /** What commit could not do, although the disk is complete. */
   readonly warnings?: readonly Warning[];
-  /** After a failure, with no thread writing any more: leaves nothing that boots, and closes. Never throws; after commit it does nothing. */
+  /**
+   * Leaves nothing bootable, and closes the target. All writers must have stopped. It never throws, and does nothing
+   * after commit.
+   */
   abort(): void;
 }

@@ -1,14 +1,12 @@
 /**
- * Write-behind: keeps the dirty pages of a target bounded, so that a container with little memory and a slow disk is not
- * killed for bytes that wait to be written.
+ * Write-behind: bounds a target's dirty pages, so that a container with little memory and a slow disk is not
+ * OOM-killed.
  *
- * All threads add what they wrote to one counter. Whoever completes a window waits for the pages that were sent to the disk
- * a window ago, sends what is dirty now, and drops what is clean from the cache. The others go on meanwhile until they have
- * completed the next window, and then wait for it. So at most three windows are dirty or under way, whatever the number of
- * threads.
+ * All threads add their writes to one counter. The thread that completes a window waits for the previous window's
+ * writeback, starts writeback of the dirty pages, and drops the clean ones. Other threads continue until they complete
+ * the next window, and then wait. So at most three windows are dirty or in flight, whatever the number of threads.
  *
- * Measured, 1 GiB into a file of a local ext4, flush included, three rounds: 2.0 to 4.0 s without, at most 1024 MiB dirty;
- * 1.9 to 2.7 s with sync_file_range, at most 112 MiB dirty; 2.7 to 3.4 s with fdatasync.
+ * sync_file_range is preferred, because fdatasync takes about a third longer.
  */
 import fs from "node:fs";
 import { MIB } from "../../formats/bytes.ts";
@@ -41,7 +39,7 @@ export function writeBehindSpec(fd: number, kernelCalls: boolean): WriteBehindSp
   };
 }
 
-/** By all threads, in whole MiB of each. */
+/** The total of all threads. Each reports in steps of at least 1 MiB. */
 export function bytesWritten({ progress }: WriteBehindSpec): number {
   return Number(Atomics.load(new BigInt64Array(progress), WRITTEN));
 }
@@ -59,12 +57,12 @@ export class WriteBehind {
   }
 
   /**
-   * Takes note of `length` bytes written by this thread.
-   * @throws what was wrong with writes of earlier windows: the kernel reports it once, here
+   * Records `length` bytes written by this thread.
+   * @throws a writeback error of an earlier window, which the kernel reports only once
    */
   wrote(length: number): void {
     this.#unreported += length;
-    if (this.#unreported < MIB) return; // each atomic addition costs, and a MiB more a thread does no harm
+    if (this.#unreported < MIB) return; // atomic additions are costly, and an extra MiB per thread is harmless
     Atomics.add(this.#progress, WRITTEN, BigInt(this.#unreported));
     this.#unreported = 0;
     if (this.#ahead() < WRITE_BEHIND_WINDOW) return;

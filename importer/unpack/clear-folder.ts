@@ -1,13 +1,13 @@
 /**
- * Removes everything in a folder, and not the folder: what was unpacked turned out not to be what was meant.
+ * Empties a directory without removing it, to discard an unwanted unpacked tree.
  */
 import { HeldFolder } from "./held-folder.ts";
 
 const OPEN_MODE = 0o700;
 
 /**
- * No link is followed. What belongs to somebody else stays.
- * @returns how many entries stay, at any depth
+ * Does not follow links, and leaves entries that it may not remove.
+ * @returns the number of remaining entries, at any depth
  */
 export function clearFolder(path: string, kept: readonly string[] = []): number {
   const folder = HeldFolder.open(path);

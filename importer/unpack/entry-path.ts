@@ -1,18 +1,20 @@
 /**
- * The path of an archive's entry, as names from the target folder down.
+ * Splits an archive entry's path into components below the target directory.
  *
- * Leading slashes are taken off, as tar does. What leads up is refused, as tar does: nobody can tell what was meant.
+ * Like tar, it strips leading slashes and rejects `..`.
  */
 import { encodeText } from "../../formats/archives/tar/text.ts";
 import { quoted } from "../../formats/archives/shown-names.ts";
 import { FormatError } from "../../formats/errors.ts";
 
-/** Folders in each other; each holds a descriptor open. Linux allows 4096 bytes in a path. */
+/** Each level keeps a descriptor open. Linux limits a path to 4096 bytes. */
 const MAX_DEPTH = 1024;
 
 /**
+ * @returns an empty array for the target directory itself
  * @returns no names for the target folder itself
- * @throws FormatError FORMAT_UNSUPPORTED for `..`, FORMAT_INVALID for a NUL, FORMAT_OUT_OF_BOUNDS for a path that is too deep
+ * @throws FormatError FORMAT_UNSUPPORTED for `..`, FORMAT_INVALID for a NUL, FORMAT_OUT_OF_BOUNDS for a path that is
+ *   too deep
  */
 export function namesOf(path: string): readonly string[] {
   const names = path.split("/").filter((name) => name !== "" && name !== ".");

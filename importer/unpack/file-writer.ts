@@ -1,5 +1,5 @@
 /**
- * Writes an archive member's content into a new file as it passes; zeros are left out and become holes.
+ * Streams an archive member into a new file, and leaves holes for zeros.
  */
 import fs from "node:fs";
 import type { Member } from "../../formats/archives/archive.ts";
@@ -12,9 +12,9 @@ import { WRITE_BEHIND_WINDOW, WriteBehind, writeBehindSpec } from "../targets/wr
 const PIECE_LENGTH = MIB;
 
 export class FileWriter {
-  /** Of all files. */
+  /** The total over all files. */
   bytesWritten = 0;
-  /** Of the file: behind the last byte that was written. */
+  /** The end of the last write in the current file. */
   #end = 0;
   readonly #window: StreamWindow;
   readonly #kernelCalls: boolean;
@@ -26,9 +26,9 @@ export class FileWriter {
   }
 
   /**
-   * @param fd of a new, empty file
-   * @returns bytes written
-   * @throws FormatError FORMAT_CORRUPT if the archive ends before the member; what node:fs and the stream throw
+   * @param fd a new, empty file
+   * @returns the bytes written
+   * @throws FormatError FORMAT_CORRUPT if the archive is truncated; errors of node:fs and the stream
    */
   async write(fd: number, member: Member): Promise<number> {
     const before = this.bytesWritten;
@@ -48,7 +48,7 @@ export class FileWriter {
     return this.bytesWritten - before;
   }
 
-  /** As many as were asked for, but at the end of the stream: a zero is seen in whole blocks only. */
+  /** Reads the full length unless the stream ends, because zeros are detected only in whole blocks. */
   async #read(length: number): Promise<Uint8Array> {
     let count = 0;
     while (count < length) {

@@ -1,8 +1,8 @@
 /**
- * Where in the tree an archive is: the folders from the target down to the present one, all held open.
+ * Tracks the current directory while unpacking, and holds all its ancestors up to the target open.
  *
- * An archive lists a folder before what is in it. So a folder gets its permissions and time when the archive goes on
- * elsewhere, as tar does it: before that they might not let anything be put into it, and its time would change.
+ * An archive lists a directory before its contents. As in tar, a directory gets its mode and time only when it is left:
+ * the mode might forbid creating entries, and creating them would change the time.
  */
 import { quoted } from "../../formats/archives/shown-names.ts";
 import { FormatError } from "../../formats/errors.ts";
@@ -19,15 +19,15 @@ interface Level {
 }
 
 export interface FolderWalkOptions {
-  /** Path of the target folder, which exists. */
+  /** Path of the target directory, which must exist. */
   readonly root: string;
-  /** Each folder is synced when it is left. */
+  /** Whether to sync each directory when it is left. */
   readonly syncs: boolean;
 }
 
 export class FolderWalk {
   readonly root: HeldFolder;
-  /** Folders of others, which keep their permissions. */
+  /** Directories whose attributes could not be set, because other users own them. */
   readonly keptFolders = new Set<string>();
   readonly #options: FolderWalkOptions;
   readonly #levels: Level[] = [];
@@ -44,9 +44,9 @@ export class FolderWalk {
   }
 
   /**
-   * Goes to a folder, and makes those that are missing.
-   * @param names from the target folder down
-   * @throws FormatError FORMAT_UNSUPPORTED where a link or a file is in the way; as node:fs does
+   * Enters a directory, and creates missing ones on the way.
+   * @param names path components below the target directory
+   * @throws FormatError FORMAT_UNSUPPORTED if a component is a link or a file; errors of node:fs
    */
   goTo(names: readonly string[]): HeldFolder {
     this.#leaveAllBut(names);
@@ -58,7 +58,7 @@ export class FolderWalk {
     return folder;
   }
 
-  /** Goes to a folder that has an entry of its own; what is in its place and no folder is removed, as tar does. */
+  /** Creates and enters a directory that has its own entry. Like tar, it replaces a non-directory. */
   makeFolder(names: readonly string[], attributes: Attributes): void {
     const name = names.at(-1);
     if (name !== undefined && !this.#isAt(names)) {
@@ -72,8 +72,8 @@ export class FolderWalk {
   }
 
   /**
-   * Calls `use` with a folder that may be elsewhere in the tree, without going there.
-   * @throws FormatError FORMAT_UNSUPPORTED where there is no such folder; what `use` throws
+   * Calls `use` with any directory of the tree, without changing the current one.
+   * @throws FormatError if there is no such directory; any error of `use`
    */
   visit<T>(names: readonly string[], use: (folder: HeldFolder) => T): T {
     const entered: HeldFolder[] = [];
@@ -89,13 +89,13 @@ export class FolderWalk {
     }
   }
 
-  /** Every folder has its permissions and time afterwards. What remains is `root`. */
+  /** Applies the mode and time of every open directory, and closes all but `root`. */
   leaveAll(): void {
     this.#leaveAllBut([]);
     this.#settle(this.#last);
   }
 
-  /** Closes all, and changes nothing more. */
+  /** Closes all directories without applying their attributes. */
   close(): void {
     for (const { folder } of this.#levels.splice(0)) folder.close();
   }
@@ -129,7 +129,7 @@ export class FolderWalk {
   #settle({ folder, name, attributes }: Level): void {
     if (this.#options.syncs) folder.sync();
     if (attributes === undefined) return;
-    // The volume's own folder, or its lost+found, is often root's.
+    // The volume's root and its lost+found often belong to root.
     if (refusalOf(() => folder.setAttributes(attributes)) !== undefined) this.keptFolders.add(name === "" ? "." : name);
   }
 }

@@ -1,32 +1,33 @@
 /**
- * A folder held open, and what is in it by one name at a time: openat(2) and its kin, as Node.js has them not.
+ * An open directory with operations on its direct entries. It emulates openat(2) and related calls, which Node.js
+ * lacks.
  *
- * `/proc/self/fd/N/name` is looked up in the open folder itself, wherever it was moved to or whatever took its name. As no
- * name has a slash in it and no link is followed, nothing that is done here happens outside of the folder, whatever is in
- * the volume already and whoever changes it meanwhile. Names are bytes.
+ * `/proc/self/fd/N/name` is resolved in the open directory, even if that was moved or replaced. Names contain no slash
+ * and links are never followed, so no operation can escape the directory, whatever the volume contains and even under
+ * concurrent changes. Names are bytes.
  */
 import fs from "node:fs";
 import { errnoName } from "../errors.ts";
 import { kernelError } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
 
-// asm-generic/fcntl.h, the same on x86-64 and arm64: a place in the tree, for which no permission to read is needed
+// From asm-generic/fcntl.h, the same on x86-64 and arm64. O_PATH needs no read permission.
 const O_PATH = 0o10000000;
 
 const { O_CREAT, O_DIRECTORY, O_EXCL, O_NOFOLLOW, O_RDONLY, O_WRONLY } = fs.constants;
 
 const SLASH = 0x2f;
 
-/** Until all is in them; the archive's own permissions may not even allow that. */
+/** Modes used until an entry is complete, since the archive's own may forbid writing. */
 const NEW_FOLDER_MODE = 0o700;
 const NEW_FILE_MODE = 0o600;
 
-/** All that its umask leaves. */
+/** Reduced by the umask. */
 const IMPLIED_FOLDER_MODE = 0o777;
 
 export interface Attributes {
   readonly mode: number;
-  /** Seconds since 1970; undefined: stays as it is. */
+  /** Seconds since the epoch; undefined leaves the time unchanged. */
   readonly modifiedAt: number | undefined;
 }
 
@@ -37,12 +38,12 @@ export class HeldFolder {
     this.#fd = fd;
   }
 
-  /** The folder at `path`, links followed. @throws as node:fs does */
+  /** Opens the directory at `path`, following links. @throws errors of node:fs */
   static open(path: string): HeldFolder {
     return new HeldFolder(fs.openSync(path, O_PATH | O_DIRECTORY));
   }
 
-  /** Undefined: there is nothing of that name. A link is no folder. @throws ENOTDIR */
+  /** Returns undefined if the name does not exist. @throws ENOTDIR for a file or a link */
   enter(name: Uint8Array): HeldFolder | undefined {
     try {
       return new HeldFolder(fs.openSync(this.#place(name), O_PATH | O_DIRECTORY | O_NOFOLLOW));
@@ -52,17 +53,17 @@ export class HeldFolder {
     }
   }
 
-  /** @param isImplied it has no entry of its own that would say its permissions */
+  /** @param isImplied the archive has no entry, and so no mode, for this directory */
   makeFolder(name: Uint8Array, isImplied: boolean): void {
     fs.mkdirSync(this.#place(name), isImplied ? IMPLIED_FOLDER_MODE : NEW_FOLDER_MODE);
   }
 
-  /** Of a link, the link. */
+  /** Does not follow a link. */
   stat(name: Uint8Array): fs.Stats | undefined {
     return fs.lstatSync(this.#place(name), { throwIfNoEntry: false });
   }
 
-  /** Whatever has the name: a file, a link, an empty folder. Nothing is fine too. @throws ENOTEMPTY */
+  /** Removes a file, link or empty directory, if it exists. @throws ENOTEMPTY */
   remove(name: Uint8Array): void {
     const found = this.stat(name);
     if (found === undefined) return;
@@ -70,17 +71,17 @@ export class HeldFolder {
     else fs.unlinkSync(this.#place(name));
   }
 
-  /** A new file, to write. @returns its descriptor @throws EEXIST, for a link too */
+  /** Creates a file for writing. @returns its descriptor @throws EEXIST, also for a link */
   createFile(name: Uint8Array): number {
     return fs.openSync(this.#place(name), O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW, NEW_FILE_MODE);
   }
 
-  /** @param target any bytes; nothing is done with them but keep them */
+  /** @param target stored as it is, and never resolved */
   createSymbolicLink(name: Uint8Array, target: Uint8Array): void {
     fs.symlinkSync(Buffer.from(target), this.#place(name));
   }
 
-  /** Another name for `fromName` of `from`; of a link, the link. */
+  /** Links `name` to `fromName` in `from`, without following a symbolic link. */
   createHardLink(name: Uint8Array, from: HeldFolder, fromName: Uint8Array): void {
     fs.linkSync(from.#place(fromName), this.#place(name));
   }
@@ -90,7 +91,7 @@ export class HeldFolder {
     if (errno !== undefined) throw kernelError(errno, "mkfifo");
   }
 
-  /** Of something in it; of a link only the time. */
+  /** Sets an entry's mode and time; for a symbolic link, only the time. */
   setAttributesOf(name: Uint8Array, { mode, modifiedAt }: Attributes): void {
     const place = this.#place(name);
     if (fs.lstatSync(place).isSymbolicLink()) {
@@ -101,23 +102,23 @@ export class HeldFolder {
     if (modifiedAt !== undefined) fs.utimesSync(place, modifiedAt, modifiedAt);
   }
 
-  /** Of the folder itself. */
+  /** Sets the directory's own mode and time. */
   setAttributes({ mode, modifiedAt }: Attributes): void {
     fs.chmodSync(this.#self, mode);
     if (modifiedAt !== undefined) fs.utimesSync(this.#self, modifiedAt, modifiedAt);
   }
 
-  /** Its names, once they are read. */
+  /** Lists the entries' names. */
   list(): Buffer[] {
     return fs.readdirSync(this.#self, { encoding: "buffer" });
   }
 
-  /** Its names are on stable storage when this returns. */
+  /** Syncs the directory's entries. */
   sync(): void {
     this.#withDescriptor((fd) => fs.fsyncSync(fd));
   }
 
-  /** All that is on its filesystem is on stable storage when this returns. */
+  /** Syncs the whole filesystem. */
   syncFilesystem(kernel: Kernel): void {
     this.#withDescriptor((fd) => {
       const errno = kernel.syncFilesystem(fd);
@@ -133,7 +134,7 @@ export class HeldFolder {
     return `/proc/self/fd/${this.#fd}`;
   }
 
-  /** O_PATH is no descriptor for either kind of sync. */
+  /** An O_PATH descriptor cannot be synced, so this opens a readable one. */
   #withDescriptor(use: (fd: number) => void): void {
     const fd = fs.openSync(this.#self, O_RDONLY | O_DIRECTORY);
     try {
@@ -151,7 +152,7 @@ export class HeldFolder {
   }
 }
 
-/** `.` and `..`, which are other folders. */
+/** `.` and `..` would refer to other directories. */
 function isDots(name: Uint8Array): boolean {
   return name.length <= 2 && name.every((byte) => byte === 0x2e);
 }

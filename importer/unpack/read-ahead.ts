@@ -1,6 +1,5 @@
 /**
- * A stream that is read in small pieces, taken from its source in large ones: an archive of small files is a header and a few
- * bytes, over and over.
+ * A read buffer that turns many small reads into a few large ones, for archives of small files.
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 
@@ -18,7 +17,7 @@ export class ReadAhead implements ByteStream {
 
   read(into: Uint8Array): number | Promise<number> {
     if (this.#start < this.#end) return this.#take(into);
-    // What is as long as the buffer need not pass through it.
+    // Large reads bypass the buffer.
     if (into.length >= BUFFER_LENGTH) return this.#stream.read(into);
     const answer = this.#stream.read(this.#buffer);
     return typeof answer === "number" ? this.#filled(answer, into) : answer.then((count) => this.#filled(count, into));

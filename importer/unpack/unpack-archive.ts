@@ -1,12 +1,12 @@
 /**
- * Unpacks a tar that passes once into a folder, as `tar --preserve-permissions --no-same-owner -x` of an ordinary user would:
- * permissions (set-user-ID and its kin too) and times are the archive's, owners are not; a file that is there is replaced, a
- * folder that is there is used. Zeros become holes, whether the archive knew of them or not.
+ * Unpacks a streamed tar into a directory, like `tar --preserve-permissions --no-same-owner -x` run by an unprivileged
+ * user. Modes (including set-user-ID and similar bits) and times are kept, but owners are not. Existing files are
+ * replaced, and existing directories reused. Zeros become holes, even in members that are not marked sparse.
  *
- * Nothing is ever made outside of the folder (held-folder.ts), and no link on the way is followed. Where tar fails, this
- * fails, at the first entry: `..` in a name, devices. It also fails where tar would follow a link that the archive made.
- * Passed over with a warning are entries that nobody knows; tar makes files of them. Disk space, and what a filesystem can
- * hold, are the only limits of a file.
+ * Nothing is created outside the directory (held-folder.ts), and links are never followed. Like tar, it rejects `..` in
+ * names and devices, but it stops at the first such entry. It also fails where tar would follow a link from the
+ * archive. Entries of unknown type are skipped with a warning, whereas tar extracts them as files. File sizes are
+ * limited only by the filesystem.
  */
 import fs from "node:fs";
 import { otherKind, readAttributes } from "../../formats/archives/tar/attributes.ts";
@@ -30,33 +30,32 @@ import type { HeldFolder } from "./held-folder.ts";
 import { ReadAhead } from "./read-ahead.ts";
 
 export interface UnpackOptions {
-  /** Path of the target folder, which exists. */
+  /** Path of the target directory, which must exist. */
   readonly folder: string;
-  /** Undefined: no kernel calls; then each file and folder is synced for itself, and a named pipe is refused. */
+  /** Without native calls, each file and directory is synced separately, and named pipes are rejected. */
   readonly kernel: Kernel | undefined;
   readonly signal: AbortSignal;
 }
 
-/** What was unpacked. Bytes. */
+/** Statistics of an unpacked archive. Sizes are in bytes. */
 export interface Unpacked {
   readonly entries: number;
-  /** Of the contents of all files. */
+  /** The total size of all files. */
   readonly contentLength: number;
   readonly bytesWritten: number;
   readonly warnings: readonly Warning[];
 }
 
-/** Headers of any kind. Nothing is kept of an entry that has gone by. */
+/** Counts headers of any kind. It can be high, because past entries take no memory. */
 const MAX_ENTRIES = 64 * 1024 * 1024;
 
-/** The same thing is told so often. */
+/** Further warnings are dropped. */
 const MAX_WARNINGS = 20;
 
 const HEAD_LENGTH = 512;
 
 /**
- * Reads the stream to its end; all that was unpacked is on stable storage when this settles. After a failure what was
- * unpacked so far stays, as it does with tar.
+ * Reads the stream to its end and syncs everything unpacked. After a failure the unpacked files remain, as with tar.
  * @throws FormatError; TargetError; Interrupted; what the stream throws
  */
 export async function unpackArchive(stream: ByteStream, options: UnpackOptions): Promise<Unpacked> {
@@ -76,7 +75,7 @@ class Unpacker {
   readonly #warnings: Warning[] = [];
   #entries = 0;
   #contentLength = 0;
-  /** Of files too small to have a write-behind of their own. */
+  /** Unsynced bytes of files that are too small for their own write-behind. */
   #dirty = 0;
 
   constructor(window: StreamWindow, options: UnpackOptions) {
@@ -114,7 +113,7 @@ class Unpacker {
     this.#walk.close();
   }
 
-  /** Else the message would be of a checksum that is wrong. */
+  /** Without this check, a file that is not a tar would be reported as a bad header checksum. */
   async #checkHead(): Promise<void> {
     const head = await this.#window.peek(0, HEAD_LENGTH);
     if (tar.probe(head) || isZero(head)) return;
@@ -136,7 +135,7 @@ class Unpacker {
     try {
       await this.#unpackKind(entry);
     } catch (error) {
-      // Of ours already, or of the stream; what is left is the file system's.
+      // Errors without an errno are already ours or the stream's; the rest come from the filesystem.
       if (errnoName(error) === undefined) throw error;
       throw toTargetError(error, "unpack", quoted(entry.name));
     }
@@ -167,7 +166,7 @@ class Unpacker {
     }
   }
 
-  /** Thousands of small files would else fill the page cache. */
+  /** Syncs periodically, or thousands of small files would fill the page cache. */
   #settle(fd: number, written: number): void {
     const { kernel } = this.#options;
     if (kernel === undefined) {
@@ -191,7 +190,7 @@ class Unpacker {
     this.#setAttributes(() => parent.setAttributesOf(name, readAttributes(entry)));
   }
 
-  /** To what the archive has unpacked before, or what is there; in the folder in any case. */
+  /** The target may be unpacked earlier or already exist, but must be inside the directory. */
   #makeHardLink(entry: TarEntry): void {
     const [fromName, fromFolder] = lastOf(namesOf(entry.link), entry);
     const { parent, name } = this.#place(entry);
@@ -259,7 +258,7 @@ class Unpacker {
   }
 }
 
-/** Most are new: whether there is something in its place is not asked before. */
+/** Tries to create first, because most files are new. */
 function createFile(parent: HeldFolder, name: Uint8Array): number {
   try {
     return parent.createFile(name);

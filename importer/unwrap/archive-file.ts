@@ -1,6 +1,5 @@
 /**
- * Finds the disk in an archive that is a file: all members are looked at first, then the one that is the disk is opened in
- * place, with random access of its own.
+ * Finds the disk in an archive with random access. It examines all members, then opens the chosen one in place.
  */
 import type { Archive, Member, MemberExtent } from "../../formats/archives/archive.ts";
 import { checkDigest, MemberChoice } from "../../formats/archives/choose-member.ts";
@@ -23,13 +22,13 @@ export interface OpenedMember {
   readonly file: RandomAccess;
   readonly warnings: readonly Warning[];
   readonly capacity: number | undefined;
-  /** Where a manifest says what the member's bytes must be: a stream of it that fails at its end if they are not. */
+  /** If a manifest has the member's digest, a stream of the member that fails at its end on a mismatch. */
   readonly checkedStream: ByteStream | undefined;
 }
 
 /**
- * @param wanted the member that was named, if one was
- * @throws FormatError as MemberChoice and the archive do
+ * @param wanted the requested member, if any
+ * @throws FormatError from MemberChoice or the archive
  */
 export async function openMember(
   archive: Archive,
@@ -87,7 +86,7 @@ function memberFile(member: Member, outer: RandomAccess): RandomAccess {
   return new FileSegments({ ...outer.spec, size: member.size, segments }, outer, flatSegments(member.extents));
 }
 
-/** A member of a member: its extents as parts of the file itself. */
+/** Maps a nested member's extents to offsets in the outermost file. */
 function flatSegments(extents: readonly MemberExtent[], segments?: Float64Array): Float64Array {
   if (segments === undefined) {
     return Float64Array.from(extents.flatMap(({ offset, length, hostOffset }) => [offset, length, hostOffset]));

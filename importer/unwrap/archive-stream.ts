@@ -1,9 +1,9 @@
 /**
- * Finds the disk in an archive that passes once, and gives its content as a stream.
+ * Finds the disk in a streamed archive, and returns its content as a stream.
  *
- * A member is taken when it comes by; whether it really was the disk shows only at the archive's end, so the stream does not
- * end before the archive has: its last `read` walks the rest, checks the choice and the manifest, and throws if they do not
- * hold. A first file that does not look like a disk is kept in memory while it is small, in case nothing better comes.
+ * A member must be chosen when it arrives, but only the archive's end confirms the choice. So the last `read` walks the
+ * remaining members, checks the choice and the manifest, and throws if either fails. A small first file that does not
+ * look like a disk is buffered in case no better one follows.
  */
 import type { Archive } from "../../formats/archives/archive.ts";
 import { checkDigest, MemberChoice } from "../../formats/archives/choose-member.ts";
@@ -24,7 +24,7 @@ import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 import { hashBytes, MemberDigests } from "./member-digests.ts";
 import { tarEntries } from "./tar-entries.ts";
 
-/** A file that is the disk only for want of a better one waits in memory up to this size; a larger one is taken at once. */
+/** A fallback candidate up to this size is buffered; a larger one is chosen at once. */
 const MAX_KEPT_MEMBER = 8 * 1024 * 1024;
 
 export interface MemberStreamOptions extends Partial<Omit<ArchiveContext, "pause">> {
@@ -32,7 +32,7 @@ export interface MemberStreamOptions extends Partial<Omit<ArchiveContext, "pause
   readonly onChosen?: (chosen: ChosenMember) => void;
 }
 
-/** @throws FormatError as MemberChoice and the archive do, here or from the stream's `read` */
+/** @throws FormatError from MemberChoice or the archive, here or in the stream's `read` */
 export async function openMemberStream(
   archive: Archive | CompressedArchive,
   outer: ByteStream,
@@ -106,7 +106,7 @@ class ArchiveWalker {
     this.#isNamed = wanted !== undefined;
   }
 
-  /** Walks to the member that is the disk, as far as is known. */
+  /** Advances to the member that appears to be the disk. */
   async untilTaken(): Promise<Taken> {
     let kept: Taken | undefined;
     for (let next = await this.#next(); next !== undefined; next = await this.#next()) {

@@ -1,5 +1,5 @@
 /**
- * Decides the format of what is left when all wrappers are removed, and refuses what is no disk.
+ * Detects the format of an unwrapped image, and rejects files that are not disks.
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { alignUp } from "../../formats/bytes.ts";
@@ -15,7 +15,7 @@ import { withTailCheck } from "../io/tail-stream.ts";
 const SECTOR = 512;
 
 export interface DetectOptions {
-  /** The disk format that was named; undefined: what the content says. Wrappers are removed in any case. */
+  /** The requested disk format; undefined detects it. Wrappers are removed either way. */
   readonly format: DiskFormat["name"] | undefined;
   /** What messages call the content. */
   readonly name?: string;
@@ -42,7 +42,7 @@ export async function detectInFile(
   return format;
 }
 
-/** The returned stream fails at its end if that shows it to be no disk. @throws FormatError */
+/** The returned stream fails at its end if the tail shows that it is not a disk. @throws FormatError */
 export function detectInStream(
   stream: ByteStream,
   head: Uint8Array,

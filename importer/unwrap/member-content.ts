@@ -1,5 +1,5 @@
 /**
- * The content of an archive member, read from a stream in passing; what its extents leave out comes as zeros.
+ * Reads an archive member from a stream, and fills the gaps between its extents with zeros.
  */
 import type { Member } from "../../formats/archives/archive.ts";
 import { fillZeros } from "../../formats/bytes.ts";
@@ -12,15 +12,15 @@ export class MemberContent {
   #position = 0;
   #extent = 0;
 
-  /** @param window of the archive; not yet behind the member's first byte */
+  /** @param window the archive, positioned at or before the member's first byte */
   constructor(member: Member, window: StreamWindow) {
     this.#member = member;
     this.#window = window;
   }
 
   /**
-   * The next bytes; 0 at the member's end.
-   * @throws FormatError FORMAT_CORRUPT if the archive ends before
+   * Returns the number of bytes read, or 0 at the member's end.
+   * @throws FormatError FORMAT_CORRUPT if the archive is truncated
    */
   async read(into: Uint8Array): Promise<number> {
     const count = await this.#read(into);

@@ -1,5 +1,5 @@
 /**
- * The digests of an archive member, computed as its content passes, to be compared with an OVA's manifest.
+ * Computes the digests of a streamed archive member, for comparison with an OVA's manifest.
  */
 import { createHash } from "node:crypto";
 import type { Hash } from "node:crypto";
@@ -22,7 +22,7 @@ export class MemberDigests {
   }
 }
 
-/** The digest of bytes that are all there. */
+/** The digest of bytes in memory. */
 export function hashBytes(algorithm: DigestAlgorithm, bytes: Uint8Array): string {
   return createHash(algorithm).update(bytes).digest("hex");
 }

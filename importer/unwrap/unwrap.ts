@@ -1,8 +1,9 @@
 /**
- * Takes the wrappers off a source, in whatever order they nest, until a disk is left. Decided by content, never by name.
+ * Removes a source's compression and archive layers, in any nesting, until a disk remains. Layers are detected by
+ * content, never by name.
  *
- * A source with random access keeps it through tars (a member is a part of the file) and loses it at the first compression:
- * from there on the bytes pass once.
+ * Random access is preserved through tars, whose members are ranges of the file. From the first compression layer on,
+ * the data is a stream.
  */
 import type { ChosenMember } from "../../formats/archives/choose-member.ts";
 import type { ArchiveContext } from "../../formats/archives/compressed-archive.ts";
@@ -27,7 +28,7 @@ export const MAX_WRAPPERS = 8;
 export interface UnwrapOptions extends DecodeOptions, DetectOptions {
   /** The archive member that was named. */
   readonly member: string | undefined;
-  /** False: a tar is a raw disk like any other file, as CDI's importer has it. */
+  /** If false, a tar is treated as a raw disk, as in CDI's importer. */
   readonly archives: boolean;
   /** The bytes are a guest's own: nothing is unwrapped or detected. */
   readonly verbatim?: boolean;
@@ -35,14 +36,14 @@ export interface UnwrapOptions extends DecodeOptions, DetectOptions {
   readonly isTree?: boolean;
 }
 
-/** A disk image without its wrappers: either a file, or a stream that passes once. */
+/** An unwrapped disk image: either a file or a stream. */
 export type Unwrapped = Detected &
   (
     | { readonly file: RandomAccess; readonly stream: undefined }
     | { readonly file: undefined; readonly stream: ByteStream }
   );
 
-/** What the wrappers tell. It grows until a stream's end, since an archive's manifest may come last. */
+/** Information from the wrappers. It can grow until a stream ends, since an archive's manifest may come last. */
 interface Findings {
   /** From the outside in: `gzip`, `tar`. */
   readonly wrappers: string[];
@@ -61,6 +62,7 @@ interface Detected extends Findings {
 }
 
 /**
+ * @param counted wraps the file's bytes if they have to be read as a stream
  * @param counted put around a stream of the file's bytes, should they have to pass as one
  * @throws FormatError, SourceError
  */

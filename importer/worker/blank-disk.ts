@@ -1,12 +1,12 @@
 /**
- * A disk without an image: zeros of the size that the claim asks for. A device is left as it is, unless its space is to be
- * taken; then it is filled.
+ * Creates a blank disk of the size that the PVC requests. A device is zeroed only for preallocation.
  */
 import { ZeroRanges } from "../engine/zero-ranges.ts";
 import { Interrupted } from "../errors.ts";
 import type { Target } from "../targets/target.ts";
 
 /**
+ * @param size the disk size in bytes
  * @param size bytes, of the disk
  * @throws TargetError, Interrupted; the target then holds nothing usable
  */

@@ -1,6 +1,6 @@
 /**
- * The main of a thread that makes the metrics page's certificate and ends: with it goes the memory of the libraries that this
- * takes, 8 MB that the import has better use for.
+ * The entry point of a thread that generates the metrics certificate and exits, which frees the 8 MB that its libraries
+ * take.
  */
 import { parentPort, workerData } from "node:worker_threads";
 import { generate } from "selfsigned";
@@ -13,7 +13,7 @@ export interface Certificate {
 
 if (parentPort === null) throw new Error("runs in a worker thread only");
 const { hostName } = workerData as { readonly hostName: string };
-// P-256: an RSA key takes a hundred times as long to make.
+// P-256, because an RSA key takes a hundred times as long to generate.
 const made = await generate([{ name: "commonName", value: hostName }], {
   keyType: "ec",
   curve: "P-256",

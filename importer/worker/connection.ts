@@ -1,6 +1,5 @@
 /**
- * How the worker reaches the network: its configuration as the HTTP client's options. Pure but for a look at whether the
- * folders of certificates are there.
+ * Translates the worker's configuration into HTTP client options, and checks that the certificate directories exist.
  */
 import fs from "node:fs";
 import type { WorkerConfig } from "../contract/config.ts";
@@ -10,10 +9,10 @@ import { defaultHttpOptions } from "../http/http-options.ts";
 import type { HttpOptions } from "../http/http-options.ts";
 import { outagePolicy } from "../http/outage.ts";
 
-/** Servers and proxies are configured by it, so it is CDI's. */
+/** CDI's user agent, because server and proxy rules match on it. */
 const WORKER_USER_AGENT = "cdi-golang-importer";
 
-/** @throws UsageError where the folder of certificates that was named is not there */
+/** @throws UsageError if the configured certificate directory does not exist */
 export function connectionOf(config: WorkerConfig): HttpOptions {
   return {
     ...defaultHttpOptions,
@@ -24,18 +23,18 @@ export function connectionOf(config: WorkerConfig): HttpOptions {
     headers: config.extraHeaders.map(({ name, value }) => [name, value] as const),
     stallMs: config.stallMs,
     outage: outagePolicy(config.outageSeconds),
-    // The digest vouches for the bytes, whoever serves them.
+    // A checksum verifies the data even over plain HTTP.
     allowsDowngrade: config.checksum !== undefined,
   };
 }
 
-/** Half of a name and password is none. */
+/** Needs both a user name and a password. */
 function basicAuth({ accessKey, secretKey }: WorkerConfig): Credentials | undefined {
   if (accessKey === undefined || secretKey === undefined) return undefined;
   return { kind: "basic", user: accessKey, password: secretKey };
 }
 
-/** A volume for a proxy's certificates is mounted only where there are some. */
+/** The proxy's certificate directory is optional: it is mounted only if there are certificates. */
 function certificateFolders({ certDir, proxyCertDir, insecureTls }: WorkerConfig): readonly string[] {
   if (certDir !== undefined && !insecureTls && !fs.existsSync(certDir)) {
     throw new UsageError(`the certificate directory ${certDir} does not exist`, {

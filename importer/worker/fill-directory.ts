@@ -8,7 +8,7 @@ import { toTargetError } from "../errors.ts";
 
 export const LOST_AND_FOUND = "lost+found";
 
-/** Says that the directory was empty, so that everything in it is an unfinished attempt's. */
+/** Marks a directory that started empty, so that everything in it belongs to an unfinished attempt. */
 const MARKER = ".decant-incomplete";
 
 export async function fillDirectory(directory: string, fill: () => Promise<void>): Promise<void> {

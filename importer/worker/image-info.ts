@@ -1,6 +1,6 @@
 /**
- * Node pull: what the container beside the worker says of its image. GET `/info` is answered with `{"env":["NAME=value"]}`,
- * of which the claim's labels are made. It is a stranger's answer, and of no weight: without it there are no labels.
+ * Node pull: gets the image's environment from the sidecar. GET `/info` returns `{"env":["NAME=value"]}`, from which
+ * the PVC's labels are derived. The response is untrusted and optional.
  */
 import { readDocument } from "../http/document.ts";
 import type { HttpClient } from "../http/http-client.ts";
@@ -11,12 +11,12 @@ import type { ImageLabels } from "../contract/labels.ts";
 /** Linux allows a process an environment of 2 MiB by default, and JSON may double it. */
 const MAX_ANSWER_LENGTH = 4 * 1024 * 1024;
 
-/** What is looked at of an environment. */
+/** Further variables are ignored. */
 const MAX_VARIABLES = 4096;
 
 /**
- * @param endpoint of the disk; the same server is asked
- * @throws SourceError, UsageError where there is no such answer, Interrupted: for the log
+ * @param endpoint the disk's URL, whose server is queried
+ * @throws SourceError, UsageError, Interrupted; the caller only logs them
  */
 export async function readImageLabels(endpoint: string, client: HttpClient): Promise<ImageLabels> {
   const place = Place.parse(endpoint);
@@ -25,7 +25,7 @@ export async function readImageLabels(endpoint: string, client: HttpClient): Pro
   return labelsFromEnvironment(environmentOf(bytes));
 }
 
-/** Nothing where it is not what it should be. */
+/** Returns an empty list for a malformed response. */
 function environmentOf(bytes: Uint8Array): readonly string[] {
   const answer = parse(new TextDecoder().decode(bytes));
   const env = isRecord(answer) && Object.hasOwn(answer, "env") ? answer["env"] : undefined;

@@ -1,14 +1,13 @@
 /**
- * Labels for the claim from the container image that the disk came in. They are a convenience: an image whose environment
- * cannot be had is imported without them.
+ * Gets the PVC labels of the disk's container image. They are optional, so a failure does not fail the import.
  */
 import type { ImageLabels } from "../contract/labels.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import type { Log } from "./log.ts";
 
 /**
- * @param ask    undefined: the disk came in no container image
- * @param signal who has to stop reports the disk that is there, without its labels
+ * @param ask undefined if the source is not a container image
+ * @param signal on abort, the finished disk is reported without labels
  */
 export async function askLabels(
   ask: (() => Promise<ImageLabels>) | undefined,

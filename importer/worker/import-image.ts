@@ -1,6 +1,5 @@
 /**
- * An import with the worker's policy: how large the disk becomes on this volume, where a stream may wait, and what
- * the log tells of it.
+ * Runs an import with the worker's policy for disk size, spill location and logging.
  */
 import { quoted } from "../../formats/archives/shown-names.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
@@ -20,11 +19,11 @@ import type { Log } from "./log.ts";
 import type { WorkerPaths } from "./paths.ts";
 import { openSpill } from "./spill-place.ts";
 
-/** What the machine gives to the work. */
+/** The machine's resources for the engine. */
 export interface EngineChoice {
   readonly threads: number;
   readonly decoders: DecoderChoice;
-  /** Bytes that a zstd window or an xz dictionary may take. */
+  /** The largest zstd window or xz dictionary, in bytes. */
   readonly memoryLimit: number;
 }
 
@@ -36,7 +35,7 @@ export interface ImportSettings {
   readonly log: Log;
 }
 
-/** To be run. It closes the source and the target. */
+/** Prepares the import. Running it closes the source and the target. */
 export function importInto(
   openTarget: () => Target,
   source: Source,
@@ -89,7 +88,7 @@ export function namedFormat({ format }: WorkerConfig): RunOptions["format"] {
   });
 }
 
-/** What was done, once it is done. */
+/** Logs the result of a finished import. */
 export function logReport(report: Report, source: Source, config: WorkerConfig, log: Log): void {
   for (const { code, message } of report.warnings) log.warn("warning", { code, text: message });
   for (const { code, message } of report.notes) log.info("note", { code, text: message });

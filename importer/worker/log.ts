@@ -1,16 +1,16 @@
 /**
- * The worker's log: one JSON object a line on standard error, written at once, so that the last line before an exit is there.
+ * The worker's log: one JSON object per line on standard error, written synchronously so that an exit loses nothing.
  *
- * Messages are constant and values are fields, but for the lines of `contractLines`, which others look for as text.
- * Information is always shown; details from the verbosity (`-v=N`) on that they are given. Whatever a line says, and in
- * whichever field, secrets are blotted out of it. Logging never throws: an import does not fail because nobody listens.
+ * Messages are constant and values go in fields, except in `contractLines`, which others match as text. Details appear
+ * only from their verbosity level (`-v=N`) on. Secrets are redacted from every field. Logging never throws, so a closed
+ * log cannot fail an import.
  */
 import { writeSync } from "node:fs";
 import { pino } from "pino";
 import { errorCode, errorText } from "../contract/outcome.ts";
 import { withoutSecrets } from "../contract/without-secrets.ts";
 
-/** What a line says besides its message. Plain data. */
+/** The structured fields of a line. Plain data. */
 export type LogFields = Readonly<Record<string, unknown>>;
 
 export interface Log {
@@ -18,23 +18,23 @@ export interface Log {
   /** Shown where the verbosity is `level` or above. */
   detail(level: number, message: string, fields?: LogFields): void;
   warn(message: string, fields?: LogFields): void;
-  /** @param error shown with its code and causes; a bug of our own with its stack too */
+  /** @param error logged with its code and causes, and with its stack if it is a bug */
   error(message: string, error: unknown, fields?: LogFields): void;
-  /** From now on these texts appear in no line, besides those named before. */
+  /** Adds secrets to redact from all later lines. */
   hide(secrets: readonly string[]): void;
 }
 
 export interface LogOptions {
   /** N of `-v=N`; 0 shows no details. */
   readonly verbosity: number;
-  /** Takes one line with its end. */
+  /** Receives one line, including its newline. */
   readonly write: (line: string) => void;
   readonly now: () => Date;
 }
 
-/** Lines whose text is part of the worker's contract: tests of its users look for them in a pod's log. */
+/** Lines whose text is part of the worker's contract: CDI's tests search pod logs for them. */
 export const contractLines = {
-  /** Given as a detail of verbosity `syncedLevel`. */
+  /** Logged at verbosity `syncedLevel`. */
   synced: (path: string) => `Successfully completed fsync(${path}) syscall, committed to disk`,
   syncedLevel: 3,
   contentType: (type: string) => `Unexpected content type '${type}'. Content might not be a KubeVirt image.`,
@@ -48,7 +48,7 @@ export function openLog({ verbosity, write, now }: LogOptions): Log {
       try {
         write(`${blotted(line, secrets)}\n`);
       } catch {
-        // There is nobody to tell.
+        // There is nowhere left to report it.
       }
     },
   };
@@ -71,7 +71,7 @@ export function openLog({ verbosity, write, now }: LogOptions): Log {
   };
 }
 
-/** Standard error, whole lines, also where it is a pipe that is full. */
+/** Writes a whole line to standard error, retrying if it is a full pipe. */
 export function writeToStandardError(line: string): void {
   const bytes = Buffer.from(line);
   let done = 0;
@@ -84,7 +84,7 @@ export function writeToStandardError(line: string): void {
   }
 }
 
-/** Text by text, not the line as a whole: a secret may be spelled otherwise in JSON, or be part of its punctuation. */
+/** Redacts each string separately, because in the JSON text a secret may be escaped or match the punctuation. */
 function blotted(line: string, secrets: readonly string[]): string {
   return JSON.stringify(JSON.parse(line), (_, value: unknown) => {
     return typeof value === "string" ? withoutSecrets(value, secrets) : value;

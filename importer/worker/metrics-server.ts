@@ -1,10 +1,10 @@
 /**
- * The worker's metrics page: https on port 8443, a certificate of its own making, every path the same page, no password.
- * The controller reads the import's progress from it every two seconds, so a scrape is answered from memory, whatever the
- * import waits for.
+ * The worker's metrics endpoint: HTTPS on port 8443 with a self-signed certificate, no authentication, and the same
+ * response on every path. The controller scrapes it every two seconds, so responses come from memory and never wait for
+ * the import.
  *
- * The key is made at start and lives in memory alone; who scrapes does not verify it. Libraries are loaded here, when a
- * server is asked for. A server that cannot be had is the caller's to log: no import fails for it.
+ * The key is generated at start and never stored; scrapers do not verify it. Libraries are loaded only when the server
+ * starts. If it cannot start, the caller logs that and the import continues.
  */
 import https from "node:https";
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -15,38 +15,38 @@ import { PROGRESS_METRIC, ProgressScale } from "../contract/progress-metric.ts";
 import type { Certificate } from "./certificate-thread.ts";
 
 export interface MetricsServerOptions {
-  /** 0: any that is free. */
+  /** 0 picks a free port. */
   readonly port: number;
-  /** The progress metric's label; undefined: there is no such metric. */
+  /** The progress metric's label; undefined omits the metric. */
   readonly ownerUid: string | undefined;
-  /** Where the import is; asked at each scrape. Bytes; the total is undefined where nobody knows it. */
+  /** Called on each scrape. Both values are in bytes, and the total may be unknown. */
   readonly progress: () => { readonly done: number; readonly total: number | undefined };
 }
 
 export interface MetricsServer {
   readonly port: number;
-  /** Stops at once, whoever is still connected. */
+  /** Stops immediately and drops open connections. */
   close(): Promise<void>;
 }
 
 export const METRICS_PORT = 8443;
 
-/** What the certificate is made out to, as ever. */
+/** The certificate's common name, as in CDI. */
 const HOST_NAME = "cloner_target";
 
-/** For a request's head, and for the handshake before it. */
+/** Applies to the TLS handshake and to the request headers. */
 const HEADER_TIMEOUT_MS = 10_000;
 
-/** How often the time-outs are looked at. */
+/** How often the timeouts are checked. */
 const CHECK_INTERVAL_MS = 1000;
 
 /**
- * One controller asks, perhaps a Prometheus or two. Node.js counts a connection that was closed before its handshake until
- * HEADER_TIMEOUT_MS have passed, so there is room for a few that only knock.
+ * Only a controller and perhaps Prometheus connect. But Node.js counts a connection that closed before its handshake
+ * until HEADER_TIMEOUT_MS has passed, so leave room for port probes.
  */
 export const MAX_CONNECTIONS = 64;
 
-/** @throws Error where the port cannot be had, or a library is missing */
+/** @throws Error if the port is unavailable or a library is missing */
 export async function startMetricsServer(options: MetricsServerOptions): Promise<MetricsServer> {
   const [registry, { key, cert }] = await Promise.all([makeRegistry(options), makeCertificate()]);
   const server = https.createServer(
@@ -62,7 +62,7 @@ export async function startMetricsServer(options: MetricsServerOptions): Promise
   );
   server.maxConnections = MAX_CONNECTIONS;
   const sockets = openSockets(server);
-  // The page is no reason to stay alive.
+  // The server must not keep the process alive.
   server.unref();
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject);
@@ -71,7 +71,7 @@ export async function startMetricsServer(options: MetricsServerOptions): Promise
       resolve();
     });
   });
-  // What fails from here on is a connection, and of no concern to the import.
+  // Later errors concern single connections, not the import.
   server.on("error", () => undefined);
   return {
     port: (server.address() as AddressInfo).port,
@@ -84,7 +84,7 @@ export async function startMetricsServer(options: MetricsServerOptions): Promise
   };
 }
 
-/** Also those that have not come to a handshake yet, which closeAllConnections passes over. */
+/** Tracks all sockets, because closeAllConnections skips those still before the handshake. */
 function openSockets(server: https.Server): ReadonlySet<Socket> {
   const sockets = new Set<Socket>();
   server.on("connection", (socket: Socket) => {
@@ -107,7 +107,7 @@ async function makeRegistry({ ownerUid, progress }: MetricsServerOptions): Promi
     registers: [],
     collect() {
       const { done, total } = progress();
-      // A counter cannot be set. Added to, a sum of hundredths would grow digits.
+      // A counter cannot be set, and adding increments would accumulate floating-point error.
       this.reset();
       this.inc({ [PROGRESS_METRIC.label]: ownerUid }, scale.update(done, total));
     },
@@ -127,7 +127,7 @@ async function makeCertificate(): Promise<Certificate> {
 }
 
 async function answer(registry: Registry, request: IncomingMessage, response: ServerResponse): Promise<void> {
-  // Whoever sends a body sends it for nothing.
+  // Discard any request body.
   request.resume();
   if (request.method !== "GET" && request.method !== "HEAD") {
     response.writeHead(405, { allow: "GET, HEAD", connection: "close" }).end();

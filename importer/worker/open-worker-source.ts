@@ -25,13 +25,13 @@ export type ImageSourceKind = Exclude<SourceKind, "none">;
 
 export interface WorkerSource {
   readonly source: Source;
-  /** Of the container image that the disk came in, asked for once it is imported; undefined: there is none. */
+  /** Gets the container image's labels after the import; undefined for other sources. */
   readonly labels?: () => Promise<ImageLabels>;
 }
 
 export interface OpenWorkerSourceOptions {
   readonly config: WorkerConfig;
-  /** Of the disk's file, where a container beside the worker serves it. */
+  /** The disk's file name, if a sidecar serves it. */
   readonly servedName: Uint8Array | undefined;
   readonly env: Environment;
   /** How a container image's layers are decompressed. */
@@ -40,12 +40,12 @@ export interface OpenWorkerSourceOptions {
   readonly log: Log;
 }
 
-/** The disk is done, and the container beside this one answers at once or never. */
+/** Short, because the disk is finished and the sidecar responds either at once or never. */
 const LABELS_STALL_MS = 5000;
 
 const OUTAGE_LOG_INTERVAL_MS = 5000;
 
-/** Tests of CDI look for it in their proxy's log. */
+/** CDI's tests search their proxy's log for it. */
 const REGISTRY_TUNNEL_USER_AGENT = "Go-http-client/1.1";
 
 /** @throws SourceError, FormatError, UsageError: the worker cannot connect; Interrupted */

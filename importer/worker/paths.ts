@@ -1,31 +1,31 @@
 /**
- * Where the worker finds and leaves things in its container: CDI's paths, which controllers mount volumes at. Another runtime,
- * and every test, may name others; nobody else should.
+ * The paths in the worker's container. They default to CDI's, where controllers mount the volumes. Only other runtimes
+ * and tests should override them.
  */
 import type { Environment } from "../contract/config.ts";
 import type { SettingName } from "../contract/settings.ts";
 import { settings } from "../contract/settings.ts";
 
 export interface WorkerPaths {
-  /** Folder of a filesystem volume. */
+  /** The directory of a filesystem volume. */
   readonly data: string;
-  /** A block volume. That it is there, whatever it is, says that the volume is none of files. */
+  /** The block volume. If anything exists at this path, the volume counts as a block volume. */
   readonly device: string;
-  /** Folder of a scratch volume, where one was given. */
+  /** The directory of the scratch volume, if one is mounted. */
   readonly scratch: string;
   /** Outlives the container, and holds the checkpoint of a block volume. */
   readonly state: string | undefined;
   readonly terminationLog: string;
-  /** Folder of secret headers, one in each file. */
+  /** The directory of secret headers, one per file. */
   readonly extraHeaders: string;
-  /** Of the metrics page; 0: any that is free. */
+  /** The metrics port; 0 picks a free one. */
   readonly metricsPort: number;
 }
 
-/** Of the disk on a filesystem volume. */
+/** The disk's file name on a filesystem volume. */
 export const DISK_NAME = "disk.img";
 
-/** @returns the contract's paths, but for what the environment names */
+/** @returns CDI's paths, with the environment's overrides */
 export function workerPaths(env: Environment): WorkerPaths {
   return Object.freeze({
     data: named(env, "DECANT_DATA_DIR"),

@@ -1,9 +1,9 @@
 /**
- * Node pull: a container beside the worker serves the image from this pod's loopback interface. It says that it is ready by
- * a file, whose content is the name of the disk's file, and waits for a file that says that the worker is done.
+ * Node pull: a sidecar serves the image on the pod's loopback interface. It creates a ready file that contains the
+ * disk's file name, and waits for the worker's done file.
  *
- * The image's container is somebody else's program. The name is taken as bytes and each that means something in a URL is
- * escaped, so a disk called `50%?.img` is asked for by its name, and no name leads anywhere else.
+ * The sidecar is untrusted. The name is treated as bytes and percent-encoded, so that a disk named `50%?.img` is found
+ * and no name can address another path.
  */
 import fs from "node:fs";
 import { errnoName, Interrupted, SourceError, toTargetError } from "../errors.ts";
@@ -13,22 +13,22 @@ import type { Pace } from "../http/pace.ts";
 const POLL_MS = 1000;
 const MAX_POLLS = 60;
 
-/** Bytes of a file's name on Linux. */
+/** Linux's limit for a file name, in bytes. */
 const MAX_NAME_LENGTH = 255;
 
-/** What the endpoint ends with, in place of the name that is not known yet. */
+/** The endpoint's last segment, which stands in for the real file name. */
 const PLACEHOLDER = "disk.img";
 
 /**
- * Waits for the file, a minute at the most.
- * @returns its content as it is: the name of the disk's file
- * @throws SourceError SOURCE_UNAVAILABLE, whose message is the whole of the termination message; Interrupted
+ * Waits up to a minute for the file.
+ * @returns its raw content, the disk's file name
+ * @throws SourceError SOURCE_UNAVAILABLE, whose message is the whole termination message; Interrupted
  */
 export async function waitForReadyFile(path: string, pace: Pick<Pace, "delay">, signal: AbortSignal): Promise<Buffer> {
   for (let poll = 1; ; poll++) {
     const name = readName(path);
     if (name !== undefined) return name;
-    // A restart may find the other container further on.
+    // The sidecar may be ready after a restart.
     if (poll === MAX_POLLS) throw new SourceError("SOURCE_UNAVAILABLE", `Timeout waiting for file ${path}`);
     try {
       await pace.delay(POLL_MS, signal);
@@ -39,15 +39,15 @@ export async function waitForReadyFile(path: string, pace: Pick<Pace, "delay">, 
   }
 }
 
-/** The endpoint with the disk's real name, in the place of `disk.img` at its end. */
+/** Replaces the endpoint's trailing `disk.img` with the disk's real name. */
 export function endpointOfDisk(endpoint: string, name: Uint8Array): string {
   const folder = endpoint.endsWith(PLACEHOLDER) ? endpoint.slice(0, -PLACEHOLDER.length) : endpoint;
   return folder + escapeName(name);
 }
 
 /**
- * Says that the image is no longer needed.
- * @returns why it could not be said, for the log: the import has succeeded or failed without it
+ * Tells the sidecar that the image is no longer needed.
+ * @returns an error to log, which does not affect the import's result
  */
 export function makeDoneFile(path: string): TargetError | undefined {
   try {
@@ -58,7 +58,7 @@ export function makeDoneFile(path: string): TargetError | undefined {
   }
 }
 
-/** Undefined: it is not there, or was made and not written yet. */
+/** Undefined if the file is missing or still empty. */
 function readName(path: string): Buffer | undefined {
   const bytes = readStart(path);
   if (bytes === undefined || bytes.length === 0) return undefined;
@@ -66,7 +66,7 @@ function readName(path: string): Buffer | undefined {
   throw new SourceError("SOURCE_UNAVAILABLE", `the content of ${path} is too long for a file name`);
 }
 
-/** No link is followed, and no pipe waited for: the folder is shared with the image's container. */
+/** Neither follows links nor blocks on a pipe, because the directory is shared with the sidecar. */
 function readStart(path: string): Buffer | undefined {
   const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = fs.constants;
   let fd: number;
@@ -85,7 +85,7 @@ function readStart(path: string): Buffer | undefined {
   }
 }
 
-/** RFC 3986 unreserved characters stay. `.` and `..` are no names of files, and would be paths. */
+/** Keeps only RFC 3986 unreserved characters. `.` and `..` are rejected, since they would change the path. */
 function escapeName(name: Uint8Array): string {
   if (isDots(name)) throw new SourceError("SOURCE_UNAVAILABLE", "the disk's file name must not be . or ..");
   return Array.from(name, (byte) => {

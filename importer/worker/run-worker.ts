@@ -1,8 +1,9 @@
 /**
- * One run of the worker: environment in; a disk on its volume, a termination message and an exit status out.
+ * One run of the worker: it reads the environment, writes a disk to the volume, and produces a termination message and
+ * an exit status.
  *
- * The order of things is the contract's. What fails before the source is looked at is told by the log alone; from there on
- * every failure has its message. Nothing here ends the process, and nothing reads it but through its parameters.
+ * The order of the steps follows CDI. Failures before the source is examined are only logged; all later ones get a
+ * termination message. This module never exits the process, and accesses it only through its parameters.
  */
 import {
   readConfig,
@@ -47,21 +48,21 @@ export interface Worker {
   readonly env: Environment;
   readonly paths: WorkerPaths;
   readonly log: Log;
-  /** Aborted by a signal that says stop. */
+  /** Aborted by a termination signal. */
   readonly signal: AbortSignal;
   readonly engine: EngineChoice;
 }
 
-/** Whoever waits for a message must not take silence for success. */
+/** Used if the termination message cannot be written, so that its absence is not taken for success. */
 const EXIT_UNTOLD = 1;
 
 export interface WorkerEnd {
   readonly exit: number;
-  /** The path through the phases; empty where there was none. */
+  /** The phases that ran; empty if none did. */
   readonly phases: readonly PhaseRecord[];
 }
 
-/** Runs to the end, whatever happens. */
+/** Reports failures through the exit status instead of throwing. */
 export async function runWorker(worker: Worker): Promise<WorkerEnd> {
   const attempt = new Attempt(worker);
   const metrics = serveMetrics(worker, attempt);
@@ -72,12 +73,12 @@ export async function runWorker(worker: Worker): Promise<WorkerEnd> {
     ending = attempt.failed(error);
   }
   const exit = attempt.tell(ending);
-  // However slow the pod: Node.js aborts if it exits while the certificate's thread is generating its key.
+  // Always wait: Node.js aborts if it exits while the certificate thread is generating its key.
   await (await metrics)?.close();
   return { exit, phases: attempt.phases };
 }
 
-/** Nothing waits for the server, and no import fails for it. */
+/** The import neither waits for the server nor fails without it. */
 export async function serveMetrics(
   { env, paths, log }: Worker,
   attempt: Pick<Attempt, "progress">,
@@ -134,7 +135,7 @@ class Attempt {
     return source === "none" ? await this.#makeBlank(volume, config) : await this.#import(source, volume, config);
   }
 
-  /** What an error means for whoever looks at the pod. */
+  /** Logs an error and maps it to an ending. */
   failed(error: unknown): Ending {
     const { env, log } = this.#worker;
     if (error instanceof ScratchNeeded) {
@@ -148,7 +149,7 @@ class Attempt {
     return ending;
   }
 
-  /** Tells whoever waits for it. @returns the exit status */
+  /** Writes the done file and the termination message. @returns the exit status */
   tell({ exit, message, droppedLabels }: Ending): number {
     const { log, paths } = this.#worker;
     if (exit === EXIT_OK) this.#sayDone();
@@ -166,7 +167,7 @@ class Attempt {
 
   #removeLeftovers(config: WorkerConfig): void {
     const { paths, log } = this.#worker;
-    // A folder that cannot be written is worth a message to whoever looks at the pod, unlike one that is not there.
+    // An unwritable directory deserves a termination message, unlike a missing one.
     this.#stage = "choice";
     const keepsDisk = unpacksArchive(config) || config.checkpoint.previous !== undefined;
     for (const path of removeLeftovers(paths, keepsDisk, resumes(config)))
@@ -215,7 +216,7 @@ class Attempt {
     }
   }
 
-  /** The container beside this one serves the image until it is told that nobody wants it any more. */
+  /** The sidecar serves the image until the done file appears. */
   #sayDone(): void {
     const { doneFile } = this.#config ?? {};
     if (doneFile === undefined) return;

@@ -1,26 +1,26 @@
 /**
- * Secret headers of the request for the image: files under a folder, one header in each, as Secrets are mounted.
+ * Reads secret HTTP headers from mounted Secrets: a directory tree with one header per file.
  *
- * Names with a dot in front are the mount's own bookkeeping and are passed over; what an administrator sees are links to
- * files, which are followed. The order is by name, folder by folder, and is the order that the headers are sent in.
+ * Dot files belong to the mount and are skipped. The visible entries are links to files, which are followed. Headers
+ * are sent in name order, directory by directory.
  */
 import fs from "node:fs";
 import path from "node:path";
 import { decodeText } from "../../formats/text.ts";
 import { errnoName, UsageError } from "../errors.ts";
 
-/** Each is mounted in a folder of its own, so a tree is two deep. */
+/** Each Secret has its own directory, so a real tree is two levels deep. */
 const MAX_DEPTH = 8;
 
-/** Of files and folders. A request with more headers is refused by every server. */
+/** Counts files and directories. Servers reject requests with more headers. */
 const MAX_ENTRIES = 256;
 
 /** Servers refuse longer headers. */
 const MAX_HEADER_BYTES = 64 * 1024;
 
 /**
- * @returns the files' contents; nothing where there is no such folder
- * @throws UsageError where there is too much of it, or it cannot be read
+ * @returns the files' contents; empty if the directory does not exist
+ * @throws UsageError if a limit is exceeded or a file is unreadable
  */
 export function readSecretHeaders(folder: string): readonly string[] {
   const headers: string[] = [];

@@ -1,6 +1,6 @@
 /**
- * Where a stream waits whose image is so far out of order that memory does not hold it: on the scratch volume if there is
- * one, else beside the disk if the volume has room for both, else the worker asks to be started again with a scratch volume.
+ * Chooses where to spill a stream that is too far out of order for memory: the scratch volume if there is one, else the
+ * target volume if it has room for both. Otherwise the worker requests a restart with a scratch volume.
  */
 import fs from "node:fs";
 import type { Spill } from "../engine/hold.ts";
@@ -14,9 +14,9 @@ import { freeSpace } from "./volume.ts";
 export interface SpillSite {
   readonly paths: WorkerPaths;
   readonly kind: Volume["kind"];
-  /** Bytes of the disk as it will be; undefined while nobody knows. */
+  /** The final disk size in bytes, once known. */
   readonly diskSize: () => number | undefined;
-  /** Bytes of the image as it is stored; undefined where that is not known. */
+  /** The stored image size in bytes, if known. */
   readonly storedSize: number | undefined;
   readonly log: Log;
 }
@@ -33,13 +33,13 @@ export function openSpill(site: SpillSite): Spill {
   return askingOnceFull(spillInto(paths.data));
 }
 
-/** A folder of its own without a free byte is none, as ever. */
+/** As in CDI, a directory without free space does not count as scratch space. */
 function isScratch(folder: string): boolean {
   const stat = fs.statSync(folder, { throwIfNoEntry: false });
   return stat?.isDirectory() === true && freeSpace(folder) > 0;
 }
 
-/** The disk may become as full as it is large, and all of the image may have to wait: nobody knows better in mid-stream. */
+/** Assumes the worst case: a fully allocated disk, and the whole image spilled. */
 function hasRoomForBoth({ paths, diskSize, storedSize }: SpillSite): boolean {
   const disk = diskSize();
   return disk !== undefined && disk + (storedSize ?? disk) <= freeSpace(paths.data);

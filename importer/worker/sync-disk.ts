@@ -1,5 +1,5 @@
 /**
- * The last act of an import: what was written is flushed once more through a descriptor of its own, whoever wrote it.
+ * The last step of an import: a final fsync through a new descriptor, which covers all writers.
  */
 import fs from "node:fs";
 import { toTargetError } from "../errors.ts";
@@ -7,6 +7,7 @@ import { contractLines } from "./log.ts";
 import type { Log } from "./log.ts";
 
 /**
+ * @param path a file, a device, or the directory of an unpacked archive
  * @param path a file, a device, or the folder of an unpacked archive
  * @throws TargetError TARGET_IO
  */

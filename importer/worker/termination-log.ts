@@ -1,16 +1,16 @@
 /**
- * Writes the termination message where the kubelet reads it. Over whatever is there: the file belongs to the container, and a
- * restarted one finds its last message in it.
+ * Writes the termination message where the kubelet reads it. It overwrites the file, because a restarted container may
+ * find its previous message there.
  */
 import fs from "node:fs";
 import { toTargetError } from "../errors.ts";
 
-/** Of a new file. In a pod the kubelet has made it. */
+/** Applies only to a new file. In a pod the kubelet creates it. */
 const MODE = 0o600;
 
 /**
- * @param message undefined: nothing is written
- * @throws TargetError where it cannot be written
+ * @param message undefined writes nothing
+ * @throws TargetError if the write fails
  */
 export function writeTerminationLog(path: string, message: string | undefined): void {
   if (message === undefined) return;

@@ -1,8 +1,8 @@
 /**
- * The volume that the disk is poured into: which kind it is, what earlier attempts left in it, and how much it has.
+ * The target volume: its kind, its free space, and leftovers of earlier attempts.
  *
- * Leftovers go first: a disk of an attempt that was killed would else count as space that is taken, and no attempt would
- * ever succeed again. Only what this program makes is removed, and an old disk.img, which a new one replaces.
+ * Leftovers are removed first. Otherwise the disk of a killed attempt would count as used space, and no retry could
+ * succeed. Only decant's own files and an old disk.img are removed.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -16,7 +16,7 @@ import { TEMPORARY_NAME } from "../io/temporary-file.ts";
 import { DISK_NAME } from "./paths.ts";
 import type { WorkerPaths } from "./paths.ts";
 
-/** Any answer but "there is no such file" says that the volume is a device; what is wrong with it is found out later. */
+/** Anything but ENOENT means a block volume. Other errors surface when it is opened. */
 export function volumeKind(paths: WorkerPaths): Volume["kind"] {
   try {
     fs.statSync(paths.device);
@@ -27,11 +27,11 @@ export function volumeKind(paths: WorkerPaths): Volume["kind"] {
 }
 
 /**
- * Removes what earlier attempts left on a filesystem volume and in the scratch folder.
- * @param keepsDisk the disk in place is no leftover: it is continued, or belongs to an archive's tree
- * @param resumes a partial disk with a checkpoint is no leftover
+ * Removes leftovers of earlier attempts from a filesystem volume and the scratch directory.
+ * @param keepsDisk keep disk.img, because it is being continued or belongs to an archive's tree
+ * @param resumes keep a partial disk that has a checkpoint
  * @returns the removed files, for the log
- * @throws TargetError TARGET_BUSY if a process is at work there, else by errno
+ * @throws TargetError TARGET_BUSY if another process is writing there, else by errno
  */
 export function removeLeftovers(paths: WorkerPaths, keepsDisk: boolean, resumes = false): readonly string[] {
   const disk = path.join(paths.data, DISK_NAME);
@@ -53,8 +53,8 @@ export function removeLeftovers(paths: WorkerPaths, keepsDisk: boolean, resumes 
 }
 
 /**
- * What is there now.
- * @throws TargetError where nobody can tell, or the device is not this user's
+ * Measures the volume's current capacity or free space.
+ * @throws TargetError if that fails, or permission to the device is denied
  */
 export function probeVolume(kind: Volume["kind"], paths: WorkerPaths, config: WorkerConfig): Volume {
   if (kind === "block") return { kind, capacity: probeDevice(paths.device) };
@@ -69,7 +69,7 @@ export function probeVolume(kind: Volume["kind"], paths: WorkerPaths, config: Wo
   };
 }
 
-/** What an ordinary user may still write to the folder's filesystem, bytes. @throws TargetError */
+/** Bytes available to an unprivileged user on the directory's filesystem. @throws TargetError */
 export function freeSpace(folder: string): number {
   try {
     const { bavail, bsize } = fs.statfsSync(folder);
@@ -96,7 +96,7 @@ function probeDevice(device: string): number {
   }
 }
 
-/** Container runtimes leave devices to root unless they are told otherwise: by far the most frequent reason. */
+/** The usual cause is that container runtimes leave devices owned by root by default. */
 function notOurs(device: string, cause: unknown): TargetError {
   const stat = fs.statSync(device, { throwIfNoEntry: false });
   const owner = stat === undefined ? "another user" : `user ${stat.uid} and group ${stat.gid}`;
@@ -112,7 +112,7 @@ function temporaryFilesIn(folder: string): string[] {
     const names = fs.readdirSync(folder).filter((name) => TEMPORARY_NAME.test(name));
     return names.sort().map((name) => path.join(folder, name));
   } catch {
-    return []; // no scratch, or no volume: the probe says so
+    return []; // no scratch or no volume; probeVolume reports the latter
   }
 }
 
@@ -121,6 +121,6 @@ function isFileOrLink(name: string): boolean {
     const stat = fs.lstatSync(name);
     return stat.isFile() || stat.isSymbolicLink();
   } catch {
-    return false; // it is not there, or cannot be: the target says so
+    return false; // missing or inaccessible; opening the target reports it
   }
 }

@@ -1,5 +1,5 @@
 /**
- * The worker's target: disk.img on a filesystem volume, or the block volume as a whole. An archive needs none.
+ * The worker's target: disk.img on a filesystem volume, or the whole block volume. An archive needs none.
  */
 import path from "node:path";
 import { unpacksArchive } from "../contract/config.ts";
@@ -14,10 +14,10 @@ import type { Target } from "../targets/target.ts";
 import { DISK_NAME } from "./paths.ts";
 import type { WorkerPaths } from "./paths.ts";
 
-/** Whoever runs the virtual machine is another user of the same group. */
+/** The virtual machine runs as another user in the same group. */
 const DISK_MODE = 0o660;
 
-/** Where the disk goes, as it is shown and synced; of an archive the folder, whatever the volume. */
+/** The path to show and to sync. For an archive it is the data directory. */
 export function diskPath(kind: Volume["kind"], paths: WorkerPaths, config: WorkerConfig): string {
   if (unpacksArchive(config)) return paths.data;
   return kind === "block" ? paths.device : path.join(paths.data, DISK_NAME);
@@ -39,7 +39,7 @@ export function openWorkerTarget(
   return openFileTarget(place, place, { ...common, force: true, resume, mode: DISK_MODE, owner: undefined });
 }
 
-/** A tree of files is unpacked beside the engine. */
+/** An archive is unpacked without the engine, so it gets the null target. */
 function openForTree(kind: Volume["kind"]): Target {
   if (kind === "filesystem") return openNullTarget();
   throw new UsageError("cannot unpack an archive to a block volume", {

@@ -1,6 +1,5 @@
 /**
- * Complete: all that must hold before the disk gets its name. The checksum of the source, the target read again if that was
- * asked for, then the flush and the commit.
+ * Complete: verifies the source's checksum, flushes the target, reads it back if requested, and commits it.
  */
 import { performance } from "node:perf_hooks";
 import { Counters } from "../../engine/counters.ts";

@@ -1,5 +1,5 @@
 /**
- * Convert: copies an image with random access to the target, or what a stream had to leave in its spill file.
+ * Convert: copies a random-access image, or the content of a stream's spill file, to the target.
  */
 import { copyDisk } from "../../engine/copy-disk.ts";
 import { startOutput } from "../start-output.ts";

@@ -1,5 +1,5 @@
 /**
- * Info: looks at the source's first bytes, takes off the wrappers, opens the disk image, and says how it can be read.
+ * Info: reads the source's first bytes, removes the wrappers, opens the image, and decides how to read it.
  */
 import { driveParser } from "../../io/drive-parser.ts";
 import { ChecksummedStream } from "../../io/checksum.ts";
@@ -15,7 +15,7 @@ import type { After, Context, ImageInput, Input } from "../state.ts";
 import { unwrapSource } from "../unwrap-source.ts";
 import { checkWarnings } from "../warnings.ts";
 
-/** Slots of a stream: 12 MiB on their way through. 16 were no quicker, and 4 MB more. */
+/** A stream has 12 MiB in flight. More slots cost memory and were no faster. */
 const SLOTS = 12;
 
 export async function info(context: Context): Promise<After<"Info">> {
@@ -57,7 +57,7 @@ async function openInput(context: Context, unwrapping: UnwrapOptions): Promise<I
   let checksummed: ChecksummedStream | undefined;
   const unwrapped = await unwrapSource(source, {
     ...unwrapping,
-    // A checksum is over the bytes as they are stored, so they pass in order.
+    // A checksum covers the stored bytes, so they must be read in order.
     inOrder: options.checksum !== undefined || options.unpackInto !== undefined,
     asOneStream: options.asOneStream === true,
     follow: options.follow === true ? { resources: inputs, target: target.name } : undefined,

@@ -1,5 +1,5 @@
 /**
- * Resize: gives the target its final size and makes zeros of all that the image did not mention.
+ * Resize: sets the target's final size, and zeroes everything that the image did not write.
  */
 import { alignUp } from "../../../formats/bytes.ts";
 import type { After, Before, Context } from "../state.ts";
@@ -8,7 +8,7 @@ export async function resize({ options, target }: Context, state: Before<"Resize
   const { virtualSize } = state;
   const { zeros } = state.output;
   const finalSize = options.finalSize(virtualSize);
-  // A device's last sector may be longer than the disk's: what is past the disk in it is padding.
+  // Pads the disk to the device's sector size.
   const end = alignUp(finalSize, target.sectorSize);
   if (end > virtualSize) zeros.add(virtualSize, end - virtualSize);
   await zeros.apply();

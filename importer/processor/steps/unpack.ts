@@ -1,8 +1,8 @@
 /**
- * The part of Transfer that makes no disk: unpacks an archive into a folder.
+ * The Transfer step for archives: unpacks a tar into a directory.
  *
- * The source is read to its end before its checksum is compared, also behind the archive's end mark. After a wrong one
- * everything in the folder goes, whoever put it there.
+ * The source is read past the archive's end marker before its checksum is compared. A mismatch empties the directory,
+ * including files that were there before.
  */
 import { SourceError } from "../../errors.ts";
 import { loadKernel } from "../../system/kernel.ts";

@@ -81,7 +81,7 @@ async function readManifest(wire: ByteStream): Promise<CloneManifest> {
   return { diskSize, filesSize };
 }
 
-/** Laxer than an import: a sparse disk that fitted its source must fit a PVC of that size, whatever the filesystem takes. */
+/** Laxer than an import: a sparse disk that fitted its source must fit a PVC of that size, whatever the overhead. */
 function requireCapacity(size: number, volume: Volume): void {
   if (volume.kind === "block" || size > Math.max(volume.free, volume.requested ?? 0)) requireRoom(size, volume);
 }

@@ -20,7 +20,7 @@ import { SparseDecoder } from "../../io/sparse-stream.ts";
 import { readSparse } from "../../../formats/byte-stream.ts";
 
 export interface UploadRequest extends UploadOptions {
-  /** Of the body, where it is known. */
+  /** The body's length, if known. */
   readonly length: number | undefined;
 }
 

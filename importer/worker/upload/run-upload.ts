@@ -1,5 +1,5 @@
 /**
- * The upload worker: an HTTPS server for the proxy, which takes attempts until one succeeds.
+ * The upload worker: an HTTPS server for the proxy, which accepts uploads until one succeeds.
  */
 import type { Worker } from "../run-worker.ts";
 import type { TaskOptions } from "../task.ts";
@@ -21,7 +21,7 @@ import type { TLSSocket } from "node:tls";
 import { serveTus } from "./tus.ts";
 import { receivePost } from "./post-upload.ts";
 
-/** How long the last response may take to leave. */
+/** How long sending the last response may take. */
 const CLOSE_TIMEOUT_MS = 5000;
 
 /** How long a resumable client that lost the last response can still ask for the outcome. */

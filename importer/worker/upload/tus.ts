@@ -26,7 +26,7 @@ const EXTENSIONS = "creation,creation-defer-length,termination";
 /** Between two requests, the slot is kept for this long. */
 const BETWEEN_REQUESTS_MS = 5000;
 
-/** After a cut, socket buffers may hold megabytes that the client need not send again. */
+/** After a disconnect, socket buffers may hold megabytes that the client need not send again. */
 const DRAIN_MS = 1000;
 
 /** @throws HttpError */

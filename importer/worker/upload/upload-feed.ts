@@ -50,7 +50,7 @@ export class UploadFeed implements ByteStream {
     await this.#appending;
   }
 
-  /** Gives a body that was cut some time to deliver what is still in transit, then abandons it. */
+  /** Gives an interrupted body time to deliver what is still in transit, then abandons it. */
   async drain(timeoutMs: number): Promise<void> {
     const body = this.#body;
     const timer = setTimeout(() => void (this.#body === body && this.#interrupt()), timeoutMs);
