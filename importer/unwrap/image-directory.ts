@@ -85,7 +85,7 @@ export class ImageDirectory {
     } catch (error) {
       const errno = errnoName(error);
       if (errno === undefined) throw error;
-      // Whether a file exists elsewhere is not for the image's author to learn.
+      // Do not reveal to the image's author whether a file exists elsewhere.
       if (![this.#root, this.#given].some((root) => this.#contains(path.resolve(named), root))) throw outside();
       throw new SourceError(
         errno === "EACCES" ? "SOURCE_DENIED" : "SOURCE_NOT_FOUND",

@@ -1,5 +1,5 @@
 /**
- * The members of a streamed tar, in the form in which zip and 7z give theirs.
+ * Adapts a streamed tar's members to the entry interface of zip and 7z.
  */
 import type { Archive, Member } from "../../formats/archives/archive.ts";
 import type { ArchiveEntry } from "../../formats/archives/compressed-archive.ts";

@@ -32,7 +32,7 @@ export interface UnwrapOptions extends DecodeOptions, DetectOptions {
   readonly archives: boolean;
   /** The bytes are a guest's own: nothing is unwrapped or detected. */
   readonly verbatim?: boolean;
-  /** A tree of files is wanted: only compression is removed, and the tar reader judges the rest. */
+  /** Set when unpacking a tree of files: only compression is removed, and the tar reader validates the rest. */
   readonly isTree?: boolean;
 }
 

@@ -14,7 +14,7 @@ import fs from "node:fs";
 import path from "node:path";
 
 export interface TaskOptions {
-  /** Of the target PVC; it names the peers' certificates. */
+  /** The target PVC's UID, which is part of the names in the peers' certificates. */
   readonly uid: string;
   readonly port: number;
   readonly tlsDir: string;

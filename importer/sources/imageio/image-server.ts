@@ -18,7 +18,7 @@ import { ExtentStream } from "./extent-stream.ts";
 import { clipExtents, MAX_LIST_LENGTH, parseExtents } from "./extents.ts";
 import type { DiskExtents } from "./extents.ts";
 
-/** The bytes of a disk, opened. */
+/** An opened disk and its stream. */
 export interface ServedDisk {
   readonly size: number | undefined;
   readonly stream: ByteStream;

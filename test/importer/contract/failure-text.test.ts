@@ -146,7 +146,7 @@ describe("failureText, beginning as CDI's and saying more", () => {
       at("Info"),
       "Unable to connect to http data source: expected status code 200, got 404",
     ],
-    ["503 later", notFound, at("Convert"), `${SCRATCH}failed to pull image: http://host/x answers`],
+    ["503 later", notFound, at("Convert"), `${SCRATCH}failed to pull image: http://host/x returned`],
     [
       "too large, known at once",
       tooLarge,

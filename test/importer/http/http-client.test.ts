@@ -208,7 +208,7 @@ describe("HttpClient", () => {
   it("gives each refusal its code", async () => {
     await assert.rejects(
       get("/x", () => ({ status: 401 })),
-      fails("SOURCE_DENIED", /returned 401 Unauthorized$/, /password/),
+      fails("SOURCE_DENIED", /returned 401 Unauthorized$/, /Check the credentials/),
     );
     await assert.rejects(
       get("/x", () => ({ status: 407 })),

@@ -108,7 +108,11 @@ describe("openContainerImage", () => {
     assert.deepEqual([await read(amd), await read(arm)], ["amd", "arm"]);
     let nested = index;
     for (let depth = 0; depth < 5; depth++) nested = buildIndex([{ image: nested, fields: platform("amd64") }]);
-    await refused(read(nested, { architecture: "amd64" }), "FORMAT_OUT_OF_BOUNDS", /more than 4 indexes/);
+    await refused(
+      read(nested, { architecture: "amd64" }),
+      "FORMAT_OUT_OF_BOUNDS",
+      /indexes are nested more than 4 levels/,
+    );
   });
 
   it("refuses bootc images before it asks for a layer", async () => {
