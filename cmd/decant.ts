@@ -1,7 +1,6 @@
 #!/usr/bin/env node
 /**
- * decant: the command line. Finds the subcommand and runs it; each is one file, loaded only when it is asked for, so that
- * `decant --version` does not pay for all of them.
+ * The command line's entry point. Subcommands are loaded on demand, so that `decant --version` starts quickly.
  */
 import { readFileSync } from "node:fs";
 import { processIo } from "./output/command-io.ts";
@@ -22,7 +21,7 @@ const subcommands: Readonly<Record<string, Subcommand>> = {
     summary: "show an image's format, size and features, or why it is refused",
     load: () => import("./inspect.ts"),
   },
-  info: { summary: "the same as inspect, under qemu-img's name", load: () => import("./inspect.ts") },
+  info: { summary: "alias of inspect, as in qemu-img", load: () => import("./inspect.ts") },
   map: { summary: "list the disk's allocated extents", load: () => import("./map.ts") },
   compare: { summary: "compare the contents of two images of any format", load: () => import("./compare.ts") },
   bench: { summary: "benchmark decant against qemu-img and other tools", load: () => import("./bench/bench.ts") },
@@ -36,7 +35,7 @@ const subcommands: Readonly<Record<string, Subcommand>> = {
     summary: "run the Kubernetes controller for DataVolumes",
     load: () => import("./controller.ts"),
   },
-  "upload-proxy": { summary: "run the server that takes uploads", load: () => import("./upload-proxy.ts") },
+  "upload-proxy": { summary: "run the upload proxy", load: () => import("./upload-proxy.ts") },
   doctor: { summary: "show which decoders and kernel features are in use", load: () => import("./doctor.ts") },
 };
 
@@ -56,7 +55,7 @@ Example: decant convert disk.qcow2 disk.raw
 }
 
 function version(): string {
-  // As deep from dist/ as from here.
+  // The relative path is the same from dist/ and from cmd/.
   const file = readFileSync(new URL("../package.json", import.meta.url), "utf8");
   return (JSON.parse(file) as { version: string }).version;
 }
@@ -75,7 +74,7 @@ async function main(args: readonly string[], io: CommandIo): Promise<number> {
   }
   const subcommand = Object.hasOwn(subcommands, name) ? subcommands[name] : undefined;
   if (subcommand === undefined) {
-    io.stderr.write(`decant: there is no command "${name}"; decant --help lists them\n`);
+    io.stderr.write(`decant: unknown command "${name}"; see decant --help\n`);
     return 2;
   }
   const command = await subcommand.load();
@@ -88,5 +87,5 @@ async function main(args: readonly string[], io: CommandIo): Promise<number> {
 
 const io = processIo();
 const status = await main(process.argv.slice(2), io);
-// A read that waits on standard input would keep the process alive for ever.
+// A pending read on standard input would keep the process alive.
 io.exit(status);

@@ -1,5 +1,5 @@
 /**
- * decant inspect: what an image is, and what would be refused and why. Reads no more than the headers.
+ * decant inspect: describes an image from its headers, and says why it would be refused.
  */
 import { inspect } from "../importer/index.ts";
 import type { ImageOptions, Inspection } from "../importer/index.ts";
@@ -27,7 +27,7 @@ ${exitCodesHelp()}`;
 
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
   const command = newCommand("inspect", "Shows an image's format, size and features.", HELP, io)
-    .argument("<source>", "image to look at, or - for standard input")
+    .argument("<source>", "image to read, or - for standard input")
     .addOption(formatOption())
     .addOption(memberOption())
     .addOption(followOption())
@@ -51,9 +51,9 @@ function text(inspection: Inspection): string {
   const rows: [string, string][] = [
     ["source", inspection.source],
     ["wrappers", inspection.wrappers.join(" → ") || "none"],
-    ["format", inspection.format ?? "not known"],
+    ["format", inspection.format ?? "unknown"],
     ["virtual size", inspection.virtualSize === null ? unknownSize(inspection) : bytes(inspection.virtualSize)],
-    ["stored size", inspection.storedSize === null ? "not known" : bytes(inspection.storedSize)],
+    ["stored size", inspection.storedSize === null ? "unknown" : bytes(inspection.storedSize)],
     ...inspection.features.map((feature, i): [string, string] => [i === 0 ? "features" : "", feature]),
     ...inspection.warnings.map(({ code, message }): [string, string] => ["warning", `${message} [${code}]`]),
   ];
@@ -61,9 +61,9 @@ function text(inspection: Inspection): string {
   return rows.map(([name, value]) => `${name.padEnd(14)}${value}\n`).join("");
 }
 
-/** Only of a stream that may be read to its end. */
+/** An accepted image lacks a size only if it is a stream. */
 function unknownSize(inspection: Inspection): string {
-  return inspection.refused === null ? "known only at its end" : "not known";
+  return inspection.refused === null ? "unknown until the stream is read to its end" : "unknown";
 }
 
 function bytes(value: number): string {

@@ -1,9 +1,9 @@
 #!/usr/bin/env node
 /**
- * The program that CDI's controller starts to learn how large the disk in a claim is: `cdi-image-size-detection`. The disk's
- * size in bytes goes out as the termination message, what went wrong as the exit status and in the log.
+ * `cdi-image-size-detection`, which CDI's controller runs to get the size of the disk in a PVC. The termination message
+ * is the size in bytes. Failures are reported by the exit status and the log.
  *
- * The image is taken as it is, like `qemu-img info` would: nothing is unwrapped. Only the headers are read.
+ * Like `qemu-img info`, it reads only the headers and does not decompress or unpack.
  */
 import { parseArgs } from "node:util";
 import { HEAD_LENGTH, TAIL_LENGTH } from "../formats/disk-format.ts";
@@ -18,7 +18,7 @@ import { writeTerminationLog } from "../importer/worker/termination-log.ts";
 import { processIo } from "./output/command-io.ts";
 import type { CommandIo } from "./output/command-io.ts";
 
-/** The contract's. */
+/** CDI's exit statuses. */
 const EXITS = { found: 0, wrongArguments: 1, wrongFile: 2, wrongPath: 3, messageNotWritten: 4, unknown: 5 } as const;
 
 const SCHEME = "file://";
@@ -32,16 +32,16 @@ async function run(args: readonly string[], { env }: CommandIo): Promise<number>
   try {
     size = await readVirtualSize(readImagePath(args));
   } catch (error) {
-    log.error("the size of the image is not known", error);
+    log.error("cannot determine the image size", error);
     return exitOf(error);
   }
-  log.info("the size of the image is known", { virtualSize: size });
+  log.info("detected the image size", { virtualSize: size });
   const path = workerPaths(env).terminationLog;
   try {
     writeTerminationLog(path, String(size));
     return EXITS.found;
   } catch (error) {
-    log.error("the termination message cannot be written", error, { path });
+    log.error("cannot write the termination message", error, { path });
     return EXITS.messageNotWritten;
   }
 }
@@ -49,15 +49,15 @@ async function run(args: readonly string[], { env }: CommandIo): Promise<number>
 /** @throws UsageError */
 function readImagePath(args: readonly string[]): string {
   const { "image-path": path = "", scheme } = parse(args);
-  if (path === "") throw new UsageError("-image-path is missing");
+  if (path === "") throw new UsageError("-image-path is required");
   if (scheme !== SCHEME && scheme !== "") {
-    throw new UsageError(`-scheme=${scheme.slice(0, 100)} is not supported; ${SCHEME} is`);
+    throw new UsageError(`unsupported -scheme=${scheme.slice(0, 100)}: only ${SCHEME} is supported`);
   }
   return path;
 }
 
 function parse(args: readonly string[]): { readonly "image-path"?: string | undefined; readonly scheme: string } {
-  // The Go program whose place this takes writes its flags with one dash.
+  // CDI passes Go-style flags with one dash.
   const twoDashes = args.map((arg) => (/^-[a-z]{2}/.test(arg) ? `-${arg}` : arg));
   try {
     const options = { "image-path": { type: "string" }, scheme: { type: "string", default: SCHEME } } as const;
@@ -67,7 +67,7 @@ function parse(args: readonly string[]): { readonly "image-path"?: string | unde
   }
 }
 
-/** Bytes. @throws SourceError, FormatError */
+/** Returns the size in bytes. @throws SourceError, FormatError */
 async function readVirtualSize(path: string): Promise<number> {
   const source = openFile(path);
   try {
@@ -78,7 +78,7 @@ async function readVirtualSize(path: string): Promise<number> {
     await file.readAt(head, 0);
     await file.readAt(tail, file.size - tail.length);
     const image = await driveParser(detectFormat(head, tail).open(file.size), file);
-    if (image.virtualSize === undefined) throw new Error("an image in a file has a size");
+    if (image.virtualSize === undefined) throw new Error("an image file must have a virtual size");
     return image.virtualSize;
   } finally {
     source.close();

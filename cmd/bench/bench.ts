@@ -1,5 +1,5 @@
 /**
- * decant bench: races decant with what people use instead, on the same sources, in turns.
+ * decant bench: benchmarks decant against other tools on the same sources, with interleaved runs.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -26,18 +26,18 @@ interface BenchOptions {
   readonly html?: string;
 }
 
-/** A decant that failed, or an output that differs. */
+/** decant failed, or an output differs. */
 const EXIT_UNEQUAL = 1;
 
 const MAX_ROUNDS = 1000;
 
-const HELP = `Peers: ${PEER_NAMES.join(", ")}. Those take part that are installed and can read the
-source; the others are named, with the reason. All write to the same target, one after the other, and are through when it
-is safely on the disk; what they wrote is compared each time. The target is a new file, which is removed at the end, a
-device, whose contents are lost, or null:, where all write a temporary file once, to be compared.
-
-Memory is measured from outside, with all processes of a line: the peak of what is resident, and what the kernel would
-charge a container for, where a control group can be made. A figure counts on a quiet machine only.
+const HELP = `Peers: ${PEER_NAMES.join(", ")}.
+Every peer that is installed and can read the source is run; the others are listed as skipped, with the reason.
+All write to the same target in turn. A run ends when its data is synced, and its output is compared each time.
+The target is a new file (removed at the end), a block device (its contents are lost), or null:. With null:, each
+tool also writes a temporary file once, so that the outputs can be compared.
+Memory is measured externally, over all processes of a command: peak RSS and, if a cgroup can be created, the
+cgroup's peak. Results are reliable only on an idle machine.
 
 Examples:
   decant bench disk.qcow2
@@ -52,7 +52,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
   try {
     return await runBenchmark(args, io);
   } catch (error) {
-    // Here --json names a file, and does not ask for errors as JSON.
+    // Here --json names a file; it does not request JSON errors.
     return report(error, io, false);
   }
 }
@@ -86,7 +86,7 @@ async function runBenchmark(args: readonly string[], io: CommandIo): Promise<num
     io,
     say,
   ).finally(() => say(undefined));
-  io.stdout.write(resultTable(result, io.stdout.columns)); // first: the files may not be to be had any more
+  io.stdout.write(resultTable(result, io.stdout.columns)); // first, because writing the files may fail
   if (options.json !== undefined) writeReport(options.json, `${JSON.stringify(result, undefined, 2)}\n`);
   if (options.html !== undefined) {
     const { resultPage } = await import("./result-page.ts");
@@ -95,7 +95,7 @@ async function runBenchmark(args: readonly string[], io: CommandIo): Promise<num
   return isEqual(result) ? EXIT_OK : EXIT_UNEQUAL;
 }
 
-/** Nobody's disk is another, and decant came to its end. */
+/** Whether all outputs match and decant succeeded. */
 function isEqual({ works }: BenchReport): boolean {
   const entries = works.flatMap((work) => work.entries);
   return entries.every(
@@ -103,7 +103,7 @@ function isEqual({ works }: BenchReport): boolean {
   );
 }
 
-/** Without the names of the sources: each is told in its place, and may hold a password here. */
+/** Omits the source names, which may contain passwords. Each appears redacted in its own section. */
 function commandText(options: BenchOptions, sources: number): string {
   const { runs, warmup, to } = options;
   const own = options.threads === undefined ? "" : ` --threads ${options.threads.join(",")}`;
@@ -116,7 +116,7 @@ function rounds(least: number): (text: string) => number {
   return (text) => {
     const count = Number(text);
     if (/^\d+$/.test(text) && count >= least && count <= MAX_ROUNDS) return count;
-    throw new InvalidArgumentError(`It is a whole number from ${least} to ${MAX_ROUNDS}.`);
+    throw new InvalidArgumentError(`Expected an integer from ${least} to ${MAX_ROUNDS}.`);
   };
 }
 
@@ -124,7 +124,7 @@ function threads(text: string): number[] {
   return text.split(",").map((part) => {
     const count = Number(part);
     if (/^\d+$/.test(part) && count >= 1 && count <= MAX_THREADS_ASKED) return count;
-    throw new InvalidArgumentError(`They are whole numbers from 1 to ${MAX_THREADS_ASKED}, with commas between.`);
+    throw new InvalidArgumentError(`Expected comma-separated integers from 1 to ${MAX_THREADS_ASKED}.`);
   });
 }
 
@@ -133,12 +133,12 @@ function peers(text: string): BenchOptions["peers"] {
   const names = text.split(",");
   const unknown = names.find((name) => !PEER_NAMES.includes(name));
   if (unknown === undefined) return names;
-  throw new InvalidArgumentError(`"${unknown}" is none of ${PEER_NAMES.join(", ")}.`);
+  throw new InvalidArgumentError(`Unknown peer "${unknown}"; expected one of ${PEER_NAMES.join(", ")}.`);
 }
 
-/** An hour of work would have nowhere to go. */
+/** Fails early, so that the results of a long benchmark are not lost. */
 function checkFolder(file: string): void {
-  if (!fs.existsSync(path.dirname(path.resolve(file)))) throw new UsageError(`there is no directory for ${file}`);
+  if (!fs.existsSync(path.dirname(path.resolve(file)))) throw new UsageError(`the directory of ${file} does not exist`);
 }
 
 function writeReport(file: string, text: string): void {
@@ -149,7 +149,7 @@ function writeReport(file: string, text: string): void {
   }
 }
 
-/** One line that is written over on a terminal, lines elsewhere. Undefined: all is said. */
+/** Prints status: one overwritten line on a terminal, separate lines elsewhere. Undefined clears it. */
 function talk(io: CommandIo): (text: string | undefined) => void {
   const { stderr } = io;
   return (text) => {

@@ -1,7 +1,7 @@
 /**
  * Network options of every command that opens an image.
  *
- * Credentials come from files and the environment, never from arguments: those are seen by every user of the machine.
+ * Credentials come from files and the environment, because every user of the machine can see arguments.
  */
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
@@ -26,7 +26,7 @@ export interface ConnectionFlags {
 
 const GROUP = "Network options:";
 
-/** Adds the options in a group of their own, after those that the command has. */
+/** Adds the options as a separate help group, after the command's own. */
 export function addConnectionOptions(command: Command): Command {
   const options = [
     new Option("--source <kind>", "the service behind an http(s) URL; default: http").choices(URL_KINDS),
@@ -37,7 +37,7 @@ export function addConnectionOptions(command: Command): Command {
     ),
     new Option("--insecure", "skip TLS certificate verification"),
     new Option("--header-file <file>", "extra HTTP headers, one `Name: value` per line").argParser(readHeaders),
-    new Option("--netrc-file <file>", "user and password by host; default: $NETRC, else ~/.netrc"),
+    new Option("--netrc-file <file>", "credentials by host; default: $NETRC, else ~/.netrc"),
     new Option("--limit-rate <bytes>", "limit the total download rate, in bytes per second, e.g. 10M").argParser(rate),
     new Option(
       "--stall-timeout <seconds>",
@@ -45,7 +45,7 @@ export function addConnectionOptions(command: Command): Command {
     ).argParser(seconds),
     new Option(
       "--outage-timeout <seconds>",
-      `keep retrying this long if the server goes away mid-transfer; default: ${DEFAULT_OUTAGE_SECONDS}`,
+      `keep retrying this long if the server becomes unavailable mid-transfer; default: ${DEFAULT_OUTAGE_SECONDS}`,
     ).argParser((text) => (text === "0" ? 0 : seconds(text))),
   ];
   for (const option of options) command.addOption(option.helpGroup(GROUP));
@@ -59,24 +59,24 @@ export function libraryOptions<Flags extends ConnectionFlags>(
   return { ...others, service: source, headers: headerFile, env };
 }
 
-/** For commands whose output has no place for them. */
+/** Prints warnings to standard error, for commands whose output has no field for them. */
 export function tellWarnings(warnings: readonly Warning[], io: CommandIo): void {
   for (const { code, message } of warnings) io.stderr.write(`decant: warning: ${message} [${code}]\n`);
 }
 
 function readHeaders(file: string): [name: string, value: string][] {
-  // As bytes: what is not ASCII goes out as it stands in the file.
+  // Latin-1 preserves non-ASCII bytes exactly as they are in the file.
   return parseHeaders(readSmallFile(file, MAX_HEADER_FILE_BYTES).bytes.toString("latin1"), file);
 }
 
 function rate(text: string): number {
   const bytesPerSecond = quantityArgument(text.replace(/\/s$/, ""));
-  if (bytesPerSecond < 1) throw new InvalidArgumentError("It is at least one byte a second.");
+  if (bytesPerSecond < 1) throw new InvalidArgumentError("Expected at least 1 byte per second.");
   return bytesPerSecond;
 }
 
 function seconds(text: string): number {
   const value = Number(text);
   if (text.trim() !== "" && value > 0 && value <= MAX_STALL_SECONDS) return value;
-  throw new InvalidArgumentError(`It is a number of seconds up to ${MAX_STALL_SECONDS}.`);
+  throw new InvalidArgumentError(`Expected a number of seconds up to ${MAX_STALL_SECONDS}.`);
 }

@@ -1,6 +1,6 @@
 /**
- * Files that a person names on the command line: headers, passwords. Bounded, and readable from a pipe too:
- * `--header-file <(pass show token)` leaves nothing on the disk.
+ * Reads small files given on the command line, such as headers and passwords. Pipes work too, so `--header-file <(pass
+ * show token)` keeps a secret off the disk.
  */
 import fs from "node:fs";
 import { toUtf8 } from "../../formats/text.ts";
@@ -9,11 +9,11 @@ import { UsageError } from "../errors.ts";
 export interface SmallFile {
   /** Without a byte order mark, and never UTF-16. */
   readonly bytes: Buffer;
-  /** A regular file that its group or everybody may read. */
+  /** Whether it is a regular file that is group- or world-readable. */
   readonly isOpenToOthers: boolean;
 }
 
-/** @throws UsageError if it is not there, cannot be read, or has more than `limit` bytes */
+/** @throws UsageError if it is missing, unreadable or larger than `limit` bytes */
 export function readSmallFile(file: string, limit: number): SmallFile {
   let fd: number;
   try {
@@ -39,12 +39,12 @@ function readUpTo(fd: number, file: string, limit: number): Buffer {
   } catch (error) {
     throw unreadable(file, error);
   }
-  if (length > limit) throw new UsageError(`${file} has more than ${limit} bytes`);
+  if (length > limit) throw new UsageError(`${file} is larger than the limit of ${limit} bytes`);
   return bytes.subarray(0, length);
 }
 
 function unreadable(file: string, error: unknown): UsageError {
   const { code = "unknown" } = error as NodeJS.ErrnoException;
-  if (code === "ENOENT") return new UsageError(`there is no file ${file}`, { cause: error });
+  if (code === "ENOENT") return new UsageError(`${file} does not exist`, { cause: error });
   return new UsageError(`cannot read ${file} (${code})`, { cause: error });
 }

@@ -1,8 +1,8 @@
 /**
- * The image once more, for what reads it a second time: --verify, and --digest where the target keeps nothing.
+ * Opens the image a second time, for --verify and for --digest with `null:`.
  *
- * Only a file can be read twice, and a compressed one only as a stream. A file whose checksum is asked for passes as a
- * stream too; here it is opened beside that.
+ * That needs an uncompressed file. With a checksum the first reading is a stream, so the file is opened again beside
+ * it.
  */
 import { driveParser } from "../io/drive-parser.ts";
 import { UsageError } from "../errors.ts";
@@ -26,7 +26,8 @@ export async function openSecondReading(
   if (file !== undefined) return { image: await driveParser(format.open(file.size), file), file };
   if (again) await unwrapped.stream?.close();
   const option = options.verify ? "--verify" : "--digest with null:";
-  throw new UsageError(`${option} needs a source that can be read twice: a file that is not compressed`, {
-    remedy: "For others --checksum proves what comes in, and --digest with a file or device what is written.",
+  throw new UsageError(`${option} needs a source that can be read twice: an uncompressed file`, {
+    remedy:
+      "For other sources, use --checksum to verify the input, or --digest with a file or device target to hash the output.",
   });
 }

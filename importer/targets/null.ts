@@ -1,5 +1,5 @@
 /**
- * `null:`, a target that keeps nothing: decode and throw away, to check an image or to measure.
+ * `null:`, a target that discards its data. It is for checking an image and for benchmarks.
  */
 import { UsageError } from "../errors.ts";
 import type { Target } from "./target.ts";
@@ -18,7 +18,7 @@ export function openNullTarget(): Target {
     begin: nothing,
     writeAt: nothing,
     readAt() {
-      throw new UsageError(`${NULL_TARGET} keeps nothing that could be read again`);
+      throw new UsageError(`${NULL_TARGET} discards its data and cannot be read back`);
     },
     nextData: (offset) => offset,
     zeroAt: () => true,

@@ -1,8 +1,7 @@
 /**
- * Opens a target by its name: `null:`, a block device, or a file that exists or will.
+ * Opens a target by name: `null:`, a block device, or a new or existing file.
  *
- * A link to a block device (/dev/disk/by-id/…) is followed; a link to a file means the file it leads to, which is replaced
- * in its real place, so that the link stays.
+ * Symbolic links such as /dev/disk/by-id/… are followed. A linked file is replaced at its real path, so the link stays.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -14,19 +13,19 @@ import { NULL_TARGET, openNullTarget } from "./null.ts";
 import type { Preallocation, Target } from "./target.ts";
 
 export interface TargetOptions {
-  /** Replace a file that exists, once the new one is complete. Default: refuse. */
+  /** Replace an existing file once the new one is complete. Default: refuse. */
   readonly force?: boolean;
   /** Default `off`. On a device `falloc` and `full` both mean that zeros are written and nothing is unmapped. */
   readonly preallocate?: Preallocation;
-  /** Write past the page cache, if the target takes that. Default: through it. */
+  /** Bypass the page cache if the target supports it. Default: false. */
   readonly direct?: boolean;
-  /** A device reads as zeros already, on the user's word. Default: never assumed. */
+  /** Trust that a device already reads as zeros. Default: false. */
   readonly assumeZero?: boolean;
   /** Keep a checkpoint, and continue from one. */
   readonly resume?: boolean;
-  /** Holds the checkpoint of a device, which has none without it. */
+  /** The directory for a device's checkpoint. Without it, a device has none. */
   readonly stateFolder?: string | undefined;
-  /** What a new file's mode is cut by. Default: the process's. */
+  /** The umask for a new file. Default: the process's. */
   readonly umask?: number;
   /** Default true. False: writes and truncation only, as without koffi. */
   readonly kernelCalls?: boolean;
@@ -36,15 +35,15 @@ const NEW_FILE_MODE = 0o666;
 const PERMISSION_BITS = 0o777;
 
 /**
- * @throws UsageError if the name cannot be meant (exists, a directory, no such directory);
- *         TargetError TARGET_DENIED, TARGET_BUSY, TARGET_IO
+ * @throws UsageError if the target exists, is a directory or is in a missing directory; TargetError TARGET_DENIED,
+ *   TARGET_BUSY, TARGET_IO
  */
 export function openTarget(name: string, options: TargetOptions = {}): Target {
   if (name === NULL_TARGET) return openNullTarget();
   if (name === "-") {
-    // qemu-img makes a file called "-", which nobody means.
-    throw new UsageError("a disk cannot go to standard output, for it is not written in order", {
-      remedy: "Name a file or a block device.",
+    // qemu-img would create a file named "-", which is never intended.
+    throw new UsageError("cannot write a disk to standard output: the target must be seekable", {
+      remedy: "Specify a file or a block device.",
     });
   }
   const kernel = options.kernelCalls === false ? undefined : loadKernel();
@@ -66,10 +65,10 @@ export function openTarget(name: string, options: TargetOptions = {}): Target {
       kernel,
     });
   }
-  if (stat.isDirectory()) throw new UsageError(`${name} is a directory`, { remedy: "Name a file in it." });
+  if (stat.isDirectory()) throw new UsageError(`${name} is a directory`, { remedy: "Specify a file in it." });
   if (!stat.isFile()) {
     throw new UsageError(`${name} is neither a file nor a block device`, {
-      remedy: `To throw the disk away, use ${NULL_TARGET}`,
+      remedy: `To discard the output, use ${NULL_TARGET}`,
     });
   }
   if (!force) throw targetExists(name);
@@ -90,20 +89,20 @@ function statTarget(name: string): fs.Stats | undefined {
   } catch (error) {
     if (errnoName(error) === "ENOENT") return undefined;
     if (errnoName(error) === "ENOTDIR") throw noFolder(name, error);
-    throw toTargetError(error, "look at", name);
+    throw toTargetError(error, "stat", name);
   }
 }
 
 function checkFolder(name: string): void {
-  if (name === "" || name.endsWith("/")) throw new UsageError(`"${name}" names no file`);
+  if (name === "" || name.endsWith("/")) throw new UsageError(`"${name}" is not a file name`);
   if (fs.lstatSync(name, { throwIfNoEntry: false }) !== undefined) {
-    throw new UsageError(`${name} is a link that leads nowhere`, { remedy: "Remove it, or name the file itself." });
+    throw new UsageError(`${name} is a dangling symbolic link`, { remedy: "Remove it, or specify the file directly." });
   }
   if (!fs.existsSync(path.dirname(path.resolve(name)))) throw noFolder(name, undefined);
 }
 
 function noFolder(name: string, cause: unknown): UsageError {
-  return new UsageError(`there is no directory ${path.dirname(path.resolve(name))}`, {
+  return new UsageError(`the directory ${path.dirname(path.resolve(name))} does not exist`, {
     context: { path: name },
     cause,
   });

@@ -1,11 +1,11 @@
 /**
- * Reads a finished target again, in order, and passes over what its file has as holes.
+ * Reads a finished target back in order, and skips its holes.
  */
 import { MIB } from "../../formats/bytes.ts";
 import { TargetError } from "../errors.ts";
 import type { Target } from "./target.ts";
 
-/** A piece of the disk; without bytes it is zeros. The bytes are valid until the next piece is asked for. */
+/** A piece of the disk; without bytes it is zeros. The bytes are valid until the next piece is requested. */
 export interface TargetPiece {
   readonly offset: number;
   readonly length: number;
@@ -30,7 +30,7 @@ export function* readTarget(target: Target, size: number): Generator<TargetPiece
     }
     const piece = buffer.subarray(0, Math.min(buffer.length, size - offset));
     if (target.readAt(piece, offset) < piece.length) {
-      throw new TargetError("TARGET_IO", `${target.name} ends before ${offset + piece.length}`, {
+      throw new TargetError("TARGET_IO", `${target.name} ends before byte ${offset + piece.length}`, {
         context: { offset, size },
       });
     }

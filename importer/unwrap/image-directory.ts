@@ -57,7 +57,7 @@ export class ImageDirectory {
     const { fd, stat } = this.#openInside(named, quoted(name));
     const inode = `${stat.dev}:${stat.ino}`;
     if (inode === `${this.#target?.dev}:${this.#target?.ino}`)
-      throw new UsageError(`the target is ${quoted(name)}, a file of the image`);
+      throw new UsageError(`the target is ${quoted(name)}, one of the image's own files`);
     const known = this.#byInode.get(inode);
     if (known !== undefined) return { ...known, path: named };
     const last = this.parts.at(-1);
@@ -85,7 +85,7 @@ export class ImageDirectory {
     } catch (error) {
       const errno = errnoName(error);
       if (errno === undefined) throw error;
-      // Whether a file exists elsewhere is not for the image's author to learn.
+      // Do not reveal to the image's author whether a file exists elsewhere.
       if (![this.#root, this.#given].some((root) => this.#contains(path.resolve(named), root))) throw outside();
       throw new SourceError(
         errno === "EACCES" ? "SOURCE_DENIED" : "SOURCE_NOT_FOUND",

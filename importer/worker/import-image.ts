@@ -1,6 +1,5 @@
 /**
- * An import with the worker's policy: how large the disk becomes on this volume, where a stream may wait, and what
- * the log tells of it.
+ * Runs an import with the worker's policy for disk size, spill location and logging.
  */
 import { quoted } from "../../formats/archives/shown-names.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
@@ -20,11 +19,11 @@ import type { Log } from "./log.ts";
 import type { WorkerPaths } from "./paths.ts";
 import { openSpill } from "./spill-place.ts";
 
-/** What the machine gives to the work. */
+/** The machine's resources for the engine. */
 export interface EngineChoice {
   readonly threads: number;
   readonly decoders: DecoderChoice;
-  /** Bytes that a zstd window or an xz dictionary may take. */
+  /** The largest zstd window or xz dictionary, in bytes. */
   readonly memoryLimit: number;
 }
 
@@ -36,7 +35,7 @@ export interface ImportSettings {
   readonly log: Log;
 }
 
-/** To be run. It closes the source and the target. */
+/** Prepares the import. Running it closes the source and the target. */
 export function importInto(
   openTarget: () => Target,
   source: Source,
@@ -89,16 +88,16 @@ export function namedFormat({ format }: WorkerConfig): RunOptions["format"] {
   });
 }
 
-/** What was done, once it is done. */
+/** Logs the result of a finished import. */
 export function logReport(report: Report, source: Source, config: WorkerConfig, log: Log): void {
-  for (const { code, message } of report.warnings) log.warn("odd, but no reason to stop", { code, text: message });
+  for (const { code, message } of report.warnings) log.warn("warning", { code, text: message });
   for (const { code, message } of report.notes) log.info("note", { code, text: message });
-  if (report.resumes > 0) log.info("the connection broke off and was continued", { times: report.resumes });
+  if (report.resumes > 0) log.info("the connection was interrupted and resumed", { times: report.resumes });
   const checksum = requireChecksum(config);
   if (checksum !== undefined) log.info(contractLines.checksumPassed(checksum.algorithm, checksum.hex));
   const { wrappers, format, virtualSize, bytesRead, bytesWritten, bytesZeroed, spilledBytes, phases } = report;
   for (const { phase, outcome, seconds } of phases) log.detail(2, "phase finished", { phase, outcome, seconds });
-  log.info(unpacksArchive(config) ? "the archive is unpacked" : "the disk is on its volume", {
+  log.info(unpacksArchive(config) ? "archive unpacked" : "disk written", {
     source: source.name,
     wrappers,
     format,

@@ -1,8 +1,9 @@
 /**
- * One run of the worker: environment in; a disk on its volume, a termination message and an exit status out.
+ * One run of the worker: it reads the environment, writes a disk to the volume, and produces a termination message and
+ * an exit status.
  *
- * The order of things is the contract's. What fails before the source is looked at is told by the log alone; from there on
- * every failure has its message. Nothing here ends the process, and nothing reads it but through its parameters.
+ * The order of the steps follows CDI. Failures before the source is examined are only logged; all later ones get a
+ * termination message. This module never exits the process, and accesses it only through its parameters.
  */
 import {
   readConfig,
@@ -47,21 +48,21 @@ export interface Worker {
   readonly env: Environment;
   readonly paths: WorkerPaths;
   readonly log: Log;
-  /** Aborted by a signal that says stop. */
+  /** Aborted by a termination signal. */
   readonly signal: AbortSignal;
   readonly engine: EngineChoice;
 }
 
-/** Whoever waits for a message must not take silence for success. */
+/** Used if the termination message cannot be written, so that its absence is not taken for success. */
 const EXIT_UNTOLD = 1;
 
 export interface WorkerEnd {
   readonly exit: number;
-  /** The path through the phases; empty where there was none. */
+  /** The phases that ran; empty if none did. */
   readonly phases: readonly PhaseRecord[];
 }
 
-/** Runs to the end, whatever happens. */
+/** Reports failures through the exit status instead of throwing. */
 export async function runWorker(worker: Worker): Promise<WorkerEnd> {
   const attempt = new Attempt(worker);
   const metrics = serveMetrics(worker, attempt);
@@ -72,12 +73,12 @@ export async function runWorker(worker: Worker): Promise<WorkerEnd> {
     ending = attempt.failed(error);
   }
   const exit = attempt.tell(ending);
-  // However slow the pod: Node.js aborts if it exits while the certificate's thread is generating its key.
+  // Always wait: Node.js aborts if it exits while the certificate thread is generating its key.
   await (await metrics)?.close();
   return { exit, phases: attempt.phases };
 }
 
-/** Nothing waits for the server, and no import fails for it. */
+/** The import neither waits for the server nor fails without it. */
 export async function serveMetrics(
   { env, paths, log }: Worker,
   attempt: Pick<Attempt, "progress">,
@@ -89,7 +90,7 @@ export async function serveMetrics(
       progress: () => attempt.progress,
     });
   } catch (error) {
-    log.error("there is no metrics page", error, { port: paths.metricsPort });
+    log.error("cannot start the metrics server", error, { port: paths.metricsPort });
     return undefined;
   }
 }
@@ -130,46 +131,47 @@ class Attempt {
     if (warning !== undefined) log.warn(warning);
     this.#stage = "choice";
     const source = requireSource(config);
-    log.info("the import starts", { source, volume: kind });
+    log.info("import started", { source, volume: kind });
     return source === "none" ? await this.#makeBlank(volume, config) : await this.#import(source, volume, config);
   }
 
-  /** What an error means for whoever looks at the pod. */
+  /** Logs an error and maps it to an ending. */
   failed(error: unknown): Ending {
     const { env, log } = this.#worker;
     if (error instanceof ScratchNeeded) {
-      log.info("scratch space is needed, and there is none", { reason: error.message });
+      log.info("scratch space is required, but none is mounted", { reason: error.message });
       return scratchEnding();
     }
     const secrets = this.#config === undefined ? [] : secretsOf(this.#config);
     const ending = failureEnding(error, this.#site(), { ownController: reportsTerminalErrors(env), secrets });
-    if (errorCode(error) === "INTERRUPTED") log.warn("told to stop; what was half done is gone");
+    if (errorCode(error) === "INTERRUPTED") log.warn("interrupted by a signal; cleaned up");
     else log.error("the import failed", error, { stage: this.#stage });
     return ending;
   }
 
-  /** Tells whoever waits for it. @returns the exit status */
+  /** Writes the done file and the termination message. @returns the exit status */
   tell({ exit, message, droppedLabels }: Ending): number {
     const { log, paths } = this.#worker;
     if (exit === EXIT_OK) this.#sayDone();
-    if (droppedLabels.length > 0) log.warn("labels do not fit the termination message", { keys: droppedLabels });
+    if (droppedLabels.length > 0)
+      log.warn("dropped labels that do not fit in the termination message", { keys: droppedLabels });
     if (message !== undefined) log.info("termination message", { text: message });
     try {
       writeTerminationLog(paths.terminationLog, message);
       return exit;
     } catch (error) {
-      log.error("the termination message cannot be written", error, { path: paths.terminationLog });
+      log.error("cannot write the termination message", error, { path: paths.terminationLog });
       return exit === EXIT_OK ? EXIT_UNTOLD : exit;
     }
   }
 
   #removeLeftovers(config: WorkerConfig): void {
     const { paths, log } = this.#worker;
-    // A folder that cannot be written is worth a message to whoever looks at the pod, unlike one that is not there.
+    // An unwritable directory deserves a termination message, unlike a missing one.
     this.#stage = "choice";
     const keepsDisk = unpacksArchive(config) || config.checkpoint.previous !== undefined;
     for (const path of removeLeftovers(paths, keepsDisk, resumes(config)))
-      log.info("removed what an earlier attempt left", { path });
+      log.info("removed a leftover of an earlier attempt", { path });
     this.#stage = "start-up";
   }
 
@@ -214,12 +216,12 @@ class Attempt {
     }
   }
 
-  /** The container beside this one serves the image until it is told that nobody wants it any more. */
+  /** The sidecar serves the image until the done file appears. */
   #sayDone(): void {
     const { doneFile } = this.#config ?? {};
     if (doneFile === undefined) return;
     const failure = makeDoneFile(doneFile);
-    if (failure !== undefined) this.#worker.log.error("the done file cannot be made", failure, { path: doneFile });
+    if (failure !== undefined) this.#worker.log.error("cannot create the done file", failure, { path: doneFile });
   }
 
   #sync({ kind }: Volume, config: WorkerConfig): void {

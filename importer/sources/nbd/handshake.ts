@@ -1,6 +1,6 @@
 /**
- * The beginning of an NBD connection: fixed newstyle negotiation, structured replies and block status where the server has
- * them, then the default export. TLS and oldstyle servers are not supported: the socket is a Unix socket on this machine.
+ * The NBD handshake: fixed newstyle negotiation, structured replies and block status if the server supports them, then
+ * the default export. TLS and oldstyle servers are not supported, since the server is on a local Unix socket.
  */
 import { SourceError } from "../../errors.ts";
 import { plainText } from "../../http/redact.ts";
@@ -28,14 +28,14 @@ export interface Export {
   /** Bytes. */
   readonly size: number;
   readonly isStructured: boolean;
-  /** Number of the allocation map; undefined: there is none. */
+  /** The ID of the base:allocation context, if the server has one. */
   readonly allocation: number | undefined;
 }
 
-/** Longest answer to an option; real ones are below 100 bytes. */
+/** The longest option reply. Real ones are below 100 bytes. */
 const MAX_REPLY_LENGTH = 64 * 1024;
 
-/** How many answers one option may have; real servers give four. */
+/** The most replies to one option. Real servers send four. */
 const MAX_REPLIES = 64;
 
 const ALLOCATION = "base:allocation";
@@ -43,9 +43,9 @@ const ALLOCATION = "base:allocation";
 /** @throws SourceError SOURCE_NOT_FOUND if the server has no default export, SOURCE_UNAVAILABLE */
 export async function shakeHands(wire: Wire): Promise<Export> {
   const greeting = await wire.read(18);
-  if (greeting.toString("latin1", 0, 16) !== NBDMAGIC + IHAVEOPT) throw wire.violation("it greets otherwise");
+  if (greeting.toString("latin1", 0, 16) !== NBDMAGIC + IHAVEOPT) throw wire.violation("invalid greeting");
   const flags = greeting.readUInt16BE(16);
-  if ((flags & FLAG_FIXED_NEWSTYLE) === 0) throw wire.violation("it is too old");
+  if ((flags & FLAG_FIXED_NEWSTYLE) === 0) throw wire.violation("fixed newstyle negotiation is not supported");
   const answer = Buffer.alloc(4);
   answer.writeUInt32BE(flags & (FLAG_FIXED_NEWSTYLE | FLAG_NO_ZEROES));
   wire.write(answer);
@@ -68,14 +68,16 @@ async function go(wire: Wire): Promise<number> {
   if (refusal !== undefined) {
     const words = refusal.data.length === 0 ? "" : `: ${plainText(refusal.data.toString())}`;
     const code = refusal.type === REP_ERR_UNKNOWN ? "SOURCE_NOT_FOUND" : "SOURCE_UNAVAILABLE";
-    throw new SourceError(code, `${wire.name} does not give its disk${words}`, { context: { reply: refusal.type } });
+    throw new SourceError(code, `${wire.name} refused the default export${words}`, {
+      context: { reply: refusal.type },
+    });
   }
   const info = replies.find(
     ({ type, data }) => type === REP_INFO && data.length === 12 && data.readUInt16BE(0) === INFO_EXPORT,
   );
-  if (info === undefined) throw wire.violation("it does not say how long its disk is");
+  if (info === undefined) throw wire.violation("the export size is missing");
   const size = info.data.readBigUInt64BE(2);
-  if (size > BigInt(Number.MAX_SAFE_INTEGER)) throw wire.violation(`its disk has ${size} bytes`);
+  if (size > BigInt(Number.MAX_SAFE_INTEGER)) throw wire.violation(`the export size ${size} is too large`);
   return Number(size);
 }
 
@@ -84,7 +86,7 @@ interface Reply {
   readonly data: Buffer;
 }
 
-/** Replies up to the acknowledgement, or the one that is an error. */
+/** Sends an option, and collects its replies up to the acknowledgement or an error. */
 async function ask(
   wire: Wire,
   option: number,
@@ -96,13 +98,13 @@ async function ask(
     const head = await wire.read(20);
     const length = head.readUInt32BE(16);
     if (head.readBigUInt64BE(0) !== OPT_REPLY_MAGIC || head.readUInt32BE(8) !== option || length > MAX_REPLY_LENGTH) {
-      throw wire.violation("an answer to an option is none");
+      throw wire.violation("invalid option reply");
     }
     const reply = { type: head.readUInt32BE(12), data: await wire.read(length) };
     if (reply.type === REP_ACK) return { replies, refusal: undefined };
     if (reply.type >= REP_FLAG_ERROR) return { replies, refusal: reply };
-    if (reply.type === REP_META_CONTEXT && length < 4) throw wire.violation("a meta context without a number");
+    if (reply.type === REP_META_CONTEXT && length < 4) throw wire.violation("meta context reply without an ID");
     replies.push(reply);
   }
-  throw wire.violation("an option has no end of answers");
+  throw wire.violation("too many replies to an option");
 }

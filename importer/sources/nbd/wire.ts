@@ -1,5 +1,5 @@
 /**
- * A connection to an NBD server on a Unix socket: bytes in whole pieces, a limit on silence, errors in our words.
+ * A connection to an NBD server's Unix socket, with exact-length reads, an idle timeout and SourceErrors.
  */
 import net from "node:net";
 import { readFully } from "../../../formats/byte-stream.ts";
@@ -35,7 +35,7 @@ export class Wire {
       });
     } catch (error) {
       if (signal.aborted) throw new Interrupted();
-      const message = `no NBD server answers at ${path}`;
+      const message = `cannot connect to the NBD server at ${path}`;
       throw new SourceError("SOURCE_UNAVAILABLE", message, { context: { path, errno: codeOf(error) }, cause: error });
     }
     return new Wire(`the NBD server at ${path}`, socket, limitMs);
@@ -53,26 +53,26 @@ export class Wire {
       if ((await readFully(this.#reader, bytes)) === bytes.length) return;
     } catch (error) {
       if (this.#reader.stalled) {
-        const message = `${this.name} gave no byte for ${this.#limitMs / 1000} seconds`;
+        const message = `${this.name} timed out: no data for ${this.#limitMs / 1000} seconds`;
         throw new SourceError("SOURCE_UNAVAILABLE", message, { context: { stalled: true } });
       }
       if (this.#isClosed) throw new Interrupted();
-      throw new SourceError("SOURCE_TRUNCATED", `${this.name} hung up`, { cause: error });
+      throw new SourceError("SOURCE_TRUNCATED", `${this.name} closed the connection`, { cause: error });
     }
     if (this.#isClosed) throw new Interrupted();
-    throw new SourceError("SOURCE_TRUNCATED", `${this.name} hung up`);
+    throw new SourceError("SOURCE_TRUNCATED", `${this.name} closed the connection`);
   }
 
   write(bytes: Uint8Array): void {
     if (!this.#isClosed) this.#socket.write(bytes);
   }
 
-  /** What the server did that no server may do. */
+  /** The error for a protocol violation. */
   violation(what: string): SourceError {
-    return new SourceError("SOURCE_UNAVAILABLE", `${this.name} breaks the NBD protocol: ${what}`);
+    return new SourceError("SOURCE_UNAVAILABLE", `${this.name} violated the NBD protocol: ${what}`);
   }
 
-  /** @param lastWords are sent before */
+  /** @param lastWords sent before closing */
   close(lastWords?: Uint8Array): void {
     if (this.#isClosed) return;
     if (lastWords !== undefined) this.#socket.write(lastWords);

@@ -1,6 +1,6 @@
 /**
- * A blob that is compared with its descriptor as it passes: at its end it fails if it was another one. One that is longer than
- * the descriptor says fails at once.
+ * Verifies a blob against its descriptor while it is streamed. A wrong digest fails at the end, and excess length at
+ * once.
  */
 import { createHash } from "node:crypto";
 import type { Hash } from "node:crypto";
@@ -18,7 +18,7 @@ export interface ExpectedContent {
 }
 
 export class VerifiedStream implements ByteStream {
-  /** Bytes that have passed. */
+  /** Bytes read so far. */
   position = 0;
   readonly #stream: ByteStream;
   readonly #expected: ExpectedContent;
@@ -47,9 +47,13 @@ export class VerifiedStream implements ByteStream {
     if (count > 0) {
       this.position += count;
       if (this.position > size) {
-        throw new SourceError("SOURCE_CHECKSUM", `${what} has more than the ${size} bytes that its manifest says`, {
-          context: { algorithm: digest.algorithm, expected: digest.hex, actual: "unknown", of: what },
-        });
+        throw new SourceError(
+          "SOURCE_CHECKSUM",
+          `${what} is larger than the ${size} bytes that its manifest declares`,
+          {
+            context: { algorithm: digest.algorithm, expected: digest.hex, actual: "unknown", of: what },
+          },
+        );
       }
       this.#hash.update(into.subarray(0, count));
     } else if (!this.#isChecked) {

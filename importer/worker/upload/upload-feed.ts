@@ -42,7 +42,7 @@ export class UploadFeed implements ByteStream {
         if (error === undefined) resolve();
         else reject(error);
       };
-      const stopWatching = finished(stream, (error) => settle(error ? this.#cut("was cut off") : undefined));
+      const stopWatching = finished(stream, (error) => settle(error ? this.#cut("was interrupted") : undefined));
       this.#body = { stream, limit, settle };
       stream.on("readable", wake);
       wake();
@@ -50,7 +50,7 @@ export class UploadFeed implements ByteStream {
     await this.#appending;
   }
 
-  /** Gives a body that was cut some time to deliver what is still in transit, then abandons it. */
+  /** Gives an interrupted body time to deliver what is still in transit, then abandons it. */
   async drain(timeoutMs: number): Promise<void> {
     const body = this.#body;
     const timer = setTimeout(() => void (this.#body === body && this.#interrupt()), timeoutMs);
@@ -103,7 +103,10 @@ export class UploadFeed implements ByteStream {
   }
 
   async #wait(): Promise<void> {
-    const idle = setTimeout(() => this.#body?.settle(this.#cut(`was idle for ${this.#idleMs / 1000} s`)), this.#idleMs);
+    const idle = setTimeout(
+      () => this.#body?.settle(this.#cut(`timed out (idle for ${this.#idleMs / 1000} s)`)),
+      this.#idleMs,
+    );
     await new Promise<void>((resolve) => (this.#wake = resolve));
     clearTimeout(idle);
   }

@@ -36,7 +36,7 @@ function thrownBy(work: () => unknown): unknown {
   return assert.fail("nothing was thrown");
 }
 
-const notFound = new SourceError("SOURCE_NOT_FOUND", "http://host/x answers 404 Not Found", {
+const notFound = new SourceError("SOURCE_NOT_FOUND", "http://host/x returned 404 Not Found", {
   context: { status: 404 },
 });
 const unknownHost = new SourceError("SOURCE_UNAVAILABLE", "cannot read http://host/disk.img", {
@@ -146,7 +146,7 @@ describe("failureText, beginning as CDI's and saying more", () => {
       at("Info"),
       "Unable to connect to http data source: expected status code 200, got 404",
     ],
-    ["503 later", notFound, at("Convert"), `${SCRATCH}failed to pull image: http://host/x answers`],
+    ["503 later", notFound, at("Convert"), `${SCRATCH}failed to pull image: http://host/x returned`],
     [
       "too large, known at once",
       tooLarge,
