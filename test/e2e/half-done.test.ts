@@ -36,7 +36,7 @@ const faults: readonly Fault[] = [
   {
     name: "a compressed cluster that is damaged",
     exit: 3,
-    says: /compressed data of the disk at 0x[0-9a-f]+ does not decode/,
+    says: /data for disk offset 0x[0-9a-f]+ cannot be decompressed/,
     make: () => damaged(imageOf(disk, "qcow2", ["-c"])),
   },
   { name: "an xz stream that is damaged", exit: 3, says: /xz/, make: () => damaged(compressed("xz", "-0", "-T1")) },
@@ -67,7 +67,7 @@ const faults: readonly Fault[] = [
   {
     name: "a checksum that differs",
     exit: 6,
-    says: /source's sha256 is [0-9a-f]{64}, not 0{64}\. .*nothing of it was kept\. \[SOURCE_CHECKSUM\]/,
+    says: /source's sha256 is [0-9a-f]{64}, not 0{64}\. .*No disk was kept\. \[SOURCE_CHECKSUM\]/,
     make: () => disk,
     args: () => ["--checksum", `sha256:${"0".repeat(64)}`],
   },

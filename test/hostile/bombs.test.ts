@@ -66,10 +66,10 @@ describe("expansion bombs", { skip }, () => {
     };
     const eight = await convertImage(wrap(8));
     assert.ok(eight.disk?.equals(disk), eight.message);
-    await expectRefusal(wrap(9), "FORMAT_OUT_OF_BOUNDS", [/wrapped more than 8 times/]);
+    await expectRefusal(wrap(9), "FORMAT_OUT_OF_BOUNDS", [/more than 8 nested layers/]);
     let tar: Uint8Array = disk;
     for (let i = 0; i < 9; i++) tar = buildTar([{ name: "disk", content: tar }]);
-    await expectRefusal(tar, "FORMAT_OUT_OF_BOUNDS", [/wrapped more than 8 times/]);
+    await expectRefusal(tar, "FORMAT_OUT_OF_BOUNDS", [/more than 8 nested layers/]);
   });
 
   it("a sparse tar member that claims 8 EiB is refused", async () => {

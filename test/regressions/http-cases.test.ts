@@ -167,7 +167,7 @@ describe("reported cases of HTTP", { skip: requireTools("nginx", "openssl", "qem
         const directives = tlsDirectives(folder, authority.issue(...names));
         await withNginx(served, { directives, listen: "ssl" }, async ({ port }) => {
           const url = `https://127.0.0.1:${port}/disk.raw`;
-          assertFails(await pour(url), 5, "SOURCE_TLS", /was refused: .*--cacert/s);
+          assertFails(await pour(url), 5, "SOURCE_TLS", /TLS handshake .* failed: .*--cacert/s);
           const trusted = await pour(url, ["--cacert", ca]);
           if (refusal === undefined) assertSame(trusted);
           else assertFails(trusted, 5, "SOURCE_TLS", refusal);
@@ -190,11 +190,11 @@ describe("reported cases of HTTP", { skip: requireTools("nginx", "openssl", "qem
         assert.deepEqual(poured.result?.warnings, [
           {
             code: "CERTIFICATES_LEFT_OUT",
-            message: `certificates in ${trusted}/README are left out: there is no certificate in it`,
+            message: `skipped the certificates in ${trusted}/README: no certificate found`,
           },
         ]);
         const missing = await pour(`${origin}/disk.raw`, ["--cacert", path.join(folder, "missing.pem")]);
-        assertFails(missing, 2, "USAGE", /there is no file or folder \S+missing\.pem/);
+        assertFails(missing, 2, "USAGE", /--cacert \S+missing\.pem does not exist/);
       });
     });
   });
@@ -209,7 +209,7 @@ describe("reported cases of HTTP", { skip: requireTools("nginx", "openssl", "qem
         assertSame(right);
         assert.equal(right.result?.source, `http://127.0.0.1:${port}/disk.raw`);
         const wrong = await pour(`http://me:hunter9@127.0.0.1:${port}/disk.raw?key=hunter3`);
-        assertFails(wrong, 5, "SOURCE_DENIED", /answers 401 Unauthorized\. Check user and password/);
+        assertFails(wrong, 5, "SOURCE_DENIED", /returned 401 Unauthorized\. Check the credentials/);
         assert.doesNotMatch([right, wrong].map(({ stdout, stderr }) => stdout + stderr).join(""), /hunter/);
       });
     });
@@ -221,7 +221,7 @@ describe("reported cases of HTTP", { skip: requireTools("nginx", "openssl", "qem
       const misdeed = (): Misdeed => ({ status, headers: status === 401 ? { "www-authenticate": challenge } : {} });
       await withServer({ bytes: disk, misdeed }, async ({ origin }) => {
         const host = origin.slice("http://".length);
-        const words = new RegExp(`looks like a container registry: name the image as docker://${host}/NAME:TAG`);
+        const words = new RegExp(`looks like a container registry: specify the image as docker://${host}/NAME:TAG`);
         assertFails(await pour(`${origin}/v2/fedora/manifests/latest`), 5, "SOURCE_DENIED", words);
       });
     }

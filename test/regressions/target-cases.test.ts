@@ -57,7 +57,7 @@ describe(
         assert.match(early.stderr, new RegExp(`needs ${tooLarge.length} bytes, and its filesystem has \\d+ left`));
         const late = await convert(target, tooLarge);
         assert.equal(late.status, 4, late.stderr);
-        assert.match(late.stderr, /no space is left/);
+        assert.match(late.stderr, /no space left/);
         assert.deepEqual(fs.readdirSync(folder), ["lost+found"]);
         await convertTo(target, imageOf(baseDisk(16 * MIB), "qcow2"), ["--size", "1Gi"]);
         assert.equal(fs.statSync(target).size, 1024 * MIB);
@@ -121,7 +121,7 @@ describe(
         const { warnings } = JSON.parse(stdout) as { readonly warnings: readonly { readonly message: string }[] };
         assert.equal(warnings.length, 1);
         // Without a compiler the package for aligned memory is not there, and nothing is tried.
-        const note = canAlignBuffers() ? /refuses O_DIRECT, so it is written/ : /needs the package @ronomon\/direct-io/;
+        const note = canAlignBuffers() ? /does not support O_DIRECT; writing through/ : /needs the package @ronomon\/direct-io/;
         assert.match(warnings[0]?.message ?? "", note);
       });
     });
@@ -133,7 +133,7 @@ describe(
           assert.equal(status, 4, stderr);
           assert.match(
             stderr,
-            /21990232555520 bytes in .*: that is more than the largest file of its filesystem\. Choose/,
+            /21990232555520 bytes in .*: file too large for the filesystem\. Use/,
           );
           assert.deepEqual(fs.readdirSync(folder), ["lost+found"]);
         }
@@ -166,8 +166,8 @@ describe(
           const { status, stderr } = await runDecantAs(NOBODY, ["convert", source, device]);
           assert.equal(status, 1);
           const { uid, gid } = fs.statSync(device);
-          const remedy = `It belongs to user ${uid} and group ${gid}: run as one of them, or have its owner changed.`;
-          assert.equal(stderr, `decant: no permission to write the device ${device}. ${remedy} [TARGET_DENIED]\n`);
+          const remedy = `It is owned by user ${uid} and group ${gid}: run as that user or group, or change its owner.`;
+          assert.equal(stderr, `decant: cannot write to the device ${device}: permission denied. ${remedy} [TARGET_DENIED]\n`);
         });
       });
     });

@@ -51,7 +51,7 @@ describe("an import that no second try would mend", { skip, concurrency: true },
     await withServedImages(cluster, async (served) => {
       const image = sampleBytes("qcow2/two-partitions.qcow2");
       const message =
-        /^DataVolume too small to contain image: .*67108864.* a claim of (\d+Mi) would work \[TARGET_TOO_SMALL\]$/;
+        /^DataVolume too small to contain image: .*67108864.* a PVC of (\d+Mi) would work \[TARGET_TOO_SMALL\]$/;
       const said = await endsWith(served, image, message);
       const storage = message.exec(said)?.[1] ?? "";
       const pvc = {

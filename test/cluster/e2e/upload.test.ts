@@ -181,10 +181,10 @@ describe("uploads", { skip: requireRunningCluster() || requireTools("curl") }, (
       const proxy = { host, port, ca: await proxyCa(), servername: PROXY_IDENTITY, headers: direct.headers };
       const { request } = openRequest({ ...proxy, method: "POST", path: "/v1beta1/upload" });
       await write(request, noise(0, 4 * MIB));
-      await eventually(async () => assert.equal((await workerLog()).match(/an upload starts/g)?.length, 5));
+      await eventually(async () => assert.equal((await workerLog()).match(/upload started/g)?.length, 5));
       assert.match(await post(user, token, image), /in progress 503$/);
       request.destroy();
-      await eventually(async () => assert.match(await workerLog(), /was cut off/));
+      await eventually(async () => assert.match(await workerLog(), /was interrupted/));
       await user.assertHolds(await imports.primeName("disk"), Buffer.alloc(MIB));
       const logs = [await workerLog()];
 
@@ -238,7 +238,7 @@ describe("uploads", { skip: requireRunningCluster() || requireTools("curl") }, (
     await withUploader(cluster, async (user) => {
       const storage = ["--storage-class", CSI_WAIT, "--volume-mode", "Filesystem", "--access-mode", "ReadWriteOnce"];
       const upload = (body: Buffer) => user.run(DECANT, "upload", ...storage, user.file(body), "disk");
-      assert.match((await upload(image)).output, /may not reach the upload proxy through the API server/);
+      assert.match((await upload(image)).output, /access to the upload proxy through the API server is forbidden/);
       const role = ["-f", path.join(EXAMPLES, "through-api-server.yaml")];
       await cluster.kubectl(["apply", ...role]);
       try {

@@ -53,7 +53,7 @@ describe("--reflink on XFS", { skip }, () => {
         for (const source of ["image.vdi", "image.tar", path.join(elsewhere, "image")]) {
           const { bytesShared, warnings } = await convert(folder, "--reflink", "--force", source);
           assert.equal(bytesShared, undefined, source);
-          assert.match(warnings[0]?.message ?? "", /^no block is shared/);
+          assert.match(warnings[0]?.message ?? "", /^no blocks were shared/);
         }
       });
     });
@@ -63,7 +63,7 @@ describe("--reflink on XFS", { skip }, () => {
 it("--reflink is refused beside --preallocate", async () => {
   const { status, stderr } = await runDecant(["convert", "--reflink", "--preallocate", "falloc", "blank:1Mi", "null:"]);
   assert.equal(status, 2);
-  assert.match(stderr, /exclude each other/);
+  assert.match(stderr, /are mutually exclusive/);
 });
 
 describe("a filesystem", () => {

@@ -81,7 +81,7 @@ describe("openMember", () => {
       { name: "x/two", content: text },
     ]);
     await withMember(archive, "two", ({ file }) => assert.ok(contentOf(file).equals(text)));
-    await assertRefused(archive, "FORMAT_UNRECOGNISED", /no file "three", but .*x\/one/, "three");
+    await assertRefused(archive, "FORMAT_UNRECOGNISED", /no file "three"; it contains .*x\/one/, "three");
   });
 
   it("opens a member of a member, and a sparse one, as parts of the file itself", async () => {
@@ -128,7 +128,7 @@ describe("openMember", () => {
       { name: "text", content: text },
     ]);
     for (const length of [700, 512 + disk.length - 1, archive.length - 1024 - 500]) {
-      await assertRefused(archive.subarray(0, length), "FORMAT_CORRUPT", /ends at/);
+      await assertRefused(archive.subarray(0, length), "FORMAT_CORRUPT", /truncated at/);
     }
   });
 

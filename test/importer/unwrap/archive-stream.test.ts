@@ -74,7 +74,7 @@ describe("openMemberStream", () => {
     await assertRefused(
       buildTar([large, image]),
       "FORMAT_UNSUPPORTED",
-      /"disk\.qcow2", which had gone by.*--member "disk\.qcow2"/,
+      /"disk\.qcow2" was identified only after the stream had passed it.*--member "disk\.qcow2"/,
     );
     assert.ok((await read(buildTar([large, image]), "disk.qcow2")).equals(disk));
   });
@@ -82,7 +82,7 @@ describe("openMemberStream", () => {
   it("says that the disk came too late, where its name comes twice", async () => {
     for (const second of [other, text]) {
       const archive = buildTar([image, { name: "disk.qcow2", content: second }]);
-      await assertRefused(archive, "FORMAT_UNSUPPORTED", /had gone by/);
+      await assertRefused(archive, "FORMAT_UNSUPPORTED", /after the stream had passed it/);
     }
     const small = buildTar([
       { name: "a", content: text },
@@ -140,7 +140,7 @@ describe("openMemberStream", () => {
       /ends inside its member "disk\.qcow2".*truncated/,
     );
     await assertRefused(archive.subarray(0, archive.length - 1024 - 2048), "FORMAT_CORRUPT", /ends/);
-    await assertRefused(archive.subarray(0, 100), "FORMAT_CORRUPT", /ends/);
+    await assertRefused(archive.subarray(0, 100), "FORMAT_CORRUPT", /truncated at offset 100/);
     const waiting = buildTar([notes, image]);
     await assertRefused(waiting.subarray(0, 700), "FORMAT_CORRUPT", /ends inside its member "notes\.txt"/);
   });
@@ -202,7 +202,7 @@ describe("openMemberStream, of an OVA", () => {
       { name: "disk1.vmdk", content: vmdk },
       ...ovaEntries({ disks: [{ name: "disk1.vmdk", content: undefined }] }),
     ];
-    await assertRefused(buildTar(entries), "FORMAT_UNSUPPORTED", /"disk1\.vmdk", which had gone by/);
+    await assertRefused(buildTar(entries), "FORMAT_UNSUPPORTED", /"disk1\.vmdk" was identified only after the stream had passed it/);
   });
 
   it("says so too where the descriptor comes between a wrong file and the disk", async () => {
@@ -210,6 +210,6 @@ describe("openMemberStream, of an OVA", () => {
       { name: "other.vmdk", content: vmdk },
       ...ovaEntries({ disks: [{ name: "disk1.vmdk", content: Buffer.from(vmdk).fill(2, 9000) }] }),
     ];
-    await assertRefused(buildTar(entries), "FORMAT_UNSUPPORTED", /"disk1\.vmdk", which had gone by/);
+    await assertRefused(buildTar(entries), "FORMAT_UNSUPPORTED", /"disk1\.vmdk" was identified only after the stream had passed it/);
   });
 });

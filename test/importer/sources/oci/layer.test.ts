@@ -141,7 +141,7 @@ describe("Layer", () => {
     await fails(async () => await contents(await open(layer, changed)), "SOURCE_CHECKSUM", /has the digest/, layer);
     const damaged = { bytes: Buffer.from(layer.bytes) };
     damaged.bytes.write("?", 1024);
-    const message = /^layer sha256:\w+, at byte \d+: the tar header at 1024 has a wrong checksum/;
+    const message = /^layer sha256:\w+, at byte \d+: the tar header at offset 1024 has an invalid checksum/;
     await fails(async () => await contents(await open(damaged)), "FORMAT_CORRUPT", message, damaged);
   });
 
@@ -161,6 +161,6 @@ describe("Layer", () => {
       while ((await opened.next()) !== undefined);
       await opened.finish();
     };
-    await fails(skipping, "FORMAT_CORRUPT", /ends at \d+, inside a member/, layer);
+    await fails(skipping, "FORMAT_CORRUPT", /truncated at offset \d+, inside a member/, layer);
   });
 });

@@ -132,7 +132,7 @@ describe("OciArchive", () => {
     });
     await refused(buildTar(damaged), /has the digest/);
     const cut = buildTar(layout([one], [entryOf(one)]), false);
-    await refused(cut.subarray(0, cut.length - 600), /ends (?:at|inside)/);
+    await refused(cut.subarray(0, cut.length - 600), /truncated at|ends inside/);
     assert.throws(() => OciArchive.open({ kind: "archive", path: "/no/such", tag: undefined, name: "x" }), SourceError);
     assert.throws(
       () => OciArchive.open({ kind: "archive", path: "/dev/null", tag: undefined, name: "x" }),
