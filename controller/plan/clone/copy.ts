@@ -13,10 +13,10 @@ import type { ImportDraft } from "../draft.ts";
 import { requestedBytes } from "../target/claim-size.ts";
 import { endingOf } from "../worker/ending.ts";
 import { targetEnvironment } from "../worker/environment.ts";
-import { onlyHost, pinnedNode } from "../worker/placement.ts";
+import { onlyHost } from "../worker/placement.ts";
 import type { StartWorker } from "../worker/plan-worker.ts";
 import { hasEndedForGood, isRetryDue } from "../worker/retry.ts";
-import { checkStart, mayFill, noteRetry } from "../worker/start-worker.ts";
+import { mayFill, startReceiver } from "../worker/start-worker.ts";
 import {
   provideCertificate,
   readinessProbe,
@@ -189,32 +189,24 @@ function receiver(clone: Clone, source: ClaimSource, address: string | undefined
   return (draft, claim) => {
     const { target } = clone;
     const { cluster, now } = draft.now;
-    const placement = mayFill(claim, draft.now) ? checkStart(draft, claim) : undefined;
-    if (placement === undefined) return;
-
     const { uid = "" } = target.metadata;
     const own = workerMetadata(claim, target);
     const shared = temporaryMetadata(clone, own.name);
     const attachment = sourceAttachment(source.object);
     const from = address === undefined ? `--source=${attachment.path}` : `--sender=${address}`;
-    const task: TaskPod = {
-      role: POD_ROLES.receiver,
+    startReceiver(draft, claim, {
       metadata: {
         ...own,
         labels: { ...own.labels, ...shared.labels, [LABELS.scrape]: "true" },
         annotations: { ...shared.annotations, ...defined({ [ANNOTATIONS.sender]: address }) },
       },
       args: taskArgs("clone", draft.now, `--uid=${uid}`, from, contentArg(clone)),
-      placement,
-      nodeName: pinnedNode(claim, target),
       attachments: [targetAttachment(claim), ...(address === undefined ? [attachment] : [])],
       mounts: address === undefined ? [] : [tlsMount(own.name, now)],
       container: {
         env: [...targetEnvironment(claim, readRequest(claim), cluster), { name: "OWNER_UID", value: uid }],
         ports: [METRICS_PORT],
       },
-    };
-    noteRetry(draft, claim);
-    draft.create(taskPod(task, cluster), "worker");
+    });
   };
 }

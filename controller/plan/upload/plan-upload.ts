@@ -4,26 +4,22 @@
 import { TRANSFER_PORT } from "../../../importer/contract/transfer.ts";
 import type { Claim } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
-import { POD_ROLES } from "../../api/pods.ts";
 import { claimToFill } from "../claim-to-fill.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ImportDraft } from "../draft.ts";
 import { planPrime } from "../prime/prime.ts";
 import { targetEnvironment } from "../worker/environment.ts";
-import { pinnedNode } from "../worker/placement.ts";
 import { planWorker } from "../worker/plan-worker.ts";
-import { checkStart, mayFill, noteRetry } from "../worker/start-worker.ts";
+import { startReceiver } from "../worker/start-worker.ts";
 import {
   provideCertificate,
   readinessProbe,
   readyAddress,
   targetAttachment,
   taskArgs,
-  taskPod,
   tlsMount,
   workerMetadata,
 } from "../worker/task-pod.ts";
-import type { TaskPod } from "../worker/task-pod.ts";
 import { isWorkerOf } from "../worker/worker-removal.ts";
 import { readOverrides, readRequest } from "../worker/worker-request.ts";
 
@@ -46,18 +42,12 @@ export function planUpload(draft: ImportDraft): void {
 
 function startUploadWorker(draft: ImportDraft, claim: Claim): void {
   const { target, dataVolume, cluster, now } = draft.now;
-  if (target === undefined || !mayFill(claim, draft.now)) return;
-  const placement = checkStart(draft, claim);
-  if (placement === undefined) return;
-
+  if (target === undefined) return;
   const request = { ...readRequest(claim), ...readOverrides(dataVolume ?? target) };
   const metadata = workerMetadata(claim, target);
-  const pod: TaskPod = {
-    role: POD_ROLES.receiver,
+  startReceiver(draft, claim, {
     metadata,
     args: taskArgs("upload", draft.now, `--uid=${target.metadata.uid}`),
-    placement,
-    nodeName: pinnedNode(claim, target),
     attachments: [targetAttachment(claim)],
     mounts: [tlsMount(metadata.name, now)],
     container: {
@@ -65,7 +55,5 @@ function startUploadWorker(draft: ImportDraft, claim: Claim): void {
       ports: [{ name: "upload", containerPort: TRANSFER_PORT, protocol: "TCP" }],
       readinessProbe: readinessProbe("https"),
     },
-  };
-  noteRetry(draft, claim);
-  draft.create(taskPod(pod, cluster), "worker");
+  });
 }

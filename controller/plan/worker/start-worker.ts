@@ -5,6 +5,7 @@
 import type { Placement } from "../../api/cdi.ts";
 import type { Claim } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
+import { POD_ROLES } from "../../api/pods.ts";
 import { refusedCreation, rejectionReason } from "../claim-events.ts";
 import { operationOfFilled } from "../claim-to-fill.ts";
 import { annotationsOf } from "../draft.ts";
@@ -18,6 +19,8 @@ import { completeAnnotations, ensureLabel, tellSuccess } from "./report-worker.t
 import { retryAsked } from "./retry.ts";
 import { noteState } from "./running-note.ts";
 import { COMPLETE, stopped } from "./running-state.ts";
+import { taskPod } from "./task-pod.ts";
+import type { TaskPod } from "./task-pod.ts";
 import { workerPod } from "./worker-pod.ts";
 import { isBlankDevice, isStage, readOverrides, readRequest } from "./worker-request.ts";
 
@@ -64,8 +67,22 @@ export function startWorker(draft: ImportDraft, claim: Claim): void {
   draft.create(workerPod({ claim, target, request, placement, cluster }), "worker");
 }
 
+/** Starts a clone or upload worker, if the PVC may be filled now. Limits on imports do not apply to these. */
+export function startReceiver(
+  draft: ImportDraft,
+  claim: Claim,
+  task: Omit<TaskPod, "role" | "placement" | "nodeName">,
+): void {
+  const { target, cluster } = draft.now;
+  const placement = mayFill(claim, draft.now) ? checkStart(draft, claim) : undefined;
+  if (placement === undefined) return;
+  noteRetry(draft, claim);
+  const pod = taskPod({ ...task, role: POD_ROLES.receiver, placement, nodeName: pinnedNode(claim, target) }, cluster);
+  draft.create(pod, "worker");
+}
+
 /** The checks for every kind of worker. @returns undefined if one has failed, and was reported */
-export function checkStart(draft: ImportDraft, claim: Claim): Placement | undefined {
+function checkStart(draft: ImportDraft, claim: Claim): Placement | undefined {
   const [user] = draft.now.users;
   const reading = workerPlacement(draft.now, claim);
   const rejected = refusedCreation(draft.now, "Pod", workerNameOf(claim));
@@ -81,7 +98,7 @@ export function checkStart(draft: ImportDraft, claim: Claim): Placement | undefi
 }
 
 /** Records that the worker which is about to start answers the current retry request. */
-export function noteRetry(draft: ImportDraft, claim: Claim): void {
+function noteRetry(draft: ImportDraft, claim: Claim): void {
   const retry = retryAsked(draft.now);
   if (retry !== undefined) draft.annotate(claim, { [ANNOTATIONS.retried]: retry });
 }
