@@ -88,7 +88,11 @@ export function findSource(source: CloneSource, now: ObservedImport): FoundSourc
   const missing = withoutSource(`The source ${describeSource(source)} does not exist`);
   if (kind === "pvc") {
     const object = lookup.get("PersistentVolumeClaim", namespace, name);
-    return object === undefined ? missing : claimSource(object, lookup);
+    if (object !== undefined) return claimSource(object, lookup);
+    if (namespace !== now.namespace || name !== now.name) return missing;
+    return withoutSource(
+      `A DataVolume cannot clone itself: ${describeSource(source)} is its own target. Create it again with another name or source`,
+    );
   }
 
   const object = lookup.get("VolumeSnapshot", namespace, name);

@@ -113,6 +113,18 @@ describe("a clone's source", () => {
     });
   }
 
+  for (const [what, namespace, message] of [
+    ["cannot be its own target", NAMESPACE, /^CloneWithoutSource: A DataVolume cannot clone itself/],
+    ["may have the target's name in another namespace", SOURCE_NAMESPACE, /^CloneWithoutSource: .* does not exist/],
+  ] as const) {
+    it(what, () => {
+      const cluster = clusterWithSource(namespace);
+      create(cluster, transferInto(CSI_CLASS, { pvc: { namespace, name: NAME } }));
+      runToRest(cluster, { grant: { namespace } });
+      assert.match(complaints(cluster), message);
+    });
+  }
+
   it("is copied again if a writer appears before the copy is recorded", () => {
     const cluster = clusterWithSource(NAMESPACE);
     create(cluster, transferInto(STRATEGY_CLASSES.copy, SOURCE));
