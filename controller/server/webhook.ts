@@ -1,5 +1,5 @@
 /**
- * The admission webhook. deploy/webhook.yaml selects the requests that reach it.
+ * The admission webhook. deploy/api.yaml selects the requests that reach it.
  */
 import type { DataImportCron, DataVolume } from "../api/cdi.ts";
 import type { Claim, KubeObject } from "../api/kube.ts";
@@ -50,8 +50,8 @@ async function admit(
     return await admitClone(object as DataVolume, userInfo, operation === "CREATE", context);
   if (object.kind === "PersistentVolumeClaim") return await admitClaim(object as Claim, context);
   const { schedule } = (object as DataImportCron).spec;
-  if (typeof schedule === "string" && schedule !== "" && nextRun(schedule, new Date(context.now())) === undefined) {
-    throw new Denied(422, "Illegal cron schedule: give five fields, as in 0 */12 * * *, or leave it empty");
-  }
+  if (typeof schedule !== "string" || schedule === "") return [];
+  const next = nextRun(schedule, new Date(context.now()));
+  if ("invalid" in next) throw new Denied(422, `Illegal cron schedule: ${next.invalid}`);
   return [];
 }

@@ -59,9 +59,13 @@ export function planPoll(list: ActionList, observed: ObservedCron): MapChange {
 
   const result = pod === undefined ? startPoll(list, observed) : isOwn ? resultOf(list, observed, pod) : undefined;
   if (result === undefined) return annotations;
-  const scheduled = nextRun(cron.spec.schedule, now)?.getTime();
-  const error = scheduled === undefined ? "The schedule is not valid" : "error" in result ? result.error : undefined;
-  const next = Math.min(scheduled ?? Infinity, error === undefined ? Infinity : now.getTime() + RETRY_MS);
+  const scheduled = nextRun(cron.spec.schedule, now);
+  const pollError = "error" in result ? result.error : undefined;
+  const error = "invalid" in scheduled ? `The schedule is not valid: ${scheduled.invalid}` : pollError;
+  const next = Math.min(
+    "invalid" in scheduled ? Infinity : scheduled.getTime(),
+    error === undefined ? Infinity : now.getTime() + RETRY_MS,
+  );
   const change = {
     ...("digest" in result ? { [ANNOTATIONS.desiredDigest]: result.digest } : {}),
     [ANNOTATIONS.pollError]: error && cutText(error, MAX_ERROR_LENGTH),

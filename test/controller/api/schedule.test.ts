@@ -11,11 +11,20 @@ describe("nextRun", () => {
     ["@daily", "2026-09-02T00:00:00"],
     ["@every 1h30m", "2026-09-01T13:37:30"],
     ["CRON_TZ=Asia/Tokyo 0 0 * * *", "2026-09-01T15:00:00"],
-    ["61 * * * *", undefined],
-    ["0 0 30 2 *", undefined],
-    ["TZ=Nowhere/Land 0 0 * * *", undefined],
-    ["@every 0s", undefined],
   ]) {
-    it(schedule, () => assert.equal(nextRun(schedule, now)?.toISOString().slice(0, 19), expected));
+    it(schedule, () => assert.deepEqual(nextRun(schedule, now), new Date(`${expected}Z`)));
+  }
+
+  for (const [schedule, cause] of [
+    ["61 * * * *", /minute: 61$/],
+    ["0 0 * 13 *", /month: 13$/],
+    ["0 noon * * *", /^the field noon contains illegal/],
+    ["0 0 * *", /^give five fields/],
+    ["0 0 30 2 *", /no future date/],
+    ["TZ=Nowhere/Land 0 0 * * *", /^unknown time zone Nowhere\/Land$/],
+    ["@every 0s", /interval is zero/],
+    ["@every day", /@every 1h30m/],
+  ] as const) {
+    it(`says what is wrong with ${schedule}`, () => assert.match(nextRun(schedule, now).invalid, cause));
   }
 });
