@@ -1,6 +1,6 @@
 /**
- * The controller as a whole: waits for its turn (leader.ts), fills the cache, and plans what changes until it is told to stop
- * or loses its Lease. Everything that it remembers goes with it; the next replica starts from what is in the cluster.
+ * Runs the controller: waits for leadership (leader.ts), fills the cache, and reconciles until it is stopped or loses its Lease.
+ * The next leader starts from the cluster's state alone.
  */
 import { CACHED_KINDS } from "./api/kinds.ts";
 import type { CachedKind } from "./api/kinds.ts";
@@ -37,7 +37,7 @@ export interface RunOptions {
   readonly settings: ControllerSettings;
   /** Of the Lease. */
   readonly namespace: string;
-  /** Of this replica: no two have the same. */
+  /** Unique to this replica. */
   readonly identity: string;
   /** 0: a free one. */
   readonly metricsPort: number;
@@ -47,26 +47,26 @@ export interface RunOptions {
   readonly peerNamespaces: readonly string[];
   readonly log: Log;
   readonly clock: Clock;
-  /** Ends the controller in order. */
+  /** Shuts the controller down gracefully. */
   readonly signal: AbortSignal;
-  /** Told of each call of the API, before it is made; what it throws takes the call's place. */
+  /** Called before each API call; if it throws, the call is not made. */
   readonly onCall?: CallObserver;
-  /** Told when everything is in the cache. */
+  /** Called once the cache is filled. */
   readonly onStarted?: () => void;
 }
 
-/** `lost`: another replica may work by now, so the process has to end. */
+/** `lost`: another replica may be the leader, so the process must exit. */
 export type RunEnd = "stopped" | "lost";
 
-/** Units that wait for an answer of the API server at a time. */
+/** Units that are reconciled concurrently. */
 const CONCURRENT_UNITS = 16;
-/** Of them, those that have nothing in the cluster yet. */
+/** How many of those may be new imports. */
 const CONCURRENT_NEW_UNITS = 4;
-/** Units that wait for their turn. */
+/** The queue depth from which status writes are throttled. */
 const CROWD = 100;
 const PROGRESS_MS = 2_000;
 
-/** @throws Refusal if another installation works in this cluster */
+/** @throws Refusal if another installation runs in this cluster */
 export async function runController(options: RunOptions): Promise<RunEnd> {
   const { connection, metricsPort, log, clock, signal, namespace, identity } = options;
   let queue: WorkQueue | undefined;
@@ -81,13 +81,13 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
   });
   const metrics = createMetrics({ queue: () => queue, cache });
   const client = new ApiClient(connection, (verb, kind, subject) => {
-    // Somebody else may be at work: what was begun goes no further.
+    // Another replica may be the leader, so running plans must stop.
     if (isLost) throw new Error("the Lease is lost");
     metrics.countCall(verb, kind);
     options.onCall?.(verb, kind, subject);
   });
   const health = await serveHealth({ port: metricsPort, isReady: () => isReady, metrics });
-  // Whatever ends the controller ends all of it: the order to stop, a lost Lease, a failure.
+  // A stop signal, a lost Lease or a failure shuts down every part.
   const ending = new AbortController();
   const over = AbortSignal.any([signal, ending.signal]);
   const sleep = sleepOf(clock, over);
@@ -109,7 +109,7 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
     options.apiPort === undefined ? undefined : new ExtensionServer({ ...options, client, keyring, now });
   const parts: Parts = { ...options, client, cache, signal: over, metrics, sleep };
 
-  /** Until it is over. */
+  /** Runs until shutdown. */
   async function work(): Promise<void> {
     refuseCompany(await findOtherController(leader));
     await installCrds({ client, cache, events, log, sleep, signal: over });
@@ -165,7 +165,7 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
     await becomeLeader(leader);
     metrics.setLeading(true);
     isReady = false;
-    // From now on: CRDs and the first lists of a large cluster may take longer than a Lease lasts.
+    // Start renewing now: CRDs and the first lists of a large cluster may take longer than the Lease lasts.
     const staying = stay();
     try {
       await work();
@@ -201,8 +201,8 @@ interface Parts extends RunOptions {
 }
 
 /**
- * @returns what ends with the signal, when everything has been listed once
- * @throws what the signal says, if it is aborted before
+ * @returns the watches, which end with the signal, once every kind has been listed
+ * @throws the signal's reason if it is aborted before that
  */
 async function fillCache({ client, cache, log, signal, sleep }: Parts): Promise<Promise<void>[]> {
   signal.throwIfAborted();
@@ -255,7 +255,7 @@ async function askForProgress(progress: Progress, { sleep, signal }: Parts): Pro
   }
 }
 
-/** What imports read: before the first of them, so that none complains that it is not there yet. */
+/** Reconciles the cluster-wide objects first, so that no import reports them as missing. */
 async function planCluster(reconciler: Reconciler, { cache, log, signal }: Parts): Promise<void> {
   for (const key of allUnits(cache)) {
     const { of } = unitOfKey(key);
@@ -263,7 +263,7 @@ async function planCluster(reconciler: Reconciler, { cache, log, signal }: Parts
     signal.throwIfAborted();
     try {
       await reconciler.work(key);
-      // The API server takes no status with a new object.
+      // The API server ignores the status of a new object.
       await reconciler.work(key);
     } catch (error) {
       log.error("a plan failed", { unit: key, error });

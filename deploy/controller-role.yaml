@@ -13,7 +13,7 @@ rules:
   - apiGroups: [cdi.kubevirt.io]
     resources: [datavolumes/status]
     verbs: [patch]
-  # Where the data comes from: made for a DataVolume, and removed when its claim is filled.
+  # Populator sources: created for a DataVolume, and deleted once its PVC is filled.
   - apiGroups: [cdi.kubevirt.io]
     resources: [volumeimportsources, volumeuploadsources]
     verbs: [get, list, watch, create, patch, delete]
@@ -31,7 +31,7 @@ rules:
   - apiGroups: [cdi.kubevirt.io]
     resources: [storageprofiles/status]
     verbs: [patch]
-  # The settings; made if there are none, and kept like those of a CDI object.
+  # CDIConfig is created if it is missing, and follows a CDI object's settings.
   - apiGroups: [cdi.kubevirt.io]
     resources: [cdiconfigs]
     verbs: [get, list, watch, create, patch]
@@ -46,15 +46,15 @@ rules:
   - apiGroups: [cdi.kubevirt.io]
     resources: [dataimportcrons]
     verbs: [get, list, watch, patch]
-  # The claim of a DataVolume, the prime claim that is filled in its place, scratch space.
+  # A DataVolume's PVC, the prime that is filled in its place, and scratch space.
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
     verbs: [get, list, watch, create, patch, delete]
-  # A filled volume is handed from the prime claim to the user's, and kept by its policy meanwhile.
+  # A filled PV is rebound from the prime to the user's PVC, under the reclaim policy Retain.
   - apiGroups: [""]
     resources: [persistentvolumes]
     verbs: [get, list, watch, patch]
-  # Worker pods; those of others are watched because they use claims. Its own tells from which image workers are started.
+  # Worker pods. Other pods are watched for the PVCs they mount, and its own is read for the worker image.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch, create, delete]
@@ -93,18 +93,18 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, create, patch]
-  # Owner references that hold the owner's deletion back, where OwnerReferencesPermissionEnforcement is on.
+  # For blockOwnerDeletion in owner references, where OwnerReferencesPermissionEnforcement is on.
   - apiGroups: [cdi.kubevirt.io]
     resources: [datavolumes/finalizers, dataimportcrons/finalizers]
     verbs: [update]
   - apiGroups: [""]
     resources: [persistentvolumeclaims/finalizers, pods/finalizers]
     verbs: [update]
-  # Events for users, and their count where one says the same again; and those of a claim that stays Pending say why.
+  # It creates events, counts repeats, and lists those of Pending PVCs and pods to report the cause.
   - apiGroups: [""]
     resources: [events]
     verbs: [list, create, patch]
-  # How a claim of this class is made, and whether its storage knows populators.
+  # A class's binding mode and defaults, and whether its provisioner supports populators.
   - apiGroups: [storage.k8s.io]
     resources: [storageclasses, csidrivers]
     verbs: [get, list, watch]
@@ -115,7 +115,7 @@ rules:
   - apiGroups: [snapshot.storage.k8s.io]
     resources: [volumesnapshots]
     verbs: [get, list, watch, create, patch, delete]
-  # The CRDs: made if they are missing, brought up to date if they are its own. A name cannot be asked for in create.
+  # It creates missing CRDs and updates its own. RBAC cannot restrict create by name.
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
     verbs: [create]
@@ -133,8 +133,7 @@ rules:
       - volumeimportsources.cdi.kubevirt.io
       - volumeuploadsources.cdi.kubevirt.io
     verbs: [get, patch]
-  # Whether KubeVirt CDI's own controller, or another installation of this one, works in this cluster, whatever its namespace:
-  # then this one does not. Only these names may be asked for.
+  # It refuses to run beside CDI or another decant, which it detects by these Leases.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     resourceNames: [cdi-controller-leader-election-helper, decant-controller]

@@ -1,13 +1,13 @@
 /**
- * The CRDs of controller/crds as YAML files for deploy/crds. The controller makes them itself; the files are for those who want
- * to read them, or to install them before, as with GitOps.
+ * The CRDs of controller/crds as YAML files for deploy/crds. The controller creates them itself; the files are for reading,
+ * or for installing them in advance, as with GitOps.
  */
 import { dump } from "js-yaml";
 import { allCrds } from "../controller/crds/all-crds.ts";
 
 const HEADER = "# Made from controller/crds by `npm run crds`.\n";
 
-/** A rule stays on its line, and what is in several places is written in each. */
+/** No line folding, and no YAML anchors. */
 const LAYOUT = { lineWidth: -1, noRefs: true, quoteStyle: "double" } as const;
 
 /** @returns the text of each file, by its name */

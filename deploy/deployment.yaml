@@ -43,7 +43,7 @@ spec:
           command: [/usr/bin/decant, controller]
           args: [--metrics-port=8080, --api-port=8443]
           env:
-            # Workers are started from the image of this pod. DECANT_WORKER_IMAGE would name another.
+            # Workers use this pod's image unless DECANT_WORKER_IMAGE is set.
             - name: POD_NAMESPACE
               valueFrom:
                 fieldRef:

@@ -1,6 +1,6 @@
 # kubectl apply -k deploy/
 #
-# The controller makes the CRDs and the CDIConfig itself; deploy/crds and deploy/examples are not a part of this.
+# The controller creates the CRDs and the CDIConfig itself; deploy/crds and deploy/examples are not included.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: decant
@@ -13,8 +13,8 @@ resources:
   - deployment.yaml
   - api.yaml
   - upload-proxy.yaml
-# Where you have pushed the image to. Worker pods are started from the image that the controller's pod has, so an overlay's
-# `images:` reaches them.
+# Set newName and newTag to the image that you pushed. Workers use the controller's image, so this, or an overlay's `images:`,
+# applies to them too.
 images:
   - name: decant
     newName: decant

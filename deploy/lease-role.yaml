@@ -6,7 +6,7 @@ metadata:
   labels:
     app.kubernetes.io/name: decant
 rules:
-  # A name cannot be asked for in create.
+  # RBAC cannot restrict create by name.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [create]

@@ -4,6 +4,6 @@ metadata:
   name: decant
   labels:
     app.kubernetes.io/name: decant
-    # Nothing in here needs more. Worker pods run in the namespaces of their claims, and are restricted, too.
+    # Worker pods run in the namespaces of their PVCs, and also meet this level.
     pod-security.kubernetes.io/enforce: restricted
     pod-security.kubernetes.io/warn: restricted

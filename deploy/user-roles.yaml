@@ -1,4 +1,4 @@
-# What users may do: Kubernetes adds these rules to its own roles admin, edit and view.
+# Permissions of users, aggregated into the built-in roles admin, edit and view.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -11,11 +11,11 @@ rules:
   - apiGroups: [cdi.kubevirt.io]
     resources: [datavolumes, volumeimportsources, volumeuploadsources, volumeclonesources, datasources, dataimportcrons]
     verbs: [get, list, watch, create, update, patch, delete, deletecollection]
-  # No such resource is there: whoever may create it in a namespace may copy that namespace's claims.
+  # A virtual resource: permission to create it allows cloning the namespace's PVCs.
   - apiGroups: [cdi.kubevirt.io]
     resources: [datavolumes/source]
     verbs: [create]
-  # Tokens with which clients send disks.
+  # Upload tokens.
   - apiGroups: [upload.cdi.kubevirt.io]
     resources: [uploadtokenrequests]
     verbs: [create]
@@ -44,7 +44,7 @@ rules:
     resources: [datavolumes/source]
     verbs: [create]
 ---
-# Clients look up what the cluster can do before they make a DataVolume.
+# Clients read CDIConfig and StorageProfiles before they create a DataVolume.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

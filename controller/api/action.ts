@@ -1,8 +1,7 @@
 /**
- * What a plan asks for. Each action carries its precondition, so that a plan made from old objects does nothing wrong: a
- * fixed name for what is created, a UID for what is deleted, a resourceVersion where a change depends on what was seen.
- *
- * The executor runs them in order and stops at the first that fails; the next plan starts from what is then there.
+ * The actions that a plan returns. Each has a precondition, so a plan made from stale objects does no harm: a fixed name for a
+ * create, a UID for a delete, a resourceVersion where a change depends on what was read.
+ * The executor runs them in order and stops at the first failure; the next plan starts from the resulting state.
  */
 import type { KubeObject, Secret } from "./kube.ts";
 import type { MergePatch } from "./merge-patch.ts";
@@ -15,21 +14,21 @@ export interface ObjectKey {
 }
 
 export type Action =
-  /** That it exists already is success if it has the owner that it is to have; else a rejection, which the next plan tells. */
+  /** AlreadyExists counts as success if the object has the expected owner. Otherwise the next plan reports a rejection. */
   | { readonly do: "create"; readonly object: KubeObject }
   | {
       readonly do: "patch";
       readonly object: ObjectKey;
-      /** Of the same object, so that one made in its place meanwhile is left alone. */
+      /** Protects an object that has since been recreated under the same name. */
       readonly uid: string;
-      /** Where it matters that nobody changed it since. */
+      /** Set if the object must be unchanged since it was read. */
       readonly resourceVersion?: string;
       readonly subresource?: "status";
       readonly patch: MergePatch;
     }
   /** Creates the Secret with a new certificate for `identity`, unless it exists. */
   | { readonly do: "issue"; readonly object: Secret; readonly identity: string }
-  /** That it is gone already is success. */
+  /** NotFound counts as success. */
   | {
       readonly do: "delete";
       readonly object: ObjectKey;
@@ -42,7 +41,7 @@ export type Action =
       readonly reason: string;
       readonly message: string;
     }
-  /** Plan again after so long, though nothing changes. */
+  /** Requeues after this delay, even if nothing changes. */
   | { readonly do: "again"; readonly afterMs: number };
 
 export function keyOf({ apiVersion, kind, metadata: { namespace, name } }: KubeObject): ObjectKey {

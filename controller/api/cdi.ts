@@ -1,6 +1,5 @@
 /**
- * The kinds of `cdi.kubevirt.io/v1beta1`, as far as this controller reads or writes them (contract 1.2 to 1.8). The CRDs in
- * controller/crds say what the API server lets in.
+ * The fields of `cdi.kubevirt.io/v1beta1` that the controller reads or writes. The CRDs in controller/crds validate them.
  */
 import type { AccessMode, ClaimSpec, KubeObject, Resources, StringMap, Toleration, VolumeMode } from "./kube.ts";
 

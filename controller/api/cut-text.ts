@@ -1,6 +1,6 @@
 /**
- * Texts of strangers - workers, provisioners, schedulers - in fields with a limit. A sentence that is too long loses its end,
- * never half a character, and shows that it did.
+ * Truncates untrusted text (from workers, provisioners, schedulers) to a field's limit, at a character boundary, and marks the
+ * cut.
  */
 import { cutBytes, ELLIPSIS } from "../../importer/contract/termination.ts";
 

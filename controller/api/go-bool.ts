@@ -1,5 +1,5 @@
 /**
- * Truth values as Kubernetes' tools write them in annotations: Go's words, nothing else.
+ * The boolean spellings of Go's strconv.ParseBool, which Kubernetes tools use in annotations.
  */
 const WORDS: ReadonlyMap<string, boolean> = new Map([
   ...["1", "t", "T", "TRUE", "true", "True"].map((word): [string, boolean] => [word, true]),

@@ -1,5 +1,5 @@
 /**
- * The kinds of objects that the controller speaks of to the API server: where each has its address, and its type here.
+ * The kinds that the controller uses, with their API paths and TypeScript types.
  */
 import type {
   Cdi,
@@ -53,7 +53,7 @@ export type CachedKind = keyof CachedKinds;
 export interface Kind {
   readonly apiVersion: string;
   readonly kind: string;
-  /** As in its address. */
+  /** The resource name in the API path. */
   readonly plural: string;
   readonly namespaced: boolean;
 }
@@ -137,7 +137,7 @@ export function kindOf(object: Pick<KubeObject, "apiVersion" | "kind">): Kind {
   return found;
 }
 
-/** @param namespace undefined: of all namespaces, or of the cluster */
+/** @param namespace undefined for all namespaces, or for a cluster-scoped kind */
 export function addressOf({ apiVersion, plural, namespaced }: Kind, namespace?: string, name?: string): string {
   const root = apiVersion.includes("/") ? `/apis/${apiVersion}` : `/api/${apiVersion}`;
   const where = namespaced && namespace !== undefined ? `/namespaces/${encodeURIComponent(namespace)}` : "";

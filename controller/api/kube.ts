@@ -1,6 +1,6 @@
 /**
- * Objects of Kubernetes itself, with the fields that this controller reads or writes. What the API server sends has more;
- * nothing here is validated yet: whoever reads an optional field handles its absence.
+ * Core Kubernetes objects, with the fields that the controller reads or writes. Nothing is validated here, so readers must handle
+ * absent optional fields.
  */
 
 export interface OwnerReference {
@@ -16,9 +16,9 @@ export type StringMap = Readonly<Record<string, string>>;
 
 export interface ObjectMeta {
   readonly name: string;
-  /** Absent for objects of the whole cluster. */
+  /** Absent for cluster-scoped objects. */
   readonly namespace?: string;
-  /** Absent until the API server has it. */
+  /** Absent until the object is created. */
   readonly uid?: string;
   readonly resourceVersion?: string;
   readonly creationTimestamp?: string;
@@ -192,7 +192,7 @@ export interface Container {
 export interface ConfigMap extends KubeObject {
   readonly kind: "ConfigMap";
   readonly data?: StringMap;
-  /** In base64: what is no UTF-8, such as certificates with remarks in an older encoding. */
+  /** Base64, for data that is not UTF-8, such as certificates with comments in a legacy encoding. */
   readonly binaryData?: StringMap;
 }
 

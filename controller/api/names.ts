@@ -1,15 +1,14 @@
 /**
- * Names that others read: annotations, labels, gates (contract 3.5, 4.4, 5.1), and those of our own under `decant.dev/`.
- * One place for each, so that a spelling is wrong everywhere or nowhere.
+ * Names of annotations, labels and feature gates: CDI's, and our own under `decant.dev/`.
  */
 
 export const GROUP = "cdi.kubevirt.io";
 export const API_VERSION = `${GROUP}/v1beta1`;
 
-/** In a StorageClass: its volumes are made by hand. */
+/** The provisioner of a StorageClass with statically provisioned volumes. */
 export const NO_PROVISIONER = "kubernetes.io/no-provisioner";
 
-/** Written by kubectl apply for itself: a whole second copy of the object. */
+/** A full copy of the object, written by kubectl apply. */
 export const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
 
 /** CDIConfig is one object of this name. */
@@ -85,7 +84,7 @@ export const ANNOTATIONS = {
   boundMessage: storage("condition.bound.message"),
   boundReason: storage("condition.bound.reason"),
 
-  /** The claim on a node that the scheduler chose; Kubernetes' own. */
+  /** Kubernetes' annotation for the node that the scheduler selected for a PVC. */
   selectedNode: "volume.kubernetes.io/selected-node",
   migratedTo: "pv.kubernetes.io/migrated-to",
   defaultClass: "storageclass.kubernetes.io/is-default-class",
@@ -118,17 +117,17 @@ export const ANNOTATIONS = {
   minimumSupportedSize: own("minimumSupportedPvcSize"),
   configAuthority: own("configAuthority"),
 
-  /** Of our own. */
+  /** decant's own. */
   originalReclaimPolicy: "decant.dev/original-reclaim-policy",
-  /** On a filled volume, `<namespace>/<name>/<uid>` of its target: together with the policy, until it has arrived. */
+  /** On a filled PV during the handover: `<namespace>/<name>/<uid>` of its target. Set and removed with the original policy. */
   meantFor: "decant.dev/meant-for",
-  /** On a claim without a DataVolume: the newest warning, so that it is told once. */
+  /** On a PVC without a DataVolume: the latest warning, so that it is reported once. */
   warned: "decant.dev/warned",
-  /** A new value starts an import again that had ended. */
+  /** A new value retries an import that has failed terminally. */
   retry: "decant.dev/retry",
-  /** On the claim to fill: the value of `retry` that the last try answered. */
+  /** On the PVC to fill: the value of `retry` at the last attempt. */
   retried: "decant.dev/retried",
-  /** On the claim to fill: an ending that stays until `retry`. */
+  /** On the PVC to fill: a terminal failure, kept until `retry` changes. */
   terminal: "decant.dev/terminal",
   /** On the target PVC: the IP address of the upload worker while it is ready. Tenants can write it. */
   uploadAddress: "decant.dev/upload-address",
@@ -172,7 +171,7 @@ export const LABELS = {
   dataImportCron: own("dataImportCron"),
 } as const;
 
-/** What a virtual machine made from the disk should look like; copied to the DataVolume, all or none. */
+/** A disk's default instance type and preference. They are copied to the DataVolume all together or not at all. */
 export const INSTANCETYPE_LABELS: readonly string[] = [
   "instancetype.kubevirt.io/default-instancetype",
   "instancetype.kubevirt.io/default-instancetype-kind",
@@ -195,7 +194,7 @@ export const TOKEN_API = `v1beta1.upload.${GROUP}`;
 export const API_SERVICE_NAME = "decant-api";
 export const UPLOAD_PROXY_SERVICE = "cdi-uploadproxy";
 
-/** @param targetUid of the claim that the user wants */
+/** @param targetUid UID of the target PVC */
 export function primeName(targetUid: string): string {
   return `prime-${targetUid}`;
 }

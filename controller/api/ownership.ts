@@ -1,11 +1,10 @@
 /**
- * Owner references: what is made for an object goes with it (Kubernetes' garbage collector), and says whose it is. Names are
- * reused, UIDs are not.
+ * Owner references, which drive garbage collection and identify our objects. They are compared by UID, because names are reused.
  */
 import type { KubeObject, OwnerReference, Volume } from "./kube.ts";
 import { ANNOTATIONS } from "./names.ts";
 
-/** @param owner as the API server has it: without a UID it owns nothing */
+/** @param owner must have been created, since the reference needs its UID */
 export function controllerReference(owner: KubeObject): OwnerReference {
   const { name, uid } = owner.metadata;
   if (uid === undefined) throw new Error(`${owner.kind} ${name} does not exist yet`);
@@ -21,7 +20,7 @@ export function isControlledBy(object: KubeObject, owner: KubeObject): boolean {
   return owner.metadata.uid !== undefined && controllerOf(object)?.uid === owner.metadata.uid;
 }
 
-/** Which import a volume is reserved for, whatever claim of that name it was; undefined for a volume without a reservation. */
+/** The namespace and name of the import that a PV is reserved for, ignoring the target's UID; undefined if it is not reserved. */
 export function nameMeantFor(volume: Volume): { readonly namespace: string; readonly name: string } | undefined {
   const [namespace, name] = (volume.metadata.annotations?.[ANNOTATIONS.meantFor] ?? "").split("/");
   return namespace === undefined || name === undefined ? undefined : { namespace, name };

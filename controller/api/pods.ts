@@ -1,5 +1,5 @@
 /**
- * What is asked of a pod, whoever made it: whether it imports, whether it has ended, and which claims it has.
+ * Predicates on any pod: its role, whether it has ended, and which PVCs it mounts.
  */
 import type { Pod } from "./kube.ts";
 import { LABELS } from "./names.ts";

@@ -1,13 +1,11 @@
 import type { KubeObject } from "./kube.ts";
 
-/**
- * Times as the API has them in conditions, events and metadata: to the second. (Leases have microseconds.)
- */
+/** Formats a time to the second, as in conditions, events and metadata. Leases use microseconds instead. */
 export function timeText(time: Date): string {
   return time.toISOString().replace(/\.\d+Z$/, "Z");
 }
 
-/** An object whose age is not known is new. */
+/** 0 for an object without a creation time. */
 export function ageMs({ metadata: { creationTimestamp } }: KubeObject, now: Date): number {
   const created = Date.parse(creationTimestamp ?? "");
   return Number.isNaN(created) ? 0 : now.getTime() - created;

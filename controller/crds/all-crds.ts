@@ -1,5 +1,5 @@
 /**
- * Every kind of `cdi.kubevirt.io`. Clients of KubeVirt watch most of them, so all are there, also those that nothing acts on yet.
+ * Every CRD of `cdi.kubevirt.io`. KubeVirt's clients watch most of them, so even unused kinds are installed.
  */
 import { cdiConfigDefinition, cdiDefinition } from "./cdi-config.ts";
 import { dataVolumeDefinition } from "./data-volume.ts";

@@ -1,6 +1,6 @@
 /**
- * CDIConfig, the settings of the whole cluster, and CDI, with which an operator would install: here it is optional, and its
- * settings are mirrored (contract 1.8).
+ * The CRDs of CDIConfig, the cluster-wide settings, and CDI, the operator's object. A CDI object is optional here; its settings
+ * are copied to CDIConfig.
  */
 import { podResources } from "./claim-schemas.ts";
 import { AGE, define } from "./definition.ts";

@@ -1,12 +1,9 @@
 /**
- * Phrases of CEL. The optional syntax (`self.?a.orValue('')`) would be shorter, but with it the API server no longer knows how
- * long a value can be, takes the worst and refuses the rule for its cost.
+ * CEL expression builders. The optional syntax (`self.?a.orValue('')`) is shorter, but hides a value's maximum length from the
+ * API server, which then rejects the rule for its estimated cost.
  */
 
-/**
- * CEL: the field is there, and so is all that it is in.
- * @param path as in `self.source.vddk`; its first word is there
- */
+/** CEL: the field and all its parents exist. @param path such as `self.source.vddk`; the first segment must exist */
 export function present(path: string): string {
   const names = path.split(".");
   return names
@@ -15,12 +12,12 @@ export function present(path: string): string {
     .join(" && ");
 }
 
-/** CEL: the text is there, and not empty. */
+/** CEL: the string exists and is not empty. */
 export function filled(path: string): string {
   return `${present(path)} && ${path} != ''`;
 }
 
-/** CEL: the list is there, and not empty. */
+/** CEL: the list exists and is not empty. */
 export function listed(path: string): string {
   return `${present(path)} && size(${path}) > 0`;
 }

@@ -1,6 +1,5 @@
 /**
- * What a claim asks for: `pvc`, which is Kubernetes' own claim spec, and `storage`, in which the storage profile fills the gaps
- * (contract 1.2, 1.10).
+ * Schemas of `pvc`, a Kubernetes PVC spec, and `storage`, which the StorageProfile completes.
  */
 import { present } from "./cel.ts";
 import { MAX_NAME, list, map, nameOf, object, oneOf, text } from "./schema.ts";
@@ -10,7 +9,7 @@ import { forbidden, frozen, identical, unchanged } from "./unchanged.ts";
 export const ACCESS_MODES = ["ReadWriteOnce", "ReadOnlyMany", "ReadWriteMany", "ReadWriteOncePod"];
 export const VOLUME_MODES = ["Block", "Filesystem"];
 
-/** No class ("") and the default class (nothing) differ. */
+/** Compared exactly: no class ("") differs from the default class (absent). */
 const EXACT = ["storageClassName", "dataSource", "dataSourceRef"];
 
 const MAX_RESOURCES = 16;
@@ -31,7 +30,7 @@ export function hasSize(claim: string, field = "requests"): string {
   return `${present(`${claim}.resources.${field}`)} && 'storage' in ${claim}.resources.${field}`;
 }
 
-/** CEL: the size as text; not for a claim without. */
+/** CEL: the size as a string. The PVC must have one. */
 function sizeOf(claim: string, field = "requests"): string {
   return `string(${claim}.resources.${field}['storage'])`;
 }
@@ -51,7 +50,7 @@ const hasOneAccessMode: Rule = {
   message: "give exactly one access mode in accessModes",
 };
 
-/** A reference of a claim names an API group, unless it is to another claim. */
+/** A data source needs an API group unless it is a PVC. */
 const hasGroup: Rule = {
   rule: "self.kind == 'PersistentVolumeClaim' || (has(self.apiGroup) && self.apiGroup != '')",
   message: "give the apiGroup of what is referred to, unless it is a PersistentVolumeClaim",

@@ -1,5 +1,5 @@
 /**
- * DataVolume: a claim, and what is to be in it (contract 1.2, 1.10).
+ * The DataVolume CRD.
  */
 import { listed, present, set } from "./cel.ts";
 import { hasSize, pvcSchema, storageSchema } from "./claim-schemas.ts";
@@ -38,7 +38,7 @@ const isSameStage = [
 ].join(" && ");
 const isStaged = `(${present("self.source.vddk")} || ${present("self.source.imageio")}) && ${listed("self.checkpoints")}`;
 
-/** An import in stages goes on by a change of its checkpoints; nothing else changes. */
+/** Only the checkpoints of a multi-stage import may change. */
 export const checkpointRule: Rule = forbidden(`(${isSameStage}) || (${isStaged})`);
 
 const isArchive = "has(self.contentType) && self.contentType == 'archive'";

@@ -1,5 +1,5 @@
 /**
- * A CustomResourceDefinition around a schema: names, columns, subresource, and the marks by which it is known as ours.
+ * Builds a CustomResourceDefinition from a schema: names, columns, subresource, and our owner label and schema annotation.
  */
 import { createHash } from "node:crypto";
 import type { KubeObject } from "../api/kube.ts";
@@ -7,7 +7,7 @@ import { GROUP } from "../api/names.ts";
 import type { Rule, Schema } from "./schema.ts";
 import { MAX_LABEL, object } from "./schema.ts";
 
-/** On each CRD that belongs to a decant: `decant`. */
+/** Has the value `decant` on each CRD that decant manages. */
 export const OWNER_LABEL = "decant.dev/owner";
 export const OWNER = "decant";
 /** `<revision>-<hash>`: which schema it is. */
@@ -56,22 +56,22 @@ export interface Definition {
   readonly description: string;
   readonly scope?: "Cluster";
   readonly shortNames?: readonly string[];
-  /** It is among `kubectl get all`. */
+  /** Listed by `kubectl get all`. */
   readonly inAll?: true;
   readonly columns?: readonly PrinterColumn[];
-  /** Status is written by itself; without it, along with the rest. */
+  /** Status is a subresource; otherwise it is written with the object. */
   readonly statusSubresource?: true;
   /** Served beside v1beta1, with the same schema. */
   readonly olderVersion?: string;
   readonly spec: Schema;
   readonly status?: Schema;
-  /** Of the whole object; only these see its name. */
+  /** Rules on the root object, the only ones that can read its name. */
   readonly rules?: readonly Rule[];
 }
 
 export const AGE: PrinterColumn = { name: "Age", type: "date", jsonPath: ".metadata.creationTimestamp" };
 
-/** Of the whole object: its name goes into labels. */
+/** A root rule: the name is used as a label value. */
 export const hasShortName: Rule = {
   rule: `size(self.metadata.name) <= ${MAX_LABEL}`,
   message: `give it a name of at most ${MAX_LABEL} characters`,
@@ -102,7 +102,7 @@ export function define(definition: Definition): CustomResourceDefinition {
   };
 }
 
-/** Says on the CRD which schema it has. */
+/** Adds the schema annotation. */
 export function stamped(crd: CustomResourceDefinition): CustomResourceDefinition {
   const hash = createHash("sha256").update(JSON.stringify(crd.spec)).digest("hex").slice(0, HASH_DIGITS);
   return {

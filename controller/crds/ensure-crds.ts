@@ -1,9 +1,8 @@
 /**
- * Which CRDs the controller makes or brings up to date before it works. Pure.
- *
- * A CRD is ours by its label. One of these names without it was made by somebody else, such as KubeVirt CDI: two controllers
- * would fight over the same objects, so nothing is touched, and the sentence says how a cluster is handed over. One that
- * a newer release of ours has written is left alone, so replicas of two releases do not undo each other's work.
+ * Decides which CRDs to create or update at startup. Pure.
+ * A CRD without our owner label belongs to another installation, such as CDI. Two controllers would fight over the same objects,
+ * so nothing is changed and the error explains the handover. A CRD written by a newer release is left alone, so that replicas of
+ * two releases do not undo each other's work.
  */
 import type { KubeObject } from "../api/kube.ts";
 import { OWNER, OWNER_LABEL, SCHEMA_ANNOTATION } from "./definition.ts";
@@ -11,7 +10,7 @@ import type { CustomResourceDefinition } from "./definition.ts";
 import { keyOf } from "../api/action.ts";
 import type { Action } from "../api/action.ts";
 
-/** As the API server has it; it may be anybody's. */
+/** An existing CRD, which may belong to another installation. */
 export interface ObservedCrd extends KubeObject {
   readonly status?: { readonly conditions?: readonly { readonly type?: string; readonly status?: string }[] };
 }
@@ -21,16 +20,16 @@ export type CrdDecision =
   | {
       readonly kind: "accepted";
       readonly actions: readonly Action[];
-      /** All are there and served: work may begin. Else this is asked again after the actions. */
+      /** All CRDs exist and are established. If false, call again after running the actions. */
       readonly isReady: boolean;
     };
 
-/** Nine digits are an exact number. */
+/** Nine digits always fit a number exactly. */
 const SCHEMA = /^(\d{1,9})-[0-9a-f]{1,64}$/;
 
 /**
- * @param wanted   allCrds()
- * @param observed those of the same names that there are; more do not matter
+ * @param wanted allCrds()
+ * @param observed the existing CRDs; those with other names are ignored
  */
 export function ensureCrds(wanted: readonly CustomResourceDefinition[], observed: readonly ObservedCrd[]): CrdDecision {
   const pairs = wanted.map((crd) => ({ crd, found: observed.find((one) => one.metadata.name === crd.metadata.name) }));
@@ -57,7 +56,7 @@ function refusal(names: readonly string[]): string {
   );
 }
 
-/** Of the same revision but another schema, as between two builds of one release, counts as older. */
+/** A different schema at the same revision, as between two builds of one release, counts as older. */
 function isOlder(found: ObservedCrd, crd: CustomResourceDefinition): boolean {
   const [theirs, ours] = [schemaOf(found), schemaOf(crd)];
   return theirs !== ours && revisionOf(theirs) <= revisionOf(ours);
@@ -67,7 +66,7 @@ function schemaOf({ metadata }: KubeObject): string {
   return metadata.annotations?.[SCHEMA_ANNOTATION] ?? "";
 }
 
-/** 0 for what says none: it was handed over. */
+/** 0 for a CRD without the annotation, which was taken over from CDI. */
 function revisionOf(schema: string): number {
   return Number(SCHEMA.exec(schema)?.[1] ?? 0);
 }

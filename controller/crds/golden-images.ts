@@ -1,5 +1,5 @@
 /**
- * DataSource, a name for a claim or snapshot to copy, and DataImportCron, which keeps one up to date (contract 1.6, 1.7, 1.10).
+ * DataSource, a name for a claim or snapshot to copy, and DataImportCron, which keeps one up to date.
  */
 import { countOf, present } from "./cel.ts";
 import { dataVolumeSpecSchema, dataVolumeStatusSchema } from "./data-volume.ts";

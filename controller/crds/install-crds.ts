@@ -1,6 +1,5 @@
 /**
- * Makes the CRDs that are missing before anything else is asked of the API server, as ensure-crds.ts decides, and waits until
- * they are served.
+ * Creates and updates the CRDs at startup, as ensure-crds.ts decides, and waits until they are established.
  */
 import { CUSTOM_RESOURCE_DEFINITION } from "../api/kinds.ts";
 import { allCrds } from "./all-crds.ts";

@@ -1,5 +1,5 @@
 /**
- * ObjectTransfer, which moved claims between namespaces (contract 1.9). It is deprecated; nothing here acts on it.
+ * ObjectTransfer, which moved claims between namespaces. It is deprecated; nothing here acts on it.
  */
 import { filled } from "./cel.ts";
 import { AGE, define } from "./definition.ts";

@@ -1,9 +1,8 @@
 /**
- * Structural schemas of a CRD as data, and short ways to write them.
- *
- * Rules are CEL (`x-kubernetes-validations`). The API server refuses a CRD whose rules could cost too much, and guesses the cost
- * from the limits of strings, lists and maps: so what a rule looks at has limits. A rule's message says what to do, without a
- * capital and a full stop, because the API server puts the field and the value in front of it.
+ * Types and builders for structural CRD schemas.
+ * Rules are CEL (`x-kubernetes-validations`). The API server estimates their cost from the maximum lengths of strings, lists and
+ * maps, and rejects an expensive CRD, so every field that a rule reads has a limit. A rule's message says what to do, without a
+ * capital or a full stop, because the API server prefixes the field and value.
  */
 
 /** Limits of names in Kubernetes. */
@@ -42,7 +41,7 @@ export interface Schema {
   readonly "x-kubernetes-validations"?: readonly Rule[];
 }
 
-/** What a builder does not say by itself. */
+/** Schema fields that the builders do not set. */
 type More = Omit<Schema, "type" | "description" | "properties" | "items" | "x-kubernetes-validations">;
 
 export interface ObjectMore extends More {
@@ -59,7 +58,7 @@ export function text(description: string, more: More & { readonly rules?: readon
   return { type: "string", description, maxLength: MAX_TEXT, ...rest, ...validations(rules) };
 }
 
-/** Of another object: a name that may be empty. */
+/** The name of another object; it may be empty. */
 export function nameOf(description: string, more: More = {}): Schema {
   return text(description, { maxLength: MAX_NAME, ...more });
 }
@@ -76,7 +75,7 @@ export function whole(description: string, more: More = {}): Schema {
   return { type: "integer", format: "int32", description, ...more };
 }
 
-/** A moment, as Kubernetes writes it; null is none. */
+/** A nullable Kubernetes timestamp. */
 export function moment(description: string): Schema {
   return { type: "string", format: "date-time", description, nullable: true };
 }
@@ -89,7 +88,7 @@ export function map(values: Schema, description: string, more: More & { readonly
   return { type: "object", description, ...more, additionalProperties: values };
 }
 
-/** An object of Kubernetes that is handed on as it stands. */
+/** A Kubernetes object that is passed on unvalidated. */
 export function opaque(description: string): Schema {
   return { type: "object", description, "x-kubernetes-preserve-unknown-fields": true };
 }

@@ -1,5 +1,5 @@
 /**
- * Where data comes from: the sources of a DataVolume and of a VolumeImportSource, and the rules for each (contract 1.3, 1.10).
+ * Where data comes from: the sources of a DataVolume and of a VolumeImportSource, and the rules for each.
  */
 import { countOf, filled, set } from "./cel.ts";
 import { MAX_URL, flag, list, nameOf, object, oneOf, text } from "./schema.ts";
@@ -7,7 +7,7 @@ import type { Rule, Schema } from "./schema.ts";
 import { frozen } from "./unchanged.ts";
 
 const MAX_HEADERS = 64;
-/** Servers take no longer ones. */
+/** The usual limit of HTTP servers. */
 const MAX_HEADER = 8192;
 
 const secretRef = nameOf("A Secret with accessKeyId and secretKey, in the same namespace.");

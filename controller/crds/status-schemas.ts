@@ -1,5 +1,5 @@
 /**
- * Conditions, as the kinds here have them.
+ * The schema of status conditions.
  */
 import { list, moment, object, text } from "./schema.ts";
 import type { Schema } from "./schema.ts";
@@ -7,7 +7,7 @@ import type { Schema } from "./schema.ts";
 const MAX_CONDITIONS = 32;
 const MAX_MESSAGE = 32_768;
 
-/** @param types for a reader of the description */
+/** @param types the condition types, for the description */
 export function conditionsOf(types: string): Schema {
   const condition = object(
     {

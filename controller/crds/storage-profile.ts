@@ -1,5 +1,5 @@
 /**
- * StorageProfile: what claims of a storage class may ask for, one for each class (contract 1.5).
+ * StorageProfile: what claims of a storage class may ask for, one for each class.
  */
 import { ACCESS_MODES, VOLUME_MODES } from "./claim-schemas.ts";
 import { define } from "./definition.ts";

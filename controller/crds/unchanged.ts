@@ -1,19 +1,18 @@
 /**
- * CEL rules that forbid changes, as clients mean them.
- *
- * A client in Go reads an object into its types and writes all of it back: what was "" or an empty list is gone then, `{}` may
- * have come, and a size of 1024Mi is 1Gi. `self == oldSelf` would refuse that. So each object of a spec compares its own
- * plain fields, and whether its parts are there; the parts have rules of their own (`frozen`).
+ * CEL rules for immutable fields that tolerate a round trip through a Go client.
+ * Such a client drops "" and empty lists, may add `{}`, and rewrites 1024Mi as 1Gi, all of which `self == oldSelf` would reject.
+ * So each object in a spec compares its own scalar fields and the presence of its children, which have their own rules
+ * (`frozen`).
  */
 import { withRules } from "./schema.ts";
 import type { Rule, Schema } from "./schema.ts";
 
-/** Words that CEL keeps for itself and that are fields here; in a rule they have underscores around them. */
+/** Field names that are reserved in CEL and must be escaped with underscores. */
 const RESERVED = ["namespace"];
 
 const UNCHANGED_MESSAGE = "the spec cannot be changed; delete the object and create it anew";
 
-/** An object, none of whose fields changes. */
+/** Makes every field of an object immutable. */
 export function frozen(schema: Schema): Schema {
   const properties = schema.properties ?? {};
   return Object.keys(properties).length === 0 ? schema : withRules(schema, [unchangedRule(properties)]);
@@ -24,14 +23,14 @@ export function unchangedRule(properties: Readonly<Record<string, Schema>>): Rul
 }
 
 /**
- * A change where `rule` is false. Every patch of a status runs every rule, and what costs there is each look at a field (the
- * API server lists all fields of the object for it); most of the time nothing at all has changed, and one look says so.
+ * Rejects a change for which `rule` is false. Every status patch runs every rule, and each field access is expensive, so one
+ * comparison first handles the usual case that nothing changed.
  */
 export function forbidden(rule: string): Rule {
   return { rule: `self == oldSelf || (${rule})`, message: UNCHANGED_MESSAGE };
 }
 
-/** CEL: nothing of the property has changed, not even whether it is there. */
+/** CEL: the property has the same presence and value as before. */
 export function identical(name: string): string {
   const [now, before] = [`self.${name}`, `oldSelf.${name}`];
   return `has(${now}) == has(${before}) && (!has(${now}) || ${now} == ${before})`;
@@ -51,7 +50,7 @@ function sameProperty(name: string, schema: Schema): string {
   return `(has(${now}) && has(${before}) ? ${now} == ${before} : ${whenOneIsMissing})`;
 }
 
-/** Nothing, "" and an empty list or map are the same. Not so for false and 0: there it matters who decides. */
+/** Absent equals "" and an empty list or map. It does not equal false or 0, which override a default. */
 function missing(now: string, before: string, { type }: Schema): string {
   const empty = (path: string): string => (type === "string" ? `${path} == ''` : `size(${path}) == 0`);
   if (type === "boolean" || type === "integer") return `has(${now}) == has(${before})`;

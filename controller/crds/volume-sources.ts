@@ -1,5 +1,5 @@
 /**
- * What a claim's dataSourceRef may name: VolumeImportSource, VolumeUploadSource and VolumeCloneSource (contract 1.4, 1.10).
+ * What a claim's dataSourceRef may name: VolumeImportSource, VolumeUploadSource and VolumeCloneSource.
  */
 import { filled, listed } from "./cel.ts";
 import {

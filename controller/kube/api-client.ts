@@ -1,9 +1,8 @@
 /**
- * The verbs of the Kubernetes API over plain JSON: list in pages, watch, get, create, merge patch, delete.
- *
- * Nothing is kept or retried here, but for one fresh credential after 401 and the waits that a 429 asks for. Preconditions travel in the request: a patch
- * carries the UID (and resourceVersion) that it was made for, a deletion the UID. What the server says no with is an
- * ApiError. Answers have limits; a page of a list that is too large is asked for again in smaller pages.
+ * A JSON client for the Kubernetes API: paged list, watch, get, create, merge patch, delete.
+ * It caches nothing, and retries only after 401 (once, with fresh credentials) and 429. A patch carries the UID, and optionally
+ * the resourceVersion, as a precondition; a delete carries the UID. Error responses become ApiErrors. Responses have a size
+ * limit; a list page that exceeds it is requested again in smaller pages.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ObjectKey } from "../api/action.ts";
@@ -20,14 +19,14 @@ import { jsonLines } from "./json-lines.ts";
 
 export type Verb = "get" | "list" | "watch" | "create" | "patch" | "delete";
 
-/** What a call is about; lists and watches are about a kind only. */
+/** The object of a call; lists and watches have none. */
 export interface CallSubject {
   readonly name?: string;
-  /** The object that is to be, or the patch. */
+  /** The object to create, or the patch. */
   readonly sent?: KubeObject | MergePatch;
 }
 
-/** Told of each call, before it is made: for metrics, and for tests that stop between two. */
+/** Called before each API call: for metrics, and for tests that stop between two calls. */
 export type CallObserver = (verb: Verb, kind: string, subject?: CallSubject) => void;
 
 export interface ListOptions {
@@ -57,7 +56,7 @@ const PAGE_OBJECTS = 250;
 const MAX_ANSWER_BYTES = 32 * 1024 * 1024;
 const MAX_ERROR_BYTES = 64 * 1024;
 const CALL_TIMEOUT_MS = 30_000;
-/** The server ends a watch after this long. One that still stands a while later is dead, even if its connection is not. */
+/** The server ends a watch after this long. One that lasts much longer is dead, even if its connection is open. */
 const WATCH_SECONDS = 45;
 const WATCH_TIMEOUT_MS = (WATCH_SECONDS + 15) * 1000;
 
@@ -74,7 +73,7 @@ export class ApiClient {
     this.#onCall = onCall;
   }
 
-  /** @param keep what is to be kept of each object, undefined for nothing of it; so that a page is garbage at once */
+  /** @param keep trims each object, or drops it by returning undefined, so that each page can be freed at once */
   async list(
     kind: Kind,
     options: ListOptions = {},
@@ -96,7 +95,7 @@ export class ApiClient {
         continue;
       }
       for (const one of Array.isArray(page.items) ? page.items : []) {
-        // Objects in a list leave out what all of them share.
+        // List items omit apiVersion and kind.
         const kept = isObject(one) ? keep({ ...one, apiVersion: kind.apiVersion, kind: kind.kind }) : undefined;
         if (kept !== undefined) items.push(kept);
       }
@@ -106,8 +105,8 @@ export class ApiClient {
   }
 
   /**
-   * What changes from `resourceVersion` on, until the server ends it: then the caller asks again from the last one it saw.
-   * @throws ApiError that `isExpired` when that is too long ago
+   * Yields changes after `resourceVersion` until the server ends the watch; the caller resumes from the last one.
+   * @throws ApiError that `isExpired` if the version is too old
    */
   async *watch(kind: Kind, resourceVersion: string, signal: AbortSignal): AsyncGenerator<WatchEvent> {
     const query = new URLSearchParams({
@@ -150,7 +149,7 @@ export class ApiClient {
     return (await this.#json("POST", address, { body: object, contentType: "application/json" })) as KubeObject;
   }
 
-  /** @throws ApiError that `isConflict` if the object is another one by now, or changed where that matters */
+  /** @throws ApiError that `isConflict` if a precondition fails */
   async patch(key: ObjectKey, patch: MergePatch, of: Preconditions, subresource?: "status"): Promise<KubeObject> {
     const version = of.resourceVersion === undefined ? {} : { resourceVersion: of.resourceVersion };
     const metadata = isMap(patch["metadata"]) ? patch["metadata"] : {};
@@ -161,17 +160,14 @@ export class ApiClient {
     return (await this.#json("PATCH", address, { body, contentType })) as KubeObject;
   }
 
-  /**
-   * @returns what is left of the object: it has a deletionTimestamp, and goes when its finalizers or its pod's processes have
-   *   gone; undefined when it is gone
-   */
+  /** @returns the terminating object while finalizers or containers remain; undefined once it is gone */
   async delete(key: ObjectKey, of: Preconditions): Promise<KubeObject | undefined> {
     this.#onCall("delete", key.kind, { name: key.name });
     const body = {
       apiVersion: "v1",
       kind: "DeleteOptions",
       preconditions: { uid: of.uid },
-      // The garbage collector takes what it owns after it.
+      // The garbage collector deletes its dependents afterwards.
       propagationPolicy: "Background",
     };
     const address = addressOf(kindOf(key), key.namespace, key.name);
@@ -246,7 +242,7 @@ function pathOf(address: string): string {
   return address.split("?", 1)[0] ?? "";
 }
 
-/** Whatever has a name; the rest of an object is looked at by those who read it. */
+/** Checks only for a name; readers check the other fields. */
 function isObject(value: unknown): value is KubeObject {
   return isMap(value) && isMap(value["metadata"]) && typeof value["metadata"]["name"] === "string";
 }

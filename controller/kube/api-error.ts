@@ -1,6 +1,6 @@
 /**
- * What the API server answered instead of what was asked for. `reason` is Kubernetes' own word for it (Status.reason), which
- * tells apart what shares a status: Conflict and AlreadyExists are both 409.
+ * An error response of the API server. `reason` is Status.reason, which distinguishes errors with the same status: Conflict and
+ * AlreadyExists are both 409.
  */
 
 /** Longer messages are cut: they go into conditions and logs. */
@@ -32,18 +32,18 @@ export class ApiError extends Error {
     return this.status === 409 && this.reason === "AlreadyExists";
   }
 
-  /** The resourceVersion is too old to watch from: everything is to be listed again. */
+  /** The resourceVersion is too old to watch from, so the caller must list again. */
   get isExpired(): boolean {
     return this.status === 410 || this.reason === "Expired";
   }
 
-  /** Asking again at once would be answered the same: forbidden, over quota, invalid. */
+  /** An immediate retry would fail too: forbidden, over quota or invalid. */
   get isRefusal(): boolean {
     return this.status === 400 || this.status === 403 || this.status === 422;
   }
 }
 
-/** @param body whatever came with the status: a Status object, or a proxy's page */
+/** @param body a Status object, or a proxy's error page */
 export function apiErrorOf(status: number, body: string): ApiError {
   try {
     const parsed: unknown = JSON.parse(body);
@@ -52,7 +52,7 @@ export function apiErrorOf(status: number, body: string): ApiError {
       return new ApiError(status, text(reason) ?? "", text(message) ?? `the API server answered ${status}`);
     }
   } catch {
-    // No JSON: something between us and the API server speaks.
+    // Not JSON, so the response is from a proxy.
   }
   return new ApiError(status, "", `the API server answered ${status}`);
 }

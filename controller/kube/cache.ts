@@ -1,7 +1,7 @@
 /**
- * All that the controller knows of the cluster, kept up to date from two sides: by watches, and by the answers to its own
- * writes, so that a plan made right after a write sees it. Of two versions of an object the newer one stays, whichever way it
- * came; what is deleted stays deleted, though the answer to an earlier write may arrive after the news of the deletion.
+ * The object cache. Watches update it, and so do the responses to our own writes, so that a plan sees the previous plan's
+ * changes. The newer of two versions wins. A deleted object stays deleted, even if the response to an earlier write arrives after
+ * the deletion event.
  */
 import type { DataImportCron, DataSource, DataVolume, VolumeImportSource } from "../api/cdi.ts";
 import { cloneTargetUid } from "../api/clone-objects.ts";
@@ -17,10 +17,10 @@ import { Store, nameKey } from "./store.ts";
 import type { Indexer } from "./store.ts";
 import { trim } from "./trim.ts";
 
-/** Undefined before: it is new. Undefined after: it is gone. */
+/** `before` is undefined for a new object, `after` for a deleted one. */
 export type ChangeListener = (kind: CachedKind, before: KubeObject | undefined, after: KubeObject | undefined) => void;
 
-/** Deleted objects that are remembered, so that old news does not bring them back. */
+/** Deletions are remembered so that a late response does not restore the object. */
 const MAX_REMEMBERED_DELETIONS = 20_000;
 
 const byUid: Indexer<KubeObject> = ({ metadata }) => (metadata.uid === undefined ? [] : [metadata.uid]);
@@ -84,7 +84,7 @@ const VOLUME_INDEXES = {
   claim: ({ spec: { claimRef } }: Volume) => {
     return claimRef?.name === undefined ? [] : [nameKey(claimRef.namespace, claimRef.name)];
   },
-  /** Namespace and name of the import whose disk it holds. */
+  /** Namespace and name of the import that it is reserved for. */
   meantFor: (volume: Volume) => {
     const target = nameMeantFor(volume);
     return target === undefined ? [] : [nameKey(target.namespace, target.name)];
@@ -167,7 +167,7 @@ export class ClusterCache implements Lookup {
     }
   }
 
-  /** An object as a watch or the answer to a write shows it; of kinds that are not kept, nothing is. */
+  /** Stores an object from a watch or a write's response. Uncached kinds are ignored. */
   apply(object: KubeObject): void {
     if (!isCachedKind(object.kind) || CACHED_KINDS[object.kind].apiVersion !== object.apiVersion) return;
     const { namespace, name, uid, resourceVersion } = object.metadata;
@@ -182,7 +182,7 @@ export class ClusterCache implements Lookup {
     this.#onChange(object.kind, before, after);
   }
 
-  /** It is gone, whoever deleted it. */
+  /** Removes a deleted object. */
   forget({ kind, metadata: { namespace, name, uid } }: KubeObject): void {
     if (!isCachedKind(kind) || uid === undefined) return;
     this.#rememberDeletion(uid);
@@ -192,7 +192,7 @@ export class ClusterCache implements Lookup {
     this.#onChange(kind, before, undefined);
   }
 
-  /** Everything of a kind, as it was listed: what is not among it is gone, unless it is younger than the list. */
+  /** Replaces a kind with a list result. Objects missing from the list are removed, unless they are newer than it. */
   replace(kind: CachedKind, items: readonly KubeObject[], resourceVersion: string): void {
     const store = this.#stores[kind];
     const listed = new Set(items.map(({ metadata }) => metadata.uid));

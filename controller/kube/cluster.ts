@@ -1,9 +1,7 @@
 /**
- * Which cluster, and how one gets in: the service account of a pod, or a kubeconfig file with tokens, certificates, plug-ins.
- *
- * Of the official client only those modules are loaded that read and apply credentials. All of it takes 90 MB and more than
- * a second for its generated models (@kubernetes/client-node 2.0.1: 134 MB resident after the import, 45 MB without it), and
- * the controller is to keep 2,000 imports in 200 MB. Requests are made by api-client.ts.
+ * Finds the cluster and its credentials: a pod's service account, or a kubeconfig with tokens, certificates or plug-ins.
+ * Only the credential modules of @kubernetes/client-node are loaded. Its generated models take 90 MB and over a second to load,
+ * and the controller must hold 2,000 imports in 200 MB. api-client.ts makes the requests.
  */
 import fs from "node:fs";
 import http from "node:http";
@@ -21,7 +19,7 @@ export interface Connection {
   readonly server: string;
   /** Of the service account or the context. */
   readonly namespace: string | undefined;
-  /** What each request needs. Credentials are read again when they are due, and after `fresh`. */
+  /** Credentials for a request. They are reloaded when due, or if `fresh` is set. */
   access(options?: { readonly fresh?: boolean }): Promise<Access>;
   close(): void;
 }
@@ -39,7 +37,7 @@ export interface ConnectionOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
-/** Something that proves who asks; the official client's modules have this shape. */
+/** The interface of the official client's authenticators. */
 interface Authenticator {
   isAuthProvider(user: User): boolean;
   applyAuthentication(user: User, options: https.RequestOptions): Promise<void>;
@@ -140,7 +138,7 @@ async function readOneKubeconfig(file: string) {
     return isText(name) ? path.resolve(path.dirname(file), name) : undefined;
   };
   const current = found["current-context"];
-  // What kubectl would refuse is left out by the official client when it is told to.
+  // Makes the official client skip invalid entries instead of throwing.
   const lenient = { onInvalidEntry: "filter" } as const;
   return {
     clusters: newClusters(list("clusters"), lenient).map((one) => withFile(one, "caFile", absolute(one.caFile))),
@@ -176,7 +174,7 @@ function fileOrData(file: string | undefined, base64: string | undefined): Buffe
   return isText(base64) ? Buffer.from(base64, "base64") : undefined;
 }
 
-/** The official client's types say undefined where it may well say null. */
+/** The official client may return null where its types say undefined. */
 function isText(value: string | null | undefined): value is string {
   return value !== undefined && value !== null && value !== "";
 }
@@ -195,7 +193,7 @@ function headersOf(user: User): Record<string, string> {
   return headers;
 }
 
-/** New ones know no credential yet: files are read and plug-ins are asked again. */
+/** New instances have no cached credentials, so they reread files and rerun plug-ins. */
 async function authenticatorsOf(user: User): Promise<Authenticator[]> {
   const light: Authenticator[] = [new ExecAuth(), new FileAuth()];
   const provider = (user.authProvider as { readonly name?: unknown } | null | undefined)?.name;

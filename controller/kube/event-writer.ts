@@ -1,7 +1,6 @@
 /**
- * Writes events. What is said of an object again, word for word, is counted in the event that said it first, as kubectl
- * expects: `x4 over 2m`. An event that cannot be written holds nothing up: it only tells. Warnings are in the log too, where an
- * administrator looks.
+ * Writes events. An identical event increments the count of the first, which kubectl shows as `x4 over 2m`. A failed write never
+ * blocks a plan. Warnings are also logged, for administrators.
  */
 import type { ApiClient } from "./api-client.ts";
 import { ApiError } from "./api-error.ts";
@@ -30,15 +29,15 @@ interface Said {
 }
 
 const SOURCE = "decant-controller";
-/** In bytes: what the API has room for. */
+/** The API's limit, in bytes. */
 const MAX_MESSAGE = 1024;
 const MAX_NAME_CHARACTERS = 253;
-/** Only what was said lately is said again; each is 1 kB at most. */
+/** Only recent events repeat. Each entry takes at most 1 kB. */
 const MOST_REMEMBERED = 1_000;
 
 export class EventWriter {
   readonly #options: EventWriterOptions;
-  /** By what it says of which object; what was said last comes last. */
+  /** Keyed by object and content, most recent last. */
   readonly #said = new Map<string, Said>();
 
   constructor(options: EventWriterOptions) {
@@ -65,7 +64,7 @@ export class EventWriter {
     }
   }
 
-  /** @returns undefined if it was not said before, or is gone: events are kept for an hour */
+  /** @returns undefined if there is no earlier event, or it has expired (after an hour) */
   async #repeat(before: Said | undefined): Promise<Said | undefined> {
     if (before === undefined) return undefined;
     const { client, now } = this.#options;

@@ -1,5 +1,5 @@
 /**
- * The controller's own HTTP server: /healthz (the process goes on), /readyz (it knows the cluster), /metrics.
+ * The controller's HTTP server: /healthz (liveness), /readyz (readiness) and /metrics.
  */
 import http from "node:http";
 import type { AddressInfo } from "node:net";

@@ -1,8 +1,6 @@
 /**
- * One request and its answer, over node:https: to the API server by a kept connection, or to a worker's metrics page.
- *
- * Without a library on purpose: what node-fetch makes for each request (copies of headers, two streams, a signal) took 4 ms of
- * processor time for each call, more than planning an import does.
+ * One HTTP request over node:https: to the API server on a keep-alive connection, or to a worker's metrics endpoint.
+ * node-fetch is avoided because it costs 4 ms of CPU per call, more than planning an import.
  */
 import http from "node:http";
 import https from "node:https";
@@ -13,9 +11,9 @@ export interface Question {
   readonly agent: http.Agent;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string | undefined;
-  /** Breaks it off, also while the answer is read. */
+  /** Aborts the request, also while the body is read. */
   readonly signal?: AbortSignal | undefined;
-  /** Until the answer has been read; it breaks off then, too. */
+  /** Covers reading the body too. */
   readonly timeoutMs: number;
 }
 
@@ -24,14 +22,14 @@ export interface Answer {
   /** In seconds; NaN without that header. */
   readonly retryAfter: number;
   readonly body: AsyncIterable<Uint8Array>;
-  /** Whatever of the answer is not read is of no interest. */
+  /** Discards the unread rest of the body. */
   drop(): void;
 }
 
-/** An answer is longer than the limit for it. */
+/** A response exceeds its size limit. */
 export class AnswerTooLarge extends Error {}
 
-/** @throws Error of the network, or that it took too long */
+/** @throws Error on a network failure or timeout */
 export async function ask({ url, method, agent, headers, body, signal, timeoutMs }: Question): Promise<Answer> {
   signal?.throwIfAborted();
   return await new Promise((resolve, reject) => {

@@ -1,5 +1,5 @@
 /**
- * JSON objects one after the other, a line each: what a watch is made of. A line that never ends is cut off by a limit.
+ * Parses newline-delimited JSON, the format of a watch, with a limit on line length.
  */
 
 /** etcd holds no object above 1.5 MiB; as JSON, with escapes, one takes a little more. */
@@ -8,9 +8,9 @@ const MAX_LINE_BYTES = 8 * 1024 * 1024;
 const LINE_FEED = 0x0a;
 
 /**
- * @param pieces bytes in whatever pieces they come
- * @returns what JSON.parse makes of each line; a last line without an end is dropped, for it may be half of one
- * @throws Error for a line above the limit, SyntaxError for one that is no JSON
+ * @param pieces chunks of any size
+ * @returns each parsed line; an unterminated last line is dropped, since it may be incomplete
+ * @throws Error for a line above the limit, SyntaxError for invalid JSON
  */
 export async function* jsonLines(pieces: AsyncIterable<Uint8Array>, maxLineBytes = MAX_LINE_BYTES): AsyncGenerator {
   const decoder = new TextDecoder();

@@ -5,7 +5,7 @@ interface Remembered<K> {
   delete(key: K): boolean;
 }
 
-/** Forgets what was added first, until at most so many are left. */
+/** Removes the oldest entries until at most `atMost` remain. */
 export function keepNewest<K>(remembered: Remembered<K>, atMost: number): void {
   for (const key of remembered.keys()) {
     if (remembered.size <= atMost) return;

@@ -1,8 +1,7 @@
 /**
- * Which of several replicas works: the one that holds a Lease and keeps renewing it. A replica that could not renew it in time
- * must assume that another one works by now, so it ends at once, and comes back as one that waits.
- *
- * Another replica's clock is not believed: a Lease has expired when it was seen unchanged for its whole duration.
+ * Leader election through a Lease. A leader that cannot renew it in time must assume that another replica leads, so it exits and
+ * restarts as a standby.
+ * Other replicas' clocks are not trusted: a Lease has expired once it was seen unchanged for its whole duration.
  */
 import { CACHED_KINDS, LEASE } from "../api/kinds.ts";
 import type { KubeObject } from "../api/kube.ts";
@@ -39,7 +38,7 @@ const LEASE_NAME = "decant-controller";
 const LEASE_SECONDS = 15;
 /** As client-go does: a renewal may take 8 s on a busy API server before this replica has to give up. */
 const RENEW_MS = 2_000;
-/** Shorter than the Lease: by the time that others may take it, this replica has ended. */
+/** Shorter than the Lease, so this replica has exited before another can acquire it. */
 const GIVE_UP_MS = 10_000;
 /** Short enough to leave time for a second try. */
 const RENEW_TIMEOUT_MS = 3_000;
@@ -50,9 +49,8 @@ const LONGEST_LEASE_SECONDS = 3600;
 export const CDI_LEASE_NAME = "cdi-controller-leader-election-helper";
 
 /**
- * Two controllers that fill the same claims would fight over them: CDI's, or another installation of this one. Replicas of one
- * installation share a namespace.
- * @returns who else works here, as `<namespace>/<lease>`; undefined if nobody does
+ * Finds CDI or another decant installation, which would fight over the same PVCs. Replicas of one installation share a namespace.
+ * @returns the other controller's `<namespace>/<lease>`, or undefined
  */
 export async function findOtherController(options: LeaderOptions): Promise<string | undefined> {
   const { client, namespace, now, signal, peerNamespaces } = options;
@@ -99,7 +97,7 @@ export async function becomeLeader(options: LeaderOptions): Promise<void> {
       if (holder !== holderIdentity) log.info("another replica works, and this one waits", { holder: holderIdentity });
       holder = holderIdentity ?? undefined;
     } catch (error) {
-      // Somebody was quicker, or the API server is not to be reached: both are asked again.
+      // Another replica won, or the API server is unreachable. Both are retried.
       if (!(error instanceof ApiError && (error.isConflict || error.alreadyExists))) {
         log.warn("cannot ask for the lease", { error });
       }
@@ -108,7 +106,7 @@ export async function becomeLeader(options: LeaderOptions): Promise<void> {
   }
 }
 
-/** Renews the Lease. Resolves when it is lost, or when the signal is aborted; an API server that is silent holds up neither. */
+/** Renews the Lease. Resolves when it is lost or the signal is aborted, even if the API server hangs. */
 export async function stayLeader(options: LeaderOptions): Promise<"lost" | "stopped"> {
   const { log, monotonic: now = options.now, sleep, signal } = options;
   let renewedAt = now();
@@ -143,7 +141,7 @@ async function renew(options: LeaderOptions): Promise<"renewed" | "taken"> {
   return "renewed";
 }
 
-/** Lets others begin at once. */
+/** Releases the Lease, so that another replica can take over at once. */
 export async function resign(options: LeaderOptions): Promise<void> {
   try {
     const lease = await findLease(options);

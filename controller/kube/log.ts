@@ -1,6 +1,6 @@
 /**
- * The controller's log: one JSON object a line, constant messages with fields. Errors are shown by their name and message;
- * one of our own making (a bug) with its stack too.
+ * The controller's log: one JSON object per line, with constant messages. Errors show their name and message; bugs also their
+ * stack.
  */
 import { pino } from "pino";
 import { ApiError } from "./api-error.ts";
@@ -45,7 +45,7 @@ function shown(fields: LogFields = {}): LogFields {
   const { error, ...rest } = fields;
   if (error instanceof ApiError) return { ...rest, status: error.status, reason: error.reason, error: error.message };
   if (!(error instanceof Error)) return { ...rest, error: String(error) };
-  // Those of the network and of the operating system have a code; the others are bugs.
+  // Network and system errors have a code; other plain Errors are bugs.
   const isPlain = error.constructor === Error && !("code" in error);
   const isBug = error instanceof TypeError || error instanceof RangeError || isPlain;
   return { ...rest, error: `${error.name}: ${error.message}`, ...(isBug ? { stack: error.stack } : {}) };

@@ -1,5 +1,5 @@
 /**
- * What the controller counts, for Prometheus.
+ * The controller's Prometheus metrics.
  */
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from "prom-client";
 import type { Verb } from "./api-client.ts";
@@ -10,7 +10,7 @@ export interface Metrics {
   /** The page, and its content type. */
   page(): Promise<{ readonly text: string; readonly type: string }>;
   countCall(verb: Verb, kind: string): void;
-  /** How long a unit was worked on. */
+  /** Records the duration of a reconcile. */
   observePlan(of: string, ms: number): void;
   countFailure(of: string): void;
   setLeading(isLeading: boolean): void;
@@ -63,7 +63,7 @@ export function createMetrics({ queue, cache }: MetricsSources): Metrics {
     for (const { phase, reason } of importsOf(cache)) self.inc({ phase, reason });
   });
 
-  /** One that is read when the page is asked for. */
+  /** A gauge that is computed at scrape time. */
   function gauge<T extends string>(name: string, help: string, labelNames: T[], read: (self: Gauge<T>) => void): void {
     registry.registerMetric(
       new Gauge<T>({
@@ -87,7 +87,7 @@ export function createMetrics({ queue, cache }: MetricsSources): Metrics {
   };
 }
 
-/** What phases and reasons there are is up to others: only short ones, and only the first few, count as labels. */
+/** Bounds label cardinality: others can write phases and reasons, so only the first few short ones become labels. */
 const MAX_VALUES = 50;
 const VALUE = /^[\w .-]{0,64}$/;
 const OTHER = "other";

@@ -1,6 +1,6 @@
 /**
- * The image that this process runs from, as its own pod says it: workers are started from the same one, unless another is named.
- * So a cluster's own copy of the image, which a kustomize overlay or an admission webhook puts into the pod, reaches them too.
+ * Reads the controller's image from its own pod, as the default for workers. An image set by a kustomize overlay or an admission
+ * webhook thus applies to them too.
  */
 import { ApiError } from "./api-error.ts";
 import type { ApiClient } from "./api-client.ts";
@@ -8,10 +8,10 @@ import { CACHED_KINDS } from "../api/kinds.ts";
 import type { KubeObject } from "../api/kube.ts";
 import { Refusal } from "./refusal.ts";
 
-/** Of our container, in deploy/deployment.yaml: others may be put beside it. */
+/** Our container in deploy/deployment.yaml; the pod may also have sidecars. */
 const CONTAINER = "controller";
 
-/** @throws Refusal if the pod does not tell */
+/** @throws Refusal if the image cannot be read from the pod */
 export async function ownImage(client: Pick<ApiClient, "get">, namespace: string, name: string): Promise<string> {
   const image = imageOf(await find(client, namespace, name));
   if (image !== undefined) return image;

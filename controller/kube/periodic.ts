@@ -15,7 +15,7 @@ interface PeriodicOptions {
   readonly signal: AbortSignal;
 }
 
-/** Runs a task now, and again and again in the background. @returns after the first attempt, or the first success */
+/** Runs a task now, then periodically in the background. @returns after the first attempt, or the first success */
 export async function repeat(
   failure: string,
   { log, sleep, signal }: PeriodicOptions,

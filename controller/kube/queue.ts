@@ -1,18 +1,16 @@
 /**
- * The work queue: keys that wait to be worked on, each once, however often it was added, and never by two at a time. What
- * fails is tried again, later and later; what asks for `again` comes back after that time unless it is added before.
- *
- * What is begun goes before what is new, and only few of the new are worked on at a time: when thousands are created at once,
- * each is soon done once it is begun, instead of all of them being half done for minutes.
- *
- * Time comes from outside, so that tests need not wait.
+ * The work queue. Keys are deduplicated, and no key is processed concurrently. Failures are retried with exponential backoff;
+ * `again` requeues a key after a delay unless it is added sooner.
+ * Started imports go before new ones, and few new ones run at a time. When thousands are created at once, each then finishes soon
+ * after it starts, instead of all being half done for minutes.
+ * The clock is injected for tests.
  */
 
 export interface Clock {
   now(): number;
   /** For durations that a step of the wall clock must not disturb; absent: `now`. */
   monotonic?(): number;
-  /** @returns what cancels it */
+  /** @returns a function that cancels the timer */
   after(ms: number, run: () => void): () => void;
 }
 
@@ -20,13 +18,13 @@ export const systemClock: Clock = {
   now: () => Date.now(),
   monotonic: () => performance.now(),
   after: (ms, run) => {
-    // Longer delays would overflow and fire at once. Whoever is woken early asks again.
+    // Longer delays would overflow and fire at once. A caller that is woken early schedules again.
     const timer = setTimeout(run, Math.min(ms, 2 ** 31 - 1));
     return () => clearTimeout(timer);
   },
 };
 
-/** The worker's answer. A failure is one by itself or an exception. */
+/** The result of processing a key. A thrown exception also counts as a failure. */
 export type WorkResult =
   | { readonly result: "done"; readonly againAfterMs?: number | undefined }
   | { readonly result: "failed" };
@@ -35,19 +33,19 @@ export interface QueueOptions {
   readonly work: (key: string) => Promise<WorkResult>;
   readonly onError: (key: string, error: unknown) => void;
   readonly concurrency: number;
-  /** Asked when a key is added. */
+  /** Called when a key is added. */
   readonly isNew: (key: string) => boolean;
   readonly concurrencyOfNew: number;
-  /** Asked before something new is worked on. If it may not, what comes after it may; if none may, all wait for a moment. */
+  /** Called before a new key starts. A refused key is skipped; if all are refused, the queue pauses briefly. */
   readonly mayBegin: (key: string) => boolean;
   readonly clock: Clock;
-  /** Told how long each waited and was worked on. */
+  /** Called with each key's waiting and processing time. */
   readonly onWorked?: (key: string, waitedMs: number, workedMs: number) => void;
 }
 
 const FIRST_BACK_OFF_MS = 100;
 const LAST_BACK_OFF_MS = 60_000;
-/** To ask of all that wait at every change took 50 of 124 seconds of CPU for 2,000 imports. */
+/** Rechecking every waiting key on every change took 40 % of the CPU time for 2,000 imports. */
 const MAY_BEGIN_AGAIN_MS = 100;
 
 export class WorkQueue {
@@ -57,7 +55,7 @@ export class WorkQueue {
   readonly #waitingNew = new Map<string, number>();
   readonly #working = new Set<string>();
   readonly #workingNew = new Set<string>();
-  /** Added while they are worked on. */
+  /** Keys that were added while being processed. */
   readonly #addedMeanwhile = new Set<string>();
   readonly #timers = new Map<string, { readonly at: number; readonly cancel: () => void }>();
   readonly #failures = new Map<string, number>();
@@ -69,12 +67,12 @@ export class WorkQueue {
     this.#options = options;
   }
 
-  /** Keys that wait, without those that are worked on or come back later. */
+  /** The number of waiting keys, excluding active and delayed ones. */
   get depth(): number {
     return this.#waiting.size + this.#waitingNew.size;
   }
 
-  /** Keys that come back by themselves. */
+  /** The number of delayed keys. */
   get scheduled(): number {
     return this.#timers.size;
   }
@@ -87,7 +85,7 @@ export class WorkQueue {
     this.#startWorkers();
   }
 
-  /** The earliest time counts if it is asked for twice. */
+  /** If a key is scheduled twice, the earlier time wins. */
   addAfter(key: string, ms: number): void {
     if (this.#isStopped || this.#isWaiting(key) || this.#addedMeanwhile.has(key)) return;
     const at = this.#options.clock.now() + ms;
@@ -101,7 +99,7 @@ export class WorkQueue {
     this.#timers.set(key, { at, cancel });
   }
 
-  /** Nothing more is begun. Resolves when what is worked on has ended. */
+  /** Starts no more work, and resolves when the active keys are done. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#waiting.clear();
@@ -179,7 +177,7 @@ export class WorkQueue {
       else if (result.againAfterMs !== undefined) this.addAfter(key, result.againAfterMs);
       return;
     }
-    // What changed meanwhile may be the remedy, but a key that fails all the time is added all the time.
+    // A change may have fixed the cause, but a key that keeps failing also keeps being added.
     const failures = this.#failures.get(key) ?? 0;
     this.#failures.set(key, failures + 1);
     if (wasAdded && failures === 0) this.add(key);

@@ -1,6 +1,6 @@
 /**
- * Keeps one kind in the cache the same as in the cluster: list, watch from there, and list again when the watch has fallen
- * too far behind. Ends only by its signal; whatever goes wrong is tried again, later and later.
+ * Keeps one kind of the cache in sync: list, watch, and list again when the watch expires. Errors are retried with backoff until
+ * the signal is aborted.
  */
 import type { ApiClient, Listed } from "./api-client.ts";
 import { ApiError } from "./api-error.ts";
@@ -17,7 +17,7 @@ export interface ReflectorOptions {
   readonly signal: AbortSignal;
   /** Resolves early when the signal is aborted. */
   readonly sleep: (ms: number) => Promise<void>;
-  /** Called each time that the cache has all of the kind. */
+  /** Called after each complete list. */
   readonly onSynced: (kind: CachedKind) => void;
 }
 
@@ -44,11 +44,11 @@ export async function reflect(kind: CachedKind, options: ReflectorOptions): Prom
         if (type === "DELETED") cache.forget(object);
         else if (type !== "BOOKMARK") cache.apply(object);
       }
-      // Each watch ends after some minutes; whoever ends them all at once is not asked without a pause.
+      // Watches end routinely. The pause avoids a busy loop if a server ends them at once.
       await sleep(FIRST_PAUSE_MS);
     } catch (error) {
       if (signal.aborted) return;
-      // Nothing was missed if only the connection broke: the next watch goes on where this one stopped.
+      // After a broken connection the next watch resumes from the same version.
       if (error instanceof ApiError && error.status !== 429) version = "";
       if (!(error instanceof ApiError && error.isExpired)) log.warn("cannot watch objects", { kind, error });
       await sleep(pauseMs);

@@ -1,12 +1,12 @@
 /**
- * The objects of one kind by namespace and name, and by whatever else they are looked for (indexes), without a scan.
+ * The cached objects of one kind, by namespace and name and by secondary indexes.
  */
 import type { KubeObject } from "../api/kube.ts";
 
-/** Under which values an object is found: none, one or several. */
+/** The index values of an object: none, one or several. */
 export type Indexer<T> = (object: T) => readonly string[];
 
-/** @param namespace undefined for objects of the whole cluster */
+/** @param namespace undefined for cluster-scoped objects */
 export function nameKey(namespace: string | undefined, name: string): string {
   return `${namespace ?? ""}/${name}`;
 }

@@ -1,6 +1,5 @@
 /**
- * What the cache keeps of an object: all that a plan may read, and nothing else. A cluster has many pods and long histories
- * of who changed which field; the controller's memory is not to grow with either.
+ * Trims objects to the fields that planners read, so that memory does not grow with unrelated pods or managedFields.
  */
 import type { CachedKind } from "../api/kinds.ts";
 import type { Container, ContainerStatus, KubeObject, ObjectMeta, Pod } from "../api/kube.ts";
@@ -18,7 +17,7 @@ export function trim(kind: CachedKind, object: KubeObject): KubeObject | undefin
       ? undefined
       : { apiVersion: object.apiVersion, kind, metadata: kept };
   }
-  // Kinds without a spec (StorageClass) are read at their own fields; the others always have one, and nobody trips over it.
+  // StorageClass has no spec. Other kinds always get one, so readers need not check.
   const always = kind === "StorageClass" ? { provisioner: "" } : { spec: {} };
   return { ...always, ...object, metadata };
 }
@@ -30,7 +29,7 @@ function trimMetadata(metadata: ObjectMeta): ObjectMeta {
   return { ...kept, annotations };
 }
 
-/** Of pods that are no workers it counts only which claims they use, where, and until when. */
+/** Of other pods than workers, only their PVCs, node and lifetime matter. */
 function trimPod(pod: Pod): Pod | undefined {
   const spec = pod.spec ?? { containers: [] };
   if (hasPodRole(pod)) return trimWorker(pod, spec);
@@ -51,10 +50,10 @@ function trimPod(pod: Pod): Pod | undefined {
   };
 }
 
-/** Of a worker's environment: whose progress it shows, and whether it writes past the page cache. */
+/** The worker variables that planners read: the progress metric's owner, and whether it uses direct I/O. */
 const READ_VARIABLES: readonly string[] = ["OWNER_UID", "CACHE_MODE"];
 
-/** A pod is the largest object of an import: 8 kB in memory, of which 5 say what no plan asks. */
+/** A pod is an import's largest object: 8 kB in memory, of which planners need 3. */
 function trimWorker(pod: Pod, { containers, initContainers, volumes, nodeName }: Partial<Pod["spec"]>): Pod {
   const { phase, reason, message, podIP, conditions, containerStatuses, initContainerStatuses } = pod.status ?? {};
   return {

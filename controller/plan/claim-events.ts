@@ -1,9 +1,7 @@
 /**
- * Telling the user of a claim what happens to it, without saying anything twice: plans have no memory.
- *
- * A claim of a DataVolume is spoken for by the DataVolume: a warning becomes its condition, and its own events say the rest. Of
- * a claim made by hand, the events are all that its user sees; a warning's text is kept in an annotation of the claim, which
- * makes it last longer than the event, and is why it is told once.
+ * Reports events on a PVC once each, although plans are stateless.
+ * If the PVC has a DataVolume, a warning becomes that DataVolume's condition. A PVC without one has only events, so the warning's
+ * text is also stored in an annotation, which outlives the event and prevents repeats.
  */
 import type { Claim } from "../api/kube.ts";
 import { ANNOTATIONS } from "../api/names.ts";
@@ -12,12 +10,12 @@ import { annotationsOf } from "./draft.ts";
 import type { ImportDraft } from "./draft.ts";
 import type { ObservedImport, Rejection } from "./observed.ts";
 
-/** In bytes; what an event may have. */
+/** The limit of an event's message, in bytes. */
 const MAX_WARNING = 1024;
 
 const QUOTA_TEXT = "exceeded quota:";
 
-/** @param message a sentence for the user; undefined takes an earlier warning back */
+/** @param message a sentence for the user; undefined clears an earlier warning */
 export function warnOnce(draft: ImportDraft, claim: Claim, reason: string, message: string | undefined): void {
   if (draft.now.dataVolume !== undefined) {
     if (message !== undefined) draft.problem(reason, message);
@@ -29,7 +27,7 @@ export function warnOnce(draft: ImportDraft, claim: Claim, reason: string, messa
   if (text !== undefined) draft.event(claim, "Warning", reason, text);
 }
 
-/** What happens once in an import: to be called where it happens, next to the change that says so. */
+/** Reports a one-time event. Call it together with the change that records it. */
 export function tell(
   draft: ImportDraft,
   claim: Claim,
@@ -40,7 +38,7 @@ export function tell(
   if (draft.now.dataVolume === undefined) draft.event(claim, type, reason, message);
 }
 
-/** That the API server has just refused to make this; undefined: it has not. */
+/** The API server's recent rejection of creating this object, if any. */
 export function refusedCreation(
   { rejected }: Pick<ObservedImport, "rejected">,
   kind: string,
@@ -49,7 +47,7 @@ export function refusedCreation(
   return rejected?.do === "create" && rejected.kind === kind && rejected.name === name ? rejected : undefined;
 }
 
-/** Under which reason to tell what the API server refused: a quota has one of its own, whatever it is that cannot be made. */
+/** The condition reason for a rejection. An exceeded quota has its own, whatever the kind of object. */
 export function rejectionReason({ message }: Rejection, otherwise: string): string {
   return message.includes(QUOTA_TEXT) ? "ErrExceededQuota" : otherwise;
 }

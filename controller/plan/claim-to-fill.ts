@@ -1,6 +1,6 @@
 /**
- * Which claim a worker writes: on the populator path the prime, whose volume is then handed to the target; on the legacy
- * path the target itself (contract 4, 5). Its annotations hold what is known of the worker.
+ * Which PVC a worker writes: on the populator path the prime, whose volume is then handed to the target; on the legacy path the
+ * target itself. That PVC's annotations hold the worker's state.
  */
 import type { DataVolume } from "../api/cdi.ts";
 import { cloneObjectNames, cloneTargetUid } from "../api/clone-objects.ts";
@@ -64,7 +64,7 @@ export function claimToFill({ target, prime }: ObservedImport): Claim | undefine
   return isControlledBy(prime, target) || cloneTargetUid(prime) === (target.metadata.uid ?? "") ? prime : undefined;
 }
 
-/** Its worker has ended well, with the last of its stages if it has several. */
+/** Its worker has succeeded, in the final stage if there are several. */
 export function isFilled(claim: Claim): boolean {
   const annotations = annotationsOf(claim);
   return annotations[ANNOTATIONS.podPhase] === "Succeeded" && !hasStagesLeft(annotations);

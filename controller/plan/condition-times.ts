@@ -1,18 +1,17 @@
 /**
- * Conditions of any kind of object, and when they changed. A condition that says what it said before is taken over as it is,
- * times included, so that nothing is written for it.
+ * Sets the times of conditions. An unchanged condition keeps its times, so it causes no write.
  */
 import type { Condition } from "../api/cdi.ts";
 import { timeText } from "../api/time.ts";
 
-/** A condition before it is known when it changed. Reason and message are absent where there is nothing to say, never empty. */
+/** A condition without times. Reason and message may be absent, but never empty. */
 export type Finding = Pick<Condition, "type" | "status" | "reason" | "message">;
 
 export function findCondition(conditions: readonly Condition[] | undefined, type: string): Condition | undefined {
   return conditions?.find((one) => one.type === type);
 }
 
-/** Equal in all but times. An empty text is none. */
+/** Compares all but the times. An empty string equals an absent one. */
 export function saysTheSame(a: Finding | undefined, b: Finding | undefined): boolean {
   const same = (key: "reason" | "message"): boolean => (a?.[key] ?? "") === (b?.[key] ?? "");
   return a?.status === b?.status && same("reason") && same("message");
@@ -29,7 +28,7 @@ export function withTimes(found: Finding, before: readonly Condition[] | undefin
 }
 
 /**
- * The whole list, which is one value to a merge patch: conditions of other types are somebody else's, and stay.
+ * Returns the whole list, since a merge patch replaces lists. Conditions of other types are kept.
  * @param before as for withTimes
  */
 export function conditionsWith(

@@ -1,24 +1,24 @@
 /**
- * What CDIConfig decides for one import (contract 1.8, 3.4). Status holds what was computed from spec; until it is there, the
- * defaults that it will hold are used, so that no import waits for it.
+ * The CDIConfig values that apply to an import. Until CDIConfig has a status its defaults are used, so that no import waits for
+ * it.
  */
 import type { ClaimSpec, Resources, StringMap } from "../api/kube.ts";
 import { DEFAULT_OVERHEAD } from "../api/names.ts";
 import type { ClusterFacts } from "./observed.ts";
 import { findClass } from "./storage-class.ts";
 
-/** Of each container of a worker pod, where nobody says more. */
+/** The default resources of each worker container. */
 export const USUAL_RESOURCES = {
   limits: { cpu: "750m", memory: "600M" },
   requests: { cpu: "100m", memory: "60M" },
 } as const satisfies Resources;
 
-/** What the API lets in: a share of at most three decimals. */
+/** As the CRD validates it: a fraction with at most three decimals. */
 export const OVERHEAD_PATTERN = /^(?:0(?:\.\d{1,3})?|1)$/;
 
 /**
- * The share of a claim's volume that its filesystem takes for itself, as text: `0.06`. Nothing for a device, nor for a class
- * whose name is empty. A class that is not known counts as the default one.
+ * The filesystem overhead of a PVC, as text: `0.06`. Block volumes and the empty class name have none. An unknown class counts as
+ * the default one.
  */
 export function overheadOf(facts: ClusterFacts, spec: Pick<ClaimSpec, "storageClassName" | "volumeMode">): string {
   if (spec.volumeMode === "Block" || spec.storageClassName === "") return "0";

@@ -1,7 +1,6 @@
 /**
- * A plan in the making: what was observed, and what it will be once the actions so far are done. Each step of a plan looks
- * at the objects as the steps before it leave them, so that one pass takes the end of a worker all the way to the
- * DataVolume's status, with one patch for each object.
+ * A plan under construction: the observed objects, updated by the actions so far. Each step sees the effects of earlier steps, so
+ * one pass carries a worker's exit through to the DataVolume's status, with one patch per object.
  */
 import { keyOf } from "../api/action.ts";
 import type { KubeObject, StringMap } from "../api/kube.ts";
@@ -14,8 +13,8 @@ type Part = "dataVolume" | "target" | "source" | "prime" | "worker" | "scratch" 
 const PARTS: readonly Part[] = ["dataVolume", "target", "source", "prime", "worker", "scratch", "volume"];
 
 /**
- * Why a DataVolume's import cannot go on, for planStatus: it becomes a condition, and a Warning event where that is new.
- * The step that reports one leaves it at that; the next change in the cluster is the next try.
+ * Why a DataVolume cannot continue. planStatus turns it into a condition, and a Warning event if it is new. The reporting step
+ * does not requeue; the next change in the cluster retries.
  */
 export interface Problem {
   readonly reason: string;
@@ -23,7 +22,7 @@ export interface Problem {
   readonly message: string;
   /** The condition that becomes False; undefined: Bound. */
   readonly condition?: "Bound" | "Running";
-  /** Of the DataVolume, where the problem decides it; undefined: as its claim says, Pending where it has none. */
+  /** Overrides the DataVolume's phase. By default that follows the PVC, or is Pending without one. */
   readonly phase?: string;
 }
 
@@ -36,7 +35,7 @@ export class ImportDraft extends ActionList {
     this.#now = observed;
   }
 
-  /** As it was observed, and as the actions so far will have changed it. What they create has no UID yet. */
+  /** The observed state with the actions so far applied. Created objects have no UID yet. */
   get now(): ObservedImport {
     return this.#now;
   }
@@ -46,12 +45,12 @@ export class ImportDraft extends ActionList {
     return this.#problem;
   }
 
-  /** Of several, the first counts: the later ones follow from it. */
+  /** Only the first problem is kept, since later ones follow from it. */
   problem(reason: string, message: string, more: Pick<Problem, "condition" | "phase"> = {}): void {
     this.#problem ??= { reason, message, ...more };
   }
 
-  /** @param part what it is of this import, so that later steps see it; undefined: nothing that they ask for */
+  /** @param part its role in the import, if later steps need to see it */
   override create(object: KubeObject, part?: Part): void {
     super.create(object);
     if (part !== undefined) this.#now = { ...this.#now, [part]: object };
@@ -76,7 +75,7 @@ export class ImportDraft extends ActionList {
   }
 }
 
-/** Of an object that may not be there. */
+/** Empty for a missing object. */
 export function annotationsOf(object: KubeObject | undefined): StringMap {
   return object?.metadata.annotations ?? {};
 }

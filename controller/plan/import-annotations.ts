@@ -1,6 +1,6 @@
 /**
- * What is to be imported, as annotations of the claim to fill (contract 5.1, the rows marked S): the whole interface between
- * whoever asks for an import and whoever makes its worker pod. On the legacy path they are the target's, else the prime's.
+ * Encodes an import request as annotations of the PVC to fill, from which the worker pod is built. They are on the target on the
+ * legacy path, else on the prime.
  */
 import type { Checkpoint, ContentType, ImportSource } from "../api/cdi.ts";
 import type { StringMap } from "../api/kube.ts";
@@ -31,7 +31,7 @@ export function importAnnotations(request: ImportRequest): StringMap | undefined
   });
 }
 
-/** Of an import in several stages, each with a pod of its own: the one that was done is not the last. */
+/** True for a multi-stage import whose finished stage is not the last. */
 export function hasStagesLeft(annotations: StringMap): boolean {
   return annotations[ANNOTATIONS.checkpointCurrent] !== undefined && annotations[ANNOTATIONS.checkpointDone] !== "true";
 }
@@ -78,7 +78,7 @@ function sourceAnnotations(source: ImportSource): Sparse | undefined {
   };
 }
 
-/** What most kinds of source have. */
+/** The fields that most sources share. */
 interface Place {
   readonly url?: string | undefined;
   readonly secretRef?: string;
@@ -94,7 +94,7 @@ function place(kind: string, { url, secretRef, certConfigMap }: Place): Sparse {
   };
 }
 
-/** Of several stages, the first (contract 5.10). */
+/** The first stage of a multi-stage import. */
 function checkpointAnnotations({ checkpoints = [], finalCheckpoint = false }: ImportRequest): Sparse {
   const [first] = checkpoints;
   if (first === undefined) return {};

@@ -1,6 +1,6 @@
 /**
- * What one import looks like in the cluster at one moment: all that a plan may know. One import is one name in one namespace:
- * the DataVolume (none for a claim made by hand), its target claim, and what was made to fill it.
+ * A snapshot of one import, which is the planner's whole input. An import is identified by namespace and name, and consists of
+ * the DataVolume (if any), the target PVC, and the objects created to fill it.
  */
 import type { Cdi, CdiConfig, DataVolume, StorageProfile, VolumeImportSource, VolumeUploadSource } from "../api/cdi.ts";
 import type { CloneGrant } from "../api/clone-source.ts";
@@ -13,7 +13,7 @@ export interface ObservedImport {
   readonly namespace: string;
   readonly name: string;
   readonly dataVolume: DataVolume | undefined;
-  /** The claim of this name, whoever made it. */
+  /** The PVC of this name, whoever created it. */
   readonly target: Claim | undefined;
   /** What the target's dataSourceRef names; for a DataVolume, the one of its UID. */
   readonly source: VolumeImportSource | VolumeUploadSource | undefined;
@@ -22,34 +22,33 @@ export interface ObservedImport {
   /** The worker pod of the claim to fill: the prime if there is one, else the target. */
   readonly worker: Pod | undefined;
   /**
-   * Workers of primes that are being deleted, of earlier claims of this name. The garbage collector does not get to them: it
-   * waits for the prime, and the prime for its pod. They too are a reason to plan this import.
+   * Workers of terminating primes that belonged to earlier PVCs of this name. The garbage collector never deletes them: it waits
+   * for the prime, which waits for its pod. They cause this import to be planned.
    */
   readonly orphans: readonly Pod[];
   readonly scratch: Claim | undefined;
   /** The one that the prime's `spec.volumeName` names, else the target's. */
   readonly volume: Volume | undefined;
   /**
-   * Volumes whose annotation `decant.dev/meant-for` (ANNOTATIONS.meantFor) starts with `<namespace>/<name>/`, whatever claim
-   * they are of now and whether any claim of this name is left: filled ones on their way to the target, kept by the policy
-   * Retain until they are there. Such a volume is a reason to plan this import, also when nothing else of it exists.
+   * Filled PVs reserved for this import: `decant.dev/meant-for` starts with `<namespace>/<name>/`, whichever PVC they are bound
+   * to. Retain protects them during the handover. They cause this import to be planned even if nothing else of it exists.
    */
   readonly promised: readonly Volume[];
   /** Pods not yet ended, other than the worker, that mount the claim to fill. */
   readonly users: readonly Pod[];
-  /** Why a claim of this import is still Pending, in the words of its newest event. */
+  /** The newest event of a Pending PVC of this import. */
   readonly pending:
     | { readonly claim: string; readonly reason: string; readonly message: string; readonly isWarning?: boolean }
     | undefined;
-  /** The newest warning about the worker while it is Pending, in the kubelet's words: it waits for a Secret, a ConfigMap, a volume. */
+  /** The kubelet's newest warning about a Pending worker, such as a missing Secret, ConfigMap or volume. */
   readonly workerWarning?: { readonly reason: string; readonly message: string } | undefined;
   /** The copy of the proxy's certificates beside the claim to fill, if it was looked at in this pass. */
   readonly proxyCopy?: ConfigMap | "none" | undefined;
-  /** What the API server refused to do for this import, while it is too early to ask again: the plan tells, and does not ask. */
+  /** A recent rejection by the API server. During the backoff the plan reports it instead of retrying. */
   readonly rejected: Rejection | undefined;
   /** Events of the prime that have not been copied to the target yet. */
   readonly primeEvents?: readonly { readonly isWarning: boolean; readonly reason: string; readonly message: string }[];
-  /** What the worker's metrics said last: `45.31%`. */
+  /** The last progress scraped from the worker: `45.31%`. */
   readonly progress: string | undefined;
   /** The DataVolume's verified permission to clone from another namespace. */
   readonly grant?: CloneGrant | undefined;
@@ -59,7 +58,7 @@ export interface ObservedImport {
   readonly cluster: ClusterFacts;
 }
 
-/** Over quota, forbidden, invalid: asking again at once would be answered the same. */
+/** Over quota, forbidden or invalid: an immediate retry would fail too. */
 export interface Rejection {
   readonly do: "create" | "patch" | "delete";
   readonly kind: string;
@@ -70,7 +69,7 @@ export interface Rejection {
   readonly message: string;
 }
 
-/** What holds for all imports. */
+/** Cluster-wide state that all imports share. */
 export interface ClusterFacts {
   readonly storageClasses: readonly StorageClass[];
   readonly profiles: readonly StorageProfile[];
@@ -82,9 +81,9 @@ export interface ClusterFacts {
   /** The active one. */
   readonly cdi: Cdi | undefined;
   readonly settings: ControllerSettings;
-  /** So many imports wait for their turn that what is over in seconds is not worth a write. */
+  /** The work queue is so deep that short-lived states are not written. */
   readonly isCrowded: boolean;
-  /** Of the proxy that workers go through; undefined: CDIConfig names none. */
+  /** CA certificates of the import proxy; undefined if CDIConfig names none. */
   readonly proxyCertificates?: FoundCertificates | undefined;
   readonly workers: WorkerCounts;
 }
@@ -97,12 +96,12 @@ export interface WorkerCounts {
   readonly yields?: (namespace: string) => boolean;
 }
 
-/** What a ConfigMap holds, or why it cannot be had, as a sentence. */
+/** A ConfigMap's content, or a sentence that says why it is unavailable. */
 export type FoundCertificates = Certificates | { readonly missing: string };
 
 export type Certificates = Required<Pick<ConfigMap, "data" | "binaryData">>;
 
-/** What the controller's command line and environment say. */
+/** Settings from the controller's flags and environment. */
 export interface ControllerSettings {
   /** Image of worker pods, and how it is pulled. */
   readonly workerImage: string;

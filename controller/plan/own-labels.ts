@@ -1,6 +1,6 @@
 /**
- * The labels of what this controller makes for an import, beside the target: whose it is, and what is to be left out of
- * backups. An installer's labels are added, but take no place of ours.
+ * Labels of the helper objects of an import: their manager, and their exclusion from backups. An installer's labels are added but
+ * never override ours.
  */
 import type { StringMap } from "../api/kube.ts";
 import { APP, COMPONENT, LABELS, MANAGED_BY } from "../api/names.ts";
@@ -15,7 +15,7 @@ export function ownLabels({ recommendedLabels }: ControllerSettings): StringMap 
   };
 }
 
-/** Of an object that is gone when the import is done. */
+/** For temporary objects, which are deleted when the import is done. */
 export function passingLabels(settings: ControllerSettings): StringMap {
   return { ...ownLabels(settings), [LABELS.excludeFromBackup]: "true" };
 }

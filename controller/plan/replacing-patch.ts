@@ -1,5 +1,5 @@
 /**
- * A merge patch that makes one map equal to another. A patch that names only what is wanted would leave behind what is not.
+ * Builds a merge patch that makes one map equal to another, including the removal of extra keys.
  */
 import type { MergePatch } from "../api/merge-patch.ts";
 import { isMap, onlyChanges } from "../api/merge-patch.ts";

@@ -1,5 +1,5 @@
 /**
- * Which storage class a claim has, and when its volume is bound (contract 3.2, 6).
+ * Which storage class a claim has, and when its volume is bound.
  */
 import type { ContentType, StorageProfile } from "../api/cdi.ts";
 import type { Claim, SnapshotClass, StorageClass } from "../api/kube.ts";
@@ -24,17 +24,17 @@ export function waitsForFirstConsumer(storageClass: StorageClass | undefined): b
   return storageClass?.volumeBindingMode === "WaitForFirstConsumer";
 }
 
-/** The feature gate: imports of claims that wait for a consumer wait, too. Also while CDIConfig is gone: a new one has it. */
+/** The feature gate HonorWaitForFirstConsumer. It is on while CDIConfig is missing, because a new one enables it. */
 export function honorsWaitForFirstConsumer({ config }: ClusterFacts): boolean {
   return config === undefined || config.spec.featureGates?.includes(GATE_HONOR_WAIT_FOR_FIRST_CONSUMER) === true;
 }
 
-/** By presence: tools write "" and "true", and even "false" counts (contract 6, quirk 1). */
+/** Only presence counts, as in CDI: "", "true" and even "false" all request it. */
 export function bindsImmediately(claim: Claim): boolean {
   return annotationsOf(claim)[ANNOTATIONS.immediateBind] !== undefined;
 }
 
-/** Of several, the newest; of those made in one second, the first by name. */
+/** The newest matching class; ties go to the first by name. */
 function newestWith(classes: readonly StorageClass[], annotation: string): StorageClass | undefined {
   const marked = classes.filter((one) => annotationsOf(one)[annotation] === "true");
   return marked.sort((a, b) => {

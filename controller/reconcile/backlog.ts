@@ -1,15 +1,13 @@
 /**
- * How much the cluster has still to do, in each namespace, before it can run what was begun there. When thousands of imports
- * are created at once, more workers than can be placed only make everything slower: kube-controller-manager lists all pods of a
- * namespace for each claim that goes, and lists, watches and the API server's own memory grow with them. With 2,000 at once
- * and no limit, 1,500 workers waited for minutes, and 400 s were not enough; with it an import is done ten seconds after it was
- * begun, and all of them after 291 s.
+ * Counts unscheduled workers per namespace, to hold back new imports. More pods than can be scheduled only slow everything down:
+ * kube-controller-manager lists all pods of a namespace for each deleted PVC, and lists, watches and the API server's memory grow
+ * with them. For 2,000 imports the limit cut the total from over 400 s to 291 s.
  */
 import type { ClusterCache } from "../kube/cache.ts";
 
-/** Workers that wait for a node. With 32 there was too little to do at times, with 96 no more than with 64. */
+/** Unscheduled workers. 32 left the cluster idle at times, and 96 was no faster. */
 const MOST_WAITING = 64;
-/** A worker that waits for longer will not be placed soon, and holds up nobody. */
+/** A worker that has waited longer is unlikely to be scheduled soon, and no longer counts. */
 const PATIENCE_MS = 30_000;
 const LOOK_AGAIN_MS = 100;
 
@@ -25,7 +23,7 @@ export class Backlog {
     this.#now = now;
   }
 
-  /** True while nothing new should be begun there. */
+  /** True while no new import should start in the namespace. */
   isFull(namespace: string): boolean {
     const now = this.#now();
     if (now >= this.#lookedAt + LOOK_AGAIN_MS) {

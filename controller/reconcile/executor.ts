@@ -1,6 +1,6 @@
 /**
- * Does what a plan asks for, in its order, and stops at the first action that fails: the next plan starts from what is then
- * there. What the API server answers goes into the cache at once, so that the next plan sees it.
+ * Runs a plan's actions in order and stops at the first failure. Responses go into the cache at once, so that the next plan sees
+ * them.
  */
 import type { Action } from "../api/action.ts";
 import { isCachedKind, kindOf } from "../api/kinds.ts";
@@ -21,9 +21,9 @@ export interface ExecutorOptions {
 }
 
 export type Execution =
-  /** @param againAfterMs the soonest that the plan asked for */
+  /** @param againAfterMs the shortest requeue delay in the plan */
   | { readonly end: "done"; readonly againAfterMs: number | undefined }
-  /** Somebody else was quicker: what is there now asks for another plan. */
+  /** A precondition failed, so the unit must be planned again. */
   | { readonly end: "outdated" }
   | { readonly end: "rejected"; readonly rejection: Rejection }
   | { readonly end: "failed"; readonly error: unknown };
@@ -33,9 +33,7 @@ export const NAMESPACE_TERMINATING = "NamespaceTerminating";
 
 type Change = Exclude<Action, { do: "event" | "again" }>;
 
-/**
- * @param refused what the API server would only refuse again: it is not asked for
- */
+/** @param refused a recent rejection; that action is skipped */
 export async function execute(
   actions: readonly Action[],
   options: ExecutorOptions,
@@ -60,7 +58,7 @@ export async function execute(
   return { end: "done", againAfterMs };
 }
 
-/** @returns why it could not be done, where the API server itself has nothing against it */
+/** @returns a rejection that we detected ourselves, as opposed to the API server */
 async function change(action: Change, options: ExecutorOptions): Promise<Rejection | undefined> {
   const { client, cache } = options;
   if ("metadata" in action.object && cache.isTerminating(action.object.metadata.namespace)) {
@@ -90,7 +88,7 @@ function cachedVersion({ object, uid }: Extract<Action, { do: "patch" }>, cache:
   return found.metadata.resourceVersion;
 }
 
-/** A fixed name: what exists already was made before, by us or by somebody else, who may not even be in the cache. */
+/** Names are deterministic, so an existing object is either ours from an earlier pass or foreign, and may not be cached. */
 async function create(object: KubeObject, { client, cache }: ExecutorOptions): Promise<Rejection | undefined> {
   try {
     cache.apply(await client.create(object));
@@ -125,7 +123,7 @@ async function remove(action: Extract<Action, { do: "delete" }>, client: ApiClie
     if (left === undefined) cache.forget(gone);
     else cache.apply(left);
   } catch (error) {
-    // A conflict says that another object has the name by now.
+    // A conflict means that another object has the name now.
     if (!(error instanceof ApiError && (error.isNotFound || error.isConflict))) throw error;
     cache.forget(gone);
   }

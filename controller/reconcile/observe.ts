@@ -1,6 +1,5 @@
 /**
- * From the cache to what a plan may know of one import: nothing is asked of the API server here, so that observing costs
- * nothing and two plans made at one moment see the same.
+ * Builds a planner's input from the cache alone. Without API calls it is cheap, and concurrent plans see the same state.
  */
 import type { DataImportCron, DataVolume } from "../api/cdi.ts";
 import { sourceKey } from "../api/clone-source.ts";
@@ -18,7 +17,7 @@ import { scratchName, workerNameOf } from "../plan/worker/object-name.ts";
 import { isLeaving, isWorkerOf } from "../plan/worker/worker-removal.ts";
 import { Turns } from "./turns.ts";
 
-/** What is known of an import that is no object in the cluster. */
+/** The facts about an import that are not cached objects. */
 export type Asides = Pick<
   ObservedImport,
   "pending" | "workerWarning" | "proxyCopy" | "rejected" | "progress" | "grant" | "primeEvents"
@@ -115,7 +114,7 @@ function usersOf(claim: Claim, worker: Pod | undefined, cache: ClusterCache): re
   return cache.podsUsing(claim).filter((pod) => pod.metadata.uid !== worker?.metadata.uid);
 }
 
-/** Read from the cache at the moment that a plan asks: most plans ask for two or three of them. */
+/** Evaluated lazily, since most plans read only two or three of them. */
 export function clusterFacts(
   cache: ClusterCache,
   settings: ControllerSettings,

@@ -1,8 +1,7 @@
 /**
- * Why a claim or a pod is still Pending, in the words of its events: what the provisioner, the scheduler or the kubelet complains
- * of. Events of a whole cluster are too many to watch, and even those of one object cost the API server a search through its
- * namespace; so they are asked for only when an object has been Pending for some seconds, then less and less often, and never
- * for many at once.
+ * Finds why a PVC or pod is Pending, from the events of the provisioner, scheduler or kubelet. A cluster has too many events to
+ * watch, and listing one object's makes the API server scan its namespace. So they are listed only after some seconds of Pending,
+ * with backoff and a rate limit.
  */
 import { cutText } from "../api/cut-text.ts";
 import { EVENT } from "../api/kinds.ts";
@@ -19,7 +18,7 @@ export interface PendingEventsOptions {
   readonly isCrowded: () => boolean;
 }
 
-/** What was said last. */
+/** The newest event. */
 export interface Said {
   readonly isWarning: boolean;
   readonly reason: string;
@@ -40,13 +39,13 @@ interface Copies {
   isFinal: boolean;
 }
 
-/** What is done within this time needs no explanation. */
+/** Objects that are Pending for less than this are not looked up. */
 const PATIENCE_MS = 5_000;
 const PATIENCE_IN_CROWD_MS = 30_000;
 const FIRST_WAIT_MS = 5_000;
 const LAST_WAIT_MS = 300_000;
 
-/** In bytes. Whoever may write events in a namespace may write long ones, and these are kept, and go into annotations. */
+/** In bytes. Tenants can write long events, and these are cached and copied to annotations. */
 const MAX_REASON = 128;
 const MAX_MESSAGE = 1024;
 
@@ -54,14 +53,14 @@ const MAX_MESSAGE = 1024;
 const MAX_COPIES = 16;
 
 /**
- * Questions: so many at once, and then one in so long, or in so many times what the last ones took: where a namespace has
- * thousands of events a question is 80 ms of an API server that is busy, and 2,000 of them were an eighth of all it did.
+ * The rate limit of event lists: a burst, then one per interval, which grows with their latency. In a namespace with thousands of
+ * events one list costs the API server 80 ms.
  */
 const BURST = 10;
 const INTERVAL_MS = 200;
 const PRICE = 20;
 const LONGEST_INTERVAL_MS = 5_000;
-/** How long one waits that found no room, where answers take long. */
+/** The delay of a rate-limited lookup while responses are slow. */
 const TURN_MS = 15_000;
 
 export class PendingEvents {
@@ -70,16 +69,16 @@ export class PendingEvents {
   readonly #answers = new Map<string, Answer>();
   /** By the UID of a prime: its events, and which of them were taken. */
   readonly #copies = new Map<string, Copies>();
-  /** When the last of the questions so far is paid for. */
+  /** When the rate limiter has paid off all lists so far. */
   #paidUntil = 0;
-  /** For each question. */
+  /** The current interval between lists. */
   #intervalMs = INTERVAL_MS;
 
   constructor(options: PendingEventsOptions) {
     this.#options = options;
   }
 
-  /** What is known now, without asking. */
+  /** The cached event, without an API call. */
   newest(object: Claim | Pod): Said | undefined {
     return isPending(object) ? this.#answers.get(object.metadata.uid ?? "")?.newest : undefined;
   }
@@ -88,7 +87,7 @@ export class PendingEvents {
     return isPending(object) ? this.#answers.get(object.metadata.uid ?? "")?.newestWarning : undefined;
   }
 
-  /** Asks if it is time. @returns in how many milliseconds it is time again; undefined: never */
+  /** Lists the events if that is due. @returns the milliseconds until the next list; undefined: never */
   async refresh(object: Claim | Pod): Promise<number | undefined> {
     const { uid, creationTimestamp, deletionTimestamp } = object.metadata;
     if (uid === undefined) return undefined;
@@ -110,8 +109,8 @@ export class PendingEvents {
   }
 
   /**
-   * The events of a prime that no earlier call returned. Once it is bound they are listed a last time, unless the API server
-   * has a crowd to serve.
+   * The events of a prime that no earlier call returned. Once it is bound they are listed a last time, unless the work queue is
+   * deep.
    */
   async takeNew(prime: Claim): Promise<readonly Said[]> {
     const { uid = "" } = prime.metadata;
@@ -123,7 +122,7 @@ export class PendingEvents {
     return copies.fresh.splice(0);
   }
 
-  /** It is gone. */
+  /** Call when the object is deleted. */
   forget(uid: string): void {
     this.#copies.delete(uid);
     this.#answers.delete(uid);

@@ -1,6 +1,6 @@
 /**
- * How far running workers are, from the metrics page that each serves in its pod: `45.31%`. The page is a stranger's (so is
- * its certificate, which it makes for itself): it is read up to a limit, for a short time, for one number.
+ * Scrapes the progress of running workers (`45.31%`) from their metrics endpoints. The endpoint and its self-signed certificate
+ * are untrusted, so size and time are limited and only one number is read.
  */
 import https from "node:https";
 import net from "node:net";
@@ -8,7 +8,7 @@ import type { Pod } from "../api/kube.ts";
 import { ask, readText } from "../kube/http-exchange.ts";
 import { PROGRESS_METRIC } from "../../importer/contract/progress-metric.ts";
 
-/** A worker that can be asked. */
+/** A worker's metrics endpoint. */
 export interface ProgressPage {
   readonly host: string;
   readonly port: number;
@@ -20,7 +20,7 @@ const METRICS_PORT_NAME = "metrics";
 const TIMEOUT_MS = 2_000;
 const MAX_PAGE_BYTES = 256 * 1024;
 
-/** @returns undefined while there is nobody to ask */
+/** @returns undefined unless a worker is running */
 export function progressPageOf(pod: Pod | undefined): ProgressPage | undefined {
   const host = pod?.status?.podIP;
   if (pod === undefined || host === undefined || host === "" || pod.status?.phase !== "Running") return undefined;
@@ -33,10 +33,7 @@ export function progressPageOf(pod: Pod | undefined): ProgressPage | undefined {
   return { host, port, ownerUid };
 }
 
-/**
- * @returns undefined where the page says nothing that is shown: 100 comes before the last steps are done, and is for whoever
- *   knows that they are
- */
+/** @returns undefined without a usable value. 100 is not shown, since the worker reaches it before its last steps. */
 export function progressIn(page: string, ownerUid: string): string | undefined {
   const start = `${PROGRESS_METRIC.name}{${PROGRESS_METRIC.label}="${ownerUid}"} `;
   const line = page.split("\n").find((one) => one.startsWith(start));
@@ -45,7 +42,7 @@ export function progressIn(page: string, ownerUid: string): string | undefined {
   return `${Number(number).toFixed(2)}%`;
 }
 
-/** @returns undefined if nobody answers in time; a worker may be just starting, or ending */
+/** @returns undefined on a timeout; the worker may be starting or exiting */
 export async function askProgress({ host, port, ownerUid }: ProgressPage): Promise<string | undefined> {
   const page = await readPage(host, port);
   return page === undefined ? undefined : progressIn(page, ownerUid);
@@ -74,9 +71,8 @@ export interface ProgressOptions {
 const CONCURRENT_QUESTIONS = 16;
 
 /**
- * Each new figure is two writes, to the claim and to its DataVolume, and every write goes to all who watch. Asked every two
- * seconds, an import of a minute would make sixty of them; so it has four figures, and one that is over at once has none. A
- * long one has two a minute, which is enough for whoever watches that long.
+ * Each new value costs two writes, to the PVC and the DataVolume, so scrapes back off: none for an instant import, four in the
+ * first minute, then two per minute.
  */
 const FIRST_PAUSE_MS = 2_000;
 const LAST_PAUSE_MS = 30_000;
@@ -85,11 +81,11 @@ interface Known {
   /** Undefined: nothing yet. */
   readonly text: string | undefined;
   readonly pauseMs: number;
-  /** From then on the worker is asked again. */
+  /** The time of the next scrape. */
   readonly dueAt: number;
 }
 
-/** What each worker said last. */
+/** The last progress of each worker. */
 export class Progress {
   readonly #options: ProgressOptions;
   readonly #known = new Map<string, Known>();
@@ -102,7 +98,7 @@ export class Progress {
     return this.#known.get(key)?.text;
   }
 
-  /** Asks every running worker once that is due, a few at a time. */
+  /** Scrapes each running worker that is due, a few at a time. */
   async askAll(): Promise<void> {
     const { pages: all, ask = askProgress, onProgress, now } = this.#options;
     const pages = all();

@@ -1,7 +1,6 @@
 /**
- * The certificates of the cluster's proxy: the ConfigMap in the controller's namespace that CDIConfig names. It is asked for
- * when an import is planned, and again after a while: an administrator may mend it, and watching all ConfigMaps of a namespace
- * for one of them would be a right too many.
+ * Reads the import proxy's CA certificates from the ConfigMap that CDIConfig names, in the controller's namespace. It is fetched
+ * on demand and refreshed periodically, since a watch would need permission for all ConfigMaps there.
  */
 import { isDeepStrictEqual } from "node:util";
 import { isMap } from "../api/merge-patch.ts";
@@ -22,7 +21,7 @@ export interface ProxyCertificatesOptions {
 }
 
 const FRESH_MS = 60_000;
-/** One that is missing keeps imports waiting. */
+/** Shorter, because a missing ConfigMap blocks imports. */
 const MISSING_FRESH_MS = 5_000;
 
 export class ProxyCertificates {
@@ -36,17 +35,17 @@ export class ProxyCertificates {
     this.#options = options;
   }
 
-  /** As it was found last, the same object for as long as it says the same; undefined: CDIConfig names none. */
+  /** The last result, with a stable identity while its content is unchanged; undefined if CDIConfig names none. */
   get found(): FoundCertificates | undefined {
     return this.#found;
   }
 
-  /** In how many milliseconds it is asked for again; undefined: CDIConfig names none. */
+  /** Milliseconds until the next refresh; undefined if CDIConfig names none. */
   get dueInMs(): number | undefined {
     return this.#name === "" ? undefined : Math.max(0, this.#dueAt - this.#options.now());
   }
 
-  /** Asks if it is time; those who plan at the same moment wait for one answer. */
+  /** Fetches the ConfigMap if that is due. Concurrent callers share one request. */
   async refresh(config: CdiConfig | undefined): Promise<void> {
     const name = nameIn(config);
     if (name !== this.#name) {
@@ -66,7 +65,7 @@ export class ProxyCertificates {
     // CDIConfig may name another one by now.
     if (name !== this.#name) return;
     const isMissing = "missing" in found;
-    // What was there a moment ago does for a while, if the API server does not answer.
+    // Keep the previous certificates if the API server does not answer.
     const isKnown = !isMissing || this.#found === undefined || found.missing === missing(namespace, name);
     if (isKnown && !isDeepStrictEqual(found, this.#found)) this.#found = found;
     this.#dueAt = now() + (isMissing ? MISSING_FRESH_MS : FRESH_MS);

@@ -1,7 +1,6 @@
 /**
- * The copies of the proxy's certificates beside imports that are not done (plan/worker/proxy-config-map.ts). ConfigMaps are not
- * watched, so a copy is asked for when somebody has to know: once for each version of the certificates, and again until it has
- * that version.
+ * Tracks the copies of the proxy's certificates of unfinished imports (plan/worker/proxy-config-map.ts). ConfigMaps are not
+ * watched, so a copy is fetched for each version of the certificates until it matches.
  */
 import type { ApiClient } from "../kube/api-client.ts";
 import { CONFIG_MAP } from "../api/kinds.ts";
@@ -26,8 +25,8 @@ export class ProxyCopies {
   }
 
   /**
-   * @param certificates the same object for as long as they are the same
-   * @returns undefined where nothing new is to be learnt
+   * @param certificates has a stable identity while its content is unchanged
+   * @returns undefined if the copy need not be fetched
    */
   async look(claim: Claim, certificates: FoundCertificates | undefined): Promise<ObservedImport["proxyCopy"]> {
     const { namespace, name, uid = "" } = claim.metadata;

@@ -1,6 +1,6 @@
 /**
- * One pass over one unit: observe, plan, execute. What it remembers between two passes is not the state of an import (that is
- * in the cluster) but only what need not be asked twice: what the API server refused, and why a claim is pending.
+ * Reconciles one unit: observe, plan, execute. An import's state is in the cluster; between passes this keeps only recent
+ * rejections and the events of pending objects, to avoid repeating calls.
  */
 import type { Action } from "../api/action.ts";
 import type { NamespacedName } from "../api/cdi.ts";
@@ -51,12 +51,12 @@ export interface ReconcilerOptions {
 interface Refused {
   readonly rejection: Rejection;
   readonly waitMs: number;
-  /** From then on it is asked again. */
+  /** When the rejected call is retried. */
   readonly until: number;
 }
 
 const FIRST_REFUSED_MS = 1_000;
-/** What an administrator sees to (a quota, a right) is noticed within this time. */
+/** The longest backoff, so a fixed quota or permission is noticed within this time. */
 const LAST_REFUSED_MS = 30_000;
 
 export class Reconciler {
@@ -80,7 +80,7 @@ export class Reconciler {
     this.#pending = new PendingEvents({ client, log, now, isCrowded });
   }
 
-  /** An object is gone, and so is the interest in why it was pending, and in what lies beside it. */
+  /** Drops what is remembered about a deleted object. */
   forget(uid: string): void {
     this.#pending.forget(uid);
     this.#copies.forget(uid);
@@ -104,7 +104,7 @@ export class Reconciler {
     );
   }
 
-  /** Asks the outside whatever the unit's plan needs beyond the cache. */
+  /** Fetches what the unit's plan needs beyond the cache. */
   async #prepare(key: string, unit: Unit, rejected: Rejection | undefined): Promise<Planned> {
     const { cache, now } = this.#options;
     if (unit.of === "config") return { plan: () => this.#planConfig() };
@@ -138,7 +138,7 @@ export class Reconciler {
       const isSame = cache.dataVolumes.get(namespace, name)?.metadata.uid === dataVolume?.metadata.uid;
       return isSame ? planImport(look({ ...told, grant: verified })) : [];
     };
-    // A claim that is not for this controller to fill asks for nothing that is not in the cache.
+    // A PVC that is not ours to fill needs only the cache.
     if (target === undefined || (dataVolume === undefined && fillPath(target) === "none")) return { plan: plan({}) };
 
     const claim = prime ?? target;
@@ -178,7 +178,7 @@ export class Reconciler {
     });
   }
 
-  /** The next pass, at once, tells; and the one after it, later, asks again. */
+  /** Requeues at once to report the rejection; a later pass retries the call. */
   #refuse(key: string, rejection: Rejection): WorkResult {
     const { log, now } = this.#options;
     const waitMs = Math.min((this.#refused.get(key)?.waitMs ?? FIRST_REFUSED_MS / 2) * 2, LAST_REFUSED_MS);

@@ -1,6 +1,6 @@
 /**
- * What is planned as one, and which of these units the change of an object concerns. A unit is a name, never an event: whoever
- * plans it looks at everything anew.
+ * The units of reconciliation, and which of them a changed object affects. A unit is a name, not an event: each pass reads the
+ * whole state again.
  */
 import type { DataVolume } from "../api/cdi.ts";
 import { cloneTargetUid } from "../api/clone-objects.ts";
@@ -53,7 +53,7 @@ export function unitOfKey(key: string): Unit {
   return of === "profile" ? { of, name: first } : { of: "config" };
 }
 
-/** True if it is a DataVolume that has no claim yet: all that comes of it is still to be made. */
+/** True for a DataVolume that has no PVC yet. */
 export function isNewUnit(key: string, cache: ClusterCache): boolean {
   const unit = unitOfKey(key);
   if (unit.of !== "import") return false;
@@ -183,13 +183,13 @@ function ofClaim(claim: Claim, cache: ClusterCache): readonly string[] {
   if (owner?.kind === "Pod" && fillPath(claim) === "none") {
     const pod = cache.pods.get(namespace, owner.name);
     if (pod !== undefined) return ofPod(pod, cache, (one) => controllerOf(one)?.kind !== "Pod");
-    // It outlives its pod for a while; a name that was too long for this has to wait until it is asked for again.
+    // A scratch PVC briefly outlives its pod. If its name was truncated, the import waits for its next requeue.
     return name.endsWith(SCRATCH_SUFFIX) ? ofClaimName(namespace, name.slice(0, -SCRATCH_SUFFIX.length), cache) : [];
   }
   return [importKey(namespace, name), ...ofPrimeName(name, cache)];
 }
 
-/** @param counts which of its claims are looked at: one that the pod itself owns leads back to the pod */
+/** @param counts selects the PVCs to follow; one that the pod owns would lead back to the pod */
 function ofPod(pod: Pod, cache: ClusterCache, counts: (claim: Claim) => boolean = () => true): readonly string[] {
   const { namespace } = pod.metadata;
   const owner = controllerOf(pod);
@@ -213,7 +213,7 @@ function ofVolume(volume: Volume, cache: ClusterCache): readonly string[] {
   return [...keys, ...promised, ...available, ...ofVolumeClass(volume, cache)];
 }
 
-/** What a class without a provisioner offers is what its volumes are. */
+/** The profile of a class without a provisioner depends on its PVs. */
 function ofVolumeClass({ spec: { storageClassName = "" } }: Volume, cache: ClusterCache): readonly string[] {
   const storageClass = cache.storageClasses.get(undefined, storageClassName);
   return storageClass?.provisioner === NO_PROVISIONER ? [profileKey(storageClassName)] : [];
@@ -243,7 +243,7 @@ function ofPrimeName(name: string, cache: ClusterCache): readonly string[] {
   return targets.map(({ metadata }) => importKey(metadata.namespace, metadata.name));
 }
 
-/** Imports that may wait for what holds for all: those that have not ended, and claims to be filled that are not bound. */
+/** Imports that may depend on cluster-wide state: unfinished DataVolumes, and unbound PVCs that are ours to fill. */
 function waiting(cache: ClusterCache): readonly string[] {
   const dataVolumes: DataVolume[] = [...cache.dataVolumes.all()].filter(({ status }) => status?.phase !== "Succeeded");
   const claims = [...cache.claims.all()].filter((claim) => {

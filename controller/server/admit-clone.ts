@@ -1,5 +1,5 @@
 /**
- * Authorises clones across namespaces (contract 7.5). The webhook sees every creation of such a DataVolume and every change of
+ * Authorises clones across namespaces. The webhook sees every creation of such a DataVolume and every change of
  * its grant annotation, so that annotation holds only what the webhook put there.
  */
 import { randomBytes } from "node:crypto";

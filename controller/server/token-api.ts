@@ -1,5 +1,5 @@
 /**
- * The aggregated API upload.cdi.kubevirt.io (contract 8.3): discovery, and UploadTokenRequests. Nothing is stored.
+ * The aggregated API upload.cdi.kubevirt.io: discovery, and UploadTokenRequests. Nothing is stored.
  */
 import type { IncomingMessage } from "node:http";
 import type { TLSSocket } from "node:tls";

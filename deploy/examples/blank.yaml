@@ -1,4 +1,4 @@
-# An empty disk, in a claim whose spec is taken as it stands.
+# An empty disk, in a PVC of the default storage class. `spec.pvc` is used unchanged.
 apiVersion: cdi.kubevirt.io/v1beta1
 kind: DataVolume
 metadata:

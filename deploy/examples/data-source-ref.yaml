@@ -1,4 +1,4 @@
-# Two claims without a DataVolume, filled from one source. Their storage class has to be that of a CSI driver.
+# Two PVCs without a DataVolume, filled from one source. They need a CSI storage class.
 apiVersion: cdi.kubevirt.io/v1beta1
 kind: VolumeImportSource
 metadata:

@@ -1,4 +1,4 @@
-# A disk from a web server: a 10 GiB disk in a claim of the default storage class, which is a little larger for its filesystem.
+# A disk from a web server: a 10 GiB disk in a PVC of the default storage class, which is a little larger for its filesystem.
 apiVersion: cdi.kubevirt.io/v1beta1
 kind: DataVolume
 metadata:

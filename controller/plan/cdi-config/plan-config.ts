@@ -1,6 +1,6 @@
 /**
- * CDIConfig (contract 1.8): the one object with the settings of the whole cluster. Spec is what people set, or what a CDI object
- * says; status is what follows from it, and is what others read.
+ * Plans CDIConfig, the cluster-wide settings. Its spec comes from an administrator or a CDI object; its status is derived from
+ * the spec and is what clients read.
  */
 import { keyOf } from "../../api/action.ts";
 import type { Action } from "../../api/action.ts";
@@ -24,7 +24,7 @@ import { replacingPatch } from "../replacing-patch.ts";
 
 /** What CDIConfig is computed from. */
 export interface ObservedConfig extends Pick<ClusterFacts, "config" | "cdi" | "storageClasses"> {
-  /** Undefined until it is known; what CDIConfig says of it stays meanwhile. */
+  /** Undefined until known; CDIConfig keeps its current values meanwhile. */
   readonly installation?: Installation | undefined;
 }
 
@@ -37,7 +37,7 @@ export interface Installation {
   readonly ingressHost: string | undefined;
 }
 
-/** Of a CDIConfig that nobody wrote, as CDI's own releases have it. */
+/** The spec of a new CDIConfig, as in CDI's releases. */
 const INITIAL_SPEC: CdiConfigSpec = { featureGates: [GATE_HONOR_WAIT_FOR_FIRST_CONSUMER] };
 
 const NO_PROXY = { HTTPProxy: "", HTTPSProxy: "", noProxy: "", trustedCAProxy: "" };
@@ -65,8 +65,8 @@ export function planConfig(observed: ObservedConfig): readonly Action[] {
 }
 
 /**
- * An operator says with an annotation that its CDI object decides. One that somebody applied by hand decides by what is in it.
- * @returns undefined where it does not decide
+ * An operator marks its CDI object as authoritative with an annotation; a hand-made one is authoritative by its content.
+ * @returns undefined if the object is not authoritative
  */
 function specOf(cdi: Cdi): CdiConfigSpec | undefined {
   if (cdi.metadata.deletionTimestamp !== undefined) return undefined;
@@ -90,7 +90,7 @@ function statusOf(spec: CdiConfigSpec, { storageClasses, installation }: Observe
   };
 }
 
-/** Each of the four on its own. */
+/** Each of the four requests and limits has its own default. */
 function podResources(asked: Resources | undefined): Resources {
   const { limits, requests } = USUAL_RESOURCES;
   return { limits: overridden(limits, asked?.limits), requests: overridden(requests, asked?.requests) };

@@ -1,5 +1,5 @@
 /**
- * The target PVC of a clone: its size, and whether the source fits it (contract 7.1).
+ * The target PVC of a clone: its size, and whether the source fits it.
  */
 import type { ContentType, DataVolume } from "../../api/cdi.ts";
 import { describeSource, referencedDataSource, sourceKey } from "../../api/clone-source.ts";

@@ -1,5 +1,5 @@
 /**
- * Fills the target of a clone (contract 7): finds the source, fixes the strategy, and takes that strategy's next step. The
+ * Fills the target of a clone: finds the source, fixes the strategy, and takes that strategy's next step. The
  * handover of the filled volume is the one that imports use.
  */
 import type { CloneStrategy } from "../../api/cdi.ts";

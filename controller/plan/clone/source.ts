@@ -1,5 +1,5 @@
 /**
- * Finds a clone's source, and checks that the clone may read it (contract 7.1, 7.5). Permission comes first, so that no
+ * Finds a clone's source, and checks that the clone may read it. Permission comes first, so that no
  * message reveals the state of a PVC or snapshot in another namespace.
  */
 import { quantityInBytes } from "../../../importer/contract/quantity.ts";

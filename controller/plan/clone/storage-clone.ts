@@ -1,5 +1,5 @@
 /**
- * The snapshot and csi-clone strategies (contract 7.3): the storage provides a temporary PVC with the source's content, which
+ * The snapshot and csi-clone strategies: the storage provides a temporary PVC with the source's content, which
  * is then expanded to the target's size.
  */
 import type { Blocker } from "../../api/clone-source.ts";

@@ -1,5 +1,5 @@
 /**
- * Chooses how a clone is made (contract 7.2).
+ * Chooses how a clone is made.
  */
 import type { CloneStrategy } from "../../api/cdi.ts";
 import type { Blocker } from "../../api/clone-source.ts";

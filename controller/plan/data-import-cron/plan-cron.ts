@@ -1,5 +1,5 @@
 /**
- * DataImportCron (contract 1.7): imports each new version of an image once, and moves a DataSource to it when it is finished.
+ * DataImportCron: imports each new version of an image once, and moves a DataSource to it when it is finished.
  */
 import type { Action } from "../../api/action.ts";
 import type { DataSource, DataVolume } from "../../api/cdi.ts";

@@ -1,5 +1,5 @@
 /**
- * The status of a DataSource (contract 1.6): whether the PVC or snapshot that it names can be cloned.
+ * The status of a DataSource: whether the PVC or snapshot that it names can be cloned.
  */
 import type { Action } from "../../api/action.ts";
 import type { DataSource } from "../../api/cdi.ts";

@@ -1,12 +1,10 @@
 /**
- * The fourth step of a plan: what the prime has goes to the target (contract 4.5, 4.7, 4.8). First what is known of the worker,
- * then, when it has succeeded, the volume, in three patches, each bound to the volume as it was seen:
- *
- *   1. It is promised to the target and its policy becomes Retain.
- *   2. Its claimRef becomes the target's. Kubernetes binds the target to it and calls the prime Lost.
- *   3. When the target is bound, its policy is restored, and the worker has gone. Then the prime can go.
- *
- * A promise whose target is gone is ended, so that the volume goes the way of its policy.
+ * The handover step: copies the worker's state from the prime to the target and, once the worker has succeeded, moves the PV in
+ * three patches, each with a resourceVersion precondition:
+ * 1. The PV is reserved for the target, and its reclaim policy becomes Retain.
+ * 2. Its claimRef is set to the target. Kubernetes binds the target and marks the prime Lost.
+ * 3. Once the target is bound, the policy is restored. With the worker gone, the prime can then be deleted.
+ * If the target is deleted, the reservation is removed and the original policy applies.
  */
 import type { Claim, ObjectMeta, ObjectReference, Volume } from "../../api/kube.ts";
 import type { MergePatch } from "../../api/merge-patch.ts";
@@ -31,17 +29,17 @@ export function planHandover(draft: ImportDraft): void {
     else arrive(draft, target, prime);
     return;
   }
-  // One that this pass makes tells nothing yet.
+  // A prime that this pass creates has no state to copy yet.
   if (prime?.metadata.uid !== undefined) mirrorPrime(draft, target, prime);
   handOver(draft, target, prime);
 }
 
-/** Takes the next step of the unbound target's volume towards it. */
+/** Takes the next step in rebinding the PV to the unbound target. */
 function handOver(draft: ImportDraft, target: Claim, prime: Claim | undefined): void {
   const promised = reservedVolume(target.metadata, draft.now.promised);
   if (promised !== undefined) {
     const { claimRef } = promised.spec;
-    // Also where the prime is gone: its name belongs to this target alone.
+    // Also if the prime is gone, since its name is unique to this target.
     if (isOfPrime(claimRef, target)) change(draft, promised, { spec: { claimRef: referenceTo(target) } });
     else if (!refersTo(claimRef, target.metadata)) warnOfForeign(draft, target, promised);
     return;
@@ -60,7 +58,7 @@ function handOver(draft: ImportDraft, target: Claim, prime: Claim | undefined): 
   else if (!refersTo(claimRef, target.metadata)) warnOfForeign(draft, target, volume);
 }
 
-/** The target is bound to the volume that was filled for it, or to one that was never on its way. */
+/** The target is bound: to the PV that was filled for it, or to one that was never reserved. */
 function arrive(draft: ImportDraft, target: Claim, prime: Claim | undefined): void {
   if (prime?.metadata.uid !== undefined) mirrorPrime(draft, target, prime);
   const isRetained = annotationsOf(prime)[ANNOTATIONS.podRetain] === "true";
@@ -76,13 +74,13 @@ function arrive(draft: ImportDraft, target: Claim, prime: Claim | undefined): vo
       );
     }
   }
-  // Kubernetes' word that the volume has gone over: without it, deleting the prime could take the volume along.
+  // Wait until Kubernetes confirms the rebind; deleting the prime earlier could delete the PV.
   if (prime?.metadata.uid === undefined || prime.metadata.deletionTimestamp !== undefined) return;
   if (prime.status?.phase !== "Lost" || !isFilled(prime) || isRetained) return;
   draft.delete(prime);
 }
 
-/** Somebody bound the target to another volume meanwhile: the filled one is kept with its prime, and not called the target's. */
+/** The target was bound to another PV meanwhile. The filled one stays with its prime. */
 function warnOfOtherVolume(draft: ImportDraft, target: Claim, prime: Claim): void {
   const promised = reservedVolume(target.metadata, draft.now.promised);
   if (promised !== undefined) change(draft, promised, endReservation(promised));
@@ -109,14 +107,14 @@ function isOfPrime(reference: ObjectReference | undefined, target: Claim): boole
   return reference?.namespace === namespace && reference?.name === name;
 }
 
-/** Without what says the kind, as the binder leaves it; a merge patch has to remove it by name. */
+/** Omits kind and apiVersion, as the binder does; a merge patch must remove them explicitly. */
 function referenceTo({
   metadata: { namespace, name, uid, resourceVersion },
 }: Claim): Readonly<Record<string, unknown>> {
   return { apiVersion: null, kind: null, namespace, name, uid, resourceVersion: resourceVersion ?? null };
 }
 
-/** As it was seen; not while the API server has just refused to change it. */
+/** Patches with a resourceVersion precondition, unless the API server has just rejected that. */
 function change(draft: ImportDraft, volume: Volume, patch: MergePatch): void {
   const { rejected, target } = draft.now;
   if (rejected?.do === "patch" && rejected.kind === volume.kind && rejected.name === volume.metadata.name) {

@@ -1,8 +1,7 @@
 /**
- * What the user of a target sees of its prime (contract 4.5): the annotations about its worker, which are removed where the
- * prime has none, the progress, and the labels that a disk image brought along.
- *
- * All of it is one patch, so that the labels are there when `pod.phase` says Succeeded.
+ * Copies state from the prime to the target: the worker's annotations (removed if the prime has none), the progress, and the
+ * labels from the disk image.
+ * It is one patch, so the labels are present when `pod.phase` says Succeeded.
  */
 import { MAX_MESSAGE_LENGTH } from "../../../importer/contract/termination.ts";
 import { cutText } from "../../api/cut-text.ts";
@@ -35,7 +34,7 @@ const MIRRORED = [
 
 const DONE = "100.0%";
 const UNKNOWN = "N/A";
-/** As a worker's metrics say it; a hundred may come before the end. */
+/** The worker's progress format, without 100 %, which it may reach before it has finished. */
 const SHARE_PATTERN = /^\d{1,2}\.\d{2}%$/;
 const KUBEVIRT_LABEL_PATTERN = /^(?:[a-z0-9.-]+\.)?kubevirt\.io\//;
 
@@ -63,14 +62,14 @@ export function mirrorPrime(draft: ImportDraft, target: Claim, prime: Claim): vo
     tell(draft, target, "Normal", `${prefix}Succeeded`, `Successfully ${past} into PVC ${name}`);
 }
 
-/** What the worker's step writes is no longer; a user may have written anything, and the target has to have room for it. */
+/** The worker step's values are within the limit, but a user may have written anything, and it must fit the target. */
 function mirrored(text: string | undefined): string | undefined {
   return text === undefined ? undefined : cutText(text, MAX_MESSAGE_LENGTH);
 }
 
 /**
- * A worker was made, and nothing is known of it: the prime's name comes with the first news. What the prime waits for is news
- * to who has no DataVolume that says it.
+ * True while a worker exists but has no state yet; the prime's name is copied with its first state. Without a DataVolume, the
+ * reason for a pending prime counts as state.
  */
 function isTooEarly({ worker, pending, dataVolume }: ObservedImport, prime: StringMap, target: StringMap): boolean {
   const { podPhase, running } = ANNOTATIONS;
@@ -81,7 +80,7 @@ function isTooEarly({ worker, pending, dataVolume }: ObservedImport, prime: Stri
   return pending === undefined || dataVolume !== undefined;
 }
 
-/** KubeVirt's, of any of its domains. What the target says itself stays. */
+/** Labels in any KubeVirt domain. The target's own values win. */
 function newLabels(target: Claim, prime: Claim): StringMap {
   const own = target.metadata.labels ?? {};
   const brought = Object.entries(prime.metadata.labels ?? {});
@@ -106,7 +105,7 @@ function boundCondition({ dataVolume, pending, prime }: ObservedImport, before: 
       [ANNOTATIONS.boundMessage]: pending.message,
     };
   }
-  // Only what was written here: the worker's step has reasons of its own.
+  // Clear only what this step wrote; the worker step has its own reasons.
   const isOurs =
     dataVolume === undefined && before[ANNOTATIONS.bound] !== undefined && prime?.status?.phase !== "Pending";
   if (!isOurs) return {};

@@ -1,10 +1,8 @@
 /**
- * What keeps a filled volume safe between its prime and its target: the policy Retain, and two annotations that say what the
- * policy was and whom the volume is meant for. They are set in one patch before the volume changes hands, and taken away in
- * one when it has arrived. In between, whoever deletes the prime, the target or the controller loses nothing: the volume is
- * found by its reservation.
- *
- * Only who may change volumes can create or remove a reservation: administrators, and this controller.
+ * Protects a filled PV during the handover: the reclaim policy Retain, and two annotations with the original policy and the
+ * target. One patch sets them before the rebind, and one removes them after it. Deleting the prime, the target or the controller
+ * in between loses nothing, since the PV is found by its reservation.
+ * Only administrators and the controller may change PVs, so tenants cannot forge a reservation.
  */
 import type { ObjectMeta, Volume } from "../../api/kube.ts";
 import type { MergePatch } from "../../api/merge-patch.ts";
@@ -13,7 +11,7 @@ import { annotationsOf } from "../draft.ts";
 
 const POLICIES: readonly (string | undefined)[] = ["Retain", "Delete", "Recycle"];
 
-/** @param promised all volumes that are meant for a claim of the target's name */
+/** @param promised all PVs that are reserved for a PVC of the target's name */
 export function reservedVolume(target: ObjectMeta, promised: readonly Volume[]): Volume | undefined {
   return promised.find((volume) => isMeantFor(volume, target));
 }
@@ -26,7 +24,7 @@ export function reserveVolume(volume: Volume, target: ObjectMeta): MergePatch {
   return {
     metadata: {
       annotations: {
-        // An API server sets Retain where nobody says anything.
+        // Retain is the API server's default.
         [ANNOTATIONS.originalReclaimPolicy]: volume.spec.persistentVolumeReclaimPolicy ?? "Retain",
         [ANNOTATIONS.meantFor]: reservationFor(target),
       },
@@ -35,7 +33,7 @@ export function reserveVolume(volume: Volume, target: ObjectMeta): MergePatch {
   };
 }
 
-/** Gives the volume back to its policy: if no claim wants it any more, that may be its end. */
+/** Restores the reclaim policy, which may delete the PV if no PVC is bound to it. */
 export function endReservation(volume: Volume): MergePatch {
   const original = annotationsOf(volume)[ANNOTATIONS.originalReclaimPolicy];
   return {

@@ -1,6 +1,6 @@
 /**
- * The plan of one import, upload or clone: a pure function from what was observed to what to do about it. Nothing is remembered between two
- * plans; a controller that was killed after any action starts from what it finds.
+ * Plans one import, upload or clone: a pure function from observed objects to actions. It keeps no state, so the controller can
+ * be killed after any action.
  */
 import type { Action } from "../../api/action.ts";
 import { releaseCdiFinalizers } from "../cdi-finalizers.ts";
@@ -18,7 +18,7 @@ import { planTarget } from "../target/target.ts";
 import { planUpload } from "../upload/plan-upload.ts";
 import { planWorker } from "../worker/plan-worker.ts";
 
-/** Each looks at what the ones before it leave behind. */
+/** Each step sees the effects of the earlier ones. */
 const STEPS: readonly ((draft: ImportDraft) => void)[] = [
   copyPrimeEvents,
   planTarget,
@@ -31,7 +31,7 @@ const STEPS: readonly ((draft: ImportDraft) => void)[] = [
   (draft) => releaseCdiFinalizers(draft, draft.now.target, draft.now.dataVolume),
 ];
 
-/** Of volumes and of the proxy's certificates, the steps that want a change know what to do without it. */
+/** Kinds whose rejected changes the steps handle themselves. */
 const HANDLED_KINDS = ["PersistentVolume", "ConfigMap"];
 
 export function planImport(observed: ObservedImport): readonly Action[] {
@@ -56,8 +56,8 @@ function planFill(draft: ImportDraft): void {
 }
 
 /**
- * What cannot be created, the step that wants it tells. While the API server refuses to change or to delete something, that is
- * told and nothing else is done: every step relies on what it asked for before.
+ * Steps report rejected creates themselves. A rejected patch or delete is reported here and stops the plan, because every step
+ * relies on its earlier actions.
  */
 function refusedChange({ rejected }: ObservedImport): string | undefined {
   if (rejected === undefined || rejected.do === "create" || HANDLED_KINDS.includes(rejected.kind)) return undefined;

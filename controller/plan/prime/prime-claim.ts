@@ -1,8 +1,7 @@
 /**
- * The prime as it is created (contract 4.4): a claim beside the target with the same wishes but no data source, so that the
- * provisioner makes a volume for it. What the worker is to import is in its annotations.
- *
- * It is marked as binding at once: its worker pod may be its first consumer.
+ * Builds the prime: a PVC with the target's spec but no data source, so that the provisioner creates a volume for it. Its
+ * annotations hold the import request.
+ * It is marked to bind immediately, since its worker may be its first consumer.
  */
 import type { VolumeImportSource, VolumeUploadSource } from "../../api/cdi.ts";
 import type { Claim, StringMap } from "../../api/kube.ts";
@@ -16,13 +15,13 @@ import type { ClusterFacts } from "../observed.ts";
 import { passingLabels } from "../own-labels.ts";
 import { podAnnotations } from "../worker/pod-annotations.ts";
 
-/** Of the target, beside those that its worker pod takes over: how its worker is to be made. */
+/** Annotations of the target that configure the worker, besides those that the pod inherits. */
 const COPIED = [ANNOTATIONS.podRetain, ANNOTATIONS.podVddkExtraArgs];
 
 /**
- * @param target as the API server has it
- * @param selectedNode where its volume is to be; undefined: anywhere, or where the worker is
- * @returns undefined where the source says nothing that can be imported
+ * @param target must have a UID
+ * @param selectedNode the node for its volume; undefined: any, or the worker's
+ * @returns undefined if the source has nothing to import
  */
 export function primeClaim(
   target: Claim,

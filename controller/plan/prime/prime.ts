@@ -1,9 +1,7 @@
 /**
- * The second step of a plan: a target on the populator path gets its prime, the claim that is filled in its place (contract
- * 4.3, 4.4). Its name is fixed by the target's UID, so that two attempts meet in one object.
- *
- * No prime is made for a target whose volume is on its way: a prime that somebody deleted after it was filled is not needed
- * any more.
+ * The prime step: creates the PVC that is filled in place of a target on the populator path. Its name derives from the target's
+ * UID, so creation is idempotent.
+ * A prime that is deleted during the handover is not recreated, since its volume is already filled.
  */
 import type { DataVolume } from "../../api/cdi.ts";
 import type { Claim } from "../../api/kube.ts";
@@ -68,8 +66,8 @@ function tellRejection(draft: ImportDraft, target: Claim, name: string): boolean
 }
 
 /**
- * A provisioner that cannot make the volume on the selected node takes the annotation back, so that the scheduler selects
- * another. It takes back the prime's; the scheduler looks at the target's. Nothing has been written yet.
+ * A provisioner that cannot create the volume on the selected node removes that annotation, so that the scheduler picks another.
+ * It does so on the prime, but the scheduler reads the target. No data has been written yet.
  */
 export function restartElsewhere(draft: ImportDraft, target: Claim, prime: Claim): void {
   const { uid, deletionTimestamp } = prime.metadata;
@@ -94,7 +92,7 @@ export function restartElsewhere(draft: ImportDraft, target: Claim, prime: Claim
   );
 }
 
-/** To be filled by us, and there to stay. */
+/** Ours to fill, and not being deleted. */
 function isOurs(target: Claim, dataVolume: DataVolume | undefined): boolean {
   const { uid, deletionTimestamp } = target.metadata;
   if (uid === undefined || (deletionTimestamp ?? dataVolume?.metadata.deletionTimestamp) !== undefined) return false;
@@ -105,7 +103,7 @@ function isOurs(target: Claim, dataVolume: DataVolume | undefined): boolean {
 
 /** Unbound, and not about to get a filled volume. */
 export function wantsPrime({ metadata, spec, status }: Claim, { promised }: ObservedImport): boolean {
-  // The binder sets the name before the phase; a user, to say which volume it is to be.
+  // volumeName is set by the binder before the phase changes, or by a user who chose a PV.
   if (spec.volumeName !== undefined && spec.volumeName !== "") return false;
   if (status?.phase === "Bound" || status?.phase === "Lost") return false;
   return reservedVolume(metadata, promised) === undefined;
@@ -118,7 +116,7 @@ function isUnfilled(target: Claim, { prime }: ObservedImport): boolean {
   return target.status?.phase === "Bound" && prime === undefined && untouched;
 }
 
-/** A volume that a user chose may well hold what it should; one that a provisioner made without asking us does not. */
+/** A PV that the user chose may hold the data already; one that a provisioner created without us is empty. */
 export function warnOfEmptyVolume(draft: ImportDraft, target: Claim): void {
   if (!isUnfilled(target, draft.now)) return;
   const readiness = primeReadiness(target, draft.now.cluster);

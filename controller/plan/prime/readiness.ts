@@ -1,9 +1,7 @@
 /**
- * Whether a target claim's prime can be made (contract 4.3 step 5, and the table of 6.1). What a user can mend is refused in
- * words; what comes by itself is waited for in silence.
- *
- * Stricter than CDI in one point: a class whose provisioner has no CSIDriver is refused. Such provisioners do not know what a
- * data source is: they bind an empty volume straight to the target, and a guest would boot it.
+ * Whether a target's prime can be created. Problems that a user can fix are reported; transient ones are waited for silently.
+ * Unlike in CDI, a class without a CSIDriver is refused. Such provisioners ignore the data source and bind an empty volume to the
+ * target, which a guest would then boot.
  */
 import type { Claim, StorageClass } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
@@ -12,7 +10,7 @@ import type { ClusterFacts } from "../observed.ts";
 import { bindsImmediately, findClass, waitsForFirstConsumer } from "../storage-class.ts";
 
 export type Readiness =
-  /** @see selectedNode of the prime: its volume is made there, and needs no consumer */
+  /** With `selectedNode`, the prime's volume is created on that node and needs no consumer. */
   | { readonly is: "ready"; readonly selectedNode?: string }
   /** For a class or for a node. */
   | { readonly is: "waiting" }
@@ -54,7 +52,7 @@ export function primeReadiness(target: Claim, cluster: ClusterFacts): Readiness 
   return bindsImmediately(target) ? { is: "ready" } : { is: "waiting" };
 }
 
-/** Who makes the volume; undefined for a provisioner of Kubernetes' own that was not moved to a CSI driver. */
+/** The CSI driver's name; undefined for an in-tree provisioner that was not migrated to CSI. */
 function driverOf(target: Claim, { provisioner }: StorageClass): string | undefined {
   if (!provisioner.startsWith(IN_TREE_PREFIX)) return provisioner;
   return annotationsOf(target)[ANNOTATIONS.migratedTo];

@@ -1,8 +1,7 @@
 /**
- * The condition Bound: whether the DataVolume has its claim and the claim its volume, and what it waits for (contract 2.3).
- *
- * Why a claim is pending comes from its newest event, of the prime if that is what waits. Every claim has some events on its
- * way; they are told only when nothing follows them, because each telling is a write.
+ * The Bound condition: whether the PVC exists and is bound, and what it waits for.
+ * The reason for a pending PVC is its newest event, or the prime's. Routine events are reported only if the PVC stays pending,
+ * because each report is a write.
  */
 import type { Claim } from "../../api/kube.ts";
 import { parseGoBool } from "../../api/go-bool.ts";
@@ -14,13 +13,13 @@ import { finding, problemIn } from "./finding.ts";
 import type { ImportView } from "./import-view.ts";
 import type { DataVolumePhase } from "./phase.ts";
 
-/** After so long, a claim that waits as all of them do is worth a word. */
+/** A routine wait is reported after this long. */
 const PATIENCE_MS = 30_000;
 
-/** Reasons of events that say "soon". */
+/** Event reasons of normal provisioning. */
 const ROUTINE_REASONS: readonly string[] = ["ExternalProvisioning", "Provisioning", "ProvisioningSucceeded"];
 
-/** What the phase says already, or the worker pod's own condition. */
+/** Already shown by the phase or by the worker's condition. */
 const SILENT_REASONS: readonly string[] = ["WaitForFirstConsumer", "WaitForPodScheduled"];
 
 export function boundFinding(view: ImportView, phase: DataVolumePhase): Finding {
@@ -55,7 +54,7 @@ function missingText({ dataVolume, now: { name } }: ImportView): string {
   return `No PVC found: annotation ${ANNOTATIONS.prePopulated} says that PVC ${name} is restored, not created`;
 }
 
-/** When what a claim waits for will have become worth a word, though nothing changes; undefined: never. */
+/** When a routine wait becomes due for reporting; undefined: never. */
 export function newsDueInMs(view: ImportView): number | undefined {
   const { pending, now } = view.now;
   const waiting = waitingClaim(view);
@@ -90,7 +89,7 @@ function pendingText(view: ImportView, message: string): string {
   return nameOfPrime(view) === undefined ? message : `target PVC ${view.now.name} Pending and ${message}`;
 }
 
-/** The target's annotation has it a little later than there is one. */
+/** The target's annotation lags slightly behind the prime's creation. */
 function nameOfPrime({ annotations, usesPopulator, now: { prime } }: ImportView): string | undefined {
   return annotations[ANNOTATIONS.prime] ?? (usesPopulator ? prime?.metadata.name : undefined);
 }

@@ -1,5 +1,5 @@
 /**
- * The three conditions of a DataVolume: Bound, Ready and Running (contract 2.3).
+ * The three conditions of a DataVolume: Bound, Ready and Running.
  */
 import type { Condition } from "../../api/cdi.ts";
 import { conditionsWith } from "../condition-times.ts";
@@ -22,7 +22,7 @@ function readyFinding(
   phase: DataVolumePhase,
   { bound, running }: { readonly bound: Finding; readonly running: Finding },
 ): Finding {
-  // Nothing is ready whose claim is gone.
+  // A DataVolume without its PVC is not ready.
   if (phase === "Succeeded" && claim !== undefined) return finding("Ready", "True");
   if (phase === "Unknown") return finding("Ready", "Unknown");
   if (running.status === "True") return finding("Ready", "False", "TransferRunning");

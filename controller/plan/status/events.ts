@@ -1,9 +1,7 @@
 /**
- * Events on a DataVolume (contract 2.5): what became different between its status as it is and as it will be, so each is sent
- * once, with the patch that makes the difference.
- *
- * Every event is a write. A phase that one pass skips has none, and Bound has one only where no phase event says more. CDI's
- * warning about a complete import is left out.
+ * Events of a DataVolume. They derive from the difference between its old and new status, so each is sent once, with that patch.
+ * To save writes, a skipped phase has no event, and Bound has one only if no phase event covers it. CDI's warning for a complete
+ * import is omitted.
  */
 import type { Condition } from "../../api/cdi.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
@@ -18,13 +16,13 @@ export interface StatusEvent {
   readonly message: string;
 }
 
-/** Reasons of Running that are no warnings, whatever their message: the condition tells of them. */
+/** Reasons of Running that cause no Warning event, whatever their message. */
 const ORDINARY_REASONS: readonly string[] = ["Completed", "Scratch space required", "WaitingForTurn"];
 
-/** Reasons of Bound that pass by themselves. */
+/** Transient reasons of Bound. */
 const ROUTINE_WAITS: readonly string[] = ["SizeDetectionPodNotReady", "ImportPVCNotReady"];
 
-/** @param conditions as they will be */
+/** @param conditions the new conditions */
 export function eventsOf(
   view: ImportView,
   phase: DataVolumePhase,
@@ -61,7 +59,7 @@ function phaseEvent(view: ImportView, phase: DataVolumePhase): StatusEvent | und
   if (phase === "UploadReady") return normal(phase, `Upload into ${name} ready`);
   if (view.operation === "clone" && phase.endsWith("InProgress"))
     return normal(phase, `Clone into ${name} in progress`);
-  // What has ended by now was never seen in progress.
+  // A worker that has already ended was never seen in progress.
   const isSeen = podPhase === "Running" && !view.isTerminal;
   if (phase === "ImportInProgress" && isSeen) return normal(phase, `Import into ${name} in progress`);
   return undefined;
@@ -72,7 +70,7 @@ function lostText({ claim, now: { name } }: ImportView): string {
   return volume === "" ? `PVC ${name} lost` : `PVC ${name} lost: volume ${volume} is gone, or another claim has it`;
 }
 
-/** What came with its data was not imported. */
+/** A pre-populated PVC was not imported. */
 function successEvent({ now: { name }, operation, isPrePopulated, isExternal }: ImportView): StatusEvent | undefined {
   if (isPrePopulated) return undefined;
   if (isExternal) return normal("ExternalPopulationSucceeded", `PVC ${name} populated`);

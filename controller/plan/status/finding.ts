@@ -1,5 +1,5 @@
 /**
- * What a DataVolume's conditions say: texts within their limits, and the problem of a pass where it is to be told.
+ * Builds a DataVolume's conditions: truncates their texts, and assigns the pass's problem to one of them.
  */
 import type { Condition } from "../../api/cdi.ts";
 import { cutText } from "../../api/cut-text.ts";
@@ -22,8 +22,8 @@ export function finding(type: string, status: Condition["status"], reason = "", 
 }
 
 /**
- * The problem of this pass, if it is to be said in this condition. That a claim is bound is a fact; what then stops the import
- * shows in Running. An import that is over has no problems.
+ * The pass's problem, if it belongs in this condition. Once the PVC is bound, problems appear under Running. A finished import
+ * has none.
  */
 export function problemIn(type: "Bound" | "Running", view: ImportView, phase: DataVolumePhase): Finding | undefined {
   const { problem, claimPhase } = view;

@@ -1,15 +1,14 @@
 /**
- * From the end of a worker until its volume is the target's is a moment, which is over before anybody has read of it. The
- * DataVolume goes on saying what it said, unless something is wrong, or the moment gets long.
+ * The handover after a worker's exit is normally brief, so the DataVolume's status is left unchanged unless it fails or is slow.
  */
 import { claimToFill, isFilled } from "../claim-to-fill.ts";
 import { workerStatus } from "../worker/running-state.ts";
 import type { ImportView } from "./import-view.ts";
 
-/** From the worker's end on. A node whose clock is further from ours says nothing about it. */
+/** Measured from the worker's exit. That time is ignored if the node's clock is off by more than this. */
 const MOMENT_MS = 5_000;
 
-/** How long the status may stay as it is; undefined: there is something to say. */
+/** How long the status may stay unchanged; undefined: write it now. */
 export function restOfMomentMs({ now, before, path, claimPhase, problem }: ImportView): number | undefined {
   if (path !== "populator" || claimPhase !== "Pending" || problem !== undefined || before.phase === undefined) {
     return undefined;

@@ -1,6 +1,6 @@
 /**
- * An import as its DataVolume's status sees it: what phases, conditions and events are computed from. It looks at the objects
- * as the earlier steps of the pass leave them, so that the end of a worker shows in one patch.
+ * The facts from which a DataVolume's phase, conditions and events are computed. They include the effects of earlier steps, so a
+ * worker's exit shows in one patch.
  */
 import type { DataVolume, DataVolumeStatus } from "../../api/cdi.ts";
 import type { Claim, StringMap } from "../../api/kube.ts";
@@ -17,10 +17,10 @@ import { isSiblingClaim, requiresWork } from "../target/adoption.ts";
 export interface ImportView {
   readonly now: ObservedImport;
   readonly dataVolume: DataVolume;
-  /** As it is in the cluster; empty where there is none yet. */
+  /** The stored status; empty if there is none yet. */
   readonly before: DataVolumeStatus;
   readonly problem: Problem | undefined;
-  /** The claim that the DataVolume controls. A foreign one of its name is none. */
+  /** The PVC that the DataVolume controls; a foreign PVC of its name does not count. */
   readonly claim: Claim | undefined;
   readonly annotations: StringMap;
   /** Undefined without a claim; one that was just made is Pending. */
@@ -31,11 +31,11 @@ export interface ImportView {
   readonly usesPopulator: boolean;
   /** The claim came with its data: nothing has to be imported. */
   readonly isPrePopulated: boolean;
-  /** Somebody else fills the claim, as its own data source says. */
+  /** Another populator fills the PVC from its data source. */
   readonly isExternal: boolean;
   /** A worker was made, or is known by name, and the claim that it fills is bound. */
   readonly isScheduled: boolean;
-  /** The last worker ended in a way that no restart mends. */
+  /** The last worker failed in a way that a restart cannot fix. */
   readonly isTerminal: boolean;
 }
 
@@ -75,9 +75,8 @@ function isAdopted(claim: Claim, { metadata: { uid } }: DataVolume): boolean {
 }
 
 /**
- * On the legacy path the status changes anyway when the claim binds, so the worker that is made in the same pass counts. On the
- * populator path nothing else changes then: the worker counts when it has been seen, and if it has started by then, a patch is
- * saved.
+ * On the legacy path the status changes anyway when the PVC binds, so a worker created in this pass counts. On the populator path
+ * it counts once observed, which saves a patch if it has started by then.
  */
 function hasWorker({ worker }: ObservedImport, path: FillPath, filled: StringMap): boolean {
   if (filled[ANNOTATIONS.podPhase] !== undefined || worker?.metadata.uid !== undefined) return true;

@@ -1,9 +1,8 @@
 /**
- * The phase of a DataVolume (contract 2.2 and the last columns of 6.1 and 6.2). It is computed on every pass from the claim
- * and its annotations; nothing is remembered but the phase itself, where the contract leaves it as it was.
- *
- * Two differences from CDI: Succeeded only when the claim is bound to the volume with the data, and WaitForFirstConsumer only
- * where somebody else's pod has to bind the claim, because KubeVirt makes one for it.
+ * Computes a DataVolume's phase on every pass from the PVC and its annotations. The only state is the previous phase, which some
+ * cases keep.
+ * Two differences from CDI: Succeeded requires the PVC to be bound to the filled volume, and WaitForFirstConsumer is shown only
+ * if another pod must bind the PVC, because KubeVirt then creates one.
  */
 import { ANNOTATIONS } from "../../api/names.ts";
 import { claimToFill, isCloned, wasClonedByCdi } from "../claim-to-fill.ts";
@@ -11,7 +10,7 @@ import { hasStagesLeft } from "../import-annotations.ts";
 import { bindsImmediately, findClass, honorsWaitForFirstConsumer, waitsForFirstConsumer } from "../storage-class.ts";
 import type { ImportView } from "./import-view.ts";
 
-/** All that this controller shows; "" is a claim that cannot be rendered. */
+/** Every phase that the controller sets; "" means that the PVC cannot be rendered. */
 export const PHASES = [
   "",
   "Pending",
@@ -37,7 +36,7 @@ export const PHASES = [
 
 export type DataVolumePhase = (typeof PHASES)[number];
 
-/** Left only by what is seen of a worker. */
+/** Only a worker's state ends these phases. */
 const IMPORTING: readonly DataVolumePhase[] = ["ImportScheduled", "ImportInProgress", "Paused"];
 
 /** By the target's clonePhase annotation. */
@@ -73,7 +72,7 @@ function boundPhase(
   before: DataVolumePhase | undefined,
 ): DataVolumePhase {
   if (view.isPrePopulated || view.isExternal) return "Succeeded";
-  // Filled by another controller before this one, in a way that this one cannot tell.
+  // An earlier controller filled it, in a way that this one does not recognise.
   if (view.path === "none" && before === "Succeeded") return "Succeeded";
   if (wasClonedByCdi(view.now) || (view.operation === "clone" && isCloned(view.claim) && holdsData(view)))
     return "Succeeded";
@@ -97,7 +96,7 @@ function transferPhase(view: ImportView, before: DataVolumePhase | undefined): D
   return isReady ? "UploadReady" : "UploadScheduled";
 }
 
-/** As far as a worker is known; undefined if none is. */
+/** The phase that follows from the worker's state; undefined without one. */
 function importPhase(view: ImportView, before: DataVolumePhase | undefined): DataVolumePhase | undefined {
   if (view.isPrePopulated || view.isExternal) return undefined;
   const podPhase = view.annotations[ANNOTATIONS.podPhase];
@@ -108,7 +107,7 @@ function importPhase(view: ImportView, before: DataVolumePhase | undefined): Dat
     return holdsData(view) ? "Succeeded" : "ImportInProgress";
   }
   if (podPhase === "Running") return "ImportInProgress";
-  // Another pod comes.
+  // The pod will be replaced.
   if (podPhase === "Failed") return "ImportScheduled";
   if (podPhase === "Unknown") return before !== undefined && IMPORTING.includes(before) ? before : "ImportScheduled";
   return view.isScheduled ? "ImportScheduled" : undefined;

@@ -1,6 +1,5 @@
 /**
- * Progress and restarts of a DataVolume (contract 2.4). Both come from annotations or from a worker's page, so only what has
- * their form is taken.
+ * A DataVolume's progress and restart count. Both come from untrusted annotations or metrics, so their format is validated.
  */
 import { ANNOTATIONS } from "../../api/names.ts";
 import type { ImportView } from "./import-view.ts";
@@ -11,10 +10,10 @@ const DONE = "100.0%";
 
 const PROGRESS = /^\d{1,3}(?:\.\d{1,2})?%$/;
 
-/** A worker that starts again every second has not got there in thirty years. */
+/** Nine digits last thirty years at one restart per second. */
 const RESTARTS = /^\d{1,9}$/;
 
-/** @returns undefined while there is no claim that it could be of */
+/** @returns undefined while there is no PVC */
 export function progressOf(view: ImportView, phase: DataVolumePhase): string | undefined {
   const { claim, path, before, annotations, now } = view;
   if (claim === undefined) return before.progress;
@@ -24,7 +23,7 @@ export function progressOf(view: ImportView, phase: DataVolumePhase): string | u
   return progressIn(now.progress) ?? progressIn(before.progress) ?? UNKNOWN;
 }
 
-/** Undefined: none, which is how it is written. */
+/** Undefined for zero, which the status omits. */
 export function restartsOf({ annotations, claim, before }: ImportView): number | undefined {
   if (claim === undefined) return before.restartCount;
   const text = annotations[ANNOTATIONS.podRestarts] ?? "";

@@ -1,6 +1,6 @@
 /**
- * The condition Running: what the worker does, or why there is none (contract 2.3, 5.8). It is what the claim's annotations say;
- * KubeVirt shows DataVolumeError where it is False with the reason `Error` or `ImagePullFailed`.
+ * The Running condition: the worker's state, or why there is no worker, from the PVC's annotations. KubeVirt shows
+ * DataVolumeError if it is False with the reason `Error` or `ImagePullFailed`.
  */
 import { parseGoBool } from "../../api/go-bool.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
@@ -26,7 +26,7 @@ export function runningFinding(view: ImportView, phase: DataVolumePhase): Findin
   return finding("Running", isRunning ? "True" : "False", reason, message);
 }
 
-/** The scheduler's own words say which nodes there are and what each of them lacks. */
+/** The scheduler's message says why each node does not fit. */
 function unschedulableText({ now: { worker } }: ImportView): string {
   const scheduled = worker?.status?.conditions?.find(({ type }) => type === "PodScheduled");
   const words = scheduled?.status === "True" ? undefined : scheduled?.message;

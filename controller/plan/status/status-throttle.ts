@@ -1,10 +1,7 @@
 /**
- * While so many imports wait for their turn that the API server is what they wait for, a status stays as it is for a while
- * after it was written, or after its claim was made: what comes between the beginning of an import and its end is over before
- * anybody has read it. With 2,000 at once that is two patches and an event less for each.
- *
- * What somebody acts on is never held back: the end, whatever is a warning (`status.ts`), and a first consumer that is waited
- * for, or no longer.
+ * Throttles status writes while the work queue is deep and the API server is the bottleneck. A status then stays unchanged for a
+ * while after its last write or the PVC's creation, which saves two patches and an event per import with 2,000 at once.
+ * Never delayed: the final phase, warnings (`status.ts`), and the start or end of a wait for a consumer.
  */
 import { ageMs } from "../../api/time.ts";
 import type { ImportView } from "./import-view.ts";
@@ -30,7 +27,7 @@ export function restOfCrowdMs(view: ImportView, phase: DataVolumePhase): number 
   return sinceMs >= 0 && sinceMs < HELD_MS ? HELD_MS - sinceMs : undefined;
 }
 
-/** NaN: nobody can tell. */
+/** NaN if unknown. */
 function sinceLastWordMs({ now: { now }, before: { conditions }, claim }: ImportView): number {
   if (conditions === undefined) return claim === undefined ? NaN : ageMs(claim, now);
   return now.getTime() - Math.max(...conditions.map(({ lastHeartbeatTime = "" }) => Date.parse(lastHeartbeatTime)));

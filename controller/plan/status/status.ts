@@ -1,6 +1,6 @@
 /**
- * The last step of a plan: what the DataVolume's status says of its import, in at most one patch, and the events that tell of
- * the difference (contract 2.2 to 2.5). KubeVirt starts virtual machines by it, people read it in `kubectl get` and `describe`.
+ * The status step: writes the DataVolume's status in at most one patch, with events for the changes. KubeVirt starts VMs by this
+ * status.
  */
 import type { DataVolumeStatus } from "../../api/cdi.ts";
 import type { ImportDraft } from "../draft.ts";
@@ -16,7 +16,7 @@ import { progressOf, restartsOf } from "./progress.ts";
 export function planStatus(draft: ImportDraft): void {
   const { now } = draft;
   const { dataVolume } = now;
-  // What is being deleted goes with all that it owns, and nobody reads it any more.
+  // A terminating DataVolume needs no status.
   if (dataVolume === undefined || dataVolume.metadata.deletionTimestamp !== undefined) return;
   const view = viewImport(now, dataVolume, draft.foundProblem);
   const restMs = restOfMomentMs(view);
@@ -28,7 +28,7 @@ export function planStatus(draft: ImportDraft): void {
   if (heldMs !== undefined) return draft.again(heldMs);
   const after: Record<keyof DataVolumeStatus, unknown> = {
     claimName: now.name,
-    // Absent is how "" and 0 are written.
+    // "" and 0 are stored as absent fields.
     phase: phase === "" ? null : phase,
     progress: progressOf(view, phase) ?? null,
     restartCount: restartsOf(view) ?? null,

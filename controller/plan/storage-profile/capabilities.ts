@@ -1,5 +1,5 @@
 /**
- * What the storage behind a provisioner can do (contract 9.3), as data. Keys are those of provisioner-key.ts: a provisioner's
+ * What the storage behind a provisioner can do, as data. Keys are those of provisioner-key.ts: a provisioner's
  * name, with a suffix where the parameters of a storage class make the difference.
  */
 import type { ClaimPropertySet, CloneStrategy } from "../../api/cdi.ts";

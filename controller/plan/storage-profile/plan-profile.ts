@@ -1,6 +1,6 @@
 /**
- * StorageProfile: what claims of a storage class may ask for (contract 9.1). There is one for each class, of its name. Its spec
- * is what a person knows better; its status is computed here, and alone is read.
+ * Plans the StorageProfile of each StorageClass, which has its name and holds the defaults for its PVCs. The spec holds an
+ * administrator's overrides; the status is computed here and is the only part that is read.
  */
 import { keyOf } from "../../api/action.ts";
 import type { Action } from "../../api/action.ts";
@@ -29,10 +29,10 @@ export interface ObservedProfile {
   readonly snapshotClasses: readonly SnapshotClass[];
 }
 
-/** Of a class: how its claims are to be copied. */
+/** A StorageClass annotation that selects the clone strategy. */
 const CLONE_STRATEGY = `${GROUP}/clone-strategy`;
 
-/** Of a snapshot class of Google's disks: its snapshots are images, which can be read more often. */
+/** A VolumeSnapshotClass parameter of GCE disks: snapshots are images, which can be restored more often. */
 const IMAGE_SNAPSHOTS: readonly [string, string] = ["snapshot-type", "images"];
 const PERSISTENT_DISK = "pd.csi.storage.gke.io";
 
@@ -41,7 +41,7 @@ const PROFILE_LABELS: StringMap = { [LABELS.app]: APP, [GROUP]: "" };
 /** Preferred first: shared by nodes, then written by one, then read only. */
 const MODE_ORDER: readonly AccessMode[] = ["ReadWriteMany", "ReadWriteOnce", "ReadOnlyMany", "ReadWriteOncePod"];
 
-/** As many as the API lets in. */
+/** The CRD's limit. */
 const MAX_SETS = 8;
 
 export function planProfile(observed: ObservedProfile): readonly Action[] {
@@ -68,14 +68,14 @@ export function planProfile(observed: ObservedProfile): readonly Action[] {
   ];
 }
 
-/** A profile that somebody wrote before there was the class is left. */
+/** A profile that was created before its class is kept. */
 function deletion(profile: StorageProfile | undefined): readonly Action[] {
   const { uid, deletionTimestamp, labels } = profile?.metadata ?? {};
   if (profile === undefined || uid === undefined || deletionTimestamp !== undefined) return [];
   return labels?.[GROUP] === undefined ? [] : [{ do: "delete", object: keyOf(profile), uid }];
 }
 
-/** Only where there are none: a person may have set others. */
+/** Sets only missing annotations, since an administrator may have set other values. */
 function annotationsFor(
   { snapshotClasses }: ObservedProfile,
   { provisioner }: StorageClass,
@@ -119,7 +119,7 @@ function statusOf(
   };
 }
 
-/** Without a provisioner, claims get what volumes are there. */
+/** Without a provisioner, the existing PVs decide. */
 function setsOf(
   { volumes }: ObservedProfile,
   { provisioner, metadata: { name } }: StorageClass,

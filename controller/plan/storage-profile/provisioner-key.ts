@@ -1,5 +1,5 @@
 /**
- * Which row of the capability table a storage class belongs to (contract 9.2): most often its provisioner's name; for some,
+ * Which row of the capability table a storage class belongs to: most often its provisioner's name; for some,
  * parameters of the class choose between kinds of storage that can do different things.
  */
 import type { StorageClass, StringMap } from "../../api/kube.ts";

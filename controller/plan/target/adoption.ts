@@ -1,6 +1,5 @@
 /**
- * Claims that were there before their DataVolume: restored from a backup, cloned by hand, or kept (contract 2.1). They are
- * taken as they are, and nothing is imported into them.
+ * Adopts PVCs that existed before their DataVolume: restored, cloned by hand, or retained. Nothing is imported into them.
  */
 import type { DataVolume } from "../../api/cdi.ts";
 import { parseGoBool } from "../../api/go-bool.ts";
@@ -10,7 +9,7 @@ import { controllerOf } from "../../api/ownership.ts";
 import { annotationsOf } from "../draft.ts";
 import type { ClusterFacts } from "../observed.ts";
 
-/** Whoever wrote that onto the claim says that it holds this DataVolume's disk. */
+/** The annotation asserts that the PVC holds this DataVolume's disk. */
 export function isPopulatedFor(claim: Claim, dataVolume: DataVolume): boolean {
   return annotationsOf(claim)[ANNOTATIONS.populatedFor] === dataVolume.metadata.name;
 }

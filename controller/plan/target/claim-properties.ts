@@ -1,5 +1,5 @@
 /**
- * Access modes and volume mode of a claim whose `storage` spec leaves them open (contract 3.3): from the class's storage
+ * Access modes and volume mode of a claim whose `storage` spec leaves them open: from the class's storage
  * profile, in its order of preference.
  */
 import type { ClaimPropertySet, ContentType } from "../../api/cdi.ts";

@@ -1,6 +1,6 @@
 /**
- * How much a claim asks for, so that a disk of the wanted size is usable on it (contract 3.4). The arithmetic is that of
- * importer/contract/target-size.ts, which the worker does backwards; both must agree to the byte.
+ * The PVC request that leaves room for a disk of the wanted size. The worker inverts this calculation
+ * (importer/contract/target-size.ts), and both must agree to the byte.
  */
 import { quantityInBytes } from "../../../importer/contract/quantity.ts";
 import { requiredSpace } from "../../../importer/contract/target-size.ts";
@@ -8,7 +8,7 @@ import type { Claim, ClaimSpec, Resources } from "../../api/kube.ts";
 import { overheadOf } from "../config-values.ts";
 import type { ClusterFacts } from "../observed.ts";
 
-/** Less is refused: it is no disk, and most often a forgotten suffix. */
+/** A smaller request is refused; it usually lacks its suffix. */
 export const SMALLEST_REQUEST = 1024 * 1024;
 
 /** The request, or why there is none. */

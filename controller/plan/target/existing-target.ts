@@ -1,6 +1,6 @@
 /**
- * A DataVolume and the claim that is already there: whose it is (contract 2.1), what became of a volume that was expected
- * (2.7), and what is left to do once it is filled.
+ * Handles a DataVolume whose PVC exists: its ownership, the binding of an expected static PV, and the work left once it is
+ * filled.
  */
 import type { DataVolume } from "../../api/cdi.ts";
 import { defined } from "../../api/defined.ts";
@@ -45,7 +45,7 @@ function adopt(draft: ImportDraft, dataVolume: DataVolume, target: Claim): void 
   }
 }
 
-/** The claim was made for volumes that were there: bound to one of them it is done; nothing is ever written to it. */
+/** The PVC was created for static PVs. It is done once bound to one of them, and is never written. */
 function awaitVolume(draft: ImportDraft, dataVolume: DataVolume, target: Claim): void {
   const { volumeName } = target.spec;
   if (target.status?.phase !== "Bound" || volumeName === undefined) return;
@@ -56,7 +56,7 @@ function awaitVolume(draft: ImportDraft, dataVolume: DataVolume, target: Claim):
     });
     remember(draft, dataVolume, target);
   } else if (wasProvisionedFor(target, draft.now.volume)) {
-    // An empty one that came instead; the next claim may have better luck.
+    // An empty PV was provisioned instead; the next PVC may bind the right one.
     draft.delete(target);
   } else {
     const message = `PVC ${target.metadata.name} is bound to volume ${volumeName}, which is none of those that were expected`;
@@ -64,7 +64,7 @@ function awaitVolume(draft: ImportDraft, dataVolume: DataVolume, target: Claim):
   }
 }
 
-/** What is written only when the claim is filled, on either side. */
+/** Metadata that is written, on either object, only once the PVC is filled. */
 function copyLate(draft: ImportDraft, dataVolume: DataVolume, target: Claim): void {
   if (isPopulatedFor(target, dataVolume)) remember(draft, dataVolume, target);
   const populatedFor = annotationsOf(dataVolume)[ANNOTATIONS.populatedFor];
@@ -86,14 +86,14 @@ function copyLate(draft: ImportDraft, dataVolume: DataVolume, target: Claim): vo
   draft.label(dataVolume, Object.fromEntries(found.filter(([, value]) => value !== undefined)));
 }
 
-/** So that the claim is not made, and filled, again where only the DataVolume was restored. */
+/** Keeps a DataVolume that is restored without its PVC from creating and filling a new one. */
 function remember(draft: ImportDraft, dataVolume: DataVolume, target: Claim): void {
   if (target.status?.phase === "Bound") {
     draft.annotate(dataVolume, { [ANNOTATIONS.prePopulated]: target.metadata.name });
   }
 }
 
-/** There until the DataVolume has succeeded; in between somebody may have deleted it. */
+/** Recreates the populator source if it is deleted before the DataVolume has succeeded. */
 function keepSource(draft: ImportDraft, dataVolume: DataVolume, target: Claim): void {
   const { source: found, cluster } = draft.now;
   const isDone =

@@ -1,5 +1,5 @@
 /**
- * The VolumeImportSource of a DataVolume (contract 4.2): what its target's dataSourceRef names. It is there until the
+ * The VolumeImportSource of a DataVolume: what its target's dataSourceRef names. It is there until the
  * DataVolume has succeeded, and goes with it.
  */
 import type { DataVolume, ImportSource, VolumeImportSource, VolumeUploadSource } from "../../api/cdi.ts";

@@ -1,5 +1,5 @@
 /**
- * Whether the target is filled through a populator or in place (contract 4.1). A provisioner that does not know what a
+ * Whether the target is filled through a populator or in place. A provisioner that does not know what a
  * dataSourceRef is binds an empty volume at once, so the populator path is for CSI provisioners alone.
  */
 import type { DataVolume } from "../../api/cdi.ts";

@@ -1,6 +1,6 @@
 /**
  * The spec of the target claim: `spec.pvc` as it stands, or `spec.storage` with its gaps filled in from the storage class and
- * its profile (contract 3.1 to 3.3), and its size made large enough for the disk (3.4).
+ * its profile, and its size made large enough for the disk (3.4).
  */
 import type { ContentType, DataVolume, StorageSpec } from "../../api/cdi.ts";
 import type { ClaimSpec, StorageClass } from "../../api/kube.ts";
@@ -77,7 +77,7 @@ function propertiesOfClass(
   return chooseProperties({ accessModes, volumeMode, contentType }, found.metadata.name, sets);
 }
 
-/** A class without an object is that of volumes made by hand; they say what they are (contract 3.2, the fourth step). */
+/** A class name without a StorageClass means static PVs, whose properties are used. */
 function propertiesWithoutClass(
   dataVolume: Pick<DataVolume, "metadata" | "spec">,
   storage: StorageSpec,

@@ -1,6 +1,6 @@
 /**
- * Volumes that are there already (contract 2.7, 3.2): an administrator, or a backup tool, made them for a claim that does not
- * exist yet. What they hold is kept, so nothing is ever imported into them.
+ * Static PVs that an administrator or backup tool created for a future PVC. Their content is kept, so nothing is imported into
+ * them.
  */
 import { quantityInBytes } from "../../../importer/contract/quantity.ts";
 import type { Claim, ClaimSpec, Volume } from "../../api/kube.ts";
@@ -10,7 +10,7 @@ import type { ClusterFacts } from "../observed.ts";
 import { findClass } from "../storage-class.ts";
 import { askedStorage } from "./claim-size.ts";
 
-/** Longer lists were not written by this controller; all annotations of an object together may have no more. */
+/** The limit for all annotations of an object, so the controller cannot have written a longer list. */
 const MAX_LIST_LENGTH = 256 * 1024;
 
 /** On a volume, by the provisioner that made it. */
@@ -51,7 +51,7 @@ export function listedVolumes(claim: Claim): readonly string[] | undefined {
   }
 }
 
-/** Made for this claim, so that it holds nothing that was there before. */
+/** Dynamically provisioned for this PVC, so it holds no earlier data. */
 export function wasProvisionedFor(claim: Claim, volume: Volume | undefined): boolean {
   const made = volume?.metadata.creationTimestamp;
   const asked = claim.metadata.creationTimestamp;

@@ -1,5 +1,5 @@
 /**
- * The target claim of a DataVolume: its rendered spec, and the labels and annotations of contract 3.5 and 5.1.
+ * The target claim of a DataVolume: its rendered spec, labels and annotations.
  */
 import type { DataVolume } from "../../api/cdi.ts";
 import { defined } from "../../api/defined.ts";
@@ -25,8 +25,7 @@ import { honorsWaitForFirstConsumer } from "../storage-class.ts";
 import { contentTypeOf } from "./render-claim.ts";
 
 /**
- * How the claim gets its content: through a populator, in place, by whoever understands the reference in its spec, or it has
- * it already, on one of these volumes.
+ * How the PVC is filled: by our populator, in place, by an external populator, or not at all because a static PV holds the data.
  */
 export type Filling =
   | { readonly by: "populator" }
@@ -34,7 +33,7 @@ export type Filling =
   | { readonly by: "others"; readonly usePopulator: boolean }
   | { readonly by: "volume"; readonly volumes: readonly string[] };
 
-/** What this controller writes about a claim while it is filled. On a DataVolume it would be somebody's copy of an old one. */
+/** The controller's own state annotations. On a DataVolume they would be stale copies from another PVC. */
 const STATE: ReadonlySet<string> = new Set<string>([
   // Describes another object, and would mislead whoever applies the claim.
   LAST_APPLIED,
@@ -107,7 +106,7 @@ export function targetClaim(
   };
 }
 
-/** The user's labels win over all but none is taken away. */
+/** The user's labels override ours, but cannot remove any. */
 function labelsFor(dataVolume: DataVolume, { volumeMode }: ClaimSpec, facts: ClusterFacts): StringMap {
   return {
     [LABELS.app]: APP,

@@ -1,7 +1,6 @@
 /**
- * The first step of a plan: a DataVolume gets its target claim, and on the populator path the VolumeImportSource that the claim
- * names. What cannot be made is reported as a problem and not tried again by the clock: it heals when a storage class, a
- * profile, a volume, a CSIDriver or the DataVolume's annotations change.
+ * The target step: creates a DataVolume's PVC, and on the populator path the VolumeImportSource that it names. A problem is
+ * reported and not requeued: a change of a class, profile, PV, CSIDriver or the DataVolume's annotations retries it.
  */
 import type { DataVolume, ImportSource } from "../../api/cdi.ts";
 import type { Claim, ClaimSpec, DataReference } from "../../api/kube.ts";
@@ -23,7 +22,7 @@ import { targetClaim, usesPopulator } from "./target-claim.ts";
 import type { Filling } from "./target-claim.ts";
 import { SOURCE_NOT_SUPPORTED, tellUnsupportedClaim, unsupportedReference, unsupportedSource } from "./unsupported.ts";
 
-/** The gate and the overhead are decided with the claim, for good; CDIConfig is made when the controller starts. */
+/** The feature gate and the overhead are fixed when the PVC is created, so wait for CDIConfig, which is created at startup. */
 const CONFIG_WAIT_MS = 1000;
 
 export function planTarget(draft: ImportDraft): void {
@@ -44,7 +43,7 @@ export function planTarget(draft: ImportDraft): void {
     draft.again(CONFIG_WAIT_MS);
     return;
   }
-  // A volume that is there already holds what a source would bring.
+  // A static PV already holds the data, so the source does not matter.
   if (!looksForVolumes(dataVolume) && tellUnsupported(draft, dataVolume)) return;
   const isClone = requestedOperation(dataVolume) === "clone";
   const asGiven = renderClaim(dataVolume, cluster);
@@ -90,7 +89,7 @@ function tellRejection(draft: ImportDraft): boolean {
   return true;
 }
 
-/** An API server that does not know references to other kinds lets the claim in without. */
+/** An API server without AnyVolumeDataSource silently drops the reference. */
 function tellDroppedReference(draft: ImportDraft, dataVolume: DataVolume, target: Claim): void {
   const reference = externalReference(dataVolume);
   if (reference === undefined || !isOfOthers(reference) || target.spec.dataSourceRef !== undefined) return;
@@ -98,7 +97,7 @@ function tellDroppedReference(draft: ImportDraft, dataVolume: DataVolume, target
   draft.problem("NoAnyVolumeDataSource", "The API server has dropped dataSourceRef: the PVC will stay empty");
 }
 
-/** What a DataVolume without a source of CDI's own is filled from, by others (contract 2.6). */
+/** The data source of a DataVolume that an external populator fills. */
 function externalReference({ spec }: DataVolume): DataReference | undefined {
   if (spec.source !== undefined || spec.sourceRef !== undefined) return undefined;
   const claim = spec.pvc ?? spec.storage;
@@ -114,7 +113,7 @@ function volumesFor(dataVolume: DataVolume, spec: ClaimSpec, { now }: ImportDraf
   return reservedVolumes(now.cluster, now.namespace, now.name, spec);
 }
 
-/** Undefined where it was reported why there is none. */
+/** Undefined if a problem was reported instead. */
 function chooseFilling(draft: ImportDraft, dataVolume: DataVolume, spec: ClaimSpec): Filling | undefined {
   const { cluster } = draft.now;
   if (tellUnsupported(draft, dataVolume)) return undefined;
@@ -138,7 +137,7 @@ function chooseFilling(draft: ImportDraft, dataVolume: DataVolume, spec: ClaimSp
   return { by: "others", usePopulator };
 }
 
-/** @returns whether there was something to tell */
+/** @returns whether a problem was reported */
 function tellUnsupported(draft: ImportDraft, dataVolume: DataVolume): boolean {
   const unsupported = unsupportedSource(dataVolume.spec) ?? unsupportedReference(externalReference(dataVolume));
   if (unsupported !== undefined) draft.problem(SOURCE_NOT_SUPPORTED, unsupported);

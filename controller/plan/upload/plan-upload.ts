@@ -1,5 +1,5 @@
 /**
- * The worker of an upload (contract 8.1): a server that waits for the upload proxy.
+ * The worker of an upload: a server that waits for the upload proxy.
  */
 import { TRANSFER_PORT } from "../../../importer/contract/transfer.ts";
 import type { Claim } from "../../api/kube.ts";

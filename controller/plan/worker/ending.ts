@@ -1,9 +1,8 @@
 /**
- * How a worker pod ended, if it did: what the containers' states and the termination message amount to (contract 5.7). Only
- * what another pod, or none at all, has to follow is an ending; a container that the kubelet starts again has not ended.
- *
- * A worker that ended with exit code 0 is not started again, so its import does not wait for the pod's phase, which a kubelet
- * changes more than a second after the container's state, or never beside a container that a mesh added.
+ * Classifies how a worker pod ended, from its container states and termination message. A container that the kubelet will restart
+ * has not ended.
+ * Exit code 0 is final, so the import does not wait for the pod's phase. That lags by over a second, and never changes if a mesh
+ * has added a sidecar.
  */
 import type { ContainerTermination, Pod } from "../../api/kube.ts";
 import { SCRATCH_VOLUME } from "./worker-pod.ts";
@@ -14,9 +13,9 @@ export type Ending =
   | { readonly how: "complete" }
   /** The next pod is to have scratch space. */
   | { readonly how: "scratch" }
-  /** The next pod is to write past the page cache. */
+  /** The next pod must use direct I/O. */
   | { readonly how: "out of memory"; readonly terminated: ContainerTermination }
-  /** No other pod would do better. */
+  /** A retry cannot help. */
   | { readonly how: "terminal"; readonly code: string; readonly message: string; readonly isChecksum: boolean }
   /** Evicted, or refused by its node: the pod is over, the import is not. */
   | { readonly how: "failed"; readonly reason: string; readonly message: string };
@@ -42,7 +41,7 @@ export function endingOf(pod: Pod): Ending | undefined {
     if (phase !== "Failed") return { how: "complete" };
   }
   const killed = [terminated, worker?.lastState?.terminated].find((one) => one?.reason === OUT_OF_MEMORY);
-  // A second time it is the kubelet's to start it again, after a while.
+  // If it already used direct I/O, the kubelet restarts it with backoff.
   if (killed !== undefined && !writesPastCache(pod)) return { how: "out of memory", terminated: killed };
   if (phase === "Succeeded") return { how: "complete" };
   if (phase !== "Failed") return undefined;
@@ -57,13 +56,13 @@ export function hasScratch({ spec }: Pod): boolean {
   return spec.volumes?.some(({ name }) => name === SCRATCH_VOLUME) === true;
 }
 
-/** Only whole words are taken for a success. */
+/** A truncated or unrecognised message never counts as success. */
 function unclear(words = ""): Ending {
   const message = `the worker's message is cut off, so the disk may be incomplete: ${words}`;
   return { how: "terminal", code: UNKNOWN_CODE, message, isChecksum: words.includes(CHECKSUM_TEXT) };
 }
 
-/** It cannot help to give it again. */
+/** Asking for scratch space again, while it has some, is a failure. */
 function asksForScratch(pod: Pod): Ending {
   if (!hasScratch(pod)) return { how: "scratch" };
   const message = "the worker asked for scratch space, although it had some";

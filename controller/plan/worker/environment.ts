@@ -1,9 +1,7 @@
 /**
- * The environment of a worker (contract 5.6), which importer/contract/config.ts reads: every variable that is not about a mounted file
- * is there, empty where there is nothing to say.
- *
- * Kubernetes replaces `$(NAME)` in values by other variables, secrets among them; what a user wrote is to arrive as written,
- * so each `$` is doubled, which stands for one.
+ * A worker's environment, which importer/contract/config.ts reads. Every variable is set, if only to "", except those that name a
+ * mounted file.
+ * Kubernetes expands `$(NAME)` from other variables, including secrets, so each `$` in a user's value is escaped as `$$`.
  */
 import type { Claim, EnvironmentVariable } from "../../api/kube.ts";
 import { overheadOf } from "../config-values.ts";

@@ -1,6 +1,6 @@
 /**
- * The pull method `node` (contract 5.4): the kubelet pulls the user's container image, with its own credentials and cache,
- * and a program that is copied into it hands the disk out to the worker beside it.
+ * The pull method `node`: the kubelet pulls the user's container image with its own credentials and cache, and a server that is
+ * copied into that container serves the disk to the worker.
  */
 import type { Container, PodVolume } from "../../api/kube.ts";
 import type { ControllerSettings } from "../observed.ts";

@@ -1,6 +1,6 @@
 /**
- * Names of what is made for a claim (contract 5.3). They are fixed, so that two controllers, or one that was killed, collide
- * instead of making two; and they are CDI's, so that people and tools find what they look for.
+ * Names of the objects created for a PVC. They are deterministic, so a repeated create conflicts instead of duplicating, and they
+ * are CDI's, which people and tools expect.
  */
 import type { Claim } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";

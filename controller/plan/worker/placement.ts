@@ -44,7 +44,7 @@ export function readPlacement(cdi: Cdi | undefined, annotations: StringMap): Pla
   return { placement };
 }
 
-/** Undefined: there is none. What is no JSON, or too long, is null, which none of them may be. */
+/** Undefined if absent; null, which is never valid, if it is too long or not JSON. */
 function readAnnotation(annotations: StringMap, name: string): unknown {
   const text = annotations[name];
   if (text === undefined || text === "") return undefined;

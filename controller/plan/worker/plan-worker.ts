@@ -1,6 +1,6 @@
 /**
- * The worker of an import (contract 5): at most one pod, which writes the claim to fill, and what is known of it on that claim.
- * It knows nothing of DataVolumes but where the worker may run; its order is in the claim's annotations, and so is its result.
+ * The worker step: keeps at most one pod that writes the PVC to fill. The request and the result are both in that PVC's
+ * annotations; only the placement comes from the DataVolume.
  */
 import type { Claim, Pod } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
@@ -22,7 +22,7 @@ import { scratchClaim } from "./scratch-claim.ts";
 import { startWorker } from "./start-worker.ts";
 import { isLeaving, isWorkerOf, removeEndedWorker, removeWithClaim, removeWorker } from "./worker-removal.ts";
 
-/** Until the garbage collector has taken what was somebody else's. */
+/** The wait for the garbage collector to remove another owner's objects. */
 const LEFTOVERS_GONE_AFTER_MS = 5000;
 
 /** Creates the worker of a claim that needs one, or says why not. */
@@ -36,7 +36,7 @@ export function planWorker(draft: ImportDraft, startPod: StartWorker = startWork
     if (worker !== undefined) removeWithClaim(draft, worker);
     return;
   }
-  // The next pass has it.
+  // The PVC is created in this pass; continue in the next.
   if (claim.metadata.uid === undefined) return;
   if (worker !== undefined && !isWorkerOf(worker, claim)) return reportStranger(draft, claim, worker);
   if (annotationsOf(claim)[ANNOTATIONS.podPhase] === "Succeeded") {
@@ -65,7 +65,7 @@ function planAfterFailure(draft: ImportDraft, claim: Claim, startPod: StartWorke
 function start(draft: ImportDraft, claim: Claim, startPod: StartWorker): void {
   if (isLeaving(draft.now.dataVolume) || isFilledOtherwise(draft.now)) return;
   if (annotationsOf(claim)[ANNOTATIONS.importRequiresScratch] === "true" && draft.now.scratch !== undefined) {
-    // Of the pod before: a new pod that mounts it would keep it from going.
+    // The previous pod's scratch PVC: mounting it again would block its deletion.
     return waitForScratchName(draft, claim, draft.now.scratch);
   }
   startPod(draft, claim);
@@ -103,7 +103,7 @@ function planScratch(draft: ImportDraft, claim: Claim, worker: Pod): boolean {
     return true;
   }
   if (scratch.metadata.uid === undefined || (isControlledBy(scratch, worker) && !isLeaving(scratch))) return true;
-  // It is not this pod's to write, or cannot go while the pod mounts it.
+  // The scratch PVC belongs to another pod, or cannot be deleted while this one mounts it.
   removeWorker(draft, worker);
   return false;
 }
@@ -116,7 +116,7 @@ function waitForScratchName(draft: ImportDraft, claim: Claim, scratch: Claim): v
   noteState(draft, claim, stopped("ErrStartingPod", message), { event: "ErrStartingPod" });
 }
 
-/** A pod of the worker's name: of an earlier claim of the same name, until the garbage collector has taken it, or anybody's. */
+/** Reports a foreign pod with the worker's name, such as that of an earlier PVC which is not yet garbage collected. */
 function reportStranger(draft: ImportDraft, claim: Claim, { metadata }: Pod): void {
   draft.again(LEFTOVERS_GONE_AFTER_MS);
   const isLeftover = metadata.ownerReferences?.some(({ kind, name }) => {

@@ -1,12 +1,12 @@
 /**
- * Annotations that a worker pod takes over from the claim that it fills (contract 5.5): networks for whoever needs one, and
- * what keeps service meshes out, whose containers would hold the pod open after the worker has ended.
+ * Annotations that a worker pod inherits from its PVC: extra networks, and opt-outs from service meshes, whose sidecars would
+ * keep the pod running after the worker exits.
  */
 import type { KubeObject, StringMap } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import { annotationsOf } from "../draft.ts";
 
-/** Undefined: not there unless asked for. */
+/** Default values; undefined: set only on request. */
 const USUAL: Readonly<Record<string, string | undefined>> = {
   "k8s.v1.cni.cncf.io/networks": undefined,
   "v1.multus-cni.io/default-network": undefined,

@@ -1,9 +1,8 @@
 /**
- * Certificates that a worker trusts when it goes through the cluster's proxy (contract 5.4). The administrator's ConfigMap is in
- * the controller's namespace, where no worker can mount it; so each claim has a copy beside it, which goes with the claim.
- *
- * Better than CDI, whose copy stays as it was made: while an import is not done, its copy follows the administrator's. A worker
- * that fails for a certificate that has expired is started again by its kubelet, and then finds the new one.
+ * The CA certificates of the import proxy. Workers cannot mount the administrator's ConfigMap in the controller's namespace, so
+ * each PVC owns a copy.
+ * Unlike CDI's, the copy follows the original until the import is done. A worker that fails on an expired certificate finds the
+ * new one when the kubelet restarts it.
  */
 import type { Claim, ConfigMap, KubeObject, Pod } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
@@ -26,12 +25,12 @@ export function proxyConfigMapName(claimName: string): string {
   return joinName("import-proxy-cm", claimName);
 }
 
-/** Undefined: CDIConfig names no certificates, or the worker asks nobody for anything. */
+/** Undefined if CDIConfig names no certificates, or the worker makes no requests. */
 export function proxyCertificatesFor({ source }: WorkerRequest, { proxyCertificates }: ClusterFacts) {
   return source === "none" ? undefined : proxyCertificates;
 }
 
-/** The claim whose copy is in use, or is about to be used again, so that somebody has to look at it; undefined: there is none. */
+/** The PVC whose copy is or will soon be in use, and so must be checked; undefined if there is none. */
 export function claimWithProxyCopy(observed: ObservedImport): Claim | undefined {
   const claim = claimToFill(observed);
   const annotations = annotationsOf(claim);
@@ -49,7 +48,7 @@ export function provideProxyCopy(draft: ImportDraft, claim: Claim, certificates:
   else draft.create(proxyConfigMap(claim, certificates, cluster));
 }
 
-/** To be called while a worker may read its copy. What somebody has deleted is made again. */
+/** Call while a worker may read its copy. A deleted copy is recreated. */
 export function refreshProxyCopy(draft: ImportDraft, claim: Claim): void {
   const { proxyCopy, cluster, rejected } = draft.now;
   const { proxyCertificates: certificates } = cluster;
@@ -68,7 +67,7 @@ function update(draft: ImportDraft, copy: ConfigMap, { data, binaryData }: Certi
   });
 }
 
-/** A stranger's is left alone. */
+/** A ConfigMap with another owner is left alone. */
 function isCopyOf(copy: ObservedImport["proxyCopy"], claim: Claim): copy is ConfigMap {
   return copy !== undefined && copy !== "none" && isControlledBy(copy, claim);
 }

@@ -1,9 +1,6 @@
 /**
- * From the worker pod to the annotations of its claim (contract 5.7): they outlive the pod, and everybody reads them, the rest
- * of this plan first.
- *
- * A write that says nothing new is not made, and what passes in a moment is not written: a pod that is starting, as all do, is
- * mentioned when it takes long.
+ * Records the worker pod's state in its PVC's annotations, which outlive the pod and are read by the later steps and by clients.
+ * Unchanged and short-lived states are not written: a starting pod is reported only if it is slow.
  */
 import { usableSpace } from "../../../importer/contract/target-size.ts";
 import type { Claim, Pod } from "../../api/kube.ts";
@@ -26,7 +23,7 @@ import { TLS_VOLUME } from "./task-pod.ts";
 import { parseTermination } from "./termination-message.ts";
 import { isLeaving, removeEndedWorker, removeWorker } from "./worker-removal.ts";
 
-/** A pod that has not started by then is worth a word. */
+/** A pod that has not started by then is reported. */
 const STARTS_WITHIN_MS = 10_000;
 
 /** A pod that failed earlier than that was refused by its node, and the next one would be, too. */
@@ -45,14 +42,14 @@ const LEGACY_PREALLOCATION_TEXT = "Preallocation applied";
 
 export function reportWorker(draft: ImportDraft, claim: Claim, pod: Pod): void {
   const ending = endingOf(pod);
-  // What follows a pod that is on its way out, follows when it is gone; what it achieved counts.
-  // Not for a clone, whose worker is deleted when a writer may have changed the source.
+  // A terminating pod is replaced only once it is gone, but its result counts. Not for a clone, whose worker is deleted when a
+  // writer may have changed the source.
   const counts = operationOfFilled(claim) !== "clone" && (ending?.how === "complete" || ending?.how === "terminal");
   if (isLeaving(pod) && !counts) return;
   if (ending !== undefined) return reportEnding(draft, claim, pod, ending);
   const state = stateWithWarning(draft, pod);
   if (isStarting(claim, pod, state)) {
-    // No node starts it before its claim is bound, and of that the condition Bound tells.
+    // The pod cannot start before its PVC is bound, which the Bound condition reports.
     if (claim.status?.phase !== "Bound") return;
     const restMs = STARTS_WITHIN_MS - Math.min(ageMs(draft, pod), boundMs(draft));
     if (restMs > 0) return draft.again(restMs);
@@ -96,7 +93,7 @@ export function ensureLabel(draft: ImportDraft, claim: Claim): void {
   if (claim.metadata.labels?.[LABELS.app] === undefined) draft.label(claim, { [LABELS.app]: APP });
 }
 
-/** On the populator path it is told when the target has the volume. */
+/** On the populator path, success is reported after the handover instead. */
 export function tellSuccess(draft: ImportDraft, claim: Claim): void {
   const { target } = draft.now;
   if (target?.metadata.uid !== claim.metadata.uid) return;
@@ -175,7 +172,7 @@ function tellShortDisk(draft: ImportDraft, claim: Claim, diskSize: number): void
   );
 }
 
-/** Whatever the pod is doing. */
+/** Annotations that are set in every state of the pod. */
 function seenAnnotations(claim: Claim, pod: Pod): MapChange {
   return {
     [podNameAnnotation(claim)]: pod.metadata.name,
@@ -185,14 +182,14 @@ function seenAnnotations(claim: Claim, pod: Pod): MapChange {
   };
 }
 
-/** The most of all pods so far: a new one starts from none. */
+/** The maximum over all pods so far, since a new pod starts from zero. */
 function restartsOf(claim: Claim, pod: Pod): string {
   const before = annotationsOf(claim)[ANNOTATIONS.podRestarts] ?? "";
   const counted = workerStatus(pod)?.restartCount ?? 0;
   return String(Math.max(/^\d{1,9}$/.test(before) ? Number(before) : 0, counted));
 }
 
-/** A claim that has no volume yet is no fault of the nodes; the condition Bound tells of it. */
+/** An unbound PVC is not a scheduling problem; the Bound condition reports it. */
 function isUnschedulable({ status }: Pod): boolean {
   if ((status?.phase ?? "Pending") !== "Pending") return false;
   const condition = status?.conditions?.find(({ type }) => type === "PodScheduled");
@@ -200,8 +197,8 @@ function isUnschedulable({ status }: Pod): boolean {
 }
 
 /**
- * A container that waits for a volume says so to nobody; the kubelet's events do. Those of the scheduler are past by then, and
- * of a claim that is not bound the condition Bound tells.
+ * Only the kubelet's events say that a container waits for a volume. Scheduler events are outdated by then, and the Bound
+ * condition reports an unbound PVC.
  */
 function stateWithWarning({ now: { workerWarning } }: ImportDraft, pod: Pod): RunningState | undefined {
   const state = runningState(pod);
@@ -226,7 +223,7 @@ function hasCrashed(pod: Pod): boolean {
   return terminated !== undefined && terminated.exitCode !== 0;
 }
 
-/** As workers that end with a plain text say it. */
+/** For workers whose termination message is plain text. */
 function saysPreallocated(pod: Pod): boolean {
   return workerStatus(pod)?.state?.terminated?.message?.includes(LEGACY_PREALLOCATION_TEXT) === true;
 }
@@ -240,7 +237,7 @@ function boundMs({ now: { volume, now } }: ImportDraft): number {
   return sinceMs(volume?.status?.lastPhaseTransitionTime, now);
 }
 
-/** Where nobody says since when: for as long as can be. */
+/** An unknown time counts as infinitely long ago. */
 function sinceMs(time: string | undefined, now: Date): number {
   const at = Date.parse(time ?? "");
   return Number.isNaN(at) ? Number.MAX_SAFE_INTEGER : now.getTime() - at;

@@ -1,5 +1,5 @@
 /**
- * Endings that stay, and how a user takes one back: by giving the annotation `decant.dev/retry` a value that it did not have.
+ * Terminal failures, and how a user retries one: by giving the annotation `decant.dev/retry` a new value.
  */
 import type { Claim } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
@@ -8,7 +8,7 @@ import { annotationsOf } from "../draft.ts";
 import type { MapChange } from "../action-list.ts";
 import type { ObservedImport } from "../observed.ts";
 
-/** In bytes: it is written to the claim once more, whose annotations have a limit together. */
+/** In bytes. The value is copied to the PVC, whose annotations share a size limit. */
 const MAX_RETRY = 1024;
 
 /** No other worker is to be started. */
@@ -28,7 +28,7 @@ export function isRetryDue(observed: ObservedImport, claim: Claim): boolean {
   return asked !== undefined && asked !== annotationsOf(claim)[ANNOTATIONS.retried];
 }
 
-/** As before the first try, but for the count of restarts. */
+/** Resets the worker's annotations, except for the restart count. */
 export const FRESH_START: MapChange = {
   [ANNOTATIONS.terminal]: undefined,
   [ANNOTATIONS.importFatalError]: undefined,

@@ -1,6 +1,5 @@
 /**
- * Why no worker was started, or none goes on: kept in the claim's annotations for the condition Running, and told once as an
- * event where the claim has no DataVolume that speaks for it.
+ * Records why no worker runs: in the PVC's annotations, for the Running condition, and as one event if the PVC has no DataVolume.
  */
 import type { Claim } from "../../api/kube.ts";
 import { annotationsOf } from "../draft.ts";
@@ -11,8 +10,8 @@ import { runningAnnotations } from "./running-state.ts";
 import type { RunningState } from "./running-state.ts";
 
 /**
- * Writes a state of the import to its claim.
- * @param event reason of a Warning, told where the state is news; undefined: nothing to warn of
+ * Writes the import's state to its PVC.
+ * @param event the reason of a Warning event for a changed state; undefined for no event
  */
 export function noteState(
   draft: ImportDraft,

@@ -1,6 +1,5 @@
 /**
- * What the containers of a worker pod are doing, as the three annotations that become a DataVolume's condition Running
- * (contract 5.8). KubeVirt reads the reasons, people the messages.
+ * Maps a worker's container states to the three annotations that become the Running condition. KubeVirt matches on the reasons.
  */
 import { MAX_MESSAGE_LENGTH } from "../../../importer/contract/termination.ts";
 import { cutText } from "../../api/cut-text.ts";
@@ -25,7 +24,7 @@ const PULL_FAILED_TEXT = "failed to pull image";
 
 const BACK_OFF = "CrashLoopBackOff";
 
-/** All of them mean one thing, for which programs know one text. */
+/** All map to the one message that programs match on. */
 const TOO_SMALL_TEXTS = [
   "is larger than the reported available",
   "no space left on device",
@@ -36,7 +35,7 @@ const TOO_SMALL = "DataVolume too small to contain image";
 
 export const COMPLETE = "Import Complete";
 
-/** Undefined: nothing is known that was not known before. */
+/** Undefined if the pod's status adds nothing. */
 export function runningState(pod: Pod): RunningState | undefined {
   const statuses = pod.status?.containerStatuses ?? [];
   const init = pod.status?.initContainerStatuses ?? [];
@@ -61,7 +60,7 @@ export function terminatedState(terminated: ContainerTermination): RunningState 
   const { exitCode, message = "" } = terminated;
   const reason = terminated.reason ?? (exitCode === 0 ? "Completed" : "Error");
   const said = exitCode === 0 ? parseTermination(message) : undefined;
-  // A blank device has nothing to say.
+  // A blank block volume leaves no termination message.
   if (exitCode === 0 && (said !== undefined || message === "")) return stopped(reason, said?.message ?? COMPLETE);
   if (message === "") return stopped(reason, `the worker ended with exit status ${exitCode} and no message`);
   return stopped(message.includes(PULL_FAILED_TEXT) ? PULL_FAILED : reason, simplified(message));
@@ -84,7 +83,7 @@ export function runningAnnotations({ running, message, reason }: RunningState): 
   };
 }
 
-/** The kubelet sorts them by name, but a stranger's kubelet may not. */
+/** Looks up by name, since not every kubelet sorts the statuses. */
 export function workerStatus(pod: Pod): ContainerStatus | undefined {
   return pod.status?.containerStatuses?.find(({ name }) => isPodRole(name));
 }
@@ -99,7 +98,7 @@ function imageOf({ spec }: Pod, { name, image }: ContainerStatus): string {
   return container?.image ?? image ?? "";
 }
 
-/** CDI says no more than that a volume is too small; a worker of ours says by how much, and what would do. */
+/** CDI only says that the volume is too small; our worker adds by how much, and a size that would fit. */
 export function simplified(text: string): string {
   return TOO_SMALL_TEXTS.some((known) => text.includes(known)) ? `${TOO_SMALL}: ${text}` : text;
 }

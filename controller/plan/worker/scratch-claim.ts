@@ -1,5 +1,5 @@
 /**
- * Scratch space (contract 5.9): a claim for one worker pod that asked for it. The pod owns it, so that it goes with the pod.
+ * Scratch space: a claim for one worker pod that asked for it. The pod owns it, so that it goes with the pod.
  * It holds the image as it is stored, which is taken to be no larger than the disk.
  */
 import { quantityInBytes } from "../../../importer/contract/quantity.ts";
@@ -45,7 +45,7 @@ export function scratchClaim(claim: Claim, pod: Pod, isPrime: boolean, facts: Cl
   };
 }
 
-/** In bytes: a filesystem on which the largest disk of the claim has room (contract 3.4). */
+/** In bytes: a filesystem on which the largest disk of the claim has room. */
 function scratchSize(claim: Claim, spec: Claim["spec"], facts: ClusterFacts): number {
   const request = quantityInBytes(claim.spec.resources?.requests?.["storage"] ?? "") ?? 0;
   const disk = usableSpace(Number(overheadOf(facts, claim.spec)), request);

@@ -1,6 +1,6 @@
 /**
- * Whether a worker is started now (contract 5.2, 6.2): when its claim is one that may be filled, nobody else uses it, and it is
- * this import's turn. Whoever waits says why.
+ * Decides whether a worker starts now: its PVC may be filled, no other pod uses it, and the import limits allow it. Otherwise it
+ * reports why not.
  */
 import type { Placement } from "../../api/cdi.ts";
 import type { Claim } from "../../api/kube.ts";
@@ -24,10 +24,10 @@ import type { TaskPod } from "./task-pod.ts";
 import { workerPod } from "./worker-pod.ts";
 import { isBlankDevice, isStage, readOverrides, readRequest } from "./worker-request.ts";
 
-/** Nothing in the cluster may change when another import ends, or a user of the claim. */
+/** Polled, because the end of another import or of a pod using the PVC may not requeue this one. */
 const LOOKS_AGAIN_AFTER_MS = 5000;
 
-/** Contract 6.2. A prime always binds at once. */
+/** A prime always binds immediately. */
 export function mayFill(claim: Claim, { cluster, target }: ObservedImport): boolean {
   const phase = claim.status?.phase ?? "Pending";
   if (phase !== "Pending") return phase === "Bound";
@@ -51,7 +51,7 @@ export function startWorker(draft: ImportDraft, claim: Claim): void {
   const turn = waitsForTurn(claim, cluster);
   if (turn !== undefined) {
     draft.again(LOOKS_AGAIN_AFTER_MS);
-    // The claim is left as it is: this is about the controller, and passes.
+    // Not recorded on the PVC: the wait is temporary and concerns the controller.
     return draft.problem("WaitingForTurn", turn, { condition: "Running" });
   }
   const certificates = proxyCertificatesFor(request, cluster);
@@ -103,13 +103,13 @@ function noteRetry(draft: ImportDraft, claim: Claim): void {
   if (retry !== undefined) draft.annotate(claim, { [ANNOTATIONS.retried]: retry });
 }
 
-/** Nobody but a worker would have it bound. */
+/** True if only a worker pod would get the PVC bound. */
 function needsFirstConsumer(claim: Claim, facts: ClusterFacts): boolean {
   if (claim.status?.phase === "Bound" || annotationsOf(claim)[ANNOTATIONS.selectedNode] !== undefined) return false;
   return waitsForFirstConsumer(findClass(facts, claim.spec.storageClassName));
 }
 
-/** As a worker that ended at once would leave it. */
+/** Annotates the PVC as if a worker had succeeded. */
 function completeWithoutWorker(draft: ImportDraft, claim: Claim): void {
   ensureLabel(draft, claim);
   const annotations = completeAnnotations(claim, workerName(claim.metadata.name));
@@ -121,7 +121,7 @@ function refuse(draft: ImportDraft, claim: Claim, reason: string, message: strin
   noteState(draft, claim, stopped(reason, message), { event: reason });
 }
 
-/** Undefined: it does not have to wait. Where a worker will run is known where its claim has a node. */
+/** The reason to wait, or undefined. The per-node limit applies only if the PVC has a selected node. */
 function waitsForTurn(claim: Claim, cluster: ClusterFacts): string | undefined {
   const { maxImports, maxImportsPerNode } = cluster.settings;
   if (maxImports === 0 && maxImportsPerNode === 0) return undefined;
@@ -136,7 +136,7 @@ function waitsForTurn(claim: Claim, cluster: ClusterFacts): string | undefined {
   return `waiting for another import on node ${node} to end: at most ${maxImportsPerNode} run there at a time`;
 }
 
-/** Of the pod, or of what is made for it before. */
+/** Reports that the pod, or an object that it needs, was rejected. */
 function reportRejection(draft: ImportDraft, claim: Claim, rejected: Rejection): void {
   const name = workerNameOf(claim);
   const reason = rejectionReason(rejected, "ErrStartingPod");

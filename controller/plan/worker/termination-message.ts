@@ -1,6 +1,6 @@
 /**
- * What a worker said when it ended, as far as it can be believed (contract 5.8, importer/contract/termination.ts). The text passed
- * through an image that a user may have chosen: each field is taken by its type, and whatever else is there is left out.
+ * Parses a worker's termination message (importer/contract/termination.ts). It is untrusted, since a user may have chosen the
+ * image: each field is checked by type, and unknown fields are dropped.
  */
 import { consequences } from "../../../importer/contract/outcome.ts";
 import type { ErrorCode } from "../../../importer/contract/outcome.ts";
@@ -13,7 +13,7 @@ import { GROUP } from "../../api/names.ts";
 const DISK_LABEL = /^(?:[\w.-]{1,200}\.)?kubevirt\.io\/[A-Za-z0-9](?:[\w.-]{0,61}[A-Za-z0-9])?$/;
 /** What the API lets in as a label's value. */
 const LABEL_VALUE = /^(?:[A-Za-z0-9](?:[\w.-]{0,61}[A-Za-z0-9])?)?$/;
-/** These steer controllers, and no image may. */
+/** These labels affect controllers, so an image may not set them. */
 const STEERING_LABEL = new RegExp(String.raw`^(?:.*\.)?${GROUP.replaceAll(".", String.raw`\.`)}/`);
 
 /** Undefined: it is not the JSON form. */
@@ -34,8 +34,8 @@ export function parseTermination(text: string | undefined): TerminationMessage |
 }
 
 /**
- * It begins as the JSON form does, and is no JSON: the kubelet keeps 12 KiB of all containers of a pod together, and somebody may
- * have put more of them beside the worker. What was cut off may be that it failed.
+ * True for truncated JSON. The kubelet keeps 12 KiB for all containers of a pod, and sidecars may have been added. The missing
+ * part might report a failure.
  */
 export function isCutOff(text: string | undefined): boolean {
   return text?.startsWith("{") === true && parseTermination(text) === undefined;

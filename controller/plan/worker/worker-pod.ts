@@ -1,6 +1,6 @@
 /**
- * The worker pod as it is created (contract 5.4): one container that writes the claim, without privileges, as user 107, which
- * is the user of virtual machines. It talks to nobody but its source; what it needs to know is in its environment and mounts.
+ * Builds the importer pod: one unprivileged container that writes the PVC as user 107, the user of VMs. It contacts only its
+ * source, and is configured by its environment and mounts.
  */
 import type { Placement } from "../../api/cdi.ts";
 import { defined } from "../../api/defined.ts";
@@ -84,7 +84,7 @@ export function workerPod({ claim, target, request, placement, cluster }: Worker
   };
 }
 
-/** The order that its mounts are listed in is the contract's. */
+/** The mounts are in CDI's order. */
 function mountsOf(claim: Claim, request: WorkerRequest, cluster: ClusterFacts): readonly Mount[] {
   const claimName = scratchName(claim.metadata.name);
   const scratch = { volume: { name: SCRATCH_VOLUME, persistentVolumeClaim: { claimName } }, path: "/scratch" };

@@ -1,10 +1,9 @@
 /**
- * When a worker pod goes: at once when its claim does, which cannot go before it; after its end, unless somebody wants to
- * look at it (contract 5.1, `pod.retainAfterCompletion`). That of a prime stays until the volume is the target's: until then
- * it says when it ended (`status/handing-over.ts`).
- *
- * It is never left to the garbage collector. That took the worker with a prime that was deleted in the foreground: one write
- * of ours less, and ten calls of kube-controller-manager more, two lists of all pods of the namespace among them.
+ * Deletes worker pods: at once if their PVC is terminating, since they block that; otherwise after they exit, unless
+ * `pod.retainAfterCompletion` is set. A prime's worker stays until the handover is done, because `status/handing-over.ts` reads
+ * its exit time.
+ * Leaving this to the garbage collector would save one write, but cost kube-controller-manager ten calls, two of which list all
+ * pods of the namespace.
  */
 import type { Claim, KubeObject, Pod } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
@@ -18,7 +17,7 @@ export function isLeaving(object: KubeObject | undefined): boolean {
   return object?.metadata.deletionTimestamp !== undefined;
 }
 
-/** Made for this claim: others may have taken a worker's name. */
+/** Checks the owner, since another pod may have a worker's name. */
 export function isWorkerOf({ metadata: { ownerReferences = [] } }: Pod, claim: Claim): boolean {
   return ownerReferences.some(({ uid }) => uid === claim.metadata.uid);
 }
@@ -27,19 +26,19 @@ export function removeWorker(draft: ImportDraft, pod: Pod): void {
   if (!isLeaving(pod)) draft.delete(pod);
 }
 
-/** Of a claim that is not to be filled any more, or that is on its way out. */
+/** For a PVC that is terminating or no longer needs filling. */
 export function removeWithClaim(draft: ImportDraft, pod: Pod): void {
   const claim = claimToFill(draft.now) ?? draft.now.target;
   if (claim !== undefined && isWorkerOf(pod, claim)) removeWorker(draft, pod);
 }
 
-/** To be called when what it left behind is on its way to the claim's annotations. */
+/** Call once the pod's result is being written to the PVC's annotations. */
 export function removeEndedWorker(draft: ImportDraft, pod: Pod): void {
   const isRetained = annotationsOf(claimToFill(draft.now))[ANNOTATIONS.podRetain] === "true";
   if (!isRetained && !isHandingOver(draft.now)) removeWorker(draft, pod);
 }
 
-/** The prime is filled, and its volume not yet the target's, or not yet what it was. */
+/** The prime is filled, but its PV is not yet rebound or its reclaim policy not yet restored. */
 function isHandingOver(now: ObservedImport): boolean {
   const { target, promised } = now;
   const claim = claimToFill(now);

@@ -1,6 +1,6 @@
 /**
- * What a worker is to do, read from the annotations of the claim that it fills (contract 5.1, the rows marked R). Whoever
- * made the claim wrote them: an unknown word counts as its default, as CDI has it, and no text is taken for more than a text.
+ * Reads a worker's request from the annotations of the PVC that it fills. They are untrusted: an unknown value means the default,
+ * as in CDI, and text is never interpreted.
  */
 import type { ContentType } from "../../api/cdi.ts";
 import { cutText } from "../../api/cut-text.ts";
@@ -58,7 +58,7 @@ export function readRequest(claim: Claim): WorkerRequest {
 
 export function requestFrom(annotations: StringMap): WorkerRequest {
   const source = SOURCES.find((known) => known === annotations[ANNOTATIONS.importSource]) ?? "http";
-  // Of a blank disk nothing is asked but what it is to be.
+  // A blank disk ignores all source settings.
   const given = (name: string): string => (source === "none" ? "" : (annotations[name] ?? ""));
   const optional = (name: string): string | undefined => given(name) || undefined;
   const headers = (prefix: string): readonly string[] => (source === "none" ? [] : numbered(annotations, prefix));
@@ -91,13 +91,13 @@ export function requestFrom(annotations: StringMap): WorkerRequest {
   };
 }
 
-/** Nothing has to be written: a device without an image is what it was. */
+/** A blank block volume needs no writes. */
 export function isBlankDevice(claim: Claim): boolean {
   const { source, preallocation } = readRequest(claim);
   return claim.spec.volumeMode === "Block" && source === "none" && !preallocation;
 }
 
-/** One copy of several, of which each needs what the one before it left; this controller makes whole ones only. */
+/** True for a stage of a multi-stage import, which is not supported. */
 export function isStage({ checkpoint: { current, previous, final } }: WorkerRequest): boolean {
   return current !== "" && (final !== "true" || previous !== "");
 }
