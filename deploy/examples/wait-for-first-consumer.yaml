@@ -1,5 +1,5 @@
 # Where the storage class waits for the first consumer, so does the import: it runs on the node that the scheduler chooses for the
-# pod, and the pod starts when the disk is there.
+# pod. On a CSI class the pod starts when the disk is complete; on others it runs first, and finds no disk yet.
 apiVersion: cdi.kubevirt.io/v1beta1
 kind: DataVolume
 metadata:
@@ -9,6 +9,7 @@ spec:
     http:
       url: https://cloud.debian.org/images/cloud/bookworm/latest/debian-12-generic-amd64.qcow2
   storage:
+    # storageClassName: a class with volumeBindingMode WaitForFirstConsumer, unless that is the default
     resources:
       requests:
         storage: 10Gi
