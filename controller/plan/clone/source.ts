@@ -1,5 +1,5 @@
 /**
- * Finds a clone's source, and checks that the clone may read it (contract 7.1, 7.5). Permission comes first, so that no
+ * Finds a clone's source, and checks that the clone may read it. Permission comes first, so that no
  * message reveals the state of a PVC or snapshot in another namespace.
  */
 import { quantityInBytes } from "../../../importer/contract/quantity.ts";
@@ -88,7 +88,11 @@ export function findSource(source: CloneSource, now: ObservedImport): FoundSourc
   const missing = withoutSource(`The source ${describeSource(source)} does not exist`);
   if (kind === "pvc") {
     const object = lookup.get("PersistentVolumeClaim", namespace, name);
-    return object === undefined ? missing : claimSource(object, lookup);
+    if (object !== undefined) return claimSource(object, lookup);
+    if (namespace !== now.namespace || name !== now.name) return missing;
+    return withoutSource(
+      `A DataVolume cannot clone itself: ${describeSource(source)} is its own target. Create it again with another name or source`,
+    );
   }
 
   const object = lookup.get("VolumeSnapshot", namespace, name);
