@@ -4,7 +4,7 @@
  * Match on `code`, never on the text. The message is one sentence that names the structure and the value, without
  * repeating `cause`. `remedy` is a second sentence that tells the user what to do. Internal bugs throw a plain `Error`.
  *
- * Never write "checksum mismatch" in a message: the controller takes that phrase for a failed source checksum.
+ * Never write "checksum mismatch" in a message: CDI's controller takes that phrase for a failed source checksum.
  */
 
 /**

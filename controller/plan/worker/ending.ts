@@ -20,7 +20,7 @@ export type Ending =
   /** Evicted, or refused by its node: the pod is over, the import is not. */
   | { readonly how: "failed"; readonly reason: string; readonly message: string };
 
-/** In the message of a worker, ours or CDI's. */
+/** CDI's worker sends no code. Ours may quote this text from a member name, so its code decides. */
 const CHECKSUM_TEXT = "checksum mismatch";
 const CHECKSUM_CODE = "SOURCE_CHECKSUM";
 const UNKNOWN_CODE = "INTERNAL";
@@ -34,7 +34,7 @@ export function endingOf(pod: Pod): Ending | undefined {
   if (terminated?.exitCode === 0) {
     const said = parseTermination(terminated.message);
     const { message = "", code, terminal = false } = said ?? {};
-    const isChecksum = said !== undefined && (code === CHECKSUM_CODE || message.includes(CHECKSUM_TEXT));
+    const isChecksum = code === undefined ? message.includes(CHECKSUM_TEXT) : code === CHECKSUM_CODE;
     if (isChecksum || terminal) return { how: "terminal", code: code ?? UNKNOWN_CODE, message, isChecksum };
     if (said?.scratchSpaceRequired === true) return asksForScratch(pod);
     if (isCutOff(terminated.message)) return unclear(terminated.message);

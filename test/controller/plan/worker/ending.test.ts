@@ -51,6 +51,11 @@ const ROWS: readonly (readonly [string, Pod, Ending | undefined])[] = [
     { how: "terminal", code: "INTERNAL", message: MISMATCH, isChecksum: true },
   ],
   [
+    "quotes the words of a checksum failure in another error",
+    workerIn(target, "Succeeded", exitedWith({ message: MISMATCH, code: "FORMAT_CORRUPT", terminal: true })),
+    { how: "terminal", code: "FORMAT_CORRUPT", message: MISMATCH, isChecksum: false },
+  ],
+  [
     "succeeded with a text, as others' workers do",
     workerIn(target, "Succeeded", exitedWith("Import Complete")),
     { how: "complete" },
