@@ -2,8 +2,7 @@
  * A digest of a raw disk that ignores how zeros are stored: as holes, as written zeros, or omitted at the end. A VHD's
  * size is rounded to its geometry, so two correct outputs may differ in trailing zeros.
  */
-import { createHash } from "node:crypto";
-import type { Hash } from "node:crypto";
+import { createCipheriv } from "node:crypto";
 import { raw } from "../../formats/raw.ts";
 import { readPieces } from "../../importer/engine/disk-reader.ts";
 import { driveParser } from "../../importer/io/drive-parser.ts";
@@ -16,7 +15,7 @@ const GRAIN = 512;
 /**
  * @param path a file or a block device
  * @param length the number of bytes to include
- * @returns the SHA-256, in hex, of the offsets and bytes of the non-zero data
+ * @returns a 128-bit hash, in hex, of the offsets and bytes of the non-zero data
  */
 export async function digestContent(path: string, length: number): Promise<string> {
   const source = openFile(path);
@@ -36,7 +35,8 @@ export async function digestContent(path: string, length: number): Promise<strin
 }
 
 class SparseDigest {
-  readonly #hash: Hash = createHash("sha256");
+  /** GMAC with a fixed key: it detects accidents only, but SHA-256 took longer than the runs that it checked. */
+  readonly #hash = createCipheriv("aes-128-gcm", Buffer.alloc(16), Buffer.alloc(12));
   /** The end offset of the last hashed run. */
   #end = -1;
 
@@ -57,16 +57,17 @@ class SparseDigest {
   }
 
   hex(): string {
-    return this.#hash.digest("hex");
+    this.#hash.final();
+    return this.#hash.getAuthTag().toString("hex");
   }
 
   #run(bytes: Uint8Array, offset: number): void {
     if (offset !== this.#end) {
       const place = Buffer.alloc(8);
       place.writeBigUInt64LE(BigInt(offset));
-      this.#hash.update(place);
+      this.#hash.setAAD(place);
     }
-    this.#hash.update(bytes);
+    this.#hash.setAAD(bytes);
     this.#end = offset + bytes.length;
   }
 }
