@@ -7,7 +7,7 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { promisify } from "node:util";
-import { buildOnce, orSkip } from "../support/go-programs.ts";
+import { buildOnce, FAST_BUILD, orSkip } from "../support/go-programs.ts";
 import type { Program } from "../support/go-programs.ts";
 import { findOnPath, TEST_CACHE } from "../support/tools.ts";
 
@@ -32,7 +32,7 @@ const GO_PROGRAMS = {
   "csi-driver": ["csi-driver", "."],
 } as const;
 
-const BUILD = `"$1" build -trimpath -buildvcs=false -ldflags "-s -w" -o "$3" "$4"`;
+const BUILD = `"$1" build ${FAST_BUILD} -buildvcs=false -o "$3" "$4"`;
 /** The marker file tells a complete environment from an interrupted installation. */
 const INSTALL = `[ -e "$0/.installed" ] || {
   rm -rf "$0" && micromamba create -q -y -p "$0" --override-channels -c conda-forge "$@" && touch "$0/.installed"; }`;

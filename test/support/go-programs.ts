@@ -72,8 +72,11 @@ export interface Recipe {
   readonly announce?: () => void;
 }
 
+/** Without optimisation and debug information, the test servers build in about half the time. */
+export const FAST_BUILD = `-trimpath -gcflags "all=-N -l -dwarf=false" -ldflags "-s -w"`;
+
 /** One module, none of whose `replace` lines counts. */
-const INSTALL = `GOBIN="$2" "$1" install -trimpath -ldflags "-s -w" "$4" && mv "$2"/* "$3"`;
+const INSTALL = `GOBIN="$2" "$1" install ${FAST_BUILD} "$4" && mv "$2"/* "$3"`;
 
 /**
  * A program that is kept in the cache under its name and version, built by a recipe if it is not there yet.
