@@ -7,7 +7,7 @@
 # `--secret id=apt,src=…` (apt.conf), `--secret id=npmrc,src=…`, `--secret id=ca,src=…` (certificates, PEM).
 ARG BASE=docker.io/library/node:24-bookworm-slim
 
-# What the programs are built with.
+# The build tools.
 FROM ${BASE} AS tools
 RUN --mount=type=secret,id=apt --mount=type=secret,id=ca \
     if [ -e /run/secrets/apt ]; then export APT_CONFIG=/run/secrets/apt; fi; \
@@ -35,7 +35,7 @@ COPY companions/image-server ./
 RUN CGO_ENABLED=0 GOCACHE=/tmp/go-build go build -buildvcs=false -trimpath -ldflags="-s -w" -o image-server . && \
     rm -rf /tmp/go-build
 
-# What only builds and tests need goes again, declarations and maps of packages, and a Node.js like the one of the base image.
+# Removes development packages, declarations, source maps, and Node.js if the base image has it.
 FROM packages AS build
 COPY . ./
 RUN npm run -s build && \
@@ -49,7 +49,7 @@ RUN npm run -s build && \
 
 FROM ${BASE}
 LABEL org.opencontainers.image.title="decant" \
-      org.opencontainers.image.description="Pours a virtual-machine image, wherever it is and however it is wrapped, into a raw disk" \
+      org.opencontainers.image.description="Converts virtual-machine images to raw disks" \
       org.opencontainers.image.version="0.1.0" \
       org.opencontainers.image.licenses="Apache-2.0"
 # The decoders of the system are faster than the portable ones, and give the same bytes. 107 is qemu's user and group.

@@ -33,7 +33,7 @@ export function diskOutlet(target: Target, pool: JobPool, zeros: ZeroRanges): Di
     checkFits(end) {
       const { capacity, name } = target;
       if (capacity === undefined || end <= capacity) return;
-      throw new TargetError("TARGET_TOO_SMALL", `the disk does not fit ${name}, which holds ${capacity} bytes`, {
+      throw new TargetError("TARGET_TOO_SMALL", `the disk does not fit on ${name} (${capacity} bytes)`, {
         context: { capacity, end },
       });
     },

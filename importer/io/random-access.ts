@@ -86,7 +86,7 @@ class LocalFile implements LocalAccess {
     while (done < wanted) {
       const count = this.#readSome(into.subarray(done, wanted), offset + done);
       if (count === 0) {
-        throw new SourceError("SOURCE_CHANGED", `${this.spec.name} became shorter while it was read`);
+        throw new SourceError("SOURCE_CHANGED", `${this.spec.name} was truncated while it was being read`);
       }
       done += count;
     }

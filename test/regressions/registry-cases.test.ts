@@ -28,8 +28,7 @@ describe("reported cases of registries", { concurrency: 2 }, () => {
     for (const type of ["application/vnd.docker.distribution.manifest.v1+prettyjws", "text/plain"]) {
       const misdeed = (): Misdeed => ({ headers: { "content-type": type } });
       await withStubRegistry({ images: { "old:1": old }, misdeed }, async ({ host }) => {
-        const words =
-          /the image has a Docker schema 1 manifest, which is not supported\. .* \[FORMAT_UNSUPPORTED\]/;
+        const words = /the image has a Docker schema 1 manifest, which is not supported\. .* \[FORMAT_UNSUPPORTED\]/;
         await withTemporaryFolder(async (folder) => {
           const { status, stderr } = await runDecant(["convert", `docker://${host}/old:1`, path.join(folder, "disk")]);
           assert.equal(status, 3);

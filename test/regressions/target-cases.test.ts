@@ -121,7 +121,9 @@ describe(
         const { warnings } = JSON.parse(stdout) as { readonly warnings: readonly { readonly message: string }[] };
         assert.equal(warnings.length, 1);
         // Without a compiler the package for aligned memory is not there, and nothing is tried.
-        const note = canAlignBuffers() ? /does not support O_DIRECT; writing through/ : /needs the package @ronomon\/direct-io/;
+        const note = canAlignBuffers()
+          ? /does not support O_DIRECT; writing through/
+          : /needs the package @ronomon\/direct-io/;
         assert.match(warnings[0]?.message ?? "", note);
       });
     });
@@ -131,10 +133,7 @@ describe(
         for (const stdin of [false, true]) {
           const { status, stderr } = await convert(path.join(folder, "disk.raw"), emptyQcow2("20T"), [], stdin);
           assert.equal(status, 4, stderr);
-          assert.match(
-            stderr,
-            /21990232555520 bytes in .*: file too large for the filesystem\. Use/,
-          );
+          assert.match(stderr, /21990232555520 bytes in .*: file too large for the filesystem\. Use/);
           assert.deepEqual(fs.readdirSync(folder), ["lost+found"]);
         }
       });
@@ -167,7 +166,10 @@ describe(
           assert.equal(status, 1);
           const { uid, gid } = fs.statSync(device);
           const remedy = `It is owned by user ${uid} and group ${gid}: run as that user or group, or change its owner.`;
-          assert.equal(stderr, `decant: cannot write to the device ${device}: permission denied. ${remedy} [TARGET_DENIED]\n`);
+          assert.equal(
+            stderr,
+            `decant: cannot write to the device ${device}: permission denied. ${remedy} [TARGET_DENIED]\n`,
+          );
         });
       });
     });

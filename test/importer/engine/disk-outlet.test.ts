@@ -35,7 +35,7 @@ describe("diskOutlet", () => {
       outlet.checkFits(4096);
       assert.throws(() => outlet.checkFits(4097), {
         code: "TARGET_TOO_SMALL",
-        message: /a device, which holds 4096 bytes/,
+        message: /a device \(4096 bytes\)/,
       });
       await pool.close();
     });

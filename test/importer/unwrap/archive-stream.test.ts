@@ -202,7 +202,11 @@ describe("openMemberStream, of an OVA", () => {
       { name: "disk1.vmdk", content: vmdk },
       ...ovaEntries({ disks: [{ name: "disk1.vmdk", content: undefined }] }),
     ];
-    await assertRefused(buildTar(entries), "FORMAT_UNSUPPORTED", /"disk1\.vmdk" was identified only after the stream had passed it/);
+    await assertRefused(
+      buildTar(entries),
+      "FORMAT_UNSUPPORTED",
+      /"disk1\.vmdk" was identified only after the stream had passed it/,
+    );
   });
 
   it("says so too where the descriptor comes between a wrong file and the disk", async () => {
@@ -210,6 +214,10 @@ describe("openMemberStream, of an OVA", () => {
       { name: "other.vmdk", content: vmdk },
       ...ovaEntries({ disks: [{ name: "disk1.vmdk", content: Buffer.from(vmdk).fill(2, 9000) }] }),
     ];
-    await assertRefused(buildTar(entries), "FORMAT_UNSUPPORTED", /"disk1\.vmdk" was identified only after the stream had passed it/);
+    await assertRefused(
+      buildTar(entries),
+      "FORMAT_UNSUPPORTED",
+      /"disk1\.vmdk" was identified only after the stream had passed it/,
+    );
   });
 });
