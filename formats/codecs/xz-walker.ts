@@ -4,7 +4,6 @@
  * It takes input in pieces of any size, and verifies everything except the blocks' contents, padding and check values.
  * @see "The .xz File Format" 1.2.0
  */
-import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { hasMagic, viewOf } from "../bytes.ts";
 import { FormatError } from "../errors.ts";
@@ -141,15 +140,15 @@ function* walkLzma2(): Walk<XzRecord> {
   }
 }
 
-/** The blocks determine every byte of the index and the footer. The records are kept as a hash, so memory is constant. */
+/** The blocks determine every byte of the index and the footer. The records are kept as a CRC-32, so memory is constant. */
 class ExpectedIndex {
-  readonly #records = createHash("sha256");
+  #recordsCrc = 0;
   #count = 0;
   #length = 0;
 
   add(record: XzRecord): void {
     const bytes = indexRecord(record);
-    this.#records.update(bytes);
+    this.#recordsCrc = crc32(bytes, this.#recordsCrc);
     this.#count += 1;
     this.#length += bytes.length;
   }
@@ -158,21 +157,24 @@ class ExpectedIndex {
   *verify(checkId: number): Walk<void> {
     const head = indexHead(this.#count);
     expectEqual(yield { take: head.length - 1 }, head.subarray(1));
-    const records = createHash("sha256");
-    let crc = crc32(head);
+    let [recordsCrc, crc] = [0, crc32(head)];
     for (let left = this.#length; left > 0; left -= MAX_TAKE) {
       const bytes = yield { take: Math.min(left, MAX_TAKE) };
-      records.update(bytes);
+      recordsCrc = crc32(bytes, recordsCrc);
       crc = crc32(bytes, crc);
     }
-    expectEqual(records.digest(), this.#records.digest());
+    if (recordsCrc !== this.#recordsCrc) throw wrongIndex();
     const tail = streamTail(head.length + this.#length, crc, checkId);
     expectEqual(yield { take: tail.length }, tail);
   }
 }
 
 function expectEqual(actual: Uint8Array, expected: Uint8Array): void {
-  if (Buffer.compare(actual, expected) !== 0) throw corrupt("the index or footer does not match the blocks");
+  if (Buffer.compare(actual, expected) !== 0) throw wrongIndex();
+}
+
+function wrongIndex(): FormatError {
+  return corrupt("the index or footer does not match the blocks");
 }
 
 function* skip(length: number): Walk<void> {
