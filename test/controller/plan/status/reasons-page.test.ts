@@ -39,7 +39,11 @@ describe("the page on what a DataVolume says", () => {
     const rows = [...`${running}${bound}`.matchAll(/^\| `([^`]+)`/gm)].map((found) => found[1] ?? "");
     assert.ok(rows.length > 25);
     const unknown = rows.filter((reason) => !code.includes(`"${reason}"`));
-    assert.deepEqual(unknown, []);
+    assert.deepEqual(
+      unknown,
+      ["CreateContainerConfigError"],
+      "only the kubelet's reason, which is passed on unchanged",
+    );
   });
 
   it("explains each phase, and none that there is not", () => {
