@@ -3,6 +3,7 @@
  * The command line's entry point. Subcommands are loaded on demand, so that `decant --version` starts quickly.
  */
 import { readFileSync } from "node:fs";
+import { confineHeapLimitToMainThread } from "./heap-limit.ts";
 import { processIo } from "./output/command-io.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { report } from "./output/report-error.ts";
@@ -77,6 +78,7 @@ async function main(args: readonly string[], io: CommandIo): Promise<number> {
     io.stderr.write(`decant: unknown command "${name}"; see decant --help\n`);
     return 2;
   }
+  confineHeapLimitToMainThread();
   const command = await subcommand.load();
   try {
     return await command.run(rest, io);
