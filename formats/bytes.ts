@@ -90,7 +90,18 @@ export function hasMagic(bytes: Uint8Array, magic: string, at = 0): boolean {
   return true;
 }
 
-const ZEROS: Uint8Array = new Uint8Array(256 * 1024);
+const ZEROS = Buffer.alloc(256 * 1024);
+
+/** True if bytes[start, end) are all zero. */
+export function isZero(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
+  // Most non-zero data differs in its first byte.
+  if (start < end && bytes[start] !== 0) return false;
+  for (let at = start; at < end; at += ZEROS.length) {
+    const stop = Math.min(at + ZEROS.length, end);
+    if (ZEROS.compare(bytes, at, stop, 0, stop - at) !== 0) return false;
+  }
+  return true;
+}
 
 /** Fills [start, end) with zeros. On shared memory this is seven times faster than `fill`. */
 export function fillZeros(into: Uint8Array, start: number, end: number): void {

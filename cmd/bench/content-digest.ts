@@ -3,10 +3,10 @@
  * size is rounded to its geometry, so two correct outputs may differ in trailing zeros.
  */
 import { createCipheriv } from "node:crypto";
+import { isZero } from "../../formats/bytes.ts";
 import { raw } from "../../formats/raw.ts";
 import { readPieces } from "../../importer/engine/disk-reader.ts";
 import { driveParser } from "../../importer/io/drive-parser.ts";
-import { isZero } from "../../importer/io/zero-search.ts";
 import { openFile } from "../../importer/sources/file.ts";
 
 /** Zeros are skipped in units of this size. No filesystem has smaller holes. */

@@ -6,7 +6,7 @@
  */
 import { asRead } from "../byte-stream.ts";
 import type { ByteStream } from "../byte-stream.ts";
-import { GIB, KIB } from "../bytes.ts";
+import { GIB, isZero, KIB } from "../bytes.ts";
 import { generatedStream } from "./generated-stream.ts";
 import { WINDOW_LENGTH } from "./input-window.ts";
 import { INDEX_INDICATOR, indexAndFooter, streamHeader } from "./xz-framing.ts";
@@ -166,14 +166,10 @@ class RestoredStream implements ByteStream {
     this.#position += bytes.length;
     const { candidate } = this.#filter;
     if (candidate === undefined) return bytes.length;
-    const isZero = isAllZero(bytes.subarray(Math.max(0, candidate.start - start), candidate.end - start));
+    const zerosSoFar = isZero(bytes.subarray(Math.max(0, candidate.start - start), candidate.end - start));
     const isComplete = this.#position >= candidate.end;
-    if (isZero && isComplete) this.#filter.zeroBlock = candidate.block;
-    if (!isZero || isComplete) this.#filter.candidate = undefined;
+    if (zerosSoFar && isComplete) this.#filter.zeroBlock = candidate.block;
+    if (!zerosSoFar || isComplete) this.#filter.candidate = undefined;
     return bytes.length;
   }
-}
-
-function isAllZero(bytes: Uint8Array): boolean {
-  return (bytes[0] ?? 0) === 0 && Buffer.compare(bytes.subarray(1), bytes.subarray(0, -1)) === 0;
 }

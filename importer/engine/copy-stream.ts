@@ -6,7 +6,7 @@
  */
 import { aliasCheck } from "../../formats/alias-check.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
-import { copyBytes, hex } from "../../formats/bytes.ts";
+import { copyBytes, hex, isZero } from "../../formats/bytes.ts";
 import type { DiskImage, Extent, Need, Parsing } from "../../formats/disk-format.ts";
 import { FormatError, REMEDY } from "../../formats/errors.ts";
 import { Interrupted } from "../errors.ts";
@@ -23,7 +23,6 @@ import { StreamBuffer, UNSURE_TAIL } from "./stream-buffer.ts";
 import type { LiveSlot } from "./stream-buffer.ts";
 import type { DataExtent } from "./planner.ts";
 import type { Slab } from "./slab.ts";
-import { isZero } from "../io/zero-search.ts";
 
 /** A job is sent once it has so many bytes or rows. */
 const JOB_BYTES = 1024 * 1024;

@@ -1,7 +1,7 @@
 /**
  * Compares two disks piece by piece.
  */
-import { isZero } from "../io/zero-search.ts";
+import { isZero } from "../../formats/bytes.ts";
 import type { DiskPiece } from "./disk-reader.ts";
 
 /** The offset of the first differing byte. The shorter disk is padded with zeros. */

@@ -5,9 +5,9 @@
 import fs from "node:fs";
 import path from "node:path";
 import { randomUUID } from "node:crypto";
+import { isZero } from "../../formats/bytes.ts";
 import { readFully } from "../../formats/byte-stream.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
-import { isZero } from "./zero-search.ts";
 import { toTargetError } from "../errors.ts";
 import { openLocalAccess } from "./random-access.ts";
 import type { LocalAccess } from "./random-access.ts";

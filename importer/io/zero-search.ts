@@ -1,23 +1,12 @@
 /**
  * Finds 4 KiB blocks of zeros, which need not be written. Comparing 64 KiB at a time first is several times faster.
  */
+import { isZero } from "../../formats/bytes.ts";
 
 /** The grain in which zeros are dropped. */
 export const ZERO_GRAIN = 4096;
 
 const STRIDE = 64 * 1024;
-const zeros = Buffer.alloc(STRIDE);
-
-/** True if bytes[start, end) are all zero. */
-export function isZero(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
-  // Most data that is not zero shows it in its first byte.
-  if (start < end && bytes[start] !== 0) return false;
-  for (let at = start; at < end; at += STRIDE) {
-    const stop = Math.min(at + STRIDE, end);
-    if (zeros.compare(bytes, at, stop, 0, stop - at) !== 0) return false;
-  }
-  return true;
-}
 
 /**
  * Splits data into runs that are zero and runs that are not, in grains aligned to the disk.

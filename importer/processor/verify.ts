@@ -2,10 +2,9 @@
  * Reads the target back and compares it with a second decoding of the source.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { hex } from "../../formats/bytes.ts";
+import { hex, isZero } from "../../formats/bytes.ts";
 import { TargetError } from "../errors.ts";
 import { readPieces } from "../engine/disk-reader.ts";
-import { isZero } from "../io/zero-search.ts";
 import { throwIfInterrupted } from "../system/or-interrupted.ts";
 import type { Target } from "../targets/target.ts";
 import type { Context, ImageFile } from "./state.ts";

@@ -9,6 +9,7 @@
  * limited only by the filesystem.
  */
 import fs from "node:fs";
+import { isZero } from "../../formats/bytes.ts";
 import { otherKind, readAttributes } from "../../formats/archives/tar/attributes.ts";
 import { tar, tarEntries } from "../../formats/archives/tar/tar.ts";
 import type { TarEntry } from "../../formats/archives/tar/tar.ts";
@@ -17,7 +18,6 @@ import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { Need, Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { checkAnswer, checkNeed } from "../io/drive-parser.ts";
-import { isZero } from "../io/zero-search.ts";
 import { errnoName, Interrupted, toTargetError } from "../errors.ts";
 import type { Kernel } from "../system/kernel.ts";
 import { StreamWindow } from "../io/stream-window.ts";

@@ -4,7 +4,7 @@
  * Fields are ASCII: octal numbers ended by a space or NUL, names ended by NUL or by the field. GNU's base-256 numbers set
  * the top bit of the first byte. Names are decoded as text.ts says; owner, mode and times are not read (attributes.ts).
  */
-import { hasMagic, u64be, viewOf } from "../../bytes.ts";
+import { hasMagic, isZero, u64be, viewOf } from "../../bytes.ts";
 import { FormatError } from "../../errors.ts";
 import { decodeText } from "./text.ts";
 
@@ -83,11 +83,6 @@ export function readHeader(block: Uint8Array, offset: number): TarHeader {
 /** The type flag of a header block. */
 export function typeOf(block: Uint8Array): string {
   return String.fromCharCode(block[TYPE] ?? 0);
-}
-
-/** True if every byte is zero. */
-export function isZero(bytes: Uint8Array): boolean {
-  return bytes.every((byte) => byte === 0);
 }
 
 /**

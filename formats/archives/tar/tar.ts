@@ -8,11 +8,11 @@
  *
  * Headers cannot reveal a truncated member, so drivers check for that (member-end.ts).
  */
-import { alignUp } from "../../bytes.ts";
+import { alignUp, isZero } from "../../bytes.ts";
 import type { Need } from "../../disk-format.ts";
 import { FormatError } from "../../errors.ts";
 import type { Archive, Member } from "../archive.ts";
-import { BLOCK, isZero, readHeader, startsAsTar, textToNul } from "./header.ts";
+import { BLOCK, readHeader, startsAsTar, textToNul } from "./header.ts";
 import type { TarHeader } from "./header.ts";
 import { MAX_PAX_LENGTH, mergePax, NO_RECORDS, parsePax } from "./pax.ts";
 import type { PaxRecords } from "./pax.ts";

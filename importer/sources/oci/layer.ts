@@ -7,8 +7,9 @@
  * Compression and tar are detected by content, because media types are often wrong. Errors name the layer and the
  * offset.
  */
+import { isZero } from "../../../formats/bytes.ts";
 import type { Member } from "../../../formats/archives/archive.ts";
-import { isZero, startsAsTar } from "../../../formats/archives/tar/header.ts";
+import { startsAsTar } from "../../../formats/archives/tar/header.ts";
 import { checkMemberEnd } from "../../../formats/archives/member-end.ts";
 import { tarEntries } from "../../../formats/archives/tar/tar.ts";
 import type { TarEntry } from "../../../formats/archives/tar/tar.ts";

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { isZero, splitZeros, ZERO_GRAIN } from "../../../importer/io/zero-search.ts";
+import { isZero } from "../../../formats/bytes.ts";
+import { splitZeros, ZERO_GRAIN } from "../../../importer/io/zero-search.ts";
 
 interface Run {
   start: number;

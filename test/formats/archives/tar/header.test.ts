@@ -1,13 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import {
-  BLOCK,
-  isZero,
-  readHeader,
-  readNumber,
-  startsAsTar,
-  textToNul,
-} from "../../../../formats/archives/tar/header.ts";
+import { BLOCK, readHeader, readNumber, startsAsTar, textToNul } from "../../../../formats/archives/tar/header.ts";
+import { isZero } from "../../../../formats/bytes.ts";
 import { FormatError } from "../../../../formats/errors.ts";
 import { base256, octal, tarHeader } from "../../../support/build-tar.ts";
 
