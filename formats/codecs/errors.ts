@@ -1,9 +1,9 @@
 /**
  * The errors that codecs and archives share.
  */
-import { FormatError } from "../errors.ts";
+import { FormatError, REMEDY } from "../errors.ts";
 
-const DOWNLOAD_AGAIN = { remedy: "Download the file again." };
+const DOWNLOAD_AGAIN = { remedy: REMEDY.truncated };
 
 export const MEMORY_REMEDY =
   "Recompress the image with a smaller dictionary or window, or run decant convert with a higher --memory-limit.";
@@ -18,6 +18,18 @@ export function corruptData(name: string, detail: string): FormatError {
 
 export function trailingData(name: string): FormatError {
   return corruptData(name, "trailing data follows the end of the stream");
+}
+
+/** For an xz decoder that reaches the end of its input inside a stream, which a few stray bytes can also start. */
+export function truncatedOrTrailingData(name: string): FormatError {
+  return new FormatError("FORMAT_CORRUPT", `the ${name} data is truncated or has trailing data`, {
+    remedy: REMEDY.truncatedOrCorrupt,
+  });
+}
+
+export function memoryLimitExceeded(name: string, required: number, allowed: number): FormatError {
+  const message = `the ${name} data needs ${required} bytes of memory to decompress, which exceeds the limit of ${allowed}`;
+  return new FormatError("FORMAT_OUT_OF_BOUNDS", message, { remedy: MEMORY_REMEDY, context: { required, allowed } });
 }
 
 /** @param library the Debian package */

@@ -10,7 +10,7 @@ import { createRequire } from "node:module";
 import { copyBytes } from "../bytes.ts";
 import { FormatError, REMEDY } from "../errors.ts";
 import type { Decoder } from "./decoding-stream.ts";
-import { MEMORY_REMEDY } from "./errors.ts";
+import { memoryLimitExceeded, truncatedOrTrailingData } from "./errors.ts";
 import type { InputWindow } from "./input-window.ts";
 import { LZMA2_FILTER, XzWalker } from "./xz-walker.ts";
 import type { XzBlock } from "./xz-walker.ts";
@@ -133,11 +133,7 @@ export class PortableXz implements Decoder {
       this.finished = true;
       return;
     }
-    if (window.ended && window.length === 0 && !this.#walker.mayEnd) {
-      throw new FormatError("FORMAT_CORRUPT", "the xz data is truncated or has trailing data", {
-        remedy: REMEDY.truncatedOrCorrupt,
-      });
-    }
+    if (window.ended && window.length === 0 && !this.#walker.mayEnd) throw truncatedOrTrailingData("xz");
     throw new FormatError("FORMAT_CORRUPT", `the xz data cannot be decompressed (xz-embedded error ${result})`, {
       remedy: REMEDY.corrupt,
     });
@@ -151,16 +147,7 @@ export class PortableXz implements Decoder {
 
 function checkBlock(block: XzBlock, memoryLimit: number): void {
   const required = block.dictionaryLength + OVERHEAD;
-  if (required > memoryLimit) {
-    throw new FormatError(
-      "FORMAT_OUT_OF_BOUNDS",
-      `the xz data needs ${required} bytes of memory to decompress, which exceeds the limit of ${memoryLimit}`,
-      {
-        remedy: MEMORY_REMEDY,
-        context: { required, allowed: memoryLimit },
-      },
-    );
-  }
+  if (required > memoryLimit) throw memoryLimitExceeded("xz", required, memoryLimit);
   if (block.filterIds.length !== 1 || block.filterIds[0] !== LZMA2_FILTER) {
     throw onlyLiblzma(`the xz data uses the filters ${block.filterIds.map((id) => `0x${id.toString(16)}`).join(", ")}`);
   }

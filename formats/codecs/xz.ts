@@ -11,12 +11,13 @@ import type { Codec, DecodeOptions } from "./codec.ts";
 import { DecodingStream } from "./decoding-stream.ts";
 import { openLiblzma } from "./system/liblzma.ts";
 import { PortableXz } from "./portable-xz.ts";
+import { XZ_MAGIC } from "./xz-framing.ts";
 import { skipZeroBlocks } from "./xz-zero-blocks.ts";
 
 export const xz: Codec = {
   name: "xz",
   isSlow: true,
-  probe: (head) => hasMagic(head, "\u00fd7zXZ\0"),
+  probe: (head) => hasMagic(head, XZ_MAGIC),
   decode(input: ByteStream, options: DecodeOptions): ByteStream {
     const native =
       options.decoders === "auto" ? openLiblzma()?.streamDecoder(options.memoryLimit, options.threads) : undefined;

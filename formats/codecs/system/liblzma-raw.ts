@@ -5,7 +5,7 @@
 import { viewOf } from "../../bytes.ts";
 import { FormatError } from "../../errors.ts";
 import type { DecodeOptions } from "../codec.ts";
-import { corruptData, MEMORY_REMEDY, missingLibrary } from "../errors.ts";
+import { corruptData, memoryLimitExceeded, missingLibrary } from "../errors.ts";
 import type { Stepper } from "../step-decoder.ts";
 import { bindOr, openLibrary } from "./koffi.ts";
 import type { SystemLibrary } from "./koffi.ts";
@@ -141,16 +141,7 @@ function writeOptions(
   const declared =
     name === "lzma" ? viewOf(properties).getUint32(1, true) : (2 + (first & 1)) * 2 ** ((first >> 1) + 11);
   const required = Math.min(declared, size ?? Infinity, 0xffff_ffff);
-  if (required > allowed) {
-    throw new FormatError(
-      "FORMAT_OUT_OF_BOUNDS",
-      `the lzma data needs ${required} bytes of memory to decompress, which exceeds the limit of ${allowed}`,
-      {
-        remedy: MEMORY_REMEDY,
-        context: { required, allowed },
-      },
-    );
-  }
+  if (required > allowed) throw memoryLimitExceeded("lzma", required, allowed);
   struct.setUint32(DICT_SIZE, required, true);
   if (name === "lzma2") return;
   struct.setUint32(LC, first % 9, true);

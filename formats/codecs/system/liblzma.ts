@@ -5,9 +5,9 @@
  * @see lzma/base.h, lzma/container.h of XZ Utils
  */
 import { viewOf } from "../../bytes.ts";
-import { FormatError, REMEDY } from "../../errors.ts";
+import { FormatError } from "../../errors.ts";
 import type { Decoder } from "../decoding-stream.ts";
-import { corruptData, MEMORY_REMEDY } from "../errors.ts";
+import { corruptData, memoryLimitExceeded, truncatedOrTrailingData } from "../errors.ts";
 import type { InputWindow } from "../input-window.ts";
 import { XzWalker } from "../xz-walker.ts";
 import { bindOr, openLibrary } from "./koffi.ts";
@@ -177,21 +177,9 @@ class LiblzmaStream implements Decoder {
   #failure(status: number): FormatError {
     if (status === LZMA_MEMLIMIT_ERROR) {
       const required = Math.max(Number(this.#functions.memoryUsage(this.#stream)), this.#dictionaryLength + OVERHEAD);
-      const allowed = this.#memoryLimit;
-      return new FormatError(
-        "FORMAT_OUT_OF_BOUNDS",
-        `the ${this.#name} data needs ${required} bytes of memory to decompress, which exceeds the limit of ${allowed}`,
-        {
-          remedy: MEMORY_REMEDY,
-          context: { required, allowed },
-        },
-      );
+      return memoryLimitExceeded(this.#name, required, this.#memoryLimit);
     }
-    if (status === LZMA_BUF_ERROR) {
-      return new FormatError("FORMAT_CORRUPT", `the ${this.#name} data is truncated or has trailing data`, {
-        remedy: REMEDY.truncatedOrCorrupt,
-      });
-    }
+    if (status === LZMA_BUF_ERROR) return truncatedOrTrailingData(this.#name);
     if (status === LZMA_UNSUPPORTED_CHECK) {
       const check = this.#functions.check(this.#stream);
       return new FormatError("FORMAT_UNSUPPORTED", `the xz data uses the unsupported integrity check ${check}`);
