@@ -36,7 +36,7 @@ const USAGE = `Usage: npm run bench -- [options]
 
 Benchmarks decant against the fastest other tools, and reports which goals hold.
 
-  (no option)           a 4 GiB disk with 600 MB of files; under 20 minutes
+  (no option)           a 4 GiB disk with 600 MB of files
   --quick               a 1 GiB disk and fewer rows; two minutes
   --only zlib,registry  the rows of these names, or whose names contain one of them
   --runs 3              rounds; default 5, quick 2
@@ -189,7 +189,7 @@ async function benchSource(
   };
 }
 
-/** Much faster than a warm-up round. The median absorbs any other first-run cost. */
+/** Replaces a warm-up round, which would run every command once more. */
 function warmPageCache(file: string): void {
   execFileSync("cat", [file], { stdio: "ignore" });
 }

@@ -72,7 +72,7 @@ export interface Recipe {
   readonly announce?: () => void;
 }
 
-/** Without optimisation and debug information, the test servers build in about half the time. */
+/** Test servers need neither optimisation nor debug information, and build faster without them. */
 export const FAST_BUILD = `-trimpath -gcflags "all=-N -l -dwarf=false" -ldflags "-s -w"`;
 
 /** One module, none of whose `replace` lines counts. */
