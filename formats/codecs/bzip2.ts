@@ -1,37 +1,75 @@
-/** bzip2: concatenated streams, as pbzip2 writes them, and zero padding. */
-import { hasMagic } from "../bytes.ts";
+/**
+ * bzip2: concatenated streams, as pbzip2 writes them, and zero padding. libbz2 decodes several blocks at once and verifies
+ * their CRCs; the framing and the stream CRCs are verified here.
+ */
+import type { ByteStream } from "../byte-stream.ts";
+import { hasMagic, isZero, MIB } from "../bytes.ts";
+import { BlockQueue } from "./bzip2-queue.ts";
+import { BLOCK_MARKER, END_MARKER, MARKER_BITS, readBits } from "./bzip2-segments.ts";
+import type { Segment } from "./bzip2-segments.ts";
 import type { Codec } from "./codec.ts";
-import { DecodingStream } from "./decoding-stream.ts";
-import { missingLibrary, trailingData } from "./errors.ts";
-import { StepDecoder } from "./step-decoder.ts";
-import { openLibbz2 } from "./system/libbz2.ts";
+import { corruptData, trailingData, truncatedData } from "./errors.ts";
+import { generatedStream } from "./generated-stream.ts";
 
-const BLOCK_MAGIC = [0x31, 0x41, 0x59, 0x26, 0x53, 0x59]; // the digits of pi
-const END_MAGIC = [0x17, 0x72, 0x45, 0x38, 0x50, 0x90]; // the digits of its square root; comes first in an empty file
+const HEADER_LENGTH = 4;
+const CRC_BITS = 32;
 
 export const bzip2: Codec = {
   name: "bzip2",
   isSlow: true,
-  probe(head) {
-    if (!hasMagic(head, "BZh")) return false;
-    const level = head[3] ?? 0;
-    return level >= 0x31 && level <= 0x39 && [BLOCK_MAGIC, END_MAGIC].some((magic) => isAt(head, 4, magic));
-  },
-  decode(input, { decoders }) {
-    const library = decoders === "auto" ? openLibbz2() : undefined;
-    let padding = 0;
-    const decoder = new StepDecoder("bzip2", (window) => {
-      if (library === undefined) throw missingLibrary("bzip2", "libbz2-1.0");
-      padding += window.consumeZeros();
-      if (window.length === 0) return undefined;
-      // Zeros between streams indicate a lost stream.
-      if (padding > 0) throw trailingData("bzip2");
-      return library.stream();
+  probe: (head) => isHeader(head) && [BLOCK_MARKER, END_MARKER].includes(readBits(head, 32, MARKER_BITS)),
+  decode(input, options) {
+    const queue = new BlockQueue(input, options);
+    return generatedStream(decodeStreams(queue, input), {
+      close() {
+        queue.close();
+        return input.close();
+      },
     });
-    return new DecodingStream(input, decoder);
   },
 };
 
-function isAt(head: Uint8Array, at: number, magic: readonly number[]): boolean {
-  return magic.every((byte, i) => head[at + i] === byte);
+async function* decodeStreams(queue: BlockQueue, input: ByteStream): AsyncGenerator<Uint8Array> {
+  let crc = 0;
+  for (;;) {
+    const segment = await queue.next();
+    if (segment.marker === BLOCK_MARKER) {
+      yield* queue.decode();
+      crc = (((crc << 1) | (crc >>> 31)) ^ storedCrc(segment)) >>> 0;
+    } else if (segment.marker === END_MARKER) {
+      const length = Math.ceil((segment.start + MARKER_BITS + CRC_BITS) / 8);
+      if (segment.bytes.length < length) throw truncatedData("bzip2");
+      if (storedCrc(segment) !== crc) throw corruptData("bzip2", "the CRC of the stream does not match");
+      crc = 0;
+      if (segment.end === undefined && isZero(segment.bytes.subarray(length))) return await skipPadding(input);
+      expectHeader(segment, length);
+    } else {
+      expectHeader(segment, 0);
+    }
+  }
+}
+
+function storedCrc({ bytes, start }: Segment): number {
+  return readBits(bytes, start + MARKER_BITS, CRC_BITS);
+}
+
+/** Only a stream header may stand between `offset` and the next marker. Zeros there indicate a lost stream. */
+function expectHeader({ bytes, end }: Segment, offset: number): void {
+  const rest = bytes.subarray(offset);
+  if (isHeader(rest) && end === (offset + HEADER_LENGTH) * 8) return;
+  if (offset > 0 && !isHeader(rest)) throw trailingData("bzip2");
+  const isCutShort = rest.length <= HEADER_LENGTH + MARKER_BITS / 8;
+  throw isCutShort ? truncatedData("bzip2") : corruptData("bzip2", "a stream has no valid header");
+}
+
+function isHeader(bytes: Uint8Array): boolean {
+  const level = bytes[3] ?? 0;
+  return hasMagic(bytes, "BZh") && level >= 0x31 && level <= 0x39;
+}
+
+async function skipPadding(input: ByteStream): Promise<void> {
+  const buffer = new Uint8Array(MIB / 4);
+  for (let count; (count = await input.read(buffer)) > 0;) {
+    if (!isZero(buffer, 0, count)) throw trailingData("bzip2");
+  }
 }

@@ -18,7 +18,7 @@ export interface DecodeOptions {
    */
   readonly memoryLimit: number;
   /**
-   * The maximum number of threads that decode xz blocks, each holding a whole block in memory. Default: one per core.
+   * The maximum number of threads that decode xz or bzip2 blocks, each holding a whole block in memory. Default: one per core.
    */
   readonly threads?: number;
   /** Called when data is skipped. */

@@ -4,20 +4,31 @@ import type { ByteStream } from "../byte-stream.ts";
  * Reads the pieces of a generator as a stream. A piece is fully copied before the next is requested, so its buffer can be reused.
  * @param input what the generator reads; it is closed with the stream
  */
-export function generatedStream(pieces: AsyncGenerator<Uint8Array>, input: ByteStream): ByteStream {
+export function generatedStream(pieces: AsyncGenerator<Uint8Array>, input: Pick<ByteStream, "close">): ByteStream {
   let pending: Uint8Array = new Uint8Array(0);
+  let next: Promise<IteratorResult<Uint8Array>> | undefined;
+  let isClosed = false;
+  const assertOpen = (): void => {
+    if (isClosed) throw new Error("the stream was closed while it was read");
+  };
   return {
     async read(into) {
+      assertOpen();
       while (pending.length === 0) {
-        const next = await pieces.next();
-        if (next.done === true) return 0;
-        pending = next.value;
+        // A rejection stays in `next`: a generator that has thrown would report a normal end.
+        const { done, value } = await (next ??= pieces.next()).finally(assertOpen);
+        if (done === true) return 0;
+        [pending, next] = [value, undefined];
       }
       const part = pending.subarray(0, into.length);
       into.set(part);
       pending = pending.subarray(part.length);
       return part.length;
     },
-    close: () => input.close(),
+    close() {
+      if (isClosed) return;
+      isClosed = true;
+      return input.close();
+    },
   };
 }

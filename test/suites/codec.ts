@@ -100,8 +100,8 @@ export async function assertCode(promise: Promise<unknown>, code: string, messag
   });
 }
 
-export function describeCodec(name: string, cases: CodecCases): void {
-  for (const decoders of CHOICES) describe(`${name}, ${decoders}`, () => describeChoice(cases, decoders));
+export function describeCodec(name: string, cases: CodecCases, choices = CHOICES): void {
+  for (const decoders of choices) describe(`${name}, ${decoders}`, () => describeChoice(cases, decoders));
 }
 
 function describeChoice(cases: CodecCases, decoders: DecoderChoice): void {

@@ -1,10 +1,9 @@
 /**
- * One bzip2 stream through libbz2, which verifies the block and stream CRCs.
+ * bzip2 through libbz2, on Node.js's thread pool.
  * @see bzlib.h
  */
 import { viewOf } from "../../bytes.ts";
 import { corruptData } from "../errors.ts";
-import type { Stepper } from "../step-decoder.ts";
 import { bindOr, openLibrary } from "./koffi.ts";
 import type { SystemLibrary } from "./koffi.ts";
 
@@ -20,14 +19,25 @@ const BZ_STREAM_END = 4;
 
 interface Functions {
   readonly init: (stream: bigint, verbosity: number, small: number) => number;
-  readonly decompress: (stream: bigint) => number;
+  readonly decompress: (stream: bigint, done: (error: Error | null, status: number) => void) => void;
   readonly end: (stream: bigint) => number;
   readonly version: () => string;
 }
 
 export interface Libbz2 {
   readonly version: string;
-  stream(): Stepper;
+  /** @param input the start of a stream */
+  decoder(input: Uint8Array): Bz2Decoder;
+}
+
+export interface Bz2Decoder {
+  /**
+   * Fills `output`. A shorter result means that every complete block of the input is delivered and its CRC verified.
+   * @throws FormatError
+   */
+  read(output: Uint8Array): Promise<number>;
+  /** Frees the decoder once a pending read has ended. May be called more than once. */
+  close(): Promise<void>;
 }
 
 /** Undefined if the library or koffi is not installed. */
@@ -37,31 +47,56 @@ export function openLibbz2(): Libbz2 | undefined {
   const { handle } = library;
   const functions = bindOr<Functions>(() => ({
     init: handle.func("BZ2_bzDecompressInit", "int", ["uintptr_t", "int", "int"]),
-    decompress: handle.func("BZ2_bzDecompress", "int", ["uintptr_t"]),
+    decompress: handle.func("BZ2_bzDecompress", "int", ["uintptr_t"]).async,
     end: handle.func("BZ2_bzDecompressEnd", "int", ["uintptr_t"]),
     version: handle.func("BZ2_bzlibVersion", "str", []),
   }));
-  return functions && { version: functions.version().replace(/,.*/, ""), stream: () => openStream(library, functions) };
+  return (
+    functions && {
+      version: functions.version().replace(/,.*/, ""),
+      decoder: (input) => new NativeDecoder(library, functions, input),
+    }
+  );
 }
 
-function openStream(library: SystemLibrary, functions: Functions): Stepper {
-  const stream = new Uint8Array(new ArrayBuffer(STREAM_LENGTH));
-  const fields = viewOf(stream);
-  if (functions.init(library.address(stream), 0, 0) !== BZ_OK) throw new Error("libbz2 failed to initialize");
-  return {
-    step(input, output) {
-      fields.setBigUint64(NEXT_IN, library.address(input), true);
-      fields.setUint32(AVAIL_IN, input.length, true);
-      fields.setBigUint64(NEXT_OUT, library.address(output), true);
-      fields.setUint32(AVAIL_OUT, output.length, true);
-      const status = functions.decompress(library.address(stream));
-      if (status !== BZ_OK && status !== BZ_STREAM_END) throw corruptData("bzip2", `libbz2 error ${status}`);
-      return {
-        consumed: input.length - fields.getUint32(AVAIL_IN, true),
-        produced: output.length - fields.getUint32(AVAIL_OUT, true),
-        ended: status === BZ_STREAM_END,
-      };
-    },
-    close: () => void functions.end(library.address(stream)),
-  };
+class NativeDecoder implements Bz2Decoder {
+  readonly #library: SystemLibrary;
+  readonly #functions: Functions;
+  readonly #stream = new Uint8Array(new ArrayBuffer(STREAM_LENGTH));
+  readonly #fields = viewOf(this.#stream);
+  /** Keeps the buffers alive while libbz2 holds their addresses. */
+  readonly #buffers = new Set<Uint8Array>();
+  #pending: Promise<unknown> = Promise.resolve();
+  #closed: Promise<void> | undefined;
+
+  constructor(library: SystemLibrary, functions: Functions, input: Uint8Array) {
+    this.#library = library;
+    this.#functions = functions;
+    if (functions.init(library.address(this.#stream), 0, 0) !== BZ_OK) throw new Error("libbz2 failed to initialize");
+    this.#setBuffer(NEXT_IN, AVAIL_IN, input);
+  }
+
+  async read(output: Uint8Array): Promise<number> {
+    if (this.#closed !== undefined) throw new Error("the stream was closed while it was read");
+    this.#setBuffer(NEXT_OUT, AVAIL_OUT, output);
+    const call = new Promise<number>((resolve, reject) => {
+      const stream = this.#library.address(this.#stream);
+      this.#functions.decompress(stream, (error, status) => (error === null ? resolve(status) : reject(error)));
+    });
+    this.#pending = call;
+    const status = await call;
+    if (status !== BZ_OK && status !== BZ_STREAM_END) throw corruptData("bzip2", `libbz2 error ${status}`);
+    return output.length - this.#fields.getUint32(AVAIL_OUT, true);
+  }
+
+  close(): Promise<void> {
+    const free = (): void => void this.#functions.end(this.#library.address(this.#stream));
+    return (this.#closed ??= this.#pending.then(free, free));
+  }
+
+  #setBuffer(addressField: number, lengthField: number, bytes: Uint8Array): void {
+    this.#buffers.add(bytes);
+    this.#fields.setBigUint64(addressField, this.#library.address(bytes), true);
+    this.#fields.setUint32(lengthField, bytes.length, true);
+  }
 }
