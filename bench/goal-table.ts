@@ -6,8 +6,8 @@ import type { Goal } from "./goals.ts";
 import type { StartUp } from "./start-up.ts";
 import type { Verdict } from "./verdict.ts";
 
-/** A benchmark by itself makes the load of two cores. */
-const BUSY = 3;
+/** Cores in use by other work. */
+const BUSY = 0.5;
 
 const TITLES = ["", "decant s", "ratio", "best", "goal", "", "CPU", "goal", "", "MB", "goal", "", "portable"];
 
@@ -38,7 +38,7 @@ export function goalTable(verdicts: readonly Verdict[], startUp: StartUp, column
     verdicts.flatMap(({ row, troubles }) => troubles.map((trouble) => `${row}: ${trouble}`)),
   );
   const busy = Math.max(0, ...verdicts.map(({ load }) => load));
-  if (busy > BUSY) parts.push(`the machine had other work, a load of up to ${busy.toFixed(1)}: do not trust this`);
+  if (busy > BUSY) parts.push(`other work used up to ${busy.toFixed(1)} cores: the results are unreliable`);
   parts.push(startText(startUp), countText(verdicts, startUp));
   return `${parts.join("\n\n")}\n`;
 }

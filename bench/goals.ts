@@ -16,6 +16,7 @@ export interface Row {
   readonly cpuAtMost: number;
   /** Bytes that the image itself makes a decoder keep. */
   readonly window: number;
+  readonly maxRuns: number;
   /** Included in --quick. */
   readonly isQuick: boolean;
 }
@@ -57,12 +58,13 @@ function row(when: QuickOrNot, image: string, place: Place, goal: number | Goal,
     goal: typeof goal === "number" ? { ratio: goal } : goal,
     cpuAtMost: place === "local" ? CPU_LOCAL : CPU_NETWORK,
     window: 0,
+    maxRuns: Infinity,
     isQuick: when === "quick",
     ...extra,
   };
 }
 
-export const ROWS: readonly Row[] = [
+const MAIN_ROWS: readonly Row[] = [
   row("quick", "plain.qcow2", "http 100 ms", 1),
   row("quick", "zlib.qcow2", "http 100 ms", 2),
   row("full", "zlib.qcow2", "http 100 ms", 2, { line: HTTP_CHECKSUM }),
@@ -74,11 +76,14 @@ export const ROWS: readonly Row[] = [
   row("quick", "plain.qcow2", "local", 1),
   row("quick", "zlib.qcow2", "local", 2.5),
   row("quick", "zstd.qcow2", "local", 1.2),
-  row("quick", "stream-optimized.vmdk", "local", 2.5),
   row("quick", "raw.gz", "http", 2, { line: "curl | igzip | dd conv=sparse" }),
   row("quick", "blocks.raw.xz", "http", 1.3, { line: "curl | xz", window: WINDOW }),
+];
+
+/** They get fewer rounds, so that a full run takes 20 minutes. */
+const SECONDARY_ROWS: readonly Row[] = [
   row("quick", "zlib.qcow2", "registry", 3),
-  row("full", "small.qcow2.bz2", "local", 1, { line: `bzip2; ${LOCAL}` }),
+  row("full", "tiny.qcow2.bz2", "local", 1, { line: `bzip2; ${LOCAL}` }),
   row("full", "small.qcow2.lzma", "local", 1, { line: `lzma; ${LOCAL}`, window: WINDOW }),
   row("full", "qcow2.lz4", "local", 1, { line: `lz4; ${LOCAL}` }),
   row("full", "small.qcow2.zip", "local", 1, { line: `unzip; ${LOCAL}` }),
@@ -86,6 +91,8 @@ export const ROWS: readonly Row[] = [
   row("quick", "empty-15t.qcow2", "local", { seconds: 1 }),
   row("quick", "spread-1t.qcow2", "local", 1 / SAME_TIME, { line: DATA_ALONE, cpuAtMost: SAME_TIME }),
 ];
+
+export const ROWS: readonly Row[] = [...MAIN_ROWS, ...SECONDARY_ROWS.map((one) => ({ ...one, maxRuns: 3 }))];
 
 /** As `--only` and the tables have it. */
 export function nameOf({ image, place, line }: Pick<Row, "image" | "place" | "line">): string {

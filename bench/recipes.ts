@@ -14,8 +14,8 @@ export interface Recipe {
 /** Instead of a disk's name: there is none on it. */
 export const EMPTY = "";
 
-/** A filesystem, and a smaller one for slow decoders, with their share of the corpus size. */
-export const DISKS: Readonly<Record<string, number>> = { "disk.raw": 1, "small.raw": 1 / 4 };
+/** A filesystem, and smaller ones for slow decoders, with their share of the corpus size. */
+export const DISKS: Readonly<Record<string, number>> = { "disk.raw": 1, "small.raw": 1 / 4, "tiny.raw": 1 / 16 };
 
 /** In so many places of 1 TiB the content of the filesystem's disk lies. */
 const SPREAD_PARTS = 100;
@@ -44,16 +44,16 @@ export const RECIPES: Readonly<Record<string, Recipe>> = {
   "plain.qcow2": of("disk.raw", convert("qcow2")),
   "zlib.qcow2": of("disk.raw", convert("qcow2", " -c")),
   "zstd.qcow2": of("disk.raw", convert("qcow2", " -c -o compression_type=zstd")),
-  "stream-optimized.vmdk": of("disk.raw", convert("vmdk", " -o subformat=streamOptimized")),
   "raw.gz": of("disk.raw", `gzip -6 -c "$FROM" > "$OUT"`),
   "raw.zst": of("disk.raw", `zstd -q -3 -c "$FROM" > "$OUT"`),
   "blocks.raw.xz": of("disk.raw", `xz -2 -T0 -c "$FROM" > "$OUT"`),
   "qcow2.lz4": of("disk.raw", `lz4 -c "$FROM" > "$OUT"`, "plain.qcow2"),
   "small.qcow2": of("small.raw", convert("qcow2")),
-  "small.qcow2.bz2": of("small.raw", `bzip2 -c "$FROM" > "$OUT"`, "small.qcow2"),
   "small.qcow2.lzma": of("small.raw", `xz -2 -F lzma -c "$FROM" > "$OUT"`, "small.qcow2"),
   "small.qcow2.zip": of("small.raw", `zip -qj - "$FROM" > "$OUT"`, "small.qcow2"),
   "small.qcow2.7z": of("small.raw", `7zz a -t7z -mx=1 "$OUT" "$FROM"`, "small.qcow2"),
+  "tiny.qcow2": of("tiny.raw", convert("qcow2")),
+  "tiny.qcow2.bz2": of("tiny.raw", `bzip2 -c "$FROM" > "$OUT"`, "tiny.qcow2"),
   "empty-15t.qcow2": empty("15T"),
   "spread-1t.qcow2": { from: "disk.raw", line: SPREAD, disk: undefined },
 };

@@ -5,7 +5,6 @@
 import { execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
 import fs from "node:fs";
-import os from "node:os";
 import path from "node:path";
 import { parseArgs } from "node:util";
 import { benchmark } from "../cmd/bench/benchmark.ts";
@@ -16,6 +15,7 @@ import { defaultThreads } from "../importer/api/defaults.ts";
 import { Interrupted } from "../importer/errors.ts";
 import { consequences } from "../importer/contract/outcome.ts";
 import { NO_CLOUD_METADATA } from "../test/support/isolation.ts";
+import { backgroundLoad } from "./background-load.ts";
 import { cacheFolder, Corpus, FULL, QUICK } from "./corpus.ts";
 import { openCpuQuota } from "./cpu-quota.ts";
 import { goalTable, limitTable } from "./goal-table.ts";
@@ -39,7 +39,7 @@ Benchmarks decant against the fastest other tools, and reports which goals hold.
   (no option)           a 4 GiB disk with 600 MB of files
   --quick               a 1 GiB disk and fewer rows; two minutes
   --only zlib,registry  the rows of these names, or whose names contain one of them
-  --runs 3              rounds; default 5, quick 2
+  --runs 3              rounds; default 5, quick 2; at most 3 for the secondary rows
   --limits              also the portable decoders, and disk, decoder and network alone
   --to /var/tmp         the directory of the target; default /dev/shm, where no disk hides the cost
 `;
@@ -147,11 +147,12 @@ async function sourceOf({ image, place }: Row, { corpus, servers, registry }: St
 
 /** @throws Interrupted */
 async function raceRow(row: Row, name: string, stage: Stage, results: Results): Promise<void> {
-  const { runs, command } = stage.settings;
+  const { command } = stage.settings;
+  const runs = Math.min(stage.settings.runs, row.maxRuns);
   const hasQuota = row.place === "https 750m";
   // decant's default under that limit.
   const threads = hasQuota ? 1 : stage.settings.threads;
-  const conditions = { threads, load: os.loadavg()[0] ?? 0 };
+  const conditions = { threads, load: await backgroundLoad() };
   try {
     warmPageCache(stage.corpus.make(row.image));
     using quota = hasQuota ? openCpuQuota(0.75) : undefined;

@@ -29,7 +29,7 @@ export interface Verdict {
   readonly limits: readonly Limit[];
   /** The commands that failed or wrote a different disk. */
   readonly troubles: readonly string[];
-  /** The load average before the workload. */
+  /** The cores that were busy before the workload. */
   readonly load: number;
 }
 

@@ -19,7 +19,7 @@ describe("contendersBeside", () => {
   it("is the decoder of what is packed, and decant's portable ones", () => {
     const portable = "decant, 2 threads, portable";
     const decant = "decoder alone: decant to null:";
-    for (const image of ["zlib.qcow2", "zstd.qcow2", "stream-optimized.vmdk"]) {
+    for (const image of ["zlib.qcow2", "zstd.qcow2"]) {
       assert.deepEqual(namesFor(image, "local"), [portable, decant, "disk alone: cp"]);
     }
     const decoders = {
