@@ -7,12 +7,13 @@
  *   npm test -- --coverage                              with a coverage table, and coverage/lcov.info
  */
 import { execFileSync, spawnSync } from "node:child_process";
-import { globSync, mkdirSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { CLUSTER_RANGE } from "./cluster/addresses.ts";
 import { readState } from "./cluster/state.ts";
 import { fixturesOf, installTools } from "./runner/prepare.ts";
+import { testFiles } from "./runner/test-files.ts";
 import { tierOf, TIERS } from "./runner/tiers.ts";
 import { LOOPBACK, withNetworkGuard } from "./support/isolation.ts";
 
@@ -38,20 +39,14 @@ async function main(args: readonly string[]): Promise<number> {
   const usesCluster =
     files.map(tierOf).some((tier) => tier === "cluster" || tier === "virtctl") && readState()?.running !== undefined;
   const subnets = usesCluster ? [...LOOPBACK, CLUSTER_RANGE] : LOOPBACK;
+  // The cache saves stripping types in each test process, but makes coverage imprecise.
+  const cache = args.includes("--coverage") ? {} : { NODE_COMPILE_CACHE: path.resolve("node_modules/.cache/decant") };
   const { status, signal, error } = withNetworkGuard(subnets, (env) =>
-    spawnSync(process.execPath, [...nodeOptions(args), ...files], { stdio: "inherit", env }),
+    spawnSync(process.execPath, [...nodeOptions(args), ...files], { stdio: "inherit", env: { ...env, ...cache } }),
   );
   if (error !== undefined) throw error;
   if (signal !== null) console.error(`node --test was ended by ${signal}`);
   return status ?? 1;
-}
-
-function testFiles(args: readonly string[]): string[] {
-  const all = globSync("test/**/*.test.ts").sort();
-  const places = args.filter((arg) => !arg.startsWith("-")).map((place) => path.relative(".", place));
-  if (places.length > 0) return all.filter((file) => places.some((place) => `${file}/`.startsWith(`${place}/`)));
-  const tiers = args.flatMap((arg) => /^--tier=(.*)/.exec(arg)?.[1] ?? []);
-  return all.filter((file) => (tiers.length === 0 ? ["fast"] : tiers).includes(tierOf(file)));
 }
 
 function nodeOptions(args: readonly string[]): string[] {

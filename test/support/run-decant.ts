@@ -1,13 +1,14 @@
 /**
- * Runs decant as its users do: a process of its own.
- *
- * Compiled sources are kept in node_modules/.cache, as the launcher keeps them; that halves the start.
+ * Runs decant as a process, from the build that test/run.ts makes and with the launcher's compile cache.
  */
 import { spawn } from "node:child_process";
 import path from "node:path";
 import { NO_CLOUD_METADATA } from "./isolation.ts";
 
 export const ROOT = path.join(import.meta.dirname, "..", "..");
+
+/** Relative to ROOT. Coverage is measured on the sources, which take 0.3 s longer to start. */
+export const DECANT_ENTRY = process.env["NODE_V8_COVERAGE"] === undefined ? "dist/decant.js" : "cmd/decant.ts";
 
 export interface RunOptions {
   /** Written to standard input through a pipe; without it there is none. */
@@ -33,7 +34,7 @@ export function runDecant(args: readonly string[], options: RunOptions = {}): Pr
     NODE_COMPILE_CACHE: path.join(ROOT, "node_modules", ".cache", "decant"),
     ...options.env,
   };
-  const child = spawn(process.execPath, [path.join(ROOT, "cmd", "decant.ts"), ...args], {
+  const child = spawn(process.execPath, [path.join(ROOT, DECANT_ENTRY), ...args], {
     cwd: options.cwd ?? ROOT,
     env,
     stdio: [options.input === undefined ? "ignore" : "pipe", "pipe", "pipe"],

@@ -11,7 +11,7 @@ import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { NO_CLOUD_METADATA } from "./isolation.ts";
 import { withFolder } from "./loop-device.ts";
-import { ROOT } from "./run-decant.ts";
+import { DECANT_ENTRY, ROOT } from "./run-decant.ts";
 import type { RunResult } from "./run-decant.ts";
 
 export interface StartOptions {
@@ -46,7 +46,7 @@ export function startDecant(args: readonly string[], options: StartOptions = {})
     ? path.join(root, path.relative(ROOT, process.execPath))
     : process.execPath;
   const [program, ...before] = [...(options.under ?? []), node];
-  const child = spawn(program, [...before, path.join(root, "cmd", "decant.ts"), ...args], {
+  const child = spawn(program, [...before, path.join(root, DECANT_ENTRY), ...args], {
     cwd: options.cwd ?? root,
     env: {
       ...process.env,

@@ -1,0 +1,15 @@
+/**
+ * Selects test files from the arguments of a runner. Paths are relative to the working directory, the repository's root.
+ */
+import { globSync } from "node:fs";
+import path from "node:path";
+import { tierOf } from "./tiers.ts";
+
+/** The files in the named folders and files, else those of the `--tier=` options, else the fast tier. */
+export function testFiles(args: readonly string[]): string[] {
+  const all = globSync("test/**/*.test.ts").sort();
+  const places = args.filter((arg) => !arg.startsWith("-")).map((place) => path.relative(".", place));
+  if (places.length > 0) return all.filter((file) => places.some((place) => `${file}/`.startsWith(`${place}/`)));
+  const tiers = args.flatMap((arg) => /^--tier=(.*)/.exec(arg)?.[1] ?? []);
+  return all.filter((file) => (tiers.length === 0 ? ["fast"] : tiers).includes(tierOf(file)));
+}
