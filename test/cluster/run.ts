@@ -5,12 +5,26 @@
  */
 import { spawnSync } from "node:child_process";
 import path from "node:path";
+import { testFiles } from "../runner/test-files.ts";
+import { ROOT } from "../support/run-decant.ts";
 import { hasLoopDevices } from "../support/tools.ts";
 import { requireCgroups } from "./cgroups.ts";
 import { startCluster, stopCluster } from "./start-cluster.ts";
 
 const FORBIDDEN = 3;
 
+/**
+ * Files that change no cluster-wide setting and leave the controller running. They mostly wait for pods, so several run at
+ * once. Every other file has the cluster to itself.
+ */
+const CONCURRENT = [
+  "test/cluster/{*,crds/*}.test.ts",
+  "test/cluster/e2e/{clone-permissions,deleted-objects,golden-images,kubectl-view}.test.ts",
+  "test/cluster/e2e/{ended-imports,healing-imports,import-paths,import-sources}.test.ts",
+];
+const CONCURRENCY = 3;
+
+process.chdir(ROOT);
 process.exitCode = await main(process.argv.slice(2));
 
 async function main(args: readonly string[]): Promise<number> {
@@ -24,14 +38,31 @@ async function main(args: readonly string[]): Promise<number> {
   let isOurs = false;
   try {
     isOurs = await startCluster();
-    const places = args.some((arg) => !arg.startsWith("-")) ? args : ["test/cluster", ...args];
-    const runner = path.join(import.meta.dirname, "..", "run.ts");
-    // One file at a time: they share settings of the cluster.
-    return spawnSync(process.execPath, [runner, "--test-concurrency=1", ...places], { stdio: "inherit" }).status ?? 1;
+    return runTests(args);
   } catch (error) {
     console.error(error instanceof Error ? error.message : String(error));
     return 1;
   } finally {
     if (isOurs) await stopCluster();
   }
+}
+
+function runTests(args: readonly string[]): number {
+  const files = testFiles([...args, "--tier=cluster"]);
+  if (files.length === 0) throw new Error(`no test file matches ${args.join(" ")}`);
+  const concurrent = files.filter((file) => CONCURRENT.some((pattern) => path.matchesGlob(file, pattern)));
+  const exclusive = files.filter((file) => !concurrent.includes(file));
+  // The exclusive files go first and install the controller; without them the others would race to install it.
+  const groups = [
+    [exclusive, 1],
+    [concurrent, exclusive.length > 0 ? CONCURRENCY : 1],
+  ] as const;
+  const options = args.filter((arg) => arg.startsWith("-"));
+  for (const [group, concurrency] of groups) {
+    if (group.length === 0) continue;
+    const command = ["test/run.ts", `--test-concurrency=${concurrency}`, ...options, ...group];
+    const { status } = spawnSync(process.execPath, command, { stdio: "inherit" });
+    if (status !== 0) return status ?? 1;
+  }
+  return 0;
 }

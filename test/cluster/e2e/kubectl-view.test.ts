@@ -13,7 +13,6 @@ import { clusterWithController } from "./controller.ts";
 import { slowly, withServedImages } from "./served-images.ts";
 
 const MIB = 1024 * 1024;
-/** Of each connection: some 16 s for the disk with all of them, long enough to be asked for progress. */
 const MOST_LINES = 12;
 
 const skip = requireRunningCluster() || requireTools("nginx");
@@ -25,7 +24,8 @@ describe("kubectl", { skip }, () => {
     await withServedImages(
       cluster,
       async ({ imports, urlOf, write }) => {
-        write("disk", baseDisk(24 * MIB));
+        // About 16 s on one connection: long enough for several progress updates.
+        write("disk", baseDisk(2 * MIB));
         const lines = await whileWatching(imports.namespace, async () => {
           await imports.start("disk", { http: { url: urlOf("disk") } });
           await imports.untilSucceeded("disk");
