@@ -31,10 +31,10 @@ async function main(args: readonly string[]): Promise<number> {
   }
   execFileSync(process.execPath, ["bin/bundle.ts"], { stdio: "inherit" });
   installTools(files.map(tierOf));
-  for (const [name, prepare] of new Map(files.flatMap(fixturesOf))) {
-    console.error(`preparing ${name}; the first time can take minutes`);
-    await prepare();
-  }
+  const fixtures = new Map(files.flatMap(fixturesOf));
+  if (fixtures.size > 0) console.error(`preparing ${[...fixtures.keys()].join(", ")}; the first time can take minutes`);
+  // Concurrently, because downloads and the image build leave a core idle.
+  await Promise.all([...fixtures.values()].map(async (prepare) => await prepare()));
   // Only a running cluster routes its range locally.
   const usesCluster =
     files.map(tierOf).some((tier) => tier === "cluster" || tier === "virtctl") && readState()?.running !== undefined;
