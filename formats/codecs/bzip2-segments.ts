@@ -9,7 +9,7 @@ export const END_MARKER = 0x1772_4538_5090; // the digits of its square root
 export const MARKER_BITS = 48;
 
 /** A block has at most 900,001 symbols of 20 bits, and its tables. */
-export const MAX_SEGMENT = 2.5 * 1024 * 1024;
+const MAX_SEGMENT = 2.5 * 1024 * 1024;
 const READ_LENGTH = 256 * 1024;
 /** The bytes that an unaligned marker touches. */
 const MARKER_BYTES = 7;
