@@ -68,7 +68,7 @@ describe("goalTable", () => {
 describe("goalTable on a busy machine", () => {
   it("says that its figures do not count", () => {
     assert.match(goalTable([WHOLE, { ...WHOLE, load: 12.34 }], START_UP, 80), /other work used up to 12\.3 cores/);
-    assert.doesNotMatch(goalTable([WHOLE], START_UP, 80), /trust/);
+    assert.doesNotMatch(goalTable([WHOLE], START_UP, 80), /unreliable/);
   });
 });
 
