@@ -1,12 +1,12 @@
 /**
- * The segments of a bzip2 file in order. The blocks behind the current one are already being decoded on other threads.
+ * The segments of a bzip2 file in order. The blocks after the current one are already being decoded on other threads.
  */
 import type { ByteStream } from "../byte-stream.ts";
 import { MIB } from "../bytes.ts";
 import { asStream, BLOCK_MARKER, joinSegments, splitAtMarkers } from "./bzip2-segments.ts";
 import type { Segment } from "./bzip2-segments.ts";
 import type { DecodeOptions } from "./codec.ts";
-import { corruptData, missingLibrary, truncatedData } from "./errors.ts";
+import { closedStream, corruptData, missingLibrary, truncatedData } from "./errors.ts";
 import { openLibbz2 } from "./system/libbz2.ts";
 import type { Bz2Decoder, Libbz2 } from "./system/libbz2.ts";
 
@@ -14,7 +14,7 @@ import type { Bz2Decoder, Libbz2 } from "./system/libbz2.ts";
 const MAX_BLOCKS = 4;
 /** Output that a block may have ready. Runs of equal bytes can make it longer; the rest is then decoded in its turn. */
 const OUTPUT_LENGTH = 4 * MIB;
-/** Per block. By chance there is one in 17 TB. */
+/** Per block. Random data has one false marker in 17 TB. */
 const MAX_FALSE_MARKERS = 8;
 
 interface Entry {
@@ -64,7 +64,7 @@ export class BlockQueue {
         while (count === output.length) yield output.subarray(0, (count = await decoder.read(output)));
         return;
       }
-      // No output: the block continues behind the marker that ends this segment.
+      // No output: the block continues past the marker that ends this segment.
       const joined = joinSegments(segment, await this.next());
       await this.#dropCurrent();
       this.#entries.unshift(this.#start(joined));
@@ -96,6 +96,6 @@ export class BlockQueue {
   }
 
   #assertOpen(): void {
-    if (this.#isClosed) throw new Error("the stream was closed while it was read");
+    if (this.#isClosed) throw closedStream();
   }
 }

@@ -25,12 +25,12 @@ export interface Segment {
   readonly bytes: Uint8Array;
 }
 
-/** After the last segment, `input` is positioned behind its bytes. */
+/** After the last segment, `input` is positioned after its bytes. */
 export async function* splitAtMarkers(input: ByteStream): AsyncGenerator<Segment, undefined> {
   const candidates = candidateTable();
   const buffer = Buffer.allocUnsafeSlow(MAX_SEGMENT + READ_LENGTH);
   let marker: number | undefined;
-  // Bit offsets in the buffer, and the bytes in it.
+  // `start` and `searchFrom` are bit offsets in the buffer; `length` counts its bytes.
   let [start, searchFrom, length] = [0, 0, 0];
   for (;;) {
     const first = start >> 3;
@@ -61,7 +61,7 @@ export function joinSegments(first: Segment, second: Segment): Segment {
   };
 }
 
-/** The segment as the start of a stream of its own: a header, then its bits aligned to a byte. */
+/** The segment as the start of a stream of its own: a header with the largest block size, then its bits, byte-aligned. */
 export function asStream({ start, bytes }: Segment): Uint8Array {
   const length = bytes.length - (start === 0 ? 0 : 1);
   const stream = Buffer.allocUnsafeSlow(4 + length);

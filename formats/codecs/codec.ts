@@ -18,7 +18,8 @@ export interface DecodeOptions {
    */
   readonly memoryLimit: number;
   /**
-   * The maximum number of threads that decode xz or bzip2 blocks, each holding a whole block in memory. Default: one per core.
+   * The maximum number of threads that decode xz or bzip2 blocks, each holding a block in memory. Default: one per core
+   * for xz, four for bzip2.
    */
   readonly threads?: number;
   /** Called when data is skipped. */

@@ -6,6 +6,7 @@
  */
 import { asRead } from "../byte-stream.ts";
 import type { ByteStream } from "../byte-stream.ts";
+import { closedStream } from "./errors.ts";
 import { InputWindow } from "./input-window.ts";
 import type { Crc32 } from "./input-window.ts";
 
@@ -104,7 +105,7 @@ export class DecodingStream implements ByteStream {
 
   #assertReadable(): void {
     if (this.#failure !== undefined) throw this.#failure.error;
-    if (this.#closed) throw new Error("the stream was closed while it was read");
+    if (this.#closed) throw closedStream();
   }
 
   #fail(error: unknown): unknown {

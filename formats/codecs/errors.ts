@@ -8,6 +8,10 @@ const DOWNLOAD_AGAIN = { remedy: REMEDY.truncated };
 export const MEMORY_REMEDY =
   "Recompress the image with a smaller dictionary or window, or run decant convert with a higher --memory-limit.";
 
+export function closedStream(): Error {
+  return new Error("the stream was closed while it was read");
+}
+
 export function truncatedData(name: string): FormatError {
   return new FormatError("FORMAT_CORRUPT", `the ${name} data is truncated`, DOWNLOAD_AGAIN);
 }

@@ -1,4 +1,5 @@
 import type { ByteStream } from "../byte-stream.ts";
+import { closedStream } from "./errors.ts";
 
 /**
  * Reads the pieces of a generator as a stream. A piece is fully copied before the next is requested, so its buffer can be reused.
@@ -9,7 +10,7 @@ export function generatedStream(pieces: AsyncGenerator<Uint8Array>, input: Pick<
   let next: Promise<IteratorResult<Uint8Array>> | undefined;
   let isClosed = false;
   const assertOpen = (): void => {
-    if (isClosed) throw new Error("the stream was closed while it was read");
+    if (isClosed) throw closedStream();
   };
   return {
     async read(into) {

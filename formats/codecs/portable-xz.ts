@@ -10,7 +10,7 @@ import { createRequire } from "node:module";
 import { copyBytes } from "../bytes.ts";
 import { FormatError, REMEDY } from "../errors.ts";
 import type { Decoder } from "./decoding-stream.ts";
-import { memoryLimitExceeded, truncatedOrTrailingData } from "./errors.ts";
+import { closedStream, memoryLimitExceeded, truncatedOrTrailingData } from "./errors.ts";
 import type { InputWindow } from "./input-window.ts";
 import { LZMA2_FILTER, XzWalker } from "./xz-walker.ts";
 import type { XzBlock } from "./xz-walker.ts";
@@ -91,7 +91,7 @@ export class PortableXz implements Decoder {
     await XzReadableStream._getModuleInstance();
     const exports = XzReadableStream._moduleInstance?.exports;
     if (exports === undefined) throw new Error("the installed xz-decompress is not the pinned version");
-    if (this.#closed) throw new Error("the stream was closed while it was read");
+    if (this.#closed) throw closedStream();
     this.#exports = exports;
     this.#context = exports.create_context();
   }

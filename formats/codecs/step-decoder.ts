@@ -1,5 +1,5 @@
 /**
- * Adapts libraries with a zlib-style step function (libbz2, liblz4, raw liblzma, inflate9) to the Decoder interface.
+ * Adapts libraries with a zlib-style step function (liblz4, raw liblzma, inflate9) to the Decoder interface.
  */
 import type { Decoder } from "./decoding-stream.ts";
 import { trailingData, truncatedData } from "./errors.ts";

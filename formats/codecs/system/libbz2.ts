@@ -3,7 +3,7 @@
  * @see bzlib.h
  */
 import { viewOf } from "../../bytes.ts";
-import { corruptData } from "../errors.ts";
+import { closedStream, corruptData } from "../errors.ts";
 import { bindOr, openLibrary } from "./koffi.ts";
 import type { SystemLibrary } from "./koffi.ts";
 
@@ -77,7 +77,7 @@ class NativeDecoder implements Bz2Decoder {
   }
 
   async read(output: Uint8Array): Promise<number> {
-    if (this.#closed !== undefined) throw new Error("the stream was closed while it was read");
+    if (this.#closed !== undefined) throw closedStream();
     this.#setBuffer(NEXT_OUT, AVAIL_OUT, output);
     const call = new Promise<number>((resolve, reject) => {
       const stream = this.#library.address(this.#stream);
