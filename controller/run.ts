@@ -23,7 +23,7 @@ import { reflect } from "./kube/reflector.ts";
 import { Refusal } from "./kube/refusal.ts";
 import { Keyring } from "./pki/keyring.ts";
 import type { Installation } from "./plan/cdi-config/plan-config.ts";
-import type { ControllerSettings } from "./plan/observed.ts";
+import type { ControllerSettings } from "./plan/common/cluster-facts.ts";
 import { Backlog } from "./reconcile/backlog.ts";
 import { publishInstallation, registerPopulators } from "./reconcile/installation.ts";
 import { Progress, progressPageOf } from "./reconcile/progress.ts";

@@ -2,6 +2,7 @@
  * What a clone copies, and how a DataVolume or a DataSource leads to it.
  */
 import type { DataSource, DataVolume, NamespacedName } from "./cdi.ts";
+import type { Lookup } from "./kinds.ts";
 import type { Claim } from "./kube.ts";
 import { ANNOTATIONS } from "./names.ts";
 
@@ -78,4 +79,9 @@ export function resolveDataSource(dataSource: DataSource, referenced: DataSource
   if (referenced === undefined) return { reason: "NotFound", message: `DataSource ${next.name} not found` };
   if (referencedDataSource(referenced) === undefined) return resolveDataSource(referenced, undefined);
   return { reason: "MaxReferenceDepthReached", message: `DataSource ${next.name} refers to yet another DataSource` };
+}
+
+export function lookUpDataSource(dataSource: DataSource, lookup: Lookup): CloneSource | Blocker {
+  const next = referencedDataSource(dataSource);
+  return resolveDataSource(dataSource, next && lookup.get("DataSource", next.namespace, next.name));
 }

@@ -6,14 +6,14 @@ import { directSource, referencedDataSource } from "../api/clone-source.ts";
 import { API_SERVICE, CACHED_KINDS, CUSTOM_RESOURCE_DEFINITION, LEASE, WEBHOOK_CONFIGURATION } from "../api/kinds.ts";
 import type { Kind } from "../api/kinds.ts";
 import type { ApiService, KubeObject, StorageClass, WebhookConfiguration } from "../api/kube.ts";
+import { annotationsOf } from "../api/metadata.ts";
 import { ANNOTATIONS, API_SERVICE_NAME, GROUP, TOKEN_API, WEBHOOKS } from "../api/names.ts";
 import { allCrds } from "../crds/all-crds.ts";
 import { OWNER, OWNER_LABEL } from "../crds/definition.ts";
 import type { ApiClient, ListOptions } from "../kube/api-client.ts";
 import { ApiError } from "../kube/api-error.ts";
 import { CDI_LEASE_NAME, isLive } from "../kube/leader.ts";
-import { annotationsOf } from "../plan/draft.ts";
-import { unsupportedSource } from "../plan/target/unsupported.ts";
+import { unsupportedSource } from "../plan/data-volume/target/unsupported.ts";
 
 export interface Check {
   readonly name: string;

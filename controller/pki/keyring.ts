@@ -13,7 +13,7 @@ import type { NamespacedName } from "../api/cdi.ts";
 import { SECRET } from "../api/kinds.ts";
 import type { Secret, StringMap } from "../api/kube.ts";
 import type { ApiClient } from "../kube/api-client.ts";
-import { replacingPatch } from "../plan/replacing-patch.ts";
+import { replacingPatch } from "../plan/common/replacing-patch.ts";
 import { createAuthority, decodeSecretData, encodeSecretData, expiryOf, issueCertificate } from "./certificates.ts";
 import type { KeyPair } from "./certificates.ts";
 

@@ -9,7 +9,7 @@ import type { ApiClient } from "../kube/api-client.ts";
 import { ApiError } from "../kube/api-error.ts";
 import type { ClusterCache } from "../kube/cache.ts";
 import type { EventWriter } from "../kube/event-writer.ts";
-import type { Rejection } from "../plan/observed.ts";
+import type { Rejection } from "../plan/common/rejection.ts";
 import type { WorkerSecrets } from "./worker-secrets.ts";
 
 export interface ExecutorOptions {

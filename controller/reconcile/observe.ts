@@ -5,21 +5,23 @@ import type { DataImportCron, DataVolume } from "../api/cdi.ts";
 import { sourceKey } from "../api/clone-source.ts";
 import type { CloneSource } from "../api/clone-source.ts";
 import type { Claim, KubeObject, Pod, Volume } from "../api/kube.ts";
+import { isLeaving } from "../api/metadata.ts";
 import { CONFIG_NAME, GROUP, operationOfKind, POPULATOR_KINDS, populatorSourceName } from "../api/names.ts";
 import { isControlledBy } from "../api/ownership.ts";
 import type { ClusterCache } from "../kube/cache.ts";
 import { nameKey } from "../kube/store.ts";
 import { isPlaceholder } from "../plan/cdi-config/plan-cdi.ts";
-import { primePlace, requestedOperation } from "../plan/claim-to-fill.ts";
+import type { ClusterFacts, ControllerSettings, FoundCertificates } from "../plan/common/cluster-facts.ts";
 import type { ObservedCron } from "../plan/data-import-cron/observed-cron.ts";
-import type { ClusterFacts, ControllerSettings, FoundCertificates, ObservedImport } from "../plan/observed.ts";
-import { scratchName, workerNameOf } from "../plan/worker/object-name.ts";
-import { isLeaving, isWorkerOf } from "../plan/worker/worker-removal.ts";
+import { primePlace, requestedOperation } from "../plan/data-volume/claim-to-fill.ts";
+import type { ObservedDataVolume } from "../plan/data-volume/observed.ts";
+import { scratchName, workerNameOf } from "../plan/data-volume/worker/object-name.ts";
+import { isWorkerOf } from "../plan/data-volume/worker/worker-removal.ts";
 import { Turns } from "./turns.ts";
 
 /** The facts about an import that are not cached objects. */
 export type Asides = Pick<
-  ObservedImport,
+  ObservedDataVolume,
   "pending" | "workerWarning" | "proxyCopy" | "rejected" | "progress" | "grant" | "primeEvents"
 >;
 
@@ -31,7 +33,7 @@ export interface ObserveOptions {
   readonly facts: ClusterFacts;
 }
 
-export function observe(cache: ClusterCache, options: ObserveOptions): ObservedImport {
+export function observe(cache: ClusterCache, options: ObserveOptions): ObservedDataVolume {
   const { namespace, name, now, asides, facts } = options;
   const dataVolume = cache.dataVolumes.get(namespace, name);
   const target = cache.claims.get(namespace, name);
@@ -65,7 +67,7 @@ function sourceOf(
   target: Claim | undefined,
   namespace: string,
   cache: ClusterCache,
-): ObservedImport["source"] {
+): ObservedDataVolume["source"] {
   const reference = target?.spec.dataSourceRef?.apiGroup === GROUP ? target.spec.dataSourceRef : undefined;
   const operation = operationOfKind(reference?.kind) ?? (dataVolume && requestedOperation(dataVolume));
   if (operation === undefined || operation === "clone") return undefined;

@@ -3,14 +3,14 @@
  * on demand and refreshed periodically, since a watch would need permission for all ConfigMaps there.
  */
 import { isDeepStrictEqual } from "node:util";
-import { isMap } from "../api/merge-patch.ts";
-import type { ApiClient } from "../kube/api-client.ts";
-import { ApiError } from "../kube/api-error.ts";
 import type { CdiConfig } from "../api/cdi.ts";
 import { CONFIG_MAP } from "../api/kinds.ts";
 import type { ConfigMap, StringMap } from "../api/kube.ts";
+import { isMap } from "../api/merge-patch.ts";
+import type { ApiClient } from "../kube/api-client.ts";
+import { ApiError } from "../kube/api-error.ts";
 import type { Log } from "../kube/log.ts";
-import type { FoundCertificates } from "../plan/observed.ts";
+import type { FoundCertificates } from "../plan/common/cluster-facts.ts";
 
 export interface ProxyCertificatesOptions {
   readonly client: Pick<ApiClient, "get">;

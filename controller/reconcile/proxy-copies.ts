@@ -2,13 +2,14 @@
  * Tracks the copies of the proxy's certificates of unfinished imports (plan/worker/proxy-config-map.ts). ConfigMaps are not
  * watched, so a copy is fetched for each version of the certificates until it matches.
  */
-import type { ApiClient } from "../kube/api-client.ts";
 import { CONFIG_MAP } from "../api/kinds.ts";
 import type { Claim, ConfigMap } from "../api/kube.ts";
+import type { ApiClient } from "../kube/api-client.ts";
 import type { Log } from "../kube/log.ts";
-import { replacingPatch } from "../plan/replacing-patch.ts";
-import type { FoundCertificates, ObservedImport } from "../plan/observed.ts";
-import { proxyConfigMapName } from "../plan/worker/proxy-config-map.ts";
+import type { FoundCertificates } from "../plan/common/cluster-facts.ts";
+import { proxyConfigMapName } from "../plan/common/pod/proxy-certificates.ts";
+import { replacingPatch } from "../plan/common/replacing-patch.ts";
+import type { ObservedDataVolume } from "../plan/data-volume/observed.ts";
 
 export interface ProxyCopiesOptions {
   readonly client: Pick<ApiClient, "find">;
@@ -28,7 +29,7 @@ export class ProxyCopies {
    * @param certificates has a stable identity while its content is unchanged
    * @returns undefined if the copy need not be fetched
    */
-  async look(claim: Claim, certificates: FoundCertificates | undefined): Promise<ObservedImport["proxyCopy"]> {
+  async look(claim: Claim, certificates: FoundCertificates | undefined): Promise<ObservedDataVolume["proxyCopy"]> {
     const { namespace, name, uid = "" } = claim.metadata;
     if (certificates === undefined || "missing" in certificates) return undefined;
     if (this.#seen.get(uid) === certificates) return undefined;

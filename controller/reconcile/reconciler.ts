@@ -13,13 +13,15 @@ import type { Keyring } from "../pki/keyring.ts";
 import { planCdi } from "../plan/cdi-config/plan-cdi.ts";
 import { planConfig } from "../plan/cdi-config/plan-config.ts";
 import type { Installation } from "../plan/cdi-config/plan-config.ts";
-import { fillPath } from "../plan/claim-to-fill.ts";
+import type { ClusterFacts, ControllerSettings } from "../plan/common/cluster-facts.ts";
+import type { Rejection } from "../plan/common/rejection.ts";
 import { planCron } from "../plan/data-import-cron/plan-cron.ts";
 import { planDataSource } from "../plan/data-source/plan-data-source.ts";
-import { planImport } from "../plan/import/plan-import.ts";
-import type { ClusterFacts, ControllerSettings, ObservedImport, Rejection } from "../plan/observed.ts";
+import { fillPath } from "../plan/data-volume/claim-to-fill.ts";
+import type { ObservedDataVolume } from "../plan/data-volume/observed.ts";
+import { planDataVolume } from "../plan/data-volume/plan-data-volume.ts";
+import { claimWithProxyCopy } from "../plan/data-volume/worker/proxy-config-map.ts";
 import { planProfile } from "../plan/storage-profile/plan-profile.ts";
-import { claimWithProxyCopy } from "../plan/worker/proxy-config-map.ts";
 import { execute, NAMESPACE_TERMINATING } from "./executor.ts";
 import type { Execution, ExecutorOptions } from "./executor.ts";
 import { clusterFacts, observe, observeCron } from "./observe.ts";
@@ -109,7 +111,7 @@ export class Reconciler {
     const { cache, now } = this.#options;
     if (unit.of === "config") return { plan: () => this.#planConfig() };
     if (unit.of === "profile") return { plan: () => this.#planProfile(unit.name) };
-    if (unit.of === "import") return await this.#prepareImport(key, unit, rejected);
+    if (unit.of === "import") return await this.#prepareDataVolume(key, unit, rejected);
     if (unit.of === "datasource") {
       const dataSource = cache.dataSources.get(unit.namespace, unit.name);
       return { plan: () => (dataSource === undefined ? [] : planDataSource(dataSource, cache, new Date(now()))) };
@@ -120,13 +122,13 @@ export class Reconciler {
     return { plan: () => (cron === undefined ? [] : planCron(observeCron(cache, cron, rest))) };
   }
 
-  async #prepareImport(
+  async #prepareDataVolume(
     key: string,
     { namespace, name }: NamespacedName,
     rejected: Rejection | undefined,
   ): Promise<Planned> {
     const { cache, now, progressOf, keyring } = this.#options;
-    const look = (told: Partial<Asides>): ObservedImport => {
+    const look = (told: Partial<Asides>): ObservedDataVolume => {
       const asides = { pending: undefined, ...told, rejected, progress: progressOf(key) };
       return observe(cache, { namespace, name, now: new Date(now()), asides, facts: this.#facts });
     };
@@ -136,7 +138,7 @@ export class Reconciler {
     const plan = (told: Partial<Asides>) => (): readonly Action[] => {
       // The DataVolume may have been replaced while its grant was being verified.
       const isSame = cache.dataVolumes.get(namespace, name)?.metadata.uid === dataVolume?.metadata.uid;
-      return isSame ? planImport(look({ ...told, grant: verified })) : [];
+      return isSame ? planDataVolume(look({ ...told, grant: verified })) : [];
     };
     // A PVC that is not ours to fill needs only the cache.
     if (target === undefined || (dataVolume === undefined && fillPath(target) === "none")) return { plan: plan({}) };

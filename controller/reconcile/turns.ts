@@ -6,9 +6,9 @@ import type { Pod } from "../api/kube.ts";
 import { isWorker } from "../api/pods.ts";
 import { ageMs } from "../api/time.ts";
 import type { ClusterCache } from "../kube/cache.ts";
-import type { WorkerCounts } from "../plan/observed.ts";
-import { workerNameOf } from "../plan/worker/object-name.ts";
-import { workerStatus } from "../plan/worker/running-state.ts";
+import type { WorkerCounts } from "../plan/common/cluster-facts.ts";
+import { workerStatus } from "../plan/common/pod/running-state.ts";
+import { workerNameOf } from "../plan/data-volume/worker/object-name.ts";
 
 /** A worker that has not started by then gives up its turn. */
 const STUCK_AFTER_MS = 120_000;

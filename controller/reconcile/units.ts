@@ -8,13 +8,13 @@ import { sourceKey } from "../api/clone-source.ts";
 import type { CloneSource } from "../api/clone-source.ts";
 import type { CachedKind } from "../api/kinds.ts";
 import type { Claim, KubeObject, Pod, Volume } from "../api/kube.ts";
+import { annotationsOf } from "../api/metadata.ts";
 import { ANNOTATIONS, CONFIG_NAME, DATA_VOLUME, LABELS, NO_PROVISIONER, primeName } from "../api/names.ts";
 import { controllerOf, nameMeantFor } from "../api/ownership.ts";
 import { mountedClaims, writtenClaims } from "../api/pods.ts";
 import type { ClusterCache } from "../kube/cache.ts";
 import { nameKey } from "../kube/store.ts";
-import { fillPath } from "../plan/claim-to-fill.ts";
-import { annotationsOf } from "../plan/draft.ts";
+import { fillPath } from "../plan/data-volume/claim-to-fill.ts";
 
 export type Unit =
   /** The DataVolume, or the claim, of this name. */

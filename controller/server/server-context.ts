@@ -3,7 +3,7 @@
  */
 import type { ApiClient } from "../kube/api-client.ts";
 import type { Keyring } from "../pki/keyring.ts";
-import type { ControllerSettings } from "../plan/observed.ts";
+import type { ControllerSettings } from "../plan/common/cluster-facts.ts";
 
 export interface ServerContext {
   readonly client: ApiClient;

@@ -5,10 +5,10 @@ import { describe, it } from "node:test";
 import { CACHED_KINDS } from "../../controller/api/kinds.ts";
 import type { KubeObject } from "../../controller/api/kube.ts";
 import { ClusterCache } from "../../controller/kube/cache.ts";
-import { clusterFacts, observe } from "../../controller/reconcile/observe.ts";
 import { planConfig } from "../../controller/plan/cdi-config/plan-config.ts";
+import { planDataVolume } from "../../controller/plan/data-volume/plan-data-volume.ts";
 import { planProfile } from "../../controller/plan/storage-profile/plan-profile.ts";
-import { planImport } from "../../controller/plan/import/plan-import.ts";
+import { clusterFacts, observe } from "../../controller/reconcile/observe.ts";
 import { concernedUnits, unitOfKey } from "../../controller/reconcile/units.ts";
 import { NO_ASIDES } from "../support/observe-among.ts";
 import { NAME, NAMESPACE, settings } from "../support/observed-import.ts";
@@ -32,7 +32,7 @@ describe("objects that lack what all have", () => {
         const unit = unitOfKey(key);
         if (unit.of === "config") planConfig(facts);
         if (unit.of === "import") {
-          planImport(observe(cache, { ...unit, now, asides: NO_ASIDES, facts }));
+          planDataVolume(observe(cache, { ...unit, now, asides: NO_ASIDES, facts }));
         }
         if (unit.of === "profile") {
           const [profile, storageClass] = [

@@ -6,8 +6,8 @@ import type { DataVolume, DataVolumeSource } from "../../controller/api/cdi.ts";
 import type { CloneGrant } from "../../controller/api/clone-source.ts";
 import type { Claim, ClaimSpec, SnapshotClass, Volume } from "../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../controller/api/names.ts";
-import { snapshotOf } from "../../controller/plan/clone/storage-clone.ts";
-import { planImport } from "../../controller/plan/import/plan-import.ts";
+import { snapshotOf } from "../../controller/plan/common/snapshots.ts";
+import { planDataVolume } from "../../controller/plan/data-volume/plan-data-volume.ts";
 import { ClusterModel, Conflict } from "./cluster-model.ts";
 import { observeAmong } from "./observe-among.ts";
 import {
@@ -71,7 +71,7 @@ export function runToRest(cluster: ClusterModel, options: RunOptions = {}) {
   for (let passes = 0, quiet = 0; quiet < 2; passes++) {
     assert.ok(passes < 300, "it does not come to rest");
     const before = changes;
-    for (const action of planImport(observeAmong(cluster.all(), cluster.now, { grant }))) {
+    for (const action of planDataVolume(observeAmong(cluster.all(), cluster.now, { grant }))) {
       if (action.do === "event" || action.do === "again") continue;
       if (
         action.do === "issue" &&

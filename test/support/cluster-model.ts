@@ -10,8 +10,8 @@ import type { Claim, KubeObject, Pod, Snapshot, StorageClass, Volume } from "../
 import { applyPatch, onlyChanges } from "../../controller/api/merge-patch.ts";
 import { ANNOTATIONS, LABELS } from "../../controller/api/names.ts";
 import { hasEnded, isWorker, mountedClaims, POD_ROLES, writtenClaims } from "../../controller/api/pods.ts";
-import { capacityOf, requestedBytes } from "../../controller/plan/target/claim-size.ts";
-import { workerStatus } from "../../controller/plan/worker/running-state.ts";
+import { workerStatus } from "../../controller/plan/common/pod/running-state.ts";
+import { capacityOf, requestedBytes } from "../../controller/plan/data-volume/target/claim-size.ts";
 import { CSI_PROVISIONER } from "./observed-import.ts";
 
 export type Change = Exclude<Action, { do: "event" | "again" }>;

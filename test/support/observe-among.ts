@@ -3,14 +3,18 @@
  */
 import type { KubeObject } from "../../controller/api/kube.ts";
 import { ClusterCache } from "../../controller/kube/cache.ts";
+import type { ObservedDataVolume } from "../../controller/plan/data-volume/observed.ts";
 import { clusterFacts, observe } from "../../controller/reconcile/observe.ts";
 import type { Asides } from "../../controller/reconcile/observe.ts";
-import type { ObservedImport } from "../../controller/plan/observed.ts";
 import { NAME, NAMESPACE, settings } from "./observed-import.ts";
 
 export const NO_ASIDES: Asides = { pending: undefined, rejected: undefined, progress: undefined };
 
-export function observeAmong(objects: readonly KubeObject[], now: Date, asides: Partial<Asides> = {}): ObservedImport {
+export function observeAmong(
+  objects: readonly KubeObject[],
+  now: Date,
+  asides: Partial<Asides> = {},
+): ObservedDataVolume {
   const cache = new ClusterCache();
   for (const object of objects) cache.apply(object);
   const facts = clusterFacts(cache, settings());

@@ -8,7 +8,8 @@ import type { Claim, CsiDriver, KubeObject, ObjectMeta, Pod, StorageClass, Volum
 import { API_VERSION, GROUP, importSourceName, primeName, VOLUME_IMPORT_SOURCE } from "../../controller/api/names.ts";
 import { controllerReference } from "../../controller/api/ownership.ts";
 import { ClusterCache } from "../../controller/kube/cache.ts";
-import type { ClusterFacts, ControllerSettings, ObservedImport } from "../../controller/plan/observed.ts";
+import type { ClusterFacts, ControllerSettings } from "../../controller/plan/common/cluster-facts.ts";
+import type { ObservedDataVolume } from "../../controller/plan/data-volume/observed.ts";
 
 export const NAMESPACE = "images";
 export const NAME = "fedora";
@@ -38,7 +39,9 @@ type Overrides<T extends { readonly spec: object; readonly status?: unknown }> =
 export function observed({
   cluster,
   ...overrides
-}: Partial<Omit<ObservedImport, "cluster">> & { readonly cluster?: Partial<ClusterFacts> } = {}): ObservedImport {
+}: Partial<Omit<ObservedDataVolume, "cluster">> & {
+  readonly cluster?: Partial<ClusterFacts>;
+} = {}): ObservedDataVolume {
   return {
     now: new Date("2026-09-01T12:00:00Z"),
     namespace: NAMESPACE,

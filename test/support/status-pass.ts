@@ -1,15 +1,15 @@
 /**
  * The status step by itself: claims as it sees them after the steps before it, and one pass over them.
  */
+import type { Action } from "../../controller/api/action.ts";
 import type { DataVolume, DataVolumeStatus } from "../../controller/api/cdi.ts";
 import type { Claim } from "../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../controller/api/names.ts";
-import type { Action } from "../../controller/api/action.ts";
-import { ImportDraft } from "../../controller/plan/draft.ts";
-import type { Problem } from "../../controller/plan/draft.ts";
-import { viewImport } from "../../controller/plan/status/import-view.ts";
-import type { ImportView } from "../../controller/plan/status/import-view.ts";
-import { planStatus } from "../../controller/plan/status/status.ts";
+import { DataVolumeDraft } from "../../controller/plan/data-volume/draft.ts";
+import type { Problem } from "../../controller/plan/data-volume/draft.ts";
+import { viewStatus } from "../../controller/plan/data-volume/status/status-view.ts";
+import type { StatusView } from "../../controller/plan/data-volume/status/status-view.ts";
+import { planStatus } from "../../controller/plan/data-volume/status/status.ts";
 import { claim, dataVolume, observed, populatedClaim } from "./observed-import.ts";
 
 type ClaimParts = NonNullable<Parameters<typeof claim>[0]>;
@@ -42,9 +42,9 @@ export type Seen = Partial<Omit<Parameters<typeof observed>[0] & object, "dataVo
 export function viewOf(
   seen: Seen = {},
   { problem, before }: { readonly problem?: Problem; readonly before?: DataVolumeStatus } = {},
-): ImportView {
+): StatusView {
   const owner = withStatus(before);
-  return viewImport(observed({ ...seen, dataVolume: owner }), owner, problem);
+  return viewStatus(observed({ ...seen, dataVolume: owner }), owner, problem);
 }
 
 export interface Pass {
@@ -62,7 +62,7 @@ export function statusPass(
 }
 
 export function planStatusOf(seen: Parameters<typeof observed>[0], problem?: Problem): Pass {
-  const draft = new ImportDraft(observed(seen));
+  const draft = new DataVolumeDraft(observed(seen));
   if (problem !== undefined) draft.problem(problem.reason, problem.message, problem);
   planStatus(draft);
   const events = draft.actions.flatMap((action) =>

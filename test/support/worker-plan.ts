@@ -2,20 +2,21 @@
  * Runs the worker's step of a plan over objects of an import, and says what it came to: the tests of controller/plan/worker
  * differ in what they put in.
  */
-import type { Claim, ContainerStatus, Pod } from "../../controller/api/kube.ts";
-import { ANNOTATIONS } from "../../controller/api/names.ts";
 import type { Action } from "../../controller/api/action.ts";
-import { claimToFill } from "../../controller/plan/claim-to-fill.ts";
-import { annotationsOf, ImportDraft } from "../../controller/plan/draft.ts";
-import type { Problem } from "../../controller/plan/draft.ts";
-import type { ObservedImport } from "../../controller/plan/observed.ts";
-import { planWorker } from "../../controller/plan/worker/plan-worker.ts";
+import type { Claim, ContainerStatus, Pod } from "../../controller/api/kube.ts";
+import { annotationsOf } from "../../controller/api/metadata.ts";
+import { ANNOTATIONS } from "../../controller/api/names.ts";
+import { claimToFill } from "../../controller/plan/data-volume/claim-to-fill.ts";
+import { DataVolumeDraft } from "../../controller/plan/data-volume/draft.ts";
+import type { Problem } from "../../controller/plan/data-volume/draft.ts";
+import type { ObservedDataVolume } from "../../controller/plan/data-volume/observed.ts";
+import { planWorker } from "../../controller/plan/data-volume/worker/plan-worker.ts";
 import { claim, observed, outline, pod, populatedClaim, primeOf } from "./observed-import.ts";
 
 export interface WorkerPlan {
   readonly actions: readonly Action[];
   readonly outline: readonly string[];
-  readonly after: ObservedImport;
+  readonly after: ObservedDataVolume;
   /** Annotations of the claim to fill, as the plan leaves them. */
   readonly annotations: Readonly<Record<string, string>>;
   /** What of them the plan changes: undefined is removed. */
@@ -27,7 +28,7 @@ type Objects = Parameters<typeof observed>[0];
 
 export function planWith(objects: Objects): WorkerPlan {
   const before = observed(objects);
-  const draft = new ImportDraft(before);
+  const draft = new DataVolumeDraft(before);
   planWorker(draft);
   const old = annotationsOf(claimToFill(before));
   const annotations = annotationsOf(claimToFill(draft.now));

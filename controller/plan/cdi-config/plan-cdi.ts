@@ -4,9 +4,9 @@
  */
 import type { Action } from "../../api/action.ts";
 import type { Cdi } from "../../api/cdi.ts";
+import { isLeaving } from "../../api/metadata.ts";
 import { API_VERSION, APP, LABELS } from "../../api/names.ts";
-import { ActionList } from "../action-list.ts";
-import { isLeaving } from "../worker/worker-removal.ts";
+import { ActionList } from "../common/action-list.ts";
 
 const PLACEHOLDER = "decant";
 

@@ -8,6 +8,7 @@ import type { Cdi, CdiConfig, CdiConfigSpec, FilesystemOverhead } from "../../ap
 import { defined } from "../../api/defined.ts";
 import type { Resources, StringMap } from "../../api/kube.ts";
 import { onlyChanges } from "../../api/merge-patch.ts";
+import { annotationsOf } from "../../api/metadata.ts";
 import {
   ANNOTATIONS,
   API_VERSION,
@@ -17,10 +18,9 @@ import {
   GATE_HONOR_WAIT_FOR_FIRST_CONSUMER,
   LABELS,
 } from "../../api/names.ts";
-import { OVERHEAD_PATTERN, USUAL_RESOURCES } from "../config-values.ts";
-import { annotationsOf } from "../draft.ts";
-import type { ClusterFacts } from "../observed.ts";
-import { replacingPatch } from "../replacing-patch.ts";
+import type { ClusterFacts } from "../common/cluster-facts.ts";
+import { OVERHEAD_PATTERN, USUAL_RESOURCES } from "../common/config-values.ts";
+import { replacingPatch } from "../common/replacing-patch.ts";
 
 /** What CDIConfig is computed from. */
 export interface ObservedConfig extends Pick<ClusterFacts, "config" | "cdi" | "storageClasses"> {

@@ -5,7 +5,8 @@ import type { DataImportCron, DataVolume } from "../../api/cdi.ts";
 import type { CloneSource } from "../../api/clone-source.ts";
 import type { Lookup } from "../../api/kinds.ts";
 import type { Snapshot } from "../../api/kube.ts";
-import type { ClusterFacts, Rejection } from "../observed.ts";
+import type { ClusterFacts } from "../common/cluster-facts.ts";
+import type { Rejection } from "../common/rejection.ts";
 
 export interface ObservedCron {
   readonly now: Date;

@@ -7,18 +7,16 @@ import { CLONE_DENIED, directSource } from "../../api/clone-source.ts";
 import type { Blocker, CloneSource } from "../../api/clone-source.ts";
 import { defined } from "../../api/defined.ts";
 import type { Snapshot } from "../../api/kube.ts";
+import { annotationsOf, isLeaving } from "../../api/metadata.ts";
 import { ANNOTATIONS, API_VERSION, LABELS } from "../../api/names.ts";
 import { timeText } from "../../api/time.ts";
-import { ActionList } from "../action-list.ts";
-import { releaseCdiFinalizers } from "../cdi-finalizers.ts";
-import { refusedCreation } from "../claim-events.ts";
-import { snapshotNotReady } from "../clone/source.ts";
-import { conditionsWith, findCondition, saysTheSame } from "../condition-times.ts";
-import type { Finding } from "../condition-times.ts";
-import { annotationsOf } from "../draft.ts";
-import { replacingPatch } from "../replacing-patch.ts";
-import { finding } from "../status/finding.ts";
-import { isLeaving } from "../worker/worker-removal.ts";
+import { ActionList } from "../common/action-list.ts";
+import { releaseCdiFinalizers } from "../common/cdi-finalizers.ts";
+import { conditionsWith, findCondition, saysTheSame, finding } from "../common/condition-times.ts";
+import type { Finding } from "../common/condition-times.ts";
+import { refusedCreation } from "../common/rejection.ts";
+import { replacingPatch } from "../common/replacing-patch.ts";
+import { snapshotNotReady } from "../common/snapshots.ts";
 import {
   collectGarbage,
   cronMetadata,

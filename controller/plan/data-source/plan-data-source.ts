@@ -3,18 +3,15 @@
  */
 import type { Action } from "../../api/action.ts";
 import type { DataSource } from "../../api/cdi.ts";
+import { lookUpDataSource } from "../../api/clone-source.ts";
 import type { Blocker, CloneSource } from "../../api/clone-source.ts";
 import type { Lookup } from "../../api/kinds.ts";
-import type { KubeObject, StringMap } from "../../api/kube.ts";
-import { GROUP } from "../../api/names.ts";
-import { ActionList } from "../action-list.ts";
-import { lookUpDataSource } from "../clone/source.ts";
-import { conditionsWith } from "../condition-times.ts";
-import { replacingPatch } from "../replacing-patch.ts";
-import { finding } from "../status/finding.ts";
-import { isLeaving } from "../worker/worker-removal.ts";
-
-const KUBEVIRT_LABEL = /^(?:[\w.]+\.)?kubevirt\.io\/[\w.-]+$/;
+import type { KubeObject } from "../../api/kube.ts";
+import { isLeaving } from "../../api/metadata.ts";
+import { ActionList } from "../common/action-list.ts";
+import { conditionsWith, finding } from "../common/condition-times.ts";
+import { kubevirtLabels } from "../common/kubevirt-labels.ts";
+import { replacingPatch } from "../common/replacing-patch.ts";
 
 export function planDataSource(dataSource: DataSource, lookup: Lookup, now: Date): readonly Action[] {
   if (isLeaving(dataSource)) return [];
@@ -35,12 +32,6 @@ export function planDataSource(dataSource: DataSource, lookup: Lookup, now: Date
   // Whoever writes a DataSource may have no right to read another namespace.
   if (isReady && source.namespace === dataSource.metadata.namespace) list.label(dataSource, kubevirtLabels(...found));
   return list.actions;
-}
-
-/** Labels that describe a disk, such as its default instance type; later objects win. CDI's own steer controllers. */
-export function kubevirtLabels(...objects: readonly (KubeObject | undefined)[]): StringMap {
-  const labels = objects.flatMap((object) => Object.entries(object?.metadata.labels ?? {}));
-  return Object.fromEntries(labels.filter(([name]) => KUBEVIRT_LABEL.test(name) && !name.startsWith(`${GROUP}/`)));
 }
 
 /** @returns the objects that make up the source */

@@ -7,8 +7,8 @@ import type { DataImportCron, DataSource, DataVolume } from "../../../controller
 import { CACHED_KINDS, addressOf } from "../../../controller/api/kinds.ts";
 import type { Claim } from "../../../controller/api/kube.ts";
 import { ANNOTATIONS, API_VERSION, GROUP, LABELS } from "../../../controller/api/names.ts";
-import { findCondition } from "../../../controller/plan/condition-times.ts";
-import { requestedBytes } from "../../../controller/plan/target/claim-size.ts";
+import { findCondition } from "../../../controller/plan/common/condition-times.ts";
+import { requestedBytes } from "../../../controller/plan/data-volume/target/claim-size.ts";
 import { requireTools } from "../../support/tools.ts";
 import { openApi } from "../api.ts";
 import { requireRunningCluster } from "../cluster.ts";

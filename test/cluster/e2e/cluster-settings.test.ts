@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import { ANNOTATIONS } from "../../../controller/api/names.ts";
-import { proxyConfigMapName } from "../../../controller/plan/worker/proxy-config-map.ts";
+import { proxyConfigMapName } from "../../../controller/plan/common/pod/proxy-certificates.ts";
 import { baseDisk } from "../../support/base-disk.ts";
 import { buildImage, buildLayer, file } from "../../support/build-image.ts";
 import { dataFirst } from "../../support/build-qcow2.ts";

@@ -6,7 +6,7 @@ import fs from "node:fs";
 import { after, describe, it } from "node:test";
 import type { DataImportCron, DataSource } from "../../../controller/api/cdi.ts";
 import { ANNOTATIONS, API_VERSION } from "../../../controller/api/names.ts";
-import { findCondition } from "../../../controller/plan/condition-times.ts";
+import { findCondition } from "../../../controller/plan/common/condition-times.ts";
 import { baseDisk } from "../../support/base-disk.ts";
 import { buildImage, buildLayer, file } from "../../support/build-image.ts";
 import { sampleBytes } from "../../support/images.ts";

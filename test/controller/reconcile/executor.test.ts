@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
+import { keyOf } from "../../../controller/api/action.ts";
+import type { Action } from "../../../controller/api/action.ts";
 import { ApiClient } from "../../../controller/kube/api-client.ts";
 import { ClusterCache } from "../../../controller/kube/cache.ts";
 import type { Connection } from "../../../controller/kube/cluster.ts";
 import { EventWriter } from "../../../controller/kube/event-writer.ts";
+import type { Rejection } from "../../../controller/plan/common/rejection.ts";
 import { execute } from "../../../controller/reconcile/executor.ts";
 import type { Execution } from "../../../controller/reconcile/executor.ts";
-import { keyOf } from "../../../controller/api/action.ts";
-import type { Action } from "../../../controller/api/action.ts";
-import type { Rejection } from "../../../controller/plan/observed.ts";
 import { FakeApiServer } from "../../support/fake-api-server.ts";
 import type { Stored } from "../../support/fake-api-server.ts";
 import { dataVolume, NAME, NAMESPACE } from "../../support/observed-import.ts";

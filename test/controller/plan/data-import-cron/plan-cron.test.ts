@@ -4,7 +4,7 @@ import { keyOf } from "../../../../controller/api/action.ts";
 import { ANNOTATIONS, API_VERSION, LABELS } from "../../../../controller/api/names.ts";
 import { POD_ROLES } from "../../../../controller/api/pods.ts";
 import { ClusterCache } from "../../../../controller/kube/cache.ts";
-import { findCondition } from "../../../../controller/plan/condition-times.ts";
+import { findCondition } from "../../../../controller/plan/common/condition-times.ts";
 import { planCron } from "../../../../controller/plan/data-import-cron/plan-cron.ts";
 import { clusterFacts, observeCron } from "../../../../controller/reconcile/observe.ts";
 import { ClusterModel } from "../../../support/cluster-model.ts";

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { applyPatch } from "../../../../controller/api/merge-patch.ts";
 import { API_VERSION, LABELS } from "../../../../controller/api/names.ts";
 import { ClusterCache } from "../../../../controller/kube/cache.ts";
-import { snapshotOf } from "../../../../controller/plan/clone/storage-clone.ts";
+import { snapshotOf } from "../../../../controller/plan/common/snapshots.ts";
 import { planDataSource } from "../../../../controller/plan/data-source/plan-data-source.ts";
 import { NAME, NAMESPACE, claim, dataVolume } from "../../../support/observed-import.ts";
 

@@ -1,0 +1,13 @@
+/**
+ * Reads the metadata of an object that may be missing.
+ */
+import type { KubeObject, StringMap } from "./kube.ts";
+
+/** Empty for a missing object. */
+export function annotationsOf(object: KubeObject | undefined): StringMap {
+  return object?.metadata.annotations ?? {};
+}
+
+export function isLeaving(object: KubeObject | undefined): boolean {
+  return object?.metadata.deletionTimestamp !== undefined;
+}

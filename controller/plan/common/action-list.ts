@@ -1,0 +1,108 @@
+/**
+ * Collects a plan's actions, with at most one patch per object and none that changes nothing.
+ */
+import { keyOf } from "../../api/action.ts";
+import type { Action, ObjectKey } from "../../api/action.ts";
+import type { KubeObject, Secret } from "../../api/kube.ts";
+import { applyPatch, joinPatches, onlyChanges } from "../../api/merge-patch.ts";
+import type { MergePatch } from "../../api/merge-patch.ts";
+
+/** Changes to the annotations or labels of an object; undefined removes. */
+export type MapChange = Readonly<Record<string, string | undefined>>;
+
+export class ActionList {
+  readonly #actions: Action[] = [];
+
+  get actions(): readonly Action[] {
+    return this.#actions;
+  }
+
+  create(object: KubeObject): void {
+    this.#actions.push({ do: "create", object });
+  }
+
+  issue(object: Secret, identity: string): void {
+    this.#actions.push({ do: "issue", object, identity });
+  }
+
+  delete(object: KubeObject): void {
+    const { uid } = object.metadata;
+    if (uid === undefined) throw new Error(`${object.kind} ${object.metadata.name} does not exist yet`);
+    if (this.#actions.some((action) => action.do === "delete" && sameKey(action.object, keyOf(object)))) return;
+    this.#actions.push({ do: "delete", object: keyOf(object), uid });
+    this.changed(object, undefined);
+  }
+
+  /** The object as the actions so far leave it, if a subclass tracks it. */
+  protected current(object: KubeObject): KubeObject {
+    return object;
+  }
+
+  protected changed(_before: KubeObject, _after: KubeObject | undefined): void {}
+
+  /** Sets, changes and removes annotations; those that are so already make no action. */
+  annotate(object: KubeObject, change: MapChange): void {
+    this.#changeMap(object, "annotations", change);
+  }
+
+  /** The same for labels. */
+  label(object: KubeObject, change: MapChange): void {
+    this.#changeMap(object, "labels", change);
+  }
+
+  /**
+   * Any other change. An equal patch makes no action: every leaf is compared with the object.
+   * @param checked with the object's resourceVersion as a precondition; never merged with other patches
+   */
+  patch(object: KubeObject, patch: MergePatch, { status = false, checked = false } = {}): void {
+    // A step may still hold the object as it was before an earlier change.
+    const current = this.current(object);
+    const changes = onlyChanges(current, patch);
+    if (changes === undefined) return;
+    const { uid, resourceVersion } = object.metadata;
+    if (uid === undefined) throw new Error(`${object.kind} ${object.metadata.name} does not exist yet`);
+    const key = keyOf(object);
+    const earlier = checked ? -1 : this.#mergeableWith(key, status);
+    const before = this.#actions[earlier];
+    if (before?.do === "patch") {
+      this.#actions[earlier] = { ...before, patch: joinPatches(before.patch, changes) };
+    } else {
+      this.#actions.push({
+        do: "patch",
+        object: key,
+        uid,
+        ...(checked && resourceVersion !== undefined ? { resourceVersion } : {}),
+        ...(status ? { subresource: "status" as const } : {}),
+        patch: changes,
+      });
+    }
+    this.changed(object, applyPatch(current, changes));
+  }
+
+  event(on: KubeObject, type: "Normal" | "Warning", reason: string, message: string): void {
+    this.#actions.push({ do: "event", on, type, reason, message });
+  }
+
+  again(afterMs: number): void {
+    this.#actions.push({ do: "again", afterMs });
+  }
+
+  #changeMap(object: KubeObject, map: "annotations" | "labels", change: MapChange): void {
+    const patch = Object.fromEntries(Object.entries(change).map(([key, value]) => [key, value ?? null]));
+    this.patch(object, { metadata: { [map]: patch } });
+  }
+
+  /** The last action on this object, if it is an unchecked patch of the same part of it. */
+  #mergeableWith(key: ObjectKey, status: boolean): number {
+    const same = (action: Action): boolean =>
+      (action.do === "patch" || action.do === "delete") && sameKey(action.object, key);
+    const at = this.#actions.findLastIndex(same);
+    const found = this.#actions[at];
+    if (found?.do !== "patch" || found.resourceVersion !== undefined) return -1;
+    return (found.subresource === "status") === status ? at : -1;
+  }
+}
+
+export function sameKey(a: ObjectKey, b: ObjectKey): boolean {
+  return a.kind === b.kind && a.name === b.name && a.namespace === b.namespace && a.apiVersion === b.apiVersion;
+}

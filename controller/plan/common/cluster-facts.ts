@@ -1,0 +1,53 @@
+/**
+ * The cluster-wide state and settings that planners read.
+ */
+import type { Cdi, CdiConfig, StorageProfile } from "../../api/cdi.ts";
+import type { ConfigMap, CsiDriver, SnapshotClass, StorageClass, Volume } from "../../api/kube.ts";
+
+/** Cluster-wide state that all imports share. */
+export interface ClusterFacts {
+  readonly storageClasses: readonly StorageClass[];
+  readonly profiles: readonly StorageProfile[];
+  readonly csiDrivers: readonly CsiDriver[];
+  readonly snapshotClasses: readonly SnapshotClass[];
+  /** Volumes in phase Available. */
+  readonly availableVolumes: readonly Volume[];
+  readonly config: CdiConfig | undefined;
+  /** The active one. */
+  readonly cdi: Cdi | undefined;
+  readonly settings: ControllerSettings;
+  /** The work queue is so deep that short-lived states are not written. */
+  readonly isCrowded: boolean;
+  /** CA certificates of the import proxy; undefined if CDIConfig names none. */
+  readonly proxyCertificates?: FoundCertificates | undefined;
+  readonly workers: WorkerCounts;
+}
+
+/** The importers that count against the limits. */
+export interface WorkerCounts {
+  readonly total: number;
+  readonly byNode: ReadonlyMap<string, number>;
+  /** True if the next turn belongs to another namespace, which waits and has fewer importers. */
+  readonly yields?: (namespace: string) => boolean;
+}
+
+/** A ConfigMap's content, or a sentence that says why it is unavailable. */
+export type FoundCertificates = Certificates | { readonly missing: string };
+
+export type Certificates = Required<Pick<ConfigMap, "data" | "binaryData">>;
+
+/** Settings from the controller's flags and environment. */
+export interface ControllerSettings {
+  /** Image of worker pods, and how it is pulled. */
+  readonly workerImage: string;
+  readonly imagePullPolicy: string;
+  /** -v of worker pods. */
+  readonly verbosity: number;
+  /** 0: no limit. */
+  readonly maxImports: number;
+  readonly maxImportsPerNode: number;
+  /** Importers exit with a failure on terminal errors too, and are restarted, as CDI's are. */
+  readonly restartsTerminalErrors?: boolean;
+  /** For app.kubernetes.io/part-of and /version, where an installer gives them. */
+  readonly recommendedLabels: Readonly<Record<string, string>>;
+}

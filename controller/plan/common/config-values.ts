@@ -1,0 +1,37 @@
+/**
+ * The CDIConfig values that apply to an import. Until CDIConfig has a status its defaults are used, so that no import waits for
+ * it.
+ */
+import type { ClaimSpec, Resources, StringMap } from "../../api/kube.ts";
+import { DEFAULT_OVERHEAD } from "../../api/names.ts";
+import type { ClusterFacts } from "./cluster-facts.ts";
+import { findClass } from "./storage-class.ts";
+
+/** The default resources of each worker container. */
+export const USUAL_RESOURCES = {
+  limits: { cpu: "750m", memory: "600M" },
+  requests: { cpu: "100m", memory: "60M" },
+} as const satisfies Resources;
+
+/** As the CRD validates it: a fraction with at most three decimals. */
+export const OVERHEAD_PATTERN = /^(?:0(?:\.\d{1,3})?|1)$/;
+
+/**
+ * The filesystem overhead of a PVC, as text: `0.06`. Block volumes and the empty class name have none. An unknown class counts as
+ * the default one.
+ */
+export function overheadOf(facts: ClusterFacts, spec: Pick<ClaimSpec, "storageClassName" | "volumeMode">): string {
+  if (spec.volumeMode === "Block" || spec.storageClassName === "") return "0";
+  const { status, spec: asked } = facts.config ?? {};
+  const found = findClass(facts, spec.storageClassName) ?? findClass(facts, undefined);
+  const byClass: StringMap = status?.filesystemOverhead?.storageClass ?? asked?.filesystemOverhead?.storageClass ?? {};
+  const name = found?.metadata.name;
+  const ofClass = name !== undefined && Object.hasOwn(byClass, name) ? byClass[name] : undefined;
+  const global = status?.filesystemOverhead?.global ?? asked?.filesystemOverhead?.global;
+  return [ofClass, global].find((share) => share !== undefined && OVERHEAD_PATTERN.test(share)) ?? DEFAULT_OVERHEAD;
+}
+
+/** @param asked by the DataVolume or the VolumeImportSource */
+export function preallocationFor({ config }: ClusterFacts, asked: boolean | undefined): boolean {
+  return asked ?? config?.status?.preallocation ?? config?.spec.preallocation ?? false;
+}

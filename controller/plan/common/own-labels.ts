@@ -1,0 +1,21 @@
+/**
+ * Labels of the helper objects of an import: their manager, and their exclusion from backups. An installer's labels are added but
+ * never override ours.
+ */
+import type { StringMap } from "../../api/kube.ts";
+import { APP, COMPONENT, LABELS, MANAGED_BY } from "../../api/names.ts";
+import type { ControllerSettings } from "./cluster-facts.ts";
+
+export function ownLabels({ recommendedLabels }: ControllerSettings): StringMap {
+  return {
+    ...recommendedLabels,
+    [LABELS.app]: APP,
+    [LABELS.component]: COMPONENT,
+    [LABELS.managedBy]: MANAGED_BY,
+  };
+}
+
+/** For temporary objects, which are deleted when the import is done. */
+export function passingLabels(settings: ControllerSettings): StringMap {
+  return { ...ownLabels(settings), [LABELS.excludeFromBackup]: "true" };
+}

@@ -1,0 +1,107 @@
+/**
+ * A worker's environment, which importer/contract/config.ts reads. Every variable is set, if only to "", except those that name a
+ * mounted file.
+ * Kubernetes expands `$(NAME)` from other variables, including secrets, so each `$` in a user's value is escaped as `$$`.
+ */
+import type { Claim, EnvironmentVariable } from "../../../api/kube.ts";
+import type { ClusterFacts } from "../cluster-facts.ts";
+import { overheadOf } from "../config-values.ts";
+import { PROXY_CERT_DIR, proxyCertificatesFor } from "./proxy-certificates.ts";
+import type { WorkerRequest } from "./worker-request.ts";
+
+export const CERT_DIR = "/certs";
+export const GOOGLE_DIR = "/google";
+export const SHARED_DIR = "/shared";
+export const READY_FILE = `${SHARED_DIR}/ready`;
+export const DONE_FILE = `${SHARED_DIR}/done`;
+export const STATE_DIR = "/state";
+export const NODE_PULL_PORT = 8100;
+
+const DOCKER_SCHEME = "docker://";
+
+export function workerEnvironment(
+  claim: Claim,
+  request: WorkerRequest,
+  facts: ClusterFacts,
+): readonly EnvironmentVariable[] {
+  return [
+    ...sourceEnvironment(request, facts),
+    ...targetEnvironment(claim, request, facts),
+    given("OWNER_UID", ownerUid(claim)),
+    ...(claim.spec.volumeMode === "Block" ? [given("DECANT_STATE_DIR", STATE_DIR)] : []),
+  ];
+}
+
+/** What every worker that writes a volume reads. */
+export function targetEnvironment(
+  claim: Claim,
+  request: WorkerRequest,
+  facts: ClusterFacts,
+): readonly EnvironmentVariable[] {
+  return [
+    given("IMPORTER_CONTENTTYPE", request.contentType),
+    given("IMPORTER_IMAGE_SIZE", claim.spec.resources?.requests?.["storage"]),
+    given("FILESYSTEM_OVERHEAD", overheadOf(facts, claim.spec)),
+    given("PREALLOCATION", String(request.preallocation)),
+    given("CACHE_MODE", request.directIo ? "TRYNONE" : ""),
+    given("DECANT_CONTROLLER", "1"),
+    ...(facts.settings.restartsTerminalErrors === true ? [given("DECANT_RESTART_ERRORS", "1")] : []),
+    ...(request.format === undefined ? [] : [given("DECANT_FORMAT", request.format)]),
+    ...(request.member === undefined ? [] : [given("DECANT_MEMBER", request.member)]),
+  ];
+}
+
+export function sourceEnvironment(request: WorkerRequest, facts: ClusterFacts): readonly EnvironmentVariable[] {
+  const { nodePull, checkpoint } = request;
+  const proxy = facts.config?.status?.importProxy ?? {};
+  return [
+    given("IMPORTER_SOURCE", nodePull ? "http" : request.source),
+    given("IMPORTER_ENDPOINT", nodePull ? `http://localhost:${NODE_PULL_PORT}/disk.img` : request.endpoint),
+    given("INSECURE_TLS", String(isInsecure(request, facts))),
+    given("IMPORTER_DISK_ID", request.diskId),
+    given("IMPORTER_UUID", request.uuid),
+    given("IMPORTER_BACKING_FILE", request.backingFile),
+    given("IMPORTER_THUMBPRINT", request.thumbprint),
+    given("IMPORTER_PULL_METHOD", nodePull ? "node" : ""),
+    given("IMPORTER_READY_FILE", nodePull ? READY_FILE : ""),
+    given("IMPORTER_DONE_FILE", nodePull ? DONE_FILE : ""),
+    given("IMPORTER_CURRENT_CHECKPOINT", checkpoint.current),
+    given("IMPORTER_PREVIOUS_CHECKPOINT", checkpoint.previous),
+    given("IMPORTER_FINAL_CHECKPOINT", checkpoint.final),
+    given("http_proxy", proxy.HTTPProxy),
+    given("https_proxy", proxy.HTTPSProxy),
+    given("no_proxy", proxy.noProxy),
+    given("IMPORTER_REGISTRY_IMAGE_ARCHITECTURE", request.architecture),
+    given("IMPORTER_CHECKSUM", request.checksum),
+    ...credentials(request),
+    ...(request.certConfigMap === undefined ? [] : [given("IMPORTER_CERT_DIR", CERT_DIR)]),
+    ...(proxyCertificatesFor(request, facts) === undefined ? [] : [given("IMPORTER_PROXY_CERT_DIR", PROXY_CERT_DIR)]),
+    ...request.extraHeaders.map((header, index) => given(`IMPORTER_EXTRA_HEADER_${index}`, header)),
+  ];
+}
+
+/** Label of the worker's progress metric: whom the claim is for (the DataVolume, or the target of a prime), else the claim. */
+function ownerUid({ metadata: { ownerReferences = [], uid = "" } }: Claim): string {
+  const [owner, another] = ownerReferences;
+  return owner === undefined || another !== undefined ? uid : owner.uid;
+}
+
+function isInsecure({ source, endpoint, skipsVerification }: WorkerRequest, { config }: ClusterFacts): boolean {
+  if (source === "http" || source === "imageio") return skipsVerification;
+  if (source !== "registry" || !endpoint.startsWith(DOCKER_SCHEME)) return false;
+  const [host = ""] = endpoint.slice(DOCKER_SCHEME.length).split("/", 1);
+  return config?.spec.insecureRegistries?.includes(host) === true;
+}
+
+function credentials({ source, secret }: WorkerRequest): EnvironmentVariable[] {
+  if (secret === undefined) return [];
+  if (source === "gcs") return [given("GOOGLE_APPLICATION_CREDENTIALS", `${GOOGLE_DIR}/credentials.json`)];
+  const fromSecret = (name: string, key: string): EnvironmentVariable => {
+    return { name, valueFrom: { secretKeyRef: { name: secret, key } } };
+  };
+  return [fromSecret("IMPORTER_ACCESS_KEY_ID", "accessKeyId"), fromSecret("IMPORTER_SECRET_KEY", "secretKey")];
+}
+
+function given(name: string, value = ""): EnvironmentVariable {
+  return { name, value: value.replaceAll("$", () => "$$") };
+}

@@ -1,0 +1,75 @@
+/**
+ * What all of the controller's pods share: no privileges, user 107, and the cluster's settings for worker pods.
+ */
+import type { Placement } from "../../../api/cdi.ts";
+import { defined } from "../../../api/defined.ts";
+import type { Container, Pod, StringMap, PodVolume } from "../../../api/kube.ts";
+import { ANNOTATIONS, LABELS } from "../../../api/names.ts";
+import type { PodRole } from "../../../api/pods.ts";
+import type { ClusterFacts, ControllerSettings } from "../cluster-facts.ts";
+import { USUAL_RESOURCES } from "../config-values.ts";
+import { passingLabels } from "../own-labels.ts";
+
+/** The user and group of virtual machines, which must be able to open the disks. */
+const QEMU_ID = 107;
+
+/** Keeps the pod out of a mesh without sidecars, whose proxies cut long transfers; a PVC's labels may override it. */
+const MESH_LABELS: StringMap = { "istio.io/dataplane-mode": "none" };
+
+export const TARGET_VOLUME = "cdi-data-vol";
+export const TARGET_PATHS = { directory: "/data", device: "/dev/cdi-block-volume" } as const;
+
+type PodParts = Pick<Pod["spec"], "containers" | "initContainers" | "volumes" | "nodeName">;
+
+/** @param annotations of the pod; they name its priority class and service account */
+export function podSpec(
+  parts: PodParts,
+  placement: Placement,
+  annotations: StringMap,
+  { config, settings }: ClusterFacts,
+): Pod["spec"] {
+  const { containers, initContainers = [] } = parts;
+  const finish = (container: Container): Container => ({
+    imagePullPolicy: settings.imagePullPolicy,
+    ...container,
+    terminationMessagePolicy: "FallbackToLogsOnError",
+    securityContext: {
+      capabilities: { drop: ["ALL"] },
+      seccompProfile: { type: "RuntimeDefault" },
+      allowPrivilegeEscalation: false,
+      runAsNonRoot: true,
+      runAsUser: QEMU_ID,
+    },
+    resources: config?.status?.defaultPodResourceRequirements ?? USUAL_RESOURCES,
+  });
+  const isMounting = [...initContainers, ...containers].some(({ volumeMounts }) => volumeMounts !== undefined);
+  const pullSecrets = config?.status?.imagePullSecrets ?? [];
+  const { nodeSelector, tolerations, affinity } = placement;
+  return {
+    restartPolicy: "OnFailure",
+    enableServiceLinks: false,
+    ...parts,
+    containers: containers.map(finish),
+    securityContext: { seccompProfile: { type: "RuntimeDefault" }, ...(isMounting ? { fsGroup: QEMU_ID } : {}) },
+    ...defined({
+      initContainers: parts.initContainers?.map(finish),
+      nodeSelector,
+      tolerations,
+      affinity,
+      priorityClassName: annotations[ANNOTATIONS.podPriorityClass] || undefined,
+      serviceAccountName: annotations[ANNOTATIONS.podServiceAccount] || undefined,
+      imagePullSecrets: pullSecrets.length === 0 ? undefined : pullSecrets,
+    }),
+  };
+}
+
+/** The pod's own labels select it (metrics, network policies, this controller), so `inherited` cannot replace them. */
+export function podLabels(role: PodRole, inherited: StringMap | undefined, settings: ControllerSettings): StringMap {
+  return { ...MESH_LABELS, ...inherited, ...passingLabels(settings), [LABELS.workerRole]: role };
+}
+
+/** What is mounted into the worker, and where. */
+export interface Mount {
+  readonly volume: PodVolume;
+  readonly path: string;
+}

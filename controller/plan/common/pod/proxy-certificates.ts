@@ -1,0 +1,43 @@
+/**
+ * The ConfigMap from which a pod reads the CA certificates of the import proxy.
+ */
+import { defined } from "../../../api/defined.ts";
+import { joinName } from "../../../api/join-name.ts";
+import type { ConfigMap, KubeObject } from "../../../api/kube.ts";
+import { controllerReference } from "../../../api/ownership.ts";
+import type { Certificates, ClusterFacts } from "../cluster-facts.ts";
+import { passingLabels } from "../own-labels.ts";
+import type { WorkerRequest } from "./worker-request.ts";
+
+export const PROXY_CERT_DIR = "/proxycerts/";
+
+export const PROXY_CERT_VOLUME = "cdi-proxy-cert-vol";
+
+export function proxyConfigMapName(claimName: string): string {
+  return joinName("import-proxy-cm", claimName);
+}
+
+/** Undefined if CDIConfig names no certificates, or the worker makes no requests. */
+export function proxyCertificatesFor({ source }: WorkerRequest, { proxyCertificates }: ClusterFacts) {
+  return source === "none" ? undefined : proxyCertificates;
+}
+
+export function proxyConfigMap(
+  owner: KubeObject,
+  { data, binaryData }: Certificates,
+  { settings }: ClusterFacts,
+): ConfigMap {
+  const { name, namespace } = owner.metadata;
+  return {
+    apiVersion: "v1",
+    kind: "ConfigMap",
+    metadata: {
+      name: proxyConfigMapName(name),
+      ...defined({ namespace }),
+      labels: passingLabels(settings),
+      ownerReferences: [controllerReference(owner)],
+    },
+    data,
+    ...(Object.keys(binaryData).length === 0 ? {} : { binaryData }),
+  };
+}

@@ -1,0 +1,104 @@
+/**
+ * Maps a worker's container states to the three annotations that become the Running condition. KubeVirt matches on the reasons.
+ */
+import { MAX_MESSAGE_LENGTH } from "../../../../importer/contract/termination.ts";
+import { cutText } from "../../../api/cut-text.ts";
+import type { ContainerStatus, ContainerTermination, Pod } from "../../../api/kube.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import { isPodRole } from "../../../api/pods.ts";
+import type { MapChange } from "../action-list.ts";
+import { parseTermination } from "./termination-message.ts";
+
+export interface RunningState {
+  readonly running: boolean;
+  readonly message: string;
+  readonly reason: string;
+}
+
+/** In bytes. A message may be as long as what a worker says. */
+const MAX_REASON_LENGTH = 256;
+
+const PULL_FAILED = "ImagePullFailed";
+const PULL_FAILURES = ["ImagePullBackOff", "ErrImagePull", "InvalidImageName"];
+const PULL_FAILED_TEXT = "failed to pull image";
+
+const BACK_OFF = "CrashLoopBackOff";
+
+/** All map to the one message that programs match on. */
+const TOO_SMALL_TEXTS = [
+  "is larger than the reported available",
+  "no space left on device",
+  "file largest block is bigger than maxblock",
+  "disk quota exceeded",
+];
+const TOO_SMALL = "DataVolume too small to contain image";
+
+export const COMPLETE = "Import Complete";
+
+/** Undefined if the pod's status adds nothing. */
+export function runningState(pod: Pod): RunningState | undefined {
+  const statuses = pod.status?.containerStatuses ?? [];
+  const init = pod.status?.initContainerStatuses ?? [];
+  const unpulled = [...init, ...statuses].find(failsToPull);
+  if (unpulled !== undefined) return stopped(PULL_FAILED, `${PULL_FAILED_TEXT}: ${imageOf(pod, unpulled)}`);
+  if (statuses.length === 0) return undefined;
+  if (statuses.every(({ state }) => state?.running !== undefined)) {
+    return { running: true, message: "", reason: "Pod is running" };
+  }
+  const worker = workerStatus(pod);
+  const { waiting, terminated } = worker?.state ?? {};
+  if (terminated !== undefined) return terminatedState(terminated);
+  if (waiting === undefined) return undefined;
+  if (waiting.reason === BACK_OFF) {
+    const before = worker?.lastState?.terminated;
+    return before === undefined ? undefined : terminatedState(before);
+  }
+  return stopped(waiting.reason ?? "", simplified(waiting.message ?? ""));
+}
+
+export function terminatedState(terminated: ContainerTermination): RunningState {
+  const { exitCode, message = "" } = terminated;
+  const reason = terminated.reason ?? (exitCode === 0 ? "Completed" : "Error");
+  const said = exitCode === 0 ? parseTermination(message) : undefined;
+  // A blank block volume leaves no termination message.
+  if (exitCode === 0 && (said !== undefined || message === "")) return stopped(reason, said?.message ?? COMPLETE);
+  if (message === "") return stopped(reason, `the worker ended with exit status ${exitCode} and no message`);
+  return stopped(message.includes(PULL_FAILED_TEXT) ? PULL_FAILED : reason, simplified(message));
+}
+
+export function stopped(reason: string, message: string): RunningState {
+  const line = message.replaceAll(/[\r\n]+/g, " ").trim();
+  return {
+    running: false,
+    message: cutText(line, MAX_MESSAGE_LENGTH),
+    reason: cutText(reason, MAX_REASON_LENGTH),
+  };
+}
+
+export function runningAnnotations({ running, message, reason }: RunningState): MapChange {
+  return {
+    [ANNOTATIONS.running]: String(running),
+    [ANNOTATIONS.runningMessage]: message,
+    [ANNOTATIONS.runningReason]: reason,
+  };
+}
+
+/** Looks up by name, since not every kubelet sorts the statuses. */
+export function workerStatus(pod: Pod): ContainerStatus | undefined {
+  return pod.status?.containerStatuses?.find(({ name }) => isPodRole(name));
+}
+
+function failsToPull({ state, started }: ContainerStatus): boolean {
+  const reason = state?.waiting?.reason;
+  return started !== true && reason !== undefined && PULL_FAILURES.includes(reason);
+}
+
+function imageOf({ spec }: Pod, { name, image }: ContainerStatus): string {
+  const container = [...(spec.initContainers ?? []), ...spec.containers].find((one) => one.name === name);
+  return container?.image ?? image ?? "";
+}
+
+/** CDI only says that the volume is too small; our worker adds by how much, and a size that would fit. */
+export function simplified(text: string): string {
+  return TOO_SMALL_TEXTS.some((known) => text.includes(known)) ? `${TOO_SMALL}: ${text}` : text;
+}

@@ -1,0 +1,65 @@
+/**
+ * Parses a worker's termination message (importer/contract/termination.ts). It is untrusted, since a user may have chosen the
+ * image: each field is checked by type, and unknown fields are dropped.
+ */
+import { consequences } from "../../../../importer/contract/outcome.ts";
+import type { ErrorCode } from "../../../../importer/contract/outcome.ts";
+import { MAX_MESSAGE_LENGTH } from "../../../../importer/contract/termination.ts";
+import type { TerminationMessage } from "../../../../importer/contract/termination.ts";
+import { isMap } from "../../../api/merge-patch.ts";
+import { GROUP } from "../../../api/names.ts";
+
+/** Labels that describe what is on a disk. */
+const DISK_LABEL = /^(?:[\w.-]{1,200}\.)?kubevirt\.io\/[A-Za-z0-9](?:[\w.-]{0,61}[A-Za-z0-9])?$/;
+/** What the API lets in as a label's value. */
+const LABEL_VALUE = /^(?:[A-Za-z0-9](?:[\w.-]{0,61}[A-Za-z0-9])?)?$/;
+/** These labels affect controllers, so an image may not set them. */
+const STEERING_LABEL = new RegExp(String.raw`^(?:.*\.)?${GROUP.replaceAll(".", String.raw`\.`)}/`);
+
+/** Undefined: it is not the JSON form. */
+export function parseTermination(text: string | undefined): TerminationMessage | undefined {
+  if (text === undefined || Buffer.byteLength(text) > MAX_MESSAGE_LENGTH) return undefined;
+  const parsed = parseObject(text);
+  if (parsed === undefined) return undefined;
+  const { scratchSpaceRequired, preallocationApplied, labels, message, code, terminal, diskSize } = parsed;
+  return {
+    scratchSpaceRequired: scratchSpaceRequired === true,
+    preallocationApplied: preallocationApplied === true,
+    labels: readLabels(labels),
+    message: typeof message === "string" ? message : undefined,
+    code: isCode(code) ? code : undefined,
+    ...(typeof diskSize === "number" && Number.isSafeInteger(diskSize) && diskSize > 0 ? { diskSize } : {}),
+    ...(terminal === true ? { terminal } : {}),
+  };
+}
+
+/**
+ * True for truncated JSON. The kubelet keeps 12 KiB for all containers of a pod, and sidecars may have been added. The missing
+ * part might report a failure.
+ */
+export function isCutOff(text: string | undefined): boolean {
+  return text?.startsWith("{") === true && parseTermination(text) === undefined;
+}
+
+function parseObject(text: string): Readonly<Record<string, unknown>> | undefined {
+  try {
+    const value: unknown = JSON.parse(text);
+    return isMap(value) ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function readLabels(value: unknown): Readonly<Record<string, string>> {
+  if (!isMap(value)) return {};
+  const entries = Object.entries(value).filter((entry): entry is [string, string] => {
+    const [key, label]: [string, unknown] = entry;
+    if (!DISK_LABEL.test(key) || STEERING_LABEL.test(key)) return false;
+    return typeof label === "string" && LABEL_VALUE.test(label);
+  });
+  return Object.fromEntries(entries);
+}
+
+function isCode(value: unknown): value is ErrorCode {
+  return typeof value === "string" && Object.hasOwn(consequences, value);
+}

@@ -1,0 +1,36 @@
+/**
+ * Reports events on a PVC once each, although plans are stateless.
+ * If the PVC has a DataVolume, a warning becomes that DataVolume's condition. A PVC without one has only events, so the warning's
+ * text is also stored in an annotation, which outlives the event and prevents repeats.
+ */
+import { cutText } from "../../api/cut-text.ts";
+import type { Claim } from "../../api/kube.ts";
+import { annotationsOf } from "../../api/metadata.ts";
+import { ANNOTATIONS } from "../../api/names.ts";
+import type { DataVolumeDraft } from "./draft.ts";
+
+/** The limit of an event's message, in bytes. */
+const MAX_WARNING = 1024;
+
+/** @param message a sentence for the user; undefined clears an earlier warning */
+export function warnOnce(draft: DataVolumeDraft, claim: Claim, reason: string, message: string | undefined): void {
+  if (draft.now.dataVolume !== undefined) {
+    if (message !== undefined) draft.problem(reason, message);
+    return;
+  }
+  const text = message === undefined ? undefined : cutText(message, MAX_WARNING);
+  if (annotationsOf(claim)[ANNOTATIONS.warned] === text) return;
+  draft.annotate(claim, { [ANNOTATIONS.warned]: text });
+  if (text !== undefined) draft.event(claim, "Warning", reason, text);
+}
+
+/** Reports a one-time event. Call it together with the change that records it. */
+export function tell(
+  draft: DataVolumeDraft,
+  claim: Claim,
+  type: "Normal" | "Warning",
+  reason: string,
+  message: string,
+): void {
+  if (draft.now.dataVolume === undefined) draft.event(claim, type, reason, message);
+}

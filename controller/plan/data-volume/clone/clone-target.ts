@@ -1,0 +1,118 @@
+/**
+ * The target PVC of a clone: its size, and whether the source fits it.
+ */
+import type { ContentType, DataVolume } from "../../../api/cdi.ts";
+import { describeSource, referencedDataSource, sourceKey } from "../../../api/clone-source.ts";
+import type { Blocker, CloneSource } from "../../../api/clone-source.ts";
+import type { Lookup } from "../../../api/kinds.ts";
+import type { ClaimSpec, StringMap } from "../../../api/kube.ts";
+import { ANNOTATIONS, INSTANCETYPE_LABELS } from "../../../api/names.ts";
+import type { DataVolumeDraft } from "../draft.ts";
+import { capacityOf, requestedBytes, SMALLEST_REQUEST } from "../target/claim-size.ts";
+import { contentTypeOf, renderClaim } from "../target/render-claim.ts";
+import type { RenderedClaim, SourceSize } from "../target/render-claim.ts";
+import { detectSize } from "./size-detection.ts";
+import { checkPopulated, contentOf, findSource, requestedSource, volumeModeOf } from "./source.ts";
+import type { FoundSource } from "./source.ts";
+
+const GIB = 1024 ** 3;
+
+export interface CloneTarget {
+  readonly source: FoundSource;
+  readonly rendered: RenderedClaim;
+  readonly annotations: StringMap;
+  /** For the DataVolume. */
+  readonly labels: StringMap;
+}
+
+export function renderCloneTarget(draft: DataVolumeDraft, dataVolume: DataVolume): CloneTarget | Blocker {
+  const requested = requestedSource(dataVolume, draft.now);
+  const source = "reason" in requested ? requested : findSource(requested, draft.now);
+  if ("reason" in source) return source;
+
+  const { storage } = dataVolume.spec;
+  const size = storage !== undefined && requestedBytes(storage) === 0 ? sourceSize(draft, source) : undefined;
+  if (size !== undefined && "reason" in size) return size;
+  const asked = renderClaim(dataVolume, draft.now.cluster, size);
+  const rendered = storage !== undefined && "spec" in asked ? { spec: roundedLike(source, asked.spec) } : asked;
+  // A filesystem's request includes overhead, so only the worker can tell whether the disk fits.
+  const dropsFilesystem =
+    "spec" in rendered && rendered.spec.volumeMode === "Block" && volumeModeOf(source) === "Filesystem";
+  const isPermissive = size !== undefined || (storage !== undefined && dropsFilesystem);
+  const misfit =
+    "spec" in rendered ? checkFit(source, rendered.spec, contentTypeOf(dataVolume), isPermissive) : undefined;
+  if (misfit !== undefined) return misfit;
+
+  const annotations = {
+    [ANNOTATIONS.cloneSource]: sourceKey(source),
+    ...(isPermissive ? { [ANNOTATIONS.permissiveClone]: "true" } : {}),
+  };
+  return { source, rendered, annotations, labels: inheritedLabels(dataVolume, source, draft.now.lookup) };
+}
+
+export function inPlaceAnnotations({ kind, namespace, name }: CloneSource): StringMap {
+  return kind === "pvc" ? { [ANNOTATIONS.cloneRequest]: `${namespace}/${name}` } : {};
+}
+
+/** @param isPermissive skips the comparison of sizes */
+export function checkFit(
+  source: FoundSource,
+  target: ClaimSpec,
+  content: ContentType,
+  isPermissive: boolean,
+): Blocker | undefined {
+  const reason = "CloneValidationFailed";
+  if (source.kind === "pvc" && contentOf(source.object) !== content) {
+    return {
+      reason,
+      message: `source contentType (${contentOf(source.object)}) and target contentType (${content}) do not match`,
+    };
+  }
+  const needed = source.kind === "pvc" ? requestedBytes(source.object.spec) : source.restoreSize;
+  const available = requestedBytes(target);
+  if (isPermissive || needed <= available) return undefined;
+  const sizes = `target resources requests storage size is smaller than the source: ${available} < ${needed} bytes`;
+  return { reason, message: `${sizes}. Request more, or leave the size out of spec.storage` };
+}
+
+/** Drivers round volumes up, so a snapshot is often slightly larger than the very request that its source had. */
+function roundedLike(source: FoundSource, spec: ClaimSpec): ClaimSpec {
+  const request = requestedBytes(spec);
+  const unit = request > GIB ? GIB : SMALLEST_REQUEST;
+  if (
+    source.kind !== "snapshot" ||
+    source.restoreSize <= request ||
+    source.restoreSize > Math.ceil(request / unit) * unit
+  )
+    return spec;
+  return { ...spec, resources: { ...spec.resources, requests: { storage: String(source.restoreSize) } } };
+}
+
+function sourceSize(draft: DataVolumeDraft, source: FoundSource): SourceSize | Blocker {
+  const isFilesystem = volumeModeOf(source) !== "Block";
+  if (source.kind === "snapshot") {
+    if (source.restoreSize > 0) return { bytes: source.restoreSize, isFilesystem };
+    return { reason: "CloneValidationFailed", message: `${describeSource(source)} has no restoreSize: request a size` };
+  }
+  const unfinished = checkPopulated(source, draft.now.lookup);
+  if (unfinished !== undefined) return unfinished;
+  const diskSize = isFilesystem && contentOf(source.object) === "kubevirt" ? detectSize(draft, source) : 0;
+  if (typeof diskSize !== "number") return diskSize;
+  return diskSize > 0 ? { bytes: diskSize, isFilesystem: false } : { bytes: capacityOf(source.object), isFilesystem };
+}
+
+/** The default instance type and preference, unless the DataVolume has any of its own. */
+function inheritedLabels(dataVolume: DataVolume, source: FoundSource, lookup: Lookup): StringMap {
+  const reference = referencedDataSource(dataVolume);
+  // The permission covers the source's namespace only.
+  const dataSource =
+    reference?.namespace === source.namespace
+      ? lookup.get("DataSource", reference.namespace, reference.name)
+      : undefined;
+  const found = [dataVolume, dataSource, source.object]
+    .map((object) =>
+      Object.entries(object?.metadata.labels ?? {}).filter(([name]) => INSTANCETYPE_LABELS.includes(name)),
+    )
+    .find((labels) => labels.length > 0);
+  return Object.fromEntries(found ?? []);
+}

@@ -1,0 +1,211 @@
+/**
+ * The copy strategy: a worker writes the claim to fill. It reads the source from a sender pod over mutual TLS, or mounts it
+ * itself where that provably works.
+ */
+import { TRANSFER_PORT } from "../../../../importer/contract/transfer.ts";
+import { defined } from "../../../api/defined.ts";
+import type { Claim, Pod } from "../../../api/kube.ts";
+import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
+import { ANNOTATIONS, LABELS } from "../../../api/names.ts";
+import { POD_ROLES, hasEnded } from "../../../api/pods.ts";
+import { targetEnvironment } from "../../common/pod/environment.ts";
+import { taskArgs, taskPod } from "../../common/pod/task-pod.ts";
+import type { TaskPod } from "../../common/pod/task-pod.ts";
+import { readRequest } from "../../common/pod/worker-request.ts";
+import { snapshotReference } from "../../common/snapshots.ts";
+import { claimToFill } from "../claim-to-fill.ts";
+import type { DataVolumeDraft } from "../draft.ts";
+import { requestedBytes } from "../target/claim-size.ts";
+import { endingOf } from "../worker/ending.ts";
+import type { StartWorker } from "../worker/plan-worker.ts";
+import { hasEndedForGood, isRetryDue } from "../worker/retry.ts";
+import { mayFill, startReceiver } from "../worker/start-worker.ts";
+import {
+  provideCertificate,
+  readinessProbe,
+  readyAddress,
+  sourceAttachment,
+  targetAttachment,
+  tlsMount,
+  workerMetadata,
+} from "../worker/transfer-pod.ts";
+import { onlyHost } from "../worker/worker-placement.ts";
+import { METRICS_PORT } from "../worker/worker-pod.ts";
+import { isWorkerOf, removeWorker } from "../worker/worker-removal.ts";
+import { checkNoWriter, checkNotDeleted, claimSource, contentOf, volumeModeOf } from "./source.ts";
+import type { ClaimSource, SnapshotSource } from "./source.ts";
+import {
+  createHelper,
+  createTemporaryClaim,
+  podTrouble,
+  readerPlacement,
+  temporaryMetadata,
+} from "./temporary-objects.ts";
+import type { Clone, CloneProgress } from "./temporary-objects.ts";
+
+export function planCopy(clone: Clone): CloneProgress {
+  const { draft } = clone;
+  const { lookup } = draft.now;
+  const claim = claimToFill(draft.now);
+  const sender = lookup.get("Pod", clone.source.namespace, clone.names.sender);
+  const stop = (progress: CloneProgress): CloneProgress => {
+    stopCopy(draft);
+    return progress;
+  };
+
+  const source = clone.source.kind === "pvc" ? clone.source : restoredSource(clone, clone.source);
+  if ("phase" in source) return stop(source);
+  // What a writer changes during the copy would give a disk that never existed.
+  const blocker = checkNoWriter(source, lookup);
+  if (blocker !== undefined) return stop({ phase: "Pending", blocker });
+  const phase = "HostClone";
+  if (claim === undefined) return stop({ phase, blocker: checkNotDeleted(source) ?? createTemporaryClaim(clone) });
+  if (isLeaving(claim) || (hasEndedForGood(claim) && !isRetryDue(draft.now, claim))) return stop({ phase });
+
+  const { worker } = draft.now;
+  const dialled = annotationsOf(worker)[ANNOTATIONS.sender];
+  if (worker !== undefined && dialled === undefined) return { phase };
+  if (worker === undefined && sender === undefined && canShareOnePod(clone, source, claim)) {
+    const deleted = checkNotDeleted(source);
+    return deleted ? { phase, blocker: deleted } : { phase, startPod: receiver(clone, source, undefined) };
+  }
+
+  const hasSender = sender !== undefined && !isLeaving(sender) && !hasEnded(sender);
+  const isCutOff = !hasSender || sender.status?.podIP !== dialled;
+  if (worker !== undefined && isCutOff && endingOf(worker) === undefined) removeWorker(draft, worker);
+  if (sender === undefined) {
+    // On a class that waits for a consumer, nothing runs before that.
+    if (!mayFill(claim, draft.now) || draft.now.worker !== undefined) return { phase };
+    return { phase, blocker: checkNotDeleted(source) ?? createHelper(draft, senderPod(clone, source)) };
+  }
+  if (hasEnded(sender) || (isLeaving(source.object) && sender.status?.phase === "Pending")) removeWorker(draft, sender);
+  provideCertificate(draft, sender, "sender");
+  const address = readyAddress(sender);
+  if (address === undefined) return { phase, blocker: hasSender ? podTrouble(draft, sender) : undefined };
+  return { phase, startPod: receiver(clone, source, address) };
+}
+
+/** Removes the pods of a copy that must not continue. A worker that has failed for good is left to its own step. */
+export function stopCopy(draft: DataVolumeDraft): void {
+  const { worker, cloneObjects } = draft.now;
+  const claim = claimToFill(draft.now);
+  for (const object of cloneObjects) {
+    if (object.metadata.labels?.[LABELS.workerRole] === POD_ROLES.sender) removeWorker(draft, object as Pod);
+  }
+  if (worker !== undefined && claim !== undefined && isWorkerOf(worker, claim) && !hasEndedForGood(claim))
+    removeWorker(draft, worker);
+}
+
+/** A snapshot is copied from a temporary PVC that it is restored to. */
+function restoredSource(clone: Clone, snapshot: SnapshotSource): ClaimSource | CloneProgress {
+  const { draft, target, names } = clone;
+  const { lookup, cluster } = draft.now;
+  const restored = lookup.get("PersistentVolumeClaim", snapshot.namespace, names.restored);
+  const phase = "SnapshotClone";
+  if (restored !== undefined) return isLeaving(restored) ? { phase } : claimSource(restored, lookup);
+
+  const { driver } = snapshot.content.spec;
+  const [storageClassName] = cluster.storageClasses
+    .filter(({ provisioner }) => provisioner === driver)
+    .map(({ metadata }) => metadata.name)
+    .sort();
+  if (storageClassName === undefined) {
+    return {
+      phase,
+      blocker: {
+        reason: "CloneValidationFailed",
+        message: `No storage class of ${driver} exists to restore the snapshot`,
+      },
+    };
+  }
+  const claim: Claim = {
+    apiVersion: "v1",
+    kind: "PersistentVolumeClaim",
+    metadata: temporaryMetadata(clone, names.restored),
+    spec: {
+      accessModes: ["ReadWriteOnce"],
+      storageClassName,
+      volumeMode: volumeModeOf(snapshot) ?? target.spec.volumeMode ?? "Filesystem",
+      resources: { requests: { storage: String(snapshot.restoreSize || requestedBytes(target.spec)) } },
+      dataSourceRef: snapshotReference(snapshot.object),
+    },
+  };
+  return { phase, blocker: checkNotDeleted(snapshot) ?? createHelper(draft, claim) };
+}
+
+function isShareable({ object }: ClaimSource): boolean {
+  return object.spec.accessModes?.some((mode) => mode === "ReadWriteMany" || mode === "ReadOnlyMany") === true;
+}
+
+/** True if every node can mount the source, or if both volumes exist on one node only. */
+function canShareOnePod({ draft }: Clone, source: ClaimSource, claim: Claim): boolean {
+  if (source.namespace !== claim.metadata.namespace || source.volume === undefined) return false;
+  if (source.volume.spec.nodeAffinity === undefined) return isShareable(source);
+  const host = onlyHost(source.volume);
+  return host !== undefined && host === onlyHost(draft.now.volume);
+}
+
+function contentArg({ target }: Clone): string {
+  if (target.spec.volumeMode === "Block") return "--content=disk";
+  return contentOf(target) === "archive" ? "--content=files" : "--content=all";
+}
+
+function senderPod(clone: Clone, source: ClaimSource): Pod {
+  const { draft, target, names } = clone;
+  const { cluster, now } = draft.now;
+  const metadata = temporaryMetadata(clone, names.sender);
+  const attachment = sourceAttachment(source.object);
+  const matchLabels = { [LABELS.cloneSourceUid]: source.object.metadata.uid ?? "" };
+  // A ReadWriteOnce volume attaches to one node, so its senders share that node.
+  const sameNode = { labelSelector: { matchLabels }, topologyKey: "kubernetes.io/hostname" };
+  const podAffinity = isShareable(source)
+    ? {}
+    : { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [sameNode] } };
+  const placement = readerPlacement(source, cluster);
+  const task: TaskPod = {
+    role: POD_ROLES.sender,
+    metadata: { ...metadata, labels: { ...metadata.labels, ...matchLabels } },
+    args: taskArgs(
+      "clone-source",
+      draft.now,
+      `--uid=${target.metadata.uid}`,
+      `--source=${attachment.path}`,
+      contentArg(clone),
+    ),
+    placement: { ...placement, affinity: { ...placement.affinity, ...podAffinity } },
+    attachments: [attachment],
+    mounts: [tlsMount(names.sender, now)],
+    container: {
+      ports: [{ name: "clone", containerPort: TRANSFER_PORT, protocol: "TCP" }],
+      readinessProbe: readinessProbe("tcp"),
+    },
+  };
+  return taskPod(task, cluster);
+}
+
+/** @param address of the sender; undefined: the worker mounts the source */
+function receiver(clone: Clone, source: ClaimSource, address: string | undefined): StartWorker {
+  return (draft, claim) => {
+    const { target } = clone;
+    const { cluster, now } = draft.now;
+    const { uid = "" } = target.metadata;
+    const own = workerMetadata(claim, target);
+    const shared = temporaryMetadata(clone, own.name);
+    const attachment = sourceAttachment(source.object);
+    const from = address === undefined ? `--source=${attachment.path}` : `--sender=${address}`;
+    startReceiver(draft, claim, {
+      metadata: {
+        ...own,
+        labels: { ...own.labels, ...shared.labels, [LABELS.scrape]: "true" },
+        annotations: { ...shared.annotations, ...defined({ [ANNOTATIONS.sender]: address }) },
+      },
+      args: taskArgs("clone", draft.now, `--uid=${uid}`, from, contentArg(clone)),
+      attachments: [targetAttachment(claim), ...(address === undefined ? [attachment] : [])],
+      mounts: address === undefined ? [] : [tlsMount(own.name, now)],
+      container: {
+        env: [...targetEnvironment(claim, readRequest(claim), cluster), { name: "OWNER_UID", value: uid }],
+        ports: [METRICS_PORT],
+      },
+    });
+  };
+}

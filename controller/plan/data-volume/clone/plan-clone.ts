@@ -1,0 +1,192 @@
+/**
+ * Fills the target of a clone: finds the source, fixes the strategy, and takes that strategy's next step. The
+ * handover of the filled volume is the one that imports use.
+ */
+import type { CloneStrategy } from "../../../api/cdi.ts";
+import { cloneObjectNames } from "../../../api/clone-objects.ts";
+import { parseSourceKey, recordedSource, sourceKey } from "../../../api/clone-source.ts";
+import type { Blocker, CloneSource } from "../../../api/clone-source.ts";
+import { defined } from "../../../api/defined.ts";
+import type { Claim } from "../../../api/kube.ts";
+import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import { isControlledBy } from "../../../api/ownership.ts";
+import { preallocationFor } from "../../common/config-values.ts";
+import { isCloneStrategy } from "../../storage-profile/plan-profile.ts";
+import { warnOnce } from "../claim-events.ts";
+import {
+  claimToFill,
+  fillPath,
+  isCloned,
+  isFilled,
+  operationOf,
+  requestedOperation,
+  wasClonedByCdi,
+} from "../claim-to-fill.ts";
+import type { DataVolumeDraft } from "../draft.ts";
+import type { ObservedDataVolume } from "../observed.ts";
+import { restartElsewhere, wantsPrime, warnOfEmptyVolume } from "../prime/prime.ts";
+import { primeReadiness } from "../prime/readiness.ts";
+import type { Readiness } from "../prime/readiness.ts";
+import { isFilledOtherwise, planWorker } from "../worker/plan-worker.ts";
+import { FRESH_START } from "../worker/retry.ts";
+import { mayFill } from "../worker/start-worker.ts";
+import { provideCertificate } from "../worker/transfer-pod.ts";
+import { isWorkerOf } from "../worker/worker-removal.ts";
+import { checkFit } from "./clone-target.ts";
+import { planCopy, stopCopy } from "./copy.ts";
+import {
+  SOURCE_RETRY_MS,
+  checkPermission,
+  checkPopulated,
+  contentOf,
+  findSource,
+  requestedSource,
+  withoutSource,
+} from "./source.ts";
+import type { FoundSource } from "./source.ts";
+import { planStorageClone } from "./storage-clone.ts";
+import { chooseStrategy } from "./strategy.ts";
+import type { Clone, CloneProgress } from "./temporary-objects.ts";
+
+export function planClone(draft: DataVolumeDraft): void {
+  const { target } = draft.now;
+  const progress = target !== undefined && needsClone(draft.now, target) ? advance(draft, target) : undefined;
+  // A worker's result counts only while the checks on its source hold.
+  if (progress?.phase === "Pending") stopCopy(draft);
+  planWorker(draft, progress?.startPod ?? (() => undefined));
+  if (target === undefined) return;
+  if (progress === undefined) {
+    if (fillPath(target) === "populator" && !isFilledOtherwise(draft.now)) warnOfEmptyVolume(draft, target);
+    return;
+  }
+
+  const claim = claimToFill(draft.now);
+  const { worker } = draft.now;
+  if (claim !== undefined && worker !== undefined && isWorkerOf(worker, claim))
+    provideCertificate(draft, worker, "receiver");
+  // The temporary PVC was deleted before its handover, so what the target says of it no longer holds.
+  if (claim === undefined) draft.annotate(target, FRESH_START);
+  const { phase, blocker } = progress;
+  warnOnce(draft, draft.now.target ?? target, blocker?.reason ?? "", blocker?.message);
+  if (blocker !== undefined) draft.again(SOURCE_RETRY_MS);
+  const isNews = phase !== "Pending" || annotationsOf(target)[ANNOTATIONS.clonePhase] !== undefined;
+  if (isNews && fillPath(target) === "populator") draft.annotate(target, { [ANNOTATIONS.clonePhase]: phase });
+}
+
+/** After the handover step: notes on the target that the clone is ending. */
+export function planCloneEnd(draft: DataVolumeDraft): void {
+  const { target } = draft.now;
+  if (target === undefined || operationOf(target) !== "clone" || isLeaving(target)) return;
+  if (!isFilled(target) || isCloned(target)) return;
+  const isBound = target.status?.phase === "Bound";
+  if (fillPath(target) === "populator")
+    draft.annotate(target, { [ANNOTATIONS.clonePhase]: isBound ? "Succeeded" : "Rebind" });
+  if (isBound) draft.annotate(target, { [ANNOTATIONS.cloneOf]: "true" });
+}
+
+function needsClone(now: ObservedDataVolume, target: Claim): boolean {
+  if (target.metadata.uid === undefined || isLeaving(target) || isLeaving(now.dataVolume)) return false;
+  const claim = claimToFill(now);
+  if ((claim !== undefined && isFilled(claim)) || isFilledOtherwise(now) || wasClonedByCdi(now)) return false;
+  return fillPath(target) === "legacy" || wantsPrime(target, now);
+}
+
+function advance(draft: DataVolumeDraft, target: Claim): CloneProgress {
+  const { cluster, lookup } = draft.now;
+  const phase = "Pending";
+  const recorded = recordedSource(target) ?? recordSource(draft, target);
+  const source = "reason" in recorded ? recorded : findSource(recorded, draft.now);
+  if ("reason" in source) return { phase, blocker: source };
+  const unfinished = source.kind === "pvc" ? checkPopulated(source, lookup) : undefined;
+  if (unfinished !== undefined) return { phase, blocker: unfinished };
+
+  const readiness =
+    fillPath(target) === "populator" ? primeReadiness(target, cluster) : inPlaceReadiness(target, draft.now);
+  if (readiness.is === "waiting") return { phase };
+  if (readiness.is === "refused") return { phase, blocker: { reason: "ErrCreatingPVCPrime", message: readiness.why } };
+  const claim = claimToFill(draft.now);
+  if (claim === undefined && draft.now.prime !== undefined) {
+    const { namespace, name } = draft.now.prime.metadata;
+    return {
+      phase,
+      blocker: { reason: "ErrCreatingPVCPrime", message: `PVC ${namespace}/${name} is not this clone's: delete it` },
+    };
+  }
+  if (claim !== undefined && claim !== target) {
+    restartElsewhere(draft, target, claim);
+    if (draft.now.prime === undefined) return { phase };
+  }
+
+  const strategy = fixStrategy(draft, target, source);
+  if (typeof strategy !== "string") return { phase, blocker: strategy };
+  const names = cloneObjectNames(target.metadata.uid ?? "");
+  const clone: Clone = {
+    draft,
+    target: draft.now.target ?? target,
+    source,
+    names,
+    selectedNode: readiness.selectedNode,
+  };
+  return strategy === "copy" ? planCopy(clone) : planStorageClone(clone, strategy);
+}
+
+function inPlaceReadiness(target: Claim, now: ObservedDataVolume): Readiness {
+  return mayFill(target, now) ? { is: "ready" } : { is: "waiting" };
+}
+
+/** For a target that this controller did not create: one made by hand, or by CDI. */
+function recordSource(draft: DataVolumeDraft, target: Claim): CloneSource | Blocker {
+  const source = askedSource(draft, target);
+  const blocker = "reason" in source ? source : checkPermission(source, draft.now);
+  if ("reason" in source || blocker !== undefined) return blocker ?? source;
+  draft.annotate(target, { [ANNOTATIONS.cloneSource]: sourceKey(source) });
+  return source;
+}
+
+function askedSource(draft: DataVolumeDraft, target: Claim): CloneSource | Blocker {
+  const { dataVolume, lookup, namespace, cluster } = draft.now;
+  if (dataVolume !== undefined && isControlledBy(target, dataVolume) && requestedOperation(dataVolume) === "clone") {
+    return requestedSource(dataVolume, draft.now);
+  }
+  const { [ANNOTATIONS.cloneRequest]: request, [ANNOTATIONS.dataSourceNamespace]: elsewhere } = annotationsOf(target);
+  const name = target.spec.dataSourceRef?.name;
+  if (name === undefined) {
+    return (
+      parseSourceKey(`pvc/${request}`) ??
+      withoutSource(`Annotation ${ANNOTATIONS.cloneRequest} must be <namespace>/<name>`)
+    );
+  }
+  if (elsewhere && elsewhere !== namespace) return { kind: "pvc", namespace: elsewhere, name };
+
+  const { source, preallocation, priorityClassName } = lookup.get("VolumeCloneSource", namespace, name)?.spec ?? {};
+  if (source === undefined) return withoutSource(`VolumeCloneSource ${name} does not exist`);
+  draft.annotate(target, {
+    [ANNOTATIONS.preallocationRequested]: String(preallocationFor(cluster, preallocation)),
+    ...defined({ [ANNOTATIONS.podPriorityClass]: priorityClassName }),
+  });
+  const key = `${source.kind === "VolumeSnapshot" ? "snapshot" : "pvc"}/${namespace}/${source.name}`;
+  return parseSourceKey(key) ?? withoutSource(`VolumeCloneSource ${name} names no valid source`);
+}
+
+/** The choice is stored and never recomputed. */
+function fixStrategy(draft: DataVolumeDraft, target: Claim, source: FoundSource): CloneStrategy | Blocker {
+  const { dataVolume, cluster } = draft.now;
+  const annotations = annotationsOf(target);
+  const stored = annotations[ANNOTATIONS.cloneType];
+  if (isCloneStrategy(stored) && (stored === "copy" || fillPath(target) === "populator")) return stored;
+
+  // A PVC made by hand takes whatever content its source has.
+  const inherits = annotations[ANNOTATIONS.contentType] === undefined && source.kind === "pvc";
+  const content = contentOf(inherits ? source.object : target);
+  const misfit = checkFit(source, target.spec, content, annotations[ANNOTATIONS.permissiveClone] === "true");
+  if (misfit !== undefined) return misfit;
+
+  const { strategy, fallback } = chooseStrategy(source, target, cluster);
+  const choice = { [ANNOTATIONS.cloneType]: strategy, [ANNOTATIONS.cloneFallbackReason]: fallback?.message };
+  // The DataVolume first: once the target has the choice, this is not reached again.
+  if (dataVolume !== undefined && isControlledBy(target, dataVolume)) draft.annotate(dataVolume, choice);
+  draft.annotate(target, { ...choice, [ANNOTATIONS.contentType]: content });
+  if (fallback !== undefined) draft.event(target, "Warning", fallback.reason, fallback.message);
+  return strategy;
+}

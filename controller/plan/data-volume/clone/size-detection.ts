@@ -1,0 +1,81 @@
+/**
+ * Measures disk.img on a filesystem source. All clones of a source share one pod: any of them creates it, and the source's own
+ * plan stores the result on the PVC and removes the pod.
+ */
+import { quantityInBytes } from "../../../../importer/contract/quantity.ts";
+import type { Blocker } from "../../../api/clone-source.ts";
+import type { Claim } from "../../../api/kube.ts";
+import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import { controllerReference } from "../../../api/ownership.ts";
+import { POD_ROLES } from "../../../api/pods.ts";
+import { workerStatus } from "../../common/pod/running-state.ts";
+import { taskArgs, taskPod } from "../../common/pod/task-pod.ts";
+import type { TaskPod } from "../../common/pod/task-pod.ts";
+import { parseTermination } from "../../common/pod/termination-message.ts";
+import type { DataVolumeDraft } from "../draft.ts";
+import { capacityOf } from "../target/claim-size.ts";
+import { sourceAttachment } from "../worker/transfer-pod.ts";
+import { isWorkerOf, removeWorker } from "../worker/worker-removal.ts";
+import { checkNotDeleted, checkNoWriter, claimSource } from "./source.ts";
+import type { ClaimSource } from "./source.ts";
+import { createHelper, podTrouble, readerPlacement } from "./temporary-objects.ts";
+
+/** In bytes; 0 for a volume without disk.img. */
+export function detectSize(draft: DataVolumeDraft, source: ClaimSource): number | Blocker {
+  const { object } = source;
+  const { lookup, cluster } = draft.now;
+  const { [ANNOTATIONS.virtualSize]: size = "", [ANNOTATIONS.sourceCapacity]: capacity = "" } = annotationsOf(object);
+  if (isSize(size) && quantityInBytes(capacity) === capacityOf(object)) return Number(size);
+
+  const name = podName(object);
+  const pod = lookup.get("Pod", source.namespace, name);
+  const waiting = {
+    reason: "SizeDetectionPodNotReady",
+    message: `Pod ${source.namespace}/${name} is measuring the source`,
+  };
+  if (pod !== undefined) return podTrouble(draft, pod) ?? waiting;
+  const attachment = sourceAttachment(object);
+  const task: TaskPod = {
+    role: POD_ROLES.sizeDetection,
+    metadata: { name, namespace: source.namespace, ownerReferences: [controllerReference(object)] },
+    args: taskArgs("clone-size", draft.now, `--source=${attachment.path}`),
+    placement: readerPlacement(source, cluster),
+    attachments: [attachment],
+  };
+  return (
+    checkNoWriter(source, lookup) ?? checkNotDeleted(source) ?? createHelper(draft, taskPod(task, cluster)) ?? waiting
+  );
+}
+
+/** A step of every PVC's plan. */
+export function planSizeDetection(draft: DataVolumeDraft): void {
+  const { target, lookup } = draft.now;
+  if (target?.metadata.uid === undefined) return;
+  // A VM may grow its disk.
+  const isStale =
+    annotationsOf(target)[ANNOTATIONS.virtualSize] !== undefined &&
+    checkNoWriter(claimSource(target, lookup), lookup) !== undefined;
+  if (isStale)
+    draft.annotate(target, { [ANNOTATIONS.virtualSize]: undefined, [ANNOTATIONS.sourceCapacity]: undefined });
+  const pod = lookup.get("Pod", target.metadata.namespace, podName(target));
+  if (pod === undefined || !isWorkerOf(pod, target)) return;
+  const terminated = workerStatus(pod)?.state?.terminated;
+  const size = terminated?.exitCode === 0 ? (parseTermination(terminated.message)?.message ?? "") : "";
+  if (isSize(size) && !isLeaving(pod)) {
+    draft.annotate(target, {
+      [ANNOTATIONS.virtualSize]: size,
+      [ANNOTATIONS.sourceCapacity]: String(capacityOf(target)),
+    });
+  }
+  // The pod would keep its owner from being deleted.
+  if (isSize(size) || pod.status?.phase === "Failed" || isLeaving(target)) removeWorker(draft, pod);
+}
+
+function podName({ metadata }: Claim): string {
+  return `size-detection-${metadata.uid}`;
+}
+
+function isSize(text: string): boolean {
+  return /^\d{1,15}$/.test(text);
+}

@@ -1,0 +1,149 @@
+/**
+ * Finds a clone's source, and checks that the clone may read it. Permission comes first, so that no
+ * message reveals the state of a PVC or snapshot in another namespace.
+ */
+import type { ContentType, DataVolume } from "../../../api/cdi.ts";
+import {
+  covers,
+  describeSource,
+  directSource,
+  referencedDataSource,
+  lookUpDataSource,
+} from "../../../api/clone-source.ts";
+import type { Blocker, CloneSource } from "../../../api/clone-source.ts";
+import type { Lookup } from "../../../api/kinds.ts";
+import type { Claim, Snapshot, SnapshotContent, Volume, VolumeMode } from "../../../api/kube.ts";
+import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import { isControlledBy } from "../../../api/ownership.ts";
+import { writtenClaims } from "../../../api/pods.ts";
+import { restoreSizeOf, snapshotNotReady } from "../../common/snapshots.ts";
+import { isCloned, isFilled, operationOf } from "../claim-to-fill.ts";
+import type { ObservedDataVolume } from "../observed.ts";
+
+/** Changes of the source requeue its clones; this covers the rest, such as a snapshot's content. */
+export const SOURCE_RETRY_MS = 10_000;
+
+export interface ClaimSource extends CloneSource {
+  readonly kind: "pvc";
+  readonly object: Claim;
+  readonly volume: Volume | undefined;
+}
+
+export interface SnapshotSource extends CloneSource {
+  readonly kind: "snapshot";
+  readonly object: Snapshot;
+  readonly content: SnapshotContent;
+  /** In bytes; 0 if the driver does not report it. */
+  readonly restoreSize: number;
+}
+
+export type FoundSource = ClaimSource | SnapshotSource;
+
+export function withoutSource(message: string): Blocker {
+  return { reason: "CloneWithoutSource", message };
+}
+
+/** What a DataVolume asks to copy. A grant that names a source pins it, wherever the DataSource has moved since. */
+export function requestedSource(dataVolume: DataVolume, { lookup, grant }: ObservedDataVolume): CloneSource | Blocker {
+  const named = directSource(dataVolume) ?? grant?.source;
+  if (named !== undefined) return named;
+  const { namespace = "", name = "" } = referencedDataSource(dataVolume) ?? {};
+  const dataSource = lookup.get("DataSource", namespace, name);
+  if (dataSource === undefined) return withoutSource(`DataSource ${namespace}/${name} does not exist`);
+  const resolved = lookUpDataSource(dataSource, lookup);
+  return "reason" in resolved
+    ? withoutSource(`DataSource ${namespace}/${name} is not ready: ${resolved.message}`)
+    : resolved;
+}
+
+export function checkPermission(
+  source: CloneSource,
+  { namespace, grant, dataVolume, target }: ObservedDataVolume,
+): Blocker | undefined {
+  if (source.namespace === namespace) return undefined;
+  const reason = "CloneUnauthorized";
+  if (dataVolume === undefined || (target !== undefined && !isControlledBy(target, dataVolume))) {
+    return { reason, message: "Only a DataVolume can clone from another namespace" };
+  }
+  if (covers(grant, source)) return undefined;
+  const remedy = `A user who has that permission can set the annotation ${ANNOTATIONS.cloneGrant} to "renew"`;
+  return {
+    reason,
+    message: `This DataVolume has no permission to clone from namespace ${source.namespace}. ${remedy}`,
+  };
+}
+
+export function findSource(source: CloneSource, now: ObservedDataVolume): FoundSource | Blocker {
+  const { lookup } = now;
+  const { kind, namespace, name } = source;
+  const denied = checkPermission(source, now);
+  if (denied !== undefined) return denied;
+  const missing = withoutSource(`The source ${describeSource(source)} does not exist`);
+  if (kind === "pvc") {
+    const object = lookup.get("PersistentVolumeClaim", namespace, name);
+    if (object !== undefined) return claimSource(object, lookup);
+    if (namespace !== now.namespace || name !== now.name) return missing;
+    return withoutSource(
+      `A DataVolume cannot clone itself: ${describeSource(source)} is its own target. Create it again with another name or source`,
+    );
+  }
+
+  const object = lookup.get("VolumeSnapshot", namespace, name);
+  if (object === undefined) return missing;
+  const content = lookup.get("VolumeSnapshotContent", undefined, object.status?.boundVolumeSnapshotContentName ?? "");
+  if (object.status?.readyToUse !== true || content === undefined) return snapshotNotReady(object);
+  return { kind, namespace, name, object, content, restoreSize: restoreSizeOf(object) };
+}
+
+export function claimSource(object: Claim, lookup: Lookup): ClaimSource {
+  const { namespace = "", name } = object.metadata;
+  return {
+    kind: "pvc",
+    namespace,
+    name,
+    object,
+    volume: lookup.get("PersistentVolume", undefined, object.spec.volumeName ?? ""),
+  };
+}
+
+/** A source that is still being filled would be copied half written. */
+export function checkPopulated(source: ClaimSource, lookup: Lookup): Blocker | undefined {
+  const { object, namespace, name } = source;
+  const dataVolume = lookup.get("DataVolume", namespace, name);
+  const isPopulated =
+    dataVolume !== undefined && isControlledBy(object, dataVolume)
+      ? dataVolume.status?.phase === "Succeeded"
+      : !isAwaitingData(object);
+  if (isPopulated && object.status?.phase === "Bound") return undefined;
+  const state = isPopulated ? "bound" : "populated";
+  return { reason: "ImportPVCNotReady", message: `The source ${describeSource(source)} is not ${state} yet` };
+}
+
+function isAwaitingData(claim: Claim): boolean {
+  if (operationOf(claim) === undefined || annotationsOf(claim)[ANNOTATIONS.populatedFor] !== undefined) return false;
+  return !isFilled(claim) && !isCloned(claim);
+}
+
+/** Readers are tolerated. */
+export function checkNoWriter(source: ClaimSource, lookup: Lookup): Blocker | undefined {
+  const writer = lookup.podsUsing(source.object).find((pod) => writtenClaims(pod).includes(source.name));
+  if (writer === undefined) return undefined;
+  const user = `pod ${source.namespace}/${writer.metadata.name} using PersistentVolumeClaim ${source.name}`;
+  return { reason: "CloneSourceInUse", message: `${user}: the clone continues when that pod has ended` };
+}
+
+/** A pod or PVC that needs a terminating source would never start. */
+export function checkNotDeleted(source: FoundSource): Blocker | undefined {
+  return isLeaving(source.object) ? withoutSource(`The source ${describeSource(source)} is being deleted`) : undefined;
+}
+
+export function volumeModeOf(source: FoundSource): VolumeMode | undefined {
+  if (source.kind === "pvc") return source.object.spec.volumeMode ?? "Filesystem";
+  const noted = annotationsOf(source.object)[ANNOTATIONS.sourceVolumeMode];
+  return source.content.spec.sourceVolumeMode ?? (noted === "Block" || noted === "Filesystem" ? noted : undefined);
+}
+
+export function contentOf(claim: Claim): ContentType {
+  return annotationsOf(claim)[ANNOTATIONS.contentType] === "archive" ? "archive" : "kubevirt";
+}

@@ -1,0 +1,124 @@
+/**
+ * The snapshot and csi-clone strategies: the storage provides a temporary PVC with the source's content, which
+ * is then expanded to the target's size.
+ */
+import type { Blocker } from "../../../api/clone-source.ts";
+import type { Claim, Snapshot } from "../../../api/kube.ts";
+import { isLeaving } from "../../../api/metadata.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import { POD_ROLES, hasEnded } from "../../../api/pods.ts";
+import { ageMs } from "../../../api/time.ts";
+import { stopped } from "../../common/pod/running-state.ts";
+import { taskPod } from "../../common/pod/task-pod.ts";
+import type { TaskPod } from "../../common/pod/task-pod.ts";
+import { restoreSizeOf, snapshotNotReady, snapshotOf, snapshotReference } from "../../common/snapshots.ts";
+import { findClass, waitsForFirstConsumer } from "../../common/storage-class.ts";
+import { claimToFill } from "../claim-to-fill.ts";
+import { capacityOf, requestedBytes } from "../target/claim-size.ts";
+import { noteState } from "../worker/running-note.ts";
+import { targetAttachment } from "../worker/transfer-pod.ts";
+import { pinnedNode, workerPlacement } from "../worker/worker-placement.ts";
+import { removeWorker } from "../worker/worker-removal.ts";
+import { restartWithoutSnapshot } from "./clean-up.ts";
+import { checkNoWriter, checkNotDeleted } from "./source.ts";
+import type { ClaimSource } from "./source.ts";
+import { snapshotClassFor } from "./strategy.ts";
+import { createHelper, createTemporaryClaim, podTrouble, temporaryMetadata } from "./temporary-objects.ts";
+import type { Clone, ClonePhase, CloneProgress } from "./temporary-objects.ts";
+
+/** Taking a snapshot is routine for this long. */
+const SNAPSHOT_PATIENCE_MS = 30_000;
+
+const PRE_RESIZE_CAPACITY = "volume.alpha.kubernetes.io/pre-resize-capacity";
+
+export function planStorageClone(clone: Clone, strategy: "snapshot" | "csi-clone"): CloneProgress {
+  const { draft, source } = clone;
+  const claim = claimToFill(draft.now);
+  const phase = strategy === "snapshot" ? "SnapshotClone" : "CSIClone";
+  if (claim !== undefined) return prepare(clone, claim, phase);
+  if (source.kind === "snapshot") return restore(clone, source.object);
+
+  const snapshot = draft.now.lookup.get("VolumeSnapshot", source.namespace, clone.names.snapshot);
+  if (snapshot !== undefined) return restore(clone, snapshot);
+  const blocker = checkNotDeleted(source) ?? checkNoWriter(source, draft.now.lookup);
+  if (strategy === "snapshot") return { phase: "Snapshot", blocker: blocker ?? takeSnapshot(clone, source) };
+  const from = { reference: { kind: source.object.kind, name: source.name }, bytes: capacityOf(source.object) };
+  return { phase, blocker: blocker ?? createTemporaryClaim(clone, from) };
+}
+
+function takeSnapshot(clone: Clone, source: ClaimSource): Blocker | undefined {
+  const { draft, target, names } = clone;
+  const className = snapshotClassFor(source, target, draft.now.cluster);
+  if (className === undefined)
+    return { reason: "NoVolumeSnapshotClass", message: "The VolumeSnapshotClass for this clone is gone" };
+  return createHelper(draft, snapshotOf(temporaryMetadata(clone, names.snapshot), source.name, className));
+}
+
+function restore(clone: Clone, snapshot: Snapshot): CloneProgress {
+  const { status } = snapshot;
+  if (status?.readyToUse === true && !isLeaving(snapshot)) {
+    const from = { reference: snapshotReference(snapshot), bytes: restoreSizeOf(snapshot) };
+    return { phase: "SnapshotClone", blocker: createTemporaryClaim(clone, from) };
+  }
+  const isRoutine = status?.error === undefined && ageMs(snapshot, clone.draft.now.now) < SNAPSHOT_PATIENCE_MS;
+  if (isRoutine) clone.draft.again(SNAPSHOT_PATIENCE_MS);
+  return { phase: "Snapshot", blocker: isRoutine ? undefined : snapshotNotReady(snapshot) };
+}
+
+/** Binds and expands the temporary PVC. Either may need a pod that mounts it. */
+function prepare(clone: Clone, claim: Claim, provisioning: ClonePhase): CloneProgress {
+  const { draft, target, source, names } = clone;
+  const { lookup, cluster } = draft.now;
+  const pod = lookup.get("Pod", source.namespace, names.prep);
+  const isBound = claim.status?.phase === "Bound";
+  const wanted = requestedBytes(target.spec);
+  const isLargeEnough = isBound && capacityOf(claim) >= wanted;
+  const needsConsumer =
+    clone.selectedNode === undefined && waitsForFirstConsumer(findClass(cluster, claim.spec.storageClassName));
+  const needsMount = claim.status?.conditions?.some(({ type }) => type === "FileSystemResizePending") === true;
+  const needsPod = !isLeaving(claim) && (isBound ? needsMount && !isLargeEnough : needsConsumer);
+  const phase = isBound ? "PrepClaim" : provisioning;
+
+  if (isBound && !isLargeEnough && requestedBytes(claim.spec) < wanted) {
+    draft.patch(claim, { spec: { resources: { requests: { storage: String(wanted) } } } });
+  }
+  if (pod !== undefined) {
+    if (needsPod && !hasEnded(pod)) return { phase, blocker: podTrouble(draft, pod) };
+    removeWorker(draft, pod);
+    return { phase };
+  }
+  if (needsPod) return { phase, blocker: createPrepPod(clone, claim) };
+  if (!isBound) restartWithoutSnapshot(clone, claim);
+  if (!isLargeEnough || isLeaving(claim)) return { phase, blocker: resizeError(claim) };
+  // The resizer removes this a moment later. Until then the binder would give the target the old capacity.
+  if (draft.now.volume !== undefined) draft.annotate(draft.now.volume, { [PRE_RESIZE_CAPACITY]: undefined });
+  noteState(draft, claim, stopped("Completed", "Clone Complete"), {
+    annotations: { [ANNOTATIONS.podPhase]: "Succeeded" },
+  });
+  return { phase: "Rebind" };
+}
+
+function resizeError({ metadata, status }: Claim): Blocker | undefined {
+  const failed = status?.conditions?.find(({ type }) => type.endsWith("ResizeError"));
+  return (
+    failed && {
+      reason: "VolumeResizeFailed",
+      message: `Cannot expand PVC ${metadata.namespace}/${metadata.name}: ${failed.message}`,
+    }
+  );
+}
+
+function createPrepPod(clone: Clone, claim: Claim): Blocker | undefined {
+  const { draft, target, names } = clone;
+  const reading = workerPlacement(draft.now, claim);
+  if ("refused" in reading) return { reason: "ErrPlacement", message: reading.refused };
+  const task: TaskPod = {
+    role: POD_ROLES.prep,
+    metadata: temporaryMetadata(clone, names.prep),
+    args: ["--version"],
+    placement: reading.placement,
+    nodeName: pinnedNode(claim, target),
+    attachments: [targetAttachment(claim)],
+  };
+  return createHelper(draft, taskPod(task, draft.now.cluster));
+}

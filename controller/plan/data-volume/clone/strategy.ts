@@ -1,0 +1,75 @@
+/**
+ * Chooses how a clone is made.
+ */
+import type { CloneStrategy } from "../../../api/cdi.ts";
+import type { Blocker } from "../../../api/clone-source.ts";
+import type { Claim } from "../../../api/kube.ts";
+import type { ClusterFacts } from "../../common/cluster-facts.ts";
+import { chooseSnapshotClass, findClass, profileOf } from "../../common/storage-class.ts";
+import { fillPath } from "../claim-to-fill.ts";
+import { capacityOf, requestedBytes } from "../target/claim-size.ts";
+import { volumeModeOf } from "./source.ts";
+import type { ClaimSource, FoundSource } from "./source.ts";
+
+export interface StrategyChoice {
+  readonly strategy: CloneStrategy;
+  /** Why the preferred strategy is not used. */
+  readonly fallback?: Blocker;
+}
+
+const FALLBACKS = {
+  NoPopulator: "In tree storage class does not support snapshot/clone",
+  NoVolumeSnapshotClass: "No compatible volumesnapshotclass found",
+  IncompatibleProvisioners: "Provisioners are incompatible",
+  IncompatibleVolumeModes: "The volume modes of source and target are incompatible",
+  NoVolumeExpansion: "No volume expansion is possible",
+  NoProvisionerMatch: "The storageclass provisioner does not match the snapshot's driver",
+} as const;
+
+export function chooseStrategy(source: FoundSource, target: Claim, facts: ClusterFacts): StrategyChoice {
+  if (fillPath(target) !== "populator") return copy("NoPopulator");
+  const targetClass = findClass(facts, target.spec.storageClassName);
+  const hasSameMode = (volumeModeOf(source) ?? "Filesystem") === (target.spec.volumeMode ?? "Filesystem");
+  const reaches = (size: number): boolean =>
+    size >= requestedBytes(target.spec) || targetClass?.allowVolumeExpansion === true;
+
+  if (source.kind === "snapshot") {
+    if (source.content.spec.driver !== targetClass?.provisioner) return copy("NoProvisionerMatch");
+    if (source.restoreSize > 0 && !reaches(source.restoreSize)) return copy("NoVolumeExpansion");
+    return hasSameMode ? { strategy: "snapshot" } : copy("IncompatibleVolumeModes");
+  }
+
+  const strategy = preferredStrategy(target.spec.storageClassName, facts);
+  if (strategy === "copy") return { strategy };
+  if (strategy === "snapshot" && snapshotClassFor(source, target, facts) === undefined)
+    return copy("NoVolumeSnapshotClass");
+  if (driverOf(source, facts) !== targetClass?.provisioner) return copy("IncompatibleProvisioners");
+  if (!hasSameMode) return copy("IncompatibleVolumeModes");
+  return reaches(capacityOf(source.object)) ? { strategy } : copy("NoVolumeExpansion");
+}
+
+function preferredStrategy(className: string | undefined, facts: ClusterFacts): CloneStrategy {
+  return facts.cdi?.spec.cloneStrategyOverride ?? profileOf(className, facts)?.status?.cloneStrategy ?? "snapshot";
+}
+
+/** Undefined unless both PVCs have one driver, and their profiles agree on a class of that driver. */
+export function snapshotClassFor(source: ClaimSource, target: Claim, facts: ClusterFacts): string | undefined {
+  const driver = driverOf(source, facts);
+  if (driver !== findClass(facts, target.spec.storageClassName)?.provisioner) return undefined;
+  const [first, second] = [source.object, target].map(
+    ({ spec }) => profileOf(spec.storageClassName, facts)?.status?.snapshotClass,
+  );
+  const asked = first ?? second;
+  const chosen = chooseSnapshotClass(facts.snapshotClasses, driver, asked);
+  return [first, second].every((name) => name === undefined || name === chosen) ? chosen : undefined;
+}
+
+function driverOf({ volume, object }: ClaimSource, facts: ClusterFacts): string | undefined {
+  return volume === undefined
+    ? findClass(facts, object.spec.storageClassName ?? "")?.provisioner
+    : volume.spec.csi?.driver;
+}
+
+function copy(reason: keyof typeof FALLBACKS): StrategyChoice {
+  return { strategy: "copy", fallback: { reason, message: FALLBACKS[reason] } };
+}

@@ -1,0 +1,132 @@
+/**
+ * Creates and watches a clone's temporary objects.
+ */
+import type { Placement } from "../../../api/cdi.ts";
+import type { cloneObjectNames } from "../../../api/clone-objects.ts";
+import type { Blocker } from "../../../api/clone-source.ts";
+import { defined } from "../../../api/defined.ts";
+import type { Claim, DataReference, KubeObject, ObjectMeta, Pod } from "../../../api/kube.ts";
+import { annotationsOf } from "../../../api/metadata.ts";
+import { ANNOTATIONS, LABELS, POPULATOR_KINDS } from "../../../api/names.ts";
+import { controllerReference } from "../../../api/ownership.ts";
+import { ageMs } from "../../../api/time.ts";
+import type { ClusterFacts } from "../../common/cluster-facts.ts";
+import { passingLabels } from "../../common/own-labels.ts";
+import { podAnnotations } from "../../common/pod/pod-annotations.ts";
+import { runningState } from "../../common/pod/running-state.ts";
+import { refusedCreation, rejectionReason } from "../../common/rejection.ts";
+import type { DataVolumeDraft } from "../draft.ts";
+import type { StartWorker } from "../worker/plan-worker.ts";
+import { onlyHost, toleratingAll } from "../worker/worker-placement.ts";
+import type { ClaimSource, FoundSource } from "./source.ts";
+
+/** A pod that has not started by then is reported. */
+const START_PATIENCE_MS = 30_000;
+
+/** One clone, once its source is found and permitted. */
+export interface Clone {
+  readonly draft: DataVolumeDraft;
+  readonly target: Claim;
+  readonly source: FoundSource;
+  readonly names: ReturnType<typeof cloneObjectNames>;
+  /** Where the target's consumer will run. */
+  readonly selectedNode: string | undefined;
+}
+
+/** The values of the clonePhase annotation while a clone is under way. */
+export type ClonePhase = "Pending" | "Snapshot" | "SnapshotClone" | "CSIClone" | "PrepClaim" | "HostClone" | "Rebind";
+
+/** How far a clone got in this pass. */
+export interface CloneProgress {
+  readonly phase: ClonePhase;
+  readonly blocker?: Blocker | undefined;
+  /** Set when a copy is ready for its worker. */
+  readonly startPod?: StartWorker;
+}
+
+export function temporaryMetadata({ draft, target, source }: Clone, name: string): ObjectMeta {
+  const { namespace, uid = "" } = target.metadata;
+  const ownerReferences = namespace === source.namespace ? [controllerReference(target)] : undefined;
+  const priorityClass = annotationsOf(target)[ANNOTATIONS.podPriorityClass];
+  return {
+    name,
+    namespace: source.namespace,
+    labels: { ...passingLabels(draft.now.cluster.settings), [LABELS.ownedByUid]: uid },
+    annotations: {
+      // A tenant's service account and networks mean something else in another namespace.
+      ...(namespace === source.namespace
+        ? podAnnotations(target)
+        : defined({ [ANNOTATIONS.podPriorityClass]: priorityClass })),
+      [ANNOTATIONS.cloneTarget]: `${namespace}/${target.metadata.name}`,
+    },
+    ...defined({ ownerReferences }),
+  };
+}
+
+/** Creates the PVC that is filled in the target's place. @param from the storage provides its content, in this size */
+export function createTemporaryClaim(
+  clone: Clone,
+  from?: { readonly reference: DataReference; readonly bytes: number },
+): Blocker | undefined {
+  const { draft, target, names, selectedNode } = clone;
+  const { accessModes, storageClassName, volumeMode, volumeAttributesClassName } = target.spec;
+  const resources = from?.bytes ? { requests: { storage: String(from.bytes) } } : target.spec.resources;
+  const metadata = temporaryMetadata(clone, names.claim);
+  const copied = [ANNOTATIONS.contentType, ANNOTATIONS.preallocationRequested, ANNOTATIONS.podRetain];
+  const annotations = {
+    ...metadata.annotations,
+    ...Object.fromEntries(Object.entries(annotationsOf(target)).filter(([name]) => copied.includes(name))),
+    ...defined({ [ANNOTATIONS.selectedNode]: selectedNode }),
+    [ANNOTATIONS.immediateBind]: "",
+    [ANNOTATIONS.populatorKind]: POPULATOR_KINDS.clone,
+  };
+  const claim: Claim = {
+    apiVersion: "v1",
+    kind: "PersistentVolumeClaim",
+    metadata: { ...metadata, annotations },
+    spec: defined({
+      accessModes,
+      resources,
+      storageClassName,
+      volumeMode,
+      volumeAttributesClassName,
+      dataSourceRef: from?.reference,
+    }),
+  };
+  return createHelper(draft, claim);
+}
+
+/** @returns why the API server has just refused the object, if it has */
+export function createHelper(draft: DataVolumeDraft, object: KubeObject): Blocker | undefined {
+  const { namespace, name } = object.metadata;
+  const rejected = refusedCreation(draft.now, object.kind, name);
+  if (rejected !== undefined) {
+    const reason = rejectionReason(rejected, object.kind === "Pod" ? "ErrStartingPod" : "ErrCreatingPVCPrime");
+    return { reason, message: `Cannot create ${object.kind} ${namespace}/${name}: ${rejected.message}` };
+  }
+  draft.create(object);
+  return undefined;
+}
+
+/** Why a pod other than the worker makes no progress. */
+export function podTrouble(draft: DataVolumeDraft, pod: Pod): Blocker | undefined {
+  const restMs = START_PATIENCE_MS - ageMs(pod, draft.now.now);
+  const state = runningState(pod);
+  if (restMs > 0 && state?.reason !== "Error") {
+    draft.again(restMs);
+    return undefined;
+  }
+  if (state?.running === true) return undefined;
+  const unscheduled = pod.status?.conditions?.find(({ type, status }) => type === "PodScheduled" && status === "False");
+  const { reason = "Pending", message } = unscheduled ?? state ?? {};
+  return {
+    reason,
+    message: `Pod ${pod.metadata.namespace}/${pod.metadata.name}: ${message || "not started yet; see its events"}`,
+  };
+}
+
+/** For a pod that mounts the source. The target's placement says nothing about where the source is. */
+export function readerPlacement({ volume }: ClaimSource, { cdi }: ClusterFacts): Placement {
+  const placement = cdi?.spec.workload ?? {};
+  return onlyHost(volume) === undefined ? placement : toleratingAll(placement);
+}

@@ -1,0 +1,76 @@
+/**
+ * A plan under construction: the observed objects, updated by the actions so far. Each step sees the effects of earlier steps, so
+ * one pass carries a worker's exit through to the DataVolume's status, with one patch per object.
+ */
+import { keyOf } from "../../api/action.ts";
+import type { KubeObject } from "../../api/kube.ts";
+import { ActionList, sameKey } from "../common/action-list.ts";
+import type { ObservedDataVolume } from "./observed.ts";
+
+/** The parts of an import that are objects. */
+type Part = "dataVolume" | "target" | "source" | "prime" | "worker" | "scratch" | "volume";
+
+const PARTS: readonly Part[] = ["dataVolume", "target", "source", "prime", "worker", "scratch", "volume"];
+
+/**
+ * Why a DataVolume cannot continue. planStatus turns it into a condition, and a Warning event if it is new. The reporting step
+ * does not requeue; the next change in the cluster retries.
+ */
+export interface Problem {
+  readonly reason: string;
+  /** A sentence for the user. */
+  readonly message: string;
+  /** The condition that becomes False; undefined: Bound. */
+  readonly condition?: "Bound" | "Running";
+  /** Overrides the DataVolume's phase. By default that follows the PVC, or is Pending without one. */
+  readonly phase?: string;
+}
+
+export class DataVolumeDraft extends ActionList {
+  #now: ObservedDataVolume;
+  #problem: Problem | undefined;
+
+  constructor(observed: ObservedDataVolume) {
+    super();
+    this.#now = observed;
+  }
+
+  /** The observed state with the actions so far applied. Created objects have no UID yet. */
+  get now(): ObservedDataVolume {
+    return this.#now;
+  }
+
+  /** The first that a step reported. */
+  get foundProblem(): Problem | undefined {
+    return this.#problem;
+  }
+
+  /** Only the first problem is kept, since later ones follow from it. */
+  problem(reason: string, message: string, more: Pick<Problem, "condition" | "phase"> = {}): void {
+    this.#problem ??= { reason, message, ...more };
+  }
+
+  /** @param part its role in the import, if later steps need to see it */
+  override create(object: KubeObject, part?: Part): void {
+    super.create(object);
+    if (part !== undefined) this.#now = { ...this.#now, [part]: object };
+  }
+
+  protected override current(object: KubeObject): KubeObject {
+    const part = this.#partOf(object);
+    return (part === undefined ? undefined : this.#now[part]) ?? object;
+  }
+
+  protected override changed(before: KubeObject, after: KubeObject | undefined): void {
+    const part = this.#partOf(before);
+    if (part !== undefined) this.#now = { ...this.#now, [part]: after };
+  }
+
+  #partOf(object: KubeObject): Part | undefined {
+    const key = keyOf(object);
+    return PARTS.find((part) => {
+      const found: KubeObject | undefined = this.#now[part];
+      return found !== undefined && sameKey(keyOf(found), key);
+    });
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * The handover step: copies the worker's state from the prime to the target and, once the worker has succeeded, moves the PV in
+ * three patches, each with a resourceVersion precondition:
+ * 1. The PV is reserved for the target, and its reclaim policy becomes Retain.
+ * 2. Its claimRef is set to the target. Kubernetes binds the target and marks the prime Lost.
+ * 3. Once the target is bound, the policy is restored. With the worker gone, the prime can then be deleted.
+ * If the target is deleted, the reservation is removed and the original policy applies.
+ */
+import type { Claim, ObjectMeta, ObjectReference, Volume } from "../../../api/kube.ts";
+import type { MergePatch } from "../../../api/merge-patch.ts";
+import { annotationsOf } from "../../../api/metadata.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import { warnOnce } from "../claim-events.ts";
+import { claimToFill, fillPath, isFilled, primePlace } from "../claim-to-fill.ts";
+import type { DataVolumeDraft } from "../draft.ts";
+import { mirrorPrime } from "./mirror.ts";
+import { endReservation, isMeantFor, reserveVolume, reservedVolume } from "./volume-reservation.ts";
+
+export function planHandover(draft: DataVolumeDraft): void {
+  const { target, promised } = draft.now;
+  for (const volume of promised) {
+    if (target === undefined || !isMeantFor(volume, target.metadata)) change(draft, volume, endReservation(volume));
+  }
+  if (target?.metadata.uid === undefined || target.metadata.deletionTimestamp !== undefined) return;
+  if (fillPath(target) !== "populator" || target.status?.phase === "Lost") return;
+  const prime = claimToFill(draft.now);
+  if (target.status?.phase === "Bound") {
+    if (prime?.metadata.uid !== undefined && !holdsSame(target, prime)) warnOfOtherVolume(draft, target, prime);
+    else arrive(draft, target, prime);
+    return;
+  }
+  // A prime that this pass creates has no state to copy yet.
+  if (prime?.metadata.uid !== undefined) mirrorPrime(draft, target, prime);
+  handOver(draft, target, prime);
+}
+
+/** Takes the next step in rebinding the PV to the unbound target. */
+function handOver(draft: DataVolumeDraft, target: Claim, prime: Claim | undefined): void {
+  const promised = reservedVolume(target.metadata, draft.now.promised);
+  if (promised !== undefined) {
+    const { claimRef } = promised.spec;
+    // Also if the prime is gone, since its name is unique to this target.
+    if (isOfPrime(claimRef, target)) change(draft, promised, { spec: { claimRef: referenceTo(target) } });
+    else if (!refersTo(claimRef, target.metadata)) warnOfForeign(draft, target, promised);
+    return;
+  }
+  if (prime?.metadata.uid === undefined || !isFilled(prime)) return;
+  const { volume } = draft.now;
+  if (volume === undefined || volume.metadata.name !== prime.spec.volumeName) {
+    if (prime.status?.phase === "Lost") {
+      const { name } = prime.metadata;
+      warnOnce(draft, target, "ErrClaimLost", `The volume of claim ${name} is gone: delete this claim to import again`);
+    }
+    return;
+  }
+  const { claimRef } = volume.spec;
+  if (refersTo(claimRef, prime.metadata)) change(draft, volume, reserveVolume(volume, target.metadata));
+  else if (!refersTo(claimRef, target.metadata)) warnOfForeign(draft, target, volume);
+}
+
+/** The target is bound: to the PV that was filled for it, or to one that was never reserved. */
+function arrive(draft: DataVolumeDraft, target: Claim, prime: Claim | undefined): void {
+  if (prime?.metadata.uid !== undefined) mirrorPrime(draft, target, prime);
+  const isRetained = annotationsOf(prime)[ANNOTATIONS.podRetain] === "true";
+  const promised = reservedVolume(target.metadata, draft.now.promised);
+  if (promised !== undefined) {
+    change(draft, promised, endReservation(promised));
+    if (prime !== undefined && isRetained) {
+      draft.event(
+        prime,
+        "Normal",
+        "RetainedPVCPrime",
+        `PVC Prime ${prime.metadata.name} is kept, as its annotation asks`,
+      );
+    }
+  }
+  // Wait until Kubernetes confirms the rebind; deleting the prime earlier could delete the PV.
+  if (prime?.metadata.uid === undefined || prime.metadata.deletionTimestamp !== undefined) return;
+  if (prime.status?.phase !== "Lost" || !isFilled(prime) || isRetained) return;
+  draft.delete(prime);
+}
+
+/** The target was bound to another PV meanwhile. The filled one stays with its prime. */
+function warnOfOtherVolume(draft: DataVolumeDraft, target: Claim, prime: Claim): void {
+  const promised = reservedVolume(target.metadata, draft.now.promised);
+  if (promised !== undefined) change(draft, promised, endReservation(promised));
+  const { volumeName = "" } = target.spec;
+  const message = `The PVC is bound to volume ${volumeName}, which is not the one that claim ${prime.metadata.name} fills`;
+  warnOnce(draft, target, "ErrClaimNotFilled", message);
+}
+
+function warnOfForeign(draft: DataVolumeDraft, target: Claim, volume: Volume): void {
+  const message = `Volume ${volume.metadata.name}, which was filled for this claim, has been given to another claim`;
+  warnOnce(draft, target, "ErrClaimNotFilled", message);
+}
+
+function holdsSame(target: Claim, prime: Claim): boolean {
+  return target.spec.volumeName !== undefined && target.spec.volumeName === prime.spec.volumeName;
+}
+
+function refersTo(reference: ObjectReference | undefined, { namespace, name, uid }: ObjectMeta): boolean {
+  return reference?.namespace === namespace && reference?.name === name && reference?.uid === uid;
+}
+
+function isOfPrime(reference: ObjectReference | undefined, target: Claim): boolean {
+  const { namespace, name } = primePlace(target);
+  return reference?.namespace === namespace && reference?.name === name;
+}
+
+/** Omits kind and apiVersion, as the binder does; a merge patch must remove them explicitly. */
+function referenceTo({
+  metadata: { namespace, name, uid, resourceVersion },
+}: Claim): Readonly<Record<string, unknown>> {
+  return { apiVersion: null, kind: null, namespace, name, uid, resourceVersion: resourceVersion ?? null };
+}
+
+/** Patches with a resourceVersion precondition, unless the API server has just rejected that. */
+function change(draft: DataVolumeDraft, volume: Volume, patch: MergePatch): void {
+  const { rejected, target } = draft.now;
+  if (rejected?.do === "patch" && rejected.kind === volume.kind && rejected.name === volume.metadata.name) {
+    const message = `Volume ${rejected.name} cannot be changed: ${rejected.message}`;
+    if (target?.metadata.uid !== undefined) warnOnce(draft, target, "ErrHandingOver", message);
+    return;
+  }
+  draft.patch(volume, patch, { checked: true });
+}

@@ -1,0 +1,47 @@
+/**
+ * Protects a filled PV during the handover: the reclaim policy Retain, and two annotations with the original policy and the
+ * target. One patch sets them before the rebind, and one removes them after it. Deleting the prime, the target or the controller
+ * in between loses nothing, since the PV is found by its reservation.
+ * Only administrators and the controller may change PVs, so tenants cannot forge a reservation.
+ */
+import type { ObjectMeta, Volume } from "../../../api/kube.ts";
+import type { MergePatch } from "../../../api/merge-patch.ts";
+import { annotationsOf } from "../../../api/metadata.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+
+const POLICIES: readonly (string | undefined)[] = ["Retain", "Delete", "Recycle"];
+
+/** @param promised all PVs that are reserved for a PVC of the target's name */
+export function reservedVolume(target: ObjectMeta, promised: readonly Volume[]): Volume | undefined {
+  return promised.find((volume) => isMeantFor(volume, target));
+}
+
+export function isMeantFor(volume: Volume, target: ObjectMeta): boolean {
+  return target.uid !== undefined && annotationsOf(volume)[ANNOTATIONS.meantFor] === reservationFor(target);
+}
+
+export function reserveVolume(volume: Volume, target: ObjectMeta): MergePatch {
+  return {
+    metadata: {
+      annotations: {
+        // Retain is the API server's default.
+        [ANNOTATIONS.originalReclaimPolicy]: volume.spec.persistentVolumeReclaimPolicy ?? "Retain",
+        [ANNOTATIONS.meantFor]: reservationFor(target),
+      },
+    },
+    spec: { persistentVolumeReclaimPolicy: "Retain" },
+  };
+}
+
+/** Restores the reclaim policy, which may delete the PV if no PVC is bound to it. */
+export function endReservation(volume: Volume): MergePatch {
+  const original = annotationsOf(volume)[ANNOTATIONS.originalReclaimPolicy];
+  return {
+    metadata: { annotations: { [ANNOTATIONS.originalReclaimPolicy]: null, [ANNOTATIONS.meantFor]: null } },
+    ...(POLICIES.includes(original) ? { spec: { persistentVolumeReclaimPolicy: original } } : {}),
+  };
+}
+
+function reservationFor({ namespace, name, uid }: ObjectMeta): string {
+  return `${namespace}/${name}/${uid}`;
+}

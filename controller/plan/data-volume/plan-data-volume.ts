@@ -1,0 +1,66 @@
+/**
+ * Plans one import, upload or clone: a pure function from observed objects to actions. It keeps no state, so the controller can
+ * be killed after any action.
+ */
+import type { Action } from "../../api/action.ts";
+import { releaseCdiFinalizers } from "../common/cdi-finalizers.ts";
+import { operationOf } from "./claim-to-fill.ts";
+import { removeTemporaryObjects } from "./clone/clean-up.ts";
+import { planClone, planCloneEnd } from "./clone/plan-clone.ts";
+import { planSizeDetection } from "./clone/size-detection.ts";
+import { DataVolumeDraft } from "./draft.ts";
+import { planHandover } from "./handover/handover.ts";
+import { copyPrimeEvents } from "./handover/mirror.ts";
+import type { ObservedDataVolume } from "./observed.ts";
+import { planPrime } from "./prime/prime.ts";
+import { planStatus } from "./status/status.ts";
+import { planTarget } from "./target/target.ts";
+import { planUpload } from "./upload/plan-upload.ts";
+import { planWorker } from "./worker/plan-worker.ts";
+
+/** Each step sees the effects of the earlier ones. */
+const STEPS: readonly ((draft: DataVolumeDraft) => void)[] = [
+  copyPrimeEvents,
+  planTarget,
+  planFill,
+  planHandover,
+  planCloneEnd,
+  planStatus,
+  removeTemporaryObjects,
+  planSizeDetection,
+  (draft) => releaseCdiFinalizers(draft, draft.now.target, draft.now.dataVolume),
+];
+
+/** Kinds whose rejected changes the steps handle themselves. */
+const HANDLED_KINDS = ["PersistentVolume", "ConfigMap"];
+
+export function planDataVolume(observed: ObservedDataVolume): readonly Action[] {
+  const draft = new DataVolumeDraft(observed);
+  const refused = refusedChange(observed);
+  if (refused === undefined) {
+    for (const step of STEPS) step(draft);
+  } else {
+    draft.problem("ErrChangeRefused", refused, { condition: "Running" });
+    planStatus(draft);
+  }
+  return draft.actions;
+}
+
+/** The only step that differs by operation. */
+function planFill(draft: DataVolumeDraft): void {
+  const operation = operationOf(draft.now.target);
+  if (operation === "clone") return planClone(draft);
+  if (operation === "upload") return planUpload(draft);
+  planPrime(draft);
+  planWorker(draft);
+}
+
+/**
+ * Steps report rejected creates themselves. A rejected patch or delete is reported here and stops the plan, because every step
+ * relies on its earlier actions.
+ */
+function refusedChange({ rejected }: ObservedDataVolume): string | undefined {
+  if (rejected === undefined || rejected.do === "create" || HANDLED_KINDS.includes(rejected.kind)) return undefined;
+  const change = rejected.do === "patch" ? "changed" : "deleted";
+  return `${rejected.kind} ${rejected.name} cannot be ${change}: ${rejected.message}`;
+}

@@ -1,0 +1,71 @@
+/**
+ * Builds the prime: a PVC with the target's spec but no data source, so that the provisioner creates a volume for it. Its
+ * annotations hold the import request.
+ * It is marked to bind immediately, since its worker may be its first consumer.
+ */
+import type { VolumeImportSource, VolumeUploadSource } from "../../../api/cdi.ts";
+import { defined } from "../../../api/defined.ts";
+import type { Claim, StringMap } from "../../../api/kube.ts";
+import { annotationsOf } from "../../../api/metadata.ts";
+import { ANNOTATIONS, primeName, VOLUME_IMPORT_SOURCE } from "../../../api/names.ts";
+import { controllerReference } from "../../../api/ownership.ts";
+import type { ClusterFacts } from "../../common/cluster-facts.ts";
+import { preallocationFor } from "../../common/config-values.ts";
+import { importAnnotations } from "../../common/import-annotations.ts";
+import { passingLabels } from "../../common/own-labels.ts";
+import { podAnnotations } from "../../common/pod/pod-annotations.ts";
+
+/** Annotations of the target that configure the worker, besides those that the pod inherits. */
+const COPIED = [ANNOTATIONS.podRetain, ANNOTATIONS.podVddkExtraArgs];
+
+/**
+ * @param target must have a UID
+ * @param selectedNode the node for its volume; undefined: any, or the worker's
+ * @returns undefined if the source has nothing to import
+ */
+export function primeClaim(
+  target: Claim,
+  source: VolumeImportSource | VolumeUploadSource,
+  cluster: ClusterFacts,
+  selectedNode: string | undefined,
+): Claim | undefined {
+  const { contentType } = source.spec;
+  const preallocation = preallocationFor(cluster, source.spec.preallocation);
+  const wanted =
+    source.kind === VOLUME_IMPORT_SOURCE
+      ? importAnnotations({ ...source.spec, source: source.spec.source, contentType, preallocation })
+      : {
+          [ANNOTATIONS.uploadTarget]: "",
+          [ANNOTATIONS.contentType]: contentType === "archive" ? "archive" : "kubevirt",
+          [ANNOTATIONS.preallocationRequested]: String(preallocation),
+        };
+  if (wanted === undefined) return undefined;
+  const { namespace, uid = "" } = target.metadata;
+  const { accessModes, resources, storageClassName, volumeMode, volumeAttributesClassName } = target.spec;
+  return {
+    apiVersion: "v1",
+    kind: "PersistentVolumeClaim",
+    metadata: {
+      name: primeName(uid),
+      ...defined({ namespace }),
+      labels: passingLabels(cluster.settings),
+      annotations: {
+        ...podAnnotations(target),
+        ...copied(target),
+        ...wanted,
+        [ANNOTATIONS.immediateBind]: "",
+        [ANNOTATIONS.populatorKind]: source.kind,
+        ...(selectedNode === undefined ? {} : { [ANNOTATIONS.selectedNode]: selectedNode }),
+      },
+      ownerReferences: [controllerReference(target)],
+    },
+    spec: defined({ accessModes, resources, storageClassName, volumeMode, volumeAttributesClassName }),
+  };
+}
+
+function copied(target: Claim): StringMap {
+  const entries = COPIED.map((name) => [name, annotationsOf(target)[name]] as const);
+  return Object.fromEntries(
+    entries.filter((entry): entry is readonly [(typeof COPIED)[number], string] => entry[1] !== undefined),
+  );
+}

@@ -1,0 +1,96 @@
+/**
+ * The Bound condition: whether the PVC exists and is bound, and what it waits for.
+ * The reason for a pending PVC is its newest event, or the prime's. Routine events are reported only if the PVC stays pending,
+ * because each report is a write.
+ */
+import { parseGoBool } from "../../../api/go-bool.ts";
+import type { Claim } from "../../../api/kube.ts";
+import { annotationsOf } from "../../../api/metadata.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import { ageMs } from "../../../api/time.ts";
+import { finding } from "../../common/condition-times.ts";
+import type { Finding } from "../../common/condition-times.ts";
+import { problemIn } from "./finding.ts";
+import type { DataVolumePhase } from "./phase.ts";
+import type { StatusView } from "./status-view.ts";
+
+/** A routine wait is reported after this long. */
+const PATIENCE_MS = 30_000;
+
+/** Event reasons of normal provisioning. */
+const ROUTINE_REASONS: readonly string[] = ["ExternalProvisioning", "Provisioning", "ProvisioningSucceeded"];
+
+/** Already shown by the phase or by the worker's condition. */
+const SILENT_REASONS: readonly string[] = ["WaitForFirstConsumer", "WaitForPodScheduled"];
+
+export function boundFinding(view: StatusView, phase: DataVolumePhase): Finding {
+  const { claimPhase, annotations, now } = view;
+  const problem = problemIn("Bound", view, phase);
+  if (problem !== undefined) return problem;
+  const isHeldBack = parseGoBool(annotations[ANNOTATIONS.bound]) === false;
+  const reason = annotations[ANNOTATIONS.boundReason];
+  const message = annotations[ANNOTATIONS.boundMessage] ?? "";
+  switch (claimPhase) {
+    case undefined:
+      return finding("Bound", "False", "NotFound", missingText(view));
+    case "Lost":
+      return finding("Bound", "False", "ClaimLost", "Claim Lost");
+    case "Bound":
+      if (isHeldBack) return finding("Bound", "False", reason, message);
+      return finding("Bound", "True", "Bound", `PVC ${now.name} Bound`);
+    case "Pending": {
+      if (isHeldBack) return finding("Bound", "False", reason, pendingText(view, ofPrime(view, message)));
+      const news = pendingNews(view);
+      if (news === undefined) return finding("Bound", "False", "Pending", `PVC ${now.name} Pending`);
+      return finding("Bound", "False", news.reason, pendingText(view, news.message));
+    }
+    default:
+      return finding("Bound", "False");
+  }
+}
+
+/** A DataVolume that was restored from a backup waits for its claim to come from there. */
+function missingText({ dataVolume, now: { name } }: StatusView): string {
+  if (annotationsOf(dataVolume)[ANNOTATIONS.prePopulated] === undefined) return "No PVC found";
+  return `No PVC found: annotation ${ANNOTATIONS.prePopulated} says that PVC ${name} is restored, not created`;
+}
+
+/** When a routine wait becomes due for reporting; undefined: never. */
+export function newsDueInMs(view: StatusView): number | undefined {
+  const { pending, now } = view.now;
+  const waiting = waitingClaim(view);
+  if (pending === undefined || waiting === undefined || !ROUTINE_REASONS.includes(pending.reason)) return undefined;
+  const age = ageMs(waiting, now);
+  return age < PATIENCE_MS ? PATIENCE_MS - age : undefined;
+}
+
+function pendingNews(view: StatusView): { readonly reason: string; readonly message: string } | undefined {
+  const { pending, now, prime } = view.now;
+  const waiting = waitingClaim(view);
+  if (pending === undefined || waiting === undefined || SILENT_REASONS.includes(pending.reason)) return undefined;
+  if (ROUTINE_REASONS.includes(pending.reason) && ageMs(waiting, now) < PATIENCE_MS) return undefined;
+  const message = waiting === prime ? ofPrime(view, pending.message) : pending.message;
+  return { reason: pending.reason, message };
+}
+
+/** The claim that the event is about, if it still waits. On the populator path it is routine for the target to wait. */
+function waitingClaim({ claim, now: { pending, prime }, usesPopulator }: StatusView): Claim | undefined {
+  const waiting = [claim, prime].find((one) => one !== undefined && one.metadata.name === pending?.claim);
+  if (waiting === undefined || (waiting.status?.phase ?? "Pending") !== "Pending") return undefined;
+  const isRoutine = pending !== undefined && ROUTINE_REASONS.includes(pending.reason);
+  return waiting === claim && usesPopulator && isRoutine ? undefined : waiting;
+}
+
+function ofPrime(view: StatusView, message: string): string {
+  const prime = nameOfPrime(view);
+  return prime === undefined || message.startsWith(`[${prime}]`) ? message : `[${prime}] : ${message}`;
+}
+
+function pendingText(view: StatusView, message: string): string {
+  return nameOfPrime(view) === undefined ? message : `target PVC ${view.now.name} Pending and ${message}`;
+}
+
+/** The target's annotation lags slightly behind the prime's creation. */
+function nameOfPrime({ annotations, usesPopulator, now: { prime } }: StatusView): string | undefined {
+  return annotations[ANNOTATIONS.prime] ?? (usesPopulator ? prime?.metadata.name : undefined);
+}

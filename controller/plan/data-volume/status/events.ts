@@ -1,0 +1,104 @@
+/**
+ * Events of a DataVolume. They derive from the difference between its old and new status, so each is sent once, with that patch.
+ * To save writes, a skipped phase has no event, and Bound has one only if no phase event covers it. CDI's warning for a complete
+ * import is omitted.
+ */
+import type { Condition } from "../../../api/cdi.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import { findCondition, saysTheSame } from "../../common/condition-times.ts";
+import { WORDING } from "../wording.ts";
+import type { DataVolumePhase } from "./phase.ts";
+import type { StatusView } from "./status-view.ts";
+
+export interface StatusEvent {
+  readonly type: "Normal" | "Warning";
+  readonly reason: string;
+  readonly message: string;
+}
+
+/** Reasons of Running that cause no Warning event, whatever their message. */
+const ORDINARY_REASONS: readonly string[] = ["Completed", "Scratch space required", "WaitingForTurn"];
+
+/** Transient reasons of Bound. */
+const ROUTINE_WAITS: readonly string[] = ["SizeDetectionPodNotReady", "ImportPVCNotReady"];
+
+/** @param conditions the new conditions */
+export function eventsOf(
+  view: StatusView,
+  phase: DataVolumePhase,
+  conditions: readonly Condition[],
+): readonly StatusEvent[] {
+  const { before } = view;
+  const ofPhase = phase === (before.phase ?? "") ? undefined : phaseEvent(view, phase);
+  const changed = (type: string): Condition | undefined => {
+    const [old, current] = [findCondition(before.conditions, type), findCondition(conditions, type)];
+    return saysTheSame(old, current) ? undefined : current;
+  };
+  const [bound, running] = [changed("Bound"), changed("Running")];
+  const wasSaid = findCondition(before.conditions, "Running")?.message;
+  return [
+    bound === undefined ? undefined : boundEvent(view, bound, ofPhase !== undefined),
+    ofPhase,
+    running === undefined || running.message === wasSaid || phase === "Succeeded" ? undefined : runningEvent(running),
+  ].filter((event) => event !== undefined);
+}
+
+function phaseEvent(view: StatusView, phase: DataVolumePhase): StatusEvent | undefined {
+  const { annotations, now, claimPhase } = view;
+  const { name } = now;
+  const podPhase = annotations[ANNOTATIONS.podPhase];
+  if (phase === "Succeeded") return successEvent(view);
+  if (phase === "Paused") return normal("ImportPaused", `Multistage import into PVC ${name} is paused`);
+  if (phase === "Failed" && claimPhase === "Lost") return warning("ErrClaimLost", lostText(view));
+  const { title } = WORDING[view.operation];
+  const isScheduled = phase === `${title}Scheduled`;
+  if (phase === "Failed" || (isScheduled && podPhase === "Failed")) {
+    return warning(`${title}Failed`, `Failed to ${view.operation} into PVC ${name}`);
+  }
+  if (isScheduled) return normal(phase, `${title} into ${name} scheduled`);
+  if (phase === "UploadReady") return normal(phase, `Upload into ${name} ready`);
+  if (view.operation === "clone" && phase.endsWith("InProgress"))
+    return normal(phase, `Clone into ${name} in progress`);
+  // A worker that has already ended was never seen in progress.
+  const isSeen = podPhase === "Running" && !view.isTerminal;
+  if (phase === "ImportInProgress" && isSeen) return normal(phase, `Import into ${name} in progress`);
+  return undefined;
+}
+
+function lostText({ claim, now: { name } }: StatusView): string {
+  const volume = claim?.spec.volumeName ?? "";
+  return volume === "" ? `PVC ${name} lost` : `PVC ${name} lost: volume ${volume} is gone, or another claim has it`;
+}
+
+/** A pre-populated PVC was not imported. */
+function successEvent({ now: { name }, operation, isPrePopulated, isExternal }: StatusView): StatusEvent | undefined {
+  if (isPrePopulated) return undefined;
+  if (isExternal) return normal("ExternalPopulationSucceeded", `PVC ${name} populated`);
+  const { title, past } = WORDING[operation];
+  return normal(`${title}Succeeded`, `Successfully ${past} into PVC ${name}`);
+}
+
+function boundEvent(view: StatusView, bound: Condition, isSaidByPhase: boolean): StatusEvent | undefined {
+  const { reason = "", message = "" } = bound;
+  if (bound.status === "True") return isSaidByPhase ? undefined : normal(reason, message);
+  if (reason === "" || reason === "NotFound" || reason === "ClaimLost") return undefined;
+  const { problem, now } = view;
+  const isWarning =
+    problem?.reason === reason
+      ? !ROUTINE_WAITS.includes(reason)
+      : now.pending?.reason === reason && now.pending.isWarning === true;
+  return isWarning ? warning(reason, message) : normal(reason, message);
+}
+
+function runningEvent({ status, reason = "", message = "" }: Condition): StatusEvent | undefined {
+  if (status === "True" || reason === "" || message === "" || ORDINARY_REASONS.includes(reason)) return undefined;
+  return warning(reason, message);
+}
+
+function normal(reason: string, message: string): StatusEvent {
+  return { type: "Normal", reason, message };
+}
+
+function warning(reason: string, message: string): StatusEvent {
+  return { type: "Warning", reason, message };
+}

@@ -1,0 +1,26 @@
+/**
+ * Builds a DataVolume's conditions: truncates their texts, and assigns the pass's problem to one of them.
+ */
+import { ANNOTATIONS } from "../../../api/names.ts";
+import { finding } from "../../common/condition-times.ts";
+import type { Finding } from "../../common/condition-times.ts";
+import type { DataVolumePhase } from "./phase.ts";
+import type { StatusView } from "./status-view.ts";
+
+/**
+ * The pass's problem, if it belongs in this condition. Once the PVC is bound, problems appear under Running. A finished import
+ * has none.
+ */
+export function problemIn(type: "Bound" | "Running", view: StatusView, phase: DataVolumePhase): Finding | undefined {
+  const { problem, claimPhase } = view;
+  if (problem === undefined || phase === "Succeeded" || phase === "Failed") return undefined;
+  const shownIn = claimPhase === "Bound" ? "Running" : (problem.condition ?? "Bound");
+  return shownIn === type ? finding(type, "False", problem.reason, problem.message) : undefined;
+}
+
+/** What a DataVolume in this phase waits for, if that is a consumer. */
+export function consumerText(phase: DataVolumePhase): string | undefined {
+  if (phase !== "WaitForFirstConsumer" && phase !== "PendingPopulation") return undefined;
+  const remedy = `or set the annotation ${ANNOTATIONS.immediateBind} on the PVC`;
+  return `Waiting for a first consumer, which decides the node: start a VM or pod that uses the PVC, ${remedy}`;
+}

@@ -1,0 +1,141 @@
+/**
+ * Computes a DataVolume's phase on every pass from the PVC and its annotations. The only state is the previous phase, which some
+ * cases keep.
+ * Two differences from CDI: Succeeded requires the PVC to be bound to the filled volume, and WaitForFirstConsumer is shown only
+ * if another pod must bind the PVC, because KubeVirt then creates one.
+ */
+import { ANNOTATIONS } from "../../../api/names.ts";
+import { hasStagesLeft } from "../../common/import-annotations.ts";
+import {
+  bindsImmediately,
+  findClass,
+  honorsWaitForFirstConsumer,
+  waitsForFirstConsumer,
+} from "../../common/storage-class.ts";
+import { claimToFill, isCloned, wasClonedByCdi } from "../claim-to-fill.ts";
+import type { StatusView } from "./status-view.ts";
+
+/** Every phase that the controller sets; "" means that the PVC cannot be rendered. */
+export const PHASES = [
+  "",
+  "Pending",
+  "WaitForFirstConsumer",
+  "PendingPopulation",
+  "PVCBound",
+  "ImportScheduled",
+  "ImportInProgress",
+  "Paused",
+  "UploadScheduled",
+  "UploadReady",
+  "CloneScheduled",
+  "CloneInProgress",
+  "SnapshotForSmartCloneInProgress",
+  "CloneFromSnapshotSourceInProgress",
+  "CSICloneInProgress",
+  "PrepClaimInProgress",
+  "RebindInProgress",
+  "Succeeded",
+  "Failed",
+  "Unknown",
+] as const;
+
+export type DataVolumePhase = (typeof PHASES)[number];
+
+/** Only a worker's state ends these phases. */
+const IMPORTING: readonly DataVolumePhase[] = ["ImportScheduled", "ImportInProgress", "Paused"];
+
+/** By the target's clonePhase annotation. */
+const CLONE_PHASES: ReadonlyMap<string | undefined, DataVolumePhase> = new Map([
+  ["Snapshot", "SnapshotForSmartCloneInProgress"],
+  ["SnapshotClone", "CloneFromSnapshotSourceInProgress"],
+  ["CSIClone", "CSICloneInProgress"],
+  ["PrepClaim", "PrepClaimInProgress"],
+  ["HostClone", "CloneInProgress"],
+  ["Rebind", "RebindInProgress"],
+]);
+
+export function phaseOf(view: StatusView): DataVolumePhase {
+  const decided = PHASES.find((phase) => phase === view.problem?.phase);
+  const before = PHASES.find((phase) => phase === view.before.phase);
+  switch (view.claimPhase) {
+    case undefined:
+      return decided ?? (before === undefined || before === "" || before === "Succeeded" ? "Pending" : before);
+    case "Lost":
+      return "Failed";
+    case "Bound":
+      return boundPhase(view, decided, before);
+    case "Pending":
+      return transferPhase(view, before) ?? decided ?? scheduledPhase(view, pendingPhase(view, before));
+    default:
+      return "Unknown";
+  }
+}
+
+function boundPhase(
+  view: StatusView,
+  decided: DataVolumePhase | undefined,
+  before: DataVolumePhase | undefined,
+): DataVolumePhase {
+  if (view.isPrePopulated || view.isExternal) return "Succeeded";
+  // An earlier controller filled it, in a way that this one does not recognise.
+  if (view.path === "none" && before === "Succeeded") return "Succeeded";
+  if (wasClonedByCdi(view.now) || (view.operation === "clone" && isCloned(view.claim) && holdsData(view)))
+    return "Succeeded";
+  return transferPhase(view, before) ?? decided ?? scheduledPhase(view, "PVCBound");
+}
+
+/** A clone counts as scheduled as soon as it waits for no consumer. */
+function scheduledPhase({ operation, path, isPrePopulated }: StatusView, phase: DataVolumePhase): DataVolumePhase {
+  const isClone = operation === "clone" && path !== "none" && !isPrePopulated;
+  return isClone && phase === (path === "populator" ? "Pending" : "PVCBound") ? "CloneScheduled" : phase;
+}
+
+function transferPhase(view: StatusView, before: DataVolumePhase | undefined): DataVolumePhase | undefined {
+  const { operation, annotations, path } = view;
+  const phase = importPhase(view, before);
+  if (operation === "import" || phase === "Succeeded" || phase === "Failed" || view.isPrePopulated) return phase;
+  if (operation === "clone" && path === "populator") return CLONE_PHASES.get(annotations[ANNOTATIONS.clonePhase]);
+  if (phase === undefined) return undefined;
+  if (operation === "clone") return phase === "ImportInProgress" ? "CloneInProgress" : "CloneScheduled";
+  const isReady = annotations[ANNOTATIONS.podReady] === "true" || annotations[ANNOTATIONS.podPhase] === "Succeeded";
+  return isReady ? "UploadReady" : "UploadScheduled";
+}
+
+/** The phase that follows from the worker's state; undefined without one. */
+function importPhase(view: StatusView, before: DataVolumePhase | undefined): DataVolumePhase | undefined {
+  if (view.isPrePopulated || view.isExternal) return undefined;
+  const podPhase = view.annotations[ANNOTATIONS.podPhase];
+  if (podPhase === "Failed" && view.annotations[ANNOTATIONS.importFatalError] === "true") return "Failed";
+  if (view.isTerminal) return "ImportInProgress";
+  if (podPhase === "Succeeded") {
+    if (hasStagesLeft(view.annotations)) return "Paused";
+    return holdsData(view) ? "Succeeded" : "ImportInProgress";
+  }
+  if (podPhase === "Running") return "ImportInProgress";
+  // The pod will be replaced.
+  if (podPhase === "Failed") return "ImportScheduled";
+  if (podPhase === "Unknown") return before !== undefined && IMPORTING.includes(before) ? before : "ImportScheduled";
+  return view.isScheduled ? "ImportScheduled" : undefined;
+}
+
+/** Bound, and to the volume that the worker filled: not to one that a provisioner made for it meanwhile. */
+function holdsData({ claim, claimPhase, now, path }: StatusView): boolean {
+  if (claimPhase !== "Bound") return false;
+  const prime = path === "populator" ? claimToFill(now) : undefined;
+  return prime === undefined || prime.spec.volumeName === claim?.spec.volumeName;
+}
+
+function pendingPhase(view: StatusView, before: DataVolumePhase | undefined): DataVolumePhase {
+  const { claim, annotations, now } = view;
+  if (claim === undefined || annotations[ANNOTATIONS.volumeList] !== undefined) return "Pending";
+  if (!waitsForFirstConsumer(findClass(now.cluster, claim.spec.storageClassName))) return "Pending";
+  const isImmediate = bindsImmediately(claim);
+  // Nothing binds a restored PVC at once, whatever its annotations ask for.
+  if (view.usesPopulator && !(view.isPrePopulated && isImmediate)) {
+    if (!isImmediate && annotations[ANNOTATIONS.selectedNode] === undefined) return "PendingPopulation";
+    return before === "PendingPopulation" ? before : "Pending";
+  }
+  const nobodyElseBinds = view.isPrePopulated || view.isExternal;
+  const waits = nobodyElseBinds || (honorsWaitForFirstConsumer(now.cluster) && !isImmediate);
+  return waits ? "WaitForFirstConsumer" : "Pending";
+}

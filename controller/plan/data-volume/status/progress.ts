@@ -1,0 +1,36 @@
+/**
+ * A DataVolume's progress and restart count. Both come from untrusted annotations or metrics, so their format is validated.
+ */
+import { ANNOTATIONS } from "../../../api/names.ts";
+import type { DataVolumePhase } from "./phase.ts";
+import type { StatusView } from "./status-view.ts";
+
+const UNKNOWN = "N/A";
+const DONE = "100.0%";
+
+const PROGRESS = /^\d{1,3}(?:\.\d{1,2})?%$/;
+
+/** Nine digits last thirty years at one restart per second. */
+const RESTARTS = /^\d{1,9}$/;
+
+/** @returns undefined while there is no PVC */
+export function progressOf(view: StatusView, phase: DataVolumePhase): string | undefined {
+  const { claim, path, before, annotations, now } = view;
+  if (claim === undefined) return before.progress;
+  if (view.operation === "upload" || view.isPrePopulated) return UNKNOWN;
+  if (phase === "Succeeded" && path !== "none") return DONE;
+  if (path === "populator") return progressIn(annotations[ANNOTATIONS.populatorProgress]) ?? UNKNOWN;
+  return progressIn(now.progress) ?? progressIn(before.progress) ?? UNKNOWN;
+}
+
+/** Undefined for zero, which the status omits. */
+export function restartsOf({ annotations, claim, before }: StatusView): number | undefined {
+  if (claim === undefined) return before.restartCount;
+  const text = annotations[ANNOTATIONS.podRestarts] ?? "";
+  const restarts = RESTARTS.test(text) ? Number(text) : 0;
+  return restarts === 0 ? undefined : restarts;
+}
+
+function progressIn(text: string | undefined): string | undefined {
+  return text !== undefined && PROGRESS.test(text) ? text : undefined;
+}

@@ -1,0 +1,34 @@
+/**
+ * Throttles status writes while the work queue is deep and the API server is the bottleneck. A status then stays unchanged for a
+ * while after its last write or the PVC's creation, which saves two patches and an event per import with 2,000 at once.
+ * Never delayed: the final phase, warnings (`status.ts`), and the start or end of a wait for a consumer.
+ */
+import { ageMs } from "../../../api/time.ts";
+import type { DataVolumePhase } from "./phase.ts";
+import type { StatusView } from "./status-view.ts";
+
+const HELD_MS = 30_000;
+
+const IN_BETWEEN: readonly string[] = [
+  "Pending",
+  "ImportScheduled",
+  "ImportInProgress",
+  "CloneScheduled",
+  "CloneInProgress",
+  "RebindInProgress",
+];
+
+/** How long the status may stay as it is; undefined: it is to be written now. */
+export function restOfCrowdMs(view: StatusView, phase: DataVolumePhase): number | undefined {
+  const { now, before, problem } = view;
+  if (!now.cluster.isCrowded || problem !== undefined) return undefined;
+  if (!IN_BETWEEN.includes(before.phase ?? "Pending") || !IN_BETWEEN.includes(phase)) return undefined;
+  const sinceMs = sinceLastWordMs(view);
+  return sinceMs >= 0 && sinceMs < HELD_MS ? HELD_MS - sinceMs : undefined;
+}
+
+/** NaN if unknown. */
+function sinceLastWordMs({ now: { now }, before: { conditions }, claim }: StatusView): number {
+  if (conditions === undefined) return claim === undefined ? NaN : ageMs(claim, now);
+  return now.getTime() - Math.max(...conditions.map(({ lastHeartbeatTime = "" }) => Date.parse(lastHeartbeatTime)));
+}

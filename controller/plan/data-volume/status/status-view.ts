@@ -1,0 +1,87 @@
+/**
+ * The facts from which a DataVolume's phase, conditions and events are computed. They include the effects of earlier steps, so a
+ * worker's exit shows in one patch.
+ */
+import type { DataVolume, DataVolumeStatus } from "../../../api/cdi.ts";
+import type { Claim, StringMap } from "../../../api/kube.ts";
+import { annotationsOf } from "../../../api/metadata.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import type { Operation } from "../../../api/names.ts";
+import { isControlledBy } from "../../../api/ownership.ts";
+import { claimToFill, fillPath, operationOf, requestedOperation } from "../claim-to-fill.ts";
+import type { FillPath } from "../claim-to-fill.ts";
+import type { Problem } from "../draft.ts";
+import type { ObservedDataVolume } from "../observed.ts";
+import { isSiblingClaim, requiresWork } from "../target/adoption.ts";
+
+export interface StatusView {
+  readonly now: ObservedDataVolume;
+  readonly dataVolume: DataVolume;
+  /** The stored status; empty if there is none yet. */
+  readonly before: DataVolumeStatus;
+  readonly problem: Problem | undefined;
+  /** The PVC that the DataVolume controls; a foreign PVC of its name does not count. */
+  readonly claim: Claim | undefined;
+  readonly annotations: StringMap;
+  /** Undefined without a claim; one that was just made is Pending. */
+  readonly claimPhase: string | undefined;
+  readonly path: FillPath;
+  readonly operation: Operation;
+  /** The claim is filled by way of a prime, by us or by another populator. */
+  readonly usesPopulator: boolean;
+  /** The claim came with its data: nothing has to be imported. */
+  readonly isPrePopulated: boolean;
+  /** Another populator fills the PVC from its data source. */
+  readonly isExternal: boolean;
+  /** A worker was made, or is known by name, and the claim that it fills is bound. */
+  readonly isScheduled: boolean;
+  /** The last worker failed in a way that a restart cannot fix. */
+  readonly isTerminal: boolean;
+}
+
+export function viewStatus(now: ObservedDataVolume, dataVolume: DataVolume, problem: Problem | undefined): StatusView {
+  const { target, cluster } = now;
+  const isOwn =
+    target !== undefined && (isControlledBy(target, dataVolume) || isSiblingClaim(target, dataVolume, cluster));
+  const claim = isOwn ? target : undefined;
+  const annotations = annotationsOf(claim);
+  const path = claim === undefined ? "none" : fillPath(claim);
+  const filled = claim === undefined ? undefined : claimToFill(now);
+  const filledAnnotations = annotationsOf(filled);
+  return {
+    now,
+    dataVolume,
+    before: dataVolume.status ?? {},
+    problem,
+    claim,
+    annotations,
+    claimPhase: claim === undefined ? undefined : (claim.status?.phase ?? "Pending"),
+    path,
+    operation: operationOf(claim) ?? requestedOperation(dataVolume),
+    usesPopulator: path === "populator" || annotations[ANNOTATIONS.usePopulator] === "true",
+    isPrePopulated:
+      claim !== undefined && (isAdopted(claim, dataVolume) || !requiresWork(claim, dataVolume, now.cluster)),
+    // A reference to a VolumeImportSource is for us to follow, whoever wrote it.
+    isExternal: path === "none" && annotations[ANNOTATIONS.externalPopulation] !== undefined,
+    isScheduled: filled?.status?.phase === "Bound" && hasWorker(now, path, filledAnnotations),
+    isTerminal: (filledAnnotations[ANNOTATIONS.terminal] ?? annotations[ANNOTATIONS.terminal]) !== undefined,
+  };
+}
+
+/** Made for another DataVolume, and given to this one when that was allowed. */
+function isAdopted(claim: Claim, { metadata: { uid } }: DataVolume): boolean {
+  const madeFor = annotationsOf(claim)[ANNOTATIONS.createdForDataVolume];
+  return madeFor !== undefined && madeFor !== uid;
+}
+
+/**
+ * On the legacy path the status changes anyway when the PVC binds, so a worker created in this pass counts. On the populator path
+ * it counts once observed, which saves a patch if it has started by then.
+ */
+function hasWorker({ worker }: ObservedDataVolume, path: FillPath, filled: StringMap): boolean {
+  if (filled[ANNOTATIONS.podPhase] !== undefined || worker?.metadata.uid !== undefined) return true;
+  return (
+    path === "legacy" &&
+    (worker !== undefined || (filled[ANNOTATIONS.importPodName] ?? filled[ANNOTATIONS.uploadPodName]) !== undefined)
+  );
+}

@@ -1,0 +1,115 @@
+/**
+ * Handles a DataVolume whose PVC exists: its ownership, the binding of an expected static PV, and the work left once it is
+ * filled.
+ */
+import type { DataVolume } from "../../../api/cdi.ts";
+import { defined } from "../../../api/defined.ts";
+import type { Claim } from "../../../api/kube.ts";
+import { annotationsOf } from "../../../api/metadata.ts";
+import { ANNOTATIONS, INSTANCETYPE_LABELS, VOLUME_IMPORT_SOURCE } from "../../../api/names.ts";
+import { controllerOf, controllerReference, isControlledBy } from "../../../api/ownership.ts";
+import type { DataVolumeDraft } from "../draft.ts";
+import { isPopulatedFor, isSiblingClaim, requiresWork } from "./adoption.ts";
+import { populatorSourceOf } from "./import-source.ts";
+import { listedVolumes, wasProvisionedFor } from "./static-volumes.ts";
+
+export function planExistingTarget(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim): void {
+  if (target.metadata.deletionTimestamp !== undefined) {
+    draft.problem("ErrResourceMarkedForDeletion", `Resource "${target.metadata.name}" marked for deletion`);
+    return;
+  }
+  if (!isControlledBy(target, dataVolume)) {
+    adopt(draft, dataVolume, target);
+    return;
+  }
+  if (listedVolumes(target) !== undefined) {
+    awaitVolume(draft, dataVolume, target);
+    return;
+  }
+  copyLate(draft, dataVolume, target);
+  keepSource(draft, dataVolume, target);
+}
+
+function adopt(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim): void {
+  const { name, ownerReferences = [] } = target.metadata;
+  const other = controllerOf(target);
+  if (requiresWork(target, dataVolume, draft.now.cluster)) {
+    draft.problem("ErrResourceExists", `Resource "${name}" already exists and is not managed by DataVolume`);
+  } else if (other !== undefined) {
+    if (isSiblingClaim(target, dataVolume, draft.now.cluster)) return;
+    const whose = `already exists and is managed by ${other.kind} ${other.name}`;
+    draft.problem("ErrResourceExists", `Resource "${name}" ${whose}`);
+  } else {
+    const owners = [...ownerReferences, controllerReference(dataVolume)];
+    draft.patch(target, { metadata: { ownerReferences: owners } }, { checked: true });
+  }
+}
+
+/** The PVC was created for static PVs. It is done once bound to one of them, and is never written. */
+function awaitVolume(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim): void {
+  const { volumeName } = target.spec;
+  if (target.status?.phase !== "Bound" || volumeName === undefined) return;
+  if (listedVolumes(target)?.includes(volumeName) === true) {
+    draft.annotate(target, {
+      [ANNOTATIONS.volumeList]: undefined,
+      [ANNOTATIONS.populatedFor]: dataVolume.metadata.name,
+    });
+    remember(draft, dataVolume, target);
+  } else if (wasProvisionedFor(target, draft.now.volume)) {
+    // An empty PV was provisioned instead; the next PVC may bind the right one.
+    draft.delete(target);
+  } else {
+    const message = `PVC ${target.metadata.name} is bound to volume ${volumeName}, which is none of those that were expected`;
+    draft.problem("UnexpectedVolume", message);
+  }
+}
+
+/** Metadata that is written, on either object, only once the PVC is filled. */
+function copyLate(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim): void {
+  if (isPopulatedFor(target, dataVolume)) remember(draft, dataVolume, target);
+  const populatedFor = annotationsOf(dataVolume)[ANNOTATIONS.populatedFor];
+  const hasSucceeded = dataVolume.status?.phase === "Succeeded";
+  if (hasSucceeded && populatedFor !== undefined) {
+    draft.annotate(target, {
+      [ANNOTATIONS.populatedFor]: annotationsOf(target)[ANNOTATIONS.populatedFor] ?? populatedFor,
+    });
+  }
+  const labels = dataVolume.metadata.labels ?? {};
+  if (
+    dataVolume.spec.source?.registry === undefined ||
+    INSTANCETYPE_LABELS.some((name) => labels[name] !== undefined)
+  ) {
+    return;
+  }
+  if (annotationsOf(target)[ANNOTATIONS.podPhase] !== "Succeeded") return;
+  const found = INSTANCETYPE_LABELS.map((name) => [name, target.metadata.labels?.[name]] as const);
+  draft.label(dataVolume, Object.fromEntries(found.filter(([, value]) => value !== undefined)));
+}
+
+/** Keeps a DataVolume that is restored without its PVC from creating and filling a new one. */
+function remember(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim): void {
+  if (target.status?.phase === "Bound") {
+    draft.annotate(dataVolume, { [ANNOTATIONS.prePopulated]: target.metadata.name });
+  }
+}
+
+/** Recreates the populator source if it is deleted before the DataVolume has succeeded. */
+function keepSource(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim): void {
+  const { source: found, cluster } = draft.now;
+  const isDone =
+    annotationsOf(target)[ANNOTATIONS.podPhase] === "Succeeded" && dataVolume.status?.phase === "Succeeded";
+  if (isDone || !requiresWork(target, dataVolume, cluster)) {
+    const isOurs = found !== undefined && isControlledBy(found, dataVolume);
+    if (isOurs && found.metadata.deletionTimestamp === undefined) draft.delete(found);
+    return;
+  }
+  const wanted = populatorSourceOf(dataVolume, cluster);
+  if (wanted === undefined || target.spec.dataSourceRef?.name !== wanted.metadata.name) return;
+  if (found === undefined) {
+    draft.create(wanted, "source");
+  } else if (found.metadata.name === wanted.metadata.name && wanted.kind === VOLUME_IMPORT_SOURCE) {
+    // All else is immutable.
+    const { checkpoints, finalCheckpoint } = wanted.spec;
+    draft.patch(found, { spec: defined({ checkpoints, finalCheckpoint }) });
+  }
+}

@@ -1,0 +1,61 @@
+/**
+ * The VolumeImportSource of a DataVolume: what its target's dataSourceRef names. It is there until the
+ * DataVolume has succeeded, and goes with it.
+ */
+import type { DataVolume, ImportSource, VolumeImportSource, VolumeUploadSource } from "../../../api/cdi.ts";
+import { defined } from "../../../api/defined.ts";
+import {
+  API_VERSION,
+  importSourceName,
+  POPULATOR_KINDS,
+  populatorSourceName,
+  VOLUME_IMPORT_SOURCE,
+} from "../../../api/names.ts";
+import { controllerReference } from "../../../api/ownership.ts";
+import type { ClusterFacts } from "../../common/cluster-facts.ts";
+import { preallocationFor } from "../../common/config-values.ts";
+import { requestedOperation } from "../claim-to-fill.ts";
+import { contentTypeOf } from "./render-claim.ts";
+
+/** Undefined for a clone, whose target records its source itself. */
+export function populatorSourceOf(
+  dataVolume: DataVolume,
+  facts: ClusterFacts,
+): VolumeImportSource | VolumeUploadSource | undefined {
+  const { source } = dataVolume.spec;
+  const operation = requestedOperation(dataVolume);
+  if (source === undefined || operation === "clone") return undefined;
+  const forImport = importSourceOf(dataVolume, source, facts);
+  if (operation === "import") return forImport;
+  const { contentType, preallocation } = forImport.spec;
+  const metadata = { ...forImport.metadata, name: populatorSourceName(operation, dataVolume.metadata.uid ?? "") };
+  return {
+    apiVersion: API_VERSION,
+    kind: POPULATOR_KINDS.upload,
+    metadata,
+    spec: defined({ contentType, preallocation }),
+  };
+}
+
+export function importSourceOf(dataVolume: DataVolume, source: ImportSource, facts: ClusterFacts): VolumeImportSource {
+  const { metadata, spec } = dataVolume;
+  const owner = controllerReference(dataVolume);
+  const { checkpoints, finalCheckpoint } = spec;
+  const isMultiStage = checkpoints !== undefined && checkpoints.length > 0;
+  return {
+    apiVersion: API_VERSION,
+    kind: VOLUME_IMPORT_SOURCE,
+    metadata: {
+      name: importSourceName(owner.uid),
+      ...defined({ namespace: metadata.namespace }),
+      ownerReferences: [owner],
+    },
+    spec: {
+      source,
+      contentType: contentTypeOf(dataVolume),
+      preallocation: preallocationFor(facts, spec.preallocation),
+      ...(isMultiStage ? { targetClaim: metadata.name, checkpoints } : {}),
+      ...(isMultiStage && finalCheckpoint !== undefined ? { finalCheckpoint } : {}),
+    },
+  };
+}

@@ -1,0 +1,101 @@
+/**
+ * The spec of the target claim: `spec.pvc` as it stands, or `spec.storage` with its gaps filled in from the storage class and
+ * its profile, and its size made large enough for the disk (3.4).
+ */
+import type { ContentType, DataVolume, StorageSpec } from "../../../api/cdi.ts";
+import { defined } from "../../../api/defined.ts";
+import type { ClaimSpec, StorageClass } from "../../../api/kube.ts";
+import { annotationsOf } from "../../../api/metadata.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import type { ClusterFacts } from "../../common/cluster-facts.ts";
+import { defaultClass, findClass, profileOf } from "../../common/storage-class.ts";
+import { chooseProperties, forContent } from "./claim-properties.ts";
+import type { ChosenProperties } from "./claim-properties.ts";
+import { claimSize, SMALLEST_REQUEST } from "./claim-size.ts";
+import { firstAvailableVolume } from "./static-volumes.ts";
+
+/** The spec, or a sentence that says why there is none. */
+export type RenderedClaim = { readonly spec: ClaimSpec } | { readonly refused: string };
+
+/** The size of a clone's source, for a DataVolume that requests none. */
+export interface SourceSize {
+  readonly bytes: number;
+  /** It is a filesystem's size, so it includes the overhead. */
+  readonly isFilesystem: boolean;
+}
+
+export function renderClaim(
+  dataVolume: Pick<DataVolume, "metadata" | "spec">,
+  facts: ClusterFacts,
+  sourceSize?: SourceSize,
+): RenderedClaim {
+  const { pvc, storage } = dataVolume.spec;
+  if (pvc !== undefined) return { spec: pvc };
+  if (storage === undefined) return { refused: "neither spec.pvc nor spec.storage is given" };
+  const contentType = contentTypeOf(dataVolume);
+  const name = storage.storageClassName;
+  const found = name === undefined ? defaultClass(facts, contentType) : findClass(facts, name);
+  const properties =
+    found === undefined
+      ? propertiesWithoutClass(dataVolume, storage, facts)
+      : propertiesOfClass(storage, contentType, found, facts);
+  if ("refused" in properties) return properties;
+  const className = found?.metadata.name ?? name;
+  const spec: ClaimSpec = defined({
+    ...storage,
+    accessModes: properties.accessModes,
+    volumeMode: properties.volumeMode,
+    storageClassName: className,
+  });
+  const minimum = annotationsOf(profileOf(found?.metadata.name, facts))[ANNOTATIONS.minimumSupportedSize];
+  const size = claimSize(facts, sourceSize === undefined ? spec : sizedLike(spec, sourceSize), minimum);
+  if ("refused" in size) return size;
+  const { resources } = storage;
+  return {
+    spec: { ...spec, resources: { ...resources, requests: { ...resources?.requests, storage: size.request } } },
+  };
+}
+
+function sizedLike(spec: ClaimSpec, { bytes, isFilesystem }: SourceSize): ClaimSpec {
+  const resources = { requests: { storage: String(Math.max(bytes, SMALLEST_REQUEST)) } };
+  // No overhead is added for Block.
+  return { ...spec, resources, ...(isFilesystem ? { volumeMode: "Block" } : {}) };
+}
+
+export function contentTypeOf({ spec }: Pick<DataVolume, "spec">): ContentType {
+  return spec.contentType === "archive" ? "archive" : "kubevirt";
+}
+
+function propertiesOfClass(
+  { accessModes, volumeMode }: StorageSpec,
+  contentType: ContentType,
+  found: StorageClass,
+  facts: ClusterFacts,
+): ChosenProperties {
+  const status = profileOf(found.metadata.name, facts)?.status;
+  const sets = status === undefined ? undefined : (status.claimPropertySets ?? []);
+  return chooseProperties({ accessModes, volumeMode, contentType }, found.metadata.name, sets);
+}
+
+/** A class name without a StorageClass means static PVs, whose properties are used. */
+function propertiesWithoutClass(
+  dataVolume: Pick<DataVolume, "metadata" | "spec">,
+  storage: StorageSpec,
+  facts: ClusterFacts,
+): ChosenProperties {
+  const { accessModes, volumeMode, storageClassName } = storage;
+  const { namespace = "", name } = dataVolume.metadata;
+  const asked = forContent({ accessModes, volumeMode, contentType: contentTypeOf(dataVolume) });
+  if ("refused" in asked) return asked;
+  const volume =
+    storageClassName === undefined
+      ? undefined
+      : firstAvailableVolume(facts, namespace, name, defined({ ...storage, ...asked }));
+  const modes = asked.accessModes.length > 0 ? asked.accessModes : (volume?.spec.accessModes ?? []);
+  if (modes.length > 0) return { accessModes: modes, volumeMode: asked.volumeMode ?? volume?.spec.volumeMode };
+  const place =
+    storageClassName === undefined
+      ? "there is no default storage class"
+      : `there is no storage class ${storageClassName}, nor an available volume of it that fits`;
+  return { refused: `PVC spec is missing accessMode and no storageClass to choose profile: ${place}` };
+}

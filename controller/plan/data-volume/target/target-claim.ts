@@ -1,0 +1,159 @@
+/**
+ * The target claim of a DataVolume: its rendered spec, labels and annotations.
+ */
+import type { DataVolume } from "../../../api/cdi.ts";
+import { defined } from "../../../api/defined.ts";
+import type { Claim, ClaimSpec, StringMap } from "../../../api/kube.ts";
+import { annotationsOf } from "../../../api/metadata.ts";
+import {
+  ANNOTATIONS,
+  APP,
+  COMPONENT,
+  GROUP,
+  LABELS,
+  LAST_APPLIED,
+  MANAGED_BY,
+  POPULATOR_KINDS,
+  populatorSourceName,
+} from "../../../api/names.ts";
+import { controllerReference } from "../../../api/ownership.ts";
+import type { ClusterFacts } from "../../common/cluster-facts.ts";
+import { preallocationFor } from "../../common/config-values.ts";
+import { importAnnotations } from "../../common/import-annotations.ts";
+import { honorsWaitForFirstConsumer } from "../../common/storage-class.ts";
+import { requestedOperation } from "../claim-to-fill.ts";
+import { contentTypeOf } from "./render-claim.ts";
+
+/**
+ * How the PVC is filled: by our populator, in place, by an external populator, or not at all because a static PV holds the data.
+ */
+export type Filling =
+  | { readonly by: "populator" }
+  | { readonly by: "import" }
+  | { readonly by: "others"; readonly usePopulator: boolean }
+  | { readonly by: "volume"; readonly volumes: readonly string[] };
+
+/** The controller's own state annotations. On a DataVolume they would be stale copies from another PVC. */
+const STATE: ReadonlySet<string> = new Set<string>([
+  // Describes another object, and would mislead whoever applies the claim.
+  LAST_APPLIED,
+  ANNOTATIONS.createdForDataVolume,
+  ANNOTATIONS.volumeList,
+  ANNOTATIONS.externalPopulation,
+  ANNOTATIONS.populatorKind,
+  ANNOTATIONS.populatorProgress,
+  ANNOTATIONS.prime,
+  ANNOTATIONS.importPodName,
+  ANNOTATIONS.uploadPodName,
+  ANNOTATIONS.uploadAddress,
+  ANNOTATIONS.cloneGrant,
+  ANNOTATIONS.cloneRequest,
+  ANNOTATIONS.cloneSource,
+  ANNOTATIONS.cloneOf,
+  ANNOTATIONS.cloneType,
+  ANNOTATIONS.clonePhase,
+  ANNOTATIONS.cloneFallbackReason,
+  ANNOTATIONS.importRequiresScratch,
+  ANNOTATIONS.importRequiresDirectIo,
+  ANNOTATIONS.importFatalError,
+  ANNOTATIONS.podPhase,
+  ANNOTATIONS.podReady,
+  ANNOTATIONS.podSchedulable,
+  ANNOTATIONS.preallocation,
+  ANNOTATIONS.checkpointDone,
+  ANNOTATIONS.running,
+  ANNOTATIONS.runningMessage,
+  ANNOTATIONS.runningReason,
+  ANNOTATIONS.bound,
+  ANNOTATIONS.boundMessage,
+  ANNOTATIONS.boundReason,
+  ANNOTATIONS.originalReclaimPolicy,
+  ANNOTATIONS.retried,
+  ANNOTATIONS.terminal,
+]);
+
+export function usesPopulator(filling: Filling): boolean {
+  return filling.by === "populator" || (filling.by === "others" && filling.usePopulator);
+}
+
+/** @param more annotations that the operation adds */
+export function targetClaim(
+  dataVolume: DataVolume,
+  spec: ClaimSpec,
+  filling: Filling,
+  facts: ClusterFacts,
+  more: StringMap = {},
+): Claim {
+  const { name, namespace } = dataVolume.metadata;
+  const owner = controllerReference(dataVolume);
+  const operation = requestedOperation(dataVolume);
+  const dataSourceRef = {
+    apiGroup: GROUP,
+    kind: POPULATOR_KINDS[operation],
+    name: populatorSourceName(operation, owner.uid),
+  };
+  return {
+    apiVersion: "v1",
+    kind: "PersistentVolumeClaim",
+    metadata: {
+      name,
+      ...defined({ namespace }),
+      labels: labelsFor(dataVolume, spec, facts),
+      annotations: { ...annotationsFor(dataVolume, owner.uid, filling, facts), ...more },
+      ownerReferences: [owner],
+    },
+    spec: filling.by === "populator" ? { ...spec, dataSourceRef } : spec,
+  };
+}
+
+/** The user's labels override ours, but cannot remove any. */
+function labelsFor(dataVolume: DataVolume, { volumeMode }: ClaimSpec, facts: ClusterFacts): StringMap {
+  return {
+    [LABELS.app]: APP,
+    ...(volumeMode === "Block" ? {} : { [LABELS.fillingUp]: "disabled" }),
+    [LABELS.managedBy]: MANAGED_BY,
+    [LABELS.component]: COMPONENT,
+    ...facts.settings.recommendedLabels,
+    // The spec is complete, and the webhook would add the overhead a second time.
+    ...Object.fromEntries(
+      Object.entries(dataVolume.metadata.labels ?? {}).filter(([name]) => name !== LABELS.applyProfile),
+    ),
+  };
+}
+
+function annotationsFor(dataVolume: DataVolume, uid: string, filling: Filling, facts: ClusterFacts): StringMap {
+  const { priorityClassName, serviceAccountName } = dataVolume.spec;
+  const ofUser = Object.entries(annotationsOf(dataVolume)).filter(([name]) => !STATE.has(name));
+  // Copied when it has become true.
+  const { [ANNOTATIONS.populatedFor]: _, ...copied } = Object.fromEntries(ofUser);
+  return {
+    ...copied,
+    ...fillingAnnotations(dataVolume, filling, facts),
+    [ANNOTATIONS.usePopulator]: String(usesPopulator(filling)),
+    [ANNOTATIONS.podRestarts]: "0",
+    [ANNOTATIONS.contentType]: contentTypeOf(dataVolume),
+    [ANNOTATIONS.preallocationRequested]: String(preallocationFor(facts, dataVolume.spec.preallocation)),
+    [ANNOTATIONS.createdForDataVolume]: uid,
+    ...(priorityClassName ? { [ANNOTATIONS.podPriorityClass]: priorityClassName } : {}),
+    ...(serviceAccountName ? { [ANNOTATIONS.podServiceAccount]: serviceAccountName } : {}),
+  };
+}
+
+function fillingAnnotations(dataVolume: DataVolume, filling: Filling, facts: ClusterFacts): StringMap {
+  if (filling.by === "others") return { [ANNOTATIONS.externalPopulation]: "true" };
+  if (filling.by === "volume") return { [ANNOTATIONS.volumeList]: JSON.stringify(filling.volumes) };
+  if (filling.by === "populator") {
+    if (honorsWaitForFirstConsumer(facts)) return {};
+    return { [ANNOTATIONS.immediateBind]: annotationsOf(dataVolume)[ANNOTATIONS.immediateBind] ?? "" };
+  }
+  const { source, checkpoints, finalCheckpoint, preallocation } = dataVolume.spec;
+  if (source?.upload !== undefined) return { [ANNOTATIONS.uploadTarget]: "" };
+  const request = {
+    source,
+    contentType: contentTypeOf(dataVolume),
+    preallocation: preallocationFor(facts, preallocation),
+    checkpoints,
+    finalCheckpoint,
+  };
+  return importAnnotations(request) ?? {};
+}

@@ -1,0 +1,154 @@
+/**
+ * The target step: creates a DataVolume's PVC, and on the populator path the VolumeImportSource that it names. A problem is
+ * reported and not requeued: a change of a class, profile, PV, CSIDriver or the DataVolume's annotations retries it.
+ */
+import type { DataVolume, ImportSource } from "../../../api/cdi.ts";
+import type { Claim, ClaimSpec, DataReference } from "../../../api/kube.ts";
+import { annotationsOf } from "../../../api/metadata.ts";
+import { ANNOTATIONS, operationOfKind } from "../../../api/names.ts";
+import { importAnnotations } from "../../common/import-annotations.ts";
+import { rejectionReason } from "../../common/rejection.ts";
+import { requestedOperation } from "../claim-to-fill.ts";
+import { inPlaceAnnotations, renderCloneTarget } from "../clone/clone-target.ts";
+import { SOURCE_RETRY_MS } from "../clone/source.ts";
+import type { DataVolumeDraft } from "../draft.ts";
+import { requiresWork } from "./adoption.ts";
+import { planExistingTarget } from "./existing-target.ts";
+import { populatorSourceOf } from "./import-source.ts";
+import { choosePopulator, describeClass } from "./populator-choice.ts";
+import { renderClaim } from "./render-claim.ts";
+import { reservedVolumes } from "./static-volumes.ts";
+import { targetClaim, usesPopulator } from "./target-claim.ts";
+import type { Filling } from "./target-claim.ts";
+import { SOURCE_NOT_SUPPORTED, tellUnsupportedClaim, unsupportedReference, unsupportedSource } from "./unsupported.ts";
+
+/** The feature gate and the overhead are fixed when the PVC is created, so wait for CDIConfig, which is created at startup. */
+const CONFIG_WAIT_MS = 1000;
+
+export function planTarget(draft: DataVolumeDraft): void {
+  const { dataVolume, target, cluster } = draft.now;
+  if (dataVolume === undefined) {
+    if (target !== undefined) tellUnsupportedClaim(draft, target);
+    return;
+  }
+  if (dataVolume.metadata.deletionTimestamp !== undefined) return;
+  if (target !== undefined) {
+    planExistingTarget(draft, dataVolume, target);
+    tellDroppedReference(draft, dataVolume, target);
+    return;
+  }
+  // Restored from a backup: the claim comes from there, too.
+  if (annotationsOf(dataVolume)[ANNOTATIONS.prePopulated] !== undefined) return;
+  if (cluster.config === undefined) {
+    draft.again(CONFIG_WAIT_MS);
+    return;
+  }
+  // A static PV already holds the data, so the source does not matter.
+  if (!looksForVolumes(dataVolume) && tellUnsupported(draft, dataVolume)) return;
+  const isClone = requestedOperation(dataVolume) === "clone";
+  const asGiven = renderClaim(dataVolume, cluster);
+  const volumes = "spec" in asGiven ? volumesFor(dataVolume, asGiven.spec, draft) : [];
+  const clone = isClone && volumes.length === 0 ? renderCloneTarget(draft, dataVolume) : undefined;
+  if (clone !== undefined && "reason" in clone) {
+    draft.again(SOURCE_RETRY_MS);
+    return draft.problem(clone.reason, clone.message);
+  }
+  const rendered = clone?.rendered ?? asGiven;
+  if ("refused" in rendered) {
+    draft.problem("ErrClaimNotValid", `Cannot create the PVC: ${rendered.refused}`, { phase: "" });
+    return;
+  }
+  if (tellRejection(draft)) return;
+  const { spec } = rendered;
+  if (volumes.length > 0) {
+    draft.create(targetClaim(dataVolume, spec, { by: "volume", volumes }, cluster), "target");
+    return;
+  }
+  const filling = chooseFilling(draft, dataVolume, spec);
+  if (filling === undefined) return;
+  draft.annotate(dataVolume, {
+    [ANNOTATIONS.usePopulator]: annotationsOf(dataVolume)[ANNOTATIONS.usePopulator] ?? String(usesPopulator(filling)),
+  });
+  const source = filling.by === "populator" ? populatorSourceOf(dataVolume, cluster) : undefined;
+  if (source !== undefined && draft.now.source === undefined) draft.create(source, "source");
+  if (clone !== undefined) draft.label(dataVolume, clone.labels);
+  const more = clone && {
+    ...clone.annotations,
+    ...(filling.by === "populator" ? {} : inPlaceAnnotations(clone.source)),
+  };
+  draft.create(targetClaim(draft.now.dataVolume ?? dataVolume, spec, filling, cluster, more), "target");
+}
+
+/** @returns whether the API server has just refused what this step makes */
+function tellRejection(draft: DataVolumeDraft): boolean {
+  const { rejected, name } = draft.now;
+  if (rejected?.do !== "create") return false;
+  const isClaim = rejected.kind === "PersistentVolumeClaim" && rejected.name === name;
+  if (!isClaim && operationOfKind(rejected.kind) === undefined) return false;
+  draft.problem(rejectionReason(rejected, "ErrClaimNotValid"), rejected.message);
+  return true;
+}
+
+/** An API server without AnyVolumeDataSource silently drops the reference. */
+function tellDroppedReference(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim): void {
+  const reference = externalReference(dataVolume);
+  if (reference === undefined || !isOfOthers(reference) || target.spec.dataSourceRef !== undefined) return;
+  if (!requiresWork(target, dataVolume, draft.now.cluster)) return;
+  draft.problem("NoAnyVolumeDataSource", "The API server has dropped dataSourceRef: the PVC will stay empty");
+}
+
+/** The data source of a DataVolume that an external populator fills. */
+function externalReference({ spec }: DataVolume): DataReference | undefined {
+  if (spec.source !== undefined || spec.sourceRef !== undefined) return undefined;
+  const claim = spec.pvc ?? spec.storage;
+  return claim?.dataSourceRef ?? claim?.dataSource;
+}
+
+function looksForVolumes(dataVolume: DataVolume): boolean {
+  return annotationsOf(dataVolume)[ANNOTATIONS.checkStaticVolume] !== undefined;
+}
+
+function volumesFor(dataVolume: DataVolume, spec: ClaimSpec, { now }: DataVolumeDraft): readonly string[] {
+  if (!looksForVolumes(dataVolume)) return [];
+  return reservedVolumes(now.cluster, now.namespace, now.name, spec);
+}
+
+/** Undefined if a problem was reported instead. */
+function chooseFilling(draft: DataVolumeDraft, dataVolume: DataVolume, spec: ClaimSpec): Filling | undefined {
+  const { cluster } = draft.now;
+  if (tellUnsupported(draft, dataVolume)) return undefined;
+  const external = externalReference(dataVolume);
+  if (external === undefined && requestedOperation(dataVolume) === "import" && !isImport(dataVolume.spec.source)) {
+    draft.problem("ErrClaimNotValid", "Cannot create the PVC: spec.source names no source", { phase: "" });
+    return undefined;
+  }
+  const choice = choosePopulator(dataVolume, spec, cluster);
+  if ("refused" in choice) {
+    draft.problem(choice.refused.reason, choice.refused.message, { phase: "" });
+    return undefined;
+  }
+  const { usePopulator } = choice;
+  if (external === undefined) return { by: usePopulator ? "populator" : "import" };
+  if (!usePopulator && external.kind !== "VolumeSnapshot") {
+    const message = `A ${external.kind} can only be the source of a PVC of a CSI class, but ${describeClass(spec, cluster)}`;
+    draft.problem("NoCSIDriverForExternalPopulation", message, { phase: "" });
+    return undefined;
+  }
+  return { by: "others", usePopulator };
+}
+
+/** @returns whether a problem was reported */
+function tellUnsupported(draft: DataVolumeDraft, dataVolume: DataVolume): boolean {
+  const unsupported = unsupportedSource(dataVolume.spec) ?? unsupportedReference(externalReference(dataVolume));
+  if (unsupported !== undefined) draft.problem(SOURCE_NOT_SUPPORTED, unsupported);
+  return unsupported !== undefined;
+}
+
+function isImport(source: ImportSource | undefined): boolean {
+  return importAnnotations({ source, contentType: undefined, preallocation: false }) !== undefined;
+}
+
+/** Neither a claim nor a snapshot: populated by a controller of its own. */
+function isOfOthers({ kind }: DataReference): boolean {
+  return kind !== "PersistentVolumeClaim" && kind !== "VolumeSnapshot";
+}

@@ -1,0 +1,45 @@
+/**
+ * What CDI does and this controller does not. It is reported at once, instead of starting a worker that cannot succeed.
+ */
+import type { DataVolume } from "../../../api/cdi.ts";
+import type { Claim, DataReference } from "../../../api/kube.ts";
+import { GROUP, operationOfKind } from "../../../api/names.ts";
+import { warnOnce } from "../claim-events.ts";
+import type { DataVolumeDraft } from "../draft.ts";
+
+export const SOURCE_NOT_SUPPORTED = "SourceNotSupported";
+
+const VMWARE_TEXT =
+  "Importing from VMware (source vddk) is not supported: export the virtual machine as an OVA and import that over HTTP";
+const STAGES_TEXT = "Multi-stage imports with checkpoints are not supported: import the whole disk";
+
+type Asked = Pick<DataVolume["spec"], "source" | "checkpoints" | "finalCheckpoint">;
+
+/** A sentence for the user, or undefined if the request is supported. */
+export function unsupportedSource({ source, ...stages }: Asked): string | undefined {
+  if (source?.vddk !== undefined) return VMWARE_TEXT;
+  return isStaged(stages) ? STAGES_TEXT : undefined;
+}
+
+/** The same for a PVC's dataSourceRef. */
+export function unsupportedReference(reference: DataReference | undefined): string | undefined {
+  if (reference?.apiGroup !== GROUP) return undefined;
+  if (operationOfKind(reference.kind) === undefined) return `A ${reference.kind} cannot populate a PVC`;
+  return reference.namespace === undefined
+    ? undefined
+    : "dataSourceRef.namespace is not supported: use a DataVolume to clone across namespaces";
+}
+
+/** For a pending PVC without a DataVolume. */
+export function tellUnsupportedClaim(draft: DataVolumeDraft, claim: Claim): void {
+  if (claim.status?.phase !== "Pending" || claim.metadata.deletionTimestamp !== undefined) return;
+  const message = unsupportedReference(claim.spec.dataSourceRef);
+  if (message !== undefined) warnOnce(draft, claim, SOURCE_NOT_SUPPORTED, message);
+}
+
+/** A single, final stage is a whole copy. */
+function isStaged({ checkpoints = [], finalCheckpoint = false }: Asked): boolean {
+  const [first] = checkpoints;
+  if (first === undefined) return false;
+  return checkpoints.length > 1 || !finalCheckpoint || first.previous !== "";
+}

@@ -1,0 +1,59 @@
+/**
+ * The worker of an upload: a server that waits for the upload proxy.
+ */
+import { TRANSFER_PORT } from "../../../../importer/contract/transfer.ts";
+import type { Claim } from "../../../api/kube.ts";
+import { annotationsOf } from "../../../api/metadata.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import { targetEnvironment } from "../../common/pod/environment.ts";
+import { taskArgs } from "../../common/pod/task-pod.ts";
+import { readOverrides, readRequest } from "../../common/pod/worker-request.ts";
+import { claimToFill } from "../claim-to-fill.ts";
+import type { DataVolumeDraft } from "../draft.ts";
+import { planPrime } from "../prime/prime.ts";
+import { planWorker } from "../worker/plan-worker.ts";
+import { startReceiver } from "../worker/start-worker.ts";
+import {
+  provideCertificate,
+  readinessProbe,
+  readyAddress,
+  targetAttachment,
+  tlsMount,
+  workerMetadata,
+} from "../worker/transfer-pod.ts";
+import { isWorkerOf } from "../worker/worker-removal.ts";
+
+export function planUpload(draft: DataVolumeDraft): void {
+  planPrime(draft);
+  planWorker(draft, startUploadWorker);
+
+  const claim = claimToFill(draft.now);
+  if (claim?.metadata.uid === undefined) return;
+  const { worker } = draft.now;
+  const own = worker !== undefined && isWorkerOf(worker, claim) ? worker : undefined;
+  provideCertificate(draft, own, "receiver");
+  if (annotationsOf(claim)[ANNOTATIONS.podPhase] === undefined) return;
+  const address = readyAddress(own);
+  draft.annotate(claim, {
+    [ANNOTATIONS.podReady]: String(address !== undefined),
+    [ANNOTATIONS.uploadAddress]: address,
+  });
+}
+
+function startUploadWorker(draft: DataVolumeDraft, claim: Claim): void {
+  const { target, dataVolume, cluster, now } = draft.now;
+  if (target === undefined) return;
+  const request = { ...readRequest(claim), ...readOverrides(dataVolume ?? target) };
+  const metadata = workerMetadata(claim, target);
+  startReceiver(draft, claim, {
+    metadata,
+    args: taskArgs("upload", draft.now, `--uid=${target.metadata.uid}`),
+    attachments: [targetAttachment(claim)],
+    mounts: [tlsMount(metadata.name, now)],
+    container: {
+      env: [{ name: "IMPORTER_SOURCE", value: "upload" }, ...targetEnvironment(claim, request, cluster)],
+      ports: [{ name: "upload", containerPort: TRANSFER_PORT, protocol: "TCP" }],
+      readinessProbe: readinessProbe("https"),
+    },
+  });
+}

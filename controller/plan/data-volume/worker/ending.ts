@@ -1,0 +1,74 @@
+/**
+ * Classifies how a worker pod ended, from its container states and termination message. A container that the kubelet will restart
+ * has not ended.
+ * Exit code 0 is final, so the import does not wait for the pod's phase. That lags by over a second, and never changes if a mesh
+ * has added a sidecar.
+ */
+import type { ContainerTermination, Pod } from "../../../api/kube.ts";
+import { workerStatus } from "../../common/pod/running-state.ts";
+import { isCutOff, parseTermination } from "../../common/pod/termination-message.ts";
+import { SCRATCH_VOLUME } from "./worker-pod.ts";
+
+export type Ending =
+  | { readonly how: "complete" }
+  /** The next pod is to have scratch space. */
+  | { readonly how: "scratch" }
+  /** The next pod must use direct I/O. */
+  | { readonly how: "out of memory"; readonly terminated: ContainerTermination }
+  /** A retry cannot help. */
+  | { readonly how: "terminal"; readonly code: string; readonly message: string; readonly isChecksum: boolean }
+  /** Evicted, or refused by its node: the pod is over, the import is not. */
+  | { readonly how: "failed"; readonly reason: string; readonly message: string };
+
+/** CDI's worker sends no code. Ours may quote this text from a member name, so its code decides. */
+const CHECKSUM_TEXT = "checksum mismatch";
+const CHECKSUM_CODE = "SOURCE_CHECKSUM";
+const UNKNOWN_CODE = "INTERNAL";
+
+const OUT_OF_MEMORY = "OOMKilled";
+
+export function endingOf(pod: Pod): Ending | undefined {
+  const worker = workerStatus(pod);
+  const terminated = worker?.state?.terminated;
+  const { phase, reason, message } = pod.status ?? {};
+  if (terminated?.exitCode === 0) {
+    const said = parseTermination(terminated.message);
+    const { message = "", code, terminal = false } = said ?? {};
+    const isChecksum = code === undefined ? message.includes(CHECKSUM_TEXT) : code === CHECKSUM_CODE;
+    if (isChecksum || terminal) return { how: "terminal", code: code ?? UNKNOWN_CODE, message, isChecksum };
+    if (said?.scratchSpaceRequired === true) return asksForScratch(pod);
+    if (isCutOff(terminated.message)) return unclear(terminated.message);
+    if (phase !== "Failed") return { how: "complete" };
+  }
+  const killed = [terminated, worker?.lastState?.terminated].find((one) => one?.reason === OUT_OF_MEMORY);
+  // If it already used direct I/O, the kubelet restarts it with backoff.
+  if (killed !== undefined && !writesPastCache(pod)) return { how: "out of memory", terminated: killed };
+  if (phase === "Succeeded") return { how: "complete" };
+  if (phase !== "Failed") return undefined;
+  return {
+    how: "failed",
+    reason: reason || terminated?.reason || "Error",
+    message: message || terminated?.message || `pod ${pod.metadata.name} failed`,
+  };
+}
+
+export function hasScratch({ spec }: Pod): boolean {
+  return spec.volumes?.some(({ name }) => name === SCRATCH_VOLUME) === true;
+}
+
+/** A truncated or unrecognised message never counts as success. */
+function unclear(words = ""): Ending {
+  const message = `the worker's message is cut off, so the disk may be incomplete: ${words}`;
+  return { how: "terminal", code: UNKNOWN_CODE, message, isChecksum: words.includes(CHECKSUM_TEXT) };
+}
+
+/** Asking for scratch space again, while it has some, is a failure. */
+function asksForScratch(pod: Pod): Ending {
+  if (!hasScratch(pod)) return { how: "scratch" };
+  const message = "the worker asked for scratch space, although it had some";
+  return { how: "terminal", code: UNKNOWN_CODE, message, isChecksum: false };
+}
+
+function writesPastCache({ spec: { containers } }: Pod): boolean {
+  return containers.some(({ env = [] }) => env.some(({ name, value }) => name === "CACHE_MODE" && value === "TRYNONE"));
+}

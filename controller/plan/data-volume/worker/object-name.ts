@@ -1,0 +1,27 @@
+/**
+ * Names of the objects created for a PVC. They are deterministic, so a repeated create conflicts instead of duplicating, and they
+ * are CDI's, which people and tools expect.
+ */
+import { joinName } from "../../../api/join-name.ts";
+import type { Claim } from "../../../api/kube.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import type { Operation } from "../../../api/names.ts";
+import { operationOfFilled } from "../claim-to-fill.ts";
+
+/** The pod that fills this claim. */
+export function workerName(claimName: string, operation: Operation = "import"): string {
+  return joinName(operation === "import" ? "importer" : "cdi-upload", claimName);
+}
+
+export function workerNameOf(claim: Claim): string {
+  return workerName(claim.metadata.name, operationOfFilled(claim));
+}
+
+/** The annotation that names a claim's worker once it has been seen. */
+export function podNameAnnotation(claim: Claim): string {
+  return operationOfFilled(claim) === "import" ? ANNOTATIONS.importPodName : ANNOTATIONS.uploadPodName;
+}
+
+export function scratchName(claimName: string): string {
+  return joinName(claimName, "scratch");
+}

@@ -1,0 +1,68 @@
+/**
+ * The CA certificates of the import proxy. Workers cannot mount the administrator's ConfigMap in the controller's namespace, so
+ * each PVC owns a copy.
+ * Unlike CDI's, the copy follows the original until the import is done. A worker that fails on an expired certificate finds the
+ * new one when the kubelet restarts it.
+ */
+import type { Claim, ConfigMap, Pod } from "../../../api/kube.ts";
+import { annotationsOf } from "../../../api/metadata.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import { isControlledBy } from "../../../api/ownership.ts";
+import type { Certificates } from "../../common/cluster-facts.ts";
+import { PROXY_CERT_VOLUME, proxyConfigMapName, proxyConfigMap } from "../../common/pod/proxy-certificates.ts";
+import type { Rejection } from "../../common/rejection.ts";
+import { replacingPatch } from "../../common/replacing-patch.ts";
+import { claimToFill } from "../claim-to-fill.ts";
+import type { DataVolumeDraft } from "../draft.ts";
+import type { ObservedDataVolume } from "../observed.ts";
+import { hasEndedForGood, isRetryDue } from "./retry.ts";
+
+/** The PVC whose copy is or will soon be in use, and so must be checked; undefined if there is none. */
+export function claimWithProxyCopy(observed: ObservedDataVolume): Claim | undefined {
+  const claim = claimToFill(observed);
+  const annotations = annotationsOf(claim);
+  if (claim === undefined || annotations[ANNOTATIONS.podPhase] === "Succeeded") return undefined;
+  if (hasEndedForGood(claim) && !isRetryDue(observed, claim)) return undefined;
+  const { worker } = observed;
+  const isUsed = worker === undefined ? annotations[ANNOTATIONS.importPodName] !== undefined : mountsCopy(worker);
+  return isUsed ? claim : undefined;
+}
+
+/** To be called where a worker is started. */
+export function provideProxyCopy(draft: DataVolumeDraft, claim: Claim, certificates: Certificates): void {
+  const { proxyCopy, cluster } = draft.now;
+  if (isCopyOf(proxyCopy, claim)) update(draft, proxyCopy, certificates);
+  else draft.create(proxyConfigMap(claim, certificates, cluster));
+}
+
+/** Call while a worker may read its copy. A deleted copy is recreated. */
+export function refreshProxyCopy(draft: DataVolumeDraft, claim: Claim): void {
+  const { proxyCopy, cluster, rejected } = draft.now;
+  const { proxyCertificates: certificates } = cluster;
+  if (certificates === undefined || "missing" in certificates) return;
+  if (isCopyOf(proxyCopy, claim)) return update(draft, proxyCopy, certificates);
+  if (proxyCopy === "none" && !isOfCopy(rejected, proxyConfigMapName(claim.metadata.name))) {
+    draft.create(proxyConfigMap(claim, certificates, cluster));
+  }
+}
+
+function update(draft: DataVolumeDraft, copy: ConfigMap, { data, binaryData }: Certificates): void {
+  if (isOfCopy(draft.now.rejected, copy.metadata.name)) return;
+  draft.patch(copy, {
+    data: replacingPatch(copy.data, data) ?? {},
+    binaryData: replacingPatch(copy.binaryData, binaryData) ?? {},
+  });
+}
+
+/** A ConfigMap with another owner is left alone. */
+function isCopyOf(copy: ObservedDataVolume["proxyCopy"], claim: Claim): copy is ConfigMap {
+  return copy !== undefined && copy !== "none" && isControlledBy(copy, claim);
+}
+
+function isOfCopy(rejected: Rejection | undefined, name: string): boolean {
+  return rejected?.kind === "ConfigMap" && rejected.name === name;
+}
+
+function mountsCopy({ spec }: Pod): boolean {
+  return spec.volumes?.some(({ name }) => name === PROXY_CERT_VOLUME) === true;
+}

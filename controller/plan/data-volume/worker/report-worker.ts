@@ -1,0 +1,251 @@
+/**
+ * Records the worker pod's state in its PVC's annotations, which outlive the pod and are read by the later steps and by clients.
+ * Unchanged and short-lived states are not written: a starting pod is reported only if it is slow.
+ */
+import { usableSpace } from "../../../../importer/contract/target-size.ts";
+import type { Claim, Pod } from "../../../api/kube.ts";
+import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
+import { ANNOTATIONS, APP, LABELS } from "../../../api/names.ts";
+import type { MapChange } from "../../common/action-list.ts";
+import { overheadOf } from "../../common/config-values.ts";
+import {
+  COMPLETE,
+  runningState,
+  simplified,
+  stopped,
+  terminatedState,
+  workerStatus,
+} from "../../common/pod/running-state.ts";
+import type { RunningState } from "../../common/pod/running-state.ts";
+import { parseTermination } from "../../common/pod/termination-message.ts";
+import { tell } from "../claim-events.ts";
+import { operationOfFilled } from "../claim-to-fill.ts";
+import type { DataVolumeDraft } from "../draft.ts";
+import { requestedBytes } from "../target/claim-size.ts";
+import { WORDING } from "../wording.ts";
+import { endingOf } from "./ending.ts";
+import type { Ending } from "./ending.ts";
+import { podNameAnnotation } from "./object-name.ts";
+import { noteState } from "./running-note.ts";
+import { TLS_VOLUME } from "./transfer-pod.ts";
+import { removeEndedWorker, removeWorker } from "./worker-removal.ts";
+
+/** A pod that has not started by then is reported. */
+const STARTS_WITHIN_MS = 10_000;
+
+/** A pod that failed earlier than that was refused by its node, and the next one would be, too. */
+const REPLACED_AFTER_MS = 10_000;
+
+/** The scheduler's: of a condition, and of its events. */
+const UNBOUND_TEXT = "unbound immediate PersistentVolumeClaims";
+const SCHEDULER_REASON = "FailedScheduling";
+/** The kubelet's, when it has heard of the pod before it hears that the claim is bound. */
+const NOT_YET_BOUND_TEXT = "PVC is not bound";
+
+const MIB = 1024 * 1024;
+const STARTING = ["ContainerCreating", "PodInitializing"];
+
+const LEGACY_PREALLOCATION_TEXT = "Preallocation applied";
+
+export function reportWorker(draft: DataVolumeDraft, claim: Claim, pod: Pod): void {
+  const ending = endingOf(pod);
+  // A terminating pod is replaced only once it is gone, but its result counts. Not for a clone, whose worker is deleted when a
+  // writer may have changed the source.
+  const counts = operationOfFilled(claim) !== "clone" && (ending?.how === "complete" || ending?.how === "terminal");
+  if (isLeaving(pod) && !counts) return;
+  if (ending !== undefined) return reportEnding(draft, claim, pod, ending);
+  const state = stateWithWarning(draft, pod);
+  if (isStarting(claim, pod, state)) {
+    // The pod cannot start before its PVC is bound, which the Bound condition reports.
+    if (claim.status?.phase !== "Bound") return;
+    const restMs = STARTS_WITHIN_MS - Math.min(ageMs(draft, pod), boundMs(draft));
+    if (restMs > 0) return draft.again(restMs);
+  }
+  ensureLabel(draft, claim);
+  const annotations = {
+    ...seenAnnotations(claim, pod),
+    ...(saysPreallocated(pod) ? { [ANNOTATIONS.preallocation]: "true" } : {}),
+    [ANNOTATIONS.podPhase]: pod.status?.phase ?? "Pending",
+  };
+  if (state === undefined) return draft.annotate(claim, annotations);
+  noteState(draft, claim, state, { annotations, ...(hasCrashed(pod) ? { event: "ErrImportFailed" } : {}) });
+}
+
+/** What a finished import leaves on its claim, whether a pod was needed for it or not. */
+export function completeAnnotations(claim: Claim, podName: string): MapChange {
+  const before = annotationsOf(claim);
+  const { checkpointCurrent, checkpointPrevious, checkpointFinal, checkpointDone } = ANNOTATIONS;
+  return {
+    [podNameAnnotation(claim)]: podName,
+    [ANNOTATIONS.podSchedulable]: "true",
+    [ANNOTATIONS.podRestarts]: before[ANNOTATIONS.podRestarts] ?? "0",
+    [ANNOTATIONS.importRequiresScratch]: "false",
+    ...(before[ANNOTATIONS.importRequiresDirectIo] === undefined
+      ? {}
+      : { [ANNOTATIONS.importRequiresDirectIo]: "false" }),
+    ...(before[checkpointFinal] === "true"
+      ? {
+          [checkpointCurrent]: undefined,
+          [checkpointPrevious]: undefined,
+          [checkpointFinal]: undefined,
+          [checkpointDone]: "true",
+        }
+      : {}),
+    [ANNOTATIONS.podPhase]: "Succeeded",
+  };
+}
+
+/** For claims that nobody else labelled. */
+export function ensureLabel(draft: DataVolumeDraft, claim: Claim): void {
+  if (claim.metadata.labels?.[LABELS.app] === undefined) draft.label(claim, { [LABELS.app]: APP });
+}
+
+/** On the populator path, success is reported after the handover instead. */
+export function tellSuccess(draft: DataVolumeDraft, claim: Claim): void {
+  const { target } = draft.now;
+  if (target?.metadata.uid !== claim.metadata.uid) return;
+  const { title } = WORDING[operationOfFilled(claim)];
+  tell(draft, claim, "Normal", `${title}Succeeded`, `${title} Successful`);
+}
+
+function reportEnding(draft: DataVolumeDraft, claim: Claim, pod: Pod, ending: Ending): void {
+  const seen = seenAnnotations(claim, pod);
+  ensureLabel(draft, claim);
+  switch (ending.how) {
+    case "complete":
+      return reportSuccess(draft, claim, pod);
+    case "scratch": {
+      const state = stopped("Scratch space required", "scratch space required and none found");
+      noteState(draft, claim, state, { annotations: { ...seen, [ANNOTATIONS.importRequiresScratch]: "true" } });
+      return removeWorker(draft, pod);
+    }
+    case "out of memory": {
+      const annotations = { ...seen, [ANNOTATIONS.importRequiresDirectIo]: "true" };
+      noteState(draft, claim, terminatedState(ending.terminated), { annotations, event: "ErrImportFailed" });
+      return removeWorker(draft, pod);
+    }
+    case "terminal": {
+      const { code, message, isChecksum } = ending;
+      const annotations = isChecksum
+        ? { [ANNOTATIONS.podPhase]: "Failed", [ANNOTATIONS.importFatalError]: "true" }
+        : { [ANNOTATIONS.podPhase]: "Running", [ANNOTATIONS.terminal]: code };
+      noteState(draft, claim, stopped(isChecksum ? "ChecksumError" : "Error", simplified(message)), {
+        annotations: { ...seen, ...annotations },
+        event: "ErrImportFailed",
+      });
+      return removeEndedWorker(draft, pod);
+    }
+    case "failed": {
+      noteState(draft, claim, stopped(ending.reason, ending.message), {
+        annotations: { ...seen, [ANNOTATIONS.podPhase]: "Failed" },
+        event: "ErrImportFailed",
+      });
+      const restMs = REPLACED_AFTER_MS - ageMs(draft, pod);
+      return restMs > 0 ? draft.again(restMs) : removeWorker(draft, pod);
+    }
+  }
+}
+
+function reportSuccess(draft: DataVolumeDraft, claim: Claim, pod: Pod): void {
+  const said = parseTermination(workerStatus(pod)?.state?.terminated?.message);
+  noteState(draft, claim, runningState(pod) ?? stopped("Completed", COMPLETE), {
+    annotations: {
+      ...seenAnnotations(claim, pod),
+      ...completeAnnotations(claim, pod.metadata.name),
+      [ANNOTATIONS.podRestarts]: restartsOf(claim, pod),
+      ...(said?.preallocationApplied === true || saysPreallocated(pod) ? { [ANNOTATIONS.preallocation]: "true" } : {}),
+    },
+  });
+  const labels = Object.entries(said?.labels ?? {});
+  draft.label(claim, Object.fromEntries(labels.filter(([name]) => claim.metadata.labels?.[name] === undefined)));
+  tellSuccess(draft, claim);
+  if (said?.diskSize !== undefined) tellShortDisk(draft, claim, said.diskSize);
+  removeEndedWorker(draft, pod);
+}
+
+/** A higher overhead would not help: it enlarges the PVC and is then taken from the free space again. */
+function tellShortDisk(draft: DataVolumeDraft, claim: Claim, diskSize: number): void {
+  const { dataVolume, target, cluster } = draft.now;
+  const expected = usableSpace(Number(overheadOf(cluster, claim.spec)), requestedBytes(claim.spec));
+  if (diskSize >= expected) return;
+  const requested = requestedBytes(dataVolume?.spec.storage ?? claim.spec);
+  const enough = Math.ceil((requested * expected) / diskSize / MIB) + 1;
+  const sizes = `The disk has ${diskSize} bytes instead of ${expected}, because the filesystem takes part of the volume`;
+  draft.event(
+    dataVolume ?? target ?? claim,
+    "Normal",
+    "DiskSmallerThanRequested",
+    `${sizes}. For the full size, request ${enough}Mi of storage`,
+  );
+}
+
+/** Annotations that are set in every state of the pod. */
+function seenAnnotations(claim: Claim, pod: Pod): MapChange {
+  return {
+    [podNameAnnotation(claim)]: pod.metadata.name,
+    [ANNOTATIONS.podSchedulable]: String(!isUnschedulable(pod)),
+    [ANNOTATIONS.podRestarts]: restartsOf(claim, pod),
+    [ANNOTATIONS.importRequiresScratch]: annotationsOf(claim)[ANNOTATIONS.importRequiresScratch] ?? "false",
+  };
+}
+
+/** The maximum over all pods so far, since a new pod starts from zero. */
+function restartsOf(claim: Claim, pod: Pod): string {
+  const before = annotationsOf(claim)[ANNOTATIONS.podRestarts] ?? "";
+  const counted = workerStatus(pod)?.restartCount ?? 0;
+  return String(Math.max(/^\d{1,9}$/.test(before) ? Number(before) : 0, counted));
+}
+
+/** An unbound PVC is not a scheduling problem; the Bound condition reports it. */
+function isUnschedulable({ status }: Pod): boolean {
+  if ((status?.phase ?? "Pending") !== "Pending") return false;
+  const condition = status?.conditions?.find(({ type }) => type === "PodScheduled");
+  return condition?.reason === "Unschedulable" && condition.message?.includes(UNBOUND_TEXT) !== true;
+}
+
+/**
+ * Only the kubelet's events say that a container waits for a volume. Scheduler events are outdated by then, and the Bound
+ * condition reports an unbound PVC.
+ */
+function stateWithWarning({ now: { workerWarning } }: DataVolumeDraft, pod: Pod): RunningState | undefined {
+  const state = runningState(pod);
+  if (workerWarning === undefined || pod.status?.phase !== "Pending") return state;
+  if (workerWarning.reason === SCHEDULER_REASON || workerWarning.message.includes(NOT_YET_BOUND_TEXT)) return state;
+  // A worker's certificate is created a moment after its pod; a refusal of that is reported on its own.
+  if (workerWarning.message.includes(`volume "${TLS_VOLUME}"`)) return state;
+  if (state === undefined || state.message !== "") return state;
+  return stopped(state.reason, workerWarning.message);
+}
+
+function isStarting(claim: Claim, pod: Pod, state: RunningState | undefined): boolean {
+  if (annotationsOf(claim)[podNameAnnotation(claim)] !== undefined) return false;
+  if ((pod.status?.phase ?? "Pending") !== "Pending" || isUnschedulable(pod)) return false;
+  return state === undefined || (STARTING.includes(state.reason) && state.message === "");
+}
+
+/** It ended with a failure, and the kubelet starts it again. */
+function hasCrashed(pod: Pod): boolean {
+  const { state, lastState } = workerStatus(pod) ?? {};
+  const terminated = state?.terminated ?? (state?.waiting === undefined ? undefined : lastState?.terminated);
+  return terminated !== undefined && terminated.exitCode !== 0;
+}
+
+/** For workers whose termination message is plain text. */
+function saysPreallocated(pod: Pod): boolean {
+  return workerStatus(pod)?.state?.terminated?.message?.includes(LEGACY_PREALLOCATION_TEXT) === true;
+}
+
+function ageMs({ now: { now } }: DataVolumeDraft, { metadata: { creationTimestamp } }: Pod): number {
+  return sinceMs(creationTimestamp, now);
+}
+
+/** For how long the claim has had its volume. */
+function boundMs({ now: { volume, now } }: DataVolumeDraft): number {
+  return sinceMs(volume?.status?.lastPhaseTransitionTime, now);
+}
+
+/** An unknown time counts as infinitely long ago. */
+function sinceMs(time: string | undefined, now: Date): number {
+  const at = Date.parse(time ?? "");
+  return Number.isNaN(at) ? Number.MAX_SAFE_INTEGER : now.getTime() - at;
+}

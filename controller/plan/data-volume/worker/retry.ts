@@ -1,0 +1,41 @@
+/**
+ * Terminal failures, and how a user retries one: by giving the annotation `decant.dev/retry` a new value.
+ */
+import { cutText } from "../../../api/cut-text.ts";
+import type { Claim } from "../../../api/kube.ts";
+import { annotationsOf } from "../../../api/metadata.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import type { MapChange } from "../../common/action-list.ts";
+import type { ObservedDataVolume } from "../observed.ts";
+
+/** In bytes. The value is copied to the PVC, whose annotations share a size limit. */
+const MAX_RETRY = 1024;
+
+/** No other worker is to be started. */
+export function hasEndedForGood(claim: Claim): boolean {
+  const annotations = annotationsOf(claim);
+  return annotations[ANNOTATIONS.terminal] !== undefined || annotations[ANNOTATIONS.importFatalError] === "true";
+}
+
+/** The annotation's value; a DataVolume's counts before its claim's, which may be an old copy. */
+export function retryAsked({ dataVolume, target }: ObservedDataVolume): string | undefined {
+  const asked = annotationsOf(dataVolume)[ANNOTATIONS.retry] ?? annotationsOf(target)[ANNOTATIONS.retry];
+  return asked === undefined ? undefined : cutText(asked, MAX_RETRY);
+}
+
+export function isRetryDue(observed: ObservedDataVolume, claim: Claim): boolean {
+  const asked = retryAsked(observed);
+  return asked !== undefined && asked !== annotationsOf(claim)[ANNOTATIONS.retried];
+}
+
+/** Resets the worker's annotations, except for the restart count. */
+export const FRESH_START: MapChange = {
+  [ANNOTATIONS.terminal]: undefined,
+  [ANNOTATIONS.importFatalError]: undefined,
+  [ANNOTATIONS.podPhase]: undefined,
+  [ANNOTATIONS.importPodName]: undefined,
+  [ANNOTATIONS.uploadPodName]: undefined,
+  [ANNOTATIONS.running]: undefined,
+  [ANNOTATIONS.runningMessage]: undefined,
+  [ANNOTATIONS.runningReason]: undefined,
+};

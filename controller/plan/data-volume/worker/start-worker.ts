@@ -1,0 +1,155 @@
+/**
+ * Decides whether a worker starts now: its PVC may be filled, no other pod uses it, and the import limits allow it. Otherwise it
+ * reports why not.
+ */
+import type { Placement } from "../../../api/cdi.ts";
+import type { Claim } from "../../../api/kube.ts";
+import { annotationsOf } from "../../../api/metadata.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import { POD_ROLES } from "../../../api/pods.ts";
+import type { ClusterFacts } from "../../common/cluster-facts.ts";
+import { proxyCertificatesFor, proxyConfigMapName } from "../../common/pod/proxy-certificates.ts";
+import { COMPLETE, stopped } from "../../common/pod/running-state.ts";
+import { taskPod } from "../../common/pod/task-pod.ts";
+import type { TaskPod } from "../../common/pod/task-pod.ts";
+import { isBlankDevice, isStage, readOverrides, readRequest } from "../../common/pod/worker-request.ts";
+import { refusedCreation, rejectionReason } from "../../common/rejection.ts";
+import type { Rejection } from "../../common/rejection.ts";
+import {
+  bindsImmediately,
+  findClass,
+  honorsWaitForFirstConsumer,
+  waitsForFirstConsumer,
+} from "../../common/storage-class.ts";
+import { operationOfFilled } from "../claim-to-fill.ts";
+import type { DataVolumeDraft } from "../draft.ts";
+import type { ObservedDataVolume } from "../observed.ts";
+import { workerName, workerNameOf } from "./object-name.ts";
+import { provideProxyCopy } from "./proxy-config-map.ts";
+import { completeAnnotations, ensureLabel, tellSuccess } from "./report-worker.ts";
+import { retryAsked } from "./retry.ts";
+import { noteState } from "./running-note.ts";
+import { pinnedNode, workerPlacement } from "./worker-placement.ts";
+import { workerPod } from "./worker-pod.ts";
+
+/** Polled, because the end of another import or of a pod using the PVC may not requeue this one. */
+const LOOKS_AGAIN_AFTER_MS = 5000;
+
+/** A prime always binds immediately. */
+export function mayFill(claim: Claim, { cluster, target }: ObservedDataVolume): boolean {
+  const phase = claim.status?.phase ?? "Pending";
+  if (phase !== "Pending") return phase === "Bound";
+  // A kubelet that gets the pod before its PVC is bound backs off for ten seconds.
+  if (pinnedNode(claim, target) !== undefined) return false;
+  return !honorsWaitForFirstConsumer(cluster) || bindsImmediately(claim);
+}
+
+export function startWorker(draft: DataVolumeDraft, claim: Claim): void {
+  const { target, dataVolume, cluster } = draft.now;
+  if (target === undefined) return;
+  if (isBlankDevice(claim) && !needsFirstConsumer(claim, cluster)) {
+    if (claim.status?.phase === "Bound") completeWithoutWorker(draft, claim);
+    return;
+  }
+  if (!mayFill(claim, draft.now)) return;
+  const request = { ...readRequest(claim), ...readOverrides(dataVolume ?? target) };
+  if (isStage(request)) return refuse(draft, claim, "ErrStartingPod", "imports in several stages are not supported");
+  const placement = checkStart(draft, claim);
+  if (placement === undefined) return;
+  const turn = waitsForTurn(claim, cluster);
+  if (turn !== undefined) {
+    draft.again(LOOKS_AGAIN_AFTER_MS);
+    // Not recorded on the PVC: the wait is temporary and concerns the controller.
+    return draft.problem("WaitingForTurn", turn, { condition: "Running" });
+  }
+  const certificates = proxyCertificatesFor(request, cluster);
+  if (certificates !== undefined && "missing" in certificates) {
+    draft.again(LOOKS_AGAIN_AFTER_MS);
+    return refuse(draft, claim, "ErrStartingPod", certificates.missing);
+  }
+  const rejected = refusedCreation(draft.now, "ConfigMap", proxyConfigMapName(claim.metadata.name));
+  if (rejected !== undefined) return reportRejection(draft, claim, rejected);
+
+  noteRetry(draft, claim);
+  if (certificates !== undefined) provideProxyCopy(draft, claim, certificates);
+  draft.create(workerPod({ claim, target, request, placement, cluster }), "worker");
+}
+
+/** Starts a clone or upload worker, if the PVC may be filled now. Limits on imports do not apply to these. */
+export function startReceiver(
+  draft: DataVolumeDraft,
+  claim: Claim,
+  task: Omit<TaskPod, "role" | "placement" | "nodeName">,
+): void {
+  const { target, cluster } = draft.now;
+  const placement = mayFill(claim, draft.now) ? checkStart(draft, claim) : undefined;
+  if (placement === undefined) return;
+  noteRetry(draft, claim);
+  const pod = taskPod({ ...task, role: POD_ROLES.receiver, placement, nodeName: pinnedNode(claim, target) }, cluster);
+  draft.create(pod, "worker");
+}
+
+/** The checks for every kind of worker. @returns undefined if one has failed, and was reported */
+function checkStart(draft: DataVolumeDraft, claim: Claim): Placement | undefined {
+  const [user] = draft.now.users;
+  const reading = workerPlacement(draft.now, claim);
+  const rejected = refusedCreation(draft.now, "Pod", workerNameOf(claim));
+  if (user !== undefined) {
+    const { namespace = "", name } = user.metadata;
+    draft.again(LOOKS_AGAIN_AFTER_MS);
+    const message = `pod ${namespace}/${name} using PersistentVolumeClaim ${claim.metadata.name}`;
+    refuse(draft, claim, operationOfFilled(claim) === "import" ? "ImportTargetInUse" : "UploadTargetInUse", message);
+  } else if ("refused" in reading) refuse(draft, claim, "ErrPlacement", reading.refused);
+  else if (rejected === undefined) return reading.placement;
+  else reportRejection(draft, claim, rejected);
+  return undefined;
+}
+
+/** Records that the worker which is about to start answers the current retry request. */
+function noteRetry(draft: DataVolumeDraft, claim: Claim): void {
+  const retry = retryAsked(draft.now);
+  if (retry !== undefined) draft.annotate(claim, { [ANNOTATIONS.retried]: retry });
+}
+
+/** True if only a worker pod would get the PVC bound. */
+function needsFirstConsumer(claim: Claim, facts: ClusterFacts): boolean {
+  if (claim.status?.phase === "Bound" || annotationsOf(claim)[ANNOTATIONS.selectedNode] !== undefined) return false;
+  return waitsForFirstConsumer(findClass(facts, claim.spec.storageClassName));
+}
+
+/** Annotates the PVC as if a worker had succeeded. */
+function completeWithoutWorker(draft: DataVolumeDraft, claim: Claim): void {
+  ensureLabel(draft, claim);
+  const annotations = completeAnnotations(claim, workerName(claim.metadata.name));
+  noteState(draft, claim, stopped("Completed", COMPLETE), { annotations });
+  tellSuccess(draft, claim);
+}
+
+function refuse(draft: DataVolumeDraft, claim: Claim, reason: string, message: string): void {
+  noteState(draft, claim, stopped(reason, message), { event: reason });
+}
+
+/** The reason to wait, or undefined. The per-node limit applies only if the PVC has a selected node. */
+function waitsForTurn(claim: Claim, cluster: ClusterFacts): string | undefined {
+  const { maxImports, maxImportsPerNode } = cluster.settings;
+  if (maxImports === 0 && maxImportsPerNode === 0) return undefined;
+  const { workers } = cluster;
+  if (maxImports > 0 && (workers.yields?.(claim.metadata.namespace ?? "") === true || workers.total >= maxImports)) {
+    return `waiting for another import to end: at most ${maxImports} run at a time`;
+  }
+  const node = annotationsOf(claim)[ANNOTATIONS.selectedNode];
+  if (maxImportsPerNode === 0 || node === undefined || (workers.byNode.get(node) ?? 0) < maxImportsPerNode) {
+    return undefined;
+  }
+  return `waiting for another import on node ${node} to end: at most ${maxImportsPerNode} run there at a time`;
+}
+
+/** Reports that the pod, or an object that it needs, was rejected. */
+function reportRejection(draft: DataVolumeDraft, claim: Claim, rejected: Rejection): void {
+  const name = workerNameOf(claim);
+  const reason = rejectionReason(rejected, "ErrStartingPod");
+  noteState(draft, claim, stopped(reason, `Error starting pod '${name}': ${rejected.message}`), {
+    annotations: { [ANNOTATIONS.podPhase]: "Failed" },
+    event: reason,
+  });
+}

@@ -1,0 +1,92 @@
+/**
+ * What the pods of clones and uploads share: their volumes, readiness and certificates.
+ */
+import { TLS_DIRECTORY, TRANSFER_PORT, workerIdentity } from "../../../../importer/contract/transfer.ts";
+import { defined } from "../../../api/defined.ts";
+import { joinName } from "../../../api/join-name.ts";
+import type { Claim, ObjectMeta, Pod } from "../../../api/kube.ts";
+import { isLeaving } from "../../../api/metadata.ts";
+import { controllerReference } from "../../../api/ownership.ts";
+import { passingLabels } from "../../common/own-labels.ts";
+import { podAnnotations } from "../../common/pod/pod-annotations.ts";
+import { TARGET_PATHS, TARGET_VOLUME } from "../../common/pod/pod-spec.ts";
+import type { Mount } from "../../common/pod/pod-spec.ts";
+import { workerStatus } from "../../common/pod/running-state.ts";
+import type { Attachment } from "../../common/pod/task-pod.ts";
+import { refusedCreation, rejectionReason } from "../../common/rejection.ts";
+import { warnOnce } from "../claim-events.ts";
+import type { DataVolumeDraft } from "../draft.ts";
+import { workerNameOf } from "./object-name.ts";
+
+export const TLS_VOLUME = "tls-config";
+
+const PROBE_SECONDS = 2;
+
+/** A Secret that was deleted before its pod started is replaced within this time. */
+const CERTIFICATE_RETRY_MS = 30_000;
+
+export function targetAttachment(claim: Claim): Attachment {
+  const path = claim.spec.volumeMode === "Block" ? TARGET_PATHS.device : TARGET_PATHS.directory;
+  return { claim, volume: TARGET_VOLUME, path, readOnly: false };
+}
+
+export function sourceAttachment(claim: Claim): Attachment {
+  const path = claim.spec.volumeMode === "Block" ? "/dev/cdi-source-volume" : "/var/run/cdi/clone/source";
+  return { claim, volume: "cdi-source-vol", path, readOnly: true };
+}
+
+/** For a pod that listens on TRANSFER_PORT. */
+export function readinessProbe(kind: "https" | "tcp"): Readonly<Record<string, unknown>> {
+  const port = TRANSFER_PORT;
+  const check = kind === "tcp" ? { tcpSocket: { port } } : { httpGet: { scheme: "HTTPS", path: "/healthz", port } };
+  // A busy worker answers late, and must not look gone for that.
+  return { ...check, periodSeconds: PROBE_SECONDS, timeoutSeconds: 10, failureThreshold: 6 };
+}
+
+/** The pod's address while it accepts connections. */
+export function readyAddress(pod: Pod | undefined): string | undefined {
+  if (pod === undefined || isLeaving(pod) || workerStatus(pod)?.ready !== true) return undefined;
+  return pod.status?.podIP;
+}
+
+/** The name is new for each pod, so that it never finds its predecessor's Secret, which is about to be collected. */
+export function tlsMount(podName: string, now: Date): Mount {
+  const secretName = joinName(podName, now.getTime().toString(36));
+  return { volume: { name: TLS_VOLUME, secret: { secretName } }, path: TLS_DIRECTORY };
+}
+
+/** The pod owns its Secret, which can therefore only be created after it. The controller may not read it. */
+export function provideCertificate(draft: DataVolumeDraft, pod: Pod | undefined, role: "sender" | "receiver"): void {
+  const { target, cluster } = draft.now;
+  const name = pod?.spec.volumes?.find((volume) => volume.name === TLS_VOLUME)?.secret?.secretName;
+  if (pod?.metadata.uid === undefined || target === undefined || name === undefined) return;
+  if (isLeaving(pod) || (pod.status?.phase ?? "Pending") !== "Pending") return;
+  const rejected = refusedCreation(draft.now, "Secret", name);
+  if (rejected !== undefined) {
+    return warnOnce(
+      draft,
+      target,
+      rejectionReason(rejected, "ErrStartingPod"),
+      `Cannot create Secret ${name}: ${rejected.message}`,
+    );
+  }
+  const metadata = {
+    name,
+    ...defined({ namespace: pod.metadata.namespace }),
+    labels: passingLabels(cluster.settings),
+    ownerReferences: [controllerReference(pod)],
+  };
+  draft.issue({ apiVersion: "v1", kind: "Secret", metadata }, workerIdentity(role, target.metadata.uid ?? ""));
+  draft.again(CERTIFICATE_RETRY_MS);
+}
+
+/** The metadata of a pod that fills `claim`. Nothing of a tenant's choice applies in another tenant's namespace. */
+export function workerMetadata(claim: Claim, target: Claim): ObjectMeta {
+  const { namespace } = claim.metadata;
+  return {
+    name: workerNameOf(claim),
+    ...defined({ namespace, labels: namespace === target.metadata.namespace ? target.metadata.labels : undefined }),
+    annotations: podAnnotations(claim),
+    ownerReferences: [controllerReference(claim)],
+  };
+}

@@ -1,0 +1,105 @@
+/**
+ * Builds the importer pod: one unprivileged container that writes the PVC as user 107, the user of VMs. It contacts only its
+ * source, and is configured by its environment and mounts.
+ */
+import type { Placement } from "../../../api/cdi.ts";
+import { defined } from "../../../api/defined.ts";
+import type { Claim, Container, OwnerReference, Pod, PodVolume } from "../../../api/kube.ts";
+import { ANNOTATIONS, LABELS } from "../../../api/names.ts";
+import { controllerReference } from "../../../api/ownership.ts";
+import { IMPORTER } from "../../../api/pods.ts";
+import type { ClusterFacts } from "../../common/cluster-facts.ts";
+import { SHARED_DIR, STATE_DIR, workerEnvironment } from "../../common/pod/environment.ts";
+import { serveDisk, sharedVolume, withArchitecture } from "../../common/pod/node-pull.ts";
+import { placementAnnotation } from "../../common/pod/placement.ts";
+import { podAnnotations } from "../../common/pod/pod-annotations.ts";
+import { TARGET_PATHS, TARGET_VOLUME, podLabels, podSpec } from "../../common/pod/pod-spec.ts";
+import type { Mount } from "../../common/pod/pod-spec.ts";
+import { sourceMounts } from "../../common/pod/source-mounts.ts";
+import type { WorkerRequest } from "../../common/pod/worker-request.ts";
+import { scratchName, workerName } from "./object-name.ts";
+import { pinnedNode } from "./worker-placement.ts";
+
+export const SCRATCH_VOLUME = "cdi-scratch-vol";
+export const METRICS_PORT = { name: "metrics", containerPort: 8443, protocol: "TCP" } as const;
+
+/** OpenShift replaces the image by what the stream's name stands for. */
+const RESOLVE_NAMES = "alpha.image.policy.openshift.io/resolve-names";
+
+export interface WorkerOptions {
+  /** To be filled; it has a UID. */
+  readonly claim: Claim;
+  /** The claim that the user sees, whose labels the pod shows. */
+  readonly target: Claim;
+  readonly request: WorkerRequest;
+  readonly placement: Placement;
+  readonly cluster: ClusterFacts;
+}
+
+export function workerPod({ claim, target, request, placement, cluster }: WorkerOptions): Pod {
+  const { settings } = cluster;
+  const mounts = mountsOf(claim, request, cluster);
+  const isBlock = claim.spec.volumeMode === "Block";
+  const data: PodVolume = {
+    name: TARGET_VOLUME,
+    persistentVolumeClaim: { claimName: claim.metadata.name, readOnly: false },
+  };
+  const importer: Container = {
+    name: IMPORTER,
+    image: settings.workerImage,
+    args: [`-v=${settings.verbosity}`],
+    ports: [METRICS_PORT],
+    env: workerEnvironment(claim, request, cluster),
+    ...(isBlock ? { volumeDevices: [{ name: TARGET_VOLUME, devicePath: TARGET_PATHS.device }] } : {}),
+    ...withMounts([...(isBlock ? [] : [{ volume: data, path: TARGET_PATHS.directory }]), ...mounts]),
+  };
+  const beside = request.nodePull ? serveDisk(request, settings) : undefined;
+  const parts = {
+    containers: [importer, ...(beside === undefined ? [] : [beside.server])],
+    volumes: [data, ...mounts.map(({ volume }) => volume)],
+    ...defined({ initContainers: beside && [beside.init], nodeName: pinnedNode(claim, target) }),
+  };
+  const annotations = {
+    ...podAnnotations(claim),
+    ...placementAnnotation(placement),
+    [ANNOTATIONS.podCreatedByController]: "yes",
+    ...(request.imageStream ? { [RESOLVE_NAMES]: "*" } : {}),
+  };
+  return {
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: {
+      name: workerName(claim.metadata.name),
+      ...defined({ namespace: claim.metadata.namespace }),
+      labels: { ...podLabels(IMPORTER, target.metadata.labels, settings), [LABELS.scrape]: "true" },
+      annotations,
+      ownerReferences: [ownerReference(claim, request)],
+    },
+    spec: podSpec(parts, withArchitecture(placement, request), annotations, cluster),
+  };
+}
+
+/** The mounts are in CDI's order. */
+function mountsOf(claim: Claim, request: WorkerRequest, cluster: ClusterFacts): readonly Mount[] {
+  const claimName = scratchName(claim.metadata.name);
+  const scratch = { volume: { name: SCRATCH_VOLUME, persistentVolumeClaim: { claimName } }, path: "/scratch" };
+  // A filesystem volume keeps its own resume checkpoint.
+  const state = { volume: { name: "decant-state", emptyDir: {} }, path: STATE_DIR };
+  return [
+    ...(request.scratch ? [scratch] : []),
+    ...sourceMounts(claim.metadata.name, request, cluster),
+    ...(request.nodePull ? [{ volume: sharedVolume, path: SHARED_DIR }] : []),
+    ...(claim.spec.volumeMode === "Block" ? [state] : []),
+  ];
+}
+
+function withMounts(mounts: readonly Mount[]): Pick<Container, "volumeMounts"> {
+  if (mounts.length === 0) return {};
+  return { volumeMounts: mounts.map(({ volume, path }) => ({ name: volume.name, mountPath: path })) };
+}
+
+/** OpenShift resolves image streams only for pods that no controller owns; the pod goes with its claim all the same. */
+function ownerReference(claim: Claim, { imageStream }: WorkerRequest): OwnerReference {
+  const reference = controllerReference(claim);
+  return imageStream ? { ...reference, controller: false } : reference;
+}

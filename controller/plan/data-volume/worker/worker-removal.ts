@@ -1,0 +1,43 @@
+/**
+ * Deletes worker pods: at once if their PVC is terminating, since they block that; otherwise after they exit, unless
+ * `pod.retainAfterCompletion` is set. A prime's worker stays until the handover is done, because `status/handing-over.ts` reads
+ * its exit time.
+ * Leaving this to the garbage collector would save one write, but cost kube-controller-manager ten calls, two of which list all
+ * pods of the namespace.
+ */
+import type { Claim, Pod } from "../../../api/kube.ts";
+import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import { claimToFill, isFilled } from "../claim-to-fill.ts";
+import type { DataVolumeDraft } from "../draft.ts";
+import { reservedVolume } from "../handover/volume-reservation.ts";
+import type { ObservedDataVolume } from "../observed.ts";
+
+/** Checks the owner, since another pod may have a worker's name. */
+export function isWorkerOf({ metadata: { ownerReferences = [] } }: Pod, claim: Claim): boolean {
+  return ownerReferences.some(({ uid }) => uid === claim.metadata.uid);
+}
+
+export function removeWorker(draft: DataVolumeDraft, pod: Pod): void {
+  if (!isLeaving(pod)) draft.delete(pod);
+}
+
+/** For a PVC that is terminating or no longer needs filling. */
+export function removeWithClaim(draft: DataVolumeDraft, pod: Pod): void {
+  const claim = claimToFill(draft.now) ?? draft.now.target;
+  if (claim !== undefined && isWorkerOf(pod, claim)) removeWorker(draft, pod);
+}
+
+/** Call once the pod's result is being written to the PVC's annotations. */
+export function removeEndedWorker(draft: DataVolumeDraft, pod: Pod): void {
+  const isRetained = annotationsOf(claimToFill(draft.now))[ANNOTATIONS.podRetain] === "true";
+  if (!isRetained && !isHandingOver(draft.now)) removeWorker(draft, pod);
+}
+
+/** The prime is filled, but its PV is not yet rebound or its reclaim policy not yet restored. */
+function isHandingOver(now: ObservedDataVolume): boolean {
+  const { target, promised } = now;
+  const claim = claimToFill(now);
+  if (target === undefined || claim === undefined || claim === target || !isFilled(claim)) return false;
+  return target.status?.phase !== "Bound" || reservedVolume(target.metadata, promised) !== undefined;
+}

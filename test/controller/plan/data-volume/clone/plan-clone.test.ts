@@ -1,0 +1,232 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { keyOf } from "../../../../../controller/api/action.ts";
+import { ANNOTATIONS, LABELS } from "../../../../../controller/api/names.ts";
+import { planDataVolume } from "../../../../../controller/plan/data-volume/plan-data-volume.ts";
+import {
+  SOURCE_NAMESPACE,
+  STRATEGY_CLASSES,
+  assertSucceeded,
+  clusterWithSource,
+  complaints,
+  leftovers,
+  runToRest,
+  transferInto,
+} from "../../../../support/clone-run.ts";
+import { observeAmong } from "../../../../support/observe-among.ts";
+import {
+  claim,
+  CSI_CLASS,
+  dataVolume,
+  NAME,
+  NAMESPACE,
+  outline,
+  pod,
+  WAITING_CSI_CLASS,
+} from "../../../../support/observed-import.ts";
+
+const SOURCE = { pvc: { namespace: NAMESPACE, name: "source" } };
+const FOREIGN = { pvc: { namespace: SOURCE_NAMESPACE, name: "source" } };
+const create = (cluster, object) => cluster.do({ do: "create", object });
+const writer = () =>
+  pod({
+    name: "vm",
+    uid: "vm-uid",
+    spec: { volumes: [{ name: "disk", persistentVolumeClaim: { claimName: "source" } }] },
+  });
+const patch = (cluster, object, change) =>
+  cluster.do({ do: "patch", object: keyOf(object), uid: object.metadata.uid, patch: change });
+
+describe("a clone from another namespace", () => {
+  for (const [what, grant] of [
+    ["without a grant, as the first release stored it", undefined],
+    ["with a grant for another namespace", { namespace: "other" }],
+    [
+      "with a grant for another PVC",
+      { namespace: SOURCE_NAMESPACE, source: { kind: "pvc", ...FOREIGN.pvc, name: "other" } },
+    ],
+    [
+      "with a grant for a snapshot of that name",
+      { namespace: SOURCE_NAMESPACE, source: { kind: "snapshot", ...FOREIGN.pvc } },
+    ],
+  ] as const) {
+    it(`does not start ${what}`, () => {
+      const cluster = clusterWithSource(SOURCE_NAMESPACE);
+      create(cluster, transferInto(CSI_CLASS, FOREIGN));
+      const before = cluster.created.length;
+      runToRest(cluster, { grant });
+      assert.match(complaints(cluster), /^CloneUnauthorized/);
+      assert.deepEqual(cluster.created.slice(before), []);
+    });
+  }
+
+  it("is not redirected by an edit of the target's annotation", () => {
+    const cluster = clusterWithSource(SOURCE_NAMESPACE);
+    create(cluster, claim({ name: "own" }));
+    create(cluster, transferInto(WAITING_CSI_CLASS, { pvc: { namespace: NAMESPACE, name: "own" } }));
+    runToRest(cluster);
+    const annotations = {
+      [ANNOTATIONS.cloneSource]: `pvc/${SOURCE_NAMESPACE}/source`,
+      [ANNOTATIONS.selectedNode]: "node-1",
+    };
+    patch(cluster, cluster.find("PersistentVolumeClaim", NAME), { metadata: { annotations } });
+    runToRest(cluster);
+    assert.match(complaints(cluster), /^CloneUnauthorized/);
+    assert.deepEqual(leftovers(cluster), ["PersistentVolumeClaim own"]);
+  });
+
+  it("takes neither the tenant's service account nor its networks or labels there", () => {
+    const cluster = clusterWithSource(SOURCE_NAMESPACE);
+    const { metadata, spec, ...rest } = transferInto(STRATEGY_CLASSES.copy, FOREIGN);
+    const chosen = { annotations: { "k8s.v1.cni.cncf.io/networks": "theirs" }, labels: { role: "theirs" } };
+    create(cluster, { ...rest, metadata: { ...metadata, ...chosen }, spec: { ...spec, serviceAccountName: "theirs" } });
+    const seen = new Map();
+    const disturb = () =>
+      cluster.all().forEach((object) => object.kind === "Pod" && seen.set(object.metadata.name, object));
+    runToRest(cluster, { grant: { namespace: SOURCE_NAMESPACE }, disturb });
+    assert.equal(seen.size, 2);
+    assert.doesNotMatch(JSON.stringify([...seen.values()]), /theirs/);
+  });
+
+  it("does not delete an object for its label alone", () => {
+    const cluster = clusterWithSource(SOURCE_NAMESPACE);
+    const marks = {
+      labels: { [LABELS.ownedByUid]: "gone" },
+      annotations: { [ANNOTATIONS.cloneTarget]: `${NAMESPACE}/${NAME}` },
+    };
+    patch(cluster, cluster.find("PersistentVolumeClaim", "source"), { metadata: marks });
+    assert.equal(runToRest(cluster).changes, 0);
+  });
+});
+
+describe("a clone's source", () => {
+  for (const className of Object.values(STRATEGY_CLASSES)) {
+    it(`is waited for while a pod writes it: ${className}`, () => {
+      const cluster = clusterWithSource(NAMESPACE);
+      create(cluster, writer());
+      create(cluster, transferInto(className, SOURCE));
+      runToRest(cluster);
+      assert.match(complaints(cluster), /^CloneSourceInUse: pod images\/vm /);
+      cluster.remove(cluster.find("Pod", "vm"));
+      runToRest(cluster);
+      assertSucceeded(cluster);
+    });
+  }
+
+  for (const [what, namespace, message] of [
+    ["cannot be its own target", NAMESPACE, /^CloneWithoutSource: A DataVolume cannot clone itself/],
+    ["may have the target's name in another namespace", SOURCE_NAMESPACE, /^CloneWithoutSource: .* does not exist/],
+  ] as const) {
+    it(what, () => {
+      const cluster = clusterWithSource(namespace);
+      create(cluster, transferInto(CSI_CLASS, { pvc: { namespace, name: NAME } }));
+      runToRest(cluster, { grant: { namespace } });
+      assert.match(complaints(cluster), message);
+    });
+  }
+
+  it("is copied again if a writer appears before the copy is recorded", () => {
+    const cluster = clusterWithSource(NAMESPACE);
+    create(cluster, transferInto(STRATEGY_CLASSES.copy, SOURCE));
+    const disturb = () => {
+      const receiver = cluster
+        .all()
+        .find(({ metadata, status }) => metadata.name.startsWith("cdi-upload") && status?.phase === "Running");
+      if (receiver === undefined || cluster.find("Pod", "vm")) return false;
+      create(cluster, writer());
+      cluster.write("pvc-source-uid", "half");
+      return true;
+    };
+    runToRest(cluster, { disturb });
+    assert.match(complaints(cluster), /^CloneSourceInUse/);
+    cluster.write("pvc-source-uid", "image");
+    cluster.remove(cluster.find("Pod", "vm"));
+    runToRest(cluster);
+    assertSucceeded(cluster);
+  });
+
+  it("is waited for while it is being filled", () => {
+    const cluster = clusterWithSource(NAMESPACE);
+    const annotate = (annotations) =>
+      patch(cluster, cluster.find("PersistentVolumeClaim", "source"), { metadata: { annotations } });
+    annotate({ [ANNOTATIONS.uploadTarget]: "" });
+    create(cluster, transferInto(CSI_CLASS, SOURCE));
+    runToRest(cluster);
+    assert.match(complaints(cluster), /^ImportPVCNotReady: .* not populated yet/);
+    annotate({ [ANNOTATIONS.podPhase]: "Succeeded" });
+    runToRest(cluster);
+    assertSucceeded(cluster);
+  });
+
+  it("is mounted by the worker itself where every node can mount it", () => {
+    const cluster = clusterWithSource(NAMESPACE);
+    patch(cluster, cluster.find("PersistentVolumeClaim", "source"), { spec: { accessModes: ["ReadWriteMany"] } });
+    create(cluster, transferInto(STRATEGY_CLASSES.copy, SOURCE));
+    runToRest(cluster);
+    assertSucceeded(cluster);
+    assert.equal(cluster.created.filter((line) => /^(Pod|Secret)/.test(line)).length, 1);
+  });
+
+  for (const [size, restoreSize, request] of [
+    ["30Gi", "32Gi", "34359738368"],
+    ["32Mi", "35569664", "35569664"],
+    ["29Gi", "32Gi", undefined],
+    ["500Mi", "1Gi", undefined],
+  ] as const) {
+    it(`of ${restoreSize} ${request ? "fits" : "does not fit"} a disk of ${size}, if it is a snapshot`, () => {
+      const cluster = clusterWithSource(NAMESPACE);
+      patch(cluster, cluster.find("VolumeSnapshot", "snapshot"), { status: { restoreSize } });
+      const storage = { ...dataVolume().spec.pvc, resources: { requests: { storage: size } } };
+      create(
+        cluster,
+        dataVolume({ spec: { source: { snapshot: { namespace: NAMESPACE, name: "snapshot" } }, storage } }),
+      );
+      runToRest(cluster);
+      assert.equal(cluster.find("PersistentVolumeClaim", NAME)?.spec.resources.requests.storage, request);
+    });
+  }
+
+  it("must have the target's content type", () => {
+    const cluster = clusterWithSource(NAMESPACE);
+    const made = transferInto(CSI_CLASS, SOURCE);
+    create(cluster, { ...made, spec: { ...made.spec, contentType: "archive" } });
+    runToRest(cluster);
+    assert.match(complaints(cluster), /^CloneValidationFailed: source contentType \(kubevirt\)/);
+  });
+});
+
+describe("a clone that CDI left", () => {
+  it("is not copied again once it has succeeded", () => {
+    const cluster = clusterWithSource(NAMESPACE);
+    const made = { ...transferInto(CSI_CLASS, SOURCE), status: { phase: "Succeeded" } };
+    const annotations = {
+      [ANNOTATIONS.cloneRequest]: `${NAMESPACE}/source`,
+      [ANNOTATIONS.createdForDataVolume]: made.metadata.uid,
+    };
+    create(cluster, made);
+    create(cluster, claim({ owner: made, annotations }));
+    while (cluster.step());
+    assert.deepEqual(runToRest(cluster).phases, ["Succeeded"]);
+    assert.deepEqual(
+      cluster.created.filter((line) => line.startsWith("Pod")),
+      [],
+    );
+  });
+
+  it("loses CDI's finalizers and temporary PVC when it is deleted", () => {
+    const cluster = clusterWithSource(NAMESPACE);
+    const finalizers = ["cdi.kubevirt.io/clonePopulator", "example.org/other"];
+    create(cluster, claim({ metadata: { finalizers, deletionTimestamp: "2026-09-01T12:00:00Z" } }));
+    create(
+      cluster,
+      claim({
+        name: "tmp-pvc-target-uid",
+        labels: { [LABELS.ownedByUid]: "target-uid" },
+        metadata: { namespace: SOURCE_NAMESPACE },
+      }),
+    );
+    const [removal, release] = planDataVolume(observeAmong(cluster.all(), cluster.now));
+    assert.deepEqual(outline([removal]), ["delete PersistentVolumeClaim tmp-pvc-target-uid"]);
+    assert.deepEqual(release.patch, { metadata: { finalizers: ["example.org/other"] } });
+  });
+});

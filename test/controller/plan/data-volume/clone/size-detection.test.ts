@@ -1,0 +1,42 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { ANNOTATIONS, LABELS } from "../../../../../controller/api/names.ts";
+import { POD_ROLES } from "../../../../../controller/api/pods.ts";
+import { planDataVolume } from "../../../../../controller/plan/data-volume/plan-data-volume.ts";
+import { observeAmong } from "../../../../support/observe-among.ts";
+import { NAME, claim, outline, pod } from "../../../../support/observed-import.ts";
+import { exitedWith } from "../../../../support/worker-plan.ts";
+
+const MEASURED = { [ANNOTATIONS.virtualSize]: "1048576", [ANNOTATIONS.sourceCapacity]: "1073741824" };
+const source = (more = {}) => claim({ status: { phase: "Bound", capacity: { storage: "1Gi" } }, ...more });
+const probe = (more = {}) =>
+  pod({
+    name: "size-detection-target-uid",
+    owner: source(),
+    labels: { [LABELS.workerRole]: POD_ROLES.sizeDetection },
+    ...more,
+  });
+const plan = (...objects) => planDataVolume(observeAmong(objects, new Date()));
+
+describe("the plan of a clone's source", () => {
+  it("stores the measured size, then removes the pod", () => {
+    const containerStatuses = [{ name: POD_ROLES.sizeDetection, ...exitedWith({ message: "1048576" }) }];
+    const actions = plan(source(), probe({ status: { containerStatuses } }));
+    assert.deepEqual(outline(actions), ["patch PersistentVolumeClaim fedora", "delete Pod size-detection-target-uid"]);
+    assert.deepEqual(actions[0].patch.metadata.annotations, MEASURED);
+  });
+
+  it("removes a pod that would keep it from being deleted", () => {
+    assert.deepEqual(plan(source(), probe()), []);
+    const leaving = source({ metadata: { deletionTimestamp: "2026-09-01T12:00:00Z" } });
+    assert.deepEqual(outline(plan(leaving, probe())), ["delete Pod size-detection-target-uid"]);
+  });
+
+  it("forgets the size when a pod may write the disk", () => {
+    const user = (readOnly) =>
+      pod({ name: "vm", spec: { volumes: [{ name: "disk", persistentVolumeClaim: { claimName: NAME, readOnly } }] } });
+    assert.deepEqual(plan(source({ annotations: MEASURED }), user(true)), []);
+    const [{ patch }] = plan(source({ annotations: MEASURED }), user(false));
+    assert.deepEqual(Object.values(patch.metadata.annotations), [null, null]);
+  });
+});
