@@ -49,13 +49,20 @@ webhooks:
     # Another webhook may change the source.
     reinvocationPolicy: IfNeeded
     matchConditions:
-      # Every new or changed grant must match: the controller relies on this annotation being written by the webhook only.
-      - name: needs-or-sets-a-grant
+      # The controller relies on this: only the webhook writes a grant, or forgets which PVC it was used for. Removing an
+      # annotation that exempted a clone from the review brings the review back.
+      - name: needs-or-widens-a-grant
         expression: >-
           (object.metadata.?annotations[?'decant.dev/clone-grant'].hasValue() &&
             (oldObject == null ||
-              object.metadata.?annotations[?'decant.dev/clone-grant'] != oldObject.metadata.?annotations[?'decant.dev/clone-grant'])) ||
-          (oldObject == null &&
+              object.metadata.?annotations[?'decant.dev/clone-grant'] != oldObject.metadata.?annotations[?'decant.dev/clone-grant'] ||
+              (oldObject.metadata.?annotations[?'decant.dev/clone-grant-used'].hasValue() &&
+                !(object.metadata.?annotations[?'decant.dev/clone-grant-used'].hasValue() &&
+                  object.metadata.annotations['decant.dev/clone-grant-used'].startsWith(
+                    oldObject.metadata.annotations['decant.dev/clone-grant-used']))))) ||
+          ((oldObject == null ||
+            ['cdi.kubevirt.io/storage.prePopulated', 'cdi.kubevirt.io/storage.checkStaticVolume'].exists(name,
+              oldObject.metadata.?annotations[?name].hasValue() && !object.metadata.?annotations[?name].hasValue())) &&
             (object.?spec.?sourceRef.hasValue() ||
               object.?spec.?source.?pvc[?'namespace'].orValue(request.namespace) != request.namespace ||
               object.?spec.?source.?snapshot[?'namespace'].orValue(request.namespace) != request.namespace))

@@ -3,8 +3,10 @@
  */
 import type { DataSource, DataVolume, NamespacedName } from "./cdi.ts";
 import type { Lookup } from "./kinds.ts";
-import type { Claim } from "./kube.ts";
+import type { Claim, KubeObject, Snapshot } from "./kube.ts";
+import { annotationsOf } from "./metadata.ts";
 import { ANNOTATIONS } from "./names.ts";
+import { ownsRecordedState } from "./recorded-state.ts";
 
 export interface CloneSource extends NamespacedName {
   readonly kind: "pvc" | "snapshot";
@@ -19,12 +21,20 @@ export interface Blocker {
 /** What the admission webhook has authorised. It is only ever built from a verified signature. */
 export interface CloneGrant {
   readonly namespace: string;
-  /** Absent: any source in the namespace. Given for a DataSource that named no source yet. */
+  /** Absent for a DataSource that named no source yet. Such a grant covers nothing until the webhook has narrowed it. */
   readonly source?: CloneSource;
+  /** The PVC that it was used for, after which it covers no other. */
+  readonly usedFor?: string | undefined;
 }
+
+/** Values of the grant annotation that ask the webhook for a grant: a new one, or the same one for a single source. */
+export const GRANT_REQUESTS = { renew: "renew", narrow: "narrow" } as const;
 
 /** In the webhook's refusal, as in CDI's. */
 export const CLONE_DENIED = "has insufficient permissions in clone source namespace";
+
+export const CLONE_REMEDY =
+  "It needs create on datavolumes/source there, as in the ClusterRole cdi.kubevirt.io:clone-sourcer";
 
 const SOURCE_KEY = /^(pvc|snapshot)\/([a-z0-9-]{1,63})\/([a-z0-9.-]{1,253})$/;
 
@@ -38,21 +48,44 @@ export function parseSourceKey(text: string | undefined): CloneSource | undefine
 }
 
 /** The source that a target PVC records. Tenants can write it, so it proves no permission. */
-export function recordedSource({ metadata }: Claim): CloneSource | undefined {
-  return parseSourceKey(metadata.annotations?.[ANNOTATIONS.cloneSource]);
+export function recordedSource(claim: Claim): CloneSource | undefined {
+  return ownsRecordedState(claim) ? parseSourceKey(annotationsOf(claim)[ANNOTATIONS.cloneSource]) : undefined;
+}
+
+/** The PVC or snapshot from which the storage itself fills a PVC or snapshot. */
+export function storageSource(object: Claim | Snapshot): CloneSource | undefined {
+  const { namespace = "" } = object.metadata;
+  if (object.kind === "VolumeSnapshot") {
+    const name = object.spec.source?.persistentVolumeClaimName;
+    return name === undefined ? undefined : { kind: "pvc", namespace, name };
+  }
+  const from = object.spec.dataSourceRef ?? object.spec.dataSource;
+  if (from?.kind !== "PersistentVolumeClaim" && from?.kind !== "VolumeSnapshot") return undefined;
+  return asSource({ kind: from.kind, metadata: { namespace: from.namespace ?? namespace, name: from.name } });
+}
+
+/** A PVC, DataVolume or snapshot as the source of others. */
+export function asSource({ kind, metadata }: Pick<KubeObject, "kind" | "metadata">): CloneSource {
+  return {
+    kind: kind === "VolumeSnapshot" ? "snapshot" : "pvc",
+    namespace: metadata.namespace ?? "",
+    name: metadata.name,
+  };
+}
+
+export function isSameSource(a: CloneSource | undefined, b: CloneSource | undefined): boolean {
+  return a !== undefined && b !== undefined && sourceKey(a) === sourceKey(b);
 }
 
 export function describeSource({ kind, namespace, name }: CloneSource): string {
   return `${kind === "pvc" ? "PVC" : "VolumeSnapshot"} ${namespace}/${name}`;
 }
 
-export function covers(grant: CloneGrant | undefined, source: CloneSource): boolean {
-  if (grant?.namespace !== source.namespace) return false;
-  return grant.source === undefined || sourceKey(grant.source) === sourceKey(source);
-}
-
 /** The PVC or snapshot that a spec names itself. */
-export function directSource({ metadata, spec }: DataVolume | DataSource): CloneSource | undefined {
+export function directSource({
+  metadata,
+  spec,
+}: Pick<DataVolume | DataSource, "metadata" | "spec">): CloneSource | undefined {
   const kind = spec.source?.pvc === undefined ? "snapshot" : "pvc";
   const place = spec.source?.[kind];
   return place && { kind, namespace: place.namespace || (metadata.namespace ?? ""), name: place.name };

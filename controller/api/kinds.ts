@@ -7,6 +7,7 @@ import type {
   DataImportCron,
   DataSource,
   DataVolume,
+  NamespacedName,
   StorageProfile,
   VolumeCloneSource,
   VolumeImportSource,
@@ -124,6 +125,8 @@ export interface Lookup {
   get<Name extends CachedKind>(kind: Name, namespace: string | undefined, name: string): CachedKinds[Name] | undefined;
   /** The pods that mount a PVC and have not ended. */
   podsUsing(claim: Claim): readonly Pod[];
+  /** The DataSources that name a PVC or snapshot, and the PVCs and snapshots that the storage is still making from it. */
+  referrersTo(source: { readonly kind: "pvc" | "snapshot" } & NamespacedName): readonly KubeObject[];
 }
 
 export function isCachedKind(name: string): name is CachedKind {

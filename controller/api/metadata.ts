@@ -2,6 +2,7 @@
  * Reads the metadata of an object that may be missing.
  */
 import type { KubeObject, StringMap } from "./kube.ts";
+import { LABELS } from "./names.ts";
 
 /** Empty for a missing object. */
 export function annotationsOf(object: KubeObject | undefined): StringMap {
@@ -10,4 +11,8 @@ export function annotationsOf(object: KubeObject | undefined): StringMap {
 
 export function isLeaving(object: KubeObject | undefined): boolean {
   return object?.metadata.deletionTimestamp !== undefined;
+}
+
+export function isRestored(object: KubeObject | undefined): boolean {
+  return object?.metadata.labels?.[LABELS.restoreName] !== undefined;
 }

@@ -133,6 +133,12 @@ export const ANNOTATIONS = {
   uploadAddress: "decant.dev/upload-address",
   /** On a DataVolume: the webhook's signed permission to clone from another namespace. */
   cloneGrant: "decant.dev/clone-grant",
+  /** On a DataVolume: the UID of the PVC that its grant was used for. The webhook lets it grow, but not change. */
+  cloneGrantUsed: "decant.dev/clone-grant-used",
+  /** On a PVC: its own UID, as long as our annotations on it are not copies. */
+  writtenOn: "decant.dev/written-on",
+  /** On the snapshot of a DataImportCron's import: the class of the PVC that it was taken of. */
+  storageClass: "decant.dev/storage-class",
   /** On a clone's target: `<pvc|snapshot>/<namespace>/<name>`, fixed once a DataSource is resolved. */
   cloneSource: "decant.dev/clone-source",
   /** On a clone's temporary objects: the target's `<namespace>/<name>`. */
@@ -159,6 +165,8 @@ export const LABELS = {
   managedBy: "app.kubernetes.io/managed-by",
   fillingUp: "alerts.k8s.io/KubePersistentVolumeFillingUp",
   excludeFromBackup: "velero.io/exclude-from-backup",
+  /** On every object that Velero restores. */
+  restoreName: "velero.io/restore-name",
   /** `importer` on a worker pod. */
   workerRole: GROUP,
   scrape: `prometheus.${GROUP}`,

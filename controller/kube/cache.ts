@@ -5,10 +5,12 @@
  */
 import type { DataImportCron, DataSource, DataVolume, VolumeImportSource } from "../api/cdi.ts";
 import { cloneTargetUid } from "../api/clone-objects.ts";
-import { directSource, referencedDataSource, sourceKey } from "../api/clone-source.ts";
+import { directSource, referencedDataSource, sourceKey, recordedSource, storageSource } from "../api/clone-source.ts";
+import type { CloneSource } from "../api/clone-source.ts";
 import { CACHED_KINDS, isCachedKind } from "../api/kinds.ts";
 import type { CachedKind, CachedKinds, Lookup } from "../api/kinds.ts";
 import type { Claim, KubeObject, Pod, Snapshot, Volume } from "../api/kube.ts";
+import { annotationsOf } from "../api/metadata.ts";
 import { ANNOTATIONS, GROUP, LABELS } from "../api/names.ts";
 import { controllerOf, nameMeantFor } from "../api/ownership.ts";
 import { hasEnded, isWorker, mountedClaims } from "../api/pods.ts";
@@ -44,6 +46,21 @@ function bySource(object: DataVolume | DataSource): readonly string[] {
   return dataSource === undefined ? [] : [nameKey(dataSource.namespace, dataSource.name)];
 }
 
+function byStorageSource(object: Claim | Snapshot): readonly string[] {
+  const source = storageSource(object);
+  return source === undefined ? [] : [sourceKey(source)];
+}
+
+function hasSucceeded(claim: Claim): boolean {
+  return annotationsOf(claim)[ANNOTATIONS.podPhase] === "Succeeded";
+}
+
+const SNAPSHOT_INDEXES = {
+  cloneTarget: byCloneTarget,
+  cron: byCron,
+  storageSource: (snapshot: Snapshot) => (snapshot.status?.readyToUse === true ? [] : byStorageSource(snapshot)),
+};
+
 const DATA_VOLUME_INDEXES = {
   cron: byCron,
   /** Unfinished clones only. */
@@ -52,11 +69,13 @@ const DATA_VOLUME_INDEXES = {
 
 const CLAIM_INDEXES = {
   cloneTarget: byCloneTarget,
+  cron: byCron,
   /** Unfinished clones, by the source's key. */
-  cloneSource: ({ metadata: { annotations = {} } }: Claim) => {
-    const source = annotations[ANNOTATIONS.cloneSource];
-    return source === undefined || annotations[ANNOTATIONS.podPhase] === "Succeeded" ? [] : [source];
+  cloneSource: (claim: Claim) => {
+    const source = claim.status?.phase === "Bound" && hasSucceeded(claim) ? undefined : recordedSource(claim);
+    return source === undefined ? [] : [sourceKey(source)];
   },
+  storageSource: (claim: Claim) => (claim.status?.phase === "Bound" ? [] : byStorageSource(claim)),
   uid: byUid as Indexer<Claim>,
   owner: byOwner as Indexer<Claim>,
   /** Namespace and name of the populator source that fills it. */
@@ -98,7 +117,7 @@ export class ClusterCache implements Lookup {
   readonly volumes = new Store<Volume, keyof typeof VOLUME_INDEXES>(VOLUME_INDEXES);
   readonly dataVolumes = new Store<DataVolume, keyof typeof DATA_VOLUME_INDEXES>(DATA_VOLUME_INDEXES);
   readonly dataSources = new Store<DataSource, "source">({ source: bySource });
-  readonly snapshots = new Store<Snapshot, "cloneTarget" | "cron">({ cloneTarget: byCloneTarget, cron: byCron });
+  readonly snapshots = new Store<Snapshot, keyof typeof SNAPSHOT_INDEXES>(SNAPSHOT_INDEXES);
   readonly sources = new Store<VolumeImportSource, never>({});
   readonly storageClasses = new Store<CachedKinds["StorageClass"], never>({});
   readonly profiles = new Store<CachedKinds["StorageProfile"], never>({});
@@ -150,6 +169,15 @@ export class ClusterCache implements Lookup {
 
   podsUsing({ metadata: { namespace, name } }: Claim): readonly Pod[] {
     return this.pods.by("claim", nameKey(namespace, name)).filter((pod) => !hasEnded(pod));
+  }
+
+  referrersTo(source: CloneSource): readonly KubeObject[] {
+    const key = sourceKey(source);
+    return [
+      ...this.dataSources.by("source", key),
+      ...this.claims.by("storageSource", key),
+      ...this.snapshots.by("storageSource", key),
+    ];
   }
 
   isTerminating(namespace: string | undefined): boolean {

@@ -1,22 +1,19 @@
 /**
  * Builds a planner's input from the cache alone. Without API calls it is cheap, and concurrent plans see the same state.
  */
-import type { DataImportCron, DataVolume } from "../api/cdi.ts";
-import { sourceKey } from "../api/clone-source.ts";
-import type { CloneSource } from "../api/clone-source.ts";
+import type { DataVolume } from "../api/cdi.ts";
 import type { Claim, KubeObject, Pod, Volume } from "../api/kube.ts";
 import { isLeaving } from "../api/metadata.ts";
-import { CONFIG_NAME, GROUP, operationOfKind, POPULATOR_KINDS, populatorSourceName } from "../api/names.ts";
+import { CONFIG_NAME, GROUP, operationOfKind, POPULATOR_KINDS, populatorSourceName, LABELS } from "../api/names.ts";
 import { isControlledBy } from "../api/ownership.ts";
+import { POD_ROLES, isWorker, hasEnded } from "../api/pods.ts";
 import type { ClusterCache } from "../kube/cache.ts";
 import { nameKey } from "../kube/store.ts";
 import { isPlaceholder } from "../plan/cdi-config/plan-cdi.ts";
 import type { ClusterFacts, ControllerSettings, FoundCertificates } from "../plan/common/cluster-facts.ts";
-import type { ObservedCron } from "../plan/data-import-cron/observed-cron.ts";
 import { primePlace, requestedOperation } from "../plan/data-volume/claim-to-fill.ts";
 import type { ObservedDataVolume } from "../plan/data-volume/observed.ts";
 import { scratchName, workerNameOf } from "../plan/data-volume/worker/object-name.ts";
-import { isWorkerOf } from "../plan/data-volume/worker/worker-removal.ts";
 import { Turns } from "./turns.ts";
 
 /** The facts about an import that are not cached objects. */
@@ -50,7 +47,7 @@ export function observe(cache: ClusterCache, options: ObserveOptions): ObservedD
     source: sourceOf(dataVolume, target, namespace, cache),
     prime,
     worker,
-    orphans: orphansOf(namespace, name, target, cache),
+    orphans: orphansOf(nameKey(namespace, name), target, worker, cache),
     scratch: filled === undefined ? undefined : cache.claims.get(namespace, scratchName(filled.metadata.name)),
     volume: volumeOf(prime, target, cache),
     promised: cache.volumes.by("meantFor", nameKey(namespace, name)),
@@ -82,29 +79,30 @@ function cloneObjectsOf(targetKey: string, target: Claim | undefined, cache: Clu
   return [...new Set(stores.flatMap((store) => keys.flatMap((key): KubeObject[] => store.by("cloneTarget", key))))];
 }
 
-export function observeCron(
-  cache: ClusterCache,
-  cron: DataImportCron,
-  rest: Pick<ObservedCron, "now" | "rejected" | "cluster">,
-): ObservedCron {
-  const key = nameKey(cron.metadata.namespace, cron.metadata.name);
-  const isBeingCloned = (source: CloneSource): boolean =>
-    [cache.claims, cache.dataVolumes].some((store) => store.by("cloneSource", sourceKey(source)).length > 0);
-  const labelled = [...cache.dataVolumes.by("cron", key), ...cache.snapshots.by("cron", key)];
-  return { ...rest, cron, labelled, isBeingCloned, lookup: cache };
-}
-
 /** By the name that it is made with, not by the annotation with its name, which users can write. It may be another claim's. */
 function workerOf(claim: Claim, cache: ClusterCache): Pod | undefined {
   return cache.pods.get(claim.metadata.namespace, workerNameOf(claim));
 }
 
-function orphansOf(namespace: string, name: string, target: Claim | undefined, cache: ClusterCache): readonly Pod[] {
-  return cache.claims.by("target", nameKey(namespace, name)).flatMap((claim) => {
-    const isCurrent = target !== undefined && isControlledBy(claim, target);
-    const worker = isCurrent || claim.metadata.deletionTimestamp === undefined ? undefined : workerOf(claim, cache);
-    return worker !== undefined && isWorkerOf(worker, claim) ? [worker] : [];
+function orphansOf(
+  key: string,
+  target: Claim | undefined,
+  worker: Pod | undefined,
+  cache: ClusterCache,
+): readonly Pod[] {
+  const primes = cache.claims.by("target", key);
+  const own = target === undefined ? [] : [target, ...primes.filter((prime) => isControlledBy(prime, target))];
+  return [...new Set([...own, ...primes.filter(isLeaving)])].flatMap((claim) => {
+    const writers = cache.pods.by("owner", claim.metadata.uid ?? "").filter((pod) => pod !== worker && isWriter(pod));
+    // One that has ended may be retained for its log.
+    return writers.filter(
+      (pod) => pod.metadata.namespace === claim.metadata.namespace && (isLeaving(claim) || !hasEnded(pod)),
+    );
   });
+}
+
+function isWriter(pod: Pod): boolean {
+  return isWorker(pod) || pod.metadata.labels?.[LABELS.workerRole] === POD_ROLES.receiver;
 }
 
 function volumeOf(prime: Claim | undefined, target: Claim | undefined, cache: ClusterCache): Volume | undefined {

@@ -4,11 +4,12 @@
  */
 import type { Action } from "../api/action.ts";
 import type { NamespacedName } from "../api/cdi.ts";
+import { directSource, lookUpDataSource } from "../api/clone-source.ts";
+import type { CloneGrant } from "../api/clone-source.ts";
 import type { ApiClient } from "../kube/api-client.ts";
 import type { ClusterCache } from "../kube/cache.ts";
 import type { Log } from "../kube/log.ts";
 import type { WorkResult } from "../kube/queue.ts";
-import { verifyGrant } from "../pki/clone-grants.ts";
 import type { Keyring } from "../pki/keyring.ts";
 import { planCdi } from "../plan/cdi-config/plan-cdi.ts";
 import { planConfig } from "../plan/cdi-config/plan-config.ts";
@@ -24,9 +25,11 @@ import { claimWithProxyCopy } from "../plan/data-volume/worker/proxy-config-map.
 import { planProfile } from "../plan/storage-profile/plan-profile.ts";
 import { execute, NAMESPACE_TERMINATING } from "./executor.ts";
 import type { Execution, ExecutorOptions } from "./executor.ts";
-import { clusterFacts, observe, observeCron } from "./observe.ts";
+import { observeCron, cloningDataVolumes } from "./observe-cron.ts";
+import { clusterFacts, observe } from "./observe.ts";
 import type { Asides } from "./observe.ts";
 import { PendingEvents } from "./pending-events.ts";
+import { grantOf, mayObserve } from "./permissions.ts";
 import { ProxyCertificates } from "./proxy-certificates.ts";
 import { ProxyCopies } from "./proxy-copies.ts";
 import { Turns } from "./turns.ts";
@@ -108,18 +111,38 @@ export class Reconciler {
 
   /** Fetches what the unit's plan needs beyond the cache. */
   async #prepare(key: string, unit: Unit, rejected: Rejection | undefined): Promise<Planned> {
-    const { cache, now } = this.#options;
     if (unit.of === "config") return { plan: () => this.#planConfig() };
     if (unit.of === "profile") return { plan: () => this.#planProfile(unit.name) };
     if (unit.of === "import") return await this.#prepareDataVolume(key, unit, rejected);
-    if (unit.of === "datasource") {
-      const dataSource = cache.dataSources.get(unit.namespace, unit.name);
-      return { plan: () => (dataSource === undefined ? [] : planDataSource(dataSource, cache, new Date(now()))) };
-    }
+    return unit.of === "cron" ? await this.#prepareCron(unit, rejected) : await this.#prepareDataSource(unit);
+  }
+
+  async #prepareDataSource({ namespace, name }: NamespacedName): Promise<Planned> {
+    const { cache, now } = this.#options;
+    const dataSource = cache.dataSources.get(namespace, name);
+    if (dataSource === undefined) return { plan: () => [] };
+    const source = lookUpDataSource(dataSource, cache);
+    const mayObserveSource = await mayObserve(dataSource, undefined, source, this.#options);
+    return {
+      plan: () => planDataSource({ dataSource, source, mayObserveSource, lookup: cache, now: new Date(now()) }),
+    };
+  }
+
+  async #prepareCron({ namespace, name }: NamespacedName, rejected: Rejection | undefined): Promise<Planned> {
+    const { cache, now } = this.#options;
     await this.#certificates.refresh(this.#facts.config);
-    const cron = cache.crons.get(unit.namespace, unit.name);
-    const rest = { now: new Date(now()), rejected, cluster: this.#facts };
-    return { plan: () => (cron === undefined ? [] : planCron(observeCron(cache, cron, rest))) };
+    const cron = cache.crons.get(namespace, name);
+    if (cron === undefined) return { plan: () => [] };
+    const { template, serviceAccountName = template.spec.serviceAccountName } = cron.spec;
+    const source = directSource({ metadata: cron.metadata, spec: template.spec });
+    const mayObserveSource = await mayObserve(cron, serviceAccountName, source, this.#options);
+    const grants = new Map<string | undefined, CloneGrant | undefined>();
+    for (const dataVolume of cloningDataVolumes(cache, cron)) {
+      const { namespace, name, uid } = dataVolume.metadata;
+      grants.set(uid, await grantOf(dataVolume, cache.claims.get(namespace, name), this.#options));
+    }
+    const rest = { now: new Date(now()), rejected, cluster: this.#facts, mayObserveSource };
+    return { plan: () => planCron(observeCron(cache, cron, rest, grants)) };
   }
 
   async #prepareDataVolume(
@@ -127,14 +150,14 @@ export class Reconciler {
     { namespace, name }: NamespacedName,
     rejected: Rejection | undefined,
   ): Promise<Planned> {
-    const { cache, now, progressOf, keyring } = this.#options;
+    const { cache, now, progressOf } = this.#options;
     const look = (told: Partial<Asides>): ObservedDataVolume => {
       const asides = { pending: undefined, ...told, rejected, progress: progressOf(key) };
       return observe(cache, { namespace, name, now: new Date(now()), asides, facts: this.#facts });
     };
     const first = look({});
     const { dataVolume, target, prime, worker } = first;
-    const verified = dataVolume && (await verifyGrant(dataVolume, keyring.keys.verifyingKey, first.now));
+    const verified = dataVolume && (await grantOf(dataVolume, target, this.#options));
     const plan = (told: Partial<Asides>) => (): readonly Action[] => {
       // The DataVolume may have been replaced while its grant was being verified.
       const isSame = cache.dataVolumes.get(namespace, name)?.metadata.uid === dataVolume?.metadata.uid;

@@ -78,7 +78,11 @@ function unitsOf(kind: CachedKind, object: KubeObject, cache: ClusterCache): rea
     case "DataVolume":
       return [importKey(namespace, name), ...ofCronImport(object), ...dependants("pvc", namespace, name, cache)];
     case "PersistentVolumeClaim":
-      return [...ofClaim(object as Claim, cache), ...dependants("pvc", namespace, name, cache)];
+      return [
+        ...ofClaim(object as Claim, cache),
+        ...ofCronImport(object),
+        ...dependants("pvc", namespace, name, cache),
+      ];
     case "Pod":
       return [...ofPod(object as Pod, cache), ...ofWriter(object as Pod, cache)];
     case "VolumeSnapshot":

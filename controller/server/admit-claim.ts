@@ -1,9 +1,11 @@
 /**
  * Completes a PVC that is labelled applyStorageProfile, as spec.storage of a DataVolume is completed.
  */
+import { storageSource } from "../api/clone-source.ts";
 import { CACHED_KINDS } from "../api/kinds.ts";
 import type { CachedKind, CachedKinds } from "../api/kinds.ts";
 import type { Claim } from "../api/kube.ts";
+import { isRestored } from "../api/metadata.ts";
 import { POPULATOR_KINDS } from "../api/names.ts";
 import type { ApiClient } from "../kube/api-client.ts";
 import { ClusterCache } from "../kube/cache.ts";
@@ -42,7 +44,11 @@ export async function admitClaim(
     size,
   );
   if ("refused" in rendered) throw new Denied(422, `The StorageProfile cannot be applied: ${rendered.refused}`);
-  return [{ op: "add", path: "/spec", value: rendered.spec }];
+  // The label is copied to restored PVCs, whose size is complete. Drivers refuse to restore into a larger one.
+  const isSized = size === undefined && (storageSource(claim)?.kind === "snapshot" || isRestored(claim));
+  return [
+    { op: "add", path: "/spec", value: isSized ? { ...rendered.spec, resources: storage.resources } : rendered.spec },
+  ];
 }
 
 /** Of the PVC or snapshot that the claim copies. It includes any overhead already. */

@@ -5,7 +5,7 @@ import type { DataImportCron, DataVolume } from "../api/cdi.ts";
 import type { Claim, KubeObject } from "../api/kube.ts";
 import { isMap } from "../api/merge-patch.ts";
 import { nextRun } from "../api/schedule.ts";
-import type { UserInfo } from "./access-review.ts";
+import type { UserInfo } from "../kube/access-review.ts";
 import { admitClaim } from "./admit-claim.ts";
 import { admitClone } from "./admit-clone.ts";
 import { Denied } from "./server-context.ts";
@@ -17,6 +17,7 @@ interface AdmissionRequest {
   readonly namespace: string;
   readonly userInfo: UserInfo;
   readonly object: KubeObject;
+  readonly oldObject?: unknown;
 }
 
 /** @param body an AdmissionReview @throws Denied if it is none */
@@ -42,12 +43,19 @@ async function respond(request: AdmissionRequest, context: ServerContext): Promi
 }
 
 async function admit(
-  { object: given, namespace, userInfo, operation }: AdmissionRequest,
+  { object: given, oldObject, namespace, userInfo, operation }: AdmissionRequest,
   context: ServerContext,
 ): Promise<readonly PatchOperation[]> {
   const object = { ...given, metadata: { ...given.metadata, namespace } };
-  if (object.kind === "DataVolume")
-    return await admitClone(object as DataVolume, userInfo, operation === "CREATE", context);
+  if (object.kind === "DataVolume") {
+    const isUpdate = operation !== "CREATE" && isMap(oldObject) && isMap(oldObject["metadata"]);
+    return await admitClone(
+      object as DataVolume,
+      isUpdate ? (oldObject as unknown as DataVolume) : undefined,
+      userInfo,
+      context,
+    );
+  }
   if (object.kind === "PersistentVolumeClaim") return await admitClaim(object as Claim, context);
   const { schedule } = (object as DataImportCron).spec;
   if (typeof schedule !== "string" || schedule === "") return [];

@@ -3,6 +3,7 @@
  */
 import assert from "node:assert/strict";
 import type { DataVolume, DataVolumeSource } from "../../controller/api/cdi.ts";
+import { directSource } from "../../controller/api/clone-source.ts";
 import type { CloneGrant } from "../../controller/api/clone-source.ts";
 import type { Claim, ClaimSpec, SnapshotClass, Volume } from "../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../controller/api/names.ts";
@@ -59,12 +60,15 @@ export function transferInto(storageClassName: string, source: DataVolumeSource,
 export interface RunOptions {
   /** Called before each change; true: the controller is killed, and returns when the cluster is at rest. */
   readonly disturb?: (at: number) => boolean | void;
+  /** Without a source: for the one that the DataVolume names. */
   readonly grant?: CloneGrant | undefined;
 }
 
 /** Until nothing happens any more. @returns the number of changes, and the DataVolume's phases */
 export function runToRest(cluster: ClusterModel, options: RunOptions = {}) {
-  const { disturb = () => false, grant } = options;
+  const { disturb = () => false } = options;
+  const asked = cluster.find<DataVolume>("DataVolume", NAME);
+  const grant = options.grant && { source: asked && directSource(asked), ...options.grant };
   const phases = new Set<string>();
   const issued = new Set<string>();
   let changes = 0;

@@ -10,6 +10,8 @@ import type { MergePatch } from "../../api/merge-patch.ts";
 /** Changes to the annotations or labels of an object; undefined removes. */
 export type MapChange = Readonly<Record<string, string | undefined>>;
 
+const DATA_KINDS: readonly string[] = ["PersistentVolumeClaim", "VolumeSnapshot", "DataVolume"];
+
 export class ActionList {
   readonly #actions: Action[] = [];
 
@@ -26,6 +28,12 @@ export class ActionList {
   }
 
   delete(object: KubeObject): void {
+    if (DATA_KINDS.includes(object.kind)) throw new Error(`a ${object.kind} must be deleted through deleteData`);
+    this.deleteUnchecked(object);
+  }
+
+  /** For deleteData alone. */
+  deleteUnchecked(object: KubeObject): void {
     const { uid } = object.metadata;
     if (uid === undefined) throw new Error(`${object.kind} ${object.metadata.name} does not exist yet`);
     if (this.#actions.some((action) => action.do === "delete" && sameKey(action.object, keyOf(object)))) return;

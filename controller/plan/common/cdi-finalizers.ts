@@ -2,7 +2,6 @@
  * Releases the finalizers that CDI left on unfinished clones and on DataImportCrons, which would block their deletion for ever. decant sets none.
  */
 import type { KubeObject } from "../../api/kube.ts";
-import { isLeaving } from "../../api/metadata.ts";
 import { GROUP } from "../../api/names.ts";
 import type { ActionList } from "./action-list.ts";
 
@@ -10,11 +9,7 @@ const FINALIZERS = ["dataVolumeFinalizer", "clonePopulator", "cloneSource", "dat
   (name) => `${GROUP}/${name}`,
 );
 
-export function releaseCdiFinalizers(list: ActionList, ...objects: readonly (KubeObject | undefined)[]): void {
-  for (const object of objects) {
-    const finalizers = object?.metadata.finalizers;
-    if (object === undefined || finalizers === undefined || !isLeaving(object)) continue;
-    const kept = finalizers.filter((name) => !FINALIZERS.includes(name));
-    list.patch(object, { metadata: { finalizers: kept } }, { checked: true });
-  }
+export function releaseCdiFinalizers(list: ActionList, object: KubeObject): void {
+  const finalizers = object.metadata.finalizers?.filter((name) => !FINALIZERS.includes(name));
+  if (finalizers !== undefined) list.patch(object, { metadata: { finalizers } }, { checked: true });
 }

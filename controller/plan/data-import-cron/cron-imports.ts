@@ -1,140 +1,87 @@
 /**
- * The imports of a DataImportCron: one DataVolume per digest, kept as it is or as a snapshot, and collected when outdated.
+ * The imports of a DataImportCron. Each is the DataVolume, PVC and snapshot of one name, in any combination: a snapshot replaces
+ * the other two, a restore brings them back one by one, and an orphaning delete leaves the PVC alone.
  */
-import type { DataImportCron, DataVolume, StorageProfile } from "../../api/cdi.ts";
-import { sourceKey } from "../../api/clone-source.ts";
+import type { DataVolume } from "../../api/cdi.ts";
+import { asSource } from "../../api/clone-source.ts";
 import type { CloneSource } from "../../api/clone-source.ts";
-import { defined } from "../../api/defined.ts";
-import type { KubeObject, ObjectMeta, Snapshot, StringMap } from "../../api/kube.ts";
+import type { Claim, Snapshot } from "../../api/kube.ts";
 import { annotationsOf, isLeaving } from "../../api/metadata.ts";
-import { ANNOTATIONS, API_VERSION, LABELS } from "../../api/names.ts";
-import { controllerReference } from "../../api/ownership.ts";
-import { timeText } from "../../api/time.ts";
-import type { ActionList } from "../common/action-list.ts";
-import { kubevirtLabels } from "../common/kubevirt-labels.ts";
-import { ownLabels } from "../common/own-labels.ts";
-import { snapshotOf } from "../common/snapshots.ts";
-import { defaultClass, findClass, profileOf } from "../common/storage-class.ts";
+import { ANNOTATIONS } from "../../api/names.ts";
+import { controllerOf, isControlledBy } from "../../api/ownership.ts";
+import { findCondition } from "../common/condition-times.ts";
+import { isMadeFor } from "../common/delete-data.ts";
+import type { DataObject } from "../common/delete-data.ts";
+import { isPopulated } from "../data-volume/claim-to-fill.ts";
 import type { ObservedCron } from "./observed-cron.ts";
 
-const DIGEST = /^(?:sha256:[0-9a-f]{12,64}|uid:[0-9a-f-]{36})$/;
-const SUFFIX = /^-[0-9a-f]{12}$/;
-const DEFAULT_IMPORTS_TO_KEEP = 3;
+export type SourceFormat = CloneSource["kind"];
 
-/** An outdated import that a clone still reads is looked at again after this long. */
-const IN_USE_RETRY_MS = 30_000;
-
-/** Undefined for a text that is no digest. */
-export function importName({ spec }: DataImportCron, digest: string | undefined): string | undefined {
-  if (digest === undefined || !DIGEST.test(digest)) return undefined;
-  return `${spec.managedDataSource}-${digest.replace(/^.*:/, "").replaceAll("-", "").slice(0, 12)}`;
+export interface CronImport {
+  readonly name: string;
+  readonly dataVolume: DataVolume | undefined;
+  readonly claim: Claim | undefined;
+  readonly snapshot: Snapshot | undefined;
+  /** What can be cloned right now. */
+  readonly ready: Readonly<Record<SourceFormat, CloneSource | undefined>>;
+  readonly lastUse: string;
 }
 
-/** The label alone is not enough: an object must also have the name that this cron would give it. */
-export function importsOf({ cron, labelled }: ObservedCron): readonly (DataVolume | Snapshot)[] {
-  const prefix = cron.spec.managedDataSource;
-  return labelled.filter(({ metadata: { name } }) => name.startsWith(prefix) && SUFFIX.test(name.slice(prefix.length)));
-}
-
-export function sourceOfImport({ kind, metadata: { namespace = "", name } }: DataVolume | Snapshot): CloneSource {
-  return { kind: kind === "DataVolume" ? "pvc" : "snapshot", namespace, name };
-}
-
-export function isFinished(object: DataVolume | Snapshot): boolean {
-  if (isLeaving(object)) return false;
-  return object.kind === "DataVolume" ? object.status?.phase === "Succeeded" : object.status?.readyToUse === true;
-}
-
-export function newestFirst(a: KubeObject, b: KubeObject): number {
-  const lastUse = (object: KubeObject): string => annotationsOf(object)[ANNOTATIONS.lastUseTime] ?? "";
-  return lastUse(b).localeCompare(lastUse(a));
-}
-
-/** What the cron makes goes with it only if its retention policy says so. */
-export function cronMetadata({ cron, cluster }: ObservedCron, name: string, labels: StringMap = {}): ObjectMeta {
-  const ownerReferences =
-    cron.spec.retentionPolicy === "None" ? [{ ...controllerReference(cron), controller: false }] : undefined;
-  return {
-    name,
-    ...defined({ namespace: cron.metadata.namespace, ownerReferences }),
-    labels: {
-      ...ownLabels(cluster.settings),
-      ...kubevirtLabels(cron),
-      ...labels,
-      [LABELS.dataImportCron]: cron.metadata.name,
-    },
-  };
-}
-
-/** Of the storage class that the imports get. */
-export function cronProfile({ cron, cluster }: ObservedCron): StorageProfile | undefined {
-  const { pvc, storage } = cron.spec.template.spec;
-  const named = (pvc ?? storage)?.storageClassName;
-  const found =
-    named === undefined && pvc === undefined ? defaultClass(cluster, "kubevirt") : findClass(cluster, named);
-  return profileOf(found?.metadata.name, cluster);
-}
-
-export function importDataVolume(observed: ObservedCron, name: string, digest: string): DataVolume {
-  const { template, serviceAccountName } = observed.cron.spec;
-  const { source, storage } = template.spec;
-  const url = source?.registry?.url?.replace(/@.*$/, "").replace(/:[^/:]*$/, "");
-  const needsOneNode = annotationsOf(cronProfile(observed))[ANNOTATIONS.cronUsesReadWriteOnce] === "true";
-  const annotations = {
-    ...template.metadata?.annotations,
-    [ANNOTATIONS.immediateBind]: "true",
-    [ANNOTATIONS.desiredDigest]: digest,
-    [ANNOTATIONS.lastUseTime]: timeText(observed.now),
-  };
-  return {
-    apiVersion: API_VERSION,
-    kind: "DataVolume",
-    metadata: { ...cronMetadata(observed, name, template.metadata?.labels), annotations },
-    spec: {
-      ...template.spec,
-      ...defined({ serviceAccountName }),
-      ...(url === undefined ? {} : { source: { registry: { ...source?.registry, url: `${url}@${digest}` } } }),
-      ...(needsOneNode && storage !== undefined ? { storage: { accessModes: ["ReadWriteOnce"], ...storage } } : {}),
-    },
-  };
-}
-
-export function importSnapshot(observed: ObservedCron, dataVolume: DataVolume): Snapshot {
-  const { namespace, name } = dataVolume.metadata;
-  const claim = observed.lookup.get("PersistentVolumeClaim", namespace, name);
-  const profile = profileOf(claim?.spec.storageClassName, observed.cluster);
-  const annotations = {
-    [ANNOTATIONS.lastUseTime]: timeText(observed.now),
-    [ANNOTATIONS.sourceVolumeMode]: claim?.spec.volumeMode ?? "Filesystem",
-  };
-  const metadata = { ...cronMetadata(observed, name, kubevirtLabels(dataVolume, claim)), annotations };
-  return snapshotOf(
-    metadata,
-    name,
-    annotationsOf(profile)[ANNOTATIONS.cronSnapshotClass] ?? profile?.status?.snapshotClass,
+/** Most recently used first. */
+export function importsOf({ cron, labelled, lookup }: ObservedCron): readonly CronImport[] {
+  const groups = Map.groupBy(
+    labelled.filter((object) => isMadeFor(object, cron)),
+    ({ metadata }) => metadata.name,
   );
+  const imports = [...groups].flatMap(([name, objects]): CronImport[] => {
+    const dataVolume = objects.find((object) => object.kind === "DataVolume");
+    const snapshot = objects.find((object) => object.kind === "VolumeSnapshot");
+    const found = lookup.get("PersistentVolumeClaim", cron.metadata.namespace, name);
+    const isOwned = found !== undefined && dataVolume !== undefined && isControlledBy(found, dataVolume);
+    const claim =
+      isOwned || (found && objects.includes(found) && controllerOf(found) === undefined) ? found : undefined;
+    const parts = [dataVolume, claim, snapshot].filter((object) => object !== undefined);
+    const hasDisk =
+      claim === undefined || isOwned
+        ? dataVolume?.status?.phase === "Succeeded"
+        : claim.status?.phase === "Bound" && isPopulated(claim, lookup);
+    const place = { namespace: cron.metadata.namespace ?? "", name };
+    const ready = {
+      pvc: hasDisk && !isLeaving(dataVolume) && !isLeaving(claim) ? ({ kind: "pvc", ...place } as const) : undefined,
+      snapshot: snapshot?.status?.readyToUse === true && !isLeaving(snapshot) ? asSource(snapshot) : undefined,
+    };
+    const lastUse = parts
+      .map((object) => annotationsOf(object)[ANNOTATIONS.lastUseTime] ?? "")
+      .sort()
+      .at(-1);
+    return lastUse === undefined ? [] : [{ name, dataVolume, claim, snapshot, ready, lastUse }];
+  });
+  return imports.sort((a, b) => b.lastUse.localeCompare(a.lastUse));
 }
 
-/** @param kept the sources that must stay: the newest import, and what the DataSource names */
-export function collectGarbage(
-  list: ActionList,
-  observed: ObservedCron,
-  kept: readonly (CloneSource | undefined)[],
-): void {
-  const { garbageCollect, importsToKeep = DEFAULT_IMPORTS_TO_KEEP } = observed.cron.spec;
-  const finished = importsOf(observed).filter(isFinished);
-  const isKept = (object: DataVolume | Snapshot): boolean =>
-    kept.some((source) => source && sourceKey(source) === sourceKey(sourceOfImport(object)));
-  const hasSnapshot = ({ kind, metadata }: KubeObject): boolean =>
-    kind === "DataVolume" && finished.some((other) => other.kind !== kind && other.metadata.name === metadata.name);
-  const ranked = finished
-    .filter((object) => !hasSnapshot(object))
-    .sort((a, b) => Number(isKept(b)) - Number(isKept(a)) || newestFirst(a, b));
-  const outdated = garbageCollect === "Never" ? [] : ranked.slice(importsToKeep);
+export function objectsOf({ dataVolume, claim, snapshot }: CronImport): readonly DataObject[] {
+  return [dataVolume, claim, snapshot].filter((object) => object !== undefined);
+}
 
-  for (const object of [...finished.filter(hasSnapshot), ...outdated]) {
-    if (isKept(object)) continue;
-    if (observed.isBeingCloned(sourceOfImport(object))) list.again(IN_USE_RETRY_MS);
-    else list.delete(object);
+/** In the wanted format if possible. */
+export function readySource({ ready }: CronImport, format: SourceFormat): CloneSource | undefined {
+  return ready[format] ?? ready.pvc ?? ready.snapshot;
+}
+
+/** Why its DataVolume or PVC makes no progress, if it says so. */
+export function troubleOf({ name, dataVolume, claim }: CronImport): string | undefined {
+  if (dataVolume === undefined) {
+    const annotations = annotationsOf(claim);
+    const hasEnded = (annotations[ANNOTATIONS.terminal] ?? annotations[ANNOTATIONS.importFatalError]) !== undefined;
+    const message = hasEnded ? annotations[ANNOTATIONS.runningMessage] : annotations[ANNOTATIONS.warned];
+    return message && `PVC ${name}: ${message}`;
   }
+  const ordinary = [undefined, "Pending", "Completed"];
+  const trouble = ["Running", "Bound"]
+    .map((type) => findCondition(dataVolume.status?.conditions, type))
+    .find(
+      (condition) =>
+        condition?.status === "False" && condition.message !== undefined && !ordinary.includes(condition.reason),
+    );
+  return trouble && `DataVolume ${name}: ${trouble.message}`;
 }

@@ -1,20 +1,23 @@
 /**
  * What the plan of one DataImportCron may know.
  */
-import type { DataImportCron, DataVolume } from "../../api/cdi.ts";
+import type { DataImportCron } from "../../api/cdi.ts";
 import type { CloneSource } from "../../api/clone-source.ts";
 import type { Lookup } from "../../api/kinds.ts";
-import type { Snapshot } from "../../api/kube.ts";
+import type { KubeObject } from "../../api/kube.ts";
 import type { ClusterFacts } from "../common/cluster-facts.ts";
+import type { DataObject } from "../common/delete-data.ts";
 import type { Rejection } from "../common/rejection.ts";
 
 export interface ObservedCron {
   readonly now: Date;
   readonly cron: DataImportCron;
-  /** The DataVolumes and snapshots that carry its label. */
-  readonly labelled: readonly (DataVolume | Snapshot)[];
-  /** Whether an unfinished clone needs a source. */
-  readonly isBeingCloned: (source: CloneSource) => boolean;
+  /** The DataVolumes, PVCs and snapshots that carry its label. */
+  readonly labelled: readonly DataObject[];
+  /** The permitted, unfinished clones of a source: DataVolumes, or PVCs that have none. */
+  readonly clonesOf: (source: CloneSource) => readonly KubeObject[];
+  /** False for a source PVC in another namespace that the cron's service account may not clone. */
+  readonly mayObserveSource: boolean;
   readonly rejected: Rejection | undefined;
   readonly lookup: Lookup;
   readonly cluster: ClusterFacts;

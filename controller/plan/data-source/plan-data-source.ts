@@ -3,28 +3,52 @@
  */
 import type { Action } from "../../api/action.ts";
 import type { DataSource } from "../../api/cdi.ts";
-import { lookUpDataSource } from "../../api/clone-source.ts";
+import { isSameSource, directSource } from "../../api/clone-source.ts";
 import type { Blocker, CloneSource } from "../../api/clone-source.ts";
 import type { Lookup } from "../../api/kinds.ts";
 import type { KubeObject } from "../../api/kube.ts";
 import { isLeaving } from "../../api/metadata.ts";
+import { controllerOf } from "../../api/ownership.ts";
 import { ActionList } from "../common/action-list.ts";
 import { conditionsWith, finding } from "../common/condition-times.ts";
 import { kubevirtLabels } from "../common/kubevirt-labels.ts";
 import { replacingPatch } from "../common/replacing-patch.ts";
+import { isPopulated } from "../data-volume/claim-to-fill.ts";
 
-export function planDataSource(dataSource: DataSource, lookup: Lookup, now: Date): readonly Action[] {
+export interface ObservedDataSource {
+  readonly now: Date;
+  readonly dataSource: DataSource;
+  /** What its spec resolves to. */
+  readonly source: CloneSource | Blocker;
+  /** False for a source in another namespace that this one has no permission to clone. */
+  readonly mayObserveSource: boolean;
+  readonly lookup: Lookup;
+}
+
+/** A user may have a permission that the service account lacks, and a clone waits for its source anyway. */
+const UNCHECKED = "The source is not checked, because this namespace's default service account may not clone it";
+
+export function planDataSource({
+  dataSource,
+  source,
+  mayObserveSource,
+  lookup,
+  now,
+}: ObservedDataSource): readonly Action[] {
   if (isLeaving(dataSource)) return [];
-  const source = lookUpDataSource(dataSource, lookup);
-  const found = "reason" in source ? source : readySource(source, lookup);
+  const found = "reason" in source ? source : mayObserveSource ? readySource(source, lookup) : [];
   const isReady = !("reason" in found) && !("reason" in source);
   const ready =
     "reason" in found
       ? finding("Ready", "False", found.reason, found.message)
-      : finding("Ready", "True", "Ready", "DataSource is ready to be consumed");
+      : finding("Ready", "True", "Ready", mayObserveSource ? "DataSource is ready to be consumed" : UNCHECKED);
+  // Clients take a new transition time for a new source.
+  const before = directSource({ metadata: dataSource.metadata, spec: { source: dataSource.status?.source ?? {} } });
+  const hasMoved = isReady && !isSameSource(source, before);
+  const conditions = dataSource.status?.conditions?.filter(({ type }) => !hasMoved || type !== "Ready");
   const status = {
     source: isReady ? { [source.kind]: { namespace: source.namespace, name: source.name } } : undefined,
-    conditions: conditionsWith([ready], dataSource.status?.conditions, now),
+    conditions: conditionsWith([ready], conditions, now),
   };
 
   const list = new ActionList();
@@ -49,6 +73,9 @@ function readySource(
   const dataVolume = lookup.get("DataVolume", namespace, name);
   const claim = lookup.get("PersistentVolumeClaim", namespace, name);
   const phase = dataVolume === undefined ? "Succeeded" : (dataVolume.status?.phase ?? "Pending");
+  // A restored or orphaned PVC can be cloned before a DataVolume of its name adopts it.
+  if (claim?.status?.phase === "Bound" && controllerOf(claim) === undefined && isPopulated(claim, lookup))
+    return [dataVolume, claim];
   if (phase !== "Succeeded") return { reason: phase, message: `Import DataVolume phase ${phase}` };
   return claim === undefined ? { reason: "NotFound", message: "PVC not found" } : [dataVolume, claim];
 }

@@ -5,6 +5,7 @@
 import type { DataVolume } from "../../api/cdi.ts";
 import { cloneObjectNames, cloneTargetUid } from "../../api/clone-objects.ts";
 import { recordedSource } from "../../api/clone-source.ts";
+import type { Lookup } from "../../api/kinds.ts";
 import type { Claim } from "../../api/kube.ts";
 import { annotationsOf } from "../../api/metadata.ts";
 import { ANNOTATIONS, GROUP, operationOfKind, primeName } from "../../api/names.ts";
@@ -26,7 +27,7 @@ export function operationOf(target: Claim | undefined): Operation | undefined {
   const has = (...names: string[]): boolean => names.some((name) => annotationsOf(target)[name] !== undefined);
   if (has(ANNOTATIONS.externalPopulation)) return undefined;
   if (has(ANNOTATIONS.importSource, ANNOTATIONS.importEndpoint)) return "import";
-  if (has(ANNOTATIONS.cloneRequest, ANNOTATIONS.cloneSource)) return "clone";
+  if (has(ANNOTATIONS.cloneRequest) || (target !== undefined && recordedSource(target) !== undefined)) return "clone";
   return has(ANNOTATIONS.uploadTarget) ? "upload" : undefined;
 }
 
@@ -74,6 +75,19 @@ export function isFilled(claim: Claim): boolean {
 export function isCloned(target: Claim | undefined): boolean {
   const annotations = annotationsOf(target);
   return annotations[ANNOTATIONS.clonePhase] === "Succeeded" || annotations[ANNOTATIONS.cloneOf] === "true";
+}
+
+/** It is ours to fill, and nothing says that it has been filled. */
+export function isAwaitingData(claim: Claim): boolean {
+  if (operationOf(claim) === undefined || annotationsOf(claim)[ANNOTATIONS.populatedFor] !== undefined) return false;
+  return !isFilled(claim) && !isCloned(claim);
+}
+
+/** A PVC's own DataVolume knows best; one that only has its name says nothing about it. */
+export function isPopulated(claim: Claim, lookup: Lookup): boolean {
+  const dataVolume = lookup.get("DataVolume", claim.metadata.namespace, claim.metadata.name);
+  const isOwner = dataVolume !== undefined && isControlledBy(claim, dataVolume);
+  return isOwner ? dataVolume.status?.phase === "Succeeded" : !isAwaitingData(claim);
 }
 
 /** A finished clone that was taken over from CDI, however CDI made it. It is never copied again. */

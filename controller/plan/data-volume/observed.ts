@@ -24,8 +24,8 @@ export interface ObservedDataVolume {
   /** The worker pod of the claim to fill: the prime if there is one, else the target. */
   readonly worker: Pod | undefined;
   /**
-   * Workers of terminating primes that belonged to earlier PVCs of this name. The garbage collector never deletes them: it waits
-   * for the prime, which waits for its pod. They cause this import to be planned.
+   * Workers that nothing else would delete: those of an operation that their PVC no longer asks for, and those of terminating
+   * primes of earlier PVCs of this name. The garbage collector waits for the PVC, which waits for its pod.
    */
   readonly orphans: readonly Pod[];
   readonly scratch: Claim | undefined;

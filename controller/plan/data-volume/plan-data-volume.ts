@@ -3,9 +3,11 @@
  * be killed after any action.
  */
 import type { Action } from "../../api/action.ts";
+import { isLeaving } from "../../api/metadata.ts";
 import { releaseCdiFinalizers } from "../common/cdi-finalizers.ts";
 import { operationOf } from "./claim-to-fill.ts";
-import { removeTemporaryObjects } from "./clone/clean-up.ts";
+import { removeTemporaryObjects, removeCdiCloneSource } from "./clone/clean-up.ts";
+import { narrowGrant, recordGrantUse } from "./clone/grant.ts";
 import { planClone, planCloneEnd } from "./clone/plan-clone.ts";
 import { planSizeDetection } from "./clone/size-detection.ts";
 import { DataVolumeDraft } from "./draft.ts";
@@ -13,6 +15,7 @@ import { planHandover } from "./handover/handover.ts";
 import { copyPrimeEvents } from "./handover/mirror.ts";
 import type { ObservedDataVolume } from "./observed.ts";
 import { planPrime } from "./prime/prime.ts";
+import { dropCopiedState, markRecordedState } from "./recorded-state.ts";
 import { planStatus } from "./status/status.ts";
 import { planTarget } from "./target/target.ts";
 import { planUpload } from "./upload/plan-upload.ts";
@@ -21,24 +24,27 @@ import { planWorker } from "./worker/plan-worker.ts";
 /** Each step sees the effects of the earlier ones. */
 const STEPS: readonly ((draft: DataVolumeDraft) => void)[] = [
   copyPrimeEvents,
+  recordGrantUse,
+  dropCopiedState,
   planTarget,
   planFill,
   planHandover,
   planCloneEnd,
+  markRecordedState,
   planStatus,
   removeTemporaryObjects,
   planSizeDetection,
-  (draft) => releaseCdiFinalizers(draft, draft.now.target, draft.now.dataVolume),
+  releaseFromCdi,
 ];
 
 /** Kinds whose rejected changes the steps handle themselves. */
-const HANDLED_KINDS = ["PersistentVolume", "ConfigMap"];
+const HANDLED_KINDS = ["PersistentVolume", "ConfigMap", "VolumeCloneSource"];
 
 export function planDataVolume(observed: ObservedDataVolume): readonly Action[] {
   const draft = new DataVolumeDraft(observed);
   const refused = refusedChange(observed);
   if (refused === undefined) {
-    for (const step of STEPS) step(draft);
+    if (!narrowGrant(draft)) for (const step of STEPS) step(draft);
   } else {
     draft.problem("ErrChangeRefused", refused, { condition: "Running" });
     planStatus(draft);
@@ -53,6 +59,16 @@ function planFill(draft: DataVolumeDraft): void {
   if (operation === "upload") return planUpload(draft);
   planPrime(draft);
   planWorker(draft);
+}
+
+/** CDI's finalizers give the steps above the time to remove its temporary objects. */
+function releaseFromCdi(draft: DataVolumeDraft): void {
+  const { target, dataVolume } = draft.now;
+  const isOver = dataVolume?.status?.phase === "Succeeded";
+  for (const object of [target, dataVolume]) {
+    if (object !== undefined && (isOver || isLeaving(object))) releaseCdiFinalizers(draft, object);
+  }
+  removeCdiCloneSource(draft);
 }
 
 /**

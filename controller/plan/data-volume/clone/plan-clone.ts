@@ -4,10 +4,11 @@
  */
 import type { CloneStrategy } from "../../../api/cdi.ts";
 import { cloneObjectNames } from "../../../api/clone-objects.ts";
-import { parseSourceKey, recordedSource, sourceKey } from "../../../api/clone-source.ts";
+import { parseSourceKey, recordedSource, sourceKey, isSameSource } from "../../../api/clone-source.ts";
 import type { Blocker, CloneSource } from "../../../api/clone-source.ts";
 import { defined } from "../../../api/defined.ts";
-import type { Claim } from "../../../api/kube.ts";
+import type { Lookup } from "../../../api/kinds.ts";
+import type { Claim, KubeObject } from "../../../api/kube.ts";
 import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/ownership.ts";
@@ -35,15 +36,8 @@ import { provideCertificate } from "../worker/transfer-pod.ts";
 import { isWorkerOf } from "../worker/worker-removal.ts";
 import { checkFit } from "./clone-target.ts";
 import { planCopy, stopCopy } from "./copy.ts";
-import {
-  SOURCE_RETRY_MS,
-  checkPermission,
-  checkPopulated,
-  contentOf,
-  findSource,
-  requestedSource,
-  withoutSource,
-} from "./source.ts";
+import { checkTemporaryObject, checkPermission } from "./permission.ts";
+import { SOURCE_RETRY_MS, checkPopulated, contentOf, findSource, requestedSource, withoutSource } from "./source.ts";
 import type { FoundSource } from "./source.ts";
 import { planStorageClone } from "./storage-clone.ts";
 import { chooseStrategy } from "./strategy.ts";
@@ -85,6 +79,30 @@ export function planCloneEnd(draft: DataVolumeDraft): void {
   if (isBound) draft.annotate(target, { [ANNOTATIONS.cloneOf]: "true" });
 }
 
+/** The source that a permitted clone still needs, which must therefore not be deleted. */
+export function neededSource(now: ObservedDataVolume): CloneSource | undefined {
+  const { dataVolume, target, grant } = now;
+  let source: CloneSource | Blocker | undefined;
+  if (target !== undefined) {
+    const isNeeded = operationOf(target) === "clone" && needsClone(now, target);
+    source = isNeeded ? (grant?.source ?? recordedSource(target)) : undefined;
+  } else if (dataVolume !== undefined && annotationsOf(dataVolume)[ANNOTATIONS.prePopulated] === undefined) {
+    source = requestedOperation(dataVolume) === "clone" ? requestedSource(dataVolume, now) : undefined;
+  }
+  return source === undefined || "reason" in source || checkPermission(source, now) !== undefined ? undefined : source;
+}
+
+/** By name, since the clone uses whatever has the name, with or without our label. */
+function currentObjects({ namespace }: CloneSource, target: Claim, lookup: Lookup): readonly KubeObject[] {
+  const names = cloneObjectNames(target.metadata.uid ?? "");
+  return [
+    lookup.get("PersistentVolumeClaim", namespace, names.claim),
+    lookup.get("PersistentVolumeClaim", namespace, names.restored),
+    lookup.get("VolumeSnapshot", namespace, names.snapshot),
+    lookup.get("Pod", namespace, names.sender),
+  ].filter((object) => object !== undefined);
+}
+
 function needsClone(now: ObservedDataVolume, target: Claim): boolean {
   if (target.metadata.uid === undefined || isLeaving(target) || isLeaving(now.dataVolume)) return false;
   const claim = claimToFill(now);
@@ -95,11 +113,17 @@ function needsClone(now: ObservedDataVolume, target: Claim): boolean {
 function advance(draft: DataVolumeDraft, target: Claim): CloneProgress {
   const { cluster, lookup } = draft.now;
   const phase = "Pending";
-  const recorded = recordedSource(target) ?? recordSource(draft, target);
+  const recorded = recordSource(draft, target);
   const source = "reason" in recorded ? recorded : findSource(recorded, draft.now);
   if ("reason" in source) return { phase, blocker: source };
   const unfinished = source.kind === "pvc" ? checkPopulated(source, lookup) : undefined;
   if (unfinished !== undefined) return { phase, blocker: unfinished };
+
+  // The clean-up step removes them, and the clone then starts again.
+  const stale = currentObjects(source, target, lookup).find(
+    (object) => checkTemporaryObject(object, draft.now) !== undefined,
+  );
+  if (stale !== undefined) return { phase, blocker: checkTemporaryObject(stale, draft.now) };
 
   const readiness =
     fillPath(target) === "populator" ? primeReadiness(target, cluster) : inPlaceReadiness(target, draft.now);
@@ -118,7 +142,7 @@ function advance(draft: DataVolumeDraft, target: Claim): CloneProgress {
     if (draft.now.prime === undefined) return { phase };
   }
 
-  const strategy = fixStrategy(draft, target, source);
+  const strategy = fixStrategy(draft, draft.now.target ?? target, source);
   if (typeof strategy !== "string") return { phase, blocker: strategy };
   const names = cloneObjectNames(target.metadata.uid ?? "");
   const clone: Clone = {
@@ -135,12 +159,18 @@ function inPlaceReadiness(target: Claim, now: ObservedDataVolume): Readiness {
   return mayFill(target, now) ? { is: "ready" } : { is: "waiting" };
 }
 
-/** For a target that this controller did not create: one made by hand, or by CDI. */
+/** The record stays, unless a grant names another source. A target made by hand or by CDI has none at first. */
 function recordSource(draft: DataVolumeDraft, target: Claim): CloneSource | Blocker {
-  const source = askedSource(draft, target);
+  const recorded = recordedSource(target);
+  const source = draft.now.grant?.source ?? recorded ?? askedSource(draft, target);
   const blocker = "reason" in source ? source : checkPermission(source, draft.now);
   if ("reason" in source || blocker !== undefined) return blocker ?? source;
-  draft.annotate(target, { [ANNOTATIONS.cloneSource]: sourceKey(source) });
+  if (isSameSource(source, recorded)) return source;
+  draft.annotate(target, {
+    [ANNOTATIONS.cloneSource]: sourceKey(source),
+    [ANNOTATIONS.writtenOn]: target.metadata.uid,
+    ...(recorded === undefined ? {} : { [ANNOTATIONS.cloneType]: undefined }),
+  });
   return source;
 }
 

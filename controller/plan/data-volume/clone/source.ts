@@ -3,23 +3,17 @@
  * message reveals the state of a PVC or snapshot in another namespace.
  */
 import type { ContentType, DataVolume } from "../../../api/cdi.ts";
-import {
-  covers,
-  describeSource,
-  directSource,
-  referencedDataSource,
-  lookUpDataSource,
-} from "../../../api/clone-source.ts";
+import { describeSource, directSource, referencedDataSource, lookUpDataSource } from "../../../api/clone-source.ts";
 import type { Blocker, CloneSource } from "../../../api/clone-source.ts";
 import type { Lookup } from "../../../api/kinds.ts";
 import type { Claim, Snapshot, SnapshotContent, Volume, VolumeMode } from "../../../api/kube.ts";
 import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
-import { isControlledBy } from "../../../api/ownership.ts";
 import { writtenClaims } from "../../../api/pods.ts";
 import { restoreSizeOf, snapshotNotReady } from "../../common/snapshots.ts";
-import { isCloned, isFilled, operationOf } from "../claim-to-fill.ts";
+import { isPopulated } from "../claim-to-fill.ts";
 import type { ObservedDataVolume } from "../observed.ts";
+import { checkPermission, unauthorized } from "./permission.ts";
 
 /** Changes of the source requeue its clones; this covers the rest, such as a snapshot's content. */
 export const SOURCE_RETRY_MS = 10_000;
@@ -45,33 +39,17 @@ export function withoutSource(message: string): Blocker {
 }
 
 /** What a DataVolume asks to copy. A grant that names a source pins it, wherever the DataSource has moved since. */
-export function requestedSource(dataVolume: DataVolume, { lookup, grant }: ObservedDataVolume): CloneSource | Blocker {
+export function requestedSource(dataVolume: DataVolume, now: ObservedDataVolume): CloneSource | Blocker {
+  const { lookup, grant } = now;
   const named = directSource(dataVolume) ?? grant?.source;
   if (named !== undefined) return named;
   const { namespace = "", name = "" } = referencedDataSource(dataVolume) ?? {};
   const dataSource = lookup.get("DataSource", namespace, name);
-  if (dataSource === undefined) return withoutSource(`DataSource ${namespace}/${name} does not exist`);
-  const resolved = lookUpDataSource(dataSource, lookup);
-  return "reason" in resolved
-    ? withoutSource(`DataSource ${namespace}/${name} is not ready: ${resolved.message}`)
-    : resolved;
-}
-
-export function checkPermission(
-  source: CloneSource,
-  { namespace, grant, dataVolume, target }: ObservedDataVolume,
-): Blocker | undefined {
-  if (source.namespace === namespace) return undefined;
-  const reason = "CloneUnauthorized";
-  if (dataVolume === undefined || (target !== undefined && !isControlledBy(target, dataVolume))) {
-    return { reason, message: "Only a DataVolume can clone from another namespace" };
-  }
-  if (covers(grant, source)) return undefined;
-  const remedy = `A user who has that permission can set the annotation ${ANNOTATIONS.cloneGrant} to "renew"`;
-  return {
-    reason,
-    message: `This DataVolume has no permission to clone from namespace ${source.namespace}. ${remedy}`,
-  };
+  const resolved = dataSource && lookUpDataSource(dataSource, lookup);
+  if (resolved !== undefined && !("reason" in resolved)) return resolved;
+  if (namespace !== now.namespace && grant?.namespace !== namespace) return unauthorized(namespace);
+  const state = resolved === undefined ? "does not exist" : `is not ready: ${resolved.message}`;
+  return withoutSource(`DataSource ${namespace}/${name} ${state}`);
 }
 
 export function findSource(source: CloneSource, now: ObservedDataVolume): FoundSource | Blocker {
@@ -79,7 +57,9 @@ export function findSource(source: CloneSource, now: ObservedDataVolume): FoundS
   const { kind, namespace, name } = source;
   const denied = checkPermission(source, now);
   if (denied !== undefined) return denied;
-  const missing = withoutSource(`The source ${describeSource(source)} does not exist`);
+  const missing = withoutSource(
+    `The source ${kind} ${name} doesn't exist in namespace ${namespace}: the clone starts when it does`,
+  );
   if (kind === "pvc") {
     const object = lookup.get("PersistentVolumeClaim", namespace, name);
     if (object !== undefined) return claimSource(object, lookup);
@@ -109,20 +89,10 @@ export function claimSource(object: Claim, lookup: Lookup): ClaimSource {
 
 /** A source that is still being filled would be copied half written. */
 export function checkPopulated(source: ClaimSource, lookup: Lookup): Blocker | undefined {
-  const { object, namespace, name } = source;
-  const dataVolume = lookup.get("DataVolume", namespace, name);
-  const isPopulated =
-    dataVolume !== undefined && isControlledBy(object, dataVolume)
-      ? dataVolume.status?.phase === "Succeeded"
-      : !isAwaitingData(object);
-  if (isPopulated && object.status?.phase === "Bound") return undefined;
-  const state = isPopulated ? "bound" : "populated";
+  const isFinished = isPopulated(source.object, lookup);
+  if (isFinished && source.object.status?.phase === "Bound") return undefined;
+  const state = isFinished ? "bound" : "populated";
   return { reason: "ImportPVCNotReady", message: `The source ${describeSource(source)} is not ${state} yet` };
-}
-
-function isAwaitingData(claim: Claim): boolean {
-  if (operationOf(claim) === undefined || annotationsOf(claim)[ANNOTATIONS.populatedFor] !== undefined) return false;
-  return !isFilled(claim) && !isCloned(claim);
 }
 
 /** Readers are tolerated. */

@@ -10,8 +10,10 @@ import type { Claim, ObjectMeta, ObjectReference, Volume } from "../../../api/ku
 import type { MergePatch } from "../../../api/merge-patch.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
+import { deleteData } from "../../common/delete-data.ts";
 import { warnOnce } from "../claim-events.ts";
 import { claimToFill, fillPath, isFilled, primePlace } from "../claim-to-fill.ts";
+import { checkTemporaryObject } from "../clone/permission.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import { mirrorPrime } from "./mirror.ts";
 import { endReservation, isMeantFor, reserveVolume, reservedVolume } from "./volume-reservation.ts";
@@ -29,6 +31,10 @@ export function planHandover(draft: DataVolumeDraft): void {
     else arrive(draft, target, prime);
     return;
   }
+  // A reservation shows that this check has passed.
+  const isReserved = reservedVolume(target.metadata, draft.now.promised) !== undefined;
+  const denied = prime === undefined || isReserved ? undefined : checkTemporaryObject(prime, draft.now);
+  if (denied !== undefined) return warnOnce(draft, target, denied.reason, denied.message);
   // A prime that this pass creates has no state to copy yet.
   if (prime?.metadata.uid !== undefined) mirrorPrime(draft, target, prime);
   handOver(draft, target, prime);
@@ -77,7 +83,7 @@ function arrive(draft: DataVolumeDraft, target: Claim, prime: Claim | undefined)
   // Wait until Kubernetes confirms the rebind; deleting the prime earlier could delete the PV.
   if (prime?.metadata.uid === undefined || prime.metadata.deletionTimestamp !== undefined) return;
   if (prime.status?.phase !== "Lost" || !isFilled(prime) || isRetained) return;
-  draft.delete(prime);
+  deleteData(draft, prime, { madeFor: "target", cause: "retired" }, draft.now.lookup);
 }
 
 /** The target was bound to another PV meanwhile. The filled one stays with its prime. */

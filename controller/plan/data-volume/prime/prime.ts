@@ -8,6 +8,7 @@ import type { Claim } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS, VOLUME_IMPORT_SOURCE } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/ownership.ts";
+import { deleteData } from "../../common/delete-data.ts";
 import { refusedCreation, rejectionReason } from "../../common/rejection.ts";
 import { tell, warnOnce } from "../claim-events.ts";
 import { fillPath } from "../claim-to-fill.ts";
@@ -82,7 +83,7 @@ export function restartElsewhere(draft: DataVolumeDraft, target: Claim, prime: C
   const { worker } = draft.now;
   if (worker !== undefined && worker.spec.nodeName === undefined) return;
   const { selectedNode } = readiness;
-  draft.delete(prime);
+  if (deleteData(draft, prime, { madeFor: "target", cause: "retired" }, draft.now.lookup).length > 0) return;
   draft.annotate(target, { [ANNOTATIONS.selectedNode]: undefined });
   tell(
     draft,

@@ -4,10 +4,12 @@
  */
 import type { DataVolume } from "../../../api/cdi.ts";
 import { defined } from "../../../api/defined.ts";
-import type { Claim } from "../../../api/kube.ts";
+import type { Claim, Volume } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS, INSTANCETYPE_LABELS, VOLUME_IMPORT_SOURCE } from "../../../api/names.ts";
 import { controllerOf, controllerReference, isControlledBy } from "../../../api/ownership.ts";
+import { deleteData, isMadeFor } from "../../common/delete-data.ts";
+import { operationOf } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import { isPopulatedFor, isSiblingClaim, requiresWork } from "./adoption.ts";
 import { populatorSourceOf } from "./import-source.ts";
@@ -55,13 +57,24 @@ function awaitVolume(draft: DataVolumeDraft, dataVolume: DataVolume, target: Cla
       [ANNOTATIONS.populatedFor]: dataVolume.metadata.name,
     });
     remember(draft, dataVolume, target);
-  } else if (wasProvisionedFor(target, draft.now.volume)) {
-    // An empty PV was provisioned instead; the next PVC may bind the right one.
-    draft.delete(target);
+  } else if (isEmpty(target, dataVolume, draft.now.volume)) {
+    // The next PVC may bind the right volume.
+    const [user] = deleteData(draft, target, { madeFor: dataVolume, cause: "retired" }, draft.now.lookup);
+    if (user === undefined) return;
+    const cause = `PVC ${target.metadata.name} is bound to the new volume ${volumeName} instead of an expected one`;
+    draft.problem("UnexpectedVolume", `${cause}, and is kept for ${user.kind} ${user.metadata.name}`);
   } else {
     const message = `PVC ${target.metadata.name} is bound to volume ${volumeName}, which is none of those that were expected`;
     draft.problem("UnexpectedVolume", message);
   }
+}
+
+/** A new PV was provisioned for it, and nothing has filled that. The list of volumes may be a copy from another PVC. */
+function isEmpty(target: Claim, dataVolume: DataVolume, volume: Volume | undefined): boolean {
+  const { dataSource, dataSourceRef } = target.spec;
+  const hasSource = operationOf(target) !== undefined || (dataSourceRef ?? dataSource) !== undefined;
+  const hasSucceeded = dataVolume.status?.phase === "Succeeded";
+  return !hasSource && !hasSucceeded && isMadeFor(target, dataVolume) && wasProvisionedFor(target, volume);
 }
 
 /** Metadata that is written, on either object, only once the PVC is filled. */

@@ -17,6 +17,7 @@ import {
   populatorSourceName,
 } from "../../../api/names.ts";
 import { controllerReference } from "../../../api/ownership.ts";
+import { RECORDED_STATE } from "../../../api/recorded-state.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
 import { preallocationFor } from "../../common/config-values.ts";
 import { importAnnotations } from "../../common/import-annotations.ts";
@@ -45,10 +46,9 @@ const STATE: ReadonlySet<string> = new Set<string>([
   ANNOTATIONS.prime,
   ANNOTATIONS.importPodName,
   ANNOTATIONS.uploadPodName,
-  ANNOTATIONS.uploadAddress,
   ANNOTATIONS.cloneGrant,
+  ANNOTATIONS.cloneGrantUsed,
   ANNOTATIONS.cloneRequest,
-  ANNOTATIONS.cloneSource,
   ANNOTATIONS.cloneOf,
   ANNOTATIONS.cloneType,
   ANNOTATIONS.clonePhase,
@@ -68,8 +68,8 @@ const STATE: ReadonlySet<string> = new Set<string>([
   ANNOTATIONS.boundMessage,
   ANNOTATIONS.boundReason,
   ANNOTATIONS.originalReclaimPolicy,
-  ANNOTATIONS.retried,
-  ANNOTATIONS.terminal,
+  ANNOTATIONS.writtenOn,
+  ...RECORDED_STATE,
 ]);
 
 export function usesPopulator(filling: Filling): boolean {

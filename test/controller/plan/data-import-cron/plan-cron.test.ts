@@ -6,7 +6,8 @@ import { POD_ROLES } from "../../../../controller/api/pods.ts";
 import { ClusterCache } from "../../../../controller/kube/cache.ts";
 import { findCondition } from "../../../../controller/plan/common/condition-times.ts";
 import { planCron } from "../../../../controller/plan/data-import-cron/plan-cron.ts";
-import { clusterFacts, observeCron } from "../../../../controller/reconcile/observe.ts";
+import { observeCron } from "../../../../controller/reconcile/observe-cron.ts";
+import { clusterFacts } from "../../../../controller/reconcile/observe.ts";
 import { ClusterModel } from "../../../support/cluster-model.ts";
 import { NAME, NAMESPACE, claim, dataVolume, facts, settings } from "../../../support/observed-import.ts";
 
@@ -32,7 +33,12 @@ function cronCluster(spec = {}, { crashes = false, objects = [] } = {}) {
     for (let passes = 0; passes < 50; passes++) {
       const cache = new ClusterCache();
       for (const object of model.all()) cache.apply(object);
-      const rest = { now: model.now, rejected: undefined, cluster: clusterFacts(cache, settings()) };
+      const rest = {
+        now: model.now,
+        rejected: undefined,
+        cluster: clusterFacts(cache, settings()),
+        mayObserveSource: true,
+      };
       const changes = planCron(observeCron(cache, cache.crons.get(NAMESPACE, "cron"), rest)).filter(
         (action) => "object" in action,
       );
@@ -108,7 +114,12 @@ describe("planCron", () => {
       labels: { [LABELS.dataImportCron]: "cron" },
       status: { phase: "Succeeded" },
     });
-    const reader = claim({ annotations: { [ANNOTATIONS.cloneSource]: `pvc/${NAMESPACE}/${nameOf(1)}` } });
+    const reader = claim({
+      annotations: {
+        [ANNOTATIONS.cloneSource]: `pvc/${NAMESPACE}/${nameOf(1)}`,
+        [ANNOTATIONS.writtenOn]: "target-uid",
+      },
+    });
     const { publish, patch, settle, names } = cronCluster({ importsToKeep: 1 }, { objects: [stranger, reader] });
     for (const digit of [1, 2, 3]) publish(digit);
     assert.deepEqual(names(), ["mine", nameOf(1), nameOf(3)]);

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { lookUpDataSource } from "../../../../controller/api/clone-source.ts";
 import { applyPatch } from "../../../../controller/api/merge-patch.ts";
 import { API_VERSION, LABELS } from "../../../../controller/api/names.ts";
 import { ClusterCache } from "../../../../controller/kube/cache.ts";
@@ -25,11 +26,16 @@ function planned(source, ...objects) {
   const cache = new ClusterCache();
   for (const object of objects) cache.apply(object);
   const before = { ...dataSource("os", source), status: { source: { snapshot: place("written-by-a-tenant") } } };
-  const after = planDataSource(before, cache, new Date()).reduce(
-    (object, { patch }) => applyPatch(object, patch),
-    before,
-  );
-  assert.deepEqual(planDataSource(after, cache, new Date()), [], "a second plan changes nothing");
+  const plan = (dataSource) =>
+    planDataSource({
+      dataSource,
+      source: lookUpDataSource(dataSource, cache),
+      mayObserveSource: true,
+      lookup: cache,
+      now: new Date(),
+    });
+  const after = plan(before).reduce((object, { patch }) => applyPatch(object, patch), before);
+  assert.deepEqual(plan(after), [], "a second plan changes nothing");
   return after;
 }
 

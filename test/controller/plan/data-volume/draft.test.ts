@@ -87,7 +87,7 @@ describe("DataVolumeDraft", () => {
   it("makes a patch after a delete one of its own", () => {
     const draft = draftOf();
     draft.annotate(prime, { first: "1" });
-    draft.delete(prime);
+    draft.deleteUnchecked(prime);
     draft.annotate(prime, { second: "2" });
     assert.deepEqual(
       outline(draft.actions).map((line) => line.split(" ")[0]),
@@ -106,7 +106,7 @@ describe("DataVolumeDraft", () => {
 
     draft.create(pod(), "worker");
     assert.equal(draft.now.worker?.kind, "Pod");
-    draft.delete(prime);
+    draft.deleteUnchecked(prime);
     assert.equal(draft.now.prime, undefined);
   });
 
@@ -122,7 +122,7 @@ describe("DataVolumeDraft", () => {
     const draft = draftOf();
     const created = unborn(claim({ name: "new" }));
     assert.throws(() => draft.annotate(created, { any: "1" }), /does not exist yet/);
-    assert.throws(() => draft.delete(created), /does not exist yet/);
+    assert.throws(() => draft.deleteUnchecked(created), /does not exist yet/);
   });
 
   it("keeps the first problem", () => {

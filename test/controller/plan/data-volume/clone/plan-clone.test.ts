@@ -40,7 +40,11 @@ const patch = (cluster, object, change) =>
 describe("a clone from another namespace", () => {
   for (const [what, grant] of [
     ["without a grant, as the first release stored it", undefined],
-    ["with a grant for another namespace", { namespace: "other" }],
+    [
+      "with a grant for another namespace",
+      { namespace: "other", source: { kind: "pvc", namespace: "other", name: "source" } },
+    ],
+    ["with a grant that was used for another PVC", { namespace: SOURCE_NAMESPACE, usedFor: "earlier-uid" }],
     [
       "with a grant for another PVC",
       { namespace: SOURCE_NAMESPACE, source: { kind: "pvc", ...FOREIGN.pvc, name: "other" } },
@@ -115,7 +119,11 @@ describe("a clone's source", () => {
 
   for (const [what, namespace, message] of [
     ["cannot be its own target", NAMESPACE, /^CloneWithoutSource: A DataVolume cannot clone itself/],
-    ["may have the target's name in another namespace", SOURCE_NAMESPACE, /^CloneWithoutSource: .* does not exist/],
+    [
+      "may have the target's name in another namespace",
+      SOURCE_NAMESPACE,
+      /^CloneWithoutSource: The source pvc fedora doesn't exist/,
+    ],
   ] as const) {
     it(what, () => {
       const cluster = clusterWithSource(namespace);

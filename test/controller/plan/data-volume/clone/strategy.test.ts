@@ -107,7 +107,10 @@ describe("before a strategy is chosen", () => {
   ] as const) {
     it(name, () => {
       const cluster = clusterWithSource(NAMESPACE);
-      const annotations = { [ANNOTATIONS.cloneSource]: `pvc/${NAMESPACE}/source` };
+      const annotations = {
+        [ANNOTATIONS.cloneSource]: `pvc/${NAMESPACE}/source`,
+        [ANNOTATIONS.writtenOn]: "target-uid",
+      };
       const dataSourceRef = { apiGroup: GROUP, kind: "VolumeCloneSource", name: "x" };
       const actions = planDataVolume(
         observeAmong([...cluster.all(), claim({ annotations, spec: { dataSourceRef, ...spec } })], cluster.now),

@@ -7,7 +7,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { PHASES } from "../../../../../controller/plan/data-volume/status/phase.ts";
 
-const ROOT = path.join(import.meta.dirname, "../../../..");
+const ROOT = path.join(import.meta.dirname, "../../../../..");
 const page = readFileSync(path.join(ROOT, "docs/data-volume-status.md"), "utf8");
 const sources = globSync("controller/plan/**/*.ts", { cwd: ROOT }).filter(
   (file) => !/cdi-config|storage-profile|data-import-cron|data-source/.test(file),

@@ -1,0 +1,84 @@
+/**
+ * Builds the objects that a DataImportCron creates.
+ */
+import type { DataVolume, StorageProfile } from "../../api/cdi.ts";
+import { defined } from "../../api/defined.ts";
+import type { StringMap, ObjectMeta, Snapshot } from "../../api/kube.ts";
+import { annotationsOf } from "../../api/metadata.ts";
+import { API_VERSION, ANNOTATIONS, LABELS } from "../../api/names.ts";
+import { controllerReference } from "../../api/ownership.ts";
+import { timeText } from "../../api/time.ts";
+import { kubevirtLabels } from "../common/kubevirt-labels.ts";
+import { ownLabels } from "../common/own-labels.ts";
+import { snapshotOf } from "../common/snapshots.ts";
+import { findClass, defaultClass, profileOf } from "../common/storage-class.ts";
+import type { CronImport } from "./cron-imports.ts";
+import type { ObservedCron } from "./observed-cron.ts";
+
+/** What the cron makes goes with it only if its retention policy says so. */
+export function cronMetadata({ cron, cluster }: ObservedCron, name: string, labels: StringMap = {}): ObjectMeta {
+  const ownerReferences =
+    cron.spec.retentionPolicy === "None" ? [{ ...controllerReference(cron), controller: false }] : undefined;
+  return {
+    name,
+    ...defined({ namespace: cron.metadata.namespace, ownerReferences }),
+    labels: {
+      ...ownLabels(cluster.settings),
+      ...kubevirtLabels(cron),
+      ...labels,
+      [LABELS.dataImportCron]: cron.metadata.name,
+    },
+  };
+}
+
+/** The storage class that new imports get. */
+export function cronClass({ cron, cluster }: ObservedCron): string | undefined {
+  const { pvc, storage } = cron.spec.template.spec;
+  const named = (pvc ?? storage)?.storageClassName;
+  const found =
+    named === undefined && pvc === undefined ? defaultClass(cluster, "kubevirt") : findClass(cluster, named);
+  return found?.metadata.name;
+}
+
+export function cronProfile(observed: ObservedCron): StorageProfile | undefined {
+  return profileOf(cronClass(observed), observed.cluster);
+}
+
+export function importDataVolume(observed: ObservedCron, name: string, digest: string): DataVolume {
+  const { template, serviceAccountName } = observed.cron.spec;
+  const { source, storage } = template.spec;
+  const url = source?.registry?.url?.replace(/@.*$/, "").replace(/:[^/:]*$/, "");
+  const needsOneNode = annotationsOf(cronProfile(observed))[ANNOTATIONS.cronUsesReadWriteOnce] === "true";
+  const annotations = {
+    ...template.metadata?.annotations,
+    [ANNOTATIONS.immediateBind]: "true",
+    [ANNOTATIONS.desiredDigest]: digest,
+    [ANNOTATIONS.lastUseTime]: timeText(observed.now),
+  };
+  return {
+    apiVersion: API_VERSION,
+    kind: "DataVolume",
+    metadata: { ...cronMetadata(observed, name, template.metadata?.labels), annotations },
+    spec: {
+      ...template.spec,
+      ...defined({ serviceAccountName }),
+      ...(url === undefined ? {} : { source: { registry: { ...source?.registry, url: `${url}@${digest}` } } }),
+      ...(needsOneNode && storage !== undefined ? { storage: { accessModes: ["ReadWriteOnce"], ...storage } } : {}),
+    },
+  };
+}
+
+export function importSnapshot(observed: ObservedCron, { name, dataVolume, claim }: CronImport): Snapshot {
+  const profile = profileOf(claim?.spec.storageClassName, observed.cluster);
+  const annotations = {
+    [ANNOTATIONS.lastUseTime]: timeText(observed.now),
+    [ANNOTATIONS.sourceVolumeMode]: claim?.spec.volumeMode ?? "Filesystem",
+    ...defined({ [ANNOTATIONS.storageClass]: claim?.spec.storageClassName }),
+  };
+  const metadata = { ...cronMetadata(observed, name, kubevirtLabels(dataVolume, claim)), annotations };
+  return snapshotOf(
+    metadata,
+    name,
+    annotationsOf(profile)[ANNOTATIONS.cronSnapshotClass] ?? profile?.status?.snapshotClass,
+  );
+}

@@ -1,0 +1,47 @@
+/**
+ * Names the import that a DataImportCron wants: one for each digest, and another if the default storage class has changed since.
+ */
+import { createHash } from "node:crypto";
+import { annotationsOf } from "../../api/metadata.ts";
+import { ANNOTATIONS } from "../../api/names.ts";
+import { findClass } from "../common/storage-class.ts";
+import type { CronImport } from "./cron-imports.ts";
+import { cronClass } from "./cron-objects.ts";
+import type { ObservedCron } from "./observed-cron.ts";
+
+const DIGEST = /^(?:sha256:[0-9a-f]{12,64}|uid:[0-9a-f-]{36})$/;
+
+/** Undefined for a text that is no digest. */
+export function importName(observed: ObservedCron, imports: readonly CronImport[], digest: string): string | undefined {
+  if (!DIGEST.test(digest)) return undefined;
+  const { managedDataSource, template } = observed.cron.spec;
+  const named = (hash: string): string => `${managedDataSource}-${hash.slice(0, 12)}`;
+  const plain = named(digest.replace(/^.*:/, "").replaceAll("-", ""));
+  if ((template.spec.pvc ?? template.spec.storage)?.storageClassName !== undefined) return plain;
+
+  // The old PVC keeps its name while it serves clones.
+  const nameOn = (className: string): string =>
+    named(createHash("sha256").update(`${digest} ${className}`).digest("hex"));
+  const find = (name: string): CronImport | undefined => imports.find((one) => one.name === name);
+  const className = cronClass(observed);
+  if (className === undefined) {
+    const names = [plain, ...observed.cluster.storageClasses.map(({ metadata }) => nameOn(metadata.name))];
+    return imports.find(({ name }) => names.includes(name))?.name ?? plain;
+  }
+  const first = find(plain);
+  const hasMoved =
+    find(nameOn(className)) !== undefined || (first !== undefined && !isOnClass(first, className, observed));
+  return hasMoved ? nameOn(className) : plain;
+}
+
+/** True unless something shows another class. Of a snapshot that we did not annotate, only the driver is known. */
+function isOnClass({ claim, snapshot }: CronImport, className: string, { lookup, cluster }: ObservedCron): boolean {
+  const known = claim?.spec.storageClassName ?? annotationsOf(snapshot)[ANNOTATIONS.storageClass];
+  if (known !== undefined) return known === className;
+  const content = lookup.get(
+    "VolumeSnapshotContent",
+    undefined,
+    snapshot?.status?.boundVolumeSnapshotContentName ?? "",
+  );
+  return content === undefined || content.spec.driver === findClass(cluster, className)?.provisioner;
+}

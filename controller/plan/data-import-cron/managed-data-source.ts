@@ -1,0 +1,78 @@
+/**
+ * Moves a DataImportCron's DataSource to its newest finished import, and passes the cron's labels on.
+ */
+import type { DataSource } from "../../api/cdi.ts";
+import { directSource } from "../../api/clone-source.ts";
+import type { CloneSource, Blocker } from "../../api/clone-source.ts";
+import { API_VERSION, LABELS } from "../../api/names.ts";
+import type { ActionList } from "../common/action-list.ts";
+import { mayHaveFinished } from "../common/delete-data.ts";
+import { kubevirtLabels } from "../common/kubevirt-labels.ts";
+import { refusedCreation } from "../common/rejection.ts";
+import { replacingPatch } from "../common/replacing-patch.ts";
+import { objectsOf } from "./cron-imports.ts";
+import type { CronImport } from "./cron-imports.ts";
+import { cronMetadata } from "./cron-objects.ts";
+import type { ObservedCron } from "./observed-cron.ts";
+
+/**
+ * While the wanted import is unfinished, the one before it. An import that is only momentarily not ready still counts, so that
+ * the DataSource never falls back to an older image.
+ */
+export function newestFinished(
+  { lookup }: ObservedCron,
+  others: readonly CronImport[],
+  wanted: CronImport | undefined,
+): CronImport | undefined {
+  const hasFinished = (one: CronImport): boolean => objectsOf(one).some((object) => mayHaveFinished(object, lookup));
+  const newest = others.find(hasFinished);
+  const isReturning = wanted !== undefined && hasFinished(wanted) && wanted.ready.pvc === undefined;
+  return isReturning && wanted.ready.snapshot === undefined ? wanted : newest;
+}
+
+/** The import that the DataSource names. */
+export function publishedImport(observed: ObservedCron, imports: readonly CronImport[]): CronImport | undefined {
+  const dataSource = dataSourceOf(observed);
+  const source = dataSource && directSource(dataSource);
+  return imports.find(({ name }) => name === source?.name && source.namespace === observed.cron.metadata.namespace);
+}
+
+/**
+ * @param shown the import that it is to name, even if `source` is undefined because that is not ready
+ * @returns why the DataSource is left alone, if it is
+ */
+export function updateDataSource(
+  list: ActionList,
+  observed: ObservedCron,
+  shown: CronImport | undefined,
+  source: CloneSource | undefined,
+): Blocker | undefined {
+  const { cron } = observed;
+  const found = dataSourceOf(observed);
+  const metadata = cronMetadata(observed, cron.spec.managedDataSource);
+  const wanted = source === undefined ? {} : { [source.kind]: { namespace: source.namespace, name: source.name } };
+  if (found === undefined) {
+    const rejected = refusedCreation(observed, "DataSource", metadata.name);
+    if (rejected === undefined)
+      list.create({ apiVersion: API_VERSION, kind: "DataSource", metadata, spec: { source: wanted } } as DataSource);
+    return rejected && { reason: "Outdated", message: rejected.message };
+  }
+  if (found.metadata.labels?.[LABELS.dataImportCron] !== cron.metadata.name) {
+    const label = `${LABELS.dataImportCron}=${cron.metadata.name}`;
+    return {
+      reason: "DataSourceNotManaged",
+      message: `DataSource ${metadata.name} is not updated, because it lacks the label ${label}`,
+    };
+  }
+  if (source !== undefined) list.patch(found, { spec: { source: replacingPatch(found.spec.source, wanted) ?? {} } });
+  // A DataSource takes the labels of its source, which would undo a change to it alone.
+  const labels = kubevirtLabels(cron, { ...cron, metadata: { name: "", ...cron.spec.template.metadata } });
+  const labelled = shown === undefined ? [] : objectsOf(shown);
+  const hasOtherSource = source === undefined && Object.keys(found.spec.source ?? {}).length > 0;
+  for (const object of hasOtherSource ? labelled : [...labelled, found]) list.label(object, labels);
+  return undefined;
+}
+
+function dataSourceOf({ cron, lookup }: ObservedCron): DataSource | undefined {
+  return lookup.get("DataSource", cron.metadata.namespace, cron.spec.managedDataSource);
+}

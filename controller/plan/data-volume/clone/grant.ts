@@ -1,0 +1,47 @@
+/**
+ * Ties a DataVolume's grant to one source and one target. Only the webhook can sign, and only it can undo these changes.
+ */
+import { GRANT_REQUESTS } from "../../../api/clone-source.ts";
+import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import { isControlledBy } from "../../../api/ownership.ts";
+import { fillPath, isAwaitingData } from "../claim-to-fill.ts";
+import type { DataVolumeDraft } from "../draft.ts";
+import type { ObservedDataVolume } from "../observed.ts";
+import { requestedSource } from "./source.ts";
+
+/** Appended to the target's UID, so that the grant no longer covers even that PVC. */
+const FINISHED = "/finished";
+
+/**
+ * A grant for a DataSource that named no source yet is narrowed to the one that it names now.
+ * @returns whether the plan has to wait for that
+ */
+export function narrowGrant(draft: DataVolumeDraft): boolean {
+  const { dataVolume, grant } = draft.now;
+  if (dataVolume === undefined || grant === undefined || grant.source !== undefined) return false;
+  if (isLeaving(dataVolume) || hasFinishedTarget(draft.now)) return false;
+  const source = requestedSource(dataVolume, draft.now);
+  if ("reason" in source || source.namespace !== grant.namespace) return false;
+  draft.annotate(dataVolume, { [ANNOTATIONS.cloneGrant]: GRANT_REQUESTS.narrow });
+  return true;
+}
+
+/** Comes before every step that moves data, so that none does unless this is stored. */
+export function recordGrantUse(draft: DataVolumeDraft): void {
+  const { dataVolume, target, grant } = draft.now;
+  if (dataVolume === undefined || isLeaving(dataVolume)) return;
+  const { [ANNOTATIONS.cloneGrant]: text, [ANNOTATIONS.cloneGrantUsed]: used } = annotationsOf(dataVolume);
+  // Stored while no webhook ran. Setting it again would change nothing, so the webhook would never see the request.
+  if (text === GRANT_REQUESTS.renew) return draft.annotate(dataVolume, { [ANNOTATIONS.cloneGrant]: undefined });
+  const uid = target?.metadata.uid;
+  if (grant === undefined || target === undefined || uid === undefined || !isControlledBy(target, dataVolume)) return;
+  if (used !== undefined && used !== uid) return;
+  // A PVC that is filled in place would be filled again if its owner reset its annotations.
+  const isOver = fillPath(target) !== "populator" && hasFinishedTarget(draft.now);
+  draft.annotate(dataVolume, { [ANNOTATIONS.cloneGrantUsed]: isOver ? `${uid}${FINISHED}` : uid });
+}
+
+export function hasFinishedTarget({ target }: Pick<ObservedDataVolume, "target">): boolean {
+  return target?.status?.phase === "Bound" && !isAwaitingData(target);
+}

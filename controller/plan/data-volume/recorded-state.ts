@@ -1,0 +1,30 @@
+/**
+ * Keeps the state that is recorded on a target PVC its own (see api/recorded-state.ts). Other PVCs are not written to.
+ */
+import type { Claim } from "../../api/kube.ts";
+import { annotationsOf, isLeaving } from "../../api/metadata.ts";
+import { ANNOTATIONS } from "../../api/names.ts";
+import { RECORDED_STATE, ownsRecordedState } from "../../api/recorded-state.ts";
+import { operationOf, isAwaitingData } from "./claim-to-fill.ts";
+import type { DataVolumeDraft } from "./draft.ts";
+
+/** Before the steps that read the record. */
+export function dropCopiedState(draft: DataVolumeDraft): void {
+  const target = unfinishedTarget(draft);
+  if (target === undefined || ownsRecordedState(target)) return;
+  const names = [...RECORDED_STATE, ANNOTATIONS.writtenOn];
+  draft.annotate(target, Object.fromEntries(names.map((name) => [name, undefined])));
+}
+
+/** After the steps that write it; the UID goes into the same patch. */
+export function markRecordedState(draft: DataVolumeDraft): void {
+  const target = unfinishedTarget(draft);
+  if (RECORDED_STATE.some((name) => annotationsOf(target)[name] !== undefined) && target !== undefined) {
+    draft.annotate(target, { [ANNOTATIONS.writtenOn]: target.metadata.uid });
+  }
+}
+
+function unfinishedTarget({ now: { target } }: DataVolumeDraft): Claim | undefined {
+  if (target?.metadata.uid === undefined || isLeaving(target) || operationOf(target) === undefined) return undefined;
+  return target.status?.phase !== "Bound" || isAwaitingData(target) ? target : undefined;
+}

@@ -1,0 +1,44 @@
+/**
+ * What planners need to know about permissions in other namespaces, which takes signatures and calls to find out.
+ */
+import type { DataVolume } from "../api/cdi.ts";
+import type { CloneSource, Blocker, CloneGrant } from "../api/clone-source.ts";
+import type { KubeObject, Claim } from "../api/kube.ts";
+import { annotationsOf } from "../api/metadata.ts";
+import { ANNOTATIONS } from "../api/names.ts";
+import { mayClone, serviceAccount } from "../kube/access-review.ts";
+import type { ApiClient } from "../kube/api-client.ts";
+import { verifyGrant } from "../pki/clone-grants.ts";
+import type { Keyring } from "../pki/keyring.ts";
+import { hasFinishedTarget } from "../plan/data-volume/clone/grant.ts";
+
+export interface PermissionsOptions {
+  readonly client: Pick<ApiClient, "create">;
+  readonly keyring: Pick<Keyring, "keys">;
+  readonly now: () => number;
+}
+
+/** A grant that was used for another target counts only while the permission behind it is still held. */
+export async function grantOf(
+  dataVolume: DataVolume,
+  target: Claim | undefined,
+  { client, keyring, now }: PermissionsOptions,
+): Promise<CloneGrant | undefined> {
+  const signed = await verifyGrant(dataVolume, keyring.keys.verifyingKey, new Date(now()));
+  if (signed === undefined) return undefined;
+  const { user = serviceAccount(dataVolume.metadata.namespace, dataVolume.spec.serviceAccountName), ...grant } = signed;
+  const usedFor = annotationsOf(dataVolume)[ANNOTATIONS.cloneGrantUsed];
+  const isSpent = usedFor !== undefined && usedFor !== target?.metadata.uid && !hasFinishedTarget({ target });
+  return isSpent && (await mayClone(client, user, grant)) ? grant : { ...grant, usedFor };
+}
+
+/** Whether a DataSource or DataImportCron may show the state of its source, which would otherwise reveal what exists. */
+export async function mayObserve(
+  { metadata }: KubeObject,
+  account: string | undefined,
+  source: CloneSource | Blocker | undefined,
+  { client }: PermissionsOptions,
+): Promise<boolean> {
+  if (source === undefined || "reason" in source || source.namespace === metadata.namespace) return true;
+  return await mayClone(client, serviceAccount(metadata.namespace, account), { namespace: source.namespace, source });
+}
