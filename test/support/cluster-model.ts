@@ -1,6 +1,6 @@
 /**
  * A cluster in memory, as small as an import can live in: an API server with UIDs, resource versions and preconditions, and
- * the parts of Kubernetes that an import waits for (contract 10.3): provisioners, the binder of claims, the scheduler, a
+ * the parts of Kubernetes that an import waits for: provisioners, the binder of claims, the scheduler, a
  * snapshotter, a resizer, a kubelet whose workers succeed at once, protection of claims in use, and the garbage collector.
  *
  * It knows what is on each disk, and what became of disks that are gone: that is what its tests are about.
@@ -9,15 +9,16 @@ import type { Action, ObjectKey } from "../../controller/api/action.ts";
 import type { Claim, KubeObject, Pod, Snapshot, StorageClass, Volume } from "../../controller/api/kube.ts";
 import { applyPatch, onlyChanges } from "../../controller/api/merge-patch.ts";
 import { ANNOTATIONS, LABELS } from "../../controller/api/names.ts";
-import { hasEnded, isWorker, mountedClaims, POD_ROLES, writtenClaims } from "../../controller/api/pods.ts";
+import { hasEnded, isWorker, mountedClaims, POD_ROLES } from "../../controller/api/pods.ts";
+import { TARGET_VOLUME } from "../../controller/plan/common/pod/pod-spec.ts";
 import { workerStatus } from "../../controller/plan/common/pod/running-state.ts";
 import { capacityOf, requestedBytes } from "../../controller/plan/data-volume/target/claim-size.ts";
 import { CSI_PROVISIONER } from "./observed-import.ts";
 
 export type Change = Exclude<Action, { do: "event" | "again" }>;
 
-/** What a worker has written so far. */
-export type Content = "empty" | "half" | "image";
+/** `empty`, `half` while a worker writes, or the name of a whole image. */
+export type Content = string;
 
 export interface Disk {
   readonly name: string;
@@ -34,6 +35,7 @@ export class Conflict extends Error {}
 type Mutable = KubeObject & { readonly spec?: unknown; readonly status?: unknown };
 
 const NODE = "node-1";
+const BROKEN = { exitCode: 0, reason: "Completed", message: '{"message":"damaged","terminal":true}' };
 const DONE = { exitCode: 0, reason: "Completed", message: '{"message":"Import Complete"}' };
 
 export class ClusterModel {
@@ -43,8 +45,14 @@ export class ClusterModel {
   /** Patches that changed nothing. */
   emptyPatches = 0;
   now = new Date("2026-09-01T12:00:00Z");
+  /** Told of every change. */
+  onChange: (object: KubeObject, isGone: boolean) => void = () => undefined;
+  /** What an import or upload delivers; undefined: its worker keeps running, `broken`: it fails terminally. */
+  imageFor: (pod: Pod) => Content | undefined = () => "image";
 
   readonly #objects = new Map<string, Mutable>();
+  /** Until an object of the kind changes. */
+  readonly #lists = new Map<string, readonly Mutable[]>();
   /** By the name of the volume. */
   readonly #disks = new Map<string, Content>();
   #version = 100;
@@ -57,8 +65,16 @@ export class ClusterModel {
     return [...this.#objects.values()];
   }
 
-  find<T extends KubeObject>(kind: T["kind"], name: string): T | undefined {
-    return this.#ofKind<T>(kind).find(({ metadata }) => metadata.name === name);
+  /** @param namespace undefined: any */
+  find<T extends KubeObject>(kind: T["kind"], name: string, namespace?: string): T | undefined {
+    const found = this.#objects.get(`${kind}/${namespace ?? ""}/${name}`) as T | undefined;
+    return found ?? (namespace ? undefined : this.ofKind<T>(kind).find(({ metadata }) => metadata.name === name));
+  }
+
+  ofKind<T extends KubeObject>(kind: T["kind"]): readonly T[] {
+    const list = this.#lists.get(kind) ?? this.all().filter((one) => one.kind === kind);
+    this.#lists.set(kind, list);
+    return list as readonly T[];
   }
 
   contentOf(volumeName: string | undefined): Content | undefined {
@@ -89,25 +105,26 @@ export class ClusterModel {
   /** As a user does; what has to wait for others is marked, and goes when they have gone. */
   remove(object: KubeObject): void {
     const waits = object.kind === "Pod" ? isOnNode(object as Pod) : this.#isUsed(object);
-    if (!waits) this.#objects.delete(keyText(object));
+    if (!waits) this.#drop(object);
     else if (object.metadata.deletionTimestamp === undefined) {
       this.#store({ ...object, metadata: { ...object.metadata, deletionTimestamp: this.now.toISOString() } });
     }
   }
 
-  /** Lets everybody but the controller do one thing; false: nobody has anything to do. */
-  step(): boolean {
+  /** Lets everybody but the controller do one thing; false: nobody has anything to do. @param first who gets the first turn */
+  step(first = 0): boolean {
     this.now = new Date(this.now.getTime() + 1000);
-    return (
-      this.#bind() ||
-      this.#snapshot() ||
-      this.#provision() ||
-      this.#resize() ||
-      this.#schedule() ||
-      this.#run() ||
-      this.#collect() ||
-      this.#reclaim()
-    );
+    const actors = [
+      () => this.#bind(),
+      () => this.#snapshot(),
+      () => this.#provision(),
+      () => this.#resize(),
+      () => this.#schedule(),
+      () => this.#run(),
+      () => this.#collect(),
+      () => this.#reclaim(),
+    ];
+    return actors.some((_, at) => actors[(at + first) % actors.length]());
   }
 
   #create(object: KubeObject): void {
@@ -125,6 +142,8 @@ export class ClusterModel {
   #store(object: Mutable): void {
     const metadata = { ...object.metadata, resourceVersion: String(++this.#version) };
     this.#objects.set(keyText(object), { ...object, metadata });
+    this.#lists.delete(object.kind);
+    this.onChange({ ...object, metadata }, false);
   }
 
   #patch(object: KubeObject, patch: Readonly<Record<string, unknown>>): true {
@@ -132,20 +151,22 @@ export class ClusterModel {
     return true;
   }
 
-  #ofKind<T extends KubeObject>(kind: T["kind"]): T[] {
-    return [...this.#objects.values()].filter((one): one is T & Mutable => one.kind === kind);
+  #drop(object: KubeObject): void {
+    this.#objects.delete(keyText(object));
+    this.#lists.delete(object.kind);
+    this.onChange(object, true);
   }
 
-  #claims(): Claim[] {
-    return this.#ofKind<Claim>("PersistentVolumeClaim");
+  #claims(): readonly Claim[] {
+    return this.ofKind<Claim>("PersistentVolumeClaim");
   }
 
-  #volumes(): Volume[] {
-    return this.#ofKind<Volume>("PersistentVolume");
+  #volumes(): readonly Volume[] {
+    return this.ofKind<Volume>("PersistentVolume");
   }
 
-  #pods(): Pod[] {
-    return this.#ofKind<Pod>("Pod");
+  #pods(): readonly Pod[] {
+    return this.ofKind<Pod>("Pod");
   }
 
   #bind(): boolean {
@@ -156,9 +177,12 @@ export class ClusterModel {
         if (bound?.spec.claimRef?.uid !== metadata.uid) return this.#patch(claim, { status: { phase: "Lost" } });
         continue;
       }
-      const reserved = this.#volumes().find((volume) => volume.spec.claimRef?.uid === metadata.uid);
+      const reserved = this.#volumes().find(({ metadata: { name }, spec: { claimRef } }) =>
+        claimRef?.uid === undefined ? name === spec.volumeName : claimRef.uid === metadata.uid,
+      );
       if (status?.phase !== "Pending" || reserved === undefined || metadata.deletionTimestamp !== undefined) continue;
-      this.#patch(reserved, { status: { phase: "Bound" } });
+      const claimRef = { namespace: metadata.namespace, name: metadata.name, uid: metadata.uid };
+      this.#patch(reserved, { spec: { claimRef }, status: { phase: "Bound" } });
       return this.#patch(claim, {
         spec: { volumeName: reserved.metadata.name },
         status: { phase: "Bound", capacity: reserved.spec.capacity },
@@ -173,7 +197,7 @@ export class ClusterModel {
       const { metadata, spec, status } = claim;
       const { provisioner, volumeBindingMode } = this.#classOf(claim);
       const node = metadata.annotations?.[ANNOTATIONS.selectedNode];
-      if (status?.phase !== "Pending" || metadata.deletionTimestamp !== undefined) continue;
+      if (status?.phase !== "Pending" || metadata.deletionTimestamp !== undefined || spec.volumeName) continue;
       const content = provisioner === CSI_PROVISIONER ? this.#contentFor(claim) : "empty";
       if (content === undefined) continue;
       if (volumeBindingMode === "WaitForFirstConsumer" && node === undefined) continue;
@@ -200,17 +224,23 @@ export class ClusterModel {
   }
 
   /** Undefined while a CSI provisioner would not make a volume. */
-  #contentFor({ spec: { dataSourceRef: from } }: Claim): Content | undefined {
+  #contentFor({ metadata, spec: { dataSourceRef: from } }: Claim): Content | undefined {
     if (from === undefined) return "empty";
-    const source = this.find<any>(from.kind, from.name);
+    const source = this.find<any>(from.kind, from.name, metadata.namespace);
     if (source === undefined || source.metadata.deletionTimestamp !== undefined) return undefined;
     if (from.kind === "PersistentVolumeClaim") return this.contentOf(source.spec.volumeName);
-    return from.kind === "VolumeSnapshot" ? this.contentOf(source.status?.boundVolumeSnapshotContentName) : undefined;
+    const isReady = from.kind === "VolumeSnapshot" && source.status?.readyToUse;
+    return isReady ? this.contentOf(source.status.boundVolumeSnapshotContentName) : undefined;
   }
 
   #snapshot(): boolean {
-    for (const snapshot of this.#ofKind<Snapshot>("VolumeSnapshot")) {
-      const claim = this.find<Claim>("PersistentVolumeClaim", snapshot.spec.source?.persistentVolumeClaimName ?? "");
+    for (const snapshot of this.ofKind<Snapshot>("VolumeSnapshot")) {
+      const { persistentVolumeClaimName = "", volumeSnapshotContentName }: any = snapshot.spec.source;
+      if (snapshot.status === undefined && volumeSnapshotContentName !== undefined) {
+        const status = { readyToUse: true, boundVolumeSnapshotContentName: volumeSnapshotContentName };
+        return this.#patch(snapshot, { status });
+      }
+      const claim = this.find<Claim>("PersistentVolumeClaim", persistentVolumeClaimName, snapshot.metadata.namespace);
       if (snapshot.status !== undefined || claim?.status?.phase !== "Bound") continue;
       const name = `content-${snapshot.metadata.uid}`;
       const spec = { driver: CSI_PROVISIONER, sourceVolumeMode: claim.spec.volumeMode };
@@ -264,7 +294,7 @@ export class ClusterModel {
       const { phase } = pod.status ?? {};
       if (!isOnNode(pod)) continue;
       if (pod.metadata.deletionTimestamp !== undefined) {
-        this.#objects.delete(keyText(pod));
+        this.#drop(pod);
         return true;
       }
       if (phase === "Pending" && this.#canStart(pod)) {
@@ -281,8 +311,8 @@ export class ClusterModel {
           return this.#patch(pod, { status: { phase: "Succeeded" } });
         const content = this.#read(pod);
         if (content === undefined) continue;
-        this.#write(pod, content);
-        const terminated = { ...DONE, finishedAt: this.now.toISOString() };
+        if (content !== "broken") this.#write(pod, content);
+        const terminated = { ...(content === "broken" ? BROKEN : DONE), finishedAt: this.now.toISOString() };
         return this.#patch(pod, { status: { containerStatuses: [container({ terminated })] } });
       }
     }
@@ -290,19 +320,21 @@ export class ClusterModel {
   }
 
   #write(pod: Pod, content: Content): void {
-    for (const claim of this.#claimsOf(pod)) {
-      if (writtenClaims(pod).includes(claim.metadata.name)) this.#disks.set(claim.spec.volumeName ?? "", content);
-    }
+    const { volumeName = "" } = this.#mounted(pod, TARGET_VOLUME)?.spec ?? {};
+    this.#disks.set(volumeName, content);
   }
 
   /** What a worker gets; undefined while its sender does not answer. */
   #read(pod: Pod): Content | undefined {
-    if (pod.spec.containers[0]?.command?.[2] !== "clone") return "image";
+    if (pod.spec.containers[0]?.command?.[2] !== "clone") return this.imageFor(pod);
     const address = pod.metadata.annotations?.[ANNOTATIONS.sender];
     const reader = address === undefined ? pod : this.#pods().find(({ status }) => status?.podIP === address);
-    const source =
-      reader && this.#claimsOf(reader).find(({ metadata }) => !writtenClaims(reader).includes(metadata.name));
-    return this.contentOf(source?.spec.volumeName);
+    return this.contentOf(reader && this.#mounted(reader, "cdi-source-vol")?.spec.volumeName);
+  }
+
+  #mounted({ metadata, spec }: Pod, volume: string): Claim | undefined {
+    const { claimName = "" } = spec.volumes?.find(({ name }) => name === volume)?.persistentVolumeClaim ?? {};
+    return this.find<Claim>("PersistentVolumeClaim", claimName, metadata.namespace);
   }
 
   #collect(): boolean {
@@ -330,15 +362,16 @@ export class ClusterModel {
       const meantFor = volume.metadata.annotations?.[ANNOTATIONS.meantFor];
       this.destroyed.push({ name, content: this.#disks.get(name) ?? "empty", of: claimRef.uid, meantFor });
       this.#disks.delete(name);
-      this.#objects.delete(keyText(volume));
+      this.#drop(volume);
       return true;
     }
     return false;
   }
 
   #claimsOf(pod: Pod): Claim[] {
-    const names = mountedClaims(pod);
-    return this.#claims().filter(({ metadata }) => names.includes(metadata.name));
+    return mountedClaims(pod).flatMap(
+      (name) => this.find<Claim>("PersistentVolumeClaim", name, pod.metadata.namespace) ?? [],
+    );
   }
 
   #canStart(pod: Pod): boolean {

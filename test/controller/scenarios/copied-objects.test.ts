@@ -1,0 +1,150 @@
+/**
+ * PVCs whose metadata was copied, stripped or left by CDI, with the real reconciler and webhook on the model.
+ */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { applyPatch } from "../../../controller/api/merge-patch.ts";
+import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
+import { CSI_CLASS, WAITING_CSI_CLASS, LOCAL_CLASS } from "../../support/observed-import.ts";
+import { ADMIN } from "../../support/simulation/model-api.ts";
+import {
+  claimSpec,
+  claimIn,
+  cdiObject,
+  dataVolumeIn,
+  fromUrl,
+  fromClaim,
+  cloneReference,
+  goldenCluster,
+  GOLDEN,
+  TEAM,
+  PVC,
+} from "../../support/simulation/objects.ts";
+import { restoredClaim, copyOf } from "../../support/simulation/other-programs.ts";
+
+async function withDisk(from, className = CSI_CLASS) {
+  const cluster = await goldenCluster();
+  await cluster.api.create(ADMIN, dataVolumeIn(GOLDEN, "disk", from, className));
+  await cluster.settle();
+  return { cluster, claim: cluster.find(PVC, GOLDEN, "disk") };
+}
+
+describe("a PVC that is labelled applyStorageProfile", () => {
+  const labels = { [LABELS.applyProfile]: "true" };
+  const snapshot = { kind: "VolumeSnapshot", name: "snapshot" };
+  for (const [what, spec, more, request] of [
+    ["gets the filesystem overhead if it is new", {}, {}, "1138166334"],
+    ["keeps its size if its dataSourceRef is a snapshot", { dataSourceRef: snapshot }, {}, "1Gi"],
+    ["keeps its size if its dataSource is a snapshot", { dataSource: snapshot }, {}, "1Gi"],
+    ["keeps its size if Velero restores it", {}, { [LABELS.restoreName]: "restore" }, "1Gi"],
+  ] as const) {
+    it(what, async () => {
+      const cluster = await goldenCluster();
+      const claim = claimIn(TEAM, "state", claimSpec(CSI_CLASS, { volumeMode: "Filesystem", ...spec }), {
+        labels: { ...labels, ...more },
+      });
+      assert.equal((await cluster.api.create(ADMIN, claim)).spec.resources.requests.storage, request);
+    });
+  }
+});
+
+describe("our annotations on another PVC", () => {
+  it("do not have a disk overwritten when only CDI's were stripped", async () => {
+    const { cluster, claim } = await withDisk(fromClaim("base"), LOCAL_CLASS);
+    const { metadata } = restoredClaim(claim, "restored", "any");
+    const restored = await cluster.api.create(ADMIN, { ...claimIn(GOLDEN, "restored"), metadata });
+    while (cluster.model.step());
+    cluster.model.write(`pvc-${restored.metadata.uid}`, "own data");
+    const before = cluster.writes.length;
+    await cluster.settle();
+    assert.deepEqual(
+      [cluster.contentOf(cluster.find(PVC, GOLDEN, "restored")), cluster.writes.slice(before)],
+      ["own data", []],
+    );
+  });
+
+  it("do not keep a corrected copy of a failed import from starting", async () => {
+    const { cluster, claim } = await withDisk(fromUrl("bad"), LOCAL_CLASS);
+    assert.ok(claim.metadata.annotations[ANNOTATIONS.terminal]);
+    const url = fromUrl("good").source.http.url;
+    await cluster.api.create(
+      ADMIN,
+      applyPatch(copyOf(claim, "copy"), { metadata: { annotations: { [ANNOTATIONS.importEndpoint]: url } } }),
+    );
+    await cluster.settle();
+    assert.equal(cluster.contentOf(cluster.find(PVC, GOLDEN, "copy")), `${GOLDEN} ${url}`);
+  });
+
+  it("do not decide the source of a copy that names another VolumeCloneSource", async () => {
+    const cluster = await goldenCluster();
+    for (const name of ["base", "secret"]) {
+      await cluster.api.create(ADMIN, cdiObject("VolumeCloneSource", GOLDEN, name, { source: { kind: PVC, name } }));
+    }
+    await cluster.api.create(ADMIN, claimIn(GOLDEN, "first", claimSpec(WAITING_CSI_CLASS, cloneReference("secret"))));
+    await cluster.settle();
+    const copy = {
+      ...copyOf(cluster.find(PVC, GOLDEN, "first"), "second"),
+      spec: claimSpec(CSI_CLASS, cloneReference("base")),
+    };
+    await cluster.api.create(ADMIN, copy);
+    await cluster.settle();
+    assert.match(cluster.contentOf(cluster.find(PVC, GOLDEN, "second")), /base$/);
+  });
+
+  it("do not have a finished PVC deleted for a list of static volumes", async () => {
+    const { cluster, claim } = await withDisk(fromUrl("good"), LOCAL_CLASS);
+    await cluster.annotate(cluster.find("PersistentVolume", undefined, claim.spec.volumeName), {
+      "pv.kubernetes.io/provisioned-by": "any",
+    });
+    await cluster.annotate(claim, { [ANNOTATIONS.volumeList]: '["other"]' });
+    await cluster.settle();
+    assert.equal(cluster.find(PVC, GOLDEN, "disk").metadata.uid, claim.metadata.uid);
+  });
+});
+
+describe("an upload worker", () => {
+  it("is deleted when its PVC no longer asks for an upload, so that the PVC can be deleted", async () => {
+    const cluster = await goldenCluster();
+    cluster.model.imageFor = () => undefined;
+    await cluster.api.create(
+      ADMIN,
+      claimIn(TEAM, "disk", undefined, { annotations: { [ANNOTATIONS.uploadTarget]: "" } }),
+    );
+    await cluster.settle();
+    assert.equal(cluster.all("Pod").length, 1);
+    await cluster.annotate(cluster.find(PVC, TEAM, "disk"), { [ANNOTATIONS.uploadTarget]: null });
+    cluster.model.remove(cluster.find(PVC, TEAM, "disk"));
+    await cluster.settle();
+    assert.deepEqual([...cluster.all("Pod"), ...cluster.all(PVC, TEAM)], []);
+  });
+});
+
+describe("what CDI left", () => {
+  it("of a waiting clone is removed when that succeeds: its finalizer and its VolumeCloneSource", async () => {
+    const cluster = await goldenCluster();
+    const { spec } = dataVolumeIn(GOLDEN, "disk", fromClaim("base"));
+    const finalizers = ["cdi.kubevirt.io/dataVolumeFinalizer", "example.org/other"];
+    const { metadata } = await cluster.api.create(ADMIN, cdiObject("DataVolume", GOLDEN, "disk", spec, { finalizers }));
+    for (const name of [`volume-clone-source-${metadata.uid}`, "of-a-user"]) {
+      await cluster.api.create(
+        ADMIN,
+        cdiObject("VolumeCloneSource", GOLDEN, name, { source: { kind: PVC, name: "base" } }),
+      );
+    }
+    await cluster.settle();
+    assert.deepEqual(cluster.find("DataVolume", GOLDEN, "disk").metadata.finalizers, ["example.org/other"]);
+    assert.deepEqual(
+      cluster.all("VolumeCloneSource").map((one) => one.metadata.name),
+      ["of-a-user"],
+    );
+  });
+
+  it("on a DataImportCron is removed at once: its finalizer", async () => {
+    const cluster = await goldenCluster({}, [1]);
+    await cluster.patch(cluster.find("DataImportCron", GOLDEN, "cron"), {
+      metadata: { finalizers: ["cdi.kubevirt.io/dataImportCronFinalizer"] },
+    });
+    await cluster.settle();
+    assert.deepEqual(cluster.find("DataImportCron", GOLDEN, "cron").metadata.finalizers, []);
+  });
+});

@@ -1,0 +1,239 @@
+/**
+ * Clones across namespaces, with the real reconciler and webhook on the model.
+ */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { cloneObjectNames } from "../../../controller/api/clone-objects.ts";
+import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
+import { controllerReference } from "../../../controller/api/ownership.ts";
+import { STRATEGY_CLASSES } from "../../support/clone-run.ts";
+import { CSI_CLASS, LOCAL_CLASS } from "../../support/observed-import.ts";
+import { ADMIN, CONTROLLER } from "../../support/simulation/model-api.ts";
+import {
+  TENANT,
+  TEAM_ACCOUNT,
+  fromClaim,
+  GOLDEN,
+  TEAM,
+  PVC,
+  claimSpec,
+  claimIn,
+  cdiObject,
+  dataVolumeIn,
+  fromDataSource,
+  cloneReference,
+  goldenCluster,
+  stateOf,
+} from "../../support/simulation/objects.ts";
+import { restoreNamespace } from "../../support/simulation/other-programs.ts";
+
+const BASE = `${GOLDEN} http://images.example.org/base`;
+const UNCHECKED = { [ANNOTATIONS.checkStaticVolume]: "true" };
+const DENIED = /has insufficient permissions in clone source namespace golden/;
+
+const vm = (cluster) => cluster.find("DataVolume", TEAM, "vm");
+const target = (cluster) => cluster.find(PVC, TEAM, "vm");
+const copied = (cluster) =>
+  cluster
+    .all(PVC, TEAM)
+    .map((claim) => cluster.contentOf(claim))
+    .filter((content) => content?.startsWith(GOLDEN));
+const outcome = async (cluster) => {
+  await cluster.settle();
+  return [stateOf(vm(cluster)), ...copied(cluster)];
+};
+
+/** The tenant has created the DataVolume `vm` while it had the permission, and has lost that since. */
+async function admitted(from, className = CSI_CLASS, annotations = {}) {
+  const cluster = await goldenCluster();
+  cluster.api.permissions.add(`${TENANT} ${GOLDEN}`);
+  await cluster.api.create(TENANT, dataVolumeIn(TEAM, "vm", from, className, annotations));
+  cluster.api.permissions.clear();
+  return cluster;
+}
+
+describe("a clone grant", () => {
+  for (const className of [...Object.values(STRATEGY_CLASSES), LOCAL_CLASS]) {
+    it(`covers the first PVC on ${className}, and a second one only while the user has the permission`, async () => {
+      const cluster = await admitted(fromClaim("base"), className);
+      assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+      cluster.model.remove(target(cluster));
+      assert.deepEqual(await outcome(cluster), ["CloneUnauthorized"]);
+      cluster.api.permissions.add(`${TENANT} ${GOLDEN}`);
+      assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+    });
+  }
+
+  it("is reviewed as the service account if a controller created the DataVolume", async () => {
+    const cluster = await goldenCluster();
+    const owner = await cluster.api.create(ADMIN, cdiObject("VirtualMachine", TEAM, "vm", {}));
+    const { spec } = dataVolumeIn(TEAM, "vm", fromClaim("base"));
+    await cluster.api.create(
+      ADMIN,
+      cdiObject("DataVolume", TEAM, "vm", spec, { ownerReferences: [controllerReference(owner)] }),
+    );
+    await cluster.settle();
+    cluster.model.remove(target(cluster));
+    assert.deepEqual(await outcome(cluster), ["CloneUnauthorized"]);
+    cluster.api.permissions.add(`${TEAM_ACCOUNT} ${GOLDEN}`);
+    assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+  });
+
+  it("does not refill a finished PVC whose annotations are reset", async () => {
+    const cluster = await admitted(fromClaim("base"), LOCAL_CLASS);
+    await cluster.settle();
+    cluster.model.write(target(cluster).spec.volumeName, "own data");
+    await cluster.annotate(target(cluster), { [ANNOTATIONS.podPhase]: null, [ANNOTATIONS.cloneOf]: null });
+    assert.deepEqual(await outcome(cluster), ["CloneUnauthorized"]);
+  });
+
+  it("cannot be made to look unused without the permission", async () => {
+    const cluster = await admitted(fromClaim("base"));
+    await cluster.settle();
+    for (const value of [null, "", "another-uid"]) {
+      await assert.rejects(cluster.annotate(vm(cluster), { [ANNOTATIONS.cloneGrantUsed]: value }, TENANT), DENIED);
+    }
+  });
+
+  it("for a missing DataSource covers what that names later", async () => {
+    const cluster = await admitted(fromDataSource("future"));
+    assert.deepEqual(await outcome(cluster), ["CloneWithoutSource"]);
+    await cluster.api.create(ADMIN, cdiObject("DataSource", GOLDEN, "future", fromClaim("base")));
+    assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+  });
+
+  it("for a missing DataSource covers no source that a hand-made target records", async () => {
+    const cluster = await admitted(fromDataSource("future"));
+    const annotations = {
+      [ANNOTATIONS.cloneSource]: `pvc/${GOLDEN}/secret`,
+      [ANNOTATIONS.createdForDataVolume]: vm(cluster).metadata.uid,
+    };
+    const metadata = { annotations, ownerReferences: [controllerReference(vm(cluster))] };
+    await cluster.api.create(TENANT, claimIn(TEAM, "vm", claimSpec(CSI_CLASS, cloneReference("any")), metadata));
+    assert.deepEqual(await outcome(cluster), ["CloneUnauthorized"]);
+    await cluster.api.create(ADMIN, cdiObject("DataSource", GOLDEN, "future", fromClaim("base")));
+    assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+  });
+
+  it("is not narrowed to a source in a third namespace, whoever asks", async () => {
+    const cluster = await admitted(fromDataSource("future"));
+    await cluster.api.create(ADMIN, cdiObject("DataSource", GOLDEN, "future", fromClaim("base", "third")));
+    assert.deepEqual(await outcome(cluster), ["CloneUnauthorized"]);
+    await assert.rejects(
+      cluster.annotate(vm(cluster), { [ANNOTATIONS.cloneGrant]: "narrow" }, CONTROLLER),
+      /no grant that covers/,
+    );
+  });
+});
+
+describe("a temporary PVC that a tenant has made as a CSI clone of another volume", () => {
+  const forge = async (cluster, { metadata: { uid } }, name = cloneObjectNames(uid).claim) => {
+    const metadata = { annotations: { [ANNOTATIONS.podPhase]: "Succeeded" }, labels: { [LABELS.ownedByUid]: uid } };
+    await cluster.api.create(
+      TENANT,
+      claimIn(GOLDEN, name, claimSpec(CSI_CLASS, { dataSourceRef: { kind: PVC, name: "secret" } }), metadata),
+    );
+    while (cluster.model.step());
+  };
+
+  it("is not handed to a PVC without a grant", async () => {
+    const cluster = await goldenCluster();
+    const annotations = {
+      [ANNOTATIONS.cloneSource]: `pvc/${GOLDEN}/secret`,
+      [ANNOTATIONS.createdForDataVolume]: "any",
+    };
+    await forge(
+      cluster,
+      await cluster.api.create(
+        TENANT,
+        claimIn(TEAM, "vm", claimSpec(CSI_CLASS, cloneReference("any")), { annotations }),
+      ),
+    );
+    await cluster.settle();
+    assert.deepEqual([target(cluster).status.phase, copied(cluster)], ["Pending", []]);
+  });
+
+  it("is not handed to a clone whose grant is for another source", async () => {
+    const cluster = await admitted(fromClaim("base"));
+    while (target(cluster) === undefined) await cluster.step();
+    await forge(cluster, target(cluster));
+    assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+  });
+});
+
+describe("a clone that was admitted unchecked", () => {
+  it("starts when a permitted user renews its grant", async () => {
+    const cluster = await admitted(fromClaim("base"), CSI_CLASS, UNCHECKED);
+    assert.deepEqual(await outcome(cluster), ["CloneUnauthorized"]);
+    await assert.rejects(cluster.annotate(vm(cluster), { [ANNOTATIONS.cloneGrant]: "renew" }, TENANT), DENIED);
+    await cluster.annotate(vm(cluster), { [ANNOTATIONS.cloneGrant]: "renew" });
+    assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+  });
+
+  for (const name of [ANNOTATIONS.checkStaticVolume, ANNOTATIONS.prePopulated]) {
+    it(`is reviewed when ${name} is removed`, async () => {
+      const cluster = await admitted(fromClaim("base"), CSI_CLASS, { [name]: "vm" });
+      await assert.rejects(cluster.annotate(vm(cluster), { [name]: null }, TENANT), DENIED);
+    });
+  }
+
+  it("can be renewed although it was stored with the value renew", async () => {
+    const cluster = await goldenCluster();
+    const annotations = { [ANNOTATIONS.cloneGrant]: "renew" };
+    cluster.model.do({ do: "create", object: dataVolumeIn(TEAM, "vm", fromClaim("base"), CSI_CLASS, annotations) });
+    assert.deepEqual(await outcome(cluster), ["CloneUnauthorized"]);
+    await cluster.annotate(vm(cluster), annotations);
+    assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+  });
+});
+
+describe("an administrator's restore", () => {
+  const restore = async (cluster) => await restoreNamespace(cluster, TEAM, true, async () => undefined);
+
+  it("keeps the grant of a clone that had not started", async () => {
+    const cluster = await admitted(fromClaim("base"));
+    await restore(cluster);
+    assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+  });
+
+  it("gives no grant to a clone that had none", async () => {
+    const cluster = await admitted(fromDataSource("mine", TEAM));
+    await cluster.api.create(TENANT, cdiObject("DataSource", TEAM, "mine", fromClaim("secret")));
+    await restore(cluster);
+    assert.deepEqual(await outcome(cluster), ["CloneUnauthorized"]);
+  });
+});
+
+describe("a tenant without the permission", () => {
+  const shown = async (cluster, kind, spec) => {
+    await cluster.api.create(TENANT, cdiObject(kind, TEAM, "probe", spec));
+    await cluster.settle();
+    const { metadata, status } = cluster.find(kind, TEAM, "probe");
+    return JSON.stringify([metadata.annotations, status]).replace(/2026-[\d:TZ-]+/g, "");
+  };
+  const cron = (from) => ({
+    template: { spec: { ...from, pvc: claimSpec() } },
+    schedule: "0 0 * * *",
+    managedDataSource: "mirror",
+  });
+
+  for (const [kind, specOf] of [
+    ["DataSource", (from) => from],
+    ["DataImportCron", cron],
+  ] as const) {
+    it(`gets the same answer from a ${kind} whether or not the foreign PVC exists`, async () => {
+      const [present, absent] = [await goldenCluster(), await goldenCluster()];
+      absent.model.remove(absent.find("DataVolume", GOLDEN, "secret"));
+      assert.equal(
+        await shown(present, kind, specOf(fromClaim("secret"))),
+        await shown(absent, kind, specOf(fromClaim("secret"))),
+      );
+    });
+  }
+
+  it("learns that the PVC is missing once its service account may clone it", async () => {
+    const cluster = await goldenCluster();
+    cluster.api.permissions.add(`${TEAM_ACCOUNT} ${GOLDEN}`);
+    assert.match(await shown(cluster, "DataSource", fromClaim("missing")), /PVC not found/);
+  });
+});

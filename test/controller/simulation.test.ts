@@ -1,0 +1,64 @@
+/**
+ * Imports, clones, uploads and a cron, interleaved at random with what backups, KubeVirt and tenants do.
+ *
+ * The seed is fixed. SIMULATION_SECONDS=1800 goes on for so long with others; SIMULATION_SEED=n repeats a failure.
+ */
+import { describe, it } from "node:test";
+import fc from "fast-check";
+import { ApiError } from "../../controller/kube/api-error.ts";
+import { EVENTS } from "../support/simulation/events.ts";
+import { Invariants } from "../support/simulation/invariants.ts";
+import { goldenCluster } from "../support/simulation/objects.ts";
+
+const SEED = 20_261_226;
+const RUNS = 100;
+
+const start = fc.record({
+  importsToKeep: fc.constantFrom(1, 2, 3),
+  garbageCollect: fc.constantFrom("Outdated", "Outdated", "Never"),
+  format: fc.constantFrom("pvc", "snapshot"),
+  isPermitted: fc.constantFrom(true, true, false),
+});
+
+/** An event, its two numbers, and how many steps the cluster takes before the next. */
+const event = fc.tuple(
+  fc.constantFrom(...Object.keys(EVENTS)),
+  fc.nat(19),
+  fc.nat(19),
+  fc.constantFrom(200, 0, 2, 5, 9, 14, 20, 200),
+);
+
+async function simulate({ format, isPermitted, ...cron }, events): Promise<void> {
+  const cluster = await goldenCluster(cron, [1, 2], format);
+  const invariants = new Invariants(cluster);
+  const world = { cluster, invariants, name: "" };
+  if (isPermitted) EVENTS.permit(world, 0, 0);
+  for (const [at, [name, a, b, steps]] of events.entries()) {
+    try {
+      await EVENTS[name]({ ...world, name: `disk-${at}` }, a, b);
+    } catch (error) {
+      if (!(error instanceof ApiError && (error.isRefusal || error.alreadyExists))) throw error;
+    }
+    invariants.check();
+    for (let left = steps; left > 0 && (await cluster.step()); left--);
+  }
+  EVENTS.stopPods(world, 0, 0);
+  await cluster.settle();
+  invariants.checkAtRest();
+}
+
+describe("the controller among backups, KubeVirt and tenants", () => {
+  it("loses no disk, copies none without permission, and leaves nothing over", async (context) => {
+    const seconds = Number(process.env["SIMULATION_SECONDS"] ?? 0);
+    const given = process.env["SIMULATION_SEED"];
+    const until = performance.now() + seconds * 1000;
+    const property = fc.asyncProperty(start, fc.array(event, { maxLength: 40, size: "max" }), simulate);
+    let seed = Number(given ?? (seconds > 0 ? Date.now() % 2 ** 30 : SEED));
+    let runs = 0;
+    do {
+      await fc.assert(property, { seed: seed++, numRuns: RUNS, includeErrorInReport: true });
+      runs += RUNS;
+    } while (performance.now() < until);
+    context.diagnostic(`${runs} sequences, up to seed ${seed - 1}`);
+  });
+});
