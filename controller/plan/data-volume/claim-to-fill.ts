@@ -77,9 +77,12 @@ export function isCloned(target: Claim | undefined): boolean {
   return annotations[ANNOTATIONS.clonePhase] === "Succeeded" || annotations[ANNOTATIONS.cloneOf] === "true";
 }
 
-/** It is ours to fill, and nothing says that it has been filled. */
+/** It is or was ours to fill, and nothing says that it has been filled. */
 export function isAwaitingData(claim: Claim): boolean {
-  if (operationOf(claim) === undefined || annotationsOf(claim)[ANNOTATIONS.populatedFor] !== undefined) return false;
+  const has = (name: string): boolean => annotationsOf(claim)[name] !== undefined;
+  // A copy of an in-place clone is no clone any more, but may hold half a disk.
+  const wasOurs = has(ANNOTATIONS.createdForDataVolume) && has(ANNOTATIONS.cloneSource);
+  if ((operationOf(claim) === undefined && !wasOurs) || has(ANNOTATIONS.populatedFor)) return false;
   return !isFilled(claim) && !isCloned(claim);
 }
 

@@ -5,22 +5,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { applyPatch } from "../../../controller/api/merge-patch.ts";
 import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
+import { snapshotOf } from "../../../controller/plan/common/snapshots.ts";
 import { CSI_CLASS, WAITING_CSI_CLASS, LOCAL_CLASS } from "../../support/observed-import.ts";
 import { ADMIN } from "../../support/simulation/model-api.ts";
-import {
-  claimSpec,
-  claimIn,
-  cdiObject,
-  dataVolumeIn,
-  fromUrl,
-  fromClaim,
-  cloneReference,
-  goldenCluster,
-  GOLDEN,
-  TEAM,
-  PVC,
-} from "../../support/simulation/objects.ts";
-import { restoredClaim, copyOf } from "../../support/simulation/other-programs.ts";
+import { claimSpec, claimIn, cdiObject, dataVolumeIn, fromUrl, fromClaim, cloneReference, goldenCluster, GOLDEN, TEAM, PVC, stateOf } from "../../support/simulation/objects.ts";
+import { restoredClaim, copyOf, restoreNamespace } from "../../support/simulation/other-programs.ts";
 
 async function withDisk(from, className = CSI_CLASS) {
   const cluster = await goldenCluster();
@@ -89,6 +78,18 @@ describe("our annotations on another PVC", () => {
     await cluster.api.create(ADMIN, copy);
     await cluster.settle();
     assert.match(cluster.contentOf(cluster.find(PVC, GOLDEN, "second")), /base$/);
+  });
+
+  it("do not let an unfinished in-place clone of a snapshot pass for a disk after a restore", async () => {
+    const cluster = await goldenCluster();
+    await cluster.api.create(ADMIN, snapshotOf({ namespace: GOLDEN, name: "snapshot" }, "base", undefined));
+    const source = { snapshot: { namespace: GOLDEN, name: "snapshot" } };
+    await cluster.api.create(ADMIN, dataVolumeIn(GOLDEN, "disk", { source }, LOCAL_CLASS));
+    while (cluster.contentOf(cluster.find(PVC, GOLDEN, "disk")) !== "half") await cluster.step();
+    await restoreNamespace(cluster, GOLDEN, false, async () => undefined);
+    await cluster.api.create(ADMIN, dataVolumeIn(GOLDEN, "clone", fromClaim("disk")));
+    await cluster.settle();
+    assert.equal(stateOf(cluster.find("DataVolume", GOLDEN, "clone")), "ImportPVCNotReady");
   });
 
   it("do not have a finished PVC deleted for a list of static volumes", async () => {
