@@ -8,7 +8,20 @@ import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
 import { snapshotOf } from "../../../controller/plan/common/snapshots.ts";
 import { CSI_CLASS, WAITING_CSI_CLASS, LOCAL_CLASS } from "../../support/observed-import.ts";
 import { ADMIN } from "../../support/simulation/model-api.ts";
-import { claimSpec, claimIn, cdiObject, dataVolumeIn, fromUrl, fromClaim, cloneReference, goldenCluster, GOLDEN, TEAM, PVC, stateOf } from "../../support/simulation/objects.ts";
+import {
+  claimSpec,
+  claimIn,
+  cdiObject,
+  dataVolumeIn,
+  fromUrl,
+  fromClaim,
+  cloneReference,
+  goldenCluster,
+  GOLDEN,
+  TEAM,
+  PVC,
+  stateOf,
+} from "../../support/simulation/objects.ts";
 import { restoredClaim, copyOf, restoreNamespace } from "../../support/simulation/other-programs.ts";
 
 async function withDisk(from, className = CSI_CLASS) {
