@@ -8,13 +8,13 @@ import fc from "fast-check";
 import { ApiError } from "../../controller/kube/api-error.ts";
 import { EVENTS } from "../support/simulation/events.ts";
 import { Invariants } from "../support/simulation/invariants.ts";
-import { goldenCluster } from "../support/simulation/objects.ts";
+import { goldenCluster, publish } from "../support/simulation/objects.ts";
 
 const SEED = 20_261_226;
 const RUNS = 100;
 
 const start = fc.record({
-  importsToKeep: fc.constantFrom(1, 2, 3),
+  importsToKeep: fc.constantFrom(1, 2),
   garbageCollect: fc.constantFrom("Outdated", "Outdated", "Never"),
   format: fc.constantFrom("pvc", "snapshot"),
   isPermitted: fc.constantFrom(true, true, false),
@@ -44,6 +44,11 @@ async function simulate({ format, isPermitted, ...cron }, events): Promise<void>
   }
   EVENTS.stopPods(world, 0, 0);
   await cluster.settle();
+  // Outdates every import, so that whatever holds one back shows.
+  for (const version of ["a", "b"].slice(0, cron.importsToKeep)) {
+    await publish(cluster, version);
+    await cluster.settle();
+  }
   invariants.checkAtRest();
 }
 

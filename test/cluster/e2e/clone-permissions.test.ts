@@ -86,6 +86,8 @@ describe("the webhook", { skip, concurrency: true }, () => {
             tenant.request("PATCH", `${dataVolumes}/granted`, { metadata: { annotations } }),
             DENIED,
           );
+          const unmarked = { metadata: { annotations: { [ANNOTATIONS.checkStaticVolume]: null } } };
+          await assert.rejects(tenant.request("PATCH", `${dataVolumes}/granted`, unmarked), DENIED);
           const local = await create(
             { name: "local", annotations: copied },
             { source: { pvc: { namespace, name: "none" } } },
@@ -95,7 +97,13 @@ describe("the webhook", { skip, concurrency: true }, () => {
           const dataSourceRef = { apiGroup: GROUP, kind: "VolumeCloneSource", name: "source" };
           const byHand = {
             request: { annotations: { [ANNOTATIONS.cloneRequest]: `${theirs}/source` } },
-            recorded: { annotations: { [ANNOTATIONS.cloneSource]: `pvc/${theirs}/source` }, dataSourceRef },
+            recorded: {
+              annotations: {
+                [ANNOTATIONS.cloneSource]: `pvc/${theirs}/source`,
+                [ANNOTATIONS.createdForDataVolume]: "any",
+              },
+              dataSourceRef,
+            },
             elsewhere: { annotations: { [ANNOTATIONS.dataSourceNamespace]: theirs }, dataSourceRef },
           };
           for (const [name, options] of Object.entries(byHand)) {
@@ -140,6 +148,18 @@ describe("the webhook", { skip, concurrency: true }, () => {
           });
           for (const name of [allowed.metadata.name, "later"]) await assertCloned(cluster, own, name, "snapshot");
           await own.untilObject<DataSource>("datasources", "mirror", ({ status }) => status?.source !== undefined);
+
+          // A grant outlasts the permission for the one PVC that it was given for.
+          await create({ name: "early" }, { sourceRef: { kind: "DataSource", namespace: theirs, name: "future" } });
+          await cluster.kubectl(["delete", "rolebinding", "clone", "-n", theirs]);
+          await served.imports.create("datasources", dataSource("future", source));
+          await assertCloned(cluster, own, "early", "snapshot");
+          for (const used of [null, "another"]) {
+            const change = { metadata: { annotations: { [ANNOTATIONS.cloneGrantUsed]: used } } };
+            await assert.rejects(tenant.request("PATCH", `${dataVolumes}/early`, change), DENIED);
+          }
+          await own.remove("persistentvolumeclaims", "early");
+          await untilRefused("early");
         } finally {
           tenant.close();
         }

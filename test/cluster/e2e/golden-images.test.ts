@@ -5,58 +5,21 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { after, describe, it } from "node:test";
 import type { DataImportCron, DataSource } from "../../../controller/api/cdi.ts";
-import { ANNOTATIONS, API_VERSION } from "../../../controller/api/names.ts";
-import { findCondition } from "../../../controller/plan/common/condition-times.ts";
-import { baseDisk } from "../../support/base-disk.ts";
+import { API_VERSION } from "../../../controller/api/names.ts";
 import { buildImage, buildLayer, file } from "../../support/build-image.ts";
 import { sampleBytes } from "../../support/images.ts";
 import { requireTools } from "../../support/tools.ts";
 import { requireRunningCluster } from "../cluster.ts";
 import { CSI_DRIVER } from "../node.ts";
-import { CSI_IMMEDIATE, storageClass } from "../storage.ts";
+import { storageClass } from "../storage.ts";
 import { untilTidy } from "./clones.ts";
 import { clusterWithController } from "./controller.ts";
+import { STORAGE, disk, createCron, pollNow, untilCondition, untilMoved } from "./crons.ts";
 import { withGuestRegistry } from "./guest-registry.ts";
 import { Imports } from "./imports.ts";
 import { withServedImages } from "./served-images.ts";
 
 const skip = requireRunningCluster() || requireTools("nginx", "openssl", "docker-registry");
-const STORAGE = {
-  storageClassName: CSI_IMMEDIATE,
-  accessModes: ["ReadWriteOnce"],
-  resources: { requests: { storage: "32Mi" } },
-};
-const disk = (version: number) => Buffer.concat([Buffer.alloc(512, version), baseDisk(1024 * 1024 + version * 512)]);
-
-async function createCron(imports: Imports, name: string, source: object, more: object = {}) {
-  const template = { spec: { source, storage: STORAGE } };
-  const spec = { template, schedule: "0 0 1 1 *", managedDataSource: name, importsToKeep: 1, ...more };
-  await imports.create("dataimportcrons", {
-    apiVersion: API_VERSION,
-    kind: "DataImportCron",
-    metadata: { name },
-    spec,
-  });
-}
-
-async function pollNow(imports: Imports, name: string) {
-  await imports.patch("dataimportcrons", name, { metadata: { annotations: { [ANNOTATIONS.nextCronTime]: null } } });
-}
-
-async function untilCondition(imports: Imports, name: string, reason: string, message = /(?:)/) {
-  await imports.untilObject<DataImportCron>("dataimportcrons", name, ({ status }) => {
-    const condition = findCondition(status?.conditions, "UpToDate");
-    return condition?.reason === reason && message.test(condition.message ?? "");
-  });
-}
-
-/** @returns the name of the PVC or snapshot */
-async function untilMoved(imports: Imports, name: string, from?: string): Promise<string> {
-  const nameOf = ({ status }: DataSource) => (status?.source?.pvc ?? status?.source?.snapshot)?.name;
-  return nameOf(
-    await imports.untilObject<DataSource>("datasources", name, (found) => ![undefined, from].includes(nameOf(found))),
-  );
-}
 
 describe("a DataImportCron", { skip, concurrency: true }, () => {
   const cluster = clusterWithController();

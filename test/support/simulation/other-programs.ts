@@ -21,6 +21,9 @@ export const VELERO_ORDER = [
   "VolumeUploadSource",
 ];
 
+/** The annotations that Velero removes from a PVC. */
+const BINDING = /\/(bind-completed|bound-by-controller|selected-node)$/;
+
 /** The prefixes of the annotations that KubeVirt's restore removes from a PVC. */
 const STRIPPED = /^(pv\.kubernetes\.io|volume\.(beta\.)?kubernetes\.io|cdi\.kubevirt\.io|k8s\.io\/Clone(Request|Of))/;
 
@@ -39,7 +42,9 @@ export function backUp(objects: readonly any[], withPlugin: boolean): any[] {
       metadata: { namespace, name, labels },
       status,
     } = object;
-    const { [ANNOTATIONS.selectedNode]: _, ...annotations } = object.metadata.annotations ?? {};
+    const annotations = Object.fromEntries(
+      Object.entries(object.metadata.annotations ?? {}).filter(([key]) => !BINDING.test(key)),
+    );
     const owner = kind === PVC && objects.find((one) => one.kind === "DataVolume" && isControlledBy(object, one));
     if (withPlugin && owner && owner.status?.phase !== "Succeeded") return [];
     if (withPlugin && owner) annotations[ANNOTATIONS.populatedFor] = name;
