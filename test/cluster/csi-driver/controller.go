@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"sync"
 
 	"github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc/codes"
@@ -19,6 +20,9 @@ const smallest = 1 << 20
 type controller struct {
 	csi.UnimplementedControllerServer
 	store *volumeStore
+	// Held from the look for a name to its creation. A retry that overlaps the first call would otherwise replace the
+	// file, which may be under a loop device by then.
+	creating sync.Mutex
 }
 
 func (c *controller) ControllerGetCapabilities(context.Context, *csi.ControllerGetCapabilitiesRequest) (*csi.ControllerGetCapabilitiesResponse, error) {
@@ -46,13 +50,15 @@ func (c *controller) CreateVolume(_ context.Context, request *csi.CreateVolumeRe
 	if limit := wanted.GetLimitBytes(); limit > 0 && size > limit {
 		return nil, status.Errorf(codes.OutOfRange, "%d bytes are less than the smallest volume", limit)
 	}
+	c.creating.Lock()
+	defer c.creating.Unlock()
 	if v, found := c.store.byName(request.GetName()); found {
 		if v.size < size {
 			return nil, status.Errorf(codes.AlreadyExists, "it is there with %d bytes", v.size)
 		}
 		return &csi.CreateVolumeResponse{Volume: describe(v, request.GetVolumeContentSource())}, nil
 	}
-	content, err := c.contentOf(request.GetVolumeContentSource(), size)
+	content, err := c.contentOf(request.GetVolumeContentSource(), wanted.GetRequiredBytes())
 	if err != nil {
 		return nil, err
 	}

@@ -65,6 +65,10 @@ func (n *nodeServer) NodeUnstageVolume(_ context.Context, request *csi.NodeUnsta
 
 // NodePublishVolume binds the mounted folder, or the device itself, to where the kubelet wants it.
 func (n *nodeServer) NodePublishVolume(_ context.Context, request *csi.NodePublishVolumeRequest) (*csi.NodePublishVolumeResponse, error) {
+	// Like the drivers of PowerStore and vSphere: a read-only bind mount does not protect a device.
+	if request.GetVolumeCapability().GetBlock() != nil && request.GetReadonly() {
+		return nil, status.Error(codes.InvalidArgument, "a block volume cannot be published read-only")
+	}
 	v, err := n.own(request.GetVolumeId())
 	if err != nil {
 		return nil, err

@@ -18,6 +18,8 @@ func (c *controller) CreateSnapshot(_ context.Context, request *csi.CreateSnapsh
 	if !plainName.MatchString(request.GetName()) {
 		return nil, status.Errorf(codes.InvalidArgument, "invalid snapshot name %q", request.GetName())
 	}
+	c.creating.Lock()
+	defer c.creating.Unlock()
 	snapshot, found := c.store.byName(request.GetName())
 	if !found {
 		source, err := c.store.byID(request.GetSourceVolumeId())
@@ -50,7 +52,7 @@ func (c *controller) DeleteSnapshot(_ context.Context, request *csi.DeleteSnapsh
 }
 
 // contentOf returns the volume or snapshot that a new volume copies, or nil.
-func (c *controller) contentOf(source *csi.VolumeContentSource, size int64) (*volume, error) {
+func (c *controller) contentOf(source *csi.VolumeContentSource, required int64) (*volume, error) {
 	if source == nil {
 		return nil, nil
 	}
@@ -58,8 +60,12 @@ func (c *controller) contentOf(source *csi.VolumeContentSource, size int64) (*vo
 	if err != nil {
 		return nil, status.Error(codes.NotFound, err.Error())
 	}
-	// Like many real drivers, so that a larger clone needs an expansion.
-	if content.size != size {
+	// Like many real drivers, so that a larger clone needs an expansion. A clone may repeat its source's request, which
+	// was rounded up; a restore must ask for the snapshot's size exactly.
+	if source.GetSnapshot() == nil {
+		required = rounded(required)
+	}
+	if content.size != required {
 		return nil, status.Errorf(codes.OutOfRange, "a copy must have the source's %d bytes", content.size)
 	}
 	return &content, nil

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 )
 
 // Names become parts of paths.
@@ -20,7 +19,6 @@ var errNoRoom = errors.New("the node has no room for it")
 type volumeStore struct {
 	folder   string
 	capacity int64
-	lock     sync.Mutex
 }
 
 type volume struct {
@@ -58,10 +56,8 @@ func (s *volumeStore) byName(name string) (volume, bool) {
 	return volume{}, false
 }
 
-// create makes a volume as a sparse copy of content, or empty if that is nil.
+// create makes a volume as a sparse copy of content, or empty if that is nil. Calls must not overlap.
 func (s *volumeStore) create(v volume, content *volume) error {
-	s.lock.Lock()
-	defer s.lock.Unlock()
 	if v.size > s.free(v.node) {
 		return errNoRoom
 	}
