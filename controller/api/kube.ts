@@ -209,6 +209,7 @@ export interface Pod extends KubeObject {
   readonly spec: {
     readonly containers: readonly Container[];
     readonly initContainers?: readonly Container[];
+    readonly ephemeralContainers?: readonly Container[];
     readonly volumes?: readonly PodVolume[];
     readonly restartPolicy?: string;
     readonly nodeName?: string;

@@ -1,7 +1,7 @@
 /**
  * Predicates on any pod: its role, whether it has ended, and which PVCs it mounts.
  */
-import type { Pod } from "./kube.ts";
+import type { Container, Pod, PodVolume } from "./kube.ts";
 import { LABELS } from "./names.ts";
 
 /** The value of LABELS.workerRole on pods that import. */
@@ -28,11 +28,37 @@ export function hasPodRole(pod: Pod): boolean {
   return isPodRole(pod.metadata.labels?.[LABELS.workerRole]);
 }
 
+/** Where the worker image has the decant command. */
+export const DECANT_COMMAND = "/usr/bin/decant";
+
 /** Names of the PVCs that it may write. */
 export function writtenClaims({ spec }: Pod): readonly string[] {
-  return (spec.volumes ?? []).flatMap(({ persistentVolumeClaim: claim }) =>
-    claim === undefined || claim.readOnly === true ? [] : claim.claimName,
-  );
+  return (spec.volumes ?? []).flatMap((volume) => {
+    const claim = volume.persistentVolumeClaim;
+    return claim === undefined || isOnlyRead(volume, spec) ? [] : claim.claimName;
+  });
+}
+
+/** A volume that no container uses may still be written: KubeVirt hands a hotplugged disk to its VM through the node. */
+export function isOnlyRead({ name, persistentVolumeClaim }: PodVolume, spec: Partial<Pod["spec"]>): boolean {
+  if (persistentVolumeClaim?.readOnly === true) return true;
+  const containers = [spec.initContainers, spec.containers, spec.ephemeralContainers].flatMap((list) => list ?? []);
+  const uses = containers.flatMap((container) => [
+    ...(container.volumeMounts ?? []).filter((one) => one.name === name).map(({ readOnly }) => readOnly === true),
+    ...(container.volumeDevices ?? [])
+      .filter((one) => one.name === name)
+      .map(({ devicePath }) => readsAsSource(container, devicePath)),
+  ]);
+  return uses.length > 0 && !uses.includes(false);
+}
+
+/**
+ * decant opens its source read-only. The command line shows that, which a label would not: labels get copied to other pods.
+ * An admission webhook may have put a wrapper before the command.
+ */
+function readsAsSource({ command = [], args = [] }: Container, devicePath: string): boolean {
+  const words = [...command, ...args];
+  return words.includes(DECANT_COMMAND) && words.includes(`--source=${devicePath}`);
 }
 
 export function isWorker(pod: Pod): boolean {

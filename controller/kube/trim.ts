@@ -2,9 +2,9 @@
  * Trims objects to the fields that planners read, so that memory does not grow with unrelated pods or managedFields.
  */
 import type { CachedKind } from "../api/kinds.ts";
-import type { Container, ContainerStatus, KubeObject, ObjectMeta, Pod } from "../api/kube.ts";
+import type { Container, ContainerStatus, KubeObject, ObjectMeta, Pod, PodVolume } from "../api/kube.ts";
 import { LAST_APPLIED } from "../api/names.ts";
-import { hasEnded, hasPodRole } from "../api/pods.ts";
+import { hasEnded, hasPodRole, isOnlyRead } from "../api/pods.ts";
 import { defined } from "../api/defined.ts";
 
 /** @returns undefined for an object of which nothing is kept */
@@ -33,9 +33,7 @@ function trimMetadata(metadata: ObjectMeta): ObjectMeta {
 function trimPod(pod: Pod): Pod | undefined {
   const spec = pod.spec ?? { containers: [] };
   if (hasPodRole(pod)) return trimWorker(pod, spec);
-  const volumes = (spec.volumes ?? []).flatMap(({ name, persistentVolumeClaim }) => {
-    return persistentVolumeClaim === undefined ? [] : [{ name, persistentVolumeClaim }];
-  });
+  const volumes = (spec.volumes ?? []).flatMap((one) => (one.persistentVolumeClaim ? trimVolume(one, spec) : []));
   if (volumes.length === 0 || hasEnded(pod)) return undefined;
   const { name, namespace, uid, resourceVersion, creationTimestamp, deletionTimestamp, ownerReferences } = pod.metadata;
   return {
@@ -54,7 +52,8 @@ function trimPod(pod: Pod): Pod | undefined {
 const READ_VARIABLES: readonly string[] = ["OWNER_UID", "CACHE_MODE"];
 
 /** A pod is an import's largest object: 8 kB in memory, of which planners need 3. */
-function trimWorker(pod: Pod, { containers, initContainers, volumes, nodeName }: Partial<Pod["spec"]>): Pod {
+function trimWorker(pod: Pod, spec: Partial<Pod["spec"]>): Pod {
+  const { containers, initContainers, volumes, nodeName } = spec;
   const { phase, reason, message, podIP, conditions, containerStatuses, initContainerStatuses } = pod.status ?? {};
   return {
     ...pod,
@@ -62,10 +61,7 @@ function trimWorker(pod: Pod, { containers, initContainers, volumes, nodeName }:
       containers: (containers ?? []).map(trimContainer),
       ...defined({
         initContainers: initContainers?.map(trimContainer),
-        volumes: volumes?.map(({ name, persistentVolumeClaim, secret }) => ({
-          name,
-          ...defined({ persistentVolumeClaim, secret }),
-        })),
+        volumes: volumes?.map((one) => trimVolume(one, spec)),
         nodeName,
       }),
     },
@@ -79,6 +75,13 @@ function trimWorker(pod: Pod, { containers, initContainers, volumes, nodeName }:
       initContainerStatuses: initContainerStatuses?.map(trimStatus),
     }),
   };
+}
+
+/** The containers' mounts are dropped, so `readOnly` stands for them too. */
+function trimVolume(volume: PodVolume, spec: Partial<Pod["spec"]>): PodVolume {
+  const { name, persistentVolumeClaim: claim, secret } = volume;
+  const persistentVolumeClaim = claim && isOnlyRead(volume, spec) ? { ...claim, readOnly: true } : claim;
+  return { name, ...defined({ persistentVolumeClaim, secret }) };
 }
 
 function trimContainer({ name, image, ports, env }: Container): Container {

@@ -5,6 +5,7 @@ import type { Placement } from "../../../api/cdi.ts";
 import { defined } from "../../../api/defined.ts";
 import type { Claim, Container, ObjectMeta, Pod } from "../../../api/kube.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
+import { DECANT_COMMAND } from "../../../api/pods.ts";
 import type { PodRole } from "../../../api/pods.ts";
 import type { ClusterFacts } from "../cluster-facts.ts";
 import { placementAnnotation } from "./placement.ts";
@@ -52,7 +53,7 @@ export function taskPod(task: TaskPod, cluster: ClusterFacts): Pod {
   const container: Container = {
     name: role,
     image: cluster.settings.workerImage,
-    command: ["/usr/bin/decant", ...task.args],
+    command: [DECANT_COMMAND, ...task.args],
     volumeMounts,
     volumeDevices,
     ...task.container,

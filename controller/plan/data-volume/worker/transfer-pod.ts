@@ -30,9 +30,13 @@ export function targetAttachment(claim: Claim): Attachment {
   return { claim, volume: TARGET_VOLUME, path, readOnly: false };
 }
 
+/** Some drivers refuse to publish a device read-only, so one that can be written is attached read-write, and opened read-only. */
 export function sourceAttachment(claim: Claim): Attachment {
-  const path = claim.spec.volumeMode === "Block" ? "/dev/cdi-source-volume" : "/var/run/cdi/clone/source";
-  return { claim, volume: "cdi-source-vol", path, readOnly: true };
+  const { volumeMode, accessModes = [] } = claim.spec;
+  const volume = "cdi-source-vol";
+  if (volumeMode !== "Block") return { claim, volume, path: "/var/run/cdi/clone/source", readOnly: true };
+  const readOnly = accessModes.every((mode) => mode === "ReadOnlyMany");
+  return { claim, volume, path: "/dev/cdi-source-volume", readOnly };
 }
 
 /** For a pod that listens on TRANSFER_PORT. */
