@@ -66,10 +66,13 @@ describe("a clone", { skip, concurrency: 3 }, () => {
       await imports.start("file-to-file", file, { storageClass: CSI_COPY });
       await imports.start("file-to-device", file, { ...BLOCK, size: "" });
       await imports.start("device-to-file", device, { size: "" });
-      await imports.start("in-place", file, {
-        storageClass: LOCAL_PATH,
-        annotations: { [ANNOTATIONS.immediateBind]: "" },
-      });
+      // No room for the overhead: enough for a directory of the node's filesystem, but not for an ext4 of that size.
+      const tight = (storageClassName: string) => {
+        const pvc = { storageClassName, accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "32Mi" } } };
+        return { annotations: { [ANNOTATIONS.immediateBind]: "" }, spec: { storage: undefined, pvc } };
+      };
+      await imports.start("in-place", device, tight(LOCAL_PATH));
+      await imports.start("tight", device, tight(CSI_COPY));
 
       const names = ["file-to-file", "file-to-device", "device-to-file", "in-place"];
       const [, toDevice, toFile, inPlace] = await Promise.all(
@@ -84,6 +87,8 @@ describe("a clone", { skip, concurrency: 3 }, () => {
       const copies = cluster.nodes.map((node) => localPathDisk(node, inPlace)).filter((disk) => fs.existsSync(disk));
       assert.equal(copies.length, 1);
       assert.ok(fs.statSync(copies[0]).blocks * 512 <= GUEST_DISK.length, "the holes were filled");
+      await imports.untilStopped("tight", "Error", /size 33554432 is larger than the reported available storage/);
+      await imports.remove("datavolumes", "tight");
       await untilTidy(imports, "file", "device", ...names);
     });
   });
@@ -95,7 +100,7 @@ describe("a clone", { skip, concurrency: 3 }, () => {
         size: "96Mi",
         spec: { sourceRef: { kind: "DataSource", name: "golden" } },
       });
-      await startSource(served, "source");
+      const source = await startSource(served, "source");
       await imports.untilSucceeded("source");
       const snapshot = await takeSnapshot(imports, "source", "snapshot");
       await imports.create("datasources", {
@@ -114,7 +119,17 @@ describe("a clone", { skip, concurrency: 3 }, () => {
         "golden",
         ({ status }) => status?.source?.snapshot?.name === "snapshot",
       );
-      await untilTidy(imports, "source", "snapshot", "by-reference", "to-device");
+
+      // Until a pod mounts it, the status of an expanded PVC keeps the old capacity.
+      await imports.patch("persistentvolumeclaims", "source", {
+        spec: { resources: { requests: { storage: "48M" } } },
+      });
+      await imports.untilClaim("source", ({ status }) =>
+        status.conditions?.some(({ type }) => type === "FileSystemResizePending"),
+      );
+      await imports.start("of-expanded", source, { storageClass: CSI_CLONE, size: "48Mi" });
+      await assertCloned(cluster, imports, "of-expanded", "csi-clone");
+      await untilTidy(imports, "source", "snapshot", "by-reference", "to-device", "of-expanded");
     });
   });
 

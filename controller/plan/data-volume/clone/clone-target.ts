@@ -8,7 +8,7 @@ import type { Lookup } from "../../../api/kinds.ts";
 import type { ClaimSpec, StringMap } from "../../../api/kube.ts";
 import { ANNOTATIONS, INSTANCETYPE_LABELS } from "../../../api/names.ts";
 import type { DataVolumeDraft } from "../draft.ts";
-import { capacityOf, requestedBytes, SMALLEST_REQUEST } from "../target/claim-size.ts";
+import { requestedBytes, SMALLEST_REQUEST, volumeSizeOf } from "../target/claim-size.ts";
 import { contentTypeOf, renderClaim } from "../target/render-claim.ts";
 import type { RenderedClaim, SourceSize } from "../target/render-claim.ts";
 import { detectSize } from "./size-detection.ts";
@@ -98,7 +98,8 @@ function sourceSize(draft: DataVolumeDraft, source: FoundSource): SourceSize | B
   if (unfinished !== undefined) return unfinished;
   const diskSize = isFilesystem && contentOf(source.object) === "kubevirt" ? detectSize(draft, source) : 0;
   if (typeof diskSize !== "number") return diskSize;
-  return diskSize > 0 ? { bytes: diskSize, isFilesystem: false } : { bytes: capacityOf(source.object), isFilesystem };
+  if (diskSize === 0) return { bytes: volumeSizeOf(source.object), isFilesystem };
+  return { bytes: diskSize, isFilesystem: false, filesystemRequest: requestedBytes(source.object.spec) };
 }
 
 /** The default instance type and preference, unless the DataVolume has any of its own. */

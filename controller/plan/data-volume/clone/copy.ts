@@ -2,12 +2,15 @@
  * The copy strategy: a worker writes the claim to fill. It reads the source from a sender pod over mutual TLS, or mounts it
  * itself where that provably works.
  */
+import { usableSpace } from "../../../../importer/contract/target-size.ts";
 import { TRANSFER_PORT } from "../../../../importer/contract/transfer.ts";
 import { defined } from "../../../api/defined.ts";
-import type { Claim, Pod } from "../../../api/kube.ts";
+import type { Claim, EnvironmentVariable, Pod } from "../../../api/kube.ts";
 import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
 import { ANNOTATIONS, LABELS } from "../../../api/names.ts";
 import { POD_ROLES, hasEnded } from "../../../api/pods.ts";
+import type { ClusterFacts } from "../../common/cluster-facts.ts";
+import { overheadOf } from "../../common/config-values.ts";
 import { targetEnvironment } from "../../common/pod/environment.ts";
 import { taskArgs, taskPod } from "../../common/pod/task-pod.ts";
 import type { TaskPod } from "../../common/pod/task-pod.ts";
@@ -15,7 +18,7 @@ import { readRequest } from "../../common/pod/worker-request.ts";
 import { snapshotReference } from "../../common/snapshots.ts";
 import { claimToFill } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
-import { requestedBytes } from "../target/claim-size.ts";
+import { requestedBytes, volumeSizeOf } from "../target/claim-size.ts";
 import { endingOf } from "../worker/ending.ts";
 import type { StartWorker } from "../worker/plan-worker.ts";
 import { hasEndedForGood, isRetryDue } from "../worker/retry.ts";
@@ -203,9 +206,21 @@ function receiver(clone: Clone, source: ClaimSource, address: string | undefined
       attachments: [targetAttachment(claim), ...(address === undefined ? [attachment] : [])],
       mounts: address === undefined ? [] : [tlsMount(own.name, now)],
       container: {
-        env: [...targetEnvironment(claim, readRequest(claim), cluster), { name: "OWNER_UID", value: uid }],
+        env: [...receiverEnvironment(claim, source, cluster), { name: "OWNER_UID", value: uid }],
         ports: [METRICS_PORT],
       },
     });
   };
+}
+
+/**
+ * The worker trusts the PVC's request, so that a sparse disk fits a filesystem like its source's. A device that leaves no room
+ * for the overhead gets no such trust: without the request the worker demands free space for the whole disk.
+ */
+function receiverEnvironment(claim: Claim, source: ClaimSource, cluster: ClusterFacts): readonly EnvironmentVariable[] {
+  const variables = targetEnvironment(claim, readRequest(claim), cluster);
+  const usable = usableSpace(Number(overheadOf(cluster, claim.spec)), requestedBytes(claim.spec));
+  const gainsFilesystem = volumeModeOf(source) === "Block" && claim.spec.volumeMode !== "Block";
+  const isTight = gainsFilesystem && usable < volumeSizeOf(source.object);
+  return isTight ? variables.filter(({ name }) => name !== "IMPORTER_IMAGE_SIZE") : variables;
 }

@@ -14,7 +14,7 @@ import type { TaskPod } from "../../common/pod/task-pod.ts";
 import { restoreSizeOf, snapshotNotReady, snapshotOf, snapshotReference } from "../../common/snapshots.ts";
 import { findClass, waitsForFirstConsumer } from "../../common/storage-class.ts";
 import { claimToFill } from "../claim-to-fill.ts";
-import { capacityOf, requestedBytes } from "../target/claim-size.ts";
+import { capacityOf, requestedBytes, volumeSizeOf } from "../target/claim-size.ts";
 import { noteState } from "../worker/running-note.ts";
 import { targetAttachment } from "../worker/transfer-pod.ts";
 import { pinnedNode, workerPlacement } from "../worker/worker-placement.ts";
@@ -42,7 +42,7 @@ export function planStorageClone(clone: Clone, strategy: "snapshot" | "csi-clone
   if (snapshot !== undefined) return restore(clone, snapshot);
   const blocker = checkNotDeleted(source) ?? checkNoWriter(source, draft.now.lookup);
   if (strategy === "snapshot") return { phase: "Snapshot", blocker: blocker ?? takeSnapshot(clone, source) };
-  const from = { reference: { kind: source.object.kind, name: source.name }, bytes: capacityOf(source.object) };
+  const from = { reference: { kind: source.object.kind, name: source.name }, bytes: volumeSizeOf(source.object) };
   return { phase, blocker: blocker ?? createTemporaryClaim(clone, from) };
 }
 

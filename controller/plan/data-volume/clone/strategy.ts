@@ -7,7 +7,7 @@ import type { Claim } from "../../../api/kube.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
 import { chooseSnapshotClass, findClass, profileOf } from "../../common/storage-class.ts";
 import { fillPath } from "../claim-to-fill.ts";
-import { capacityOf, requestedBytes } from "../target/claim-size.ts";
+import { requestedBytes, volumeSizeOf } from "../target/claim-size.ts";
 import { volumeModeOf } from "./source.ts";
 import type { ClaimSource, FoundSource } from "./source.ts";
 
@@ -45,7 +45,7 @@ export function chooseStrategy(source: FoundSource, target: Claim, facts: Cluste
     return copy("NoVolumeSnapshotClass");
   if (driverOf(source, facts) !== targetClass?.provisioner) return copy("IncompatibleProvisioners");
   if (!hasSameMode) return copy("IncompatibleVolumeModes");
-  return reaches(capacityOf(source.object)) ? { strategy } : copy("NoVolumeExpansion");
+  return reaches(volumeSizeOf(source.object)) ? { strategy } : copy("NoVolumeExpansion");
 }
 
 function preferredStrategy(className: string | undefined, facts: ClusterFacts): CloneStrategy {

@@ -24,6 +24,11 @@ export function capacityOf({ status }: Claim): number {
   return quantityInBytes(status?.capacity?.["storage"] ?? "0") ?? 0;
 }
 
+/** In bytes. An expanded volume has its new size before the PVC's status says so, which waits for the next mount. */
+export function volumeSizeOf(claim: Claim): number {
+  return Math.max(requestedBytes(claim.spec), capacityOf(claim));
+}
+
 /** What is asked for, as text; a custom resource may hold a plain number. */
 export function askedStorage(resources: Resources | undefined): string | undefined {
   const asked: unknown = resources?.requests?.["storage"];

@@ -2,6 +2,7 @@
  * The spec of the target claim: `spec.pvc` as it stands, or `spec.storage` with its gaps filled in from the storage class and
  * its profile, and its size made large enough for the disk (3.4).
  */
+import { quantityInBytes } from "../../../../importer/contract/quantity.ts";
 import type { ContentType, DataVolume, StorageSpec } from "../../../api/cdi.ts";
 import { defined } from "../../../api/defined.ts";
 import type { ClaimSpec, StorageClass } from "../../../api/kube.ts";
@@ -22,6 +23,8 @@ export interface SourceSize {
   readonly bytes: number;
   /** It is a filesystem's size, so it includes the overhead. */
   readonly isFilesystem: boolean;
+  /** The request of the filesystem that holds a disk of `bytes`. Its real overhead may exceed the configured one. */
+  readonly filesystemRequest?: number;
 }
 
 export function renderClaim(
@@ -50,10 +53,10 @@ export function renderClaim(
   const minimum = annotationsOf(profileOf(found?.metadata.name, facts))[ANNOTATIONS.minimumSupportedSize];
   const size = claimSize(facts, sourceSize === undefined ? spec : sizedLike(spec, sourceSize), minimum);
   if ("refused" in size) return size;
+  const least = spec.volumeMode === "Block" ? 0 : (sourceSize?.filesystemRequest ?? 0);
+  const request = least > (quantityInBytes(size.request) ?? 0) ? String(least) : size.request;
   const { resources } = storage;
-  return {
-    spec: { ...spec, resources: { ...resources, requests: { ...resources?.requests, storage: size.request } } },
-  };
+  return { spec: { ...spec, resources: { ...resources, requests: { ...resources?.requests, storage: request } } } };
 }
 
 function sizedLike(spec: ClaimSpec, { bytes, isFilesystem }: SourceSize): ClaimSpec {
