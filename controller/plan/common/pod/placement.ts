@@ -6,6 +6,7 @@
  */
 import { createHash } from "node:crypto";
 import type { Cdi, Placement } from "../../../api/cdi.ts";
+import { defined } from "../../../api/defined.ts";
 import type { StringMap, Toleration } from "../../../api/kube.ts";
 import { isMap } from "../../../api/merge-patch.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
@@ -40,6 +41,27 @@ export function readPlacement(cdi: Cdi | undefined, annotations: StringMap): Pla
     placement.affinity = affinity;
   }
   return { placement };
+}
+
+/** For a pod in another tenant's namespace: it may choose among nodes, but not enter reserved ones or repel other pods. */
+export function readNodeSelection(cdi: Cdi | undefined, annotations: StringMap): PlacementReading {
+  const reading = readPlacement(cdi, annotations);
+  if ("refused" in reading) return reading;
+  const workload = cdi?.spec.workload ?? {};
+  const { nodeSelector, affinity: asked } = reading.placement;
+  const nodeAffinity = asked?.["nodeAffinity"];
+  const affinity = nodeAffinity === undefined ? undefined : { ...workload.affinity, nodeAffinity };
+  return { placement: { ...workload, ...defined({ nodeSelector, affinity }) } };
+}
+
+/** What the annotations ask for, and readNodeSelection leaves out. */
+export function beyondNodeSelection(annotations: StringMap): readonly string[] {
+  const affinity = readAnnotation(annotations, ANNOTATIONS.placementAffinity);
+  const hasPodRules = isMap(affinity) && Object.keys(affinity).some((part) => part !== "nodeAffinity");
+  return [
+    ...(annotations[ANNOTATIONS.placementTolerations] ? [ANNOTATIONS.placementTolerations] : []),
+    ...(hasPodRules ? [`the pod rules of ${ANNOTATIONS.placementAffinity}`] : []),
+  ];
 }
 
 /** Undefined if absent; null, which is never valid, if it is too long or not JSON. */

@@ -42,6 +42,7 @@ import {
   createTemporaryClaim,
   podTrouble,
   readerPlacement,
+  temporaryClaimMetadata,
   temporaryMetadata,
 } from "./temporary-objects.ts";
 import type { Clone, CloneProgress } from "./temporary-objects.ts";
@@ -124,7 +125,7 @@ function restoredSource(clone: Clone, snapshot: SnapshotSource): ClaimSource | C
   const claim: Claim = {
     apiVersion: "v1",
     kind: "PersistentVolumeClaim",
-    metadata: temporaryMetadata(clone, names.restored),
+    metadata: temporaryClaimMetadata(clone, names.restored),
     spec: {
       accessModes: ["ReadWriteOnce"],
       storageClassName,
@@ -196,11 +197,18 @@ function receiver(clone: Clone, source: ClaimSource, address: string | undefined
     const shared = temporaryMetadata(clone, own.name);
     const attachment = sourceAttachment(source.object);
     const from = address === undefined ? `--source=${attachment.path}` : `--sender=${address}`;
+    // In place the receiver runs in the tenant's own namespace.
+    const isInPlace = claim.metadata.uid === uid;
+    const priorityClass = isInPlace ? annotationsOf(target)[ANNOTATIONS.podPriorityClass] : undefined;
     startReceiver(draft, claim, {
       metadata: {
         ...own,
         labels: { ...own.labels, ...shared.labels, [LABELS.scrape]: "true" },
-        annotations: { ...shared.annotations, ...defined({ [ANNOTATIONS.sender]: address }) },
+        annotations: {
+          ...shared.annotations,
+          ...defined({ [ANNOTATIONS.sender]: address }),
+          ...defined({ [ANNOTATIONS.podPriorityClass]: priorityClass }),
+        },
       },
       args: taskArgs("clone", draft.now, `--uid=${uid}`, from, contentArg(clone)),
       attachments: [targetAttachment(claim), ...(address === undefined ? [attachment] : [])],

@@ -4,6 +4,7 @@
 import type { Placement } from "../../../api/cdi.ts";
 import type { cloneObjectNames } from "../../../api/clone-objects.ts";
 import type { Blocker } from "../../../api/clone-source.ts";
+import { cutText } from "../../../api/cut-text.ts";
 import { defined } from "../../../api/defined.ts";
 import type { Claim, DataReference, KubeObject, ObjectMeta, Pod } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
@@ -12,16 +13,21 @@ import { controllerReference } from "../../../api/ownership.ts";
 import { ageMs } from "../../../api/time.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
 import { passingLabels } from "../../common/own-labels.ts";
+import { beyondNodeSelection } from "../../common/pod/placement.ts";
 import { podAnnotations } from "../../common/pod/pod-annotations.ts";
 import { runningState } from "../../common/pod/running-state.ts";
 import { refusedCreation, rejectionReason } from "../../common/rejection.ts";
 import type { DataVolumeDraft } from "../draft.ts";
+import { foreignMetadata, portableMetadata, unportableNames } from "../prime/foreign-metadata.ts";
 import type { StartWorker } from "../worker/plan-worker.ts";
 import { onlyHost, toleratingAll } from "../worker/worker-placement.ts";
 import type { ClaimSource, FoundSource } from "./source.ts";
 
 /** A pod that has not started by then is reported. */
 const START_PATIENCE_MS = 30_000;
+
+/** In bytes. It keeps an event within its limit of 1024. */
+const MAX_NAMES_LENGTH = 800;
 
 /** One clone, once its source is found and permitted. */
 export interface Clone {
@@ -47,20 +53,28 @@ export interface CloneProgress {
 export function temporaryMetadata({ draft, target, source }: Clone, name: string): ObjectMeta {
   const { namespace, uid = "" } = target.metadata;
   const ownerReferences = namespace === source.namespace ? [controllerReference(target)] : undefined;
-  const priorityClass = annotationsOf(target)[ANNOTATIONS.podPriorityClass];
   return {
     name,
     namespace: source.namespace,
     labels: { ...passingLabels(draft.now.cluster.settings), [LABELS.ownedByUid]: uid },
     annotations: {
-      // A tenant's service account and networks mean something else in another namespace.
-      ...(namespace === source.namespace
-        ? podAnnotations(target)
-        : defined({ [ANNOTATIONS.podPriorityClass]: priorityClass })),
+      // A tenant chooses no service account, network or priority in another namespace.
+      ...(namespace === source.namespace ? podAnnotations(target) : {}),
       [ANNOTATIONS.cloneTarget]: `${namespace}/${target.metadata.name}`,
     },
     ...defined({ ownerReferences }),
   };
+}
+
+/** The same for a PVC, with what its provisioner may read. */
+export function temporaryClaimMetadata(clone: Clone, name: string): ObjectMeta {
+  const own = temporaryMetadata(clone, name);
+  const { labels, annotations } = (crossesNamespaces(clone) ? portableMetadata : foreignMetadata)(clone.target);
+  return { ...own, labels: { ...labels, ...own.labels }, annotations: { ...annotations, ...own.annotations } };
+}
+
+function crossesNamespaces({ target, source }: Clone): boolean {
+  return target.metadata.namespace !== source.namespace;
 }
 
 /** Creates the PVC that is filled in the target's place. @param from the storage provides its content, in this size */
@@ -71,7 +85,7 @@ export function createTemporaryClaim(
   const { draft, target, names, selectedNode } = clone;
   const { accessModes, storageClassName, volumeMode, volumeAttributesClassName } = target.spec;
   const resources = from?.bytes ? { requests: { storage: String(from.bytes) } } : target.spec.resources;
-  const metadata = temporaryMetadata(clone, names.claim);
+  const metadata = temporaryClaimMetadata(clone, names.claim);
   const copied = [ANNOTATIONS.contentType, ANNOTATIONS.preallocationRequested, ANNOTATIONS.podRetain];
   const annotations = {
     ...metadata.annotations,
@@ -93,7 +107,22 @@ export function createTemporaryClaim(
       dataSourceRef: from?.reference,
     }),
   };
-  return createHelper(draft, claim);
+  const blocker = createHelper(draft, claim);
+  if (blocker === undefined && crossesNamespaces(clone)) warnOfIgnoredSettings(clone);
+  return blocker;
+}
+
+function warnOfIgnoredSettings({ draft, target, source }: Clone): void {
+  const owner = draft.now.dataVolume ?? target;
+  const names = [
+    ...(annotationsOf(target)[ANNOTATIONS.podPriorityClass] ? ["priorityClassName"] : []),
+    ...beyondNodeSelection(annotationsOf(owner)),
+    ...unportableNames(target),
+  ];
+  if (names.length === 0) return;
+  const list = cutText(names.join(", "), MAX_NAMES_LENGTH);
+  const message = `The volume is provisioned and filled in namespace ${source.namespace}, where these do not apply: ${list}`;
+  draft.event(owner, "Warning", "CloneSettingsIgnored", message);
 }
 
 /** @returns why the API server has just refused the object, if it has */

@@ -14,6 +14,7 @@ import { preallocationFor } from "../../common/config-values.ts";
 import { importAnnotations } from "../../common/import-annotations.ts";
 import { passingLabels } from "../../common/own-labels.ts";
 import { podAnnotations } from "../../common/pod/pod-annotations.ts";
+import { foreignMetadata } from "./foreign-metadata.ts";
 
 /** Annotations of the target that configure the worker, besides those that the pod inherits. */
 const COPIED = [ANNOTATIONS.podRetain, ANNOTATIONS.podVddkExtraArgs];
@@ -42,14 +43,16 @@ export function primeClaim(
   if (wanted === undefined) return undefined;
   const { namespace, uid = "" } = target.metadata;
   const { accessModes, resources, storageClassName, volumeMode, volumeAttributesClassName } = target.spec;
+  const foreign = foreignMetadata(target);
   return {
     apiVersion: "v1",
     kind: "PersistentVolumeClaim",
     metadata: {
       name: primeName(uid),
       ...defined({ namespace }),
-      labels: passingLabels(cluster.settings),
+      labels: { ...foreign.labels, ...passingLabels(cluster.settings) },
       annotations: {
+        ...foreign.annotations,
         ...podAnnotations(target),
         ...copied(target),
         ...wanted,

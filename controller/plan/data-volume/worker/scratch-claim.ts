@@ -5,13 +5,14 @@
 import { quantityInBytes } from "../../../../importer/contract/quantity.ts";
 import { requiredSpace, usableSpace } from "../../../../importer/contract/target-size.ts";
 import { defined } from "../../../api/defined.ts";
-import type { Claim, Pod, StringMap } from "../../../api/kube.ts";
+import type { Claim, Pod } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
-import { ANNOTATIONS, GROUP } from "../../../api/names.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
 import { controllerReference } from "../../../api/ownership.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
 import { overheadOf } from "../../common/config-values.ts";
 import { passingLabels } from "../../common/own-labels.ts";
+import { foreignMetadata } from "../prime/foreign-metadata.ts";
 import { scratchName } from "./object-name.ts";
 
 const MIB = 1024 * 1024;
@@ -28,15 +29,16 @@ export function scratchClaim(claim: Claim, pod: Pod, isPrime: boolean, facts: Cl
     volumeMode: "Filesystem",
     ...defined({ storageClassName }),
   } as const;
+  const foreign = foreignMetadata(claim);
   return {
     apiVersion: "v1",
     kind: "PersistentVolumeClaim",
     metadata: {
       name: scratchName(claim.metadata.name),
       ...defined({ namespace: claim.metadata.namespace }),
-      labels: passingLabels(facts.settings),
+      labels: { ...foreign.labels, ...passingLabels(facts.settings) },
       annotations: {
-        ...kubevirtAnnotations(claim),
+        ...foreign.annotations,
         ...(node === undefined ? {} : { [ANNOTATIONS.selectedNode]: node }),
       },
       ownerReferences: [controllerReference(pod)],
@@ -51,9 +53,4 @@ function scratchSize(claim: Claim, spec: Claim["spec"], facts: ClusterFacts): nu
   const disk = usableSpace(Number(overheadOf(facts, claim.spec)), request);
   const required = requiredSpace(Number(overheadOf(facts, spec)), disk);
   return Math.max(1, Math.ceil(required / MIB)) * MIB;
-}
-
-function kubevirtAnnotations(claim: Claim): StringMap {
-  const entries = Object.entries(annotationsOf(claim));
-  return Object.fromEntries(entries.filter(([name]) => name.includes("kubevirt.io/") && !name.includes(`${GROUP}/`)));
 }

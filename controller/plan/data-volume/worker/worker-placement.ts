@@ -5,7 +5,7 @@ import type { Placement } from "../../../api/cdi.ts";
 import type { Claim, Pod, Toleration, Volume } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
-import { readPlacement, placementAnnotation } from "../../common/pod/placement.ts";
+import { readNodeSelection, readPlacement, placementAnnotation } from "../../common/pod/placement.ts";
 import type { PlacementReading } from "../../common/pod/placement.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 
@@ -13,7 +13,8 @@ const TOLERATE_ALL: Toleration = { operator: "Exists" };
 
 /** Where the worker of the claim to fill may run. */
 export function workerPlacement(now: ObservedDataVolume, claim: Claim): PlacementReading {
-  const reading = readPlacement(now.cluster.cdi, annotationsOf(now.dataVolume ?? now.target));
+  const read = claim.metadata.namespace === now.namespace ? readPlacement : readNodeSelection;
+  const reading = read(now.cluster.cdi, annotationsOf(now.dataVolume ?? now.target));
   if ("refused" in reading) return reading;
   const isFixed = pinnedNode(claim, now.target) !== undefined || onlyHost(now.volume) !== undefined;
   return isFixed ? { placement: toleratingAll(reading.placement) } : reading;

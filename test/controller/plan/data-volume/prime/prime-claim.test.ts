@@ -16,8 +16,8 @@ import {
 describe("primeClaim", () => {
   it("is the target without its data source, owned by it", () => {
     const target = populatedClaim({
-      labels: { app: "mine", "instancetype.kubevirt.io/default-preference": "fedora" },
-      annotations: { mine: "1" },
+      labels: { app: "mine", "instancetype.kubevirt.io/default-preference": "fedora", tier: "gold" },
+      annotations: { mine: "1", "volume.kubernetes.io/storage-provisioner": "disks.example.org" },
       spec: { volumeMode: "Block", volumeAttributesClassName: "fast", selector: { matchLabels: { disk: "ssd" } } },
     });
     assert.deepEqual(primeClaim(target, importSource(), facts(), undefined), {
@@ -27,12 +27,14 @@ describe("primeClaim", () => {
         name: "prime-target-uid",
         namespace: NAMESPACE,
         labels: {
+          tier: "gold",
           app: "containerized-data-importer",
           "app.kubernetes.io/component": "storage",
           "app.kubernetes.io/managed-by": "cdi-controller",
           "velero.io/exclude-from-backup": "true",
         },
         annotations: {
+          mine: "1",
           "sidecar.istio.io/inject": "false",
           "linkerd.io/inject": "disabled",
           "cdi.kubevirt.io/storage.bind.immediate.requested": "",

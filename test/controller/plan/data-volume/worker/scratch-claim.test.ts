@@ -22,7 +22,7 @@ describe("scratch space", () => {
         [ANNOTATIONS.selectedNode]: "node-2",
         "kubevirt.io/note": "kept",
         "snapshot.kubevirt.io/note": "kept",
-        "example.org/note": "left",
+        "px/secure": "true",
       },
     });
     const pod = workerOf(prime);
@@ -41,6 +41,7 @@ describe("scratch space", () => {
         annotations: {
           "kubevirt.io/note": "kept",
           "snapshot.kubevirt.io/note": "kept",
+          "px/secure": "true",
           [ANNOTATIONS.selectedNode]: "node-2",
         },
         ownerReferences: [
