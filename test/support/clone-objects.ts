@@ -4,13 +4,25 @@
 import { keyOf } from "../../controller/api/action.ts";
 import type { KubeObject } from "../../controller/api/kube.ts";
 import type { MergePatch } from "../../controller/api/merge-patch.ts";
+import { planDataVolume } from "../../controller/plan/data-volume/plan-data-volume.ts";
+import type { Asides } from "../../controller/reconcile/observe.ts";
 import { runToRest } from "./clone-run.ts";
 import type { RunOptions } from "./clone-run.ts";
 import type { ClusterModel } from "./cluster-model.ts";
+import { observeAmong } from "./observe-among.ts";
 
 export function patchSource(cluster: ClusterModel, patch: MergePatch): void {
   const source = cluster.find("PersistentVolumeClaim", "source");
   cluster.do({ do: "patch", object: keyOf(source), uid: source.metadata.uid, patch });
+}
+
+/** One pass of the controller, while the cluster stands still. @returns `<reason>: <message>` of its warnings */
+export function runPass(cluster: ClusterModel, asides: Partial<Asides> = {}): string[] {
+  return planDataVolume(observeAmong(cluster.all(), cluster.now, asides)).flatMap((action) => {
+    if (action.do === "event") return action.type === "Warning" ? `${action.reason}: ${action.message}` : [];
+    if (action.do !== "again") cluster.do(action);
+    return [];
+  });
 }
 
 /** Creates the object and runs to rest. @returns a search among the objects that existed meanwhile, each as first seen */
@@ -21,9 +33,9 @@ export function runRecording(cluster: ClusterModel, object: KubeObject, options:
   };
   cluster.do({ do: "create", object });
   runToRest(cluster, { ...options, disturb });
-  return <T extends KubeObject>(name: RegExp): T => {
+  return (name: RegExp): KubeObject => {
     const found = [...seen.values()].find(({ kind, metadata }) => kind !== "Secret" && name.test(metadata.name));
     if (found === undefined) throw new Error(`no object was named ${name}`);
-    return found as T;
+    return found;
   };
 }

@@ -144,12 +144,10 @@ function cloneStrategyOf(
   snapshotClass: string | undefined,
 ): CloneStrategy {
   const annotated = annotationsOf(storageClass)[CLONE_STRATEGY];
-  const wanted =
-    spec.cloneStrategy ??
-    (isCloneStrategy(annotated) ? annotated : undefined) ??
-    capabilities?.cloneStrategy ??
-    "snapshot";
-  return wanted === "snapshot" && snapshotClass === undefined ? "copy" : wanted;
+  // An administrator's choice is repeated even if it cannot work, so that each clone reports why it falls back.
+  const chosen = spec.cloneStrategy ?? (isCloneStrategy(annotated) ? annotated : undefined);
+  const usual = capabilities?.cloneStrategy ?? "snapshot";
+  return chosen ?? (usual === "snapshot" && snapshotClass === undefined ? "copy" : usual);
 }
 
 function recognition(storageClass: StorageClass, capabilities: Capabilities | undefined): Finding {

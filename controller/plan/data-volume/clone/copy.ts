@@ -4,6 +4,7 @@
  */
 import { usableSpace } from "../../../../importer/contract/target-size.ts";
 import { TRANSFER_PORT } from "../../../../importer/contract/transfer.ts";
+import type { Blocker } from "../../../api/clone-source.ts";
 import { defined } from "../../../api/defined.ts";
 import type { Claim, EnvironmentVariable, Pod } from "../../../api/kube.ts";
 import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
@@ -12,16 +13,18 @@ import { POD_ROLES, hasEnded } from "../../../api/pods.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
 import { overheadOf } from "../../common/config-values.ts";
 import { targetEnvironment } from "../../common/pod/environment.ts";
+import { stopped } from "../../common/pod/running-state.ts";
 import { taskArgs, taskPod } from "../../common/pod/task-pod.ts";
 import type { TaskPod } from "../../common/pod/task-pod.ts";
 import { readRequest } from "../../common/pod/worker-request.ts";
 import { snapshotReference } from "../../common/snapshots.ts";
-import { claimToFill } from "../claim-to-fill.ts";
+import { claimToFill, isFilled } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import { requestedBytes, volumeSizeOf } from "../target/claim-size.ts";
 import { endingOf } from "../worker/ending.ts";
 import type { StartWorker } from "../worker/plan-worker.ts";
 import { hasEndedForGood, isRetryDue } from "../worker/retry.ts";
+import { noteState } from "../worker/running-note.ts";
 import { mayFill, startReceiver } from "../worker/start-worker.ts";
 import {
   provideCertificate,
@@ -77,10 +80,11 @@ export function planCopy(clone: Clone): CloneProgress {
   const hasSender = sender !== undefined && !isLeaving(sender) && !hasEnded(sender);
   const isCutOff = !hasSender || sender.status?.podIP !== dialled;
   if (worker !== undefined && isCutOff && endingOf(worker) === undefined) removeWorker(draft, worker);
+  noteStop(draft);
   if (sender === undefined) {
     // On a class that waits for a consumer, nothing runs before that.
     if (!mayFill(claim, draft.now) || draft.now.worker !== undefined) return { phase };
-    return { phase, blocker: checkNotDeleted(source) ?? createHelper(draft, senderPod(clone, source)) };
+    return { phase, blocker: checkNotDeleted(source) ?? createSender(clone, source) };
   }
   if (hasEnded(sender) || (isLeaving(source.object) && sender.status?.phase === "Pending")) removeWorker(draft, sender);
   provideCertificate(draft, sender, "sender");
@@ -98,6 +102,25 @@ export function stopCopy(draft: DataVolumeDraft): void {
   }
   if (worker !== undefined && claim !== undefined && isWorkerOf(worker, claim) && !hasEndedForGood(claim))
     removeWorker(draft, worker);
+  noteStop(draft);
+}
+
+/** The worker step reports only a worker that exists, so its last state would stay. */
+function noteStop(draft: DataVolumeDraft): void {
+  const { worker } = draft.now;
+  const claim = claimToFill(draft.now);
+  if (claim === undefined || annotationsOf(claim)[ANNOTATIONS.running] !== "true") return;
+  if (isLeaving(claim) || isFilled(claim) || (worker !== undefined && !isLeaving(worker))) return;
+  noteState(draft, claim, stopped("CloneStopped", "The copy was stopped, and will start again from the beginning"), {
+    annotations: { [ANNOTATIONS.podPhase]: "Pending" },
+  });
+}
+
+/** A rejected sender is reported under Running, as a rejected worker is. */
+function createSender(clone: Clone, source: ClaimSource): Blocker | undefined {
+  const blocker = createHelper(clone.draft, senderPod(clone, source));
+  if (blocker !== undefined) clone.draft.problem(blocker.reason, blocker.message, { condition: "Running" });
+  return blocker;
 }
 
 /** A snapshot is copied from a temporary PVC that it is restored to. */

@@ -1,6 +1,6 @@
 /**
  * Measures disk.img on a filesystem source. All clones of a source share one pod: any of them creates it, and the source's own
- * plan stores the result on the PVC and removes the pod.
+ * plan stores the result on the PVC and removes the pod. A pod that is to be retained stays while its result holds.
  */
 import { quantityInBytes } from "../../../../importer/contract/quantity.ts";
 import type { Blocker } from "../../../api/clone-source.ts";
@@ -36,9 +36,15 @@ export function detectSize(draft: DataVolumeDraft, source: ClaimSource): number 
   };
   if (pod !== undefined) return podTrouble(draft, pod) ?? waiting;
   const attachment = sourceAttachment(object);
+  const annotations = {
+    [ANNOTATIONS.sourceCapacity]: String(capacityOf(object)),
+    ...(annotationsOf(draft.now.dataVolume)[ANNOTATIONS.podRetain] === "true"
+      ? { [ANNOTATIONS.podRetain]: "true" }
+      : {}),
+  };
   const task: TaskPod = {
     role: POD_ROLES.sizeDetection,
-    metadata: { name, namespace: source.namespace, ownerReferences: [controllerReference(object)] },
+    metadata: { name, namespace: source.namespace, annotations, ownerReferences: [controllerReference(object)] },
     args: taskArgs("clone-size", draft.now, `--source=${attachment.path}`),
     placement: readerPlacement(source, cluster),
     attachments: [attachment],
@@ -52,24 +58,25 @@ export function detectSize(draft: DataVolumeDraft, source: ClaimSource): number 
 export function planSizeDetection(draft: DataVolumeDraft): void {
   const { target, lookup } = draft.now;
   if (target?.metadata.uid === undefined) return;
+  const found = lookup.get("Pod", target.metadata.namespace, podName(target));
+  const pod = found !== undefined && isWorkerOf(found, target) ? found : undefined;
+  if (pod === undefined && annotationsOf(target)[ANNOTATIONS.virtualSize] === undefined) return;
   // A VM may grow its disk.
-  const isStale =
-    annotationsOf(target)[ANNOTATIONS.virtualSize] !== undefined &&
-    checkNoWriter(claimSource(target, lookup), lookup) !== undefined;
-  if (isStale)
+  const hasWriter = checkNoWriter(claimSource(target, lookup), lookup) !== undefined;
+  if (hasWriter)
     draft.annotate(target, { [ANNOTATIONS.virtualSize]: undefined, [ANNOTATIONS.sourceCapacity]: undefined });
-  const pod = lookup.get("Pod", target.metadata.namespace, podName(target));
-  if (pod === undefined || !isWorkerOf(pod, target)) return;
+  if (pod === undefined || isLeaving(pod)) return;
+
+  const capacity = String(capacityOf(target));
+  const { [ANNOTATIONS.sourceCapacity]: measuredAt = capacity, [ANNOTATIONS.podRetain]: retain } = annotationsOf(pod);
+  // The pod would keep its owner from being deleted.
+  if (hasWriter || measuredAt !== capacity || pod.status?.phase === "Failed" || isLeaving(target))
+    return removeWorker(draft, pod);
   const terminated = workerStatus(pod)?.state?.terminated;
   const size = terminated?.exitCode === 0 ? (parseTermination(terminated.message)?.message ?? "") : "";
-  if (isSize(size) && !isLeaving(pod)) {
-    draft.annotate(target, {
-      [ANNOTATIONS.virtualSize]: size,
-      [ANNOTATIONS.sourceCapacity]: String(capacityOf(target)),
-    });
-  }
-  // The pod would keep its owner from being deleted.
-  if (isSize(size) || pod.status?.phase === "Failed" || isLeaving(target)) removeWorker(draft, pod);
+  if (!isSize(size)) return;
+  draft.annotate(target, { [ANNOTATIONS.virtualSize]: size, [ANNOTATIONS.sourceCapacity]: capacity });
+  if (retain !== "true") removeWorker(draft, pod);
 }
 
 function podName({ metadata }: Claim): string {

@@ -130,8 +130,11 @@ export function createHelper(draft: DataVolumeDraft, object: KubeObject): Blocke
   const { namespace, name } = object.metadata;
   const rejected = refusedCreation(draft.now, object.kind, name);
   if (rejected !== undefined) {
-    const reason = rejectionReason(rejected, object.kind === "Pod" ? "ErrStartingPod" : "ErrCreatingPVCPrime");
-    return { reason, message: `Cannot create ${object.kind} ${namespace}/${name}: ${rejected.message}` };
+    const [reason, failure] =
+      object.kind === "Pod"
+        ? ["ErrStartingPod", `Error starting pod '${namespace}/${name}'`]
+        : ["ErrCreatingPVCPrime", `Cannot create ${object.kind} ${namespace}/${name}`];
+    return { reason: rejectionReason(rejected, reason), message: `${failure}: ${rejected.message}` };
   }
   draft.create(object);
   return undefined;

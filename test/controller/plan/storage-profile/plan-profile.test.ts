@@ -190,7 +190,14 @@ describe("a profile's snapshot class", () => {
 
 const STRATEGIES: readonly [string, StorageProfileSpec, StorageClass, boolean, string][] = [
   ["a person's", { cloneStrategy: "copy" }, ofProvisioner(CEPH), true, "copy"],
-  ["a person's snapshot without a class", { cloneStrategy: "snapshot" }, ofProvisioner(CEPH), false, "copy"],
+  ["a person's snapshot without a class", { cloneStrategy: "snapshot" }, ofProvisioner(CEPH), false, "snapshot"],
+  [
+    "the class's snapshot without a class",
+    {},
+    ofProvisioner(CEPH, { "cdi.kubevirt.io/clone-strategy": "snapshot" }),
+    false,
+    "snapshot",
+  ],
   ["the class's", {}, ofProvisioner(CEPH, { "cdi.kubevirt.io/clone-strategy": "copy" }), true, "copy"],
   ["not a word", {}, ofProvisioner(CEPH, { "cdi.kubevirt.io/clone-strategy": "fast" }), true, "csi-clone"],
   ["the table's", {}, ofProvisioner(CEPH), true, "csi-clone"],

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Claim, Pod } from "../../../../../controller/api/kube.ts";
+import type { Claim } from "../../../../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../../../../controller/api/names.ts";
 import { requestedBytes } from "../../../../../controller/plan/data-volume/target/claim-size.ts";
 import { patchSource, runRecording } from "../../../../support/clone-objects.ts";
@@ -42,6 +42,16 @@ describe("a clone without a size", () => {
     });
   }
 
+  it("passes retainAfterCompletion to the pod that measures the source", () => {
+    const made = withoutSize("Filesystem");
+    const metadata = { ...made.metadata, annotations: { [ANNOTATIONS.podRetain]: "true" } };
+    const pod = runRecording(clusterWith("Filesystem", 32 * MIB), { ...made, metadata })(/^size-detection-/);
+    assert.partialDeepStrictEqual(pod.metadata.annotations, {
+      [ANNOTATIONS.podRetain]: "true",
+      [ANNOTATIONS.sourceCapacity]: String(32 * MIB),
+    });
+  });
+
   it("requests the new size of an expanded device whose status is behind", () => {
     const cluster = clusterWith("Block", 64 * MIB, 32 * MIB);
     runRecording(cluster, withoutSize("Block"));
@@ -57,7 +67,7 @@ describe("a CSI clone", () => {
     it(`asks for the source's ${what}`, () => {
       const cluster = clusterWith("Filesystem", request, capacity);
       const seen = runRecording(cluster, transferInto(STRATEGY_CLASSES["csi-clone"], SOURCE));
-      assert.equal(requestedBytes(seen<Claim>(/^tmp-pvc-/).spec), 64 * MIB);
+      assert.equal(requestedBytes(seen(/^tmp-pvc-/).spec), 64 * MIB);
       assertSucceeded(cluster);
     });
   }
@@ -71,7 +81,7 @@ describe("the worker of a copy to a filesystem", () => {
   ] as const) {
     it(`${isTrusted ? "may rely on the request" : "must check the free space"} for ${what}`, () => {
       const made = transferInto(STRATEGY_CLASSES.copy, SOURCE, requesting(request));
-      const { env } = runRecording(clusterWith(volumeMode, 100 * MIB), made)<Pod>(/^cdi-upload-/).spec.containers[0];
+      const { env } = runRecording(clusterWith(volumeMode, 100 * MIB), made)(/^cdi-upload-/).spec.containers[0];
       const size = env.find(({ name }) => name === "IMPORTER_IMAGE_SIZE");
       assert.equal(size?.value, isTrusted ? String(request) : undefined);
     });

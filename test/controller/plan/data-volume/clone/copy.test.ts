@@ -1,9 +1,18 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Pod } from "../../../../../controller/api/kube.ts";
-import { patchSource, runRecording } from "../../../../support/clone-objects.ts";
-import { STRATEGY_CLASSES, assertSucceeded, clusterWithSource, transferInto } from "../../../../support/clone-run.ts";
-import { NAMESPACE } from "../../../../support/observed-import.ts";
+import type { Condition, DataVolume } from "../../../../../controller/api/cdi.ts";
+import { cloneObjectNames } from "../../../../../controller/api/clone-objects.ts";
+import { patchSource, runPass, runRecording } from "../../../../support/clone-objects.ts";
+import {
+  STRATEGY_CLASSES,
+  assertSucceeded,
+  clusterWithSource,
+  complaints,
+  runToRest,
+  transferInto,
+} from "../../../../support/clone-run.ts";
+import type { ClusterModel } from "../../../../support/cluster-model.ts";
+import { NAME, NAMESPACE, pod } from "../../../../support/observed-import.ts";
 
 const SOURCE = { pvc: { namespace: NAMESPACE, name: "source" } };
 
@@ -18,9 +27,52 @@ describe("a copy", () => {
       const cluster = clusterWithSource(NAMESPACE);
       patchSource(cluster, { spec: { volumeMode, accessModes: [accessMode] } });
       const seen = runRecording(cluster, transferInto(STRATEGY_CLASSES.copy, SOURCE, { volumeMode }));
-      const volume = seen<Pod>(reader).spec.volumes.find(({ name }) => name === "cdi-source-vol");
+      const volume = seen(reader).spec.volumes.find(({ name }) => name === "cdi-source-vol");
       assert.deepEqual(volume.persistentVolumeClaim, { claimName: "source", readOnly });
       assertSucceeded(cluster);
     });
   }
+
+  it("is no longer reported as running once a writer has stopped it", () => {
+    const cluster = clusterWithSource(NAMESPACE);
+    const volumes = [{ name: "disk", persistentVolumeClaim: { claimName: "source" } }];
+    cluster.do({ do: "create", object: transferInto(STRATEGY_CLASSES.copy, SOURCE) });
+    for (let passes = 0; runningOf(cluster)?.status !== "True"; passes++) {
+      assert.ok(passes < 100, "the receiver does not start");
+      cluster.step();
+      runPass(cluster);
+    }
+    cluster.do({ do: "create", object: pod({ name: "vm", spec: { volumes } }) });
+    runToRest(cluster);
+    assert.match(complaints(cluster), /^CloneSourceInUse/);
+    assert.partialDeepStrictEqual(runningOf(cluster), { status: "False", reason: "CloneStopped" });
+    cluster.remove(cluster.find("Pod", "vm"));
+    runToRest(cluster);
+    assertSucceeded(cluster);
+  });
+
+  it("reports a rejected sender under Running, in the words of a rejected worker", () => {
+    const cluster = clusterWithSource(NAMESPACE);
+    cluster.do({ do: "create", object: transferInto(STRATEGY_CLASSES.copy, SOURCE) });
+    runPass(cluster);
+    const name = cloneObjectNames(cluster.find("PersistentVolumeClaim", NAME).metadata.uid).sender;
+    const rejected = {
+      do: "create",
+      kind: "Pod",
+      name,
+      reason: "Forbidden",
+      message: "exceeded quota: small",
+    } as const;
+    do runPass(cluster, { rejected });
+    while (cluster.step());
+    assert.partialDeepStrictEqual(runningOf(cluster), {
+      status: "False",
+      reason: "ErrExceededQuota",
+      message: `Error starting pod '${NAMESPACE}/${name}': exceeded quota: small`,
+    });
+  });
 });
+
+function runningOf(cluster: ClusterModel): Condition | undefined {
+  return cluster.find<DataVolume>("DataVolume", NAME).status?.conditions?.find(({ type }) => type === "Running");
+}

@@ -26,6 +26,23 @@ describe("the plan of a clone's source", () => {
     assert.deepEqual(actions[0].patch.metadata.annotations, MEASURED);
   });
 
+  it("keeps a retained pod until a writer or an expansion outdates its result", () => {
+    const containerStatuses = [{ name: POD_ROLES.sizeDetection, ...exitedWith({ message: "1048576" }) }];
+    const annotations = { [ANNOTATIONS.podRetain]: "true", [ANNOTATIONS.sourceCapacity]: "1073741824" };
+    const retained = probe({ annotations, status: { phase: "Succeeded", containerStatuses } });
+    const [stored, removed] = ["patch PersistentVolumeClaim fedora", "delete Pod size-detection-target-uid"];
+    assert.deepEqual(outline(plan(source(), retained)), [stored]);
+    assert.deepEqual(plan(source({ annotations: MEASURED }), retained), []);
+
+    const writer = pod({
+      name: "vm",
+      spec: { volumes: [{ name: "disk", persistentVolumeClaim: { claimName: NAME } }] },
+    });
+    assert.deepEqual(outline(plan(source(), retained, writer)), [removed]);
+    const expanded = source({ annotations: MEASURED, status: { phase: "Bound", capacity: { storage: "2Gi" } } });
+    assert.deepEqual(outline(plan(expanded, retained)), [removed]);
+  });
+
   it("removes a pod that would keep it from being deleted", () => {
     assert.deepEqual(plan(source(), probe()), []);
     const leaving = source({ metadata: { deletionTimestamp: "2026-09-01T12:00:00Z" } });

@@ -3,8 +3,7 @@ import { describe, it } from "node:test";
 import type { DataVolume } from "../../../../../controller/api/cdi.ts";
 import type { Pod, StringMap } from "../../../../../controller/api/kube.ts";
 import { ANNOTATIONS, LABELS } from "../../../../../controller/api/names.ts";
-import { planDataVolume } from "../../../../../controller/plan/data-volume/plan-data-volume.ts";
-import { runRecording } from "../../../../support/clone-objects.ts";
+import { runPass, runRecording } from "../../../../support/clone-objects.ts";
 import {
   SOURCE_NAMESPACE,
   STRATEGY_CLASSES,
@@ -12,7 +11,6 @@ import {
   clusterWithSource,
   transferInto,
 } from "../../../../support/clone-run.ts";
-import { observeAmong } from "../../../../support/observe-among.ts";
 import { LOCAL_CLASS, NAMESPACE } from "../../../../support/observed-import.ts";
 
 const LARGER = { resources: { requests: { storage: "2Gi" } } };
@@ -58,13 +56,7 @@ function schedulingOf({ spec: { priorityClassName, nodeSelector, tolerations, af
 function warningsOf(namespace: string, made: DataVolume): string[] {
   const cluster = clusterWithSource(namespace);
   cluster.do({ do: "create", object: made });
-  return [1, 2].flatMap(() =>
-    planDataVolume(observeAmong(cluster.all(), cluster.now, { grant: { namespace } })).flatMap((action) => {
-      if (action.do === "event") return action.type === "Warning" ? `${action.reason}: ${action.message}` : [];
-      if (action.do !== "again") cluster.do(action);
-      return [];
-    }),
-  );
+  return [1, 2].flatMap(() => runPass(cluster, { grant: { namespace } }));
 }
 
 describe("a clone's temporary PVC", () => {
@@ -98,9 +90,9 @@ describe("a clone's pods", () => {
   it("get only the tenant's node selection in another namespace", () => {
     const copy = run(SOURCE_NAMESPACE, cloneOf(SOURCE_NAMESPACE, STRATEGY_CLASSES.copy, PLACEMENT, {}));
     const restore = run(SOURCE_NAMESPACE, cloneOf(SOURCE_NAMESPACE, STRATEGY_CLASSES.snapshot, PLACEMENT, {}));
-    for (const pod of [copy<Pod>(/^cdi-upload-/), restore<Pod>(/^prep-/)])
+    for (const pod of [copy(/^cdi-upload-/), restore(/^prep-/)])
       assert.deepEqual(schedulingOf(pod), [undefined, { zone: "a" }, undefined, { nodeAffinity: NODE_AFFINITY }]);
-    assert.deepEqual(schedulingOf(copy<Pod>(/-source-pod$/)).slice(0, 3), [undefined, undefined, undefined]);
+    assert.deepEqual(schedulingOf(copy(/-source-pod$/)).slice(0, 3), [undefined, undefined, undefined]);
   });
 
   for (const [what, namespace, className] of [
@@ -108,7 +100,7 @@ describe("a clone's pods", () => {
     ["when they fill the target in place from another namespace", SOURCE_NAMESPACE, LOCAL_CLASS],
   ] as const) {
     it(`get the whole placement and the priority ${what}`, () => {
-      const receiver = run(namespace, cloneOf(namespace, className, PLACEMENT, {}))<Pod>(/^cdi-upload-/);
+      const receiver = run(namespace, cloneOf(namespace, className, PLACEMENT, {}))(/^cdi-upload-/);
       assert.deepEqual(schedulingOf(receiver), ["system-node-critical", { zone: "a" }, TOLERATIONS, AFFINITY]);
     });
   }
