@@ -2,7 +2,7 @@
  * A JSON client for the Kubernetes API: paged list, watch, get, create, merge patch, delete.
  * It caches nothing, and retries only after 401 (once, with fresh credentials) and 429. A patch carries the UID, and optionally
  * the resourceVersion, as a precondition; a delete carries the UID. Error responses become ApiErrors. Responses have a size
- * limit; a list page that exceeds it is requested again in smaller pages.
+ * limit, which in a list or watch applies to each object.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ObjectKey } from "../api/action.ts";
@@ -16,6 +16,7 @@ import type { Connection } from "./cluster.ts";
 import { AnswerTooLarge, ask, readText } from "./http-exchange.ts";
 import type { Answer } from "./http-exchange.ts";
 import { jsonLines } from "./json-lines.ts";
+import { parseList } from "./json-list.ts";
 
 export type Verb = "get" | "list" | "watch" | "create" | "patch" | "delete";
 
@@ -56,6 +57,8 @@ const PAGE_OBJECTS = 250;
 const MAX_ANSWER_BYTES = 32 * 1024 * 1024;
 const MAX_ERROR_BYTES = 64 * 1024;
 const CALL_TIMEOUT_MS = 30_000;
+/** The API server's own limit. A page of the largest objects has hundreds of megabytes. */
+const PAGE_TIMEOUT_MS = 60_000;
 /** The server ends a watch after this long. One that lasts much longer is dead, even if its connection is open. */
 const WATCH_SECONDS = 45;
 const WATCH_TIMEOUT_MS = (WATCH_SECONDS + 15) * 1000;
@@ -73,32 +76,26 @@ export class ApiClient {
     this.#onCall = onCall;
   }
 
-  /** @param keep trims each object, or drops it by returning undefined, so that each page can be freed at once */
+  /** @param keep trims each object, or drops it by returning undefined, before the next one is parsed */
   async list(
     kind: Kind,
     options: ListOptions = {},
     keep: (object: KubeObject) => KubeObject | undefined = (object) => object,
   ): Promise<Listed> {
     const items: KubeObject[] = [];
+    const onItem = (one: unknown): void => {
+      // List items omit apiVersion and kind.
+      const kept = isObject(one) ? keep({ ...one, apiVersion: kind.apiVersion, kind: kind.kind }) : undefined;
+      if (kept !== undefined) items.push(kept);
+    };
     let continueFrom = "";
-    let limit = PAGE_OBJECTS;
     for (;;) {
-      const query = new URLSearchParams({ limit: String(limit), ...selectors(options) });
+      const query = new URLSearchParams({ limit: String(PAGE_OBJECTS), ...selectors(options) });
       if (continueFrom !== "") query.set("continue", continueFrom);
       this.#onCall("list", kind.kind);
-      let page: Page;
-      try {
-        page = await this.#json("GET", `${addressOf(kind, options.namespace)}?${query.toString()}`, options);
-      } catch (error) {
-        if (!(error instanceof AnswerTooLarge) || limit === 1) throw error;
-        limit = Math.ceil(limit / 4);
-        continue;
-      }
-      for (const one of Array.isArray(page.items) ? page.items : []) {
-        // List items omit apiVersion and kind.
-        const kept = isObject(one) ? keep({ ...one, apiVersion: kind.apiVersion, kind: kind.kind }) : undefined;
-        if (kept !== undefined) items.push(kept);
-      }
+      const address = `${addressOf(kind, options.namespace)}?${query.toString()}`;
+      const sending = { signal: options.signal, timeoutMs: PAGE_TIMEOUT_MS };
+      const page: Page = await this.#json("GET", address, sending, async ({ body }) => await parseList(body, onItem));
       continueFrom = page.metadata?.continue ?? "";
       if (continueFrom === "") return { items, resourceVersion: page.metadata?.resourceVersion ?? "" };
     }
@@ -175,10 +172,10 @@ export class ApiClient {
     return left.kind === "Status" ? undefined : left;
   }
 
-  async #json(method: string, address: string, options: SendOptions): Promise<object> {
+  async #json(method: string, address: string, options: SendOptions, parse = parseWhole): Promise<object> {
     const answer = await this.#send(method, address, options);
     if (!isSuccess(answer)) throw await errorOf(answer);
-    const parsed: unknown = JSON.parse(await readText(answer, MAX_ANSWER_BYTES));
+    const parsed = await parse(answer);
     if (!isMap(parsed)) throw new Error(`the API server answered ${method} ${pathOf(address)} with no object`);
     return parsed;
   }
@@ -214,7 +211,6 @@ interface SendOptions {
 }
 
 interface Page {
-  readonly items?: unknown;
   readonly metadata?: { readonly continue?: string; readonly resourceVersion?: string };
 }
 
@@ -227,6 +223,10 @@ function selectors({ labelSelector, fieldSelector }: ListOptions): Record<string
 
 function isSuccess({ status }: Answer): boolean {
   return status >= 200 && status < 300;
+}
+
+async function parseWhole(answer: Answer): Promise<unknown> {
+  return JSON.parse(await readText(answer, MAX_ANSWER_BYTES));
 }
 
 async function errorOf(answer: Answer): Promise<ApiError> {

@@ -3,7 +3,7 @@
  */
 
 /** etcd holds no object above 1.5 MiB; as JSON, with escapes, one takes a little more. */
-const MAX_LINE_BYTES = 8 * 1024 * 1024;
+export const MAX_OBJECT_BYTES = 8 * 1024 * 1024;
 
 const LINE_FEED = 0x0a;
 
@@ -12,7 +12,7 @@ const LINE_FEED = 0x0a;
  * @returns each parsed line; an unterminated last line is dropped, since it may be incomplete
  * @throws Error for a line above the limit, SyntaxError for invalid JSON
  */
-export async function* jsonLines(pieces: AsyncIterable<Uint8Array>, maxLineBytes = MAX_LINE_BYTES): AsyncGenerator {
+export async function* jsonLines(pieces: AsyncIterable<Uint8Array>, maxLineBytes = MAX_OBJECT_BYTES): AsyncGenerator {
   const decoder = new TextDecoder();
   let waiting: Uint8Array[] = [];
   let waitingBytes = 0;

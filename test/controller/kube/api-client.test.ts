@@ -128,16 +128,29 @@ describe("ApiClient and a server that misbehaves", () => {
     );
   });
 
-  it("asks for smaller pages when one is too large, and gives up at one object", async () => {
-    const limits: (string | null)[] = [];
+  it("hands over each object of a page before the rest has arrived", async () => {
+    const [first, second] = [claimOf("first"), claimOf("second")];
+    let sendRest = (): void => undefined;
     await withServer(
-      (response, url) => {
-        limits.push(url.searchParams.get("limit"));
-        response.end(Buffer.alloc(33 * 1024 * 1024, " "));
+      (response) => {
+        response.write(`{"items":[${JSON.stringify(first)}`);
+        sendRest = () => void response.end(`,${JSON.stringify(second)}],"metadata":{"resourceVersion":"7"}}`);
       },
+      async (client) => {
+        const listed = await client.list(CLAIM, {}, (object) => {
+          if (object.metadata.name === "first") sendRest();
+          return object;
+        });
+        assert.deepEqual(listed, { items: [first, second], resourceVersion: "7" });
+      },
+    );
+  });
+
+  it("breaks off a list whose object does not end", async () => {
+    await withServer(
+      (response) => response.write(`{"items":[{"a":"${"x".repeat(9 * 1024 * 1024)}`),
       async (client) => await assert.rejects(client.list(CLAIM), /longer than/),
     );
-    assert.deepEqual(limits, ["250", "63", "16", "4", "1"]);
   });
 
   it("breaks off a watch whose line does not end", async () => {
