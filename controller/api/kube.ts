@@ -25,6 +25,8 @@ export interface ObjectMeta {
   readonly deletionTimestamp?: string;
   readonly labels?: StringMap;
   readonly annotations?: StringMap;
+  /** Only in the cache: annotations that are to be copied were too large to keep. */
+  readonly omitsAnnotations?: true;
   readonly ownerReferences?: readonly OwnerReference[];
   readonly finalizers?: readonly string[];
 }

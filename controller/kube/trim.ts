@@ -1,15 +1,25 @@
 /**
- * Trims objects to the fields that planners read, so that memory does not grow with unrelated pods or managedFields.
+ * Trims objects to the fields that planners read, so that memory does not grow with unrelated pods, managedFields or annotations.
  */
+import { CACHED_KINDS } from "../api/kinds.ts";
 import type { CachedKind } from "../api/kinds.ts";
 import type { Container, ContainerStatus, KubeObject, ObjectMeta, Pod, PodVolume } from "../api/kube.ts";
-import { LAST_APPLIED } from "../api/names.ts";
+import { ANNOTATIONS, LAST_APPLIED } from "../api/names.ts";
 import { hasEnded, hasPodRole, isOnlyRead } from "../api/pods.ts";
 import { defined } from "../api/defined.ts";
 
+const NAMED: ReadonlySet<string> = new Set(Object.values(ANNOTATIONS));
+const NUMBERED: readonly string[] = [...NAMED].filter((name) => name.endsWith("."));
+
+/** Their other annotations are copied to the PVCs and pods that are created for them. */
+const COPIED_FROM: readonly CachedKind[] = ["DataVolume", "PersistentVolumeClaim"];
+
+/** Of those together, in characters. More are read from the API server when they are needed: reconcile/omitted-annotations.ts. */
+const MAX_COPIED_LENGTH = 4096;
+
 /** @returns undefined for an object of which nothing is kept */
 export function trim(kind: CachedKind, object: KubeObject): KubeObject | undefined {
-  const metadata = trimMetadata(object.metadata);
+  const metadata = trimMetadata(kind, object.metadata);
   if (kind === "Pod") return trimPod({ ...(object as Pod), metadata });
   if (kind === "Namespace") {
     const { labels: _, annotations: __, ...kept } = metadata;
@@ -22,11 +32,24 @@ export function trim(kind: CachedKind, object: KubeObject): KubeObject | undefin
   return { ...always, ...object, metadata };
 }
 
-function trimMetadata(metadata: ObjectMeta): ObjectMeta {
+function trimMetadata(kind: CachedKind, metadata: ObjectMeta): ObjectMeta {
   const { managedFields: _, ...kept } = metadata as ObjectMeta & { readonly managedFields?: unknown };
-  if (kept.annotations?.[LAST_APPLIED] === undefined) return kept;
-  const { [LAST_APPLIED]: __, ...annotations } = kept.annotations;
-  return { ...kept, annotations };
+  if (kept.annotations === undefined) return kept;
+  const all = Object.entries(kept.annotations ?? {}).filter(([name]) => name !== LAST_APPLIED);
+  const length = all.reduce(
+    (sum, [name, value]) => sum + (isNamedAnnotation(name) ? 0 : name.length + value.length),
+    0,
+  );
+  const isCopied = COPIED_FROM.includes(kind);
+  // Only administrators write cluster-scoped objects.
+  const keepsAll = !CACHED_KINDS[kind].namespaced || (isCopied && length <= MAX_COPIED_LENGTH);
+  const annotations = Object.fromEntries(keepsAll ? all : all.filter(([name]) => isNamedAnnotation(name)));
+  return { ...kept, annotations, ...(isCopied && !keepsAll ? { omitsAnnotations: true } : {}) };
+}
+
+/** Planners read these by name. */
+export function isNamedAnnotation(name: string): boolean {
+  return NAMED.has(name) || NUMBERED.some((prefix) => name.startsWith(prefix));
 }
 
 /** Of other pods than workers, only their PVCs, node and lifetime matter. */

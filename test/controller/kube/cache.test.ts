@@ -110,7 +110,8 @@ describe("ClusterCache", () => {
     }
     assert.equal(endingOf(kept), undefined, "it writes past the page cache, so the kubelet starts it again");
     assert.deepEqual(kept.status?.conditions, whole.status?.conditions?.slice(1));
-    assert.deepEqual(kept.metadata, whole.metadata);
+    const annotations = { "cdi.kubevirt.io/storage.createdByController": "yes" };
+    assert.deepEqual(kept.metadata, { ...whole.metadata, annotations });
     assert.equal(kept.spec.nodeName, "node-1");
   });
 

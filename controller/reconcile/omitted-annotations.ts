@@ -1,0 +1,62 @@
+/**
+ * Supplies the annotations that the cache omits (kube/trim.ts) to a plan that creates a PVC or pod, which may inherit them.
+ */
+import type { Action } from "../api/action.ts";
+import { kindOf } from "../api/kinds.ts";
+import type { KubeObject, StringMap } from "../api/kube.ts";
+import { annotationsOf } from "../api/metadata.ts";
+import type { ApiClient } from "../kube/api-client.ts";
+import type { Log } from "../kube/log.ts";
+import { isNamedAnnotation } from "../kube/trim.ts";
+import type { ObservedDataVolume } from "../plan/data-volume/observed.ts";
+import { planDataVolume } from "../plan/data-volume/plan-data-volume.ts";
+
+/** By the UID of their object. */
+export type OmittedAnnotations = ReadonlyMap<string | undefined, StringMap>;
+
+const RETRY_MS = 2000;
+
+/** Makes no call unless annotations are omitted and the plan needs them. */
+export async function readOmitted(
+  observed: ObservedDataVolume,
+  { client, log }: { readonly client: Pick<ApiClient, "find">; readonly log: Log },
+): Promise<OmittedAnnotations> {
+  const omitted = new Map<string | undefined, StringMap>();
+  const objects = incomplete(observed);
+  if (objects.length === 0 || !planDataVolume(observed).some(inherits)) return omitted;
+  for (const object of objects) {
+    const { name, namespace } = object.metadata;
+    try {
+      const whole = await client.find(kindOf(object), name, namespace);
+      // The named ones hold state, which must be that of the cached version.
+      const others = Object.entries(annotationsOf(whole)).filter(([key]) => !isNamedAnnotation(key));
+      omitted.set(whole?.metadata.uid, Object.fromEntries(others));
+    } catch (error) {
+      log.warn("cannot read an object's annotations", { kind: object.kind, namespace, name, error });
+    }
+  }
+  return omitted;
+}
+
+/** While annotations are still missing, the plan ends before the first object that would lack them. */
+export function planWithOmitted(observed: ObservedDataVolume, omitted: OmittedAnnotations): readonly Action[] {
+  const complete = <T extends KubeObject>(object: T | undefined): T | undefined => {
+    const others = object && omitted.get(object.metadata.uid);
+    if (object === undefined || others === undefined) return object;
+    const { omitsAnnotations: _, annotations, ...metadata } = object.metadata;
+    return { ...object, metadata: { ...metadata, annotations: { ...others, ...annotations } } };
+  };
+  const { dataVolume, target, prime } = observed;
+  const now = { ...observed, dataVolume: complete(dataVolume), target: complete(target), prime: complete(prime) };
+  const actions = planDataVolume(now);
+  const end = incomplete(now).length === 0 ? -1 : actions.findIndex(inherits);
+  return end === -1 ? actions : [...actions.slice(0, end), { do: "again", afterMs: RETRY_MS }];
+}
+
+function incomplete({ dataVolume, target, prime }: ObservedDataVolume): readonly KubeObject[] {
+  return [dataVolume, target, prime].flatMap((object) => (object?.metadata.omitsAnnotations === true ? object : []));
+}
+
+function inherits(action: Action): boolean {
+  return action.do === "create" && (action.object.kind === "PersistentVolumeClaim" || action.object.kind === "Pod");
+}
