@@ -20,7 +20,6 @@ import { planCron } from "../plan/data-import-cron/plan-cron.ts";
 import { planDataSource } from "../plan/data-source/plan-data-source.ts";
 import { fillPath } from "../plan/data-volume/claim-to-fill.ts";
 import type { ObservedDataVolume } from "../plan/data-volume/observed.ts";
-import { planDataVolume } from "../plan/data-volume/plan-data-volume.ts";
 import { claimWithProxyCopy } from "../plan/data-volume/worker/proxy-config-map.ts";
 import { planProfile } from "../plan/storage-profile/plan-profile.ts";
 import { execute, NAMESPACE_TERMINATING } from "./executor.ts";
@@ -28,6 +27,7 @@ import type { Execution, ExecutorOptions } from "./executor.ts";
 import { observeCron, cloningDataVolumes } from "./observe-cron.ts";
 import { clusterFacts, observe } from "./observe.ts";
 import type { Asides } from "./observe.ts";
+import { planWithOmitted, readOmitted } from "./omitted-annotations.ts";
 import { PendingEvents } from "./pending-events.ts";
 import { grantOf, mayObserve } from "./permissions.ts";
 import { ProxyCertificates } from "./proxy-certificates.ts";
@@ -158,10 +158,11 @@ export class Reconciler {
     const first = look({});
     const { dataVolume, target, prime, worker } = first;
     const verified = dataVolume && (await grantOf(dataVolume, target, this.#options));
+    const omitted = await readOmitted(look({ grant: verified }), this.#options);
     const plan = (told: Partial<Asides>) => (): readonly Action[] => {
       // The DataVolume may have been replaced while its grant was being verified.
       const isSame = cache.dataVolumes.get(namespace, name)?.metadata.uid === dataVolume?.metadata.uid;
-      return isSame ? planDataVolume(look({ ...told, grant: verified })) : [];
+      return isSame ? planWithOmitted(look({ ...told, grant: verified }), omitted) : [];
     };
     // A PVC that is not ours to fill needs only the cache.
     if (target === undefined || (dataVolume === undefined && fillPath(target) === "none")) return { plan: plan({}) };
