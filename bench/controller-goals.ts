@@ -3,6 +3,7 @@
  * end at once, so what is seen is what the controller costs.
  */
 import { alignColumns } from "../cmd/bench/result-table.ts";
+import type { ManyAnnotations } from "../test/cluster/many-annotations.ts";
 import type { ManyImports } from "../test/cluster/many-imports.ts";
 
 export interface ControllerGoal {
@@ -24,9 +25,6 @@ const IDLE_WRITES = 0;
 const END_SECONDS = 1;
 
 export function controllerGoals(found: ManyImports, clones = false): readonly ControllerGoal[] {
-  const goal = (name: string, unit: string, value: number, atMost: number): ControllerGoal => {
-    return { name, unit, value, atMost, held: value <= atMost };
-  };
   return [
     ...(clones ? [] : [goal("until the last has Succeeded", "s", found.seconds, found.count * SECONDS_EACH)]),
     goal("API writes of each", "", found.writesEach, clones ? WRITES_EACH_CLONE : WRITES_EACH),
@@ -37,13 +35,28 @@ export function controllerGoals(found: ManyImports, clones = false): readonly Co
 }
 
 export function controllerTable(found: ManyImports, clones = false): string {
-  const rows = controllerGoals(found, clones).map(({ name, unit, value, atMost, held }) => {
-    return [name, shown(value, unit), `<= ${shown(atMost, unit)}`, held ? "yes" : "NO"];
-  });
   const calls = Object.entries(found.callsEach).map(([call, each]) => ["", call, shown(each, "")]);
   const title = `${found.count} ${clones ? "clones" : "imports"}, ${shown(found.cpuSeconds, "s")} of CPU, ${shown(found.readsEach, "")} reads each`;
-  const table = alignColumns([["", "found", "goal", ""], ...rows]).join("\n");
+  const table = goalTable(controllerGoals(found, clones));
   return `${title}\n\n${table}\n\n${alignColumns([["", "call", "each"], ...calls]).join("\n")}\n`;
+}
+
+export function annotationGoals({ watchingMb, listingMb }: ManyAnnotations): readonly ControllerGoal[] {
+  return [
+    goal("memory while they are created", "MB", watchingMb, RESIDENT_MB),
+    goal("memory at the next start", "MB", listingMb, RESIDENT_MB),
+  ];
+}
+
+export function goalTable(goals: readonly ControllerGoal[]): string {
+  const rows = goals.map(({ name, unit, value, atMost, held }) => {
+    return [name, shown(value, unit), `<= ${shown(atMost, unit)}`, held ? "yes" : "NO"];
+  });
+  return alignColumns([["", "found", "goal", ""], ...rows]).join("\n");
+}
+
+function goal(name: string, unit: string, value: number, atMost: number): ControllerGoal {
+  return { name, unit, value, atMost, held: value <= atMost };
 }
 
 function shown(value: number, unit: string): string {

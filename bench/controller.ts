@@ -10,9 +10,10 @@ import { parseArgs } from "node:util";
 import { describeMachine } from "../cmd/bench/machine.ts";
 import { consequences } from "../importer/contract/outcome.ts";
 import { requireControlPlane } from "../test/cluster/control-plane.ts";
+import { ANNOTATION_BYTES, annotateMany } from "../test/cluster/many-annotations.ts";
 import { importMany } from "../test/cluster/many-imports.ts";
 import { memoryFolder } from "../test/support/temporary-folder.ts";
-import { controllerGoals, controllerTable } from "./controller-goals.ts";
+import { annotationGoals, controllerGoals, controllerTable, goalTable } from "./controller-goals.ts";
 import { revision, writeResults } from "./result-file.ts";
 
 const ROOT = path.dirname(import.meta.dirname);
@@ -34,6 +35,7 @@ Imports many DataVolumes at once, and says which goals hold. The cluster's etcd 
 
   --count 2000    so many, half of them by a prime and half in place
   --clones        copy one DataSource that many times instead
+  --annotations   create that many DataSources with 200 kB of annotations instead, and restart the controller
   --idle 60       so many seconds afterwards in which nothing is to be written
 `;
 
@@ -43,6 +45,7 @@ if (settings !== undefined) await main(settings);
 interface Settings {
   readonly count: number;
   readonly clones: boolean;
+  readonly annotations: boolean;
   readonly idleSeconds: number;
 }
 
@@ -53,6 +56,7 @@ async function settingsOrHelp(): Promise<Settings | undefined> {
       options: {
         count: { type: "string", default: "2000" },
         clones: { type: "boolean", default: false },
+        annotations: { type: "boolean", default: false },
         idle: { type: "string", default: "60" },
         help: { type: "boolean", short: "h", default: false },
       },
@@ -62,9 +66,10 @@ async function settingsOrHelp(): Promise<Settings | undefined> {
       return undefined;
     }
     const [count, idleSeconds] = [wholeNumber("--count", values.count), wholeNumber("--idle", values.idle)];
+    if (values.clones && values.annotations) throw new Error("--clones and --annotations exclude each other");
     const reason = await requireControlPlane();
     if (reason !== false) throw new Error(reason);
-    return { count, idleSeconds, clones: values.clones };
+    return { count, idleSeconds, clones: values.clones, annotations: values.annotations };
   } catch (error) {
     process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n\n${USAGE}`);
     process.exitCode = 2;
@@ -77,7 +82,7 @@ function wholeNumber(option: string, text: string): number {
   return Number(text);
 }
 
-async function main({ count, idleSeconds, clones }: Settings): Promise<void> {
+async function main({ count, idleSeconds, clones, annotations }: Settings): Promise<void> {
   const started = new Date().toISOString();
   const machine = describeMachine(undefined);
   // As in the image: reading TypeScript takes 30 MB more, and the launcher knows how to save memory.
@@ -89,16 +94,18 @@ async function main({ count, idleSeconds, clones }: Settings): Promise<void> {
   process.once("SIGINT", () => process.exit(consequences.INTERRUPTED.exit));
   process.once("SIGTERM", () => process.exit(consequences.INTERRUPTED.exit));
   const command = [path.join(ROOT, "bin/decant")] as const;
+  const results = path.join(ROOT, "bench/results");
+  const run = { started, revision: revision(), machine, etcdIn: parent };
+  if (annotations) {
+    const found = await annotateMany(count, place, command);
+    const report = { ...run, found, goals: annotationGoals(found) };
+    const file = writeResults(results, "annotations", report);
+    const title = `${count} DataSources with ${ANNOTATION_BYTES / 1000} kB of annotations each`;
+    process.stdout.write(`${title}\n\n${goalTable(report.goals)}\n\netcd in ${parent}; ${path.relative(ROOT, file)}\n`);
+    return;
+  }
   const found = await importMany({ count, clones, idleSeconds, settleMs: SETTLE_MS, place, command });
-  const report = {
-    started,
-    revision: revision(),
-    machine,
-    etcdIn: parent,
-    idleSeconds,
-    found,
-    goals: controllerGoals(found, clones),
-  };
-  const file = writeResults(path.join(ROOT, "bench/results"), clones ? "clones" : "controller", report);
+  const report = { ...run, idleSeconds, found, goals: controllerGoals(found, clones) };
+  const file = writeResults(results, clones ? "clones" : "controller", report);
   process.stdout.write(`${controllerTable(found, clones)}\netcd in ${parent}; ${path.relative(ROOT, file)}\n`);
 }

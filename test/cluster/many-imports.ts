@@ -21,6 +21,7 @@ import type { ControlPlane } from "./control-plane.ts";
 import { countCalls, metrics, objectsOn, sumOf, valueOf } from "./controller-metrics.ts";
 import type { Calls } from "./controller-metrics.ts";
 import { expectRunning, startProgram, stopPrograms, untilReady } from "./processes.ts";
+import type { StartedProcess } from "./processes.ts";
 import { startBinder, startStubNodes } from "./stub-nodes.ts";
 import type { StubNodes } from "./stub-nodes.ts";
 
@@ -56,8 +57,10 @@ export interface ManyImportsOptions {
    * What decant is started with. Default: Node.js, and cmd/decant.ts as it stands. What Node.js needs to read TypeScript is
    * 30 MB; the image has compiled code, and a launcher that saves memory.
    */
-  readonly command?: readonly [string, ...string[]];
+  readonly command?: DecantCommand;
 }
+
+export type DecantCommand = readonly [string, ...string[]];
 
 const NAMESPACE = "many";
 const DATA_VOLUMES = `/apis/cdi.kubevirt.io/v1beta1/namespaces/${NAMESPACE}/datavolumes`;
@@ -71,7 +74,7 @@ const POLL_MS = 1000;
 const LONE_IMPORTS = 10;
 const LONE_POLL_MS = 10;
 /** A server that is stuck does not hold the caller for ever. */
-const PATIENCE_MS = 600_000;
+export const PATIENCE_MS = 600_000;
 
 export async function importMany(options: ManyImportsOptions): Promise<ManyImports> {
   return await withTemporaryFolder(async (folder) => {
@@ -95,13 +98,7 @@ async function importOn(
   const binder = await startBinder(controlPlane, folder);
   const stub = await startStubNodes(kubeconfig);
   const port = await freePort();
-  const to = ["--kubeconfig", kubeconfig, "--namespace", "default", "--metrics-port", String(port)];
-  const controller = await startProgram("controller", {
-    command: command[0],
-    args: [...command.slice(1), "controller", "--worker-image", "worker:test", ...to],
-    folder,
-    outlives: false,
-  });
+  const controller = await startController(command, { kubeconfig, folder, port });
   try {
     await makeClasses(api);
     await untilReady(controller, async () => await knowsClasses(port), PATIENCE_MS);
@@ -143,6 +140,19 @@ async function importOn(
     api.close();
     await stopPrograms([binder]);
   }
+}
+
+export async function startController(
+  [command, ...args]: DecantCommand,
+  { kubeconfig, folder, port }: { readonly kubeconfig: string; readonly folder: string; readonly port: number },
+): Promise<StartedProcess> {
+  const to = ["--kubeconfig", kubeconfig, "--namespace", "default", "--metrics-port", String(port)];
+  return await startProgram("controller", {
+    command,
+    args: [...args, "controller", "--worker-image", "worker:test", ...to],
+    folder,
+    outlives: false,
+  });
 }
 
 async function makeClasses(api: Api): Promise<void> {
@@ -264,7 +274,7 @@ async function untilPage(
   }
 }
 
-async function untilQuiet(port: number): Promise<void> {
+export async function untilQuiet(port: number): Promise<void> {
   for (let before = -1; ; await sleep(POLL_MS)) {
     const { writes } = await countCalls(port);
     if (writes === before) return;
@@ -279,7 +289,7 @@ function eachOf(before: Calls, after: Calls, count: number): ManyImports["callsE
   return Object.fromEntries(entries.filter(([, each]) => each > 0).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-function memoryOf(pid: number): { readonly residentMb: number; readonly peakMb: number } {
+export function memoryOf(pid: number): { readonly residentMb: number; readonly peakMb: number } {
   const status = fs.readFileSync(`/proc/${pid}/status`, "utf8");
   const megabytes = (name: string): number => {
     return Math.round((Number(new RegExp(`^${name}:\\s+(\\d+) kB$`, "m").exec(status)?.[1] ?? 0) * 1024) / 1e6);
