@@ -81,21 +81,22 @@ spec:
         - name: upload-proxy
           image: decant
           command: [/usr/bin/decant, upload-proxy]
+          args: [--probe-port=8080]
           ports:
             - name: https
               containerPort: 8443
+            - name: probes
+              containerPort: 8080
           livenessProbe:
             httpGet:
-              scheme: HTTPS
               path: /healthz
-              port: https
+              port: probes
             periodSeconds: 10
             timeoutSeconds: 5
           readinessProbe:
             httpGet:
-              scheme: HTTPS
-              path: /healthz
-              port: https
+              path: /readyz
+              port: probes
             periodSeconds: 2
             timeoutSeconds: 5
           resources:

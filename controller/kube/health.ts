@@ -1,15 +1,16 @@
 /**
- * The controller's HTTP server: /healthz (liveness), /readyz (readiness) and /metrics.
+ * The HTTP server for probes: /healthz (liveness), /readyz (readiness) and the controller's /metrics.
  */
 import http from "node:http";
 import type { AddressInfo } from "node:net";
+import { limitConnections } from "../../importer/contract/connection-limit.ts";
 import type { Metrics } from "./metrics.ts";
 
 export interface HealthOptions {
   /** 0: a free one. */
   readonly port: number;
   readonly isReady: () => boolean;
-  readonly metrics: Pick<Metrics, "page">;
+  readonly metrics?: Pick<Metrics, "page">;
 }
 
 export interface HealthServer {
@@ -18,6 +19,7 @@ export interface HealthServer {
 }
 
 const TEXT = "text/plain; charset=utf-8";
+const MAX_CONNECTIONS = 256;
 
 export async function serveHealth({ port, isReady, metrics }: HealthOptions): Promise<HealthServer> {
   const server = http.createServer((request, response) => {
@@ -31,6 +33,7 @@ export async function serveHealth({ port, isReady, metrics }: HealthOptions): Pr
       case "/readyz":
         return isReady() ? answer(200, "ok\n") : answer(503, "not ready\n");
       case "/metrics":
+        if (metrics === undefined) return answer(404, "not found\n");
         metrics.page().then(
           ({ text, type }) => answer(200, text, type),
           () => answer(500, "the metrics cannot be collected\n"),
@@ -40,6 +43,7 @@ export async function serveHealth({ port, isReady, metrics }: HealthOptions): Pr
         return answer(404, "not found\n");
     }
   });
+  limitConnections(server, MAX_CONNECTIONS);
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject);
     server.listen(port, resolve);

@@ -4,6 +4,7 @@
 import type { IncomingMessage } from "node:http";
 import https from "node:https";
 import { SERVER_LIMITS, listen, requestPath } from "../../importer/contract/upload-http.ts";
+import { limitConnections } from "../../importer/contract/connection-limit.ts";
 import { API_SERVICE_NAME } from "../api/names.ts";
 import { AnswerTooLarge, readText } from "../kube/http-exchange.ts";
 import type { Log } from "../kube/log.ts";
@@ -52,7 +53,7 @@ export class ExtensionServer {
         );
       },
     );
-    this.#server.maxConnections = MAX_CONNECTIONS;
+    limitConnections(this.#server, MAX_CONNECTIONS);
   }
 
   /** @returns the port */

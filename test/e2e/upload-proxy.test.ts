@@ -15,11 +15,12 @@ import { ANNOTATIONS } from "../../controller/api/names.ts";
 import { PROXY_IDENTITY, workerIdentity } from "../../importer/contract/transfer.ts";
 import { buildTar } from "../support/build-tar.ts";
 import { makeAuthority } from "../support/certificates.ts";
+import { openIdle } from "../support/idle-connections.ts";
 import { sampleBytes } from "../support/images.ts";
 import { noise } from "../support/noise.ts";
 import { until } from "../support/start-decant.ts";
 import { requireTools } from "../support/tools.ts";
-import { assertUploaded, openRequest, send, write } from "../support/transfer-workers.ts";
+import { assertUploaded, loggedNumber, openRequest, send, write } from "../support/transfer-workers.ts";
 import { withUploadCluster } from "../support/upload-cluster.ts";
 import type { UploadCluster } from "../support/upload-cluster.ts";
 import { leftIn } from "../support/worker.ts";
@@ -226,6 +227,35 @@ describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, 
       ]) {
         assert.equal((await send({ ...fresh, servername, ca })).status, 409);
       }
+    });
+  });
+
+  it("keeps an upload and admits new clients while idle connections fill the proxy and the worker", async () => {
+    await withUploadCluster(async (cluster) => {
+      const worker = await cluster.startWorker();
+      const token = await cluster.token();
+      const { request, reply } = openRequest(post(cluster, token));
+      await write(request, raw.subarray(0, MIB));
+      await until(() => worker.log().includes("upload started"));
+      // From the upload's own address, as behind an ingress.
+      {
+        using _atProxy = await openIdle(cluster.proxyPort, 1024, "127.0.0.1");
+        using _atWorker = await openIdle(cluster.workerPort, 64, "127.0.0.1");
+        assert.equal((await send({ ...post(cluster, token), method: "HEAD" })).status, 200);
+      }
+      request.end(raw.subarray(MIB));
+      assert.equal((await reply).status, 200);
+      await assertUploaded(worker, raw);
+    });
+  });
+
+  it("answers probes on --probe-port, and on the clients' port without it", async () => {
+    await withUploadCluster(async (cluster) => {
+      assert.equal((await send({ ...cluster.endpoint, method: "GET", path: "/healthz" })).status, 200);
+      cluster.proxyPort = 0;
+      await cluster.startProxy("--probe-port=0");
+      const origin = `http://127.0.0.1:${loggedNumber(cluster.proxy.log(), "probePort")}`;
+      for (const probe of ["/healthz", "/readyz"]) assert.equal((await fetch(origin + probe)).status, 200, probe);
     });
   });
 });

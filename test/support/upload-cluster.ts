@@ -98,8 +98,8 @@ export class UploadCluster {
     fs.writeFileSync(path.join(this.identity.directory, "token.pub"), pem);
   }
 
-  async startProxy(): Promise<void> {
-    const ports = ["--port", String(this.proxyPort), "--worker-port", String(this.workerPort)];
+  async startProxy(...flags: string[]): Promise<void> {
+    const ports = ["--port", String(this.proxyPort), "--worker-port", String(this.workerPort), ...flags];
     const directories = ["--tls-dir", this.identity.directory, "--serving-dir", this.servingDir];
     this.proxy = this.decant("upload-proxy", ...ports, ...directories);
     this.proxyPort = await listeningPort(this.proxy.log);

@@ -8,6 +8,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { workerIdentity } from "../../importer/contract/transfer.ts";
 import { partialPath } from "../../importer/targets/partial-file.ts";
+import { openIdle } from "../support/idle-connections.ts";
 import { sampleBytes } from "../support/images.ts";
 import { withLoopDevice } from "../support/loop-device.ts";
 import { noise } from "../support/noise.ts";
@@ -239,6 +240,14 @@ describe("a clone", { skip: requireTools("openssl"), concurrency: 2 }, () => {
         assert.deepEqual([status, leftIn(place)], [1, []]);
       }
       assert.equal(sender.log().match(/refused a client/g)?.length, 2);
+    });
+  });
+
+  it("is served while another address holds 64 idle connections to the sender", async () => {
+    await withTransferSite(async (site) => {
+      const { port } = await site.sender(volumeWith(site, disk), "disk");
+      using _ = await openIdle(port, 64);
+      assertEnding(await site.receiver(site.place(), port).ended, CLONE_COMPLETE);
     });
   });
 

@@ -14,7 +14,10 @@ import {
   uploadRoute,
 } from "../../../importer/contract/upload-http.ts";
 import type { UploadRoute } from "../../../importer/contract/upload-http.ts";
+import { limitConnections } from "../../../importer/contract/connection-limit.ts";
+import type { ConnectionLimit } from "../../../importer/contract/connection-limit.ts";
 import type { ApiClient } from "../../kube/api-client.ts";
+import { serveHealth } from "../../kube/health.ts";
 import type { Log } from "../../kube/log.ts";
 import type { UploadToken } from "../../pki/tokens.ts";
 import { ProxyCredentials } from "./credentials.ts";
@@ -25,6 +28,8 @@ import { uploadPage } from "./page.ts";
 
 export interface ProxyOptions extends CredentialPaths {
   readonly port: number;
+  /** Plain HTTP, apart from the clients' connections; undefined: probes use /healthz on `port`. */
+  readonly probePort?: number | undefined;
   readonly workerPort: number;
   readonly api: ApiClient;
   readonly log: Log;
@@ -50,14 +55,14 @@ const PREFLIGHT_HEADERS = {
 
 /** Returns after the signal, once the running requests have ended. */
 export async function runUploadProxy(options: ProxyOptions): Promise<void> {
-  const { log, signal } = options;
+  const { log, signal, probePort } = options;
   const credentials = new ProxyCredentials(options, log);
-  const proxy = new UploadProxy(options, credentials);
   const server = https.createServer({
     ...SERVER_LIMITS,
     ...credentials.serving().pem,
     SNICallback: (name, use) => use(null, credentials.serving(name).context),
   });
+  const proxy = new UploadProxy(options, credentials, limitConnections(server, MAX_CONNECTIONS));
   server.on("request", (_, response) => {
     response.on("finish", () => void (server.listening || setImmediate(() => server.closeIdleConnections())));
     proxy.serve(response).catch((error: unknown) => {
@@ -66,23 +71,27 @@ export async function runUploadProxy(options: ProxyOptions): Promise<void> {
       reply(response, 500, "internal error");
     });
   });
-  server.maxConnections = MAX_CONNECTIONS;
   using _ = credentials.watch(() => server.setSecureContext(credentials.serving().pem));
-  log.info("listening", { port: await listen(server, options.port) });
+  const isReady = (): boolean => server.listening;
+  const probes = probePort === undefined ? undefined : await serveHealth({ port: probePort, isReady });
+  log.info("listening", { port: await listen(server, options.port), probePort: probes?.port });
   if (!signal.aborted) await once(signal, "abort");
   await once(server.close(), "close");
+  await probes?.close();
 }
 
 class UploadProxy {
   readonly #options: ProxyOptions;
   readonly #credentials: ProxyCredentials;
+  readonly #connections: ConnectionLimit;
   readonly #page = uploadPage();
   /** By the PVC's UID. */
   readonly #running = new Map<string, number>();
 
-  constructor(options: ProxyOptions, credentials: ProxyCredentials) {
+  constructor(options: ProxyOptions, credentials: ProxyCredentials, connections: ConnectionLimit) {
     this.#options = options;
     this.#credentials = credentials;
+    this.#connections = connections;
   }
 
   /** @throws HttpError */
@@ -104,6 +113,7 @@ class UploadProxy {
     if ((this.#running.get(token.uid) ?? 0) >= MAX_REQUESTS_PER_PVC) {
       throw new HttpError(503, "too many requests for this PVC are in progress");
     }
+    using _ = this.#connections.protect(request.socket);
     this.#count(token.uid, 1);
     try {
       await this.#relay(response, route, token);

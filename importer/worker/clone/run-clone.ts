@@ -19,6 +19,7 @@ import type { TLSSocket } from "node:tls";
 import tls from "node:tls";
 import { errorText } from "../../contract/outcome.ts";
 import { MAX_CONNECTIONS } from "../metrics-server.ts";
+import { limitConnections } from "../../contract/connection-limit.ts";
 import { once } from "node:events";
 import { promisify } from "node:util";
 
@@ -64,6 +65,7 @@ export async function runCloneSource({ log, signal }: Worker, options: TaskOptio
       socket.destroy();
       return;
     }
+    connections.protect(socket);
     current?.destroy();
     current = socket.setKeepAlive(true, KEEP_ALIVE_MS);
     send(socket, options).then(
@@ -72,7 +74,7 @@ export async function runCloneSource({ log, signal }: Worker, options: TaskOptio
     );
   });
   server.on("tlsClientError", (_, socket) => socket.destroy());
-  server.maxConnections = MAX_CONNECTIONS;
+  const connections = limitConnections(server, MAX_CONNECTIONS);
   log.info("listening", { port: await listen(server, options.port) });
   if (!signal.aborted) await once(signal, "abort");
   current?.destroy();

@@ -18,6 +18,7 @@ import type { ServerResponse } from "node:http";
 import type { WorkerConfig } from "../../contract/config.ts";
 import { PROXY_IDENTITY, isPeer } from "../../contract/transfer.ts";
 import type { TLSSocket } from "node:tls";
+import { limitConnections } from "../../contract/connection-limit.ts";
 import { serveTus } from "./tus.ts";
 import { receivePost } from "./post-upload.ts";
 
@@ -42,7 +43,8 @@ export async function runUpload(pod: Worker, options: TaskOptions): Promise<Term
       reply(response, 500, "internal error");
     });
   });
-  server.maxConnections = MAX_CONNECTIONS;
+  const connections = limitConnections(server, MAX_CONNECTIONS);
+  server.on("secureConnection", (socket) => void (isPeer(socket, PROXY_IDENTITY) && connections.protect(socket)));
   log.info("listening", { port: await listen(server, options.port) });
 
   await orInterrupted(slot.completion, signal).catch(() => undefined);

@@ -13,6 +13,7 @@ import { Keyring } from "../../../controller/pki/keyring.ts";
 import { verifyUploadToken } from "../../../controller/pki/tokens.ts";
 import { ExtensionServer } from "../../../controller/server/extension-server.ts";
 import { withFakeCluster } from "../../support/fake-cluster.ts";
+import { openIdle } from "../../support/idle-connections.ts";
 import { NAME, NAMESPACE, claim, settings } from "../../support/observed-import.ts";
 import { silentLog } from "../../support/silent-log.ts";
 
@@ -66,7 +67,7 @@ async function withServer(use) {
       const [response] = await once(open(path, options).end(body), "response");
       return { status: response.statusCode, body: JSON.parse(await readText({ body: response }, 1e6)) };
     };
-    await use({ server, keyring, frontCa, open, post }).finally(() => api.close());
+    await use({ server, keyring, frontCa, port, open, post }).finally(() => api.close());
   });
 }
 
@@ -104,6 +105,13 @@ describe("ExtensionServer", () => {
       const [refused] = await Promise.any(large.map(async (request) => await once(request, "response")));
       assert.equal(refused.statusCode, 429);
       assert.equal((await post("/admit", "{}")).status, 400);
+    });
+  });
+
+  it("answers one address while another holds 1,024 idle connections", async () => {
+    await withServer(async ({ port, post }) => {
+      using _ = await openIdle(port, 1024);
+      assert.equal((await post(`/apis/upload.${GROUP}`, "", { method: "GET" })).status, 200);
     });
   });
 });
