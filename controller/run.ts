@@ -80,11 +80,14 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
     for (const key of concernedUnits(kind, before, after, cache)) queue.add(key);
   });
   const metrics = createMetrics({ queue: () => queue, cache });
-  const client = new ApiClient(connection, (verb, kind, subject) => {
-    // Another replica may be the leader, so running plans must stop.
-    if (isLost) throw new Error("the Lease is lost");
+  const onCall: CallObserver = (verb, kind, subject) => {
     metrics.countCall(verb, kind);
     options.onCall?.(verb, kind, subject);
+  };
+  const client = new ApiClient(connection, (...call) => {
+    // Another replica may be the leader, so running plans must stop.
+    if (isLost) throw new Error("the Lease is lost");
+    onCall(...call);
   });
   const health = await serveHealth({ port: metricsPort, isReady: () => isReady, metrics });
   // A stop signal, a lost Lease or a failure shuts down every part.
@@ -105,8 +108,9 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
     peerNamespaces: options.peerNamespaces,
   };
   const keyring = new Keyring({ client, namespace, now });
-  const extensionServer =
-    options.apiPort === undefined ? undefined : new ExtensionServer({ ...options, client, keyring, now });
+  // The webhook and the token API store nothing, so their calls need no Lease.
+  const serverOptions = { ...options, client: new ApiClient(connection, onCall), keyring, now };
+  const extensionServer = options.apiPort === undefined ? undefined : new ExtensionServer(serverOptions);
   const parts: Parts = { ...options, client, cache, signal: over, metrics, sleep };
 
   /** Runs until shutdown. */

@@ -30,6 +30,7 @@ export interface StartControllerOptions {
   /** Of the Lease. */
   readonly namespace?: string;
   readonly clock?: Clock;
+  readonly apiPort?: number;
   /** Called before each call; what it throws takes the call's place. */
   readonly onCall?: CallObserver;
 }
@@ -45,6 +46,7 @@ export function startController(connection: Connection, options: StartController
     namespace: options.namespace ?? "decant",
     identity: options.identity ?? "replica",
     metricsPort: 0,
+    apiPort: options.apiPort,
     peerNamespaces: ["cdi"],
     log: openLog({ verbosity: 1, write: (line) => void lines.push(JSON.parse(line)), now: () => new Date() }),
     clock: options.clock ?? systemClock,
