@@ -43,7 +43,7 @@ export async function findProxy(connection: Connection, flags: ProxyFlags, env: 
   const agent = new https.Agent({
     keepAlive: true,
     proxyEnv: env,
-    secureContext: tls.createSecureContext({ ca }),
+    secureContext: tls.createSecureContext({ ca, allowPartialTrustChain: true }),
     rejectUnauthorized: flags.insecure !== true,
     // A NodePort or port-forward address is not in the proxy's certificate. No public CA issues its internal name.
     checkServerIdentity: (host, peer) =>

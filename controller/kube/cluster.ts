@@ -156,6 +156,8 @@ function withFile<T extends object>(object: T, field: keyof T, file: string | un
 
 function tlsOf(cluster: Cluster, user: User): https.AgentOptions {
   return {
+    // A cluster's CA may be an intermediate one, whose root nobody here has.
+    allowPartialTrustChain: true,
     ...(cluster.skipTLSVerify ? { rejectUnauthorized: false } : {}),
     ...(isText(cluster.tlsServerName) ? { servername: cluster.tlsServerName } : {}),
     ...optional("ca", fileOrData(cluster.caFile, cluster.caData)),

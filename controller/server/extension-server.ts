@@ -3,6 +3,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import https from "node:https";
+import tls from "node:tls";
 import { SERVER_LIMITS, listen, requestPath } from "../../importer/contract/upload-http.ts";
 import { limitConnections } from "../../importer/contract/connection-limit.ts";
 import { API_SERVICE_NAME } from "../api/names.ts";
@@ -25,6 +26,9 @@ const MAX_BODY_BYTES = 7 * 1024 * 1024;
 const SMALL_BODY_BYTES = 64 * 1024;
 const LARGE_BODIES_BYTES = 4 * MAX_BODY_BYTES;
 
+/** Go's limit. The API server sends one header for each of a user's groups. */
+const FRONT_PROXY_HEADER_BYTES = 1024 * 1024;
+
 const REQUEST_TIMEOUT_MS = 30_000;
 const MAX_CONNECTIONS = 1024;
 
@@ -40,11 +44,17 @@ export class ExtensionServer {
   #reservedBytes = 0;
   #certificate: KeyPair | undefined;
   #frontProxy: FrontProxy | undefined;
+  #secureContext: tls.SecureContext | undefined;
 
   constructor(options: ExtensionServerOptions) {
     this.#options = options;
-    // Webhook calls come without a client certificate.
-    const tlsOptions = { requestCert: true, rejectUnauthorized: false };
+    const tlsOptions: tls.TlsOptions = {
+      requestCert: true,
+      // Webhook calls come without a client certificate.
+      rejectUnauthorized: false,
+      // setSecureContext drops allowPartialTrustChain, but a context chosen by name keeps it. The API server always sends one.
+      SNICallback: (_, use) => use(null, this.#secureContext),
+    };
     this.#server = https.createServer(
       { ...SERVER_LIMITS, ...tlsOptions, requestTimeout: REQUEST_TIMEOUT_MS },
       (request, response) => {
@@ -54,6 +64,14 @@ export class ExtensionServer {
       },
     );
     limitConnections(this.#server, MAX_CONNECTIONS);
+    // Further headers would be dropped silently.
+    this.#server.maxHeadersCount = 0;
+    // Node.js reads the limit when it sets up a connection. Large headers on every connection would exhaust the pod's memory.
+    this.#server.prependListener("secureConnection", ({ authorized }) => {
+      Object.assign(this.#server, {
+        maxHeaderSize: authorized ? FRONT_PROXY_HEADER_BYTES : SERVER_LIMITS.maxHeaderSize,
+      });
+    });
   }
 
   /** @returns the port */
@@ -67,7 +85,10 @@ export class ExtensionServer {
     const certificate = await keyring.servingCertificate(this.#certificate, serviceNames(API_SERVICE_NAME, namespace));
     const frontProxy = await readFrontProxy(client);
     if (certificate !== this.#certificate || frontProxy?.ca !== this.#frontProxy?.ca) {
-      this.#server.setSecureContext({ ...certificate, ca: frontProxy?.ca ?? [] });
+      // The front proxy's CA may be an intermediate one.
+      const context = { ...certificate, ca: frontProxy?.ca ?? [], allowPartialTrustChain: true };
+      this.#secureContext = tls.createSecureContext(context);
+      this.#server.setSecureContext(context);
     }
     this.#certificate = certificate;
     this.#frontProxy = frontProxy;

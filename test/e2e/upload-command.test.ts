@@ -11,7 +11,7 @@ import zlib from "node:zlib";
 import { ANNOTATIONS } from "../../controller/api/names.ts";
 import { buildQcow2 } from "../support/build-qcow2.ts";
 import { buildTar } from "../support/build-tar.ts";
-import { makeAuthority } from "../support/certificates.ts";
+import { makeIntermediateAuthority } from "../support/certificates.ts";
 import { sampleBytes } from "../support/images.ts";
 import { noise } from "../support/noise.ts";
 import { makeSparseDisk } from "../support/sparse-disk.ts";
@@ -217,9 +217,9 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
     });
   });
 
-  it("uploads an archive, to a proxy with its own certificate", async () => {
+  it("uploads an archive, to a proxy with its own certificate from an intermediate CA", async () => {
     await withUploadCluster(async (cluster) => {
-      const authority = makeAuthority(cluster.site.directory(), "the administrator's CA");
+      const authority = makeIntermediateAuthority(cluster.site.directory());
       const { key, cert } = authority.issue("IP:127.0.0.1");
       fs.writeFileSync(path.join(cluster.servingDir, "tls.key"), key);
       fs.writeFileSync(path.join(cluster.servingDir, "tls.crt"), cert);

@@ -14,10 +14,22 @@ export interface Authority {
 
 const KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];
 
-/** @param folder keeps its keys */
-export function makeAuthority(folder: string, name = "decant test authority"): Authority {
+/** An authority that another one has signed. That root's certificate is given to nobody. */
+export function makeIntermediateAuthority(folder: string): Authority {
+  const root = fs.mkdtempSync(path.join(folder, "root-"));
+  makeAuthority(root, "decant test root");
+  const signer = ["-CA", path.join(root, "ca.pem"), "-CAkey", path.join(root, "ca.key")];
+  return makeAuthority(folder, "decant test intermediate", signer);
+}
+
+/** @param folder keeps its keys @param signer arguments of openssl; none: it is self-signed */
+export function makeAuthority(
+  folder: string,
+  name = "decant test authority",
+  signer: readonly string[] = [],
+): Authority {
   const [key, cert] = [path.join(folder, "ca.key"), path.join(folder, "ca.pem")];
-  openssl("req", "-x509", ...KEY, "-keyout", key, "-out", cert, "-days", "2", "-subj", `/CN=${name}`);
+  openssl("req", "-x509", ...KEY, "-keyout", key, "-out", cert, "-days", "2", "-subj", `/CN=${name}`, ...signer);
   let serial = 0;
   return {
     certificate: fs.readFileSync(cert, "utf8"),

@@ -5,7 +5,7 @@ import { describe, it } from "node:test";
 import { LEASE } from "../../../controller/api/kinds.ts";
 import { ApiClient } from "../../../controller/kube/api-client.ts";
 import { connect } from "../../../controller/kube/cluster.ts";
-import { makeAuthority } from "../../support/certificates.ts";
+import { makeAuthority, makeIntermediateAuthority } from "../../support/certificates.ts";
 import { withServer } from "../../support/misbehaving-server.ts";
 import { withTemporaryFolder } from "../../support/temporary-folder.ts";
 import { requireTools } from "../../support/tools.ts";
@@ -77,6 +77,23 @@ describe("connect", () => {
           connection.close();
         };
         await withKubeconfig({ token: "t" }, use, { server: origin, "certificate-authority": caFile });
+      });
+    });
+  });
+
+  it("trusts a cluster CA that is an intermediate one", { skip: requireTools("openssl") }, async () => {
+    await withTemporaryFolder(async (folder) => {
+      const authority = makeIntermediateAuthority(folder);
+      await withServer({ bytes: Buffer.from("{}"), tls: authority.issue("IP:127.0.0.1") }, async ({ origin }) => {
+        const use = async (kubeconfig: string): Promise<void> => {
+          const connection = await connect({ kubeconfig, env: {} });
+          assert.deepEqual(await new ApiClient(connection).get(LEASE, "lease", "images"), {});
+          connection.close();
+        };
+        await withKubeconfig({ token: "t" }, use, {
+          server: origin,
+          "certificate-authority-data": btoa(authority.certificate),
+        });
       });
     });
   });

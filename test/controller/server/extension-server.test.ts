@@ -12,21 +12,26 @@ import { createAuthority, issueCertificate } from "../../../controller/pki/certi
 import { Keyring } from "../../../controller/pki/keyring.ts";
 import { verifyUploadToken } from "../../../controller/pki/tokens.ts";
 import { ExtensionServer } from "../../../controller/server/extension-server.ts";
+import { makeAuthority, makeIntermediateAuthority } from "../../support/certificates.ts";
 import { withFakeCluster } from "../../support/fake-cluster.ts";
 import { openIdle } from "../../support/idle-connections.ts";
 import { NAME, NAMESPACE, claim, settings } from "../../support/observed-import.ts";
 import { silentLog } from "../../support/silent-log.ts";
+import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { requireTools } from "../../support/tools.ts";
 
 const TOKENS = `/apis/upload.${GROUP}/v1beta1/namespaces/${NAMESPACE}/uploadtokenrequests`;
 const TOKEN_REQUEST = JSON.stringify({ spec: { pvcName: NAME } });
 
-async function withServer(use) {
+async function withServer(use, configured = {}) {
   await withFakeCluster(async ({ server }) => {
     const frontCa = await createAuthority(new Date(), 3_600_000);
     const data = {
       "requestheader-client-ca-file": frontCa.cert,
       "requestheader-allowed-names": '["decant"]',
       "requestheader-username-headers": '["X-Remote-User"]',
+      "requestheader-group-headers": '["X-Remote-Group"]',
+      ...configured,
     };
     server.create({
       apiVersion: "v1",
@@ -38,7 +43,7 @@ async function withServer(use) {
     const create = client.create.bind(client);
     client.create = async (object) =>
       object.kind === "SubjectAccessReview"
-        ? { status: { allowed: object.spec.user === "alice" } }
+        ? { status: { allowed: object.spec.user === "alice" || object.spec.groups.includes("uploaders") } }
         : await create(object);
     const keyring = new Keyring({ client, namespace: "decant", now: Date.now });
     const api = new ExtensionServer({
@@ -88,6 +93,57 @@ describe("ExtensionServer", () => {
       const { status, body } = await as("alice", frontCa);
       const token = await verifyUploadToken(body.status.token, keyring.keys.verifyingKey, new Date());
       assert.deepEqual([status, token.namespace, token.name, token.uid], [201, NAMESPACE, NAME, uid]);
+    });
+  });
+
+  it(
+    "accepts a front-proxy CA that is an intermediate one, and no other CA of its name",
+    { skip: requireTools("openssl") },
+    async () => {
+      await withTemporaryFolder(async (folder) => {
+        const impostor = makeAuthority(folder, "decant test intermediate").issue("DNS:front-proxy");
+        const authority = makeIntermediateAuthority(folder);
+        const configured = {
+          "requestheader-client-ca-file": authority.certificate,
+          "requestheader-allowed-names": "[]",
+        };
+        await withServer(async ({ server, post }) => {
+          server.create(claim());
+          const statusWith = async (certificate) =>
+            (await post(TOKENS, TOKEN_REQUEST, { ...certificate, headers: { "x-remote-user": "alice" } })).status;
+          assert.deepEqual(
+            [await statusWith(authority.issue("DNS:front-proxy")), await statusWith(impostor), await statusWith({})],
+            [201, 401, 401],
+          );
+        }, configured);
+      });
+    },
+  );
+
+  it("refuses a client without a certificate that resumes its TLS session", async () => {
+    await withServer(
+      async ({ server, open, post }) => {
+        server.create(claim());
+        const agent = new https.Agent();
+        await post("/admit", "{}", { agent });
+        const request = open(TOKENS, { agent, headers: { "x-remote-user": "alice" } }).end(TOKEN_REQUEST);
+        const [{ socket, statusCode }] = await once(request, "response");
+        assert.deepEqual([socket.isSessionReused(), statusCode], [true, 401]);
+      },
+      { "requestheader-allowed-names": "[]" },
+    );
+  });
+
+  it("reads all of a user's 3,000 groups from the API server, and only small headers from others", async () => {
+    await withServer(async ({ server, frontCa, open, post }) => {
+      server.create(claim());
+      const groups = [...Array.from({ length: 2999 }, (_, index) => `${"g".repeat(200)}${index}`), "uploaders"];
+      const certificate = await issueCertificate(frontCa, ["front-proxy"], new Date());
+      const headers = { "x-remote-user": "bob", "x-remote-group": groups };
+      assert.equal((await post(TOKENS, TOKEN_REQUEST, { ...certificate, headers })).status, 201);
+      const anonymous = open("/admit", { headers: { "x-remote-group": groups.slice(0, 100) } });
+      const [refused] = await once(anonymous.on("error", () => undefined).end(), "response");
+      assert.equal(refused.statusCode, 431);
     });
   });
 
