@@ -88,11 +88,11 @@ rules:
   - apiGroups: [populator.storage.k8s.io]
     resources: [volumepopulators]
     verbs: [create]
-  # It reads the API server's front-proxy CA in kube-system, and importProxy.trustedCAProxy in its own namespace. The latter is
-  # copied next to each import, under names that cannot be listed here.
+  # The API server's front-proxy CA, in kube-system. proxy-ca-role.yaml has the other rights to ConfigMaps.
   - apiGroups: [""]
     resources: [configmaps]
-    verbs: [get, create, patch]
+    resourceNames: [extension-apiserver-authentication]
+    verbs: [get]
   # For blockOwnerDeletion in owner references, where OwnerReferencesPermissionEnforcement is on.
   - apiGroups: [cdi.kubevirt.io]
     resources: [datavolumes/finalizers, dataimportcrons/finalizers]

@@ -9,6 +9,8 @@ resources:
   - service-account.yaml
   - controller-role.yaml
   - lease-role.yaml
+  # Leave it out unless CDIConfig sets importProxy.trustedCAProxy.
+  - proxy-ca-role.yaml
   - user-roles.yaml
   - deployment.yaml
   - api.yaml

@@ -8,6 +8,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { CACHED_KINDS } from "../../controller/api/kinds.ts";
 import { allCrds } from "../../controller/crds/all-crds.ts";
+import { proxyConfigMapName } from "../../controller/plan/common/pod/proxy-certificates.ts";
 import { withTemporaryFolder } from "../support/temporary-folder.ts";
 import { askKubectl, provideApiServer } from "./api-server.ts";
 import { ApiError, openApi } from "./api.ts";
@@ -173,6 +174,31 @@ describe("deploy/", { skip }, () => {
     }
     for (const what of ALLOWED) assert.equal(await isAllowed(ACCOUNT, what), true, what);
     for (const what of DENIED) assert.equal(await isAllowed(ACCOUNT, what), false, what);
+  });
+
+  it("its account writes no ConfigMap but the copies of the proxy's CA, and needs no other without that role", async () => {
+    const token = kubectl("create", "token", "decant-controller", "-n", "decant");
+    const own = openApi(controlPlane.writeKubeconfig("config-maps", token));
+    const [folder, change] = ["/api/v1/namespaces/kube-system/configmaps", { data: { key: "value" } }];
+    try {
+      await api.request("POST", folder, { metadata: { name: "coredns" } });
+      // The API server loads a new policy within a second.
+      await eventually(async () => await isForbidden(own.request("PATCH", `${folder}/coredns?dryRun=All`, change)));
+      await isForbidden(own.request("POST", folder, { metadata: { name: "aws-auth" } }));
+      for (const name of ["disk", "d".repeat(253)].map(proxyConfigMapName)) {
+        await own.request("POST", folder, { metadata: { name } });
+        await own.request("PATCH", `${folder}/${name}`, change);
+        await own.get(`${folder}/${name}`);
+      }
+
+      kubectl("delete", "-f", path.join(DEPLOY, "proxy-ca-role.yaml"));
+      await eventually(async () => await isForbidden(own.get(`${folder}/coredns`)));
+      // Not 403: this API server has no front proxy.
+      await assert.rejects(own.get(`${folder}/extension-apiserver-authentication`), { status: 404 });
+    } finally {
+      own.close();
+      kubectl("apply", "-k", DEPLOY);
+    }
   });
 
   it("whoever is known reads settings and profiles; roles of users have the rest", async () => {
