@@ -1,27 +1,87 @@
 /**
- * Cron schedules as Kubernetes' CronJobs accept them. Times are UTC unless the schedule names a zone.
+ * Cron schedules as CDI and Kubernetes' CronJobs accept them, through robfig/cron. Times are UTC unless the schedule names a zone.
  */
 import { Cron } from "croner";
 
-const ZONE = /^(?:CRON_)?TZ=(\S+)\s+(.*)$/;
-const EVERY = /^@every (?:(\d{1,6})h)?(?:(\d{1,6})m)?(?:(\d{1,6})s)?$/;
+/** The next run of a schedule that matches no date, such as 30 February. */
+export const NEVER = new Date("9999-12-31T00:00:00Z");
 
-/** The next time that the schedule is due, or why there is none. */
+const ZONE = /^(?:CRON_)?TZ=(\S*)\s+(.*?)\s*$/;
+
+/** Go's durations. */
+const EVERY = /^@every ([-+]?)(?:0|((?:(?:\d+(?:\.\d*)?|\.\d+)(?:[nuµμm]?s|m|h))+))$/;
+const UNIT_SECONDS: Readonly<Record<string, number>> = { ns: 1e-9, ms: 1e-3, s: 1, m: 60, h: 3600 };
+const MICROSECOND = 1e-6;
+const MAX_INTERVAL_SECONDS = 2 ** 63 / 1e9;
+
+interface Field {
+  readonly min: number;
+  readonly max: number;
+  /** From `min` on. */
+  readonly names?: readonly string[];
+}
+
+const FIELDS: readonly Field[] = [
+  { min: 0, max: 59 },
+  { min: 0, max: 23 },
+  { min: 1, max: 31 },
+  { min: 1, max: 12, names: "jan feb mar apr may jun jul aug sep oct nov dec".split(" ") },
+  { min: 0, max: 6, names: "sun mon tue wed thu fri sat".split(" ") },
+];
+const RANGE = /^(?:[*?]|(\+?\w+)(?:-(\+?\w+))?)(?:\/(\+?\d+))?$/;
+
+/** The next time that the schedule is due, or why it is invalid. */
 export function nextRun(schedule: string, after: Date): Date | { readonly invalid: string } {
-  const [, timezone = "UTC", pattern = schedule] = ZONE.exec(schedule) ?? [];
-  const every = EVERY.exec(pattern);
-  if (every !== null) {
-    const [, hours = 0, minutes = 0, seconds = 0] = every;
-    const ms = ((Number(hours) * 60 + Number(minutes)) * 60 + Number(seconds)) * 1000;
-    return ms === 0 ? { invalid: "the interval is zero" } : new Date(after.getTime() + ms);
-  }
+  const [, zone = "", pattern = schedule] = ZONE.exec(schedule) ?? [];
+  const timezone = zone === "" || zone === "Local" ? "UTC" : zone;
+  const seconds = intervalOf(pattern);
+  if (seconds !== undefined) return new Date(after.getTime() + seconds * 1000);
   try {
     // The library would read `?` as the current time, and accepts `5/15` only when told to.
-    const cron = new Cron(pattern.replaceAll("?", "*"), { timezone, sloppyRanges: true });
-    return cron.nextRun(after) ?? { invalid: "it matches no future date" };
+    const cron = new Cron(spelledOut(pattern).replaceAll("?", "*"), { timezone, sloppyRanges: true });
+    return cron.nextRun(after) ?? NEVER;
   } catch (error) {
     return { invalid: causeOf(error instanceof Error ? error.message : String(error), pattern, timezone) };
   }
+}
+
+/** In whole seconds, and at least one. */
+function intervalOf(pattern: string): number | undefined {
+  const [isInterval, sign, terms = ""] = EVERY.exec(pattern) ?? [];
+  let seconds = 0;
+  for (const [, count, unit = ""] of terms.matchAll(/([\d.]+)([^\d.]+)/g)) {
+    seconds += Number(count) * (UNIT_SECONDS[unit] ?? MICROSECOND);
+  }
+  if (isInterval === undefined || seconds > MAX_INTERVAL_SECONDS) return undefined;
+  // In binary fractions, 4.1 minutes are slightly less than 246 seconds.
+  return sign === "-" ? 1 : Math.max(1, Math.floor(Number(seconds.toFixed(9))));
+}
+
+/** Turns robfig's ranges into lists, since croner refuses some, such as a step beyond its field. The rest is left to croner. */
+function spelledOut(pattern: string): string {
+  const texts = pattern.trim().split(/\s+/);
+  if (texts.length !== FIELDS.length) return pattern;
+  return FIELDS.map((field, index) => listOf(texts[index] ?? "", field) ?? texts[index]).join(" ");
+}
+
+function listOf(text: string, { min, max, names = [] }: Field): string | undefined {
+  const numberOf = (word: string): number => {
+    const index = names.indexOf(word.toLowerCase());
+    return index >= 0 ? min + index : /^\+?\d+$/.test(word) ? Number(word) : Number.NaN;
+  };
+  const values = new Set<number>();
+  let isAny = false;
+  for (const range of text.split(",").filter((one) => one !== "")) {
+    const [isRange, from, to, every] = RANGE.exec(range) ?? [];
+    const first = from === undefined ? min : numberOf(from);
+    const last = to === undefined ? (from === undefined || every !== undefined ? max : first) : numberOf(to);
+    const step = Number(every ?? 1);
+    if (isRange === undefined || !(min <= first && first <= last && last <= max && step > 0)) return undefined;
+    isAny ||= from === undefined && step === 1;
+    for (let value = first; value <= last; value += step) values.add(value);
+  }
+  // A full list is not the same: if neither day field is `*`, either may match.
+  return isAny ? "*" : [...values].join() || undefined;
 }
 
 /** The library's message, except where it describes its own dialect or internals. */

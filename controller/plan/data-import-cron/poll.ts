@@ -11,7 +11,7 @@ import { annotationsOf, isLeaving } from "../../api/metadata.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import { controllerReference, isControlledBy } from "../../api/ownership.ts";
 import { POD_ROLES, hasEnded } from "../../api/pods.ts";
-import { nextRun } from "../../api/schedule.ts";
+import { NEVER, nextRun } from "../../api/schedule.ts";
 import { ageMs, timeText } from "../../api/time.ts";
 import type { ActionList, MapChange } from "../common/action-list.ts";
 import { importAnnotations } from "../common/import-annotations.ts";
@@ -61,10 +61,9 @@ export function planPoll(list: ActionList, observed: ObservedCron): MapChange {
   const scheduled = nextRun(cron.spec.schedule, now);
   const pollError = "error" in result ? result.error : undefined;
   const error = "invalid" in scheduled ? `The schedule is not valid: ${scheduled.invalid}` : pollError;
-  const next = Math.min(
-    "invalid" in scheduled ? Infinity : scheduled.getTime(),
-    error === undefined ? Infinity : now.getTime() + RETRY_MS,
-  );
+  const retryAt = pollError === undefined ? Infinity : now.getTime() + RETRY_MS;
+  // The spec is immutable, so an invalid schedule stays invalid.
+  const next = "invalid" in scheduled ? NEVER.getTime() : Math.min(scheduled.getTime(), retryAt);
   const change = {
     ...("digest" in result ? { [ANNOTATIONS.desiredDigest]: result.digest } : {}),
     [ANNOTATIONS.pollError]: error && cutText(error, MAX_ERROR_LENGTH),

@@ -1,0 +1,43 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { ANNOTATIONS, API_VERSION } from "../../../../controller/api/names.ts";
+import { POD_ROLES } from "../../../../controller/api/pods.ts";
+import { ClusterCache } from "../../../../controller/kube/cache.ts";
+import { ActionList } from "../../../../controller/plan/common/action-list.ts";
+import { planPoll } from "../../../../controller/plan/data-import-cron/poll.ts";
+import { clusterFacts, observeCron } from "../../../../controller/reconcile/observe.ts";
+import { NAMESPACE, settings } from "../../../support/observed-import.ts";
+
+const NOW = new Date("2026-09-01T12:00:00Z");
+const DIGEST = `sha256:${"1".repeat(64)}`;
+const IMAGE = "registry.example.org/os/disk:latest";
+
+function cronWith(schedule: string, pullMethod = "pod") {
+  const template = { spec: { source: { registry: { url: `docker://${IMAGE}`, pullMethod } } } };
+  const metadata = { namespace: NAMESPACE, name: "cron", uid: "cron-uid" };
+  return { apiVersion: API_VERSION, kind: "DataImportCron", metadata, spec: { template, schedule } };
+}
+
+/** One pass. `pod` is the one that it creates. */
+function poll(cron, { existing, status = {}, now = NOW } = {}) {
+  const cache = new ClusterCache();
+  const metadata = { ...existing?.metadata, uid: "pod-uid", creationTimestamp: NOW.toISOString() };
+  if (existing !== undefined) cache.apply({ ...existing, metadata, status });
+  const list = new ActionList();
+  const rest = { now, rejected: undefined, cluster: clusterFacts(cache, settings()) };
+  const annotations = planPoll(list, observeCron(cache, cron, rest));
+  return { annotations, pod: list.actions.find((action) => action.do === "create")?.object };
+}
+
+describe("planPoll", () => {
+  it("polls only once for a stored cron whose schedule is invalid", () => {
+    const cron = cronWith("61 * * * *");
+    const terminated = { exitCode: 0, message: JSON.stringify({ message: DIGEST }) };
+    const status = { containerStatuses: [{ name: POD_ROLES.poll, state: { terminated } }] };
+    const { annotations } = poll(cron, { existing: poll(cron).pod, status });
+    assert.equal(annotations[ANNOTATIONS.desiredDigest], DIGEST);
+    assert.match(annotations[ANNOTATIONS.pollError], /^The schedule is not valid: .*61/);
+    const polled = { ...cron, metadata: { ...cron.metadata, annotations } };
+    assert.equal(poll(polled, { now: new Date("2030-01-01T00:00:00Z") }).pod, undefined);
+  });
+});
