@@ -15,8 +15,8 @@ import { NEVER, nextRun } from "../../api/schedule.ts";
 import { ageMs, timeText } from "../../api/time.ts";
 import type { ActionList, MapChange } from "../common/action-list.ts";
 import { importAnnotations } from "../common/import-annotations.ts";
-import { sourceEnvironment } from "../common/pod/environment.ts";
-import { withoutScheme, withArchitecture } from "../common/pod/node-pull.ts";
+import { SHARED_DIR, sourceEnvironment } from "../common/pod/environment.ts";
+import { serveDisk, sharedVolume, withArchitecture } from "../common/pod/node-pull.ts";
 import { readPlacement } from "../common/pod/placement.ts";
 import { proxyCertificatesFor, proxyConfigMap } from "../common/pod/proxy-certificates.ts";
 import { runningState, workerStatus } from "../common/pod/running-state.ts";
@@ -121,16 +121,13 @@ function pollPod(observed: ObservedCron, request: WorkerRequest, placement: Plac
     annotations: serviceAccountName === undefined ? {} : { [ANNOTATIONS.podServiceAccount]: serviceAccountName },
     ownerReferences: [controllerReference(cron)],
   };
-  // The node pulls the image, and the pod's status names its digest. No program of the image is run.
-  const pull = {
-    name: PULL_CONTAINER,
-    image: withoutScheme(request.endpoint),
-    imagePullPolicy: "Always",
-    command: ["/.decant-poll"],
-  };
+  // The node pulls the image, and the pod's status names its digest. CRI-O reports that only for a container that starts, so
+  // the image server prints its help there. No program of the image is run.
+  const { init, server } = serveDisk(request, cluster.settings, "-h");
+  const pull = { ...server, name: PULL_CONTAINER, imagePullPolicy: "Always" };
   const env = [...sourceEnvironment(request, cluster), { name: "DECANT_CONTROLLER", value: "1" }];
   const parts = request.nodePull
-    ? { container: pull }
+    ? { container: pull, mounts: [{ volume: sharedVolume, path: SHARED_DIR }] }
     : { container: { env }, mounts: sourceMounts(name, request, cluster) };
   const task = {
     role: POD_ROLES.poll,
@@ -139,7 +136,10 @@ function pollPod(observed: ObservedCron, request: WorkerRequest, placement: Plac
     placement: withArchitecture(placement, request),
   };
   const pod = taskPod({ ...task, ...parts }, cluster);
-  return { ...pod, spec: { ...pod.spec, restartPolicy: "Never" } };
+  // With the main container's security context and resources.
+  const copier = { ...pod.spec.containers[0], ...init, imagePullPolicy: cluster.settings.imagePullPolicy };
+  const initContainers = request.nodePull ? [copier] : undefined;
+  return { ...pod, spec: { ...pod.spec, ...defined({ initContainers }), restartPolicy: "Never" } };
 }
 
 function resultOf(list: ActionList, observed: ObservedCron, pod: Pod): PollResult | undefined {

@@ -14,9 +14,12 @@ const SHARED_SERVER = `${SHARED_DIR}/server`;
 
 export const sharedVolume: PodVolume = { name: "shared-volume", emptyDir: {} };
 
+const SERVING_FLAGS = `-p ${NODE_PULL_PORT} -image-dir /disk -ready-file ${READY_FILE} -done-file ${DONE_FILE}`;
+
 export function serveDisk(
   { endpoint }: WorkerRequest,
   { workerImage }: ControllerSettings,
+  flags = SERVING_FLAGS,
 ): { readonly init: Container; readonly server: Container } {
   const volumeMounts = [{ name: sharedVolume.name, mountPath: SHARED_DIR }];
   return {
@@ -24,17 +27,14 @@ export function serveDisk(
     server: {
       name: "server",
       image: withoutScheme(endpoint),
-      command:
-        `${SHARED_SERVER} -p ${NODE_PULL_PORT} -image-dir /disk -ready-file ${READY_FILE} -done-file ${DONE_FILE}`.split(
-          " ",
-        ),
+      command: [SHARED_SERVER, ...flags.split(" ")],
       volumeMounts,
     },
   };
 }
 
 /** `docker://registry/repository:tag` without what is before the host. */
-export function withoutScheme(endpoint: string): string {
+function withoutScheme(endpoint: string): string {
   return endpoint.replace(/^[a-z][a-z-]*:\/\//, "");
 }
 

@@ -40,4 +40,28 @@ describe("planPoll", () => {
     const polled = { ...cron, metadata: { ...cron.metadata, annotations } };
     assert.equal(poll(polled, { now: new Date("2030-01-01T00:00:00Z") }).pod, undefined);
   });
+
+  it("starts the copied image server in a node-pulled image, and reads the digest from its status", () => {
+    const cron = cronWith("@daily", "node");
+    const { pod } = poll(cron);
+    const {
+      containers: [pull],
+      initContainers: [init],
+      volumes,
+    } = pod.spec;
+    assert.deepEqual([pull.image, pull.imagePullPolicy, pull.command], [IMAGE, "Always", ["/shared/server", "-h"]]);
+    assert.deepEqual([init.image, init.imagePullPolicy], [settings().workerImage, settings().imagePullPolicy]);
+    assert.equal(init.command.at(-1), "cp /usr/bin/cdi-containerimage-server /shared/server");
+    assert.deepEqual(volumes, [{ name: "shared-volume", emptyDir: {} }]);
+    for (const { volumeMounts, securityContext } of [init, pull]) {
+      assert.deepEqual(volumeMounts, [{ name: "shared-volume", mountPath: "/shared" }]);
+      assert.equal(securityContext.runAsUser, 107);
+    }
+
+    const after = (more) =>
+      poll(cron, { existing: pod, status: { containerStatuses: [{ name: pull.name, ...more }] } });
+    assert.deepEqual(after({ imageID: "", state: { waiting: { reason: "PodInitializing" } } }).annotations, {});
+    const ended = { imageID: `registry.example.org/os/disk@${DIGEST}`, state: { terminated: { exitCode: 0 } } };
+    assert.equal(after(ended).annotations[ANNOTATIONS.desiredDigest], DIGEST);
+  });
 });
