@@ -36,7 +36,8 @@ export class ProxyCopies {
     try {
       const copy = await this.#options.client.find(CONFIG_MAP, proxyConfigMapName(name), namespace);
       if (copy === undefined) return "none";
-      const { data, binaryData } = copy as ConfigMap;
+      // The API server omits empty maps.
+      const { data = {}, binaryData = {} } = copy as ConfigMap;
       const differs = replacingPatch({ data, binaryData }, certificates) !== undefined;
       if (!differs) this.#seen.set(uid, certificates);
       return copy as ConfigMap;

@@ -6,20 +6,17 @@ import type { MergePatch } from "../../api/merge-patch.ts";
 
 /** @returns undefined where they are equal already */
 export function replacingPatch(current: object | undefined, wanted: object): MergePatch | undefined {
-  return onlyChanges(current ?? {}, withRemovals(current ?? {}, wanted));
-}
-
-function withRemovals(current: object, wanted: object): MergePatch {
-  const removed = Object.keys(current).filter((key) => (wanted as MergePatch)[key] === undefined);
-  return {
-    ...Object.fromEntries(removed.map((key) => [key, null])),
-    ...Object.fromEntries(
-      Object.entries(wanted)
-        .filter(([, value]) => value !== undefined)
-        .map(([key, value]: [string, unknown]) => {
-          const before: unknown = (current as MergePatch)[key];
-          return [key, isMap(value) ? withRemovals(isMap(before) ? before : {}, value) : value];
-        }),
-    ),
-  };
+  const [from, to] = [current ?? {}, wanted] as [MergePatch, MergePatch];
+  const patch: Record<string, unknown> = {};
+  for (const key of Object.keys({ ...from, ...to })) {
+    const [before, value = null] = [from[key], to[key]];
+    if (!isMap(value)) {
+      Object.assign(patch, onlyChanges(from, { [key]: value }));
+      continue;
+    }
+    // An empty map can be a value, as in `tlsSecurityProfile: {modern: {}}`.
+    const inner = isMap(before) ? replacingPatch(before, value) : (replacingPatch({}, value) ?? {});
+    if (inner !== undefined) patch[key] = inner;
+  }
+  return Object.keys(patch).length === 0 ? undefined : patch;
 }

@@ -133,4 +133,11 @@ describe("CDIConfig", () => {
     const metadata = { ...going.metadata, deletionTimestamp: "2026-09-01T12:00:00Z" };
     assert.deepEqual(after({ config: before, cdi: { ...going, metadata } }).spec, before.spec);
   });
+
+  it("mirrors a CDI object's empty map, once", () => {
+    const spec = { tlsSecurityProfile: { type: "Modern", modern: {} } };
+    const config = after({ cdi: cdi(spec) });
+    assert.deepEqual(config.spec, spec);
+    assert.deepEqual(planConfig({ config, cdi: cdi(spec), storageClasses }), []);
+  });
 });

@@ -14,6 +14,9 @@ const CASES: readonly [string, object | undefined, object, object | undefined][]
   ["undefined is not there", { a: 1 }, { a: undefined }, { a: null }],
   ["a list is replaced whole", { a: [1, 2] }, { a: [1] }, { a: [1] }],
   ["a map where there was a text", { a: "x" }, { a: { b: 1 } }, { a: { b: 1 } }],
+  ["an empty map is added", { a: { old: {} } }, { a: { modern: {} } }, { a: { old: null, modern: {} } }],
+  ["an empty map is added inside a new one", {}, { a: { modern: {} } }, { a: { modern: {} } }],
+  ["an empty map is there already", { a: {} }, { a: {} }, undefined],
   ["nothing is wanted", { a: 1 }, {}, { a: null }],
 ];
 
