@@ -16,6 +16,7 @@ import { EXIT_OK } from "../importer/contract/outcome.ts";
 import { UsageError } from "../importer/errors.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import type { CommandIo } from "./output/command-io.ts";
+import { redirectWarnings } from "./output/process-warnings.ts";
 import { report } from "./output/report-error.ts";
 
 const HELP = `Replicas elect a leader through a Lease.
@@ -105,6 +106,7 @@ async function control(options: ControllerOptions, io: CommandIo): Promise<numbe
     write: (line) => io.stderr.write(line),
     now: () => new Date(),
   });
+  using _ = redirectWarnings((fields) => log.warn("Node.js warning", fields));
   try {
     const connection = await connect({ kubeconfig: options.kubeconfig ?? io.env["KUBECONFIG"], env: io.env });
     const namespace = options.namespace ?? connection.namespace ?? DEFAULT_NAMESPACE;

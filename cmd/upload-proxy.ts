@@ -9,6 +9,7 @@ import { EXIT_OK } from "../importer/contract/outcome.ts";
 import { TLS_DIRECTORY, TRANSFER_PORT } from "../importer/contract/transfer.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import type { CommandIo } from "./output/command-io.ts";
+import { redirectWarnings } from "./output/process-warnings.ts";
 
 const HELP = `deploy/upload-proxy.yaml runs it. Certificates and keys are reloaded when their files change.
 `;
@@ -40,6 +41,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
 
   const { kubeconfig = io.env["KUBECONFIG"], ...flags } = command.opts<ProxyFlags>();
   const log = openLog({ verbosity: 0, write: (line) => io.stderr.write(line), now: () => new Date() });
+  using _ = redirectWarnings((fields) => log.warn("Node.js warning", fields));
   try {
     const api = new ApiClient(await connect({ kubeconfig, env: io.env }));
     await runUploadProxy({ ...flags, api, log, signal: io.signal });

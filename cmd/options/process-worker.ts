@@ -3,6 +3,7 @@
  */
 import { openLog, writeToStandardError } from "../../importer/worker/log.ts";
 import type { CommandIo } from "../output/command-io.ts";
+import { redirectWarnings } from "../output/process-warnings.ts";
 import type { Worker } from "../../importer/worker/run-worker.ts";
 import { decoderChoice, defaultThreads, memoryLimit } from "../../importer/api/defaults.ts";
 import { workerPaths } from "../../importer/worker/paths.ts";
@@ -18,6 +19,7 @@ export function processWorker(io: CommandIo, verbosity: number): Worker {
     log.error("uncaught exception", error);
     io.exit(EXIT_BUG);
   });
+  redirectWarnings((fields) => log.warn("Node.js warning", fields));
   const engine = { threads: defaultThreads(), decoders: decoderChoice(env), memoryLimit: memoryLimit() };
   return { env, paths: workerPaths(env), log, signal, engine };
 }

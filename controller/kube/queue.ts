@@ -19,7 +19,8 @@ export const systemClock: Clock = {
   monotonic: () => performance.now(),
   after: (ms, run) => {
     // Longer delays would overflow and fire at once. A caller that is woken early schedules again.
-    const timer = setTimeout(run, Math.min(ms, 2 ** 31 - 1));
+    // A delay is negative if its deadline passed during a plan, and Node.js would warn of that.
+    const timer = setTimeout(run, Math.min(Math.max(ms, 0), 2 ** 31 - 1));
     return () => clearTimeout(timer);
   },
 };

@@ -1,8 +1,17 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { WorkQueue } from "../../../controller/kube/queue.ts";
+import { WorkQueue, systemClock } from "../../../controller/kube/queue.ts";
 import type { QueueOptions, WorkResult } from "../../../controller/kube/queue.ts";
 import { handClock } from "../../support/hand-clock.ts";
+
+describe("systemClock", () => {
+  it("runs an overdue timer without a Node.js warning", async () => {
+    const warnings: string[] = [];
+    process.once("warning", ({ name }) => warnings.push(name));
+    await new Promise<void>((resolve) => systemClock.after(-5, resolve));
+    assert.deepEqual(warnings, []);
+  });
+});
 
 describe("WorkQueue", () => {
   it("works on a key once, however often it was added before", async () => {
