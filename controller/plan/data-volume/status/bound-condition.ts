@@ -36,7 +36,6 @@ export function boundFinding(view: StatusView, phase: DataVolumePhase): Finding 
     case "Lost":
       return finding("Bound", "False", "ClaimLost", "Claim Lost");
     case "Bound":
-      if (isHeldBack) return finding("Bound", "False", reason, message);
       return finding("Bound", "True", "Bound", `PVC ${now.name} Bound`);
     case "Pending": {
       if (isHeldBack) return finding("Bound", "False", reason, pendingText(view, ofPrime(view, message)));
