@@ -2,9 +2,11 @@
  * The DataVolume or PVC that receives an upload: creating it, waiting for it, and asking for its tokens.
  */
 import { setTimeout as sleep } from "node:timers/promises";
+import { keyOf } from "../../controller/api/action.ts";
 import type { DataVolume } from "../../controller/api/cdi.ts";
 import { CACHED_KINDS } from "../../controller/api/kinds.ts";
 import type { AccessMode, Claim, VolumeMode } from "../../controller/api/kube.ts";
+import { annotationsOf } from "../../controller/api/metadata.ts";
 import { ANNOTATIONS, API_VERSION, GROUP } from "../../controller/api/names.ts";
 import { ApiClient } from "../../controller/kube/api-client.ts";
 import { apiErrorOf } from "../../controller/kube/api-error.ts";
@@ -105,6 +107,22 @@ export class UploadTarget {
       .create(dataVolume)
       .catch((error: unknown) => Promise.reject(clusterError("create the DataVolume", error)));
     this.#patience.notify(`Created the DataVolume ${this.#namespace}/${this.#name} of ${size}`);
+  }
+
+  /** Ends an existing target's wait for a consumer. A user who may not do that can still provide the consumer. */
+  async forceBind(): Promise<void> {
+    try {
+      const { dataVolume, claim } = await this.#read();
+      const object = dataVolume ?? claim;
+      const { immediateBind, selectedNode, podReady } = ANNOTATIONS;
+      const annotations = { ...annotationsOf(claim), ...annotationsOf(dataVolume) };
+      const isUnderWay = [immediateBind, selectedNode, podReady].some((name) => name in annotations);
+      if (object === undefined || isUnderWay || claim?.status?.phase === "Bound") return;
+      const patch = { metadata: { annotations: { [immediateBind]: "true" } } };
+      await this.#api.patch(keyOf(object), patch, { uid: object.metadata.uid ?? "" });
+    } catch (error) {
+      this.#patience.notify(`Warning: ${clusterError("request immediate binding", error).message}`);
+    }
   }
 
   async untilReady(): Promise<void> {

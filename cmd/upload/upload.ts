@@ -122,7 +122,7 @@ async function upload(
     const size = flags.size ?? defaultSize(await image?.virtualSize(notify, signal), flags);
     if (size === undefined) throw new UsageError(`--size is required to create the DataVolume ${name}`);
     await target.create({ ...flags, size });
-  }
+  } else if (flags.forceBind) await target.forceBind();
   await target.untilReady();
 
   if (image === undefined) {

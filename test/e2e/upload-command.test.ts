@@ -8,7 +8,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
-import { ANNOTATIONS } from "../../controller/api/names.ts";
+import { ANNOTATIONS, API_VERSION } from "../../controller/api/names.ts";
 import { buildQcow2 } from "../support/build-qcow2.ts";
 import { buildTar } from "../support/build-tar.ts";
 import { makeIntermediateAuthority } from "../support/certificates.ts";
@@ -230,6 +230,26 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
       await uploaded(cluster, file, "--archive", "--cacert", fileOf(cluster, Buffer.from(authority.certificate)));
       assert.equal(cluster.dataVolume?.["spec"].contentType, "archive");
       assert.ok(fs.readFileSync(path.join(cluster.worker.place.data, "file")).equals(image));
+    });
+  });
+
+  it("requests immediate binding for an existing DataVolume, unless --no-force-bind is given or that is forbidden", async () => {
+    await withUploadCluster(async (cluster) => {
+      const file = fileOf(cluster, image);
+      const metadata = { namespace: "images", name: NAME, uid: "uid" };
+      const waiting = { spec: { source: { upload: {} } }, metadata };
+      cluster.dataVolume = { apiVersion: API_VERSION, kind: "DataVolume", ...waiting };
+      await fails(cluster, ["--wait=0", "--no-force-bind", file], 1, /is not ready for the upload/);
+      cluster.allowsPatch = false;
+      await fails(
+        cluster,
+        ["--wait=0", file],
+        1,
+        /Warning: cannot request immediate binding.*is not ready for the upload/s,
+      );
+      cluster.allowsPatch = true;
+      await uploaded(cluster, file, "--wait=30");
+      assert.deepEqual(cluster.dataVolume["metadata"].annotations, { [ANNOTATIONS.immediateBind]: "true" });
     });
   });
 

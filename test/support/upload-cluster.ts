@@ -10,6 +10,8 @@ import https from "node:https";
 import type { AddressInfo } from "node:net";
 import path from "node:path";
 import { json } from "node:stream/consumers";
+import { applyPatch } from "../../controller/api/merge-patch.ts";
+import type { MergePatch } from "../../controller/api/merge-patch.ts";
 import { ANNOTATIONS } from "../../controller/api/names.ts";
 import { signUploadToken } from "../../controller/pki/tokens.ts";
 import { PROXY_IDENTITY } from "../../importer/contract/transfer.ts";
@@ -46,10 +48,11 @@ export class UploadCluster {
   keys = generateKeyPairSync("ec", { namedCurve: "P-256" });
   readonly #claims = new Map<string, StubClaim>();
   dataVolume: Record<string, any> | undefined;
-  /** Called when a client has created the DataVolume. */
+  /** Called when a client has created or patched the DataVolume. */
   onDataVolume: () => Promise<unknown> = () => this.startWorker();
   uploadProxyURL: string | undefined;
   allowsServiceProxy = true;
+  allowsPatch = true;
   worker!: UploadWorker;
   proxy!: Launched;
   proxyPort = 0;
@@ -179,6 +182,11 @@ export class UploadCluster {
       case "POST datavolumes":
         this.dataVolume = (await json(request)) as object;
         send(this.dataVolume, 201);
+        return void (await this.onDataVolume());
+      case `PATCH datavolumes/${NAME}`:
+        if (!this.allowsPatch) return send(undefined, 403);
+        this.dataVolume = applyPatch(dataVolume, (await json(request)) as MergePatch);
+        send(this.dataVolume);
         return void (await this.onDataVolume());
       case "POST uploadtokenrequests":
         return send({ status: { token: await this.token() } }, 201);
