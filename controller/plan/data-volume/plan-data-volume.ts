@@ -13,6 +13,7 @@ import { planSizeDetection } from "./clone/size-detection.ts";
 import { DataVolumeDraft } from "./draft.ts";
 import { planHandover } from "./handover/handover.ts";
 import { copyPrimeEvents } from "./handover/mirror.ts";
+import { passImmediateBinding } from "./immediate-binding.ts";
 import type { ObservedDataVolume } from "./observed.ts";
 import { planPrime } from "./prime/prime.ts";
 import { dropCopiedState, markRecordedState } from "./recorded-state.ts";
@@ -27,6 +28,7 @@ const STEPS: readonly ((draft: DataVolumeDraft) => void)[] = [
   recordGrantUse,
   dropCopiedState,
   planTarget,
+  passImmediateBinding,
   planFill,
   planHandover,
   planCloneEnd,
