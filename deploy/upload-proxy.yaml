@@ -1,4 +1,4 @@
-# The upload proxy faces the network, so it has its own account, which can only read PVCs.
+# The upload proxy faces the network, so it has its own account, which can only read PVCs and report refused uploads.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -17,6 +17,10 @@ rules:
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
     verbs: [get]
+  # A repeated event is counted by a patch.
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [create, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

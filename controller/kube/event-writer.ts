@@ -20,6 +20,8 @@ export interface EventWriterOptions {
   readonly now: () => Date;
   /** Of the replica that reports events. */
   readonly identity: string;
+  /** Absent: the controller. */
+  readonly component?: string;
 }
 
 interface Said {
@@ -80,7 +82,7 @@ export class EventWriter {
   }
 
   async #create({ on, type, reason }: EventAction, message: string, index: number): Promise<Said | undefined> {
-    const { client, identity } = this.#options;
+    const { client, identity, component = SOURCE } = this.#options;
     const now = this.#options.now();
     const { name, namespace, uid, resourceVersion } = on.metadata;
     const time = timeText(now);
@@ -92,8 +94,8 @@ export class EventWriter {
       type,
       reason,
       message,
-      source: { component: SOURCE },
-      reportingComponent: SOURCE,
+      source: { component },
+      reportingComponent: component,
       reportingInstance: identity,
       firstTimestamp: time,
       lastTimestamp: time,

@@ -201,6 +201,14 @@ describe("deploy/", { skip }, () => {
     }
   });
 
+  it("the upload proxy's account may get PVCs and write events, and no more", async () => {
+    const proxy = { user: "system:serviceaccount:decant:decant-upload-proxy" };
+    const own = ["get persistentvolumeclaims", "create events", "patch events"];
+    for (const what of new Set([...own, ...ALLOWED, ...DENIED])) {
+      assert.equal(await isAllowed(proxy, what), own.includes(what), what);
+    }
+  });
+
   it("whoever is known reads settings and profiles; roles of users have the rest", async () => {
     assert.equal(await isAllowed(ANYBODY, "get cdiconfigs cdi.kubevirt.io"), true);
     assert.equal(await isAllowed(ANYBODY, "list storageprofiles cdi.kubevirt.io"), true);

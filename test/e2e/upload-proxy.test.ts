@@ -122,6 +122,33 @@ describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, 
     });
   });
 
+  it("leaves an event with the cause of a refused upload, on the DataVolume if there is one", async () => {
+    await withUploadCluster(async (cluster) => {
+      const worker = await cluster.startWorker();
+      const options = post(cluster, await cluster.token());
+      const refuse = async (count: number): Promise<void> => {
+        assert.equal((await send(options, sampleBytes("qcow2/backing-file.qcow2"))).status, 400);
+        await until(() => cluster.events.length === count);
+      };
+      await refuse(1);
+      const { metadata } = cluster.claim;
+      Object.assign(metadata, {
+        ownerReferences: [{ kind: "DataVolume", name: metadata.name, uid: "dv-uid", controller: true }],
+      });
+      await refuse(2);
+      assert.equal((await send(options, raw)).status, 200);
+      await assertUploaded(worker, raw);
+      assert.deepEqual(
+        cluster.events.map(({ type, reason, involvedObject: { kind, uid } }) => [type, reason, kind, uid]),
+        [
+          ["Warning", "UploadRefused", "PersistentVolumeClaim", metadata.uid],
+          ["Warning", "UploadRefused", "DataVolume", "dv-uid"],
+        ],
+      );
+      assert.match(cluster.events[0].message, /backing file/);
+    });
+  });
+
   it("sends archives to the archive route, and finishes an upload after SIGTERM", async () => {
     await withUploadCluster(async (cluster) => {
       cluster.createClaim({ [ANNOTATIONS.contentType]: "archive" });

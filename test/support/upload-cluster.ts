@@ -45,6 +45,7 @@ export class UploadCluster {
   readonly servingDir: string;
   /** Every token that was issued. */
   readonly tokens: string[] = [];
+  readonly events: Record<string, any>[] = [];
   keys = generateKeyPairSync("ec", { namedCurve: "P-256" });
   readonly #claims = new Map<string, StubClaim>();
   dataVolume: Record<string, any> | undefined;
@@ -176,7 +177,14 @@ export class UploadCluster {
     const asked = this.#claims.get(path.basename(url));
     switch (`${method} ${url.split(`/namespaces/${NAMESPACE}/`)[1]}`) {
       case `GET persistentvolumeclaims/${asked?.metadata.name}`:
-        return send({ ...asked, spec: {}, status: { phase: "Bound" } });
+        return send({
+          apiVersion: "v1",
+          kind: "PersistentVolumeClaim",
+          ...asked,
+          metadata: { ...asked?.metadata, namespace: NAMESPACE },
+          spec: {},
+          status: { phase: "Bound" },
+        });
       case `GET datavolumes/${NAME}`:
         return send(dataVolume && { status: { phase }, ...dataVolume });
       case "POST datavolumes":
@@ -188,6 +196,9 @@ export class UploadCluster {
         this.dataVolume = applyPatch(dataVolume, (await json(request)) as MergePatch);
         send(this.dataVolume);
         return void (await this.onDataVolume());
+      case "POST events":
+        this.events.push((await json(request)) as object);
+        return send(this.events.at(-1), 201);
       case "POST uploadtokenrequests":
         return send({ status: { token: await this.token() } }, 201);
       default:

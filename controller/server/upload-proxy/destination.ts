@@ -8,6 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { workerIdentity } from "../../../importer/contract/transfer.ts";
 import { HttpError, TOKEN_HEADER, headerOf } from "../../../importer/contract/upload-http.ts";
 import { CACHED_KINDS } from "../../api/kinds.ts";
+import type { KubeObject } from "../../api/kube.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import type { ApiClient } from "../../kube/api-client.ts";
 import { verifyUploadToken } from "../../pki/tokens.ts";
@@ -18,6 +19,7 @@ export interface Destination {
   /** The name in the worker's certificate. */
   readonly identity: string;
   readonly isArchive: boolean;
+  readonly claim: KubeObject;
 }
 
 /** CDI's proxy waits as long for a worker. */
@@ -48,7 +50,7 @@ export async function findDestination(api: ApiClient, token: UploadToken, signal
     const host = annotations[ANNOTATIONS.uploadAddress] ?? "";
     if (annotations[ANNOTATIONS.podReady] === "true" && isIP(host) !== 0 && !host.includes("%")) {
       const isArchive = annotations[ANNOTATIONS.contentType] === "archive";
-      return { host, identity: workerIdentity("receiver", uid), isArchive };
+      return { host, identity: workerIdentity("receiver", uid), isArchive, claim };
     }
     if (poll === READY_POLLS) throw new HttpError(503, "the PVC is not ready for an upload");
     await sleep(READY_POLL_MS, undefined, { signal });

@@ -4,6 +4,7 @@
 import { once } from "node:events";
 import type { ServerResponse } from "node:http";
 import https from "node:https";
+import os from "node:os";
 import {
   HttpError,
   SERVER_LIMITS,
@@ -17,6 +18,7 @@ import type { UploadRoute } from "../../../importer/contract/upload-http.ts";
 import { limitConnections } from "../../../importer/contract/connection-limit.ts";
 import type { ConnectionLimit } from "../../../importer/contract/connection-limit.ts";
 import type { ApiClient } from "../../kube/api-client.ts";
+import { EventWriter } from "../../kube/event-writer.ts";
 import { serveHealth } from "../../kube/health.ts";
 import type { Log } from "../../kube/log.ts";
 import type { UploadToken } from "../../pki/tokens.ts";
@@ -25,6 +27,7 @@ import type { CredentialPaths } from "./credentials.ts";
 import { authenticate, findDestination } from "./destination.ts";
 import { REQUEST_HEADERS, RESPONSE_HEADERS, forward } from "./forward.ts";
 import { uploadPage } from "./page.ts";
+import { refusalEvent } from "./refusal-event.ts";
 
 export interface ProxyOptions extends CredentialPaths {
   readonly port: number;
@@ -84,6 +87,7 @@ class UploadProxy {
   readonly #options: ProxyOptions;
   readonly #credentials: ProxyCredentials;
   readonly #connections: ConnectionLimit;
+  readonly #events: EventWriter;
   readonly #page = uploadPage();
   /** By the PVC's UID. */
   readonly #running = new Map<string, number>();
@@ -92,6 +96,8 @@ class UploadProxy {
     this.#options = options;
     this.#credentials = credentials;
     this.#connections = connections;
+    const reporter = { component: "decant-upload-proxy", identity: os.hostname() };
+    this.#events = new EventWriter({ ...reporter, client: options.api, log: options.log, now: () => new Date() });
   }
 
   /** @throws HttpError */
@@ -137,6 +143,8 @@ class UploadProxy {
       const { status, text, headers } = await forward(request, upstream, gone.signal);
       if (request.method === "POST" || status >= 400) log.info("forwarded a request", { ...fields, status });
       reply(response, status, text, headers);
+      const event = refusalEvent(destination.claim, { status, text, headers });
+      if (event !== undefined) await this.#events.write(event, 0);
     } catch (error) {
       if (gone.signal.aborted) return log.info("the client disconnected", fields);
       const refusal = error instanceof HttpError ? error : new HttpError(503, "the PVC cannot be read");

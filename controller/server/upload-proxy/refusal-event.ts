@@ -1,0 +1,27 @@
+/**
+ * The event for an upload that its worker refused. The worker keeps waiting, so no status shows it, and only the client would
+ * know the cause.
+ */
+import { defined } from "../../api/defined.ts";
+import type { KubeObject } from "../../api/kube.ts";
+import { API_VERSION } from "../../api/names.ts";
+import { controllerOf } from "../../api/ownership.ts";
+import type { EventAction } from "../../kube/event-writer.ts";
+import type { WorkerResponse } from "./forward.ts";
+
+/** A refused image and a failed volume. Other statuses ask the client to retry or resume. */
+const REFUSALS: readonly number[] = [400, 500];
+
+/** Like the controller's events, it is on the PVC's DataVolume if there is one. */
+export function refusalEvent(claim: KubeObject, { status, text }: WorkerResponse): EventAction | undefined {
+  // The response to a HEAD request has no text.
+  if (!REFUSALS.includes(status) || text === "") return undefined;
+  const { namespace, name } = claim.metadata;
+  const owner = controllerOf(claim);
+  const on =
+    owner?.kind === "DataVolume" && owner.name === name
+      ? { apiVersion: API_VERSION, kind: owner.kind, metadata: { name, uid: owner.uid, ...defined({ namespace }) } }
+      : claim;
+  const message = text.replaceAll(/[\p{Cc}\p{Cf}]+/gu, " ");
+  return { do: "event", on, type: "Warning", reason: "UploadRefused", message };
+}
