@@ -64,7 +64,12 @@ export class LocalImage implements Disposable {
     const { format, member, archive } = this.#flags;
     if (archive) return;
     const { refused, virtualSize } = await inspect(this.#path, { format, member, signal });
-    if (refused !== null) throw new FormatError(refused.code, refused.message);
+    if (refused !== null) {
+      const advice = refused.message.includes("--member NAME")
+        ? " To unpack a tar of files instead, pass --archive."
+        : "";
+      throw new FormatError(refused.code, refused.message + advice);
+    }
     this.#virtualSize = virtualSize ?? undefined;
   }
 

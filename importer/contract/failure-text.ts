@@ -125,8 +125,17 @@ export function failureText(error: unknown, site: FailureSite): string {
   const context = contextOf(error);
   const words = WORDS.find(({ codes, when }) => codes.includes(code) && (when?.(site, context) ?? true));
   // In a pod, these options are set through annotations.
-  const own = errorText(error).replace(/--(format|member)\b(?: NAME)?/g, "the annotation decant.dev/$1");
+  const own = (errorText(error) + archiveAdvice(error, site.source)).replace(
+    /--(format|member)\b(?: NAME)?/g,
+    "the annotation decant.dev/$1",
+  );
   return PREFIXES[site.stage](code, site) + (words?.text(own, context, site) ?? own);
+}
+
+/** A sentence to append if an archive has no single disk, as a volume of files that KubeVirt exported; otherwise empty. */
+export function archiveAdvice(error: unknown, source: string): string {
+  const hasNoSingleDisk = errorCode(error) === "FORMAT_UNSUPPORTED" && contextOf(error)["members"] !== undefined;
+  return hasNoSingleDisk && source !== "registry" ? " To unpack a tar of files instead, set contentType: archive." : "";
 }
 
 /** CDI opens a container image during the transfer, and reports an unavailable one as "failed to pull image". */

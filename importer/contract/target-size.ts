@@ -62,21 +62,29 @@ export function sizeWarning(volume: Volume): string | undefined {
 }
 
 /**
- * @param known `at least` for a stream that has not ended yet
+ * @param known `at least` for a stream whose length is announced; `so far` for one that may go on for any length
  * @throws TargetError TARGET_TOO_SMALL with the figures needed to choose a PVC size
  */
-export function requireRoom(virtualSize: number, volume: Volume, known: "exactly" | "at least" = "exactly"): void {
+export function requireRoom(
+  virtualSize: number,
+  volume: Volume,
+  known: "exactly" | "at least" | "so far" = "exactly",
+): void {
   const available = availableSpace(volume);
   if (virtualSize <= available) return;
   const shortfall = virtualSize - available;
   const claim = claimFor(virtualSize, volume);
   const least = known === "at least" ? "at least " : "";
-  const size = known === "at least" ? `of at least ${virtualSize}` : String(virtualSize);
+  const size = known === "exactly" ? String(virtualSize) : `of at least ${virtualSize}`;
+  const advice =
+    known === "so far"
+      ? "and the rest of the stream is unread, so request the disk's full uncompressed size plus the overhead"
+      : `${least}${shortfall} more are needed, and a PVC of ${least}${claim}Mi would work`;
   throw new TargetError(
     "TARGET_TOO_SMALL",
     `virtual image size ${size} is larger than the reported available storage ${available}`,
     {
-      remedy: `A larger PVC is required: ${figures(volume)}, ${least}${shortfall} more are needed, and a PVC of ${least}${claim}Mi would work`,
+      remedy: `A larger PVC is required: ${figures(volume)}, ${advice}`,
       context: { virtualSize, available, shortfall, claim: `${claim}Mi` },
     },
   );

@@ -226,6 +226,8 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
       await until(() => cluster.proxy.log().includes("reloaded"));
       cluster.onDataVolume = () => cluster.startWorker({ IMPORTER_CONTENTTYPE: "archive" });
       const file = fileOf(cluster, buildTar([{ name: "file", content: image }]));
+      const files = fileOf(cluster, buildTar(["a", "b"].map((name) => ({ name, content: Buffer.from("text") }))));
+      await fails(cluster, [files], 3, /To unpack a tar of files instead, pass --archive/);
       await fails(cluster, ["--archive", "--size", "1Gi", file], 1, /certificate.*--cacert/);
       await uploaded(cluster, file, "--archive", "--cacert", fileOf(cluster, Buffer.from(authority.certificate)));
       assert.equal(cluster.dataVolume?.["spec"].contentType, "archive");

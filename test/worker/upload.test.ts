@@ -82,6 +82,12 @@ describe("a POST", options, () => {
       const refusals: [body: Buffer, headers: Record<string, string>, code: string, cause: RegExp][] = [
         [buildQcow2({ size: 1024 * MIB }), {}, "TARGET_TOO_SMALL", /effective image size .* 1086Mi would work/],
         [zlib.gzipSync(Buffer.alloc(80 * MIB, 1)), {}, "TARGET_TOO_SMALL", /at least/],
+        [
+          buildTar(["a", "b"].map((name) => ({ name, content: Buffer.from("text") }))),
+          {},
+          "FORMAT_UNSUPPORTED",
+          /--member NAME\. .* set contentType: archive/,
+        ],
         [sampleBytes("qcow2/backing-file.qcow2"), {}, "FORMAT_UNSUPPORTED", /backing file/],
         [Buffer.from(gzip).fill(0, MIB, MIB + 9), {}, "FORMAT_CORRUPT", /gzip/],
         [image, { "x-decant-checksum": "0".repeat(64) }, "SOURCE_CHECKSUM", /sha256 is/],
@@ -98,6 +104,7 @@ describe("a POST", options, () => {
         );
         assert.match(reply.text, cause);
       }
+      await untilLogged(worker, "effective image size is larger than the reported available");
       assert.equal((await send({ ...worker.endpoint, path: "/v1alpha1/upload-async" }, image)).status, 200);
       await assertUploaded(worker, Buffer.concat([patterned], 64 * MIB));
     });

@@ -8,13 +8,13 @@ import { DISK_NAME } from "../paths.ts";
 import type { CloneContent } from "../../contract/transfer.ts";
 import type { Source } from "../../sources/source.ts";
 import { openFile } from "../../sources/file.ts";
-import { SourceError } from "../../errors.ts";
+import { SourceError, errnoName } from "../../errors.ts";
 import { LOST_AND_FOUND } from "../fill-directory.ts";
 import { packTree, walkTree } from "./pack-tree.ts";
 import { encodeSparse, errorFrame } from "../../io/sparse-stream.ts";
 import { sparseChunks } from "../../sources/sparse-chunks.ts";
 import { partialPath } from "../../targets/partial-file.ts";
-import { errorText } from "../../contract/outcome.ts";
+import { errorCode, errorText } from "../../contract/outcome.ts";
 
 export interface CloneManifest {
   /** Absent if there is no disk. */
@@ -52,8 +52,13 @@ export async function* encodeVolume(volume: string, content: CloneContent): Asyn
     if (disk !== undefined) yield* encodeSparse(sparseChunks(disk));
     if (filesSize !== undefined) yield* encodeSparse(packTree(volume, excluded));
   } catch (error) {
-    yield errorFrame(`cannot read the source volume: ${errorText(error)}`);
+    yield errorFrame(`cannot read the source volume: ${errorText(error)}${permissionAdvice(error)}`);
   } finally {
     disk?.close();
   }
+}
+
+function permissionAdvice(error: unknown): string {
+  if (errnoName(error) !== "EACCES" && errorCode(error) !== "SOURCE_DENIED") return "";
+  return `. A copy runs as user ${process.geteuid?.()}: make the source readable for that user`;
 }

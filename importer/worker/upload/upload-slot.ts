@@ -9,6 +9,7 @@ import type { UploadRequest } from "./convert-upload.ts";
 import { SourceError } from "../../errors.ts";
 import { readConfig } from "../../contract/config.ts";
 import { convertUpload } from "./convert-upload.ts";
+import { archiveAdvice } from "../../contract/failure-text.ts";
 import { errorCode, errorText } from "../../contract/outcome.ts";
 
 export interface UploadSession {
@@ -28,6 +29,8 @@ export interface UploadSession {
 /** The client can fix these. */
 const CLIENT_ERRORS = /^(?:FORMAT_|SOURCE_|USAGE|TARGET_TOO_SMALL|TARGET_NO_SPACE)/;
 const CAPACITY_ERRORS: readonly ErrorCode[] = ["TARGET_TOO_SMALL", "TARGET_NO_SPACE"];
+/** CDI's tests search the response and the log for this. */
+const TOO_LARGE = "effective image size is larger than the reported available storage";
 
 export class UploadSlot {
   current: UploadSession | undefined;
@@ -69,7 +72,8 @@ export class UploadSlot {
         this.#completion.resolve();
         return undefined;
       } catch (error) {
-        log.error("the upload failed; waiting for another", error);
+        const fields = CAPACITY_ERRORS.includes(errorCode(error)) ? { summary: TOO_LARGE } : {};
+        log.error("the upload failed; waiting for another", error, fields);
         session.hasFailed = true;
         return failureResponse(error);
       } finally {
@@ -101,9 +105,7 @@ function failureResponse(error: unknown): HttpError {
   const code = errorCode(error);
   // The pod is being replaced, so the client should retry.
   if (code === "INTERRUPTED") return new HttpError(503, "the upload worker is stopping");
-  const capacity = CAPACITY_ERRORS.includes(code)
-    ? "effective image size is larger than the reported available storage: "
-    : "";
-  const message = `Saving stream failed: ${capacity}${errorText(error)}`;
+  const capacity = CAPACITY_ERRORS.includes(code) ? `${TOO_LARGE}: ` : "";
+  const message = `Saving stream failed: ${capacity}${errorText(error)}${archiveAdvice(error, "upload")}`;
   return new HttpError(CLIENT_ERRORS.test(code) ? 400 : 500, message, { [ERROR_CODE_HEADER]: code });
 }

@@ -302,3 +302,15 @@ describe("failureText", () => {
     assert.match(failureText(teapot, at("connect")), /got 599\. Status: 599$/);
   });
 });
+
+describe("failureText for an archive without a single disk", () => {
+  const error = new FormatError("FORMAT_UNSUPPORTED", "none of the 2 files in the archive looks like a disk image", {
+    remedy: "Select one with --member NAME.",
+    context: { members: ["a", "b"] },
+  });
+
+  it("suggests contentType: archive, except for a container image", () => {
+    assert.match(failureText(error, at("Transfer")), /decant\.dev\/member\. .* set contentType: archive\.$/);
+    assert.doesNotMatch(failureText(error, at("Transfer", { source: "registry" })), /contentType/);
+  });
+});

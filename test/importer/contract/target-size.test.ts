@@ -182,6 +182,14 @@ describe("requireRoom", () => {
     }
   });
 
+  it("names no PVC size for a stream of unknown length", () => {
+    assert.throws(
+      () => requireRoom(2 * MIB, block(MIB), "so far"),
+      (error) =>
+        /of at least 2097152 .* all usable, and the rest of the stream is unread, so \D+$/.test(errorText(error)),
+    );
+  });
+
   it("speaks of the least where a stream has not ended yet", () => {
     const text =
       "virtual image size of at least 2097152 is larger than the reported available storage 1048576. A larger PVC is required: " +
