@@ -41,9 +41,10 @@ export interface RunOptions {
   readonly spillFolder: SpillPlace;
   /**
    * Called with a lower bound of the disk size, for a stream whose size is unknown until its end.
+   * @param known `so far` if the bound is only what has been read, and not the announced length
    * @throws TargetError TARGET_TOO_SMALL as soon as the disk cannot fit
    */
-  readonly checkRoom?: (leastSize: number) => void;
+  readonly checkRoom?: (leastSize: number, known?: "so far") => void;
   /**
    * An existing directory to unpack the source into, which must be a plain or compressed tar. The target is unused
    * (pass `null:`), and format, member, size, verification and digest are ignored. A checksum mismatch empties the

@@ -64,7 +64,7 @@ function runOptions(source: Source, { config, volume, paths, engine, log }: Impo
       diskSize = finalDiskSize(virtualSize, volume);
       return diskSize;
     },
-    checkRoom: (leastSize) => requireRoom(leastSize, volume, "at least"),
+    checkRoom: (leastSize, known) => requireRoom(leastSize, volume, known ?? "at least"),
     format: namedFormat(config),
     member: config.member,
     archives: config.ownController || config.member !== undefined,

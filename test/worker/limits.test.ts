@@ -60,6 +60,7 @@ describe("a disk larger than its volume", { concurrency: 2 }, () => {
               /virtual image size .*\d is larger than the reported available storage 2097152\. A larger PVC is required/,
             );
             if (own) assert.match(message, /,"code":"TARGET_TOO_SMALL","terminal":true\}$/);
+            else if (name.startsWith("raw.xz")) assert.match(message, / plus the overhead \[TARGET_TOO_SMALL\]$/);
             else assert.match(message, / would work \[TARGET_TOO_SMALL\]$/);
             assert.deepEqual(leftIn(place), []);
           });

@@ -81,7 +81,7 @@ describe("a POST", options, () => {
       const gzip = zlib.gzipSync(raw);
       const refusals: [body: Buffer, headers: Record<string, string>, code: string, cause: RegExp][] = [
         [buildQcow2({ size: 1024 * MIB }), {}, "TARGET_TOO_SMALL", /effective image size .* 1086Mi would work/],
-        [zlib.gzipSync(Buffer.alloc(80 * MIB, 1)), {}, "TARGET_TOO_SMALL", /at least/],
+        [zlib.gzipSync(Buffer.alloc(80 * MIB, 1)), {}, "TARGET_TOO_SMALL", /at least .* full uncompressed size/],
         [
           buildTar(["a", "b"].map((name) => ({ name, content: Buffer.from("text") }))),
           {},

@@ -11,7 +11,7 @@ export async function transfer(context: Context, state: Before<"Transfer">): Pro
   const output = await startOutput(context, state);
   const checkFits = (end: number): void => {
     output.outlet.checkFits(end);
-    if (input.image.virtualSize === undefined) context.options.checkRoom?.(end);
+    if (input.image.virtualSize === undefined) context.options.checkRoom?.(end, "so far");
   };
   const result = await copier.copy(input.image, { ...output.outlet, checkFits });
   if (result === "spilled") return { outcome: "spilled", input, output, copier };
