@@ -2,6 +2,7 @@
  * Creates and updates the CRDs at startup, as ensure-crds.ts decides, and waits until they are established.
  */
 import { CUSTOM_RESOURCE_DEFINITION } from "../api/kinds.ts";
+import { isLeaving } from "../api/metadata.ts";
 import { allCrds } from "./all-crds.ts";
 import { ensureCrds } from "./ensure-crds.ts";
 import { execute } from "../reconcile/executor.ts";
@@ -21,6 +22,7 @@ const POLL_MS = 250;
 export async function installCrds(options: InstallOptions): Promise<void> {
   const { client, log, sleep, signal } = options;
   const wanted = allCrds();
+  const reported = new Set<string>();
   for (;;) {
     signal.throwIfAborted();
     const found = await Promise.all(
@@ -28,12 +30,17 @@ export async function installCrds(options: InstallOptions): Promise<void> {
         return await client.find(CUSTOM_RESOURCE_DEFINITION, metadata.name, undefined, signal);
       }),
     );
-    const decision = ensureCrds(
-      wanted,
-      found.filter((crd) => crd !== undefined),
-    );
+    const existing = found.filter((crd) => crd !== undefined);
+    const decision = ensureCrds(wanted, existing);
     if (decision.kind === "refused") throw new Refusal(decision.sentence);
     if (decision.isReady) return;
+    for (const {
+      metadata: { name },
+    } of existing.filter(isLeaving)) {
+      if (!reported.has(name))
+        log.warn("waiting for a terminating CRD", { name, remedy: "run decant doctor --cluster" });
+      reported.add(name);
+    }
     if (decision.actions.length > 0) log.info("CRDs are brought up to date", { count: decision.actions.length });
     const execution = await execute(decision.actions, options);
     if (execution.end === "rejected") throw new Refusal(`the API server refuses a CRD: ${execution.rejection.message}`);

@@ -1,13 +1,13 @@
 /**
  * Read-only checks of a cluster, for `decant doctor --cluster`.
  */
-import type { Cdi, CdiConfig, DataImportCron, DataVolume, StorageProfile } from "../api/cdi.ts";
-import { directSource, referencedDataSource } from "../api/clone-source.ts";
+import type { Cdi, CdiConfig, DataImportCron, DataSource, DataVolume, StorageProfile } from "../api/cdi.ts";
+import { directSource, referencedDataSource, resolveDataSource } from "../api/clone-source.ts";
 import { API_SERVICE, CACHED_KINDS, CUSTOM_RESOURCE_DEFINITION, LEASE, WEBHOOK_CONFIGURATION } from "../api/kinds.ts";
 import type { Kind } from "../api/kinds.ts";
 import type { ApiService, KubeObject, StorageClass, WebhookConfiguration } from "../api/kube.ts";
-import { annotationsOf } from "../api/metadata.ts";
-import { ANNOTATIONS, API_SERVICE_NAME, GROUP, TOKEN_API, WEBHOOKS } from "../api/names.ts";
+import { annotationsOf, isLeaving } from "../api/metadata.ts";
+import { ANNOTATIONS, API_SERVICE_NAME, API_VERSION, GROUP, TOKEN_API, WEBHOOKS } from "../api/names.ts";
 import { allCrds } from "../crds/all-crds.ts";
 import { OWNER, OWNER_LABEL } from "../crds/definition.ts";
 import type { ApiClient, ListOptions } from "../kube/api-client.ts";
@@ -36,11 +36,22 @@ const VALIDATING_WEBHOOKS: Kind = {
   plural: "validatingwebhookconfigurations",
 };
 const APPLY = "Run kubectl apply -k deploy/";
+const SWITCH = "CDI is installed: follow the steps in docs/switching-from-cdi.md, which stop it first";
 const MAX_NAMES = 10;
+
+interface Deployment extends KubeObject {
+  readonly status?: { readonly replicas?: number; readonly readyReplicas?: number; readonly updatedReplicas?: number };
+}
+
+/** What shows that CDI runs, or has not been handed over. */
+interface CdiTraces {
+  readonly leases: readonly KubeObject[];
+  readonly foreign: readonly KubeObject[];
+}
 
 export async function checkCluster(client: Client, now: Date): Promise<readonly CheckSection[]> {
   const sections = {
-    Installation: async () => await checkInstallation(client),
+    Installation: async () => await checkInstallation(client, now),
     Storage: async () => await checkStorage(client),
     "Switching from CDI": async () => await checkSwitch(client, now),
   };
@@ -65,18 +76,67 @@ async function all<T extends KubeObject>(client: Client, kind: Kind, options: Li
   }
 }
 
-async function checkInstallation(client: Client): Promise<readonly Check[]> {
+async function findCrds(client: Client): Promise<readonly KubeObject[]> {
+  const found = allCrds().map(async ({ metadata }) => await client.find(CUSTOM_RESOURCE_DEFINITION, metadata.name));
+  return (await Promise.all(found)).filter((crd) => crd !== undefined);
+}
+
+async function findCdi(client: Client, now: Date): Promise<CdiTraces> {
+  const leases = await all(client, LEASE, { fieldSelector: `metadata.name=${CDI_LEASE_NAME}` });
+  return {
+    leases: leases.filter((lease) => isLive(lease, now.getTime())),
+    foreign: (await findCrds(client)).filter(({ metadata }) => metadata.labels?.[OWNER_LABEL] !== OWNER),
+  };
+}
+
+async function checkTerminatingCrds(client: Client): Promise<readonly Check[]> {
+  const terminating = (await findCrds(client)).filter(isLeaving).map(({ metadata }) => metadata.name);
+  const checks = allCrds()
+    .filter(({ metadata }) => terminating.includes(metadata.name))
+    .map(
+      async ({
+        metadata: { name },
+        spec: {
+          names: { kind, plural },
+          scope,
+        },
+      }): Promise<Check> => {
+        const objects = await all(client, {
+          apiVersion: API_VERSION,
+          kind,
+          plural,
+          namespaced: scope === "Namespaced",
+        });
+        const holders = objects.filter(({ metadata }) => (metadata.finalizers ?? []).length > 0);
+        const release = `kubectl patch ${plural} NAME --type merge -p '{"metadata":{"finalizers":null}}'`;
+        return {
+          name: "terminating CRD",
+          found: holders.length === 0 ? name : `${name}, held by finalizers on ${namesOf(holders)}`,
+          remedy: `The controller waits until it is gone. ${release} releases an object, which deletes what it owns, such as its PVC`,
+        };
+      },
+    );
+  return await Promise.all(checks);
+}
+
+async function checkInstallation(client: Client, now: Date): Promise<readonly Check[]> {
+  // Beside CDI the controller does not start, and its webhook would refuse DataVolumes.
+  const install = await findCdi(client, now).then(
+    ({ leases, foreign }) => (leases.length + foreign.length > 0 ? SWITCH : APPLY),
+    // The section on switching reports the error.
+    () => APPLY,
+  );
   const [config] = await all<CdiConfig>(client, CACHED_KINDS.CDIConfig);
   const namespace = config?.metadata.annotations?.[ANNOTATIONS.namespace] ?? "decant";
   const logs = `See kubectl -n ${namespace} get pods, and their logs`;
   const deployment = async (name: string): Promise<Check> => {
-    const found = (await client.find(DEPLOYMENT, name, namespace)) as
-      | { readonly status?: { readonly readyReplicas?: number } }
-      | undefined;
-    const ready = found?.status?.readyReplicas ?? 0;
-    return found === undefined
-      ? { name, found: "not installed", remedy: APPLY }
-      : { name, found: `${ready} ready`, remedy: ready > 0 ? undefined : logs };
+    const found: Deployment | undefined = await client.find(DEPLOYMENT, name, namespace);
+    if (found === undefined) return { name, found: "not installed", remedy: install };
+    const { replicas = 0, readyReplicas: ready = 0, updatedReplicas = 0 } = found.status ?? {};
+    // Old pods stay ready while their successors fail.
+    const old = replicas - updatedReplicas;
+    if (old > 0) return { name, found: `rollout unfinished: ${old} of ${replicas} pods are outdated`, remedy: logs };
+    return { name, found: `${ready} ready`, remedy: ready > 0 ? undefined : logs };
   };
   const service = (await client.find(API_SERVICE, TOKEN_API)) as ApiService | undefined;
   const available = service?.status?.conditions?.find(({ type }) => type === "Available");
@@ -96,11 +156,12 @@ async function checkInstallation(client: Client): Promise<readonly Check[]> {
         ? apiTrouble
         : "has no CA bundle yet";
   const served = (name: string, trouble: string | undefined): Check => {
-    const remedy = trouble === "not installed" ? APPLY : `${logs}. The API server must reach them on port 8443`;
+    const remedy = trouble === "not installed" ? install : `${logs}. The API server must reach them on port 8443`;
     return { name, found: trouble ?? "available", remedy: trouble && remedy };
   };
   const cdis = await all(client, CACHED_KINDS.CDI);
   return [
+    ...(await checkTerminatingCrds(client).catch(notPermitted)),
     await deployment("decant-controller"),
     served("admission webhook", hookTrouble),
     served("upload token API", apiTrouble),
@@ -153,15 +214,7 @@ async function checkStorage(client: Client): Promise<readonly Check[]> {
 }
 
 async function checkSwitch(client: Client, now: Date): Promise<readonly Check[]> {
-  const crds = (
-    await Promise.all(
-      allCrds().map(async ({ metadata }) => await client.find(CUSTOM_RESOURCE_DEFINITION, metadata.name)),
-    )
-  ).filter((crd) => crd !== undefined);
-  const foreign = crds.filter(({ metadata }) => metadata.labels?.[OWNER_LABEL] !== OWNER);
-  const leases = (await all(client, LEASE, { fieldSelector: `metadata.name=${CDI_LEASE_NAME}` })).filter((lease) =>
-    isLive(lease, now.getTime()),
-  );
+  const { leases, foreign } = await findCdi(client, now);
   const hooks = [
     ...(await all<WebhookConfiguration>(client, WEBHOOK_CONFIGURATION)),
     ...(await all<WebhookConfiguration>(client, VALIDATING_WEBHOOKS)),
@@ -170,9 +223,9 @@ async function checkSwitch(client: Client, now: Date): Promise<readonly Check[]>
     ({ status }) => status?.phase !== "Succeeded",
   );
   const crons = await all<DataImportCron>(client, CACHED_KINDS.DataImportCron);
+  const dataSources = await all<DataSource>(client, CACHED_KINDS.DataSource);
   const lacksGrant = (dataVolume: DataVolume): boolean => {
-    const from =
-      (directSource(dataVolume) ?? referencedDataSource(dataVolume))?.namespace ?? dataVolume.metadata.namespace;
+    const from = sourceNamespace(dataVolume, dataSources) ?? dataVolume.metadata.namespace;
     return from !== dataVolume.metadata.namespace && annotationsOf(dataVolume)[ANNOTATIONS.cloneGrant] === undefined;
   };
   const rows: readonly (readonly [string, readonly KubeObject[], string])[] = [
@@ -212,6 +265,17 @@ async function checkSwitch(client: Client, now: Date): Promise<readonly Check[]>
     .filter(([, objects]) => objects.length > 0)
     .map(([name, objects, remedy]) => ({ name, found: namesOf(objects), remedy }));
   return checks.length > 0 ? checks : [{ name: "obstacles", found: "none" }];
+}
+
+/** Of a clone's PVC or snapshot; of its DataSource while that names none. */
+function sourceNamespace(dataVolume: DataVolume, dataSources: readonly DataSource[]): string | undefined {
+  const referencedBy = (object: DataVolume | DataSource): DataSource | undefined => {
+    const place = referencedDataSource(object);
+    return dataSources.find(({ metadata }) => metadata.name === place?.name && metadata.namespace === place.namespace);
+  };
+  const dataSource = referencedBy(dataVolume);
+  const source = dataSource ? resolveDataSource(dataSource, referencedBy(dataSource)) : directSource(dataVolume);
+  return (source === undefined || "reason" in source ? referencedDataSource(dataVolume) : source)?.namespace;
 }
 
 function namesOf(objects: readonly KubeObject[]): string {

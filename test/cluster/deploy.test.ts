@@ -3,12 +3,16 @@
  * and the examples.
  */
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
+import * as doctor from "../../cmd/doctor.ts";
 import { CACHED_KINDS } from "../../controller/api/kinds.ts";
 import { allCrds } from "../../controller/crds/all-crds.ts";
 import { proxyConfigMapName } from "../../controller/plan/common/pod/proxy-certificates.ts";
+import { runCommand } from "../support/command-io.ts";
+import { isolatedEnv } from "../support/isolation.ts";
 import { withTemporaryFolder } from "../support/temporary-folder.ts";
 import { askKubectl, provideApiServer } from "./api-server.ts";
 import { ApiError, openApi } from "./api.ts";
@@ -250,6 +254,42 @@ describe("deploy/", { skip }, () => {
     assert.match(said, /^pod\/consumer created/m);
     assert.equal(said.match(/^persistentvolumeclaim\/\S+ created/gm)?.length, 2);
   });
+
+  it("the doctor reports a rollout whose old pods are still ready", async () => {
+    const report = async (status: object): Promise<string> => {
+      await api.request("PATCH", "/apis/apps/v1/namespaces/decant/deployments/decant-controller/status", { status });
+      return await doctorReport();
+    };
+    assert.match(
+      await report({ replicas: 2, readyReplicas: 2, updatedReplicas: 2 }),
+      /^ {2}decant-controller +2 ready$/m,
+    );
+    assert.match(
+      await report({ replicas: 3, readyReplicas: 2, updatedReplicas: 1 }),
+      /^! decant-controller +rollout unfinished: 2 of 3 pods are outdated$/m,
+    );
+  });
+
+  it("the doctor names a CRD that CDI's finalizer holds, and the documented uninstall removes it", async () => {
+    const metadata = { name: "cdi", finalizers: ["operator.cdi.kubevirt.io"] };
+    const cdi = { apiVersion: "cdi.kubevirt.io/v1beta1", kind: "CDI", metadata, spec: {} };
+    await api.request("POST", "/apis/cdi.kubevirt.io/v1beta1/cdis", cdi);
+    await api.request("DELETE", `${CRDS}/cdis.cdi.kubevirt.io`);
+    assert.match(await doctorReport(), /^! terminating CRD +cdis\.cdi\.kubevirt\.io, held by finalizers on cdi$/m);
+
+    const page = readFileSync(path.join(DEPLOY, "../docs/controller.md"), "utf8");
+    const [commands = ""] = /^kubectl delete dataimportcron[^`]+/m.exec(page) ?? [];
+    const PATH = `${path.dirname(controlPlane.kubectl)}:${process.env["PATH"]}`;
+    await withTemporaryFolder(async (HOME) => {
+      const env = { ...isolatedEnv(), PATH, HOME, KUBECONFIG: controlPlane.kubeconfig };
+      execFileSync("sh", ["-ec", commands], { env, stdio: "pipe", timeout: 60_000 });
+    });
+    assert.equal(kubectl("get", "crd", "-o", "name"), "");
+  });
+
+  async function doctorReport(): Promise<string> {
+    return (await runCommand(doctor, ["--cluster", "--kubeconfig", controlPlane.kubeconfig])).stdout;
+  }
 
   async function isAllowed(who: object, what: string): Promise<boolean> {
     const [verb = "", name = "", group = ""] = what.split(" ");

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { LEASE, WEBHOOK_CONFIGURATION } from "../../../controller/api/kinds.ts";
-import { GROUP } from "../../../controller/api/names.ts";
+import { API_VERSION, GROUP } from "../../../controller/api/names.ts";
 import { checkCluster } from "../../../controller/doctor/check-cluster.ts";
 import { ApiClient } from "../../../controller/kube/api-client.ts";
 import { CDI_LEASE_NAME } from "../../../controller/kube/leader.ts";
@@ -42,7 +42,12 @@ describe("checkCluster", () => {
         webhooks: [{ name: `datavolume-mutate.${GROUP}` }],
       });
       server.create(dataVolume({ spec: { source: { pvc: { namespace: "golden", name: "os" } } } }));
-      const { problems } = await problemsOf(server);
+      const { checks, problems } = await problemsOf(server);
+      const remedies = checks.filter(({ found }) => found === "not installed").map(({ remedy }) => remedy);
+      assert.deepEqual(
+        remedies.map((remedy) => remedy.includes("docs/switching-from-cdi.md")),
+        Array(4).fill(true),
+      );
       assert.equal(problems["CDI's controller is running"], `cdi/${CDI_LEASE_NAME}`);
       assert.equal(problems["CRDs of another installation"], `datavolumes.${GROUP}`);
       assert.equal(problems["CDI's webhooks"], "cdi-mutate");
@@ -58,6 +63,7 @@ describe("checkCluster", () => {
       await controller.started;
       await controller.stop();
       const { checks, problems } = await problemsOf(server);
+      assert.equal(checks[0].remedy, "Run kubectl apply -k deploy/");
       assert.equal(
         problems[CSI_CLASS],
         "no default access mode; binding Immediate; clones by copy (no VolumeSnapshotClass)",
@@ -70,6 +76,27 @@ describe("checkCluster", () => {
           remedy: undefined,
         },
       );
+    });
+  });
+
+  it("lists a clone whose DataSource leads to another namespace", async () => {
+    await withFakeCluster(async ({ server }) => {
+      const sources = {
+        far: { pvc: { namespace: "golden", name: "os" } },
+        alias: { dataSource: { name: "far" } },
+        near: { pvc: { name: "os" } },
+      };
+      for (const [name, source] of Object.entries(sources)) {
+        server.create({
+          apiVersion: API_VERSION,
+          kind: "DataSource",
+          metadata: { namespace: "images", name },
+          spec: { source },
+        });
+        server.create({ ...dataVolume({ name }), spec: { sourceRef: { kind: "DataSource", name } } });
+      }
+      const { problems } = await problemsOf(server);
+      assert.deepEqual(problems["clones without a grant"].split(", ").sort(), ["images/alias", "images/far"]);
     });
   });
 });
