@@ -171,6 +171,7 @@ describe("uploads", { skip: requireRunningCluster() || requireTools("curl") }, (
 
       assert.match(await post(user, token, buildQcow2({ size: 1024 * MIB })), /1024Mi would work 400$/);
       assert.match(await post(user, token, sampleBytes("qcow2/backing-file.qcow2")), /backing file.* 400$/);
+      await imports.untilEvent("disk", "Warning UploadRefused: ", /backing file/);
       assert.match(await post(user, token, sampleBytes("xz/patterned.raw.xz").subarray(0, -40)), /xz.* 400$/);
       assert.match(await post(user, token, image, "-H", `X-Decant-Checksum: ${"0".repeat(64)}`), /sha256 is.* 400$/);
 
