@@ -36,6 +36,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .option("--port <port>", "port to listen on or connect to", Number, TRANSFER_PORT)
     .option("--source <path>", "the source volume: a directory or a block device", "")
     .option("--sender <address>", "the pod that serves the source volume")
+    .option("--once", "exit after one complete transfer instead of serving until stopped")
     .addOption(
       new Option("--content <what>", "what to copy from a filesystem volume").choices(CLONE_CONTENTS).default("all"),
     )

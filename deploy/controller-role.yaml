@@ -17,9 +17,10 @@ rules:
   - apiGroups: [cdi.kubevirt.io]
     resources: [volumeimportsources, volumeuploadsources]
     verbs: [get, list, watch, create, patch, delete]
+  # It deletes those that CDI made for its DataVolumes.
   - apiGroups: [cdi.kubevirt.io]
     resources: [volumeclonesources]
-    verbs: [get, list, watch]
+    verbs: [get, list, watch, delete]
   # Their status, and those that DataImportCrons manage.
   - apiGroups: [cdi.kubevirt.io]
     resources: [datasources]

@@ -23,6 +23,8 @@ export interface TaskOptions {
   readonly content: CloneContent;
   /** Address of the pod that serves a clone's source. */
   readonly sender?: string;
+  /** The sender exits when its receiver has read everything and hung up. */
+  readonly once?: boolean;
 }
 
 export type Task = (worker: Worker, options: TaskOptions) => Promise<TerminationMessage>;

@@ -312,6 +312,10 @@ export class ClusterModel {
         const content = this.#read(pod);
         if (content === undefined) continue;
         if (content !== "broken") this.#write(pod, content);
+        const sender = this.#senderOf(pod);
+        if (sender?.spec.containers[0].command?.includes("--once") && !hasEnded(sender)) {
+          return this.#patch(sender, { status: { phase: "Succeeded" } });
+        }
         const terminated = { ...(content === "broken" ? BROKEN : DONE), finishedAt: this.now.toISOString() };
         return this.#patch(pod, { status: { containerStatuses: [container({ terminated })] } });
       }
@@ -327,9 +331,13 @@ export class ClusterModel {
   /** What a worker gets; undefined while its sender does not answer. */
   #read(pod: Pod): Content | undefined {
     if (pod.spec.containers[0]?.command?.[2] !== "clone") return this.imageFor(pod);
-    const address = pod.metadata.annotations?.[ANNOTATIONS.sender];
-    const reader = address === undefined ? pod : this.#pods().find(({ status }) => status?.podIP === address);
+    const reader = pod.metadata.annotations?.[ANNOTATIONS.sender] === undefined ? pod : this.#senderOf(pod);
     return this.contentOf(reader && this.#mounted(reader, "cdi-source-vol")?.spec.volumeName);
+  }
+
+  #senderOf({ metadata }: Pod): Pod | undefined {
+    const address = metadata.annotations?.[ANNOTATIONS.sender];
+    return this.#pods().find(({ status }) => address !== undefined && status?.podIP === address);
   }
 
   #mounted({ metadata, spec }: Pod, volume: string): Claim | undefined {

@@ -96,9 +96,9 @@ export class TransferSite {
     };
   }
 
-  async sender(source: string, content: string, start?: WorkerStart): Promise<ListeningWorker> {
+  async sender(source: string, content: string, start?: WorkerStart, ...flags: string[]): Promise<ListeningWorker> {
     const tls = ["--uid", TARGET_UID, "--tls-dir", this.identity(workerIdentity("sender", TARGET_UID)).directory];
-    const task = ["clone-source", ...tls, "--port", "0", "--source", source, "--content", content];
+    const task = ["clone-source", ...tls, "--port", "0", "--source", source, "--content", content, ...flags];
     return await this.listen(this.place(), task, start);
   }
 

@@ -141,6 +141,15 @@ for (const [how, clone] of [
 }
 
 describe("a clone", { skip: requireTools("openssl"), concurrency: 2 }, () => {
+  it("ends a sender that was started with --once when its receiver is done", async () => {
+    await withTransferSite(async (site) => {
+      const [sender, place] = [await site.sender(volumeWith(site, disk), "disk", {}, "--once"), site.place()];
+      assertEnding(await site.receiver(place, sender.port).ended, CLONE_COMPLETE);
+      assert.equal((await sender.ended).status, 0);
+      assert.ok(diskIn(place).equals(disk));
+    });
+  });
+
   it("sends and allocates only the data of a sparse disk", async () => {
     await withTransferSite(async (site) => {
       const [source, place, dataBytes] = [site.directory(), site.place(), 16 * MIB];

@@ -12,8 +12,8 @@ import { annotationsOf, isLeaving } from "../../api/metadata.ts";
 import { ANNOTATIONS, LABELS, primeName } from "../../api/names.ts";
 import { controllerOf, isControlledBy } from "../../api/ownership.ts";
 import { hasPodRole } from "../../api/pods.ts";
-import { isAwaitingData } from "../data-volume/claim-to-fill.ts";
 import type { ActionList } from "./action-list.ts";
+import { isAwaitingData } from "./claim-state.ts";
 
 export type DataObject = Claim | Snapshot | DataVolume;
 

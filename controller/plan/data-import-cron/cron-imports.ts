@@ -9,10 +9,10 @@ import type { Claim, Snapshot } from "../../api/kube.ts";
 import { annotationsOf, isLeaving } from "../../api/metadata.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import { controllerOf, isControlledBy } from "../../api/ownership.ts";
+import { isPopulated } from "../common/claim-state.ts";
 import { findCondition } from "../common/condition-times.ts";
 import { isMadeFor } from "../common/delete-data.ts";
 import type { DataObject } from "../common/delete-data.ts";
-import { isPopulated } from "../data-volume/claim-to-fill.ts";
 import type { ObservedCron } from "./observed-cron.ts";
 
 export type SourceFormat = CloneSource["kind"];

@@ -10,10 +10,10 @@ import type { KubeObject } from "../../api/kube.ts";
 import { isLeaving } from "../../api/metadata.ts";
 import { controllerOf } from "../../api/ownership.ts";
 import { ActionList } from "../common/action-list.ts";
+import { isPopulated } from "../common/claim-state.ts";
 import { conditionsWith, finding } from "../common/condition-times.ts";
 import { kubevirtLabels } from "../common/kubevirt-labels.ts";
 import { replacingPatch } from "../common/replacing-patch.ts";
-import { isPopulated } from "../data-volume/claim-to-fill.ts";
 
 export interface ObservedDataSource {
   readonly now: Date;

@@ -5,7 +5,7 @@
 import type { Action } from "../../api/action.ts";
 import { isLeaving } from "../../api/metadata.ts";
 import { releaseCdiFinalizers } from "../common/cdi-finalizers.ts";
-import { operationOf } from "./claim-to-fill.ts";
+import { operationOf } from "../common/claim-state.ts";
 import { removeTemporaryObjects, removeCdiCloneSource } from "./clone/clean-up.ts";
 import { narrowGrant, recordGrantUse } from "./clone/grant.ts";
 import { planClone, planCloneEnd } from "./clone/plan-clone.ts";

@@ -5,7 +5,7 @@ import type { Claim } from "../../api/kube.ts";
 import { annotationsOf, isLeaving } from "../../api/metadata.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import { RECORDED_STATE, ownsRecordedState } from "../../api/recorded-state.ts";
-import { operationOf, isAwaitingData } from "./claim-to-fill.ts";
+import { operationOf, isAwaitingData } from "../common/claim-state.ts";
 import type { DataVolumeDraft } from "./draft.ts";
 
 /** Before the steps that read the record. */

@@ -21,6 +21,7 @@ import { errorText } from "../../contract/outcome.ts";
 import { MAX_CONNECTIONS } from "../metrics-server.ts";
 import { limitConnections } from "../../contract/connection-limit.ts";
 import { once } from "node:events";
+import { finished } from "node:stream";
 import { promisify } from "node:util";
 
 /** Fills the worker's volume from `options.sender`, or else from `options.source`. */
@@ -54,7 +55,7 @@ async function* localFrames({ source, content }: TaskOptions): AsyncGenerator<Ui
   for await (const batch of encodeVolume(source, content)) yield* batch;
 }
 
-/** Serves the volume until the pod is deleted, since the receiver may restart. */
+/** Without `options.once` it serves the volume until the pod is deleted, since the receiver may restart. */
 export async function runCloneSource({ log, signal }: Worker, options: TaskOptions): Promise<TerminationMessage> {
   const { handshakeTimeout } = SERVER_LIMITS;
   let current: TLSSocket | undefined;
@@ -69,14 +70,17 @@ export async function runCloneSource({ log, signal }: Worker, options: TaskOptio
     current?.destroy();
     current = socket.setKeepAlive(true, KEEP_ALIVE_MS);
     send(socket, options).then(
-      () => log.info("the transfer ended", { bytesSent: socket.bytesWritten }),
+      () => {
+        log.info("the transfer ended", { bytesSent: socket.bytesWritten });
+        if (options.once === true) finished(socket.resume(), () => server.close());
+      },
       (error: unknown) => log.warn("the receiver disconnected", { error: errorText(error) }),
     );
   });
   server.on("tlsClientError", (_, socket) => socket.destroy());
   const connections = limitConnections(server, MAX_CONNECTIONS);
   log.info("listening", { port: await listen(server, options.port) });
-  if (!signal.aborted) await once(signal, "abort");
+  if (!signal.aborted) await Promise.race([once(signal, "abort"), once(server, "close")]);
   current?.destroy();
   server.close();
   return { message: "Stopped" };

@@ -6,6 +6,7 @@ import { describe, it } from "node:test";
 import { applyPatch } from "../../../controller/api/merge-patch.ts";
 import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
 import { snapshotOf } from "../../../controller/plan/common/snapshots.ts";
+import { STRATEGY_CLASSES } from "../../support/clone-run.ts";
 import { CSI_CLASS, WAITING_CSI_CLASS, LOCAL_CLASS } from "../../support/observed-import.ts";
 import { ADMIN } from "../../support/simulation/model-api.ts";
 import {
@@ -131,6 +132,31 @@ describe("an upload worker", () => {
     await cluster.settle();
     assert.deepEqual([...cluster.all("Pod"), ...cluster.all(PVC, TEAM)], []);
   });
+});
+
+describe("a copy with retainAfterCompletion", () => {
+  for (const [namespace, kept] of [
+    [GOLDEN, ["Succeeded"]],
+    [TEAM, []],
+  ] as const) {
+    it(`into ${namespace} ${kept.length > 0 ? "keeps its sender, which has exited" : "keeps no sender in the source's namespace"}`, async () => {
+      const cluster = await goldenCluster();
+      await cluster.api.create(
+        ADMIN,
+        dataVolumeIn(namespace, "disk", fromClaim("base"), STRATEGY_CLASSES.copy, { [ANNOTATIONS.podRetain]: "true" }),
+      );
+      await cluster.settle();
+      const senders = () => cluster.all("Pod").filter(({ metadata }) => metadata.name.endsWith("-source-pod"));
+      assert.equal(stateOf(cluster.find("DataVolume", namespace, "disk")), "Succeeded");
+      assert.deepEqual(
+        senders().map(({ status }) => status.phase),
+        kept,
+      );
+      cluster.model.remove(cluster.find("DataVolume", namespace, "disk"));
+      await cluster.settle();
+      assert.deepEqual(cluster.all("Pod"), []);
+    });
+  }
 });
 
 describe("what CDI left", () => {

@@ -44,7 +44,7 @@ export const cloneReference = (name: string) => ({
 });
 
 /** The cron `cron` of the DataSource `os`, on the default class. It polls nothing: see `publish`. */
-export function goldenCron(spec = {}) {
+function goldenCron(spec = {}) {
   const template = { spec: { source: { registry: { url: "docker://registry.example.org/os" } }, pvc: claimSpec() } };
   return cdiObject("DataImportCron", GOLDEN, "cron", { template, schedule: "", managedDataSource: "os", ...spec });
 }

@@ -11,7 +11,7 @@ import { PVC, cdiObject } from "./objects.ts";
 import type { SimulatedCluster } from "./simulated-cluster.ts";
 
 /** Snapshots and volumes have priority; custom resources follow in alphabetical order. */
-export const VELERO_ORDER = [
+const VELERO_ORDER = [
   "VolumeSnapshot",
   PVC,
   "DataImportCron",

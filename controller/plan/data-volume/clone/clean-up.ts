@@ -6,8 +6,9 @@ import type { Claim, KubeObject, Snapshot } from "../../../api/kube.ts";
 import { isLeaving, annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS, LABELS, populatorSourceName } from "../../../api/names.ts";
 import { POD_ROLES } from "../../../api/pods.ts";
+import { isFilled } from "../../common/claim-state.ts";
 import { deleteData } from "../../common/delete-data.ts";
-import { claimToFill, isFilled } from "../claim-to-fill.ts";
+import { claimToFill } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import { reservedVolume } from "../handover/volume-reservation.ts";
 import { hasFinishedTarget } from "./grant.ts";
@@ -24,21 +25,21 @@ export function removeTemporaryObjects(draft: DataVolumeDraft): void {
   const isDone = target !== undefined && (isFilled(target) || (claim !== undefined && isFilled(claim)));
   const hasCrossed =
     hasFinishedTarget(draft.now) || (target && reservedVolume(target.metadata, promised)) !== undefined;
-  const isRetained = annotationsOf(target)[ANNOTATIONS.podRetain] === "true";
   for (const object of cloneObjects) {
     if (isLeaving(object)) continue;
     const isCurrent = cloneTargetUid(object) === target?.metadata.uid && !isLeaving(target);
     const isPermitted = hasCrossed || checkTemporaryObject(object, draft.now) === undefined;
     // The handover removes these two.
     const isInHandover = [prime, worker].some((one) => one?.metadata.uid === object.metadata.uid);
-    if (isCurrent && isPermitted && (!isDone || isInHandover || (isRetained && isSender(object)))) continue;
+    if (isCurrent && isPermitted && (!isDone || isInHandover || isRetainedSender(object))) continue;
     if (object.kind === "Pod") draft.delete(object);
     else deleteData(draft, object as Claim | Snapshot, { madeFor: "target", cause: "retired" }, lookup);
   }
 }
 
-function isSender({ metadata }: KubeObject): boolean {
-  return metadata.labels?.[LABELS.workerRole] === POD_ROLES.sender;
+function isRetainedSender(object: KubeObject): boolean {
+  const isSender = object.metadata.labels?.[LABELS.workerRole] === POD_ROLES.sender;
+  return isSender && annotationsOf(object)[ANNOTATIONS.podRetain] === "true";
 }
 
 /** CDI makes a VolumeCloneSource for each DataVolume, in the source's namespace, where no owner reference reaches. */

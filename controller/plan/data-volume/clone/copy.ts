@@ -10,15 +10,16 @@ import type { Claim, EnvironmentVariable, Pod } from "../../../api/kube.ts";
 import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
 import { ANNOTATIONS, LABELS } from "../../../api/names.ts";
 import { POD_ROLES, hasEnded } from "../../../api/pods.ts";
+import { isFilled } from "../../common/claim-state.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
 import { overheadOf } from "../../common/config-values.ts";
 import { targetEnvironment } from "../../common/pod/environment.ts";
-import { stopped } from "../../common/pod/running-state.ts";
+import { stopped, workerStatus } from "../../common/pod/running-state.ts";
 import { taskArgs, taskPod } from "../../common/pod/task-pod.ts";
 import type { TaskPod } from "../../common/pod/task-pod.ts";
 import { readRequest } from "../../common/pod/worker-request.ts";
 import { snapshotReference } from "../../common/snapshots.ts";
-import { claimToFill, isFilled } from "../claim-to-fill.ts";
+import { claimToFill } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import { requestedBytes, volumeSizeOf } from "../target/claim-size.ts";
 import { endingOf } from "../worker/ending.ts";
@@ -76,6 +77,10 @@ export function planCopy(clone: Clone): CloneProgress {
     const deleted = checkNotDeleted(source);
     return deleted ? { phase, blocker: deleted } : { phase, startPod: receiver(clone, source, undefined) };
   }
+
+  // A sender that is to be retained exits when the receiver hangs up, a moment before that reports its own result.
+  if (sender?.status?.phase === "Succeeded" && worker !== undefined && !workerStatus(worker)?.restartCount)
+    return { phase };
 
   const hasSender = sender !== undefined && !isLeaving(sender) && !hasEnded(sender);
   const isCutOff = !hasSender || sender.status?.podIP !== dialled;
@@ -189,15 +194,20 @@ function senderPod(clone: Clone, source: ClaimSource): Pod {
     ? {}
     : { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [sameNode] } };
   const placement = readerPlacement(source, cluster);
+  // Not in another namespace, where the pod would keep somebody else's PVC from being deleted.
+  const isRetained =
+    annotationsOf(target)[ANNOTATIONS.podRetain] === "true" && source.namespace === target.metadata.namespace;
+  const annotations = { ...metadata.annotations, ...(isRetained ? { [ANNOTATIONS.podRetain]: "true" } : {}) };
   const task: TaskPod = {
     role: POD_ROLES.sender,
-    metadata: { ...metadata, labels: { ...metadata.labels, ...matchLabels } },
+    metadata: { ...metadata, annotations, labels: { ...metadata.labels, ...matchLabels } },
     args: taskArgs(
       "clone-source",
       draft.now,
       `--uid=${target.metadata.uid}`,
       `--source=${attachment.path}`,
       contentArg(clone),
+      ...(isRetained ? ["--once"] : []),
     ),
     placement: { ...placement, affinity: { ...placement.affinity, ...podAffinity } },
     attachments: [attachment],

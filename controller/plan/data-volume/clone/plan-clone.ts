@@ -12,18 +12,11 @@ import type { Claim, KubeObject } from "../../../api/kube.ts";
 import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/ownership.ts";
+import { isCloned, isFilled, operationOf } from "../../common/claim-state.ts";
 import { preallocationFor } from "../../common/config-values.ts";
 import { isCloneStrategy } from "../../storage-profile/plan-profile.ts";
 import { warnOnce } from "../claim-events.ts";
-import {
-  claimToFill,
-  fillPath,
-  isCloned,
-  isFilled,
-  operationOf,
-  requestedOperation,
-  wasClonedByCdi,
-} from "../claim-to-fill.ts";
+import { claimToFill, fillPath, requestedOperation, wasClonedByCdi } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { restartElsewhere, wantsPrime, warnOfEmptyVolume } from "../prime/prime.ts";

@@ -10,8 +10,8 @@ import type { Claim, Snapshot, SnapshotContent, Volume, VolumeMode } from "../..
 import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { writtenClaims } from "../../../api/pods.ts";
+import { isPopulated } from "../../common/claim-state.ts";
 import { restoreSizeOf, snapshotNotReady } from "../../common/snapshots.ts";
-import { isPopulated } from "../claim-to-fill.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { checkPermission, unauthorized } from "./permission.ts";
 

@@ -10,9 +10,10 @@ import type { Claim, ObjectMeta, ObjectReference, Volume } from "../../../api/ku
 import type { MergePatch } from "../../../api/merge-patch.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
+import { isFilled } from "../../common/claim-state.ts";
 import { deleteData } from "../../common/delete-data.ts";
 import { warnOnce } from "../claim-events.ts";
-import { claimToFill, fillPath, isFilled, primePlace } from "../claim-to-fill.ts";
+import { claimToFill, fillPath, primePlace } from "../claim-to-fill.ts";
 import { checkTemporaryObject } from "../clone/permission.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import { mirrorPrime } from "./mirror.ts";

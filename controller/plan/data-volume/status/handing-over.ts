@@ -1,8 +1,9 @@
 /**
  * The handover after a worker's exit is normally brief, so the DataVolume's status is left unchanged unless it fails or is slow.
  */
+import { isFilled } from "../../common/claim-state.ts";
 import { workerStatus } from "../../common/pod/running-state.ts";
-import { claimToFill, isFilled } from "../claim-to-fill.ts";
+import { claimToFill } from "../claim-to-fill.ts";
 import type { StatusView } from "./status-view.ts";
 
 /** Measured from the worker's exit. That time is ignored if the node's clock is off by more than this. */

@@ -5,6 +5,7 @@
  * if another pod must bind the PVC, because KubeVirt then creates one.
  */
 import { ANNOTATIONS } from "../../../api/names.ts";
+import { isCloned } from "../../common/claim-state.ts";
 import { hasStagesLeft } from "../../common/import-annotations.ts";
 import {
   bindsImmediately,
@@ -12,7 +13,7 @@ import {
   honorsWaitForFirstConsumer,
   waitsForFirstConsumer,
 } from "../../common/storage-class.ts";
-import { claimToFill, isCloned, wasClonedByCdi } from "../claim-to-fill.ts";
+import { claimToFill, wasClonedByCdi } from "../claim-to-fill.ts";
 import type { StatusView } from "./status-view.ts";
 
 /** Every phase that the controller sets; "" means that the PVC cannot be rendered. */

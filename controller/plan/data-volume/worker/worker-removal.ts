@@ -8,7 +8,8 @@
 import type { Claim, Pod } from "../../../api/kube.ts";
 import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
-import { claimToFill, isFilled } from "../claim-to-fill.ts";
+import { isFilled } from "../../common/claim-state.ts";
+import { claimToFill } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import { reservedVolume } from "../handover/volume-reservation.ts";
 import type { ObservedDataVolume } from "../observed.ts";

@@ -5,7 +5,8 @@ import { POD_ROLES } from "../../../../controller/api/pods.ts";
 import { ClusterCache } from "../../../../controller/kube/cache.ts";
 import { ActionList } from "../../../../controller/plan/common/action-list.ts";
 import { planPoll } from "../../../../controller/plan/data-import-cron/poll.ts";
-import { clusterFacts, observeCron } from "../../../../controller/reconcile/observe.ts";
+import { observeCron } from "../../../../controller/reconcile/observe-cron.ts";
+import { clusterFacts } from "../../../../controller/reconcile/observe.ts";
 import { NAMESPACE, settings } from "../../../support/observed-import.ts";
 
 const NOW = new Date("2026-09-01T12:00:00Z");

@@ -3,7 +3,8 @@ import { describe, it } from "node:test";
 
 import type { Claim } from "../../../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../../../controller/api/names.ts";
-import { claimToFill, fillPath, isFilled } from "../../../../controller/plan/data-volume/claim-to-fill.ts";
+import { isFilled } from "../../../../controller/plan/common/claim-state.ts";
+import { claimToFill, fillPath } from "../../../../controller/plan/data-volume/claim-to-fill.ts";
 import { claim, observed, populatedClaim, primeOf } from "../../../support/observed-import.ts";
 
 const REFERENCE = { apiGroup: "cdi.kubevirt.io", kind: "VolumeImportSource", name: "source" };

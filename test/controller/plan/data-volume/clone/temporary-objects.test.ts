@@ -56,7 +56,9 @@ function schedulingOf({ spec: { priorityClassName, nodeSelector, tolerations, af
 function warningsOf(namespace: string, made: DataVolume): string[] {
   const cluster = clusterWithSource(namespace);
   cluster.do({ do: "create", object: made });
-  return [1, 2].flatMap(() => runPass(cluster, { grant: { namespace } }));
+  return [1, 2].flatMap(() =>
+    runPass(cluster, { grant: { namespace, source: { kind: "pvc", namespace, name: "source" } } }),
+  );
 }
 
 describe("a clone's temporary PVC", () => {
