@@ -45,7 +45,7 @@ describe("a restore", { skip, concurrency: true }, () => {
         if (kind !== "PersistentVolumeClaim") await imports.remove(pluralOf(kind), metadata.name);
         await imports.untilGone(pluralOf(kind), metadata.name);
       }
-      for (const claim of claims) await patchVolume(claim, { claimRef: null, persistentVolumeReclaimPolicy: "Delete" });
+      for (const claim of claims) await patchVolume(claim, { claimRef: null });
 
       for (const object of backUp(objects, true)) {
         // The cron has made the DataSource by then, which Velero leaves alone.
@@ -56,6 +56,7 @@ describe("a restore", { skip, concurrency: true }, () => {
       await untilCondition(imports, "os", "UpToDate");
       for (const { metadata, spec } of claims)
         assert.equal((await imports.claim(metadata.name)).spec.volumeName, spec.volumeName);
+      for (const claim of claims) await patchVolume(claim, { persistentVolumeReclaimPolicy: "Delete" });
       await Promise.all([imports.holds(first, disk(1)), imports.holds(second, disk(2))]);
       await untilTidy(imports, first, second);
     });
