@@ -39,8 +39,9 @@ export function isCloned(target: Claim | undefined): boolean {
 /** It is or was ours to fill, and nothing says that it has been filled. */
 export function isAwaitingData(claim: Claim): boolean {
   const has = (name: string): boolean => annotationsOf(claim)[name] !== undefined;
-  // A copy of an in-place clone is no clone any more, but may hold half a disk.
-  const wasOurs = has(ANNOTATIONS.createdForDataVolume) && has(ANNOTATIONS.cloneSource);
+  // A copy that was restored from a snapshot, or has lost its record, is not ours to fill, but may hold half a disk.
+  const { importSource, uploadTarget, cloneRequest, cloneSource, createdForDataVolume } = ANNOTATIONS;
+  const wasOurs = has(createdForDataVolume) && [importSource, uploadTarget, cloneRequest, cloneSource].some(has);
   if ((operationOf(claim) === undefined && !wasOurs) || has(ANNOTATIONS.populatedFor)) return false;
   return !isFilled(claim) && !isCloned(claim);
 }

@@ -9,7 +9,7 @@ import type { Claim, Snapshot } from "../../api/kube.ts";
 import { annotationsOf, isLeaving } from "../../api/metadata.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import { controllerOf, isControlledBy } from "../../api/ownership.ts";
-import { isPopulated } from "../common/claim-state.ts";
+import { isPopulated, isAwaitingData, operationOf } from "../common/claim-state.ts";
 import { findCondition } from "../common/condition-times.ts";
 import { isMadeFor } from "../common/delete-data.ts";
 import type { DataObject } from "../common/delete-data.ts";
@@ -71,6 +71,9 @@ export function readySource({ ready }: CronImport, format: SourceFormat): CloneS
 /** Why its DataVolume or PVC makes no progress, if it says so. */
 export function troubleOf({ name, dataVolume, claim }: CronImport): string | undefined {
   if (dataVolume === undefined) {
+    if (claim !== undefined && isAwaitingData(claim) && operationOf(claim) === undefined) {
+      return `PVC ${name} is unfinished, and nothing fills it: delete it to import again`;
+    }
     const annotations = annotationsOf(claim);
     const hasEnded = (annotations[ANNOTATIONS.terminal] ?? annotations[ANNOTATIONS.importFatalError]) !== undefined;
     const message = hasEnded ? annotations[ANNOTATIONS.runningMessage] : annotations[ANNOTATIONS.warned];

@@ -69,14 +69,13 @@ export async function runCloneSource({ log, signal }: Worker, options: TaskOptio
     connections.protect(socket);
     current?.destroy();
     current = socket.setKeepAlive(true, KEEP_ALIVE_MS);
-    send(socket, options).then(
-      () => {
-        log.info("the transfer ended", { bytesSent: socket.bytesWritten });
-        if (options.once === true) finished(socket.resume(), () => server.close());
-      },
-      (error: unknown) => log.warn("the receiver disconnected", { error: errorText(error) }),
-    );
+    serve(socket).catch((error: unknown) => log.warn("the receiver disconnected", { error: errorText(error) }));
   });
+  const serve = async (socket: TLSSocket): Promise<void> => {
+    await send(socket, options);
+    log.info("the transfer ended", { bytesSent: socket.bytesWritten });
+    if (options.once === true) finished(socket.resume(), () => server.close());
+  };
   server.on("tlsClientError", (_, socket) => socket.destroy());
   const connections = limitConnections(server, MAX_CONNECTIONS);
   log.info("listening", { port: await listen(server, options.port) });

@@ -4,7 +4,6 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { after, describe, it } from "node:test";
-import type { DataImportCron, DataSource } from "../../../controller/api/cdi.ts";
 import { API_VERSION } from "../../../controller/api/names.ts";
 import { buildImage, buildLayer, file } from "../../support/build-image.ts";
 import { sampleBytes } from "../../support/images.ts";

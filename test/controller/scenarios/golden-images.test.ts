@@ -3,8 +3,9 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ANNOTATIONS, INSTANCETYPE_LABELS } from "../../../controller/api/names.ts";
+import { ANNOTATIONS, INSTANCETYPE_LABELS, LABELS } from "../../../controller/api/names.ts";
 import { findCondition } from "../../../controller/plan/common/condition-times.ts";
+import { snapshotOf } from "../../../controller/plan/common/snapshots.ts";
 import { STRATEGY_CLASSES } from "../../support/clone-run.ts";
 import { CSI_CLASS, WAITING_CSI_CLASS } from "../../support/observed-import.ts";
 import { ADMIN } from "../../support/simulation/model-api.ts";
@@ -99,6 +100,24 @@ describe("a DataImportCron", () => {
     );
     await publishAll(cluster, 3);
     assert.deepEqual(names(cluster, PVC), [2, 3].map(importOf));
+  });
+
+  it("does not publish an unfinished import whose PVC was restored from a snapshot", async () => {
+    const cluster = await goldenCluster({}, [1]);
+    await cluster.api.create(ADMIN, snapshotOf({ namespace: GOLDEN, name: "backup" }, "base", undefined));
+    const annotations = {
+      [ANNOTATIONS.createdForDataVolume]: "earlier",
+      [ANNOTATIONS.importSource]: "registry",
+      [ANNOTATIONS.podPhase]: "Running",
+    };
+    const spec = claimSpec(CSI_CLASS, { dataSourceRef: { kind: "VolumeSnapshot", name: "backup" } });
+    await cluster.api.create(
+      ADMIN,
+      claimIn(GOLDEN, importOf(2), spec, { annotations, labels: { [LABELS.dataImportCron]: "cron" } }),
+    );
+    await publishAll(cluster, 2);
+    assert.deepEqual(published(cluster), { pvc: place(1) });
+    assert.match(upToDate(cluster).message, /^PVC os-20+ is unfinished, and nothing fills it: delete it/);
   });
 
   it("names the finished import in status.currentImports", async () => {
