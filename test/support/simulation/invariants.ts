@@ -16,7 +16,7 @@ const label = ({ kind, metadata }) => `${kind} ${metadata.namespace}/${metadata.
 export class Invariants {
   /** Finished disks by UID: the object when it was first seen so. */
   readonly #finished = new Map<string, any>();
-  readonly #deletedByUsers = new Set<string>();
+  readonly #excused = new Set<string>();
   /** For each DataVolume of TEAM that was admitted with permission: the PVC that used this, "" before, `over` after. */
   readonly tickets = new Map<string, string>();
   /** The PVCs of TEAM that have existed while it had the permission. */
@@ -30,11 +30,11 @@ export class Invariants {
     this.check();
   }
 
-  /** A user deletes or gives up this object. */
+  /** This object may go: a user or a policy has given it up. */
   excuse(object): void {
     if (object === undefined) return;
     this.#finished.delete(object.metadata.uid);
-    this.#deletedByUsers.add(object.metadata.uid);
+    this.#excused.add(object.metadata.uid);
   }
 
   check(): void {
@@ -42,8 +42,7 @@ export class Invariants {
     const cluster = this.#cluster;
     for (const object of [...cluster.all(PVC), ...cluster.all("VolumeSnapshot")]) {
       const { uid, deletionTimestamp } = object.metadata;
-      if (isTemporary(object) || deletionTimestamp || this.#finished.has(uid) || this.#deletedByUsers.has(uid))
-        continue;
+      if (isTemporary(object) || deletionTimestamp || this.#finished.has(uid) || this.#excused.has(uid)) continue;
       if (this.#isFinished(object)) this.#finished.set(uid, { object, content: cluster.contentOf(object) });
     }
     for (const { object, content } of this.#finished.values()) {
@@ -71,7 +70,8 @@ export class Invariants {
     const { namespace, name } = deleted.metadata;
     const owned = deleted.kind === "DataVolume" && cluster.find(PVC, namespace, name);
     const object = owned?.metadata?.ownerReferences?.[0]?.uid === deleted.metadata.uid ? owned : deleted;
-    if (!this.#finished.has(object.metadata.uid)) return;
+    // It may still finish before the garbage collector gets to it.
+    if (!this.#finished.has(object.metadata.uid)) return this.excuse(object);
     const complaint = (why) => `the controller deletes the finished ${label(object)}, although ${why}`;
     assert.ok(isImport(object), complaint("it is no import of a cron"));
     const { garbageCollect, importsToKeep } = cluster.find("DataImportCron", GOLDEN, "cron").spec;
