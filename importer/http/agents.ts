@@ -14,6 +14,7 @@ import { PROXY_STATUS } from "./failure.ts";
 import { CONNECT_OPTIONS } from "./local-lookup.ts";
 import { proxyFor } from "./proxies.ts";
 import type { ProxySettings } from "./proxies.ts";
+import type { Route } from "./route.ts";
 import { trustedConnection } from "./tls-trust.ts";
 import type { TrustSettings } from "./tls-trust.ts";
 
@@ -53,6 +54,13 @@ export class Agents {
     return agent;
   }
 
+  /** For a request that uses no agent. @throws UsageError for an unsupported proxy scheme */
+  routeTo(url: URL): Route {
+    const named = proxyFor(url, this.#settings.proxies);
+    const proxy = named && { url: withoutAuth(named), headers: this.#proxyHeaders(named, url.protocol === "https:") };
+    return { url, proxy, tlsOptions: () => this.#tlsOptions() };
+  }
+
   close(): void {
     for (const agent of this.#agents.values()) agent.destroy();
     this.#agents.clear();
@@ -61,14 +69,14 @@ export class Agents {
   #make(isSecure: boolean, proxy: URL | undefined): http.Agent {
     const kept = { keepAlive: true, maxFreeSockets: KEPT_ALIVE, ...CONNECT_OPTIONS };
     if (proxy === undefined)
-      return isSecure ? new https.Agent({ ...kept, ...this.tlsOptions() }) : new http.Agent(kept);
+      return isSecure ? new https.Agent({ ...kept, ...this.#tlsOptions() }) : new http.Agent(kept);
     const settings = {
       ...kept,
-      ...(isSecure || proxy.protocol === "https:" ? this.tlsOptions() : {}),
+      ...(isSecure || proxy.protocol === "https:" ? this.#tlsOptions() : {}),
       headers: this.#proxyHeaders(proxy, isSecure),
     };
     const bare = withoutAuth(proxy);
-    return isSecure ? tunnel(bare, settings, this.tlsOptions()) : new HttpProxyAgent(bare, settings);
+    return isSecure ? tunnel(bare, settings, this.#tlsOptions()) : new HttpProxyAgent(bare, settings);
   }
 
   /** Credentials go in a header, because the agents expose the proxy URL to event listeners. */
@@ -79,7 +87,7 @@ export class Agents {
     return auth === undefined ? headers : { ...headers, "Proxy-Authorization": basicHeader(auth) };
   }
 
-  tlsOptions(): tls.ConnectionOptions {
+  #tlsOptions(): tls.ConnectionOptions {
     if (this.#tls !== undefined) return this.#tls;
     const { options, warnings } = trustedConnection(this.#settings.trust);
     this.#warnings = warnings;

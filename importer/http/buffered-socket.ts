@@ -3,18 +3,18 @@
  *
  * Node.js's HTTP client allocates a buffer per 64 KiB. Collecting them took six times the CPU of a whole 1 GB import.
  */
-import net from "node:net";
-import tls from "node:tls";
+import type net from "node:net";
 import { copyBytes } from "../../formats/bytes.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
-import { CONNECT_OPTIONS } from "./local-lookup.ts";
-import { SocketError } from "./redact.ts";
+import { codeOf, SocketError } from "./redact.ts";
 
 /** The socket pauses while this much is unread. */
 const HIGH_WATER = 256 * 1024;
 const READ_LENGTH = 256 * 1024;
 /** TLS still delivers the records it has received when it is paused, about 80 KiB. */
 const RING_LENGTH = HIGH_WATER + READ_LENGTH + 256 * 1024;
+
+const LINE_FEED = 10;
 
 export class BufferedSocket implements ByteStream {
   readonly #socket: net.Socket;
@@ -26,18 +26,12 @@ export class BufferedSocket implements ByteStream {
   #end: { readonly error: Error | undefined } | undefined;
   #wake: (() => void) | undefined;
 
-  /** @param security for https */
-  constructor(url: URL, security: tls.ConnectionOptions | undefined) {
-    const host = url.hostname.replace(/^\[|\]$/g, "");
-    const port = Number(url.port) || (url.protocol === "https:" ? 443 : 80);
-    const onread = { buffer: () => this.#free(), callback: (count: number) => this.#add(count) };
-    const options = { host, port, ...CONNECT_OPTIONS, onread };
-    this.#socket =
-      security === undefined
-        ? net.connect(options)
-        : tls.connect({ ...security, ...options, ...(net.isIP(host) === 0 ? { servername: host } : {}) });
+  constructor(connect: (onread: net.OnReadOpts) => net.Socket) {
+    this.#socket = connect({ buffer: () => this.#free(), callback: (count) => this.#add(count) });
     this.#socket.setNoDelay(true);
-    this.#socket.on("error", (error) => this.#finish(new SocketError(error)));
+    // Node.js ignores `onread` for TLS inside a proxy's tunnel.
+    this.#socket.on("data", (chunk: Buffer) => this.#copy(chunk));
+    this.#socket.on("error", (error) => this.#finish(new SocketError(error.message, codeOf(error))));
     this.#socket.on("end", () => this.#finish(undefined));
   }
 
@@ -52,6 +46,26 @@ export class BufferedSocket implements ByteStream {
     if (this.#end?.error !== undefined) throw this.#end.error;
     if (this.#end !== undefined) return 0;
     return new Promise<void>((resolve) => (this.#wake = resolve)).then(() => this.read(into));
+  }
+
+  /**
+   * @returns the next line without its end; undefined if with its end it is longer than `maxLength`
+   * @throws SocketError
+   */
+  async readLine(maxLength: number): Promise<string | undefined> {
+    for (let line = ""; line.length < maxLength;) {
+      const start = this.#taken % RING_LENGTH;
+      const unread = this.#ring.subarray(
+        start,
+        start + Math.min(maxLength - line.length, this.#received - this.#taken),
+      );
+      // Without unread bytes, this waits for one.
+      const part = Buffer.allocUnsafe(unread.indexOf(LINE_FEED) + 1 || unread.length || 1);
+      if ((await this.read(part)) === 0) throw prematureClose();
+      line += part.toString("latin1");
+      if (line.endsWith("\n")) return line.slice(0, line.endsWith("\r\n") ? -2 : -1);
+    }
+    return undefined;
   }
 
   send(request: string): void {
@@ -73,6 +87,15 @@ export class BufferedSocket implements ByteStream {
     const start = this.#received % RING_LENGTH;
     const room = RING_LENGTH - (this.#received - this.#taken);
     return this.#ring.subarray(start, start + Math.min(READ_LENGTH, room));
+  }
+
+  #copy(chunk: Buffer): void {
+    for (let at = 0; at < chunk.length;) {
+      const count = chunk.copy(this.#free(), 0, at);
+      if (count === 0) throw new Error("the socket's buffer is full");
+      at += count;
+      if (!this.#add(count)) this.#socket.pause();
+    }
   }
 
   /** False pauses the socket. */
@@ -104,5 +127,5 @@ export class BufferedSocket implements ByteStream {
 
 /** With the code that Node.js's client gives it. */
 export function prematureClose(): Error {
-  return Object.assign(new Error("the connection was closed"), { code: "ERR_STREAM_PREMATURE_CLOSE" });
+  return new SocketError("the connection was closed", "ERR_STREAM_PREMATURE_CLOSE");
 }

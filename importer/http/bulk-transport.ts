@@ -1,29 +1,24 @@
 /**
- * Sends the GETs that carry an image over buffered sockets, and keeps those alive.
- *
- * Only a plain response is read here. Any other is replayed to Node.js's client from the same connection, so no request is sent twice.
+ * The HTTP/1.1 client for image bytes: sends GETs over buffered sockets, and keeps those alive.
  */
-import type { Agent } from "node:http";
-import { Duplex } from "node:stream";
-import type tls from "node:tls";
 import type { ByteStream } from "../../formats/byte-stream.ts";
-import { BufferedSocket, prematureClose } from "./buffered-socket.ts";
-import { nodeHttp } from "./node-http.ts";
-import { parsePlainHead } from "./response-head.ts";
-import type { PlainHead } from "./response-head.ts";
+import type { BufferedSocket } from "./buffered-socket.ts";
+import { SocketError } from "./redact.ts";
+import { isHeader } from "./request-headers.ts";
+import { ResponseBody } from "./response-body.ts";
+import { readHead } from "./response-head.ts";
+import type { ResponseHead } from "./response-head.ts";
+import { connect } from "./route.ts";
+import type { Route } from "./route.ts";
 
-/** Node.js's own limit. */
-const MAX_HEAD_LENGTH = 16 * 1024;
 const MAX_IDLE = 16;
-const HEAD_END = "\r\n\r\n";
 
-export type BulkResponse = { readonly head: PlainHead; readonly body: ByteStream } | { readonly replay: Agent };
+export interface BulkResponse extends ResponseHead {
+  readonly body: ByteStream;
+}
 
-export interface BulkRequest {
-  readonly url: URL;
-  /** Valid names and values. */
+export interface BulkRequest extends Route {
   readonly headers: readonly (readonly [string, string])[];
-  readonly tls: tls.ConnectionOptions | undefined;
   /** Ends the request and its body. */
   readonly signal: AbortSignal;
 }
@@ -31,8 +26,10 @@ export interface BulkRequest {
 export class BulkTransport {
   #idle: { readonly origin: string; readonly socket: BufferedSocket }[] = [];
 
-  /** @throws what the socket does */
+  /** @throws SocketError */
   async get(request: BulkRequest): Promise<BulkResponse> {
+    if (!request.headers.every(([name, value]) => isHeader(name, value)))
+      throw new SocketError("a request header has an invalid character", "ERR_INVALID_CHAR");
     const { origin } = request.url;
     for (const { socket } of this.#idle) if (!socket.isIdle) socket.close();
     this.#idle = this.#idle.filter(({ socket }) => socket.isIdle);
@@ -40,7 +37,9 @@ export class BulkTransport {
     const [kept] = at === -1 ? [] : this.#idle.splice(at, 1);
     // A server may close an idle connection at any moment.
     const response = await (kept && this.#exchange(kept.socket, request).catch(() => undefined));
-    return response ?? (await this.#exchange(new BufferedSocket(request.url, request.tls), request));
+    if (response !== undefined) return response;
+    request.signal.throwIfAborted();
+    return await this.#exchange(await connect(request, hostOf(request), request.signal), request);
   }
 
   close(): void {
@@ -53,92 +52,29 @@ export class BulkTransport {
     signal.addEventListener("abort", abort, { once: true });
     if (signal.aborted) abort();
     else socket.send(requestText(request));
-    const received = await readHead(socket);
-    const end = received.indexOf(HEAD_END);
-    const head = end === -1 ? undefined : parsePlainHead(received.toString("latin1", 0, end));
-    const early = received.subarray(end + HEAD_END.length);
-    if (head === undefined || early.length > head.bodyLength) return { replay: replayAgent(url, received, socket) };
+    const head = await readHead(socket);
     const keep = (): void => {
       if (!head.keepsAlive) return;
       signal.removeEventListener("abort", abort);
       socket.park();
       if (this.#idle.push({ origin: url.origin, socket }) > MAX_IDLE) this.#idle.shift()?.socket.close();
     };
-    return { head, body: bodyOf(socket, early, head.bodyLength, keep) };
+    return { ...head, body: new ResponseBody(socket, head.headers, keep) };
   }
 }
 
-function requestText({ url, headers }: BulkRequest): string {
+function hostOf({ url, headers }: BulkRequest): string {
+  return headers.find(([name]) => name.toLowerCase() === "host")?.[1] ?? url.host;
+}
+
+function requestText(request: BulkRequest): string {
+  const { url, headers, proxy } = request;
+  // Without a tunnel the proxy reads the request itself.
+  const forwarder = url.protocol === "http:" ? proxy : undefined;
   const names = headers.map(([name]) => name.toLowerCase());
-  const defaults = Object.entries({ Host: url.host, Connection: "keep-alive" });
+  const defaults = Object.entries({ Host: url.host, Connection: "keep-alive", ...forwarder?.headers });
   const all = [...defaults.filter(([name]) => !names.includes(name.toLowerCase())), ...headers];
   const lines = all.map(([name, value]) => `${name}: ${value}\r\n`);
-  return `GET ${url.pathname}${url.search} HTTP/1.1\r\n${lines.join("")}\r\n`;
-}
-
-/** All that came until the head ended or proved to be none; at least one byte. */
-async function readHead(socket: BufferedSocket): Promise<Buffer> {
-  const buffer = Buffer.allocUnsafe(MAX_HEAD_LENGTH);
-  for (let length = 0; ;) {
-    const count = await socket.read(buffer.subarray(length));
-    if (count === 0) throw Object.assign(new Error("socket hang up"), { code: "ECONNRESET" });
-    length += count;
-    const text = buffer.toString("latin1", 0, length);
-    const isOver = length === buffer.length || /\n\r?\n/.test(text) || !"HTTP/".startsWith(text.slice(0, 5));
-    if (isOver) return buffer.subarray(0, length);
-  }
-}
-
-/** @param ended called once the socket has given the last byte */
-function bodyOf(socket: BufferedSocket, early: Uint8Array, length: number, ended: () => void): ByteStream {
-  let unread = early;
-  let missing = length - early.length;
-  if (missing === 0) ended();
-  const passed = (count: number): number => {
-    if (count === 0) throw prematureClose();
-    missing -= count;
-    if (missing === 0) ended();
-    return count;
-  };
-  return {
-    read(into) {
-      if (unread.length > 0) {
-        const part = unread.subarray(0, into.length);
-        into.set(part);
-        unread = unread.subarray(part.length);
-        return part.length;
-      }
-      if (missing === 0 || into.length === 0) return 0;
-      const count = socket.read(into.subarray(0, Math.min(into.length, missing)));
-      return typeof count === "number" ? passed(count) : count.then(passed);
-    },
-    // The request's signal closes the socket.
-    close: () => undefined,
-  };
-}
-
-/** An agent whose one connection discards the request and gives the response that has begun. */
-function replayAgent(url: URL, received: Buffer, socket: BufferedSocket): Agent {
-  const next = async (): Promise<Buffer | null> => {
-    const chunk = Buffer.allocUnsafe(64 * 1024);
-    const count = await socket.read(chunk);
-    return count === 0 ? null : chunk.subarray(0, count);
-  };
-  const connection = new Duplex({
-    allowHalfOpen: false,
-    read: () =>
-      void next().then(
-        (chunk) => connection.push(chunk),
-        (error: Error) => connection.destroy(error),
-      ),
-    write: (_chunk, _encoding, done) => done(),
-    destroy(error, done) {
-      socket.close();
-      done(error);
-    },
-  });
-  connection.push(received);
-  // node-fetch clears the timeout of its socket.
-  Object.assign(connection, { setTimeout: () => connection });
-  return Object.assign(new (nodeHttp().Agent)(), { protocol: url.protocol, createConnection: () => connection });
+  const origin = forwarder === undefined ? "" : `http://${hostOf(request)}`;
+  return `GET ${origin}${url.pathname}${url.search} HTTP/1.1\r\n${lines.join("")}\r\n`;
 }

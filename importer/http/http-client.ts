@@ -4,7 +4,6 @@
  * A request that fails transiently before its body starts is retried with backoff. An interrupted body is handled by
  * its reader (`resuming-stream.ts`, `range-stream.ts`).
  */
-import type { Agent } from "node:http";
 import type { Readable } from "node:stream";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { Interrupted, UsageError } from "../errors.ts";
@@ -27,7 +26,7 @@ import { book, pieceLength } from "./rate-limit.ts";
 import { isRedirect, nextHop } from "./redirects.ts";
 import type { Hop } from "./redirects.ts";
 import type { AnswerHeaders } from "./representation.ts";
-import { checkHeaders, isHeader, requestHeaders } from "./request-headers.ts";
+import { checkHeaders, requestHeaders } from "./request-headers.ts";
 import { MAX_ATTEMPTS, retryDelayMs } from "./retry-delay.ts";
 import { StallWatch } from "./stall.ts";
 
@@ -39,7 +38,7 @@ export interface GetRequest {
   readonly signal?: AbortSignal;
   /** The transfer has already started, so an outage is waited out. */
   readonly isContinuation?: boolean;
-  /** The body is an image: without a proxy it is received into fixed buffers. */
+  /** The body is an image: it is received into fixed buffers, and not by node-fetch. */
   readonly isBulk?: boolean;
   /** Whether to retry after a transient failure. Default: yes, except for a POST, which may have taken effect. */
   readonly repeats?: boolean | ((error: SourceError) => boolean);
@@ -202,18 +201,10 @@ export class HttpClient {
   }
 
   async #exchange(url: URL, request: SendRequest, headers: [string, string][], signal: AbortSignal): Promise<Response> {
-    let agent: Agent | undefined;
-    // node-fetch reports an invalid header.
-    const isValid = headers.every(([name, value]) => isHeader(name, value));
-    if (request.isBulk === true && isValid && proxyFor(url, this.options.proxies) === undefined) {
-      const tls = url.protocol === "https:" ? this.#agents.tlsOptions() : undefined;
-      const response = await this.#bulk.get({ url, headers, tls, signal });
-      if ("head" in response) return { ...response.head, body: response.body };
-      agent = response.replay;
-    }
+    if (request.isBulk === true) return await this.#bulk.get({ ...this.#agents.routeTo(url), headers, signal });
     const { default: fetch } = await import("node-fetch");
     const response = await fetch(url, {
-      agent: agent ?? this.#agents.for(url),
+      agent: this.#agents.for(url),
       method: request.method,
       body: request.body ?? null,
       headers,

@@ -27,9 +27,9 @@ const REASON = ", reason: ";
 export class SocketError extends Error {
   readonly code: string | undefined;
 
-  constructor(error: Error) {
-    super(error.message);
-    this.code = codeOf(error);
+  constructor(message: string, code: string | undefined) {
+    super(message);
+    this.code = code;
   }
 }
 

@@ -53,6 +53,10 @@ export function contentLength(headers: AnswerHeaders): number | undefined {
   return /^\d+$/.test(text) && Number.isSafeInteger(Number(text)) ? Number(text) : undefined;
 }
 
+export function isChunked(headers: AnswerHeaders): boolean {
+  return /\bchunked$/i.test(headers.get("transfer-encoding") ?? "");
+}
+
 /** Whether `later` may be the same version as `first`. A header that either lacks is ignored. */
 export function isSame(first: Representation, later: Representation): boolean {
   const differ = (a: string | undefined, b: string | undefined) => a !== undefined && b !== undefined && a !== b;

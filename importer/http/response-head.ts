@@ -1,36 +1,60 @@
 /**
- * Recognises the one kind of response that is read without Node.js's parser: an HTTP/1.1 200 or 206 with a length (RFC 9112).
+ * Reads the head of an HTTP/1.x response (RFC 9112, sections 4 and 5).
  */
-import { contentLength } from "./representation.ts";
+import type { BufferedSocket } from "./buffered-socket.ts";
+import { SocketError } from "./redact.ts";
 import type { AnswerHeaders } from "./representation.ts";
 
-export interface PlainHead {
+/** Includes the heads of interim responses. */
+const MAX_HEAD_LENGTH = 128 * 1024;
+
+export interface ResponseHead {
   readonly status: number;
   readonly headers: AnswerHeaders;
-  readonly bodyLength: number;
   readonly keepsAlive: boolean;
 }
 
-/** @returns undefined for anything else or anything odd, which is left to Node.js */
-export function parsePlainHead(text: string): PlainHead | undefined {
-  const [first = "", ...lines] = text.split("\r\n");
-  const status = /^HTTP\/1\.1 (20[06])(?: [\x20-\x7e]*)?$/.exec(first)?.[1];
-  if (status === undefined) return undefined;
-  const fields = new Map<string, string>();
+/** @param problem never quotes the response, which may repeat a secret */
+export function invalidResponse(problem: string): SocketError {
+  return new SocketError(`invalid HTTP response: ${problem}`, "ERR_HTTP_INVALID_RESPONSE");
+}
+
+/** Skips interim responses. @throws SocketError */
+export async function readHead(socket: BufferedSocket): Promise<ResponseHead> {
+  let left = MAX_HEAD_LENGTH;
+  const nextLine = async (): Promise<string> => {
+    const line = await socket.readLine(left);
+    if (line === undefined) throw invalidResponse(`its headers are longer than ${MAX_HEAD_LENGTH} bytes`);
+    left -= line.length + 2;
+    return line;
+  };
+  for (;;) {
+    let first = "";
+    while (first === "") first = await nextLine();
+    const [, minor, code] = /^HTTP\/1\.([01]) ([1-9]\d\d)(?: |$)/.exec(first) ?? [];
+    if (code === undefined) throw invalidResponse("it does not begin with an HTTP/1 status line");
+    const lines: string[] = [];
+    for (let line = await nextLine(); line !== ""; line = await nextLine())
+      lines.push(/^[ \t]/.test(line) ? `${lines.pop() ?? ""} ${line.trim()}` : line);
+    if (Number(code) < 200) continue;
+    const headers = parseFields(lines);
+    const connection = headers.get("connection") ?? "";
+    const keepsAlive = minor === "1" ? !/\bclose\b/i.test(connection) : /\bkeep-alive\b/i.test(connection);
+    return { status: Number(code), headers, keepsAlive };
+  }
+}
+
+function parseFields(lines: readonly string[]): AnswerHeaders {
+  const fields = new Map<string, string[]>();
   for (const line of lines) {
     // Spaces are trimmed apart from the pattern, which would backtrack over them.
-    const [, name, value = ""] = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+):([\t\x20-\x7e]*)$/.exec(line) ?? [];
-    if (name === undefined) return undefined;
-    const earlier = fields.get(name.toLowerCase());
-    fields.set(name.toLowerCase(), earlier === undefined ? value.trim() : `${earlier}, ${value.trim()}`);
+    const [, name, value = ""] = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+):([\t\x20-\x7e\x80-\xff]*)$/.exec(line) ?? [];
+    if (name === undefined) throw invalidResponse("a header line is malformed");
+    const values = fields.get(name.toLowerCase()) ?? [];
+    values.push(value.trim());
+    fields.set(name.toLowerCase(), values);
   }
-  const headers = { get: (name: string) => fields.get(name.toLowerCase()) ?? null };
-  const bodyLength = contentLength(headers);
-  if (bodyLength === undefined || fields.has("transfer-encoding")) return undefined;
-  return {
-    status: Number(status),
-    headers,
-    bodyLength,
-    keepsAlive: !/\bclose\b/i.test(fields.get("connection") ?? ""),
-  };
+  // A repeated value counts once, which RFC 9110, 8.6 allows for Content-Length.
+  const joined = new Map([...fields].map(([name, values]) => [name, [...new Set(values)].join(", ")]));
+  return { get: (name) => joined.get(name.toLowerCase()) ?? null };
 }

@@ -30,8 +30,27 @@ interface Setup {
   readonly host?: string;
 }
 
+interface Seen {
+  readonly body: string;
+  readonly proxy: HttpProxy;
+  readonly server: MisbehavingServer;
+}
+
+/** Gets an image and a document, which different clients read. Both must end alike. */
+async function get(setup: Setup): Promise<Seen> {
+  const outcome = (seen: Promise<Seen>) =>
+    seen.then(
+      ({ body }) => body,
+      (error: SourceError) => error.code,
+    );
+  const document = await outcome(getOne(setup, false));
+  const image = getOne(setup, true);
+  assert.equal(await outcome(image), document);
+  return await image;
+}
+
 /** What one GET gives, and what server and proxy saw. */
-async function get(setup: Setup): Promise<{ body: string; proxy: HttpProxy; server: MisbehavingServer }> {
+async function getOne(setup: Setup, isBulk: boolean): Promise<Seen> {
   return await withTemporaryFolder(async (folder) => {
     const authority: Authority | undefined = setup.names === undefined ? undefined : makeAuthority(folder);
     const trusted = path.join(folder, "trusted");
@@ -43,7 +62,7 @@ async function get(setup: Setup): Promise<{ body: string; proxy: HttpProxy; serv
         const options = { trust: { folders: [trusted], insecure: false }, ...setup.options?.(proxy) };
         return await withClient(options, async (client) => {
           const url = server.origin.replace("127.0.0.1", setup.host ?? "127.0.0.1");
-          const answer = await client.get(Place.parse(`${url}/disk?sig=secret`), { statuses: [200] });
+          const answer = await client.get(Place.parse(`${url}/disk?sig=secret`), { statuses: [200], isBulk });
           return { body: (await readAll(answer.body)).toString(), proxy, server };
         });
       });

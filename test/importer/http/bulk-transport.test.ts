@@ -3,10 +3,13 @@ import { randomBytes } from "node:crypto";
 import net from "node:net";
 import { describe, it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import type { TLSSocket } from "node:tls";
 import type { HttpClient } from "../../../importer/http/http-client.ts";
 import { Place } from "../../../importer/http/place.ts";
+import { proxySettings } from "../../../importer/http/proxies.ts";
 import { makeAuthority } from "../../support/certificates.ts";
 import { readAll, withClient } from "../../support/http-client.ts";
+import { withProxy } from "../../support/http-proxy.ts";
 import { withServer } from "../../support/misbehaving-server.ts";
 import { withRawServer, write } from "../../support/raw-server.ts";
 import { withTemporaryFolder } from "../../support/temporary-folder.ts";
@@ -41,33 +44,97 @@ describe("bulk requests", () => {
     );
   });
 
-  for (const [what, response] of Object.entries({
-    chunks: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhe\r\n3\r\nllo\r\n0\r\n\r\n",
-    "cut chunks": "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhe\r\n",
-    "chunks and a length": "HTTP/1.1 200 OK\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
-    "no length": "HTTP/1.0 200 OK\r\n\r\nhello",
-    "two lengths": "HTTP/1.1 200 OK\r\nContent-Length: 5\r\nContent-Length: 4\r\n\r\nhello",
-    "a cut body": HELLO.slice(0, -1),
-    "a cut head": HELLO.slice(0, 20),
-    "early hints": `HTTP/1.1 103 Early Hints\r\n\r\n${HELLO}`,
-    "a folded line": HELLO.replace("\r\n\r\n", "\r\nA: b\r\n c\r\n\r\n"),
-    "an endless head": `HTTP/1.1 200 OK\r\nA: ${" ".repeat(40_000)}b\r\n\r\n`,
-    "another protocol": "SSH-2.0-OpenSSH\r\n",
-    "an error": "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n",
-  })) {
-    it(`end as Node.js's client does after ${what}, with one request`, async () => {
+  const CHUNKED = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
+  const withHeader = (line: string) => HELLO.replace("\r\n\r\n", `\r\n${line}\r\n\r\n`);
+  const [CUT, INVALID] = ["ERR_STREAM_PREMATURE_CLOSE", "ERR_HTTP_INVALID_RESPONSE"];
+  for (const [what, response, expected] of [
+    ["chunks", `${CHUNKED}2\r\nhe\r\n3\r\nllo\r\n0\r\n\r\n`, "200 hello"],
+    ["chunk extensions and trailers", `${CHUNKED}05;a=b\r\nhello\r\n0\r\nA: b\r\n\r\n`, "200 hello"],
+    ["no length", "HTTP/1.0 200 OK\r\n\r\nhello", "200 hello"],
+    ["early hints", `HTTP/1.1 103 Early Hints\r\n\r\n${HELLO}`, "200 hello"],
+    ["a folded line", withHeader("A: b\r\n c"), "200 hello"],
+    ["17 KiB of headers", withHeader(`A: ${"b".repeat(17 * 1024)}`), "200 hello"],
+    ["a repeated length", withHeader("Content-Length: 5"), "200 hello"],
+    ["bare line feeds", HELLO.replaceAll("\r", ""), "200 hello"],
+    ["cut chunks", `${CHUNKED}2\r\nhe\r\n`, CUT],
+    ["a cut chunk", `${CHUNKED}3\r\nhe`, CUT],
+    ["a cut body", HELLO.slice(0, -1), CUT],
+    ["a chunk that is too long", `${CHUNKED}2\r\nhello\r\n0\r\n\r\n`, INVALID],
+    ["a malformed chunk size", `${CHUNKED}-5\r\nhello\r\n0\r\n\r\n`, INVALID],
+    ["endless trailers", `${CHUNKED}0\r\n${"A: b\r\n".repeat(5000)}\r\n`, INVALID],
+    ["a cut head", HELLO.slice(0, 20), "SOURCE_UNAVAILABLE"],
+    ["chunks and a length", withHeader("Transfer-Encoding: chunked"), "SOURCE_UNAVAILABLE"],
+    ["two lengths", withHeader("Content-Length: 4"), "SOURCE_UNAVAILABLE"],
+    ["an endless head", withHeader(`A: ${" ".repeat(140_000)}b`), "SOURCE_UNAVAILABLE"],
+    ["endless hints", "HTTP/1.1 103 Early Hints\r\n\r\n".repeat(5000) + HELLO, "SOURCE_UNAVAILABLE"],
+    ["another protocol", "SSH-2.0-OpenSSH\r\n", "SOURCE_UNAVAILABLE"],
+    ["an error status", "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n", "SOURCE_NOT_FOUND"],
+  ] as const) {
+    it(`end with ${expected} after ${what}, with one request`, async () => {
       await withRawServer({ answer: (socket) => void socket.end(response) }, (server) =>
         withClient({}, async (client) => {
-          const own = await outcome(client, server.origin);
+          assert.equal(await outcome(client, server.origin), expected);
           assert.equal(server.requests.length, 1);
-          assert.equal(
-            own.replace("ECONNRESET", "ERR_STREAM_PREMATURE_CLOSE"),
-            (await outcome(client, server.origin, false)).replace("ECONNRESET", "ERR_STREAM_PREMATURE_CLOSE"),
-          );
         }),
       );
     });
   }
+
+  it("decode chunks that are split at any byte, over one connection", async () => {
+    const response = `${CHUNKED}2\r\nhe\r\n3\r\nllo\r\n0\r\n\r\n`;
+    const answer = async (socket: net.Socket, number: number) => {
+      await write(socket, response.slice(0, number));
+      await nextTurn();
+      await nextTurn();
+      await write(socket, response.slice(number));
+    };
+    await withRawServer({ answer }, (server) =>
+      withClient({}, async (client) => {
+        for (let i = 1; i < response.length; i++) assert.equal(await outcome(client, server.origin), "200 hello");
+        assert.equal(server.connections(), 1);
+      }),
+    );
+  });
+
+  for (const length of [5, 600_000]) {
+    for (const isProxied of [false, true]) {
+      it(`fail if a body without a length is reset after ${length} bytes${isProxied ? " by a proxy" : ""}`, async () => {
+        const reset = Promise.withResolvers<void>();
+        const answer = async (socket: net.Socket) => {
+          await write(socket, `HTTP/1.0 200 OK\r\n\r\n${"x".repeat(length)}`);
+          socket.resetAndDestroy().on("close", reset.resolve);
+        };
+        await withRawServer({ answer }, ({ origin }) =>
+          withClient({ proxies: proxySettings({ http_proxy: origin }) }, async (client) => {
+            const place = Place.parse(isProxied ? "http://images.test/" : origin);
+            const { body } = await client.get(place, { statuses: [200], isBulk: true });
+            await reset.promise;
+            await assert.rejects(readAll(body), { code: "ECONNRESET" });
+          }),
+        );
+      });
+    }
+  }
+
+  it("accept a certificate for the Host header or the URL, and no other", { skip: requireTools("openssl") }, () =>
+    withTemporaryFolder(async (folder) => {
+      const authority = makeAuthority(folder);
+      const trust = { folders: [], files: [`${folder}/ca.pem`], insecure: false };
+      for (const [name, expected] of [
+        ["DNS:images.test", "200 images.test"],
+        ["IP:127.0.0.1", "200 images.test"],
+        ["DNS:other.test", "SOURCE_TLS"],
+      ] as const) {
+        const answer = (socket: net.Socket) =>
+          void socket.end(`HTTP/1.0 200 OK\r\n\r\n${(socket as TLSSocket).servername}`);
+        await withRawServer({ answer, tls: authority.issue(name) }, ({ origin }) =>
+          withClient({ trust, headers: [["Host", "images.test:8443"]] }, async (client) => {
+            assert.equal(await outcome(client, origin), expected, name);
+          }),
+        );
+      }
+    }),
+  );
 
   it("never take bytes behind a body for the next response", async () => {
     const long = `HTTP/1.1 200 OK\r\nContent-Length: 50000\r\n\r\n${"x".repeat(50_000)}`;
@@ -101,23 +168,32 @@ describe("bulk requests", () => {
     );
   });
 
-  it(
-    "lose nothing over TLS while the reader is slow, and verify the certificate",
-    { skip: requireTools("openssl") },
-    async () => {
-      const bytes = randomBytes(9_000_001);
-      await withTemporaryFolder((folder) =>
-        withServer({ bytes, tls: makeAuthority(folder).issue("IP:127.0.0.1") }, async ({ origin }) => {
-          await withClient({}, async (client) => assert.equal(await outcome(client, origin), "SOURCE_TLS"));
-          await withClient({ trust: { folders: [], files: [`${folder}/ca.pem`], insecure: false } }, async (client) => {
-            const { body } = await client.get(Place.parse(origin), { statuses: [200], isBulk: true });
-            const read = async (into: Uint8Array) => await nextTurn().then(() => body.read(into.subarray(0, 9973)));
-            assert.ok((await readAll({ read, close: () => undefined })).equals(bytes));
-          });
-        }),
-      );
-    },
-  );
+  for (const route of ["directly", "through a tunnel"]) {
+    it(
+      `lose nothing over TLS ${route} while the reader is slow, and verify the certificate`,
+      { skip: requireTools("openssl") },
+      async () => {
+        const bytes = randomBytes(9_000_001);
+        await withTemporaryFolder((folder) =>
+          withServer({ bytes, tls: makeAuthority(folder).issue("IP:127.0.0.1", "DNS:images.test") }, (server) =>
+            withProxy({ leadsTo: Number(new URL(server.origin).port) }, async (proxy) => {
+              const origin = route === "directly" ? server.origin : server.origin.replace("127.0.0.1", "images.test");
+              const proxies = proxySettings({ https_proxy: proxy.host });
+              await withClient({ proxies }, async (client) =>
+                assert.equal(await outcome(client, origin), "SOURCE_TLS"),
+              );
+              const trust = { folders: [], files: [`${folder}/ca.pem`], insecure: false };
+              await withClient({ proxies, trust }, async (client) => {
+                const { body } = await client.get(Place.parse(origin), { statuses: [200], isBulk: true });
+                const read = async (into: Uint8Array) => await nextTurn().then(() => body.read(into.subarray(0, 9973)));
+                assert.ok((await readAll({ read, close: () => undefined })).equals(bytes));
+              });
+            }),
+          ),
+        );
+      },
+    );
+  }
 
   it("give each address of a distant host more than Node.js's 250 ms, as other requests do", async (context) => {
     const connect = context.mock.method(net.Socket.prototype, "connect");

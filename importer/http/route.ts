@@ -1,0 +1,81 @@
+/**
+ * Opens the connection for an image request: directly, to a proxy, or through a proxy's tunnel.
+ */
+import http from "node:http";
+import https from "node:https";
+import net from "node:net";
+import tls from "node:tls";
+import { BufferedSocket } from "./buffered-socket.ts";
+import { PROXY_STATUS } from "./failure.ts";
+import { CONNECT_OPTIONS } from "./local-lookup.ts";
+import { codeOf, SocketError } from "./redact.ts";
+
+export interface Route {
+  readonly url: URL;
+  readonly proxy: Proxy | undefined;
+  /** Called only for https, since it reads the certificates. */
+  readonly tlsOptions: () => tls.ConnectionOptions;
+}
+
+interface Proxy {
+  readonly url: URL;
+  /** They hold its credentials. */
+  readonly headers: Readonly<Record<string, string>>;
+}
+
+/** @throws SocketError if a tunnel fails */
+export async function connect(route: Route, hostHeader: string, signal: AbortSignal): Promise<BufferedSocket> {
+  const { url, proxy } = route;
+  if (url.protocol === "http:") return open(proxy?.url ?? url, route, {});
+  const tunnelled = proxy === undefined ? {} : { socket: await tunnel(route, proxy, signal) };
+  return open(url, route, { ...tunnelled, ...identity(route, hostHeader) });
+}
+
+function open(url: URL, { tlsOptions }: Route, more: tls.ConnectionOptions): BufferedSocket {
+  const address = { host: bareHost(url), port: portOf(url), ...CONNECT_OPTIONS };
+  if (url.protocol === "http:") return new BufferedSocket((onread) => net.connect({ ...address, onread }));
+  const options = { ...tlsOptions(), ...address, servername: serverName(address.host), ...more };
+  return new BufferedSocket((onread) => tls.connect({ ...options, onread } as tls.ConnectionOptions));
+}
+
+/** A Host header names the server, as in Node.js's client. A certificate for the URL's own host is valid too. */
+function identity({ url, tlsOptions }: Route, hostHeader: string): tls.ConnectionOptions {
+  const named = bareHost(URL.parse(`https://${hostHeader}`) ?? url);
+  const { checkServerIdentity: check = tls.checkServerIdentity } = tlsOptions();
+  return {
+    servername: serverName(named) || serverName(bareHost(url)),
+    checkServerIdentity: (_, certificate) => check(bareHost(url), certificate) && check(named, certificate),
+  };
+}
+
+function tunnel({ url, tlsOptions }: Route, proxy: Proxy, signal: AbortSignal): Promise<net.Socket> {
+  const path = `${url.hostname}:${portOf(url)}`;
+  const headers = { Host: path, Connection: "keep-alive", ...proxy.headers };
+  const options = { ...CONNECT_OPTIONS, method: "CONNECT", path, headers, agent: false, signal };
+  const request =
+    proxy.url.protocol === "https:"
+      ? https.request(proxy.url, { ...tlsOptions(), ...options, servername: serverName(bareHost(proxy.url)) })
+      : http.request(proxy.url, options);
+  return new Promise((resolve, reject) => {
+    request.on("error", (error) => reject(new SocketError(error.message, codeOf(error))));
+    request.on("connect", ({ statusCode }, socket) => {
+      if (statusCode === 200) return resolve(socket);
+      socket.destroy();
+      reject(new SocketError("refused", `${PROXY_STATUS}${statusCode}`));
+    });
+    request.end();
+  });
+}
+
+function bareHost(url: URL): string {
+  return url.hostname.replace(/^\[|\]$/g, "");
+}
+
+function portOf(url: URL): number {
+  return Number(url.port) || (url.protocol === "https:" ? 443 : 80);
+}
+
+/** An address is not sent as a name (RFC 6066, section 3). */
+function serverName(host: string): string {
+  return net.isIP(host) === 0 ? host : "";
+}
