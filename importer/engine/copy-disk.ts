@@ -29,9 +29,13 @@ export async function copyDisk(
   // Over the network data is fetched as soon as some is known: the rest of the tables is round trips away.
   let isFirst = isRemote;
   const download = file.downloader && new JobDownload(file.downloader, outlet);
+  const pause = async (): Promise<void> => {
+    await turns.due();
+    if (signal?.aborted === true) throw new Interrupted();
+  };
   const runBatch = async (): Promise<void> => {
     await outlet.settle();
-    if (download !== undefined) return await download.run(planner.jobs());
+    if (download !== undefined) return await download.run(planner.jobs(), pause);
     for (const job of planner.jobs()) await outlet.pool.submit(job, (result) => outlet.jobDone(result));
   };
   const holes = dataRanges(file);
@@ -47,11 +51,8 @@ export async function copyDisk(
       await runBatch();
     }
     await outlet.settle();
-    const turn = turns.due();
-    if (turn === undefined) continue;
     // Tables without data start no job, so yield here for signals and progress.
-    await turn;
-    if (signal?.aborted === true) throw new Interrupted();
+    await pause();
   }
   await runBatch();
   await outlet.pool.drain();

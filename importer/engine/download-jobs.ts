@@ -29,12 +29,23 @@ export class JobDownload implements PieceSink<JobPiece> {
     this.#outlet = outlet;
   }
 
-  /** Resolves once all are submitted. */
-  run(jobs: Iterable<FileJob>): Promise<void> {
-    return this.#downloader.download(this.#pieces(jobs), this);
+  /**
+   * Resolves once all are submitted.
+   * @param pause lets signals through while kept data is read back
+   */
+  async run(jobs: Generator<FileJob>, pause: () => Promise<void>): Promise<void> {
+    const repeated: JobPiece[] = [];
+    while (this.#outlet.ledger?.isReadingBack === true) {
+      const next = jobs.next();
+      if (next.done === true) break;
+      repeated.push(...this.#pieces([next.value]));
+      await pause();
+    }
+    await this.#downloader.download(this.#pieces(jobs, repeated), this);
   }
 
-  *#pieces(jobs: Iterable<FileJob>): Generator<JobPiece> {
+  *#pieces(jobs: Iterable<FileJob>, first: readonly JobPiece[] = []): Generator<JobPiece> {
+    yield* first;
     const { ledger } = this.#outlet;
     for (const job of jobs) {
       const entry = ledger?.add(job);
@@ -61,11 +72,15 @@ export class JobDownload implements PieceSink<JobPiece> {
     const bytes = buffer.subarray(0, length);
     await fill(bytes);
     await this.#outlet.pool.submit(
-      { input: { kind: "downloaded", offset: job.input.offset, bytes }, items: job.items },
+      {
+        input: { kind: "downloaded", offset: job.input.offset, bytes },
+        items: job.items,
+        needsCrc: entry?.needsCrc === true,
+      },
       (result) => {
         this.#spare.push(buffer);
         this.#outlet.jobDone(result);
-        if (entry !== undefined) this.#outlet.ledger?.done(entry);
+        if (entry !== undefined) this.#outlet.ledger?.done(entry, result.crc);
       },
     );
   }

@@ -2,6 +2,7 @@
  * Runs jobs: reads or receives the bytes, decodes them, skips zeros and writes. Each thread has one executor, which reuses its buffers.
  */
 import { performance } from "node:perf_hooks";
+import { crc32 } from "node:zlib";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import { createBlockDecoder } from "../../formats/codecs/block-decoder.ts";
 import type { BlockDecoder } from "../../formats/codecs/block-decoder.ts";
@@ -63,6 +64,7 @@ export class JobExecutor {
   #gatheredLength = 0;
   #gatheredOffset = 0;
   #zeroRanges: number[] = [];
+  #crc: number | undefined;
 
   constructor(spec: ExecutorSpec) {
     this.#spec = spec;
@@ -78,6 +80,7 @@ export class JobExecutor {
   /** @throws FormatError FORMAT_CORRUPT where the bytes do not decode; SourceError; TargetError */
   run(job: Job): JobResult {
     this.#zeroRanges = [];
+    this.#crc = job.needsCrc === true ? 0 : undefined;
     const { bytes, base } = this.#load(job.input);
     const isInFile = job.input.kind === "file";
     const rows = job.items.length / ITEM_FIELDS;
@@ -91,7 +94,7 @@ export class JobExecutor {
       else this.#encoded(job.items, row, stored);
     }
     this.#flush();
-    return { zeroRanges: Float64Array.from(this.#zeroRanges) };
+    return { zeroRanges: Float64Array.from(this.#zeroRanges), crc: this.#crc };
   }
 
   close(): void {
@@ -165,6 +168,7 @@ export class JobExecutor {
 
   /** @param hostOffset where the image file stores these bytes unencoded, if it does */
   #put(bytes: Uint8Array, offset: number, hostOffset?: number): void {
+    if (this.#crc !== undefined) this.#crc = crc32(bytes, this.#crc);
     const started = performance.now();
     let writeMs = 0;
     splitZeros(bytes, offset, (start, end, zero) => {

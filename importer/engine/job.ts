@@ -45,6 +45,8 @@ export type JobInput =
 export interface Job {
   readonly input: JobInput;
   readonly items: Float64Array;
+  /** Asks for `crc` in the result. */
+  readonly needsCrc?: boolean;
 }
 
 export interface FileJob extends Job {
@@ -60,6 +62,8 @@ export interface NumberedJob {
 export interface JobResult {
   /** [virtual offset, length] pairs that turned out to be zeros and were not written; empty where the target starts zeroed. */
   readonly zeroRanges: Float64Array;
+  /** The CRC-32 of the disk's bytes, row after row. */
+  readonly crc?: number | undefined;
 }
 
 /** Writes row `row` of `items`. */

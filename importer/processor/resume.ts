@@ -12,8 +12,22 @@ export function resumeKey({ source }: Context, state: StateOf<"stream" | "random
   if (state.outcome === "stream" || source.ranges === undefined) return undefined;
   const { place, representation } = source.ranges.spec;
   const { image, unwrapped } = state.input;
-  const facts = [place.first, representation.validator, representation.size, image.format, image.virtualSize];
+  // A validator holds for one resource (RFC 9110, 8.8.1). The query is left out, since a redirect may sign it anew.
+  const { origin, pathname } = new URL(place.current);
+  const facts = [
+    place.first,
+    origin,
+    pathname,
+    representation.validator,
+    representation.size,
+    image.format,
+    image.virtualSize,
+  ];
   return createHash("sha256").update(JSON.stringify(facts)).update(unwrapped.head).digest("hex");
+}
+
+export function isRedirected({ source }: Context): boolean {
+  return source.ranges?.spec.place.current !== source.ranges?.spec.place.first;
 }
 
 /** Called before the target is aborted: only an interrupt or a failing source leaves something worth continuing. */

@@ -33,7 +33,7 @@ export interface BlockDeviceOptions {
   readonly kernel: Kernel | undefined;
 }
 
-/** Until the commit a resumable disk starts with a random mark. Any other use of the device overwrites it, and so voids the checkpoint. */
+/** Until the commit a resumable disk starts with a random mark. It ties the checkpoint to this device. */
 function newMark(): string {
   return `decant-partial ${randomBytes(16).toString("hex")}`;
 }

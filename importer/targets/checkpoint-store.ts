@@ -9,8 +9,8 @@ import { promisify } from "node:util";
 import { errnoName, toTargetError } from "../errors.ts";
 import { syncFolder } from "./sync-folder.ts";
 
-/** Raise it when a field or the meaning of a job changes. */
-const VERSION = 1;
+/** Raise it when a field or the meaning of a job changes. Version 1 has no `data`, so it starts from zero. */
+const VERSION = 2;
 const MAX_LENGTH = 4096;
 
 const fdatasync = promisify(fs.fdatasync);
@@ -20,6 +20,8 @@ export interface Checkpoint {
   readonly jobs: number;
   /** A hash of those jobs. */
   readonly plan: string;
+  /** A hash of what they wrote. */
+  readonly data: string;
 }
 
 export interface CheckpointedTarget {
@@ -68,7 +70,7 @@ export class CheckpointStore {
   }
 
   /** Syncs the target, then records the checkpoint. One at a time. @throws TargetError if the sync fails */
-  async save({ jobs, plan }: Checkpoint): Promise<void> {
+  async save({ jobs, plan, data }: Checkpoint): Promise<void> {
     const { name, fd, id, notes } = this.#target;
     const source = this.#source;
     if (source === undefined || this.#isClosed) return;
@@ -77,8 +79,8 @@ export class CheckpointStore {
       throw toTargetError(error, "flush", name);
     });
     try {
-      if (await this.#replace({ version: VERSION, target: id(), source, jobs, plan }))
-        this.#stored = { source, jobs, plan };
+      if (await this.#replace({ version: VERSION, target: id(), source, jobs, plan, data }))
+        this.#stored = { source, jobs, plan, data };
     } catch (error) {
       // The import does not depend on it, and an older checkpoint stays true.
       this.close();
@@ -128,13 +130,15 @@ function readCheckpoint(file: string, id: string): (Checkpoint & { readonly sour
   try {
     const stat = fs.lstatSync(file);
     if (!stat.isFile() || stat.size > MAX_LENGTH || stat.uid !== process.geteuid?.()) return undefined;
-    const { version, target, source, jobs, plan } = JSON.parse(fs.readFileSync(file, "utf8")) as Record<
+    const { version, target, source, jobs, plan, data } = JSON.parse(fs.readFileSync(file, "utf8")) as Record<
       string,
       unknown
     >;
-    if (version !== VERSION || target !== id || typeof source !== "string" || typeof plan !== "string")
-      return undefined;
-    return typeof jobs === "number" && Number.isSafeInteger(jobs) && jobs > 0 ? { source, jobs, plan } : undefined;
+    if (version !== VERSION || target !== id) return undefined;
+    if (typeof source !== "string" || typeof plan !== "string" || typeof data !== "string") return undefined;
+    return typeof jobs === "number" && Number.isSafeInteger(jobs) && jobs > 0
+      ? { source, jobs, plan, data }
+      : undefined;
   } catch {
     return undefined;
   }

@@ -7,6 +7,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
+import { isZero } from "../../formats/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import { canAlignBuffers } from "../system/direct-io.ts";
 import { errnoName, TargetError, toTargetError, UsageError } from "../errors.ts";
@@ -19,6 +20,7 @@ import type { WriterSpec } from "./positioned-writer.ts";
 import { refusalOf } from "./refused-attributes.ts";
 import { allocateLocks } from "./shared-locks.ts";
 import { syncFolder } from "./sync-folder.ts";
+import { readTarget } from "./target-reader.ts";
 import type { Preallocation, Target } from "./target.ts";
 import { writeBehindSpec } from "./write-behind.ts";
 
@@ -144,7 +146,8 @@ class FileTarget implements Target {
   }
 
   get startsZeroed(): boolean {
-    return this.#startsZeroed;
+    // Something else may have written to a kept file.
+    return this.#startsZeroed && this.checkpoints?.isRestored !== true;
   }
 
   begin(virtualSize: number | undefined): void {
@@ -184,8 +187,13 @@ class FileTarget implements Target {
     return typeof next === "number" ? next : offset;
   }
 
-  zeroAt(): boolean {
-    return this.#startsZeroed;
+  zeroAt(offset: number, length: number): boolean {
+    if (this.startsZeroed || !this.#startsZeroed) return this.#startsZeroed;
+    // A kept file: its holes and its preallocation stay.
+    for (const piece of readTarget(this, offset + length, offset)) {
+      if (piece.bytes !== undefined && !isZero(piece.bytes)) this.writeAt(piece.bytes.fill(0), piece.offset);
+    }
+    return true;
   }
 
   resize(size: number): void {

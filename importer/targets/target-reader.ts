@@ -15,12 +15,12 @@ export interface TargetPiece {
 const PIECE_LENGTH = MIB;
 
 /**
- * Ascending, contiguous pieces of [0, size).
+ * Ascending, contiguous pieces of [start, size).
  * @throws TargetError TARGET_IO where the target ends before `size`, or cannot be read
  */
-export function* readTarget(target: Target, size: number): Generator<TargetPiece> {
-  const buffer = Buffer.alloc(Math.min(PIECE_LENGTH, size));
-  let offset = 0;
+export function* readTarget(target: Target, size: number, start = 0): Generator<TargetPiece> {
+  let buffer: Buffer | undefined;
+  let offset = start;
   while (offset < size) {
     const dataStart = Math.min(size, target.nextData(offset));
     if (dataStart > offset) {
@@ -28,6 +28,7 @@ export function* readTarget(target: Target, size: number): Generator<TargetPiece
       offset = dataStart;
       continue;
     }
+    buffer ??= Buffer.alloc(Math.min(PIECE_LENGTH, size - offset));
     const piece = buffer.subarray(0, Math.min(buffer.length, size - offset));
     if (target.readAt(piece, offset) < piece.length) {
       throw new TargetError("TARGET_IO", `${target.name} ends before byte ${offset + piece.length}`, {

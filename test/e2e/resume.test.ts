@@ -22,6 +22,8 @@ import { requireLoopDevices, requireTools } from "../support/tools.ts";
 import { startWorker, workerPlace } from "../support/worker.ts";
 
 const CHECKPOINT = ".disk.raw.decant-resume";
+const PARTIAL = ".disk.raw.decant-partial";
+const VERSION_1 = '{"version":1,"jobs":24,"plan":"c3ea81b40ec55c18e72158c93c135bad5480d419ce586d57387bf2dcd4807cb7"}';
 const KILLS = Number(process.env["RESUME_KILLS"] ?? 2);
 
 /** No two blocks are equal, and every tenth MiB is zeros. */
@@ -112,11 +114,16 @@ describe("--resume", () => {
     "a checksum": () => ({ options: { checksum: createHash("sha256").update(other).digest("hex") } }),
     "no --resume": () => ({ options: { resume: false } }),
     "a torn checkpoint": (_, file) => fs.truncateSync(file, 50),
-    "a newer checkpoint version": edited({ version: 2 }),
+    "a newer checkpoint version": edited({ version: 3 }),
+    // As decant 0.1.0 wrote it for this disk. Only the two keys that depend on the port and the inode are today's.
+    "a checkpoint of version 1": edited({ ...(JSON.parse(VERSION_1) as object), data: undefined }),
+    "one changed byte in the partial file": ({ folder }) => {
+      overwrite(path.join(folder, PARTIAL), 21 * MIB + 17, Buffer.of(~(DISK[21 * MIB + 17] ?? 0)));
+    },
     "a wrong job count": edited({ jobs: 30 }),
     "too many jobs": edited({ jobs: 1000 }),
-    "a missing partial file": ({ folder }) => fs.rmSync(path.join(folder, ".disk.raw.decant-partial")),
-    "a truncated partial file": ({ folder }) => fs.truncateSync(path.join(folder, ".disk.raw.decant-partial"), 3 * MIB),
+    "a missing partial file": ({ folder }) => fs.rmSync(path.join(folder, PARTIAL)),
+    "a truncated partial file": ({ folder }) => fs.truncateSync(path.join(folder, PARTIAL), 3 * MIB),
   };
   for (const [what, doubt] of Object.entries(doubts)) {
     it(`starts from zero with ${what}`, () =>
@@ -131,8 +138,45 @@ describe("--resume", () => {
       }));
   }
 
-  for (const isOverwritten of [false, true]) {
-    it(`on a device that was ${isOverwritten ? "overwritten" : "left alone"}`, { skip: requireLoopDevices() }, () =>
+  it("clears what was written to the partial file where the disk has zeros", () =>
+    withStage(async (stage) => {
+      const target = path.join(stage.folder, "disk.raw");
+      await interrupt(stage, target);
+      overwrite(path.join(stage.folder, PARTIAL), 45 * MIB + 17, Buffer.of(1));
+      overwrite(path.join(stage.folder, PARTIAL), 60 * MIB, Buffer.of(1));
+      assert.deepEqual(codesOf(await run(stage, target, { size: 64 * MIB })), ["RESUMED", "DISK_GROWN"]);
+      assert.ok(fs.readFileSync(target).equals(Buffer.concat([DISK], 64 * MIB)));
+      assert.ok(fs.statSync(target).blocks * 512 < DISK.length, "the file is still sparse");
+    }));
+
+  for (const [location, bytes, notes] of [
+    ["/v2", Buffer.from(DISK).fill(7, 10 * MIB, 10 * MIB + 1), []],
+    ["/v1?release=2", other, []],
+    ["/v1?signature=2", DISK, ["RESUMED"]],
+  ] as const) {
+    it(`${notes.length === 0 ? "starts from zero" : "continues"} if a redirect to /v1 now leads to ${location}`, async () => {
+      let [now, misdeed]: [string, Misdeed] = ["/v1", { stallAfter: 40 * MIB }];
+      const respond = (_: number, { url = "" }) =>
+        url.startsWith("/disk") ? { status: 302, headers: { location: now } } : misdeed;
+      await inFolder((folder) =>
+        withServer({ bytes: DISK, etag: '"1"', misdeed: respond }, async (server) => {
+          const stage = { folder, server, serve: () => ([now, misdeed] = [location, { bytes }]) };
+          const target = path.join(folder, "disk.raw");
+          await interrupt(stage, target);
+          assert.deepEqual(codesOf(await run(stage, target)), notes);
+          assert.ok(fs.readFileSync(target).equals(bytes));
+        }),
+      );
+    });
+  }
+
+  const uses: Record<string, (device: string) => unknown> = {
+    "left alone": () => undefined,
+    overwritten: (device) => convert("blank:16Mi", device),
+    "written to behind its first sector": (device) => overwrite(device, 9 * MIB, randomBytes(4096)),
+  };
+  for (const [what, use] of Object.entries(uses)) {
+    it(`on a device that was ${what}`, { skip: requireLoopDevices() }, () =>
       withStage((stage) =>
         withLoopDevice({ size: DISK.length }, async (device) => {
           await interrupt(stage, device);
@@ -143,8 +187,8 @@ describe("--resume", () => {
               .every((byte) => byte === 0),
             "nothing boots",
           );
-          if (isOverwritten) await convert("blank:16Mi", device);
-          assert.deepEqual(codesOf(await run(stage, device)), isOverwritten ? [] : ["RESUMED"]);
+          await use(device);
+          assert.deepEqual(codesOf(await run(stage, device)), what === "left alone" ? ["RESUMED"] : []);
           assert.ok(fs.readFileSync(device).equals(DISK));
           assert.deepEqual(fs.readdirSync(stage.folder), []);
         }),
@@ -213,6 +257,12 @@ it("the worker resumes under decant's controller, and logs its phases", () =>
     assert.ok(fs.readFileSync(path.join(place.data, "disk.img")).equals(DISK));
     assert.deepEqual(fs.readdirSync(place.data), ["disk.img"]);
   }));
+
+function overwrite(file: string, offset: number, bytes: Uint8Array): void {
+  const fd = fs.openSync(file, "r+");
+  fs.writeSync(fd, bytes, 0, bytes.length, offset);
+  fs.closeSync(fd);
+}
 
 function readOrNothing(file: string): string {
   return fs.existsSync(file) ? fs.readFileSync(file, "utf8") : "";
