@@ -16,6 +16,7 @@ const IMPORTER_LAYERS = [
   ["system"],
   ["io"],
   ["contract", "unwrap", "http", "targets"],
+  ["download"],
   ["sources", "unpack"],
   ["engine"],
   ["processor"],

@@ -2,8 +2,8 @@
  * Runs the jobs of a remote image: this thread downloads each job's bytes into shared memory, and the pool decodes and writes them.
  */
 import { alignUp, MIB } from "../../formats/bytes.ts";
-import type { Downloader, PieceSink } from "../io/downloader.ts";
-import type { Span } from "../io/response-cursor.ts";
+import type { Downloader, PieceSink } from "../download/downloader.ts";
+import type { Span } from "../download/response-cursor.ts";
 import { PAGE, pageStart } from "../system/page-aligned.ts";
 import type { DiskOutlet } from "./disk-outlet.ts";
 import type { LedgerEntry } from "./job-ledger.ts";

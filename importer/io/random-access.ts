@@ -10,7 +10,7 @@ import fs from "node:fs";
 import type { FileSpan } from "../../formats/linked-image.ts";
 import { partitionPoint } from "../../formats/partition-point.ts";
 import { SourceError } from "../errors.ts";
-import type { Downloader } from "./downloader.ts";
+import type { Downloader } from "../download/downloader.ts";
 
 export interface RandomAccess {
   readonly size: number;

@@ -5,7 +5,7 @@
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { MIB } from "../../formats/bytes.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
-import { mayExpire } from "../http/signed-url.ts";
+import { mayExpire } from "../download/signed-url.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
 import { inOrder, MIN_LENGTH_FOR_RANGES, proveRanges } from "../sources/range-probe.ts";
 import type { RandomAccess } from "../io/random-access.ts";

@@ -4,9 +4,9 @@
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { TAIL_LENGTH } from "../../formats/disk-format.ts";
 import { SourceError } from "../errors.ts";
-import type { RemoteFile } from "../http/remote-file.ts";
-import { CachedAccess } from "../io/cached-access.ts";
-import { DownloadStream } from "../io/download-stream.ts";
+import type { RemoteFile } from "../download/remote-file.ts";
+import { CachedAccess } from "../download/cached-access.ts";
+import { DownloadStream } from "../download/download-stream.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { RemoteRanges, Source } from "./source.ts";
 
@@ -69,6 +69,6 @@ async function mayAddConnections({ http, spec }: RemoteRanges): Promise<boolean>
 /** Loaded here, so that a local conversion never pays for HTTP. */
 export async function openRemoteFile(name: string, { http, spec, credentials }: RemoteRanges): Promise<RemoteFile> {
   const { clientFor } = await import("./http.ts");
-  const { RemoteFile } = await import("../http/remote-file.ts");
+  const { RemoteFile } = await import("../download/remote-file.ts");
   return new RemoteFile(name, spec, clientFor({ http, service: credentials }));
 }

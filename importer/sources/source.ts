@@ -3,7 +3,7 @@
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { Warning } from "../../formats/disk-format.ts";
-import type { HttpRanges } from "../http/remote-file.ts";
+import type { HttpRanges } from "../download/remote-file.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { ServiceCredentials } from "./service-credentials.ts";
 

@@ -10,7 +10,7 @@ import path from "node:path";
 import { before, describe, it } from "node:test";
 import zlib from "node:zlib";
 import type { ConvertJson } from "../../cmd/convert.ts";
-import { OVERLAP_LENGTH } from "../../importer/http/overlap.ts";
+import { OVERLAP_LENGTH } from "../../importer/download/overlap.ts";
 import { baseDisk } from "../support/base-disk.ts";
 import { convertAlone } from "../support/convert-alone.ts";
 import { EVERY_COMPRESSION, EVERY_FORMAT, imageIn } from "../support/every-image.ts";

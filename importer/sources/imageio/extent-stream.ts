@@ -6,7 +6,7 @@
  */
 import { asRead } from "../../../formats/byte-stream.ts";
 import type { ByteStream } from "../../../formats/byte-stream.ts";
-import type { RangeReader } from "../../http/range-reader.ts";
+import type { RangeReader } from "../../download/range-reader.ts";
 import { PieceQueue } from "../../io/piece-queue.ts";
 import type { DataRun, DiskExtents } from "./extents.ts";
 

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { inspect } from "node:util";
 import type { HttpOptions } from "../../../importer/http/http-options.ts";
-import { RangeReader } from "../../../importer/http/range-reader.ts";
+import { RangeReader } from "../../../importer/download/range-reader.ts";
 import { errorText } from "../../../importer/contract/outcome.ts";
 import { openHttp } from "../../../importer/sources/http.ts";
 import { baseDisk } from "../../support/base-disk.ts";

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { describe, it } from "node:test";
 import { lacksRanges, mayRestart } from "../../../importer/processor/retry-hints.ts";
 import { SourceError } from "../../../importer/errors.ts";
-import { changed, noRanges } from "../../../importer/http/continuation.ts";
+import { changed, noRanges } from "../../../importer/download/continuation.ts";
 import { stallFailure } from "../../../importer/http/failure.ts";
 import { Place } from "../../../importer/http/place.ts";
 import { ROOT } from "../../support/run-decant.ts";

@@ -5,7 +5,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { SourceError, UsageError } from "../../../importer/errors.ts";
 import type { HttpOptions } from "../../../importer/http/http-options.ts";
-import { RangeReader } from "../../../importer/http/range-reader.ts";
+import { RangeReader } from "../../../importer/download/range-reader.ts";
 import { openHttp } from "../../../importer/sources/http.ts";
 import type { HttpSource } from "../../../importer/sources/http.ts";
 import { baseDisk } from "../../support/base-disk.ts";

@@ -11,7 +11,7 @@ import { crc32c } from "../../../../formats/crc32c.ts";
 import { SourceError } from "../../../../importer/errors.ts";
 import { HttpClient } from "../../../../importer/http/http-client.ts";
 import { defaultHttpOptions } from "../../../../importer/http/http-options.ts";
-import { RangeReader } from "../../../../importer/http/range-reader.ts";
+import { RangeReader } from "../../../../importer/download/range-reader.ts";
 import { errorText } from "../../../../importer/contract/outcome.ts";
 import { openGcs } from "../../../../importer/sources/gcs/gcs.ts";
 import type { OpenGcsOptions } from "../../../../importer/sources/gcs/gcs.ts";

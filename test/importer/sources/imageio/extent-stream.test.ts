@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Interrupted, SourceError } from "../../../../importer/errors.ts";
 import { Place } from "../../../../importer/http/place.ts";
-import { RangeReader } from "../../../../importer/http/range-reader.ts";
+import { RangeReader } from "../../../../importer/download/range-reader.ts";
 import { representationOf } from "../../../../importer/http/representation.ts";
 import { ExtentStream } from "../../../../importer/sources/imageio/extent-stream.ts";
 import { parseExtents } from "../../../../importer/sources/imageio/extents.ts";

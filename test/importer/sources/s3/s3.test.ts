@@ -4,7 +4,7 @@ import { inspect } from "node:util";
 import { SourceError } from "../../../../importer/errors.ts";
 import { defaultHttpOptions } from "../../../../importer/http/http-options.ts";
 import { systemPace } from "../../../../importer/http/pace.ts";
-import { RangeReader } from "../../../../importer/http/range-reader.ts";
+import { RangeReader } from "../../../../importer/download/range-reader.ts";
 import { MAX_ATTEMPTS } from "../../../../importer/http/retry-delay.ts";
 import { errorText } from "../../../../importer/contract/outcome.ts";
 import { clientFor } from "../../../../importer/sources/http.ts";

@@ -3,11 +3,11 @@
  * exactly the requested offset.
  */
 import { SourceError } from "../errors.ts";
-import { parseContentRange } from "./content-range.ts";
-import type { Answer } from "./http-client.ts";
-import type { Place } from "./place.ts";
-import { contentLength, isSame, representationOf } from "./representation.ts";
-import type { Representation } from "./representation.ts";
+import { parseContentRange } from "../http/content-range.ts";
+import type { Answer } from "../http/http-client.ts";
+import type { Place } from "../http/place.ts";
+import { contentLength, isSame, representationOf } from "../http/representation.ts";
+import type { Representation } from "../http/representation.ts";
 
 /** The expected statuses of a range request. */
 export const RANGE_STATUSES: readonly number[] = [200, 206, 412, 416];

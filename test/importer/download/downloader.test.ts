@@ -6,10 +6,10 @@ import { bytesStream } from "../../../formats/byte-stream.ts";
 import type { ByteStream } from "../../../formats/byte-stream.ts";
 import { MIB } from "../../../formats/bytes.ts";
 import { Interrupted } from "../../../importer/errors.ts";
-import { DownloadStream } from "../../../importer/io/download-stream.ts";
-import { Downloader } from "../../../importer/io/downloader.ts";
-import { endOf } from "../../../importer/io/response-cursor.ts";
-import type { Span } from "../../../importer/io/response-cursor.ts";
+import { DownloadStream } from "../../../importer/download/download-stream.ts";
+import { Downloader } from "../../../importer/download/downloader.ts";
+import { endOf } from "../../../importer/download/response-cursor.ts";
+import type { Span } from "../../../importer/download/response-cursor.ts";
 import { dice } from "../../support/damage.ts";
 import { readAll } from "../../support/http-client.ts";
 

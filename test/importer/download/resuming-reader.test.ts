@@ -4,7 +4,7 @@ import { readFully } from "../../../formats/byte-stream.ts";
 import { Interrupted, SourceError } from "../../../importer/errors.ts";
 import { mayRestart } from "../../../importer/processor/retry-hints.ts";
 import { Place } from "../../../importer/http/place.ts";
-import { ResumingStream } from "../../../importer/http/resuming-stream.ts";
+import { ResumingStream } from "../../../importer/download/resuming-reader.ts";
 import { baseDisk } from "../../support/base-disk.ts";
 import { readAll, withClient } from "../../support/http-client.ts";
 import { withServer } from "../../support/misbehaving-server.ts";

@@ -12,15 +12,15 @@ import { readFully } from "../../formats/byte-stream.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { Interrupted, SourceError } from "../errors.ts";
 import { changed, checkRangeAnswer, noRanges, RANGE_STATUSES, rangeHeaders } from "./continuation.ts";
-import type { BodyReader } from "./body-reader.ts";
-import { parseContentRange } from "./content-range.ts";
-import { connectionFailure, stallFailure } from "./failure.ts";
-import type { Answer, HttpClient } from "./http-client.ts";
+import type { BodyReader } from "../http/body-reader.ts";
+import { parseContentRange } from "../http/content-range.ts";
+import { connectionFailure, stallFailure } from "../http/failure.ts";
+import type { Answer, HttpClient } from "../http/http-client.ts";
 import { Overlap } from "./overlap.ts";
-import type { Place } from "./place.ts";
-import { representationOf } from "./representation.ts";
-import type { AnswerHeaders, Representation } from "./representation.ts";
-import { MAX_ATTEMPTS, WORTHWHILE_LENGTH } from "./retry-delay.ts";
+import type { Place } from "../http/place.ts";
+import { representationOf } from "../http/representation.ts";
+import type { AnswerHeaders, Representation } from "../http/representation.ts";
+import { MAX_ATTEMPTS, WORTHWHILE_LENGTH } from "../http/retry-delay.ts";
 
 export class ResumingStream implements ByteStream {
   readonly #client: HttpClient;

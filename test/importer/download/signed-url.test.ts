@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { mayExpire } from "../../../importer/http/signed-url.ts";
+import { mayExpire } from "../../../importer/download/signed-url.ts";
 
 const NOW = Date.parse("2030-01-02T03:04:05Z");
 const expires = (query: string, size: number) => mayExpire(new URL(`https://host.test/a?${query}`), size, NOW);

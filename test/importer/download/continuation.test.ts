@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { checkRangeAnswer, rangeHeaders } from "../../../importer/http/continuation.ts";
+import { checkRangeAnswer, rangeHeaders } from "../../../importer/download/continuation.ts";
 import { Place } from "../../../importer/http/place.ts";
 import { representationOf } from "../../../importer/http/representation.ts";
 import { SourceError } from "../../../importer/errors.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { tuneConnections } from "../../../importer/io/connection-tuner.ts";
+import { tuneConnections } from "../../../importer/download/connection-tuner.ts";
 
 /** The connections during each of the first samples. */
 async function tuned(rateOf: (connections: number, ms: number) => number, starved = 1): Promise<number[]> {

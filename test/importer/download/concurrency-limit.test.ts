@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { isRefusal, ConcurrencyLimit } from "../../../importer/http/concurrency-limit.ts";
+import { isRefusal, ConcurrencyLimit } from "../../../importer/download/concurrency-limit.ts";
 
 /** Work that is under way until it is told to end. */
 interface Works {

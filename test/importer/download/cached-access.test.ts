@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { CachedAccess } from "../../../importer/io/cached-access.ts";
+import { CachedAccess } from "../../../importer/download/cached-access.ts";
 import { SourceError } from "../../../importer/errors.ts";
 import { baseDisk } from "../../support/base-disk.ts";
 import { lateAccess } from "../../support/late-access.ts";

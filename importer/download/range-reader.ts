@@ -2,12 +2,12 @@
  * Opens ranges of one version of a remote file.
  */
 import { readFully } from "../../formats/byte-stream.ts";
-import type { HttpClient } from "./http-client.ts";
-import { Place } from "./place.ts";
-import type { PlaceSpec } from "./place.ts";
+import type { HttpClient } from "../http/http-client.ts";
+import { Place } from "../http/place.ts";
+import type { PlaceSpec } from "../http/place.ts";
 import { RangeStream } from "./range-stream.ts";
 import type { RangeContext } from "./range-stream.ts";
-import type { Representation } from "./representation.ts";
+import type { Representation } from "../http/representation.ts";
 
 /** Holds secrets. */
 export interface RangeSpec {

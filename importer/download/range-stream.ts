@@ -6,14 +6,14 @@
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { Interrupted, SourceError } from "../errors.ts";
-import type { BodyReader } from "./body-reader.ts";
+import type { BodyReader } from "../http/body-reader.ts";
 import { isRefusal } from "./concurrency-limit.ts";
 import { changed, checkRangeAnswer, RANGE_STATUSES, rangeHeaders } from "./continuation.ts";
-import { connectionFailure, stallFailure } from "./failure.ts";
-import type { HttpClient, SendRequest } from "./http-client.ts";
-import type { Place } from "./place.ts";
-import type { Representation } from "./representation.ts";
-import { MAX_ATTEMPTS, WORTHWHILE_LENGTH } from "./retry-delay.ts";
+import { connectionFailure, stallFailure } from "../http/failure.ts";
+import type { HttpClient, SendRequest } from "../http/http-client.ts";
+import type { Place } from "../http/place.ts";
+import type { Representation } from "../http/representation.ts";
+import { MAX_ATTEMPTS, WORTHWHILE_LENGTH } from "../http/retry-delay.ts";
 
 export interface RangeContext {
   readonly client: HttpClient;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Overlap, OVERLAP_LENGTH } from "../../../importer/http/overlap.ts";
+import { Overlap, OVERLAP_LENGTH } from "../../../importer/download/overlap.ts";
 import { baseDisk } from "../../support/base-disk.ts";
 
 const BYTES = baseDisk(3 * OVERLAP_LENGTH);

@@ -2,7 +2,7 @@
  * Caches small reads of a remote file, since parsers read scattered headers and tables and each request costs a round trip.
  * Long reads bypass the cache.
  */
-import type { RandomAccess, ReadSpec } from "./random-access.ts";
+import type { RandomAccess, ReadSpec } from "../io/random-access.ts";
 
 /** Small enough that the data around a scattered table is not fetched twice for nothing. */
 const BLOCK_LENGTH = 16 * 1024;

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { Interrupted, SourceError } from "../../../importer/errors.ts";
 import { lacksRanges } from "../../../importer/processor/retry-hints.ts";
 import type { HttpOptions } from "../../../importer/http/http-options.ts";
-import { MAX_RANGE_LENGTH, RangeReader } from "../../../importer/http/range-reader.ts";
+import { MAX_RANGE_LENGTH, RangeReader } from "../../../importer/download/range-reader.ts";
 import { baseDisk } from "../../support/base-disk.ts";
 import { withClient } from "../../support/http-client.ts";
 import { remoteRanges } from "../../support/remote-ranges.ts";
