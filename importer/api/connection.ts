@@ -10,7 +10,7 @@ import { defaultHttpOptions } from "../http/http-options.ts";
 import type { HttpOptions } from "../http/http-options.ts";
 import { outagePolicy } from "../http/outage.ts";
 import { proxySettings } from "../http/proxies.ts";
-import { newRateLimit } from "../http/rate-limit.ts";
+import { RateLimit } from "../http/rate-limit.ts";
 import type { TrustSettings } from "../http/tls-trust.ts";
 import { findNetrc, netrcAuth } from "./netrc.ts";
 import type { CommonOptions } from "./types.ts";
@@ -25,7 +25,7 @@ export function httpOptionsOf(options: CommonOptions, env: Environment): HttpOpt
     headers: Symbol.iterator in headers ? headers : Object.entries(headers),
     stallMs: stallTimeout === undefined ? defaultHttpOptions.stallMs : stallTimeout * 1000,
     outage: outagePolicy(options.outageTimeout),
-    rateLimit: limitRate === undefined ? undefined : newRateLimit(limitRate),
+    rateLimit: limitRate === undefined ? undefined : new RateLimit(limitRate),
   };
 }
 

@@ -34,7 +34,6 @@ export async function unwrapImage({ options, decoding, resources }: Call, source
     follow: options.follow === true ? { resources } : undefined,
     inOrder: false,
     asOneStream: false,
-    opened: (remote) => void resources.use(remote),
     passing: (stream) => resources.use(stream),
   });
   resources.use(unwrapped.stream);

@@ -39,8 +39,9 @@ export class CachedAccess implements RandomAccess {
     return this.#file.downloader;
   }
 
-  get retries(): number {
-    return this.#file.retries ?? 0;
+  /** Another read may push out what was read earlier. */
+  get isAlmostFull(): boolean {
+    return this.#blocks.size > (MAX_BLOCKS * 3) / 4;
   }
 
   readAt(into: Uint8Array, offset: number): number | Promise<number> {

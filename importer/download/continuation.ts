@@ -2,6 +2,7 @@
  * Checks that a range response continues the data read so far. It must be a 206 for the same version of the file at
  * exactly the requested offset.
  */
+import type { ErrorContext } from "../../formats/errors.ts";
 import { SourceError } from "../errors.ts";
 import { parseContentRange } from "../http/content-range.ts";
 import type { Answer } from "../http/http-client.ts";
@@ -46,7 +47,9 @@ export function checkRangeAnswer(
     if (whole.size !== now.size) throw changed(place, "its size differs");
     // A 200 means either that ranges are unsupported or that If-Range failed. Only a validator can tell which.
     if (now.validator === undefined || whole.validator === undefined)
-      throw changed(place, "the server sent the whole file, with no validator to show that it is unchanged");
+      throw changed(place, "the server sent the whole file, with no validator to show that it is unchanged", {
+        rangeIgnored: true,
+      });
     throw noRanges(place);
   }
   const said = parseContentRange(answer.headers.get("content-range"));
@@ -68,9 +71,9 @@ export function checkRangeAnswer(
   return { end: said.end, total: said.total ?? whole.size };
 }
 
-export function changed(place: Place, how: string): SourceError {
+export function changed(place: Place, how: string, hints: ErrorContext = {}): SourceError {
   return new SourceError("SOURCE_CHANGED", `${place.name} changed during the download: ${how}`, {
-    context: { restart: "from-zero", ranges: "unusable" },
+    context: { restart: "from-zero", ranges: "unusable", ...hints },
   });
 }
 
@@ -80,7 +83,7 @@ export function noRanges(place: Place): SourceError {
     "SOURCE_TRUNCATED",
     `the download of ${place.name} was interrupted and cannot be resumed: the server does not support range requests`,
     {
-      context: { restart: "from-zero", ranges: "unusable" },
+      context: { restart: "from-zero", ranges: "unusable", rangeIgnored: true },
     },
   );
 }

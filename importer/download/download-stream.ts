@@ -4,24 +4,18 @@
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { copyBytes, MIB } from "../../formats/bytes.ts";
 import { asError, Interrupted } from "../errors.ts";
+import { endOf } from "../io/pieces.ts";
+import type { PieceSink, Span } from "../io/pieces.ts";
 import { ChangeSignal } from "../system/change-signal.ts";
-import type { Downloader, PieceSink } from "./downloader.ts";
-import { endOf } from "./response-cursor.ts";
-import type { Span } from "./response-cursor.ts";
+import type { Downloader } from "./downloader.ts";
 
 const PIECE_LENGTH = MIB / 2;
 const WINDOW = 16 * MIB;
 /** One connection reads ahead in the kernel's buffer. */
 const SINGLE_WINDOW = 2 * PIECE_LENGTH;
 
-export interface DownloadableFile {
-  readonly size: number;
-  readonly downloader: Downloader;
-  close(): void;
-}
-
 export class DownloadStream implements ByteStream {
-  readonly #file: DownloadableFile;
+  readonly #downloader: Downloader;
   /** By offset. */
   readonly #arrived = new Map<number, Uint8Array>();
   readonly #spare: Uint8Array[] = [];
@@ -29,14 +23,14 @@ export class DownloadStream implements ByteStream {
   #position = 0;
   #failure: Error | undefined;
 
-  constructor(file: DownloadableFile) {
-    this.#file = file;
-    file.downloader.download(piecesOf(file.size), this.#sink()).catch((error: unknown) => this.#fail(asError(error)));
+  constructor(downloader: Downloader) {
+    this.#downloader = downloader;
+    downloader.download(piecesOf(downloader.size), this.#sink()).catch((error: unknown) => this.#fail(asError(error)));
   }
 
   /** @throws SourceError; Interrupted once it is closed */
   read(into: Uint8Array): number | Promise<number> {
-    if (this.#position === this.#file.size) return 0;
+    if (this.#position === this.#downloader.size) return 0;
     const skip = this.#position % PIECE_LENGTH;
     const piece = this.#arrived.get(this.#position - skip);
     if (piece === undefined) {
@@ -56,7 +50,7 @@ export class DownloadStream implements ByteStream {
 
   close(): void {
     this.#arrived.clear();
-    this.#file.close();
+    this.#downloader.close();
     this.#fail(new Interrupted());
   }
 
@@ -66,10 +60,9 @@ export class DownloadStream implements ByteStream {
   }
 
   #sink(): PieceSink<Span> {
-    const { downloader } = this.#file;
     return {
       window: WINDOW,
-      admits: (piece) => endOf(piece) - this.#position <= (downloader.connections === 1 ? SINGLE_WINDOW : WINDOW),
+      admits: (piece) => endOf(piece) - this.#position <= (this.#downloader.connections === 1 ? SINGLE_WINDOW : WINDOW),
       progress: () => this.#changed.next(),
       take: async ({ offset, length }, fill) => {
         const piece = (this.#spare.pop() ?? Buffer.allocUnsafeSlow(PIECE_LENGTH)).subarray(0, length);

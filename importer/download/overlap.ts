@@ -1,6 +1,5 @@
 /**
- * Keeps the last bytes of a download that has no validator. A resumed request fetches them again, and is trusted only
- * if they match.
+ * Keeps the last bytes that a reader has received. A response that no validator vouches for must repeat them.
  */
 
 /** The number of bytes that are fetched twice. */
@@ -8,7 +7,13 @@ export const OVERLAP_LENGTH = 64 * 1024;
 
 export class Overlap {
   readonly #ring = new Uint8Array(OVERLAP_LENGTH);
+  readonly #start: number;
   #total = 0;
+
+  /** @param start the offset of the first byte */
+  constructor(start = 0) {
+    this.#start = start;
+  }
 
   /** Copies what it needs of `bytes`. */
   push(bytes: Uint8Array): void {
@@ -20,9 +25,13 @@ export class Overlap {
     this.#total += bytes.length;
   }
 
-  /** How many bytes it holds. */
-  get length(): number {
-    return Math.min(this.#total, OVERLAP_LENGTH);
+  /** The offset behind the last byte. */
+  get end(): number {
+    return this.#start + this.#total;
+  }
+
+  get isFull(): boolean {
+    return this.#total >= OVERLAP_LENGTH;
   }
 
   /** Returns a copy, oldest byte first. */

@@ -3,6 +3,8 @@
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { MIB } from "../../formats/bytes.ts";
+import { endOf } from "../io/pieces.ts";
+import type { Span } from "../io/pieces.ts";
 import type { RateMeter } from "./rate-meter.ts";
 
 /** A longer gap is worth a new request. */
@@ -13,15 +15,6 @@ const MAX_WASTE = 1 / 4;
 
 /** Compressed clusters share their last sector, also with a piece that is not known yet. */
 const MIN_KEPT = 512;
-
-export interface Span {
-  readonly offset: number;
-  readonly length: number;
-}
-
-export function endOf({ offset, length }: Span): number {
-  return offset + length;
-}
 
 /** Decides which gaps one response reads through. */
 export class GapBudget {
@@ -58,30 +51,35 @@ export class ResponseCursor {
     this.#meter = meter;
   }
 
+  reaches(span: Span): boolean {
+    return span.offset >= this.#position - this.#kept.length && endOf(span) <= this.#end;
+  }
+
+  /** Whether it reaches the span over a gap that is not worth a new request. */
   covers(span: Span): boolean {
-    const gap = span.offset - this.#position;
-    return gap >= -this.#kept.length && this.#gaps.allows(gap) && endOf(span) <= this.#end;
+    return this.reaches(span) && this.#gaps.allows(span.offset - this.#position);
+  }
+
+  /** Drops the bytes before `offset`, but at most `maxLength`. */
+  async skip(offset: number, maxLength = Infinity): Promise<void> {
+    for (const end = Math.min(offset, this.#position + maxLength); this.#position < end;) {
+      this.#kept = new Uint8Array(0);
+      this.#skipped ??= new Uint8Array(64 * 1024);
+      await this.#read(this.#skipped.subarray(0, end - this.#position));
+    }
   }
 
   /** @param nextOffset where the next piece begins, if that is known; not before `offset` */
   async fill(into: Uint8Array, offset: number, nextOffset = Infinity): Promise<void> {
     if (offset < this.#position - this.#kept.length) throw new Error(`the response has passed ${offset}`);
     this.#gaps.record(offset - this.#position, into.length);
-    while (this.#position < offset) {
-      this.#kept = new Uint8Array(0);
-      this.#skipped ??= new Uint8Array(64 * 1024);
-      await this.#read(this.#skipped.subarray(0, offset - this.#position));
-    }
+    await this.skip(offset);
     const repeated = this.#kept.subarray(this.#kept.length - (this.#position - offset)).subarray(0, into.length);
     into.set(repeated);
     if (repeated.length === into.length) return;
     await this.#read(into.subarray(repeated.length));
     const keptLength = Math.max(MIN_KEPT, this.#position - nextOffset);
     this.#kept = new Uint8Array(into.subarray(Math.max(0, into.length - keptLength)));
-  }
-
-  close(): void {
-    void this.#body.close();
   }
 
   async #read(into: Uint8Array): Promise<void> {

@@ -1,245 +1,305 @@
 /**
- * Downloads a whole file as one stream, and transparently resumes after interruptions and stalls.
+ * Reads a remote file or a range of it as one stream, and continues after cuts, stalls and short responses.
  *
- * The first GET supplies the status, length and validator. A resumed request must continue the same version
- * (`continuation.ts`); without a validator, the last 64 KiB are fetched again and compared. If resuming is impossible,
- * the error has `restart: "from-zero"` in its context.
- *
- * With `firstLength`, the file is requested in growing ranges, because a server would otherwise send megabytes ahead.
- * If the server does not support ranges, the whole file is requested.
+ * Every later response must continue the same version (`continuation.ts`). Where no validator can prove that, because there is
+ * none or because a redirect now leads elsewhere, bytes that were already received are fetched again and compared.
  */
 import { readFully } from "../../formats/byte-stream.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { Interrupted, SourceError } from "../errors.ts";
-import { changed, checkRangeAnswer, noRanges, RANGE_STATUSES, rangeHeaders } from "./continuation.ts";
 import type { BodyReader } from "../http/body-reader.ts";
 import { parseContentRange } from "../http/content-range.ts";
-import { connectionFailure, stallFailure } from "../http/failure.ts";
+import { causeOf, stallFailure } from "../http/failure.ts";
 import type { Answer, HttpClient } from "../http/http-client.ts";
-import { Overlap } from "./overlap.ts";
 import type { Place } from "../http/place.ts";
-import { representationOf } from "../http/representation.ts";
-import type { AnswerHeaders, Representation } from "../http/representation.ts";
+import type { AnswerHeaders } from "../http/representation.ts";
 import { MAX_ATTEMPTS, WORTHWHILE_LENGTH } from "../http/retry-delay.ts";
+import { changed, checkRangeAnswer, noRanges, RANGE_STATUSES, rangeHeaders } from "./continuation.ts";
+import { firstGet } from "./first-get.ts";
+import type { FirstGet } from "./first-get.ts";
+import { Overlap } from "./overlap.ts";
+import type { RemoteFile } from "./remote-file.ts";
 
-export class ResumingStream implements ByteStream {
-  readonly #client: HttpClient;
-  readonly #place: Place;
-  #whole: Representation;
-  #headers: AnswerHeaders;
-  #body: BodyReader;
-  #overlap: Overlap | undefined;
-  /** Offset of the next byte. */
-  #at = 0;
-  /** The offset where the current body starts and, for a range, where it must end. */
-  #from = 0;
-  #until: number | undefined;
-  #vain = 0;
-  #resumes = 0;
-  #isClosed = false;
-  #hasEnded = false;
-  /** The length of the next range; undefined requests the whole rest. */
-  #nextLength: number | undefined;
+/** A server that limits connections answers 403 until it notices that an earlier one is closed. */
+const ATTEMPTS_IF_FORBIDDEN = 3;
+
+interface Response {
+  readonly body: BodyReader;
+  /** The offset at which the body must end, if the server has said so. */
+  readonly end: number | undefined;
+  /** It ends when its connection closes, as a cut one does. */
+  readonly isUnframed?: boolean;
+}
+
+/** A body ended early, which another request can mend. */
+class Cut extends SourceError {}
+
+export class ResumingReader implements ByteStream {
+  readonly file: RemoteFile;
+  /** Each request gets one short attempt. Otherwise an outage is waited out. */
+  isOptional = false;
+  /** Of the first GET, if this reader has sent it. */
+  headers: AnswerHeaders = { get: () => null };
   readonly #closing = new AbortController();
+  readonly #overlap: Overlap | undefined;
+  #position: number;
+  #end: number | undefined;
+  #response: Response | undefined;
+  #isFirstGet = false;
+  /** The length of the next range, for a caller that needs only the start. */
+  #step = Infinity;
+  /** Where the last failure happened, and where the last complete range ended. */
+  #failedAt: number;
+  #rangeEndedAt: number | undefined;
+  /** What a short range has left of the overlap to compare. */
+  #uncompared: Uint8Array | undefined;
+  #failures = 0;
 
-  private constructor(client: HttpClient, place: Place, answer: Answer) {
-    this.#client = client;
-    this.#place = place;
-    this.#body = answer.body;
-    this.#headers = answer.headers;
-    this.#whole = representationOf(answer.headers, client.pace.now());
-    this.#begin(answer);
+  /** Sends no request yet. @param end undefined: the end of the file */
+  constructor(file: RemoteFile, start: number, end?: number) {
+    this.file = file;
+    this.#position = this.#failedAt = start;
+    this.#end = end;
+    const isUnvouched = file.representation.validator === undefined && end === undefined;
+    this.#overlap = isUnvouched || file.place.isPinned ? new Overlap(start) : undefined;
   }
 
-  /** @throws SourceError */
-  static async open(client: HttpClient, place: Place): Promise<ResumingStream> {
-    return new ResumingStream(client, place, await ask(client, place));
+  /** Sends the first GET. @throws SourceError */
+  static async open(client: HttpClient, place: Place): Promise<ResumingReader> {
+    const first = await firstGet(client, place);
+    const reader = new ResumingReader({ client, place, representation: first.representation, resumes: 0 }, 0);
+    reader.#adopt(first);
+    return reader;
   }
 
-  /** From the first response, or from its replacement if it failed before any byte was read. */
-  get representation(): Representation {
-    return this.#whole;
+  get isConnected(): boolean {
+    return this.#response !== undefined;
   }
 
-  /** The headers of the response that delivered the first bytes. */
-  get headers(): AnswerHeaders {
-    return this.#headers;
+  /** @throws SourceError; Interrupted once it is closed */
+  async read(into: Uint8Array): Promise<number> {
+    while (into.length > 0 && this.#position !== (this.#end ?? this.file.representation.size)) {
+      try {
+        if (this.#closing.signal.aborted) throw new Interrupted();
+        if (this.#response === undefined) await this.connect();
+        const count = this.#response && (await this.#readResponse(this.#response, into));
+        if (count !== undefined) return count;
+      } catch (error) {
+        await this.#recover(error);
+      }
+    }
+    return 0;
   }
 
-  /** How often the stream was resumed after an interruption or a stall. */
-  get resumes(): number {
-    return this.#resumes;
+  /** Requests what is missing; `read` does so by itself. @throws SourceError, Interrupted */
+  async connect(): Promise<void> {
+    if (this.#isFirstGet && this.#position === 0) return await this.#startOver();
+    const { file } = this;
+    if (file.representation.ranges === "none") throw noRanges(file.place);
+    const repeated = this.#uncompared ?? this.#overlap?.bytes() ?? new Uint8Array(0);
+    const place = file.place.copy();
+    const { href } = place.current;
+    let end = await this.#requestUnmoved(place, repeated.length);
+    const isElsewhere = place.current.href !== href;
+    if (isElsewhere && repeated.length === 0 && file.sample !== undefined) {
+      // A server with one slot would not answer beside this response.
+      if (!this.isOptional) this.disconnect();
+      await this.#compareSample(place, file.sample);
+      if (!this.isOptional) end = await this.#requestUnmoved(place, 0);
+    }
+    await this.#compare(repeated.subarray(0, end - (this.#position - repeated.length)));
+    if (isElsewhere) file.place = place;
+    this.#uncompared = end > this.#position ? undefined : repeated.subarray(repeated.length - (this.#position - end));
+    if (end <= this.#position) this.#finishRange();
   }
 
-  /**
-   * @throws SourceError SOURCE_TRUNCATED, SOURCE_CHANGED, SOURCE_UNAVAILABLE, or the error of a retry; Interrupted if
-   *   the stream is closed during the read
-   */
-  read(into: Uint8Array): number | Promise<number> {
-    if (this.#isClosed || this.#hasEnded || into.length === 0) return 0;
-    return this.#read(into);
+  /** Frees the connection. The next read continues with a new request. */
+  disconnect(): void {
+    this.#response?.body.close();
+    this.#response = undefined;
   }
 
   /** Aborts the request and any pending wait. */
   close(): void {
-    this.#isClosed = true;
     this.#closing.abort();
-    this.#body.close();
+    this.disconnect();
   }
 
-  async #read(into: Uint8Array): Promise<number> {
-    for (;;) {
-      const outcome = await this.#readBody(into);
-      if (typeof outcome === "number") return outcome;
-      const failure = outcome ?? (await this.#continue());
-      if (failure !== undefined) await this.#resume(failure);
-      if (this.#hasEnded) return 0;
-    }
+  #adopt({ answer, end, isUnframed, representation }: FirstGet): void {
+    this.#isFirstGet = true;
+    this.#response = { body: answer.body, end, isUnframed };
+    this.#step = (answer.status === 206 ? this.file.client.options.firstLength : undefined) ?? Infinity;
+    this.headers = answer.headers;
+    this.file.representation = representation;
   }
 
-  /** Returns a byte count, 0 at the end, a retryable error, or undefined if the range ended before the file. */
-  async #readBody(into: Uint8Array): Promise<number | SourceError | undefined> {
-    try {
-      const answer = this.#body.read(into);
-      const count = typeof answer === "number" ? answer : await answer;
-      if (count > 0) return this.#passed(into.subarray(0, count));
-      if (this.#at === (this.#whole.size ?? this.#until ?? this.#at)) {
-        this.#hasEnded = true;
-        this.#body.close();
-        return 0;
-      }
-      if (this.#at === this.#until && this.#nextLength !== undefined) return undefined;
-      return this.#truncated(undefined);
-    } catch (error) {
-      return this.#passingFailure(error);
-    }
+  /** No byte was read yet, so another version will do, if what callers know of the file stays true. */
+  async #startOver(): Promise<void> {
+    const { client, place, representation: before } = this.file;
+    const first = await firstGet(client, place, this.#closing.signal);
+    const { size, validator } = first.representation;
+    const isAlike = size === (before.size ?? size) && (validator === undefined) === (before.validator === undefined);
+    if (isAlike) return this.#adopt(first);
+    first.answer.body.close();
+    throw changed(place, "its size or its validator differs");
   }
 
-  /** @throws SourceError if a retry cannot help */
-  #passingFailure(error: unknown): SourceError {
-    if (error instanceof SourceError) throw error;
-    if (this.#isClosed) throw new Interrupted();
-    if (this.#body.stalled) return stallFailure(this.#place, this.#client.options.stallMs).error;
-    const failure = connectionFailure(error, this.#place);
-    if (!failure.mayRetry) throw failure.error;
-    return this.#truncated(failure.error.cause);
-  }
-
-  #passed(bytes: Uint8Array): number {
-    this.#at += bytes.length;
-    if (this.#at > (this.#until ?? this.#whole.size ?? Infinity)) {
-      throw changed(this.#place, `received more than the expected ${this.#until ?? this.#whole.size} bytes`);
-    }
-    if (this.#at - this.#from >= WORTHWHILE_LENGTH) this.#vain = 0;
-    this.#overlap?.push(bytes);
-    return bytes.length;
-  }
-
-  #truncated(cause: unknown): SourceError {
-    const { size } = this.#whole;
-    const came = size === undefined ? `after ${this.#at} bytes` : `after ${this.#at} of ${size} bytes`;
-    return new SourceError("SOURCE_TRUNCATED", `the download of ${this.#place.name} was truncated ${came}`, {
-      context: { offset: this.#at },
-      cause,
-    });
-  }
-
-  /** Requests the rest of the file until a response succeeds. */
-  async #resume(failure: SourceError): Promise<void> {
-    for (let last = failure; ;) {
-      this.#body.close();
-      this.#vain += 1;
-      if (this.#vain >= MAX_ATTEMPTS) throw last;
-      await this.#client.wait(this.#vain, undefined, this.#closing.signal);
-      const outcome = this.#at === 0 ? await this.#again() : await this.#continue();
-      if (outcome === undefined) break;
-      last = outcome;
-    }
-    this.#resumes += 1;
-  }
-
-  /** Starts over. No byte was read yet, so the new response may be a different version. */
-  async #again(): Promise<undefined> {
-    const answer = await ask(this.#client, this.#place, this.#closing.signal);
-    this.#body = answer.body;
-    this.#headers = answer.headers;
-    this.#whole = representationOf(answer.headers, this.#client.pace.now());
-    this.#begin(answer);
-  }
-
-  async #continue(): Promise<SourceError | undefined> {
-    if (this.#whole.ranges === "none") throw noRanges(this.#place);
-    const range = { start: this.#at - (this.#overlap?.length ?? 0), end: this.#nextEnd() };
-    const answer = await this.#client.get(this.#place, {
-      headers: rangeHeaders(range, this.#whole),
-      statuses: RANGE_STATUSES,
-      isContinuation: true,
-      isBulk: true,
-      signal: this.#closing.signal,
-    });
-    this.#body = answer.body;
-    try {
-      if (this.#isAtEnd(answer)) {
-        this.#until = this.#at;
-        this.#hasEnded = true;
-        return undefined;
-      }
-      const { end, total } = checkRangeAnswer(answer, range, this.#whole, this.#place);
-      this.#until = end;
-      this.#whole = { ...this.#whole, size: total };
-    } catch (error) {
-      answer.body.close();
-      throw error;
-    }
-    this.#from = this.#at;
-    return this.#overlap === undefined ? undefined : await this.#compare(this.#overlap.bytes());
-  }
-
-  /** Detects a body of unknown length that was interrupted exactly at its end. */
-  #isAtEnd(answer: Answer): boolean {
-    if (answer.status !== 416 || this.#whole.size !== undefined) return false;
-    return parseContentRange(answer.headers.get("content-range"))?.total === this.#at;
-  }
-
-  /** @returns a retryable error if this body is interrupted during the comparison */
-  async #compare(before: Uint8Array): Promise<SourceError | undefined> {
-    const again = new Uint8Array(before.length);
-    try {
-      if ((await readFully(this.#body, again)) < again.length) return this.#truncated(undefined);
-    } catch (error) {
-      return this.#passingFailure(error);
-    }
-    if (Buffer.compare(before, again) === 0) return undefined;
-    throw changed(this.#place, `the data before byte ${this.#at} differs from what was received earlier`);
-  }
-
-  #nextEnd(): number | undefined {
-    if (this.#nextLength === undefined || this.#whole.size === undefined) return undefined;
-    const end = Math.min(this.#whole.size, this.#at + this.#nextLength);
-    this.#nextLength *= 2;
+  /**
+   * A validator holds for one resource (RFC 9110, 8.8.1): nginx gives two files of one size and date the same ETag. So another
+   * path may be another release, unless the server hands out a new path for every request.
+   */
+  async #requestUnmoved(place: Place, repeated: number): Promise<number> {
+    const { file } = this;
+    const before = place.resource;
+    let end = await this.#request(place, repeated);
+    const { resource } = place;
+    if (resource === before || file.refusesMoves !== true) return end;
+    this.disconnect();
+    place.pin(place.first, true);
+    end = await this.#request(place, repeated);
+    if (place.resource === resource) throw changed(place, "it now redirects to another location", { moved: true });
+    if (place.resource !== before) file.refusesMoves = false;
     return end;
   }
 
-  #begin({ status, headers }: Answer): void {
-    const first = status === 206 ? parseContentRange(headers.get("content-range")) : undefined;
-    this.#until = first?.end;
-    this.#nextLength = first === undefined ? undefined : this.#client.options.firstLength;
-    if (first !== undefined) this.#whole = { ...this.#whole, size: first.total, ranges: "bytes" };
-    this.#overlap = this.#whole.validator === undefined ? new Overlap() : undefined;
+  /** @param repeated bytes before the position to request as well @returns the offset at which the response ends */
+  async #request(place: Place, repeated: number): Promise<number> {
+    const { file, isOptional } = this;
+    // Some servers ignore a range without an end.
+    const end = Math.min(this.#end ?? file.representation.size ?? Infinity, this.#position + this.#step);
+    const range = { start: this.#position - repeated, end: end === Infinity ? undefined : end };
+    this.#step *= 2;
+    const answer = await file.client.get(place, {
+      headers: rangeHeaders(range, file.representation),
+      statuses: RANGE_STATUSES,
+      policy: isOptional ? "optional" : "continuation",
+      isBulk: true,
+      signal: this.#closing.signal,
+    });
+    this.#response = { body: answer.body, end: undefined };
+    if (repeated === 0 && this.#confirmsEnd(answer)) return (this.#end = this.#position);
+    const said = checkRangeAnswer(answer, range, file.representation, place);
+    if ((said.total ?? Infinity) < this.#position) throw changed(place, `it now ends before byte ${this.#position}`);
+    file.representation = { ...file.representation, size: said.total };
+    this.#response = { body: answer.body, end: said.end };
+    return said.end;
+  }
+
+  /** A 416 ends a file of unknown size if it states this size, or comes from a server whose last range worked. */
+  #confirmsEnd({ status, headers }: Answer): boolean {
+    if (status !== 416 || this.file.representation.size !== undefined) return false;
+    return (parseContentRange(headers.get("content-range"))?.total ?? this.#rangeEndedAt) === this.#position;
+  }
+
+  async #compareSample(place: Place, sample: Overlap): Promise<void> {
+    const [expected, { end }] = [sample.bytes(), sample];
+    const { client, representation, refusesMoves = false } = this.file;
+    const other = new ResumingReader(
+      { client, place, representation, refusesMoves, resumes: 0 },
+      end - expected.length,
+      end,
+    );
+    other.isOptional = this.isOptional;
+    if (Buffer.compare(expected, await other.readAll(this.#closing.signal)) !== 0) throw differs(place, end);
+  }
+
+  /** Reads a short range into memory, and closes the reader. @throws as `read` */
+  async readAll(signal?: AbortSignal): Promise<Uint8Array> {
+    const into = new Uint8Array((this.#end ?? this.#position) - this.#position);
+    const close = (): void => this.close();
+    if (signal?.aborted === true) close();
+    signal?.addEventListener("abort", close);
+    try {
+      await readFully(this, into);
+      return into;
+    } finally {
+      signal?.removeEventListener("abort", close);
+      close();
+    }
+  }
+
+  async #compare(expected: Uint8Array): Promise<void> {
+    const again = new Uint8Array(expected.length);
+    const stream = { read: (into: Uint8Array) => this.#receive(into), close: () => undefined };
+    if ((await readFully(stream, again)) < again.length) throw this.#truncated(undefined);
+    if (Buffer.compare(expected, again) !== 0) throw differs(this.file.place, this.#position);
+  }
+
+  /** The one place that decides whether a body is complete. @returns undefined if it has ended */
+  async #readResponse({ end = Infinity, isUnframed }: Response, into: Uint8Array): Promise<number | undefined> {
+    const count = await this.#receive(into.subarray(0, end - this.#position));
+    if (count === 0) {
+      if (end !== Infinity) throw this.#truncated(undefined);
+      this.disconnect();
+      if (isUnframed !== true || !(await this.#findsMore())) this.#end = this.#position;
+      return undefined;
+    }
+    const isLast = this.#position + count === end;
+    if (isLast && (await this.#receive(new Uint8Array(1)).catch(() => 0)) > 0)
+      throw changed(this.file.place, `received more than the expected ${end} bytes`);
+    this.#position += count;
+    this.#overlap?.push(into.subarray(0, count));
+    if (this.#overlap?.isFull === true || this.file.sample === undefined) this.file.sample = this.#overlap;
+    if (isLast) this.#finishRange();
+    return count;
+  }
+
+  /** Asks a server that has ranges whether a closed connection was the end of the file. */
+  async #findsMore(): Promise<boolean> {
+    if (this.file.representation.ranges !== "bytes" || this.#position === 0) return false;
+    this.isOptional = true;
+    try {
+      await this.connect();
+      return true;
+    } catch (error) {
+      this.disconnect();
+      if (error instanceof SourceError && !(error instanceof Cut)) return false;
+      throw error;
+    } finally {
+      this.isOptional = false;
+    }
+  }
+
+  #finishRange(): void {
+    this.#rangeEndedAt = this.#position;
+    this.disconnect();
+  }
+
+  async #receive(into: Uint8Array): Promise<number> {
+    const body = this.#response?.body;
+    try {
+      if (body === undefined) throw new Interrupted();
+      return await body.read(into);
+    } catch (error) {
+      if (this.#closing.signal.aborted) throw new Interrupted();
+      if (body?.stalledMs === undefined) throw this.#truncated(causeOf(error));
+      const { code, message, context } = stallFailure(this.file.place, body.stalledMs).error;
+      throw new Cut(code, message, { context });
+    }
+  }
+
+  #truncated(cause: unknown): Cut {
+    const { place, representation } = this.file;
+    const of = representation.size === undefined ? "" : ` of ${representation.size}`;
+    const message = `the download of ${place.name} was truncated after ${this.#position}${of} bytes`;
+    return new Cut("SOURCE_TRUNCATED", message, { context: { offset: this.#position }, cause });
+  }
+
+  /** Waits before the next attempt. @throws `error` if there is none */
+  async #recover(error: unknown): Promise<void> {
+    this.disconnect();
+    this.#uncompared = undefined;
+    const wasUseful = this.#position - this.#failedAt >= WORTHWHILE_LENGTH;
+    this.#failedAt = this.#position;
+    this.#failures = wasUseful ? 1 : this.#failures + 1;
+    const isForbidden = error instanceof SourceError && error.context["status"] === 403;
+    const attempts = error instanceof Cut ? MAX_ATTEMPTS : isForbidden ? ATTEMPTS_IF_FORBIDDEN : 0;
+    if (this.#failures >= attempts || (this.isOptional && !(wasUseful && error instanceof Cut))) throw error;
+    if (error instanceof Cut) this.file.resumes += 1;
+    await this.file.client.wait(this.#failures, undefined, this.#closing.signal);
   }
 }
 
-/** Requests the whole file, or only its start if `firstLength` is set and the server supports ranges. */
-async function ask(client: HttpClient, place: Place, signal?: AbortSignal): Promise<Answer> {
-  const { firstLength } = client.options;
-  const common = { isBulk: true, ...(signal && { signal }) };
-  if (firstLength !== undefined) {
-    const headers = { Range: `bytes=0-${firstLength - 1}` };
-    const answer = await client.get(place, { headers, statuses: [200, 206, 416], ...common });
-    const range = parseContentRange(answer.headers.get("content-range"));
-    const isStart = range?.start === 0 && range.total !== undefined && (range.end ?? 0) <= firstLength;
-    if (answer.status === 200 || (answer.status === 206 && isStart)) return answer;
-    answer.body.close();
-  }
-  return await client.get(place, { statuses: [200], ...common });
+function differs(place: Place, end: number): SourceError {
+  return changed(place, `the data before byte ${end} differs from what was received earlier`);
 }

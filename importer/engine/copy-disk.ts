@@ -27,7 +27,7 @@ export async function copyDisk(
   const isRemote = file.spec.remote !== undefined;
   const planner = new JobPlanner(file.size, isRemote ? REMOTE_RUN_LENGTH : RUN_LENGTH);
   // Over the network data is fetched as soon as some is known: the rest of the tables is round trips away.
-  let isFirst = isRemote;
+  let isFirst = isRemote && file.downloader?.hasTables !== true;
   const download = file.downloader && new JobDownload(file.downloader, outlet);
   const pause = async (): Promise<void> => {
     await turns.due();

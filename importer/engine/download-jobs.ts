@@ -2,8 +2,7 @@
  * Runs the jobs of a remote image: this thread downloads each job's bytes into shared memory, and the pool decodes and writes them.
  */
 import { alignUp, MIB } from "../../formats/bytes.ts";
-import type { Downloader, PieceSink } from "../download/downloader.ts";
-import type { Span } from "../download/response-cursor.ts";
+import type { PieceDownloader, PieceSink, Span } from "../io/pieces.ts";
 import { PAGE, pageStart } from "../system/page-aligned.ts";
 import type { DiskOutlet } from "./disk-outlet.ts";
 import type { LedgerEntry } from "./job-ledger.ts";
@@ -19,12 +18,12 @@ interface JobPiece extends Span {
 
 export class JobDownload implements PieceSink<JobPiece> {
   readonly window = WINDOW;
-  readonly #downloader: Downloader;
+  readonly #downloader: PieceDownloader;
   readonly #outlet: DiskOutlet;
   /** At most one for each connection and each place in the pool. */
   readonly #spare: Uint8Array[] = [];
 
-  constructor(downloader: Downloader, outlet: DiskOutlet) {
+  constructor(downloader: PieceDownloader, outlet: DiskOutlet) {
     this.#downloader = downloader;
     this.#outlet = outlet;
   }

@@ -1,8 +1,7 @@
 /**
  * Request authentication: basic, bearer token or signature. Credentials go only to the origin that the user specified.
  *
- * They are plain data, so that worker threads can use them. A service that signs requests or renews credentials
- * supplies its own Authorizer.
+ * A service that signs requests or renews credentials supplies its own Authorizer.
  */
 import { basicHeader } from "./basic-auth.ts";
 import type { BasicAuth } from "./basic-auth.ts";

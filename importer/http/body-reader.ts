@@ -26,8 +26,9 @@ export class BodyReader implements ByteStream {
     this.#throttle = throttle;
   }
 
-  get stalled(): boolean {
-    return this.#watch.stalled;
+  /** The timeout, if a read has run into it. */
+  get stalledMs(): number | undefined {
+    return this.#watch.stalled ? this.#watch.limitMs : undefined;
   }
 
   /** Rejects with the raw socket or library error, which is not safe to show. */

@@ -41,7 +41,7 @@ export async function readDocument(
     return { status, headers, bytes: bytes.slice(0, length) };
   } catch (error) {
     if (error instanceof SourceError) throw error;
-    throw body.stalled ? stallFailure(place, client.options.stallMs).error : connectionFailure(error, place).error;
+    throw (body.stalledMs === undefined ? connectionFailure(error, place) : stallFailure(place, body.stalledMs)).error;
   } finally {
     body.close();
   }

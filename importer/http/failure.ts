@@ -1,9 +1,9 @@
 /**
  * Maps request failures to error codes, and decides whether to retry.
  */
+import { STATUS_CODES } from "node:http";
 import { SourceError } from "../errors.ts";
 import type { SourceErrorCode } from "../errors.ts";
-import { nodeHttp } from "./node-http.ts";
 import type { Place } from "./place.ts";
 import { codeOf, reasonOf } from "./redact.ts";
 import { parseRetryAfter } from "./retry-delay.ts";
@@ -46,21 +46,26 @@ export function connectionFailure(error: unknown, place: Place, proxy?: URL): Fa
   if (code.startsWith(PROXY_STATUS)) return proxyFailure(Number(code.slice(PROXY_STATUS.length)), place);
   // Drop Node.js's advice, which names a flag that decant does not have.
   const reason = reasonOf(error).replace(/; if the root CA is installed locally.*/, "");
-  if (TLS_CODES.test(code)) {
+  const isDamagedRecord = code.endsWith("BAD_RECORD_MAC");
+  if (TLS_CODES.test(code) && !isDamagedRecord) {
     const message = `the TLS handshake with ${place.current.host} failed: ${reason}`;
     return {
       error: new SourceError("SOURCE_TLS", message, { remedy: TLS_REMEDY, context: { reason: code } }),
       mayRetry: false,
     };
   }
-  // node-fetch's error contains the URL with its query string, so only the reason is kept.
-  const cause = Object.assign(new Error(reason), code === "" ? {} : { code });
   const by = proxy === undefined ? "" : ` through the proxy ${proxy.host}`;
   const failed = new SourceError("SOURCE_UNAVAILABLE", `cannot read ${place.name}${by}`, {
-    cause,
+    cause: causeOf(error),
     context: { errno: code, ...(proxy === undefined ? {} : { proxy: true }) },
   });
-  return { error: failed, mayRetry: PASSING_CODES.has(code) };
+  return { error: failed, mayRetry: PASSING_CODES.has(code) || isDamagedRecord };
+}
+
+/** node-fetch's error contains the URL with its query string, so only the reason is kept. */
+export function causeOf(error: unknown): Error {
+  const code = codeOf(error);
+  return Object.assign(new Error(reasonOf(error)), code === undefined ? {} : { code });
 }
 
 const TLS_REMEDY =
@@ -103,7 +108,7 @@ export function statusFailure(
 
 /** Uses the standard reason phrase, because the server's is untrusted. */
 function statusText(status: number): string {
-  const text = nodeHttp().STATUS_CODES[status];
+  const text = STATUS_CODES[status];
   return text === undefined ? String(status) : `${status} ${text}`;
 }
 

@@ -2,12 +2,11 @@
  * The HTTP client: redirects, credentials, retries, idle timeouts, and errors without secrets.
  *
  * A request that fails transiently before its body starts is retried with backoff. An interrupted body is handled by
- * its reader (`resuming-stream.ts`, `range-stream.ts`).
+ * its reader (`download/resuming-reader.ts`).
  */
 import type { Readable } from "node:stream";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { Interrupted, UsageError } from "../errors.ts";
-import type { SourceError } from "../errors.ts";
 import { Agents } from "./agents.ts";
 import { authorizerFor } from "./authorization.ts";
 import type { Authorizer, Method } from "./authorization.ts";
@@ -22,7 +21,6 @@ import { systemPace } from "./pace.ts";
 import type { Pace } from "./pace.ts";
 import type { Place } from "./place.ts";
 import { proxyFor } from "./proxies.ts";
-import { book, pieceLength } from "./rate-limit.ts";
 import { isRedirect, nextHop } from "./redirects.ts";
 import type { Hop } from "./redirects.ts";
 import type { AnswerHeaders } from "./representation.ts";
@@ -36,12 +34,15 @@ export interface GetRequest {
   /** The accepted statuses: [200], plus 206, 412 and 416 for a range. A redirect listed here is not followed. */
   readonly statuses: readonly number[];
   readonly signal?: AbortSignal;
-  /** The transfer has already started, so an outage is waited out. */
-  readonly isContinuation?: boolean;
+  /**
+   * `continuation`: the transfer has already started, so an outage is waited out. `optional`: the transfer can do without this
+   * request, which gets one attempt and a short timeout.
+   */
+  readonly policy?: "continuation" | "optional";
   /** The body is an image: it is received into fixed buffers, and not by node-fetch. */
   readonly isBulk?: boolean;
   /** Whether to retry after a transient failure. Default: yes, except for a POST, which may have taken effect. */
-  readonly repeats?: boolean | ((error: SourceError) => boolean);
+  readonly repeats?: boolean;
 }
 
 export interface SendRequest extends GetRequest {
@@ -61,6 +62,9 @@ type Response = Omit<Answer, "body"> & { readonly body: Readable | ByteStream };
 
 /** A transient failure is first retried in place: another mirror may have another ETag, which restarts the import. */
 const ATTEMPTS_AT_PINNED_URL = 3;
+
+/** A server with one slot queues a request behind our own open response. */
+const OPTIONAL_STALL_MS = 5000;
 
 export class HttpClient {
   readonly options: HttpOptions;
@@ -102,18 +106,17 @@ export class HttpClient {
    * @throws SourceError, Interrupted
    */
   async send(place: Place, request: SendRequest): Promise<Answer> {
-    const repeats = request.repeats ?? request.method !== "POST";
+    const repeats = request.repeats ?? (request.method !== "POST" && request.policy !== "optional");
     const signal = AbortSignal.any([this.#closing.signal, ...(request.signal === undefined ? [] : [request.signal])]);
-    const outage = request.isContinuation === true ? this.options.outage : undefined;
+    const outage = request.policy === "continuation" ? this.options.outage : undefined;
     const started = this.pace.ticks();
     let outcome = await this.#try(place, request, signal, 1);
     using _ = "error" in outcome && outage !== undefined ? markWaiting(outage) : undefined;
     for (let attempt = 1; "error" in outcome; attempt++) {
-      // 429 is not an outage: the caller responds by lowering its concurrency.
+      // 429 is not an outage.
       const limitMs = outcome.error.context["status"] === 429 ? 0 : (outage?.limitMs ?? 0);
       const isExhausted = attempt >= MAX_ATTEMPTS && Number(this.pace.ticks() - started) / 1e6 >= limitMs;
-      const isWanted = typeof repeats === "boolean" ? repeats : repeats(outcome.error);
-      if (!outcome.mayRetry || !isWanted || isExhausted) throw outcome.error;
+      if (!outcome.mayRetry || !repeats || isExhausted) throw outcome.error;
       await this.wait(attempt, outcome.retryAfterMs, signal);
       outcome = await this.#try(place, request, signal, attempt + 1);
     }
@@ -166,7 +169,10 @@ export class HttpClient {
         return statusFailure(outcome, place, this.pace.now(), this.options.asRegistry === true);
       }
       outcome.body.close();
-      hops.push(nextHop(hops, outcome.headers.get("location"), this.options));
+      const cookies = place.cookies.headerFor(hop.url);
+      place.cookies.store(hop.url, outcome.headers.get("set-cookie"));
+      const hasNewCookie = place.cookies.headerFor(hop.url) !== cookies;
+      hops.push(nextHop(hops, outcome.headers.get("location"), { ...this.options, hasNewCookie }));
     }
   }
 
@@ -182,7 +188,10 @@ export class HttpClient {
 
   async #ask(place: Place, hop: Hop, request: SendRequest, signal: AbortSignal): Promise<Answer | Failure> {
     const headers = await requestHeaders({ options: this.options, authorizer: this.#authorizer }, place, hop, request);
-    const watch = new StallWatch(this.options.stallMs, signal);
+    const watch = new StallWatch(
+      Math.min(this.options.stallMs, request.policy === "optional" ? OPTIONAL_STALL_MS : Infinity),
+      signal,
+    );
     watch.start();
     try {
       const response = await this.#exchange(hop.url, request, headers, watch.signal);
@@ -219,7 +228,7 @@ export class HttpClient {
 function throttleOf({ rateLimit }: HttpOptions, pace: Pace): Throttle | undefined {
   if (rateLimit === undefined) return undefined;
   return {
-    pieceLength: pieceLength(rateLimit),
-    taken: (bytes, signal) => pace.delay(book(rateLimit, bytes, pace.ticks()), signal),
+    pieceLength: rateLimit.pieceLength,
+    taken: (bytes, signal) => pace.delay(rateLimit.reserve(bytes, Number(pace.ticks()) / 1e6), signal),
   };
 }

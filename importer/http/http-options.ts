@@ -7,7 +7,7 @@ import type { OutagePolicy } from "./outage.ts";
 import { noProxies } from "./proxies.ts";
 import type { RateLimit } from "./rate-limit.ts";
 
-/** Plain data. It holds secrets. */
+/** It holds secrets. */
 export interface HttpOptions extends AgentSettings {
   /** Sent only to the origin that the user specified. User info in the URL takes precedence. */
   readonly auth: Credentials | undefined;
@@ -23,7 +23,7 @@ export interface HttpOptions extends AgentSettings {
   readonly asRegistry?: boolean;
   /** The size of the first range, for callers that need only the start. If undefined, the whole file is requested. */
   readonly firstLength?: number | undefined;
-  /** Shared across threads by all clients created from these options or a copy. Undefined means unlimited. */
+  /** Shared by all clients created from these options or a copy. Undefined means unlimited. */
   readonly rateLimit?: RateLimit | undefined;
 }
 

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 export interface Pace {
   /** Milliseconds since 1970. */
   now(): number;
-  /** Monotonic nanoseconds, the same in all threads. */
+  /** Monotonic nanoseconds. */
   ticks(): bigint;
   /** In [0, 1). */
   random(): number;

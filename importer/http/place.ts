@@ -7,17 +7,8 @@
 import { UsageError } from "../errors.ts";
 import { authOf, withoutAuth } from "./basic-auth.ts";
 import type { BasicAuth } from "./basic-auth.ts";
+import { CookieJar } from "./cookies.ts";
 import { redactUrl } from "./redact.ts";
-
-/** A place as plain data, for another thread. It holds secrets. */
-export interface PlaceSpec {
-  readonly first: string;
-  readonly auth: BasicAuth | undefined;
-  readonly current: string;
-  readonly isTrusted: boolean;
-  /** The display name, if the path is secret. */
-  readonly name?: string;
-}
 
 export class Place {
   /** Safe to show. */
@@ -27,10 +18,12 @@ export class Place {
   readonly auth: BasicAuth | undefined;
   /** The path is secret: it is never shown, and redirects are not followed because they could repeat it. */
   readonly isSecret: boolean;
+  readonly cookies: CookieJar;
   #current: URL;
   #isTrusted = true;
 
-  private constructor(first: URL, auth: BasicAuth | undefined, name: string | undefined) {
+  private constructor(first: URL, auth: BasicAuth | undefined, name: string | undefined, cookies = new CookieJar()) {
+    this.cookies = cookies;
     this.name = name ?? redactUrl(first);
     this.isSecret = name !== undefined;
     this.first = first;
@@ -51,9 +44,10 @@ export class Place {
     return new Place(withoutAuth(url), authOf(url), name);
   }
 
-  static fromSpec(spec: PlaceSpec): Place {
-    const place = new Place(new URL(spec.first), spec.auth, spec.name);
-    place.pin(new URL(spec.current), spec.isTrusted);
+  /** A place that can be pinned elsewhere without changing this one. */
+  copy(): Place {
+    const place = new Place(this.first, this.auth, this.isSecret ? this.name : undefined, this.cookies);
+    place.pin(this.#current, this.#isTrusted);
     return place;
   }
 
@@ -64,14 +58,14 @@ export class Place {
     return new Place(url, this.auth, this.isSecret ? this.name : undefined);
   }
 
-  get spec(): PlaceSpec {
-    const plain = { first: this.first.href, auth: this.auth, current: this.#current.href, isTrusted: this.#isTrusted };
-    return this.isSecret ? { ...plain, name: this.name } : plain;
-  }
-
   /** The URL after redirects. */
   get current(): URL {
     return this.#current;
+  }
+
+  /** `current` without its query, which a redirect may sign anew each time. */
+  get resource(): string {
+    return this.#current.origin + this.#current.pathname;
   }
 
   /** Whether `current` may see credentials and extra headers. */

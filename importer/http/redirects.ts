@@ -17,6 +17,8 @@ export interface Hop {
 export interface RedirectRules {
   /** Allows https to http, for callers that verify a digest. */
   readonly allowsDowngrade: boolean;
+  /** A cookie was set, so a URL may be requested again. */
+  readonly hasNewCookie?: boolean;
 }
 
 const MAX_REDIRECTS = 10;
@@ -40,7 +42,7 @@ export function nextHop(hops: readonly Hop[], location: string | null, rules: Re
     throw new SourceError("SOURCE_UNAVAILABLE", `${name} redirects to a location that is not an http or https URL`);
   }
   const url = withoutAuth(named);
-  if (hops.some((hop) => hop.url.href === url.href)) {
+  if (rules.hasNewCookie !== true && hops.some((hop) => hop.url.href === url.href)) {
     throw new SourceError("SOURCE_UNAVAILABLE", `${name} has a redirect loop through ${redactUrl(url)}`);
   }
   if (hops.length > MAX_REDIRECTS) {

@@ -6,7 +6,6 @@
  * guarantee identical bytes.
  */
 
-/** Plain data, so that threads can share it. */
 export interface Representation {
   /** In bytes; undefined if unknown until the body ends. */
   readonly size: number | undefined;

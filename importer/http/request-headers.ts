@@ -2,11 +2,11 @@
  * Builds a request's headers from the defaults, the user's headers, the request's own and the credentials. After a
  * redirect to another origin, the user's headers and credentials are omitted.
  */
+import { validateHeaderName, validateHeaderValue } from "node:http";
 import { UsageError } from "../errors.ts";
 import { basicAuthorizer } from "./authorization.ts";
 import type { Authorizer, Method } from "./authorization.ts";
 import type { HttpOptions } from "./http-options.ts";
-import { nodeHttp } from "./node-http.ts";
 import type { Place } from "./place.ts";
 import type { Hop } from "./redirects.ts";
 
@@ -31,10 +31,12 @@ export async function requestHeaders(
     // Sizes, checksums and ranges refer to the stored bytes.
     ["Accept-Encoding", "identity"],
   ];
-  const asked = Object.entries(request.headers ?? {});
-  if (!hop.isTrusted) return merged(own, asked);
-  const extra = options.headers.map(([name, value]): [string, string] => [name, value.trim()]);
-  const unsigned = merged(own, merged(extra, asked));
+  const extra = hop.isTrusted ? options.headers.map(([name, value]): [string, string] => [name, value.trim()]) : [];
+  const unsigned = withCookies(
+    merged(own, merged(extra, Object.entries(request.headers ?? {}))),
+    place.cookies.headerFor(hop.url),
+  );
+  if (!hop.isTrusted) return unsigned;
   const asking = place.auth === undefined ? authorizer : basicAuthorizer(place.auth);
   const auth = await asking.headers({ method: request.method, url: hop.url, headers: unsigned });
   return merged(
@@ -53,12 +55,19 @@ export function checkHeaders({ headers }: HttpOptions): void {
 /** Whether both the name and the value are valid. */
 export function isHeader(name: string, value: string): boolean {
   try {
-    nodeHttp().validateHeaderName(name);
-    nodeHttp().validateHeaderValue(name, value);
+    validateHeaderName(name);
+    validateHeaderValue(name, value);
     return true;
   } catch {
     return false;
   }
+}
+
+/** A request has only one Cookie header, so the user's cookies join those of redirects. */
+function withCookies(headers: [string, string][], cookies: string): [string, string][] {
+  if (cookies === "") return headers;
+  const given = headers.filter(([name]) => name.toLowerCase() === "cookie").map(([, value]) => value);
+  return merged(headers, [["Cookie", [...given, cookies].join("; ")]]);
 }
 
 /** Headers in `over` replace those of the same name in `under`. */

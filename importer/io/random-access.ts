@@ -10,7 +10,7 @@ import fs from "node:fs";
 import type { FileSpan } from "../../formats/linked-image.ts";
 import { partitionPoint } from "../../formats/partition-point.ts";
 import { SourceError } from "../errors.ts";
-import type { Downloader } from "../download/downloader.ts";
+import type { PieceDownloader } from "./pieces.ts";
 
 export interface RandomAccess {
   readonly size: number;
@@ -21,10 +21,8 @@ export interface RandomAccess {
    */
   readAt(into: Uint8Array, offset: number): number | Promise<number>;
   readonly spec: ReadSpec;
-  /** The number of requests that were retried. */
-  readonly retries?: number;
   /** Of a remote file: reads its data in long responses. */
-  readonly downloader?: Downloader | undefined;
+  readonly downloader?: PieceDownloader | undefined;
   /** Cancels pending reads. The descriptor is closed by its owner. */
   close(): void;
 }

@@ -2,10 +2,13 @@
  * Runs an import, and restarts it from the beginning where that can help: once as a single stream if the server's
  * ranges prove unusable, and once if the source changed or a download cannot be resumed. Each attempt gets a new source
  * and target, so nothing of a failed one remains.
+ *
+ * The first attempt also ends if a redirect leads to another path, which may be another release of the image. Later
+ * attempts follow it if a sample of the bytes is the same, so that a server whose paths keep changing can be read.
  */
 import { DataProcessor } from "./data-processor.ts";
 import type { Report } from "./report.ts";
-import { lacksRanges, mayRestart } from "./retry-hints.ts";
+import { hasMoved, lacksRanges, mayRestart } from "./retry-hints.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { errorText } from "../contract/outcome.ts";
 import type { PhaseRecord, Progress } from "../phases.ts";
@@ -33,6 +36,8 @@ export class ImportAttempts {
     this.#places = places;
     this.#options = options;
     this.#signal = signal;
+    const { download } = places.source;
+    if (download !== undefined && options.checksum === undefined) download.file.refusesMoves = true;
     this.#processor = new DataProcessor(places.source, places.target, options, signal);
   }
 
@@ -62,6 +67,7 @@ export class ImportAttempts {
 
   #isWorthAnother(error: unknown): boolean {
     if (this.#signal.aborted || this.#places.source.reopen === undefined) return false;
+    if (hasMoved(error)) return true;
     if (lacksRanges(error) && this.#processor.readsRanges) {
       this.#asOneStream = true;
       return true;

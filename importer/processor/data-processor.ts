@@ -51,7 +51,7 @@ export class DataProcessor {
 
   /** Whether the image is read with range requests instead of as one stream. */
   get readsRanges(): boolean {
-    return this.#context.meter.readsRanges;
+    return this.#context.source.download?.usesRanges === true;
   }
 
   /** The phases completed so far. */

@@ -4,14 +4,12 @@
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { DiskOutlet } from "../engine/disk-outlet.ts";
 import { CountedStream } from "../io/counted-stream.ts";
-import type { RandomAccess } from "../io/random-access.ts";
 import type { Phase, Progress } from "../phases.ts";
 import type { Source } from "../sources/source.ts";
 
 export class Meter {
   readonly #source: Source;
   #counted: CountedStream | undefined;
-  #remote: RandomAccess | undefined;
   #image: { readonly timed: CountedStream; readonly waitedBeforeMs: number } | undefined;
   #disk: { readonly outlet: DiskOutlet; dataBytes: number } | undefined;
 
@@ -28,10 +26,6 @@ export class Meter {
   timeImage(stream: ByteStream): ByteStream {
     this.#image = { timed: new CountedStream(stream), waitedBeforeMs: this.sourceWaitMs };
     return this.#image.timed;
-  }
-
-  watchRanges(remote: RandomAccess | undefined): void {
-    this.#remote = remote;
   }
 
   /** From now on progress counts bytes of the disk, less the holes that go through the returned outlet. */
@@ -56,21 +50,17 @@ export class Meter {
     return { phase, done: Math.min(total, bytesWritten + bytesZeroed + (ledger?.skippedBytes ?? 0)), total };
   }
 
-  get readsRanges(): boolean {
-    return this.#remote !== undefined;
-  }
-
   /** Undefined if the source is not read as a stream. */
   get streamedBytes(): number | undefined {
     return this.#source.transferred?.().bytes ?? this.#counted?.bytes;
   }
 
   get resumes(): number {
-    return (this.#source.resumes?.() ?? 0) + (this.#remote?.retries ?? 0);
+    return this.#source.resumes?.() ?? 0;
   }
 
   get sourceWaitMs(): number {
-    return this.#source.transferred?.().waitedMs ?? this.#counted?.waitedMs ?? this.#remote?.downloader?.waitedMs ?? 0;
+    return this.#source.transferred?.().waitedMs ?? this.#counted?.waitedMs ?? this.#source.download?.waitedMs ?? 0;
   }
 
   get unwrapMs(): number {

@@ -9,25 +9,19 @@ import type { Context, StateOf } from "./state.ts";
 
 /** Only a remote image with random access has a key. It is a hash, because the URL may be signed. */
 export function resumeKey({ source }: Context, state: StateOf<"stream" | "random-access">): string | undefined {
-  if (state.outcome === "stream" || source.ranges === undefined) return undefined;
-  const { place, representation } = source.ranges.spec;
+  if (state.outcome === "stream" || source.download === undefined) return undefined;
+  const { place, representation } = source.download.file;
   const { image, unwrapped } = state.input;
-  // A validator holds for one resource (RFC 9110, 8.8.1). The query is left out, since a redirect may sign it anew.
-  const { origin, pathname } = new URL(place.current);
+  // A validator holds for one resource (RFC 9110, 8.8.1).
   const facts = [
-    place.first,
-    origin,
-    pathname,
+    place.first.href,
+    place.resource,
     representation.validator,
     representation.size,
     image.format,
     image.virtualSize,
   ];
   return createHash("sha256").update(JSON.stringify(facts)).update(unwrapped.head).digest("hex");
-}
-
-export function isRedirected({ source }: Context): boolean {
-  return source.ranges?.spec.place.current !== source.ranges?.spec.place.first;
 }
 
 /** Called before the target is aborted: only an interrupt or a failing source leaves something worth continuing. */

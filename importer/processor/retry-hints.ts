@@ -15,3 +15,8 @@ export function mayRestart(error: unknown): boolean {
 export function lacksRanges(error: unknown): boolean {
   return error instanceof SourceError && error.context["ranges"] === "unusable";
 }
+
+/** Whether a redirect led to another path than before. */
+export function hasMoved(error: unknown): boolean {
+  return error instanceof SourceError && error.context["moved"] === true;
+}

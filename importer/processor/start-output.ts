@@ -10,7 +10,7 @@ import { openJobPool } from "../engine/open-job-pool.ts";
 import { ZeroRanges } from "../engine/zero-ranges.ts";
 import { throwIfInterrupted } from "../system/or-interrupted.ts";
 import { EarlyFlush } from "../targets/early-flush.ts";
-import { isRedirected, resumeKey } from "./resume.ts";
+import { resumeKey } from "./resume.ts";
 import type { Context, Input, Output, StateOf } from "./state.ts";
 
 /** Smaller image files are converted on the main thread: starting workers takes 50 ms. */
@@ -32,7 +32,7 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
   // Its errors reach the run through `fail`, and an interrupt must not wait for a slow flush.
   activities.use({ close: () => void earlyFlush?.close().catch(() => undefined) });
   const zeros = activities.use(new ZeroRanges(target, signal));
-  const samplesSource = isRedirected(context);
+  const samplesSource = context.source.download?.file.place.isPinned === true;
   const ledger =
     store &&
     new JobLedger({ store, restored, target, samplesSource, virtualSize: virtualSize ?? 0, zeros, fail: context.fail });

@@ -5,11 +5,14 @@
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { MIB } from "../../formats/bytes.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
-import { mayExpire } from "../download/signed-url.ts";
+import type { DiskFormat } from "../../formats/disk-format.ts";
+import { FormatError } from "../../formats/errors.ts";
+import type { CachedAccess } from "../download/cached-access.ts";
+import { driveParser } from "../io/drive-parser.ts";
+import { extentsAhead } from "../io/extents-ahead.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
-import { inOrder, MIN_LENGTH_FOR_RANGES, proveRanges } from "../sources/range-probe.ts";
 import type { RandomAccess } from "../io/random-access.ts";
-import type { RemoteRanges, Source } from "../sources/source.ts";
+import type { Source } from "../sources/source.ts";
 import { followReferences } from "../unwrap/follow.ts";
 import type { FollowOptions } from "../unwrap/image-directory.ts";
 import { unwrapFile, unwrapStream, wrapperOf } from "../unwrap/unwrap.ts";
@@ -18,6 +21,9 @@ import type { Unwrapped, UnwrapOptions } from "../unwrap/unwrap.ts";
 /** Usually holds the first tables, each of which would cost a round trip. */
 const REMOTE_HEAD_LENGTH = MIB / 2;
 
+/** Bounds the time for reading tables in advance, which needs no request if they repeat. */
+const MAX_EXTENTS_AHEAD = 2 ** 20;
+
 export interface UnwrapSourceOptions extends UnwrapOptions {
   /** Every byte must be read in order, for a checksum. */
   readonly inOrder: boolean;
@@ -25,8 +31,6 @@ export interface UnwrapSourceOptions extends UnwrapOptions {
   readonly follow?: FollowOptions | undefined;
   /** Set after range requests have failed. */
   readonly asOneStream: boolean;
-  /** Receives the remote file, which the caller must close even during a read; or undefined if ranges are unusable. */
-  readonly opened: (remote: RandomAccess | undefined) => void;
   /** Wraps the stored bytes if they are read as a stream. */
   readonly passing: (stream: ByteStream) => ByteStream;
 }
@@ -34,11 +38,10 @@ export interface UnwrapSourceOptions extends UnwrapOptions {
 /** @throws FormatError, SourceError */
 export async function unwrapSource(source: Source, given: UnwrapSourceOptions): Promise<Unwrapped> {
   const options = { ...given, name: source.name, verbatim: source.isGuestDisk === true };
-  const { asOneStream, passing, opened } = options;
-  const randomAccess = async (): Promise<RandomAccess | undefined> =>
-    source.file ?? (await proveRanges(source, new Uint8Array(0), opened));
-  const streamed = (stream: ByteStream): Promise<Unwrapped> =>
-    unwrapStream(passing(stream), options, asOneStream ? undefined : randomAccess);
+  const { asOneStream, passing } = options;
+  const { download } = source;
+  const randomAccess = async (): Promise<RandomAccess | undefined> => source.file ?? (await download?.index());
+  const streamed = (stream: ByteStream): Promise<Unwrapped> => unwrapStream(passing(stream), options, randomAccess);
 
   if (!options.inOrder && source.file !== undefined) {
     const unwrapped = await unwrapFile(source.file, options, passing);
@@ -47,23 +50,31 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
       ? unwrapped
       : await followReferences(unwrapped, source.path, follow);
   }
-  if (asOneStream || source.ranges === undefined || (source.size ?? 0) < MIN_LENGTH_FOR_RANGES)
-    return await streamed(source.stream());
-  if (outlivesUrl(source.ranges)) return await streamed(source.stream());
+  if (asOneStream || download?.prefersRanges !== true) return await streamed(source.stream());
   const { unchecked = source.stream(), check = (bytes: ByteStream) => bytes } = source.integrity ?? {};
-  if (options.inOrder) return await streamed(check(await inOrder(source, unchecked, opened)));
-  const isPartial = source.ranges.http.firstLength !== undefined;
+  if (options.inOrder) return await streamed(check(download.inOrder(unchecked)));
   const { head, stream } = await PeekedStream.peek(unchecked, HEAD_LENGTH);
-  if (wrapperOf(head, options) !== undefined) return await streamed(check(await inOrder(source, stream, opened)));
-  const first = isPartial ? { head, stream } : await PeekedStream.peek(stream, REMOTE_HEAD_LENGTH);
-  const file = await proveRanges(source, first.head, opened);
-  if (file === undefined) return await streamed(check(first.stream));
-  if (isPartial) await stream.close();
-  else file.downloader?.adopt(first.stream);
-  return await unwrapFile(file, options);
+  if (wrapperOf(head, options) !== undefined) return await streamed(check(download.inOrder(stream)));
+  const first = download.isPartial ? { head, stream } : await PeekedStream.peek(stream, REMOTE_HEAD_LENGTH);
+  const unwrapped = await download.tryRanges(first, async (file, downloader) => {
+    const opened = await unwrapFile(file, options);
+    // Any query may be a signature that expires. Once the tables are here, the first GET can bring all the rest.
+    downloader.hasTables = !download.isPartial && download.file.place.first.search !== "";
+    if (downloader.hasTables) await cacheTables(opened.format, file);
+    return opened;
+  });
+  return unwrapped ?? (await streamed(check(first.stream)));
 }
 
-/** Nothing can renew a URL that the user signed, so the first request has to bring everything. */
-function outlivesUrl({ http, spec }: RemoteRanges): boolean {
-  return http.firstLength === undefined && mayExpire(new URL(spec.place.first), spec.representation.size, Date.now());
+/** @throws SourceError; a damaged image is reported when it is read in earnest */
+async function cacheTables(format: DiskFormat, file: CachedAccess): Promise<void> {
+  let count = 0;
+  try {
+    for await (const extents of extentsAhead(await driveParser(format.open(file.size), file), file)) {
+      count += extents.length;
+      if (file.isAlmostFull || count > MAX_EXTENTS_AHEAD) return;
+    }
+  } catch (error) {
+    if (!(error instanceof FormatError)) throw error;
+  }
 }

@@ -7,8 +7,8 @@ import { systemPace } from "../http/pace.ts";
 import type { Pace } from "../http/pace.ts";
 import { Place } from "../http/place.ts";
 import type { AnswerHeaders } from "../http/representation.ts";
-import { rangeSpecOf } from "../download/range-reader.ts";
-import { ResumingStream } from "../download/resuming-reader.ts";
+import { Download } from "../download/download.ts";
+import { ResumingReader } from "../download/resuming-reader.ts";
 import { closeOnFailure } from "../system/or-interrupted.ts";
 import type { ServiceCredentials } from "./service-credentials.ts";
 import { serviceAuthorizer } from "./service-credentials.ts";
@@ -18,27 +18,29 @@ import { versionOf } from "../http/representation.ts";
 export interface HttpSource extends Source {
   /** The headers of the first response. */
   readonly headers: AnswerHeaders;
+  readonly download: Download;
 }
 
 /** @throws SourceError if the request fails, UsageError for another scheme */
 export async function openHttp(url: string, client: HttpClient): Promise<HttpSource> {
   const place = Place.parse(url);
-  const resuming = await ResumingStream.open(client, place);
-  const spec = rangeSpecOf(place, resuming.representation);
+  const first = await ResumingReader.open(client, place);
+  const { file, headers } = first;
+  const download = new Download(first);
   return {
     name: place.name,
     path: undefined,
-    size: resuming.representation.size,
+    size: file.representation.size,
     file: undefined,
-    ranges: spec === undefined ? undefined : { http: client.options, spec },
-    contentType: resuming.representation.contentType,
-    version: resuming.headers.get("x-goog-generation") ?? versionOf(resuming.representation),
-    headers: resuming.headers,
-    stream: () => resuming,
-    resumes: () => resuming.resumes,
+    download,
+    contentType: file.representation.contentType,
+    version: headers.get("x-goog-generation") ?? versionOf(file.representation),
+    headers,
+    stream: () => first,
+    resumes: () => file.resumes,
     warnings: () => client.warnings.map((message) => ({ code: "CERTIFICATES_LEFT_OUT", message })),
     reopen: () => openHttp(url, client),
-    close: () => resuming.close(),
+    close: () => download.close(),
   };
 }
 
@@ -61,7 +63,6 @@ export async function openUrl(url: string, options: UrlOptions): Promise<HttpSou
   const source = await closeOnFailure(client, options.signal, () => openHttp(url, client));
   return {
     ...source,
-    ranges: source.ranges && { ...source.ranges, credentials: options.service },
     reopen: () => openUrl(url, options),
     close() {
       source.close();

@@ -1,17 +1,13 @@
 /**
- * Credentials of S3, GCS and registries as plain data, from which each thread builds an Authorizer that renews them.
+ * Credentials of S3 and GCS, and the Authorizer that renews them.
  */
 import type { AgentSettings } from "../http/agents.ts";
 import type { Authorizer } from "../http/authorization.ts";
 import type { GoogleToken } from "./gcs/google-token.ts";
-import type { RegistryAccess } from "./oci/token-auth.ts";
 import type { AwsSigning } from "./s3/aws-authorizer.ts";
 
 /** Holds secrets. */
-export type ServiceCredentials =
-  | ({ readonly kind: "aws" } & AwsSigning)
-  | ({ readonly kind: "google" } & GoogleToken)
-  | ({ readonly kind: "registry" } & RegistryAccess);
+export type ServiceCredentials = ({ readonly kind: "aws" } & AwsSigning) | ({ readonly kind: "google" } & GoogleToken);
 
 /**
  * The service's library is loaded with the first request.
@@ -36,10 +32,6 @@ async function load(credentials: ServiceCredentials, network: AgentSettings, now
     const { AwsAuthorizer } = await import("./s3/aws-authorizer.ts");
     return new AwsAuthorizer(credentials, network, now);
   }
-  if (credentials.kind === "google") {
-    const { GoogleAuthorizer } = await import("./gcs/google-token.ts");
-    return new GoogleAuthorizer(credentials, network, now);
-  }
-  const { TokenAuth } = await import("./oci/token-auth.ts");
-  return new TokenAuth(credentials, network);
+  const { GoogleAuthorizer } = await import("./gcs/google-token.ts");
+  return new GoogleAuthorizer(credentials, network, now);
 }

@@ -3,15 +3,8 @@
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { Warning } from "../../formats/disk-format.ts";
-import type { HttpRanges } from "../download/remote-file.ts";
+import type { Download } from "../download/download.ts";
 import type { RandomAccess } from "../io/random-access.ts";
-import type { ServiceCredentials } from "./service-credentials.ts";
-
-/** An image that can be read in ranges over the network. It holds secrets. */
-export interface RemoteRanges extends HttpRanges {
-  /** Replace `http.auth`. */
-  readonly credentials?: ServiceCredentials | undefined;
-}
 
 export interface Source {
   /** Safe to show: no credentials, no query string. */
@@ -22,8 +15,8 @@ export interface Source {
   readonly size: number | undefined;
   /** Undefined if the source is a stream. */
   readonly file: RandomAccess | undefined;
-  /** Remote random access for a source without `file`. It is untested; the stream is the fallback. */
-  readonly ranges?: RemoteRanges | undefined;
+  /** Of a source whose stream is the body of a GET: the other ways to read it. */
+  readonly download?: Download;
   /** A hypervisor serves the guest's own bytes, which may start like any image. */
   readonly isGuestDisk?: boolean;
   /** The Content-Type of an HTTP response. */
@@ -47,7 +40,7 @@ export interface Source {
    */
   stream(): ByteStream;
   /**
-   * `stream()` split into its bytes and its check, for data that arrives partly by `ranges`. Undefined without a check.
+   * `stream()` split into its bytes and its check, for data that arrives partly by range requests. Undefined without a check.
    */
   readonly integrity?: { readonly unchecked: ByteStream; readonly check: (bytes: ByteStream) => ByteStream };
   /** Called before the disk is committed: confirms that the transfer was complete. @throws SourceError */

@@ -99,7 +99,7 @@ describe("reported cases of HTTP", { skip: requireTools("nginx", "openssl", "qem
       assert.equal(poured.result?.resumes, 3);
       assert.deepEqual(
         server.requests.map(({ headers }) => headers.range),
-        [undefined, "bytes=100000-", "bytes=200000-", "bytes=300000-"],
+        [undefined, ...[100_000, 200_000, 300_000].map((start) => `bytes=${start}-${bytes.length - 1}`)],
       );
       assert.equal(server.served(), bytes.length, "no byte twice");
     });

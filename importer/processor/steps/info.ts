@@ -61,7 +61,6 @@ async function openInput(context: Context, unwrapping: UnwrapOptions): Promise<I
     inOrder: options.checksum !== undefined || options.unpackInto !== undefined,
     asOneStream: options.asOneStream === true,
     follow: options.follow === true ? { resources: inputs, target: target.name } : undefined,
-    opened: (remote) => meter.watchRanges(activities.use(remote)),
     passing(stream) {
       const counted = meter.countSource(activities.use(stream));
       checksummed = options.checksum && new ChecksummedStream(counted, options.checksum);

@@ -2,7 +2,7 @@
  * Gets access tokens for Google Cloud Storage from a credentials file (service account or user), else from ambient
  * credentials (gcloud login, federated identity, metadata service).
  *
- * A token is plain data for worker threads. Each thread renews it shortly before it expires, or when it is rejected.
+ * A token is renewed shortly before it expires, or when it is rejected.
  */
 import fs from "node:fs";
 import type { Agent } from "node:http";

@@ -6,7 +6,8 @@
  */
 import { asRead } from "../../../formats/byte-stream.ts";
 import type { ByteStream } from "../../../formats/byte-stream.ts";
-import type { RangeReader } from "../../download/range-reader.ts";
+import type { RemoteFile } from "../../download/remote-file.ts";
+import { ResumingReader } from "../../download/resuming-reader.ts";
 import { PieceQueue } from "../../io/piece-queue.ts";
 import type { DataRun, DiskExtents } from "./extents.ts";
 
@@ -17,7 +18,7 @@ const PIECE_LENGTH = 2 * 1024 * 1024;
 const MAX_AT_ONCE = 4;
 
 export class ExtentStream implements ByteStream {
-  readonly #reader: RangeReader;
+  readonly #file: RemoteFile;
   readonly #size: number;
   readonly #wanted: Iterator<DataRun>;
   readonly #pieces: PieceQueue;
@@ -26,8 +27,8 @@ export class ExtentStream implements ByteStream {
   #fetched = 0;
 
   /** @param connections the server's limit on concurrent readers */
-  constructor(reader: RangeReader, { size, runs }: DiskExtents, connections: number) {
-    this.#reader = reader;
+  constructor(file: RemoteFile, { size, runs }: DiskExtents, connections: number) {
+    this.#file = file;
     this.#size = size;
     this.#wanted = piecesOf(runs);
     const atOnce = Math.max(1, Math.min(connections, MAX_AT_ONCE));
@@ -76,7 +77,7 @@ export class ExtentStream implements ByteStream {
   }
 
   async #fetch({ start, end }: DataRun): Promise<Uint8Array> {
-    const bytes = await this.#reader.readRange(start, end - start, this.#closing.signal);
+    const bytes = await new ResumingReader(this.#file, start, end).readAll(this.#closing.signal);
     this.#fetched += bytes.length;
     return bytes;
   }

@@ -11,9 +11,8 @@ import { parseContentRange } from "../../http/content-range.ts";
 import { readDocument } from "../../http/document.ts";
 import type { HttpClient } from "../../http/http-client.ts";
 import type { Place } from "../../http/place.ts";
-import { RangeReader } from "../../download/range-reader.ts";
 import { representationOf } from "../../http/representation.ts";
-import { ResumingStream } from "../../download/resuming-reader.ts";
+import { ResumingReader } from "../../download/resuming-reader.ts";
 import { ExtentStream } from "./extent-stream.ts";
 import { clipExtents, MAX_LIST_LENGTH, parseExtents } from "./extents.ts";
 import type { DiskExtents } from "./extents.ts";
@@ -50,25 +49,25 @@ export async function openServedDisk(client: HttpClient, place: Place): Promise<
   const extents = abilities.extents ? await askExtents(client, place) : undefined;
   const size = extents === undefined ? undefined : await askSize(client, place, extents.size);
   if (extents === undefined || size === undefined) return await openWhole(client, place);
-  const reader = new RangeReader(client, { place: place.spec, representation: { ...UNVOUCHED, size } });
+  const file = { client, place, representation: { ...UNVOUCHED, size }, resumes: 0 };
   const clipped = clipExtents(extents, size);
-  const stream = new ExtentStream(reader, clipped, abilities.readers);
+  const stream = new ExtentStream(file, clipped, abilities.readers);
   return {
     size: clipped.size,
     stream,
     fetched: () => stream.fetched,
     touch: async () => {
-      await reader.readRange(0, TOUCH_LENGTH);
+      await new ResumingReader(file, 0, Math.min(size, TOUCH_LENGTH)).readAll();
     },
-    resumes: () => reader.retries,
+    resumes: () => file.resumes,
   };
 }
 
 const UNVOUCHED = representationOf({ get: () => null }, 0);
 
 async function openWhole(client: HttpClient, place: Place): Promise<ServedDisk> {
-  const stream = await ResumingStream.open(client, place);
-  return { size: stream.representation.size, stream, resumes: () => stream.resumes };
+  const stream = await ResumingReader.open(client, place);
+  return { size: stream.file.representation.size, stream, resumes: () => stream.file.resumes };
 }
 
 async function askAbilities(client: HttpClient, place: Place): Promise<Abilities> {

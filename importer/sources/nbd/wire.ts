@@ -52,7 +52,7 @@ export class Wire {
     try {
       if ((await readFully(this.#reader, bytes)) === bytes.length) return;
     } catch (error) {
-      if (this.#reader.stalled) {
+      if (this.#reader.stalledMs !== undefined) {
         const message = `${this.name} timed out: no data for ${this.#limitMs / 1000} seconds`;
         throw new SourceError("SOURCE_UNAVAILABLE", message, { context: { stalled: true } });
       }

@@ -12,12 +12,9 @@ import type { Document } from "../../http/document.ts";
 import { HttpClient } from "../../http/http-client.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
 import { Place } from "../../http/place.ts";
-import { rangeSpecOf } from "../../download/range-reader.ts";
-import { ResumingStream } from "../../download/resuming-reader.ts";
-import type { RandomAccess } from "../../io/random-access.ts";
+import { Download } from "../../download/download.ts";
+import { ResumingReader } from "../../download/resuming-reader.ts";
 import { closeOnFailure } from "../../system/or-interrupted.ts";
-import { inOrder } from "../range-probe.ts";
-import type { RemoteRanges } from "../source.ts";
 import { checkContent } from "./content-digest.ts";
 import type { ContentDigest } from "./content-digest.ts";
 import type { ImageStore, StoredBlob } from "./image-store.ts";
@@ -45,22 +42,15 @@ const STATUSES = [200, 400, 401, 403, 404];
 export class RegistryStore implements ImageStore {
   readonly #reference: RegistryReference;
   readonly #client: HttpClient;
-  readonly #auth: TokenAuth;
   readonly #origin: string;
   readonly #asOneStream: boolean;
 
   private constructor(
     reference: RegistryReference,
-    {
-      client,
-      auth,
-      origin,
-      asOneStream,
-    }: { client: HttpClient; auth: TokenAuth; origin: string; asOneStream: boolean },
+    { client, origin, asOneStream }: { client: HttpClient; origin: string; asOneStream: boolean },
   ) {
     this.#reference = reference;
     this.#client = client;
-    this.#auth = auth;
     this.#origin = origin;
     this.#asOneStream = asOneStream;
   }
@@ -75,7 +65,7 @@ export class RegistryStore implements ImageStore {
     const client = new HttpClient({ ...http, asRegistry: true }, undefined, auth);
     return await closeOnFailure(client, options.signal, async () => {
       const scheme = !allowsPlain ? "https" : reference.isPlain ? "http" : await detectScheme(client, reference.host);
-      return new RegistryStore(reference, { client, auth, origin: `${scheme}://${reference.host}`, asOneStream });
+      return new RegistryStore(reference, { client, origin: `${scheme}://${reference.host}`, asOneStream });
     });
   }
 
@@ -101,12 +91,10 @@ export class RegistryStore implements ImageStore {
   async blob({ digest }: Descriptor): Promise<StoredBlob> {
     const place = this.#blobPlace(digest);
     try {
-      const first = await ResumingStream.open(this.#client, place);
-      let remote: RandomAccess | undefined;
+      const first = await ResumingReader.open(this.#client, place);
       // The digest needs the bytes in order, even if several ranges fetch them.
-      const source = { name: place.name, ranges: this.#asOneStream ? undefined : this.#ranges(first, place) };
-      const stream = await inOrder(source, first, (file) => (remote = file));
-      return { stream, resumes: () => first.resumes + (remote?.retries ?? 0) };
+      const stream = this.#asOneStream ? first : new Download(first).inOrder(first);
+      return { stream, resumes: () => first.file.resumes };
     } catch (error) {
       throw this.#blobFailure(error, digest);
     }
@@ -135,12 +123,6 @@ export class RegistryStore implements ImageStore {
     if (answer.status !== 200) throw this.#failure(`manifest ${version}`, answer);
     if (digest !== undefined) checkContent(answer.bytes, digest, `manifest ${version}`);
     return answer.bytes;
-  }
-
-  #ranges(stream: ResumingStream, place: Place): RemoteRanges | undefined {
-    const spec = rangeSpecOf(place, stream.representation);
-    if (spec === undefined) return undefined;
-    return { http: this.#client.options, spec, credentials: { kind: "registry", ...this.#auth.access } };
   }
 
   #blobPlace(digest: ContentDigest): Place {

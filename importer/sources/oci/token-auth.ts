@@ -1,8 +1,8 @@
 /**
  * Registry authentication: anonymous, basic, or a bearer token from a token endpoint.
  *
- * The registry's first 401 selects the scheme. Tokens last a few minutes; if one is rejected mid-transfer, each thread
- * fetches a new one and continues. The registry chooses the token endpoint, so credentials go there only over https,
+ * The registry's first 401 selects the scheme. Tokens last a few minutes; if one is rejected mid-transfer, a new one
+ * is fetched. The registry chooses the token endpoint, so credentials go there only over https,
  * unless plain HTTP is allowed for the registry itself.
  * @see distribution, "Token Authentication Specification", "OAuth2 Token Authentication"
  */
@@ -25,7 +25,7 @@ export type RegistryLogin =
   /** Stored by a login instead of a password. It can only be exchanged for tokens. */
   | { readonly kind: "identity-token"; readonly token: string };
 
-/** Plain data, so that threads can renew the token themselves. It holds secrets. */
+/** It holds secrets. */
 export interface RegistryAccess {
   /** The repository in the token's scope. */
   readonly repository: string;
@@ -50,11 +50,6 @@ export class TokenAuth implements Authorizer {
   constructor(access: RegistryAccess, network: AgentSettings) {
     this.#access = access;
     this.#network = network;
-  }
-
-  /** Includes the current Authorization header. */
-  get access(): RegistryAccess {
-    return this.#access;
   }
 
   headers(): Promise<readonly (readonly [name: string, value: string])[]> {

@@ -2,47 +2,54 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { describe, it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { bytesStream } from "../../../formats/byte-stream.ts";
-import type { ByteStream } from "../../../formats/byte-stream.ts";
 import { MIB } from "../../../formats/bytes.ts";
-import { Interrupted } from "../../../importer/errors.ts";
+import { Connections } from "../../../importer/download/connections.ts";
 import { DownloadStream } from "../../../importer/download/download-stream.ts";
 import { Downloader } from "../../../importer/download/downloader.ts";
-import { endOf } from "../../../importer/download/response-cursor.ts";
-import type { Span } from "../../../importer/download/response-cursor.ts";
+import { ResumingReader } from "../../../importer/download/resuming-reader.ts";
+import { Interrupted } from "../../../importer/errors.ts";
+import { Place } from "../../../importer/http/place.ts";
+import { endOf } from "../../../importer/io/pieces.ts";
+import type { Span } from "../../../importer/io/pieces.ts";
 import { dice } from "../../support/damage.ts";
-import { readAll } from "../../support/http-client.ts";
+import { readAll, withClient } from "../../support/http-client.ts";
+import { withServer } from "../../support/misbehaving-server.ts";
+import type { ServerSettings } from "../../support/misbehaving-server.ts";
+import { until } from "../../support/start-decant.ts";
 
 const BYTES = randomBytes(20 * MIB + 123);
 
-/** A file whose responses come in pieces of chance. @param onRead may change the connections, or throw */
-function remote(onRead: (downloader: Downloader) => void = () => undefined, roll = dice(1)) {
-  const requests: Span[] = [];
-  const bodyOf = (span: Span): ByteStream => {
-    const bytes = bytesStream(BYTES.subarray(span.offset, endOf(span)));
-    let isClosed = false;
-    return {
-      async read(into) {
-        for (let turns = roll(3); turns >= 0; turns--) await nextTurn();
-        if (isClosed) throw new Interrupted();
-        onRead(downloader);
-        return await bytes.read(into.subarray(0, 1 + roll(400_000)));
-      },
-      close: () => void (isClosed = true),
-    };
-  };
-  const open = (span: Span) => bodyOf(requests[requests.push(span) - 1] as Span);
-  const downloader: Downloader = new Downloader({
-    size: BYTES.length,
-    open,
-    withRange: (span, use) => use(open(span)),
-    tryRange: () => Promise.reject(new Error("refused")),
-  });
-  downloader.adopt(bodyOf({ offset: 0, length: BYTES.length }));
-  return { size: BYTES.length, downloader, requests, close: () => downloader.close() };
+interface Remote {
+  readonly downloader: Downloader;
+  /** The ranges that were requested after the first GET. */
+  readonly requests: () => Span[];
+  /** Advances the client's clock. */
+  readonly pass: (ms: number) => Promise<void>;
 }
 
-async function assertDownloads(downloader: Downloader, pieces: readonly Span[]): Promise<void> {
+/** The tuner is held back, so that only the test changes the number of connections. */
+function withRemote(settings: Partial<ServerSettings>, use: (remote: Remote) => Promise<void>): Promise<void> {
+  return withServer({ bytes: BYTES, etag: '"1"', ...settings }, (server) =>
+    withClient({}, async (client) => {
+      const first = await ResumingReader.open(client, Place.parse(server.origin));
+      const downloader = new Downloader(new Connections(first, first, BYTES.length), BYTES.length);
+      downloader.sample = () => Promise.reject(new Interrupted());
+      const requests = () =>
+        server.requests.slice(1).map(({ headers }) => {
+          const [start = 0, last = 0] = headers.range?.match(/\d+/g)?.map(Number) ?? [];
+          return span(start, last + 1 - start);
+        });
+      const pass = (ms: number) => client.pace.delay(ms, new AbortController().signal);
+      await use({ downloader, requests, pass }).finally(() => downloader.close());
+    }),
+  );
+}
+
+async function assertDownloads(
+  downloader: Downloader,
+  pieces: readonly Span[],
+  onPiece = (): void => undefined,
+): Promise<void> {
   const taken = new Set<Span>();
   await downloader.download(pieces.values(), {
     window: 8 * MIB,
@@ -53,6 +60,7 @@ async function assertDownloads(downloader: Downloader, pieces: readonly Span[]):
       await fill(into);
       assert.ok(into.equals(BYTES.subarray(piece.offset, endOf(piece))), JSON.stringify(piece));
       taken.add(piece);
+      onPiece();
     },
   });
   assert.equal(taken.size, pieces.length);
@@ -60,35 +68,79 @@ async function assertDownloads(downloader: Downloader, pieces: readonly Span[]):
 
 const span = (offset: number, length: number): Span => ({ offset, length });
 
+const mebibytes = (from: number, to: number): Span[] =>
+  Array.from({ length: to - from }, (_, index) => span((from + index) * MIB, MIB));
+
 describe("Downloader", () => {
-  it("stays on the first response over short gaps and overlaps, and seeks with one request per run", async () => {
-    const { downloader, requests } = remote();
-    await assertDownloads(downloader, [span(1000, MIB), span(MIB - 9000, MIB), span(2.5 * MIB, 1000)]);
-    await assertDownloads(downloader, [span(2.5 * MIB + 500, MIB)]);
-    assert.deepEqual(requests, []);
-    await assertDownloads(downloader, [span(9 * MIB, MIB), span(10 * MIB, MIB), span(0, 10)]);
-    assert.deepEqual(requests, [span(9 * MIB, 2 * MIB), span(0, 10)]);
-  });
+  it("stays on the first response over short gaps and overlaps, and seeks with one request per run", () =>
+    withRemote({}, async ({ downloader, requests }) => {
+      await assertDownloads(downloader, [span(1000, MIB), span(MIB - 9000, MIB), span(2.5 * MIB, 1000)]);
+      await assertDownloads(downloader, [span(2.5 * MIB + 500, MIB)]);
+      assert.deepEqual(requests(), []);
+      await assertDownloads(downloader, [span(9 * MIB, MIB), span(10 * MIB, MIB), span(0, 10)]);
+      assert.deepEqual(requests(), [span(9 * MIB, 2 * MIB), span(0, 10)]);
+    }));
 
-  it("does not read through the gaps between scattered clusters", async () => {
-    const { downloader, requests } = remote();
-    const pieces = Array.from({ length: 30 }, (_, index) => span(2 * MIB + index * 600_000, 65_536));
-    await assertDownloads(downloader, pieces);
-    assert.deepEqual(requests, pieces);
-  });
+  it("does not read through the gaps between scattered clusters", () =>
+    withRemote({}, async ({ downloader, requests }) => {
+      const pieces = Array.from({ length: 30 }, (_, index) => span(2 * MIB + index * 600_000, 65_536));
+      await assertDownloads(downloader, pieces);
+      assert.deepEqual(requests(), pieces);
+    }));
 
-  it("gives each of several connections a long segment", async () => {
-    const { downloader, requests } = remote();
-    downloader.connections = 4;
-    await assertDownloads(
-      downloader,
-      Array.from({ length: 8 }, (_, index) => span(index * MIB, MIB)),
-    );
-    assert.deepEqual(
-      requests,
-      [2, 4, 6].map((at) => span(at * MIB, 2 * MIB)),
-    );
-  });
+  it("gives each of several connections a long segment", () =>
+    withRemote({}, async ({ downloader, requests }) => {
+      downloader.connections = 4;
+      await assertDownloads(downloader, mebibytes(0, 8));
+      assert.deepEqual(
+        requests().sort((a, b) => a.offset - b.offset),
+        [2, 4, 6].map((at) => span(at * MIB, 2 * MIB)),
+      );
+    }));
+
+  for (const [what, refusal] of Object.entries({
+    403: { status: 403 },
+    429: { status: 429 },
+    503: { status: 503 },
+    "a reset": { hangsUp: true },
+    "the whole file": { ignoresRange: true },
+    "an early cut": { cutAfter: 1000 },
+  })) {
+    for (const accepted of [0, 4]) {
+      it(`finishes on the first GET if ranges get ${what} after ${accepted} have worked`, () =>
+        withRemote(
+          { misdeed: (number) => (number > 1 + accepted ? refusal : undefined) },
+          async ({ downloader, requests }) => {
+            downloader.connections = 4;
+            await assertDownloads(downloader, [...mebibytes(0, 14), ...mebibytes(18, 20)]);
+            // A reset of a kept connection is repeated on a new one.
+            assert.ok(requests().length <= 2 * accepted + 4, `${requests().length} requests`);
+          },
+        ));
+    }
+  }
+
+  it("uses extra connections again a while after a refusal", () =>
+    withRemote(
+      { misdeed: (number) => (number === 2 ? { status: 503 } : undefined) },
+      async ({ downloader, requests, pass }) => {
+        await assertDownloads(downloader, [span(3 * MIB, MIB), span(7 * MIB, MIB)]);
+        await pass(5000);
+        await assertDownloads(downloader, [span(15 * MIB, MIB)]);
+        assert.deepEqual(requests(), [span(3 * MIB, MIB), span(15 * MIB, MIB)]);
+      },
+    ));
+
+  it("renews an idle main connection, which then outlasts the link", () =>
+    withRemote(
+      { misdeed: (number) => [{ cutAfter: MIB }, {}, {}][number - 1] ?? { status: 403 } },
+      async ({ downloader, requests, pass }) => {
+        await assertDownloads(downloader, [span(5 * MIB, MIB)]);
+        await pass(20_000);
+        await assertDownloads(downloader, [span(9 * MIB, MIB), span(15 * MIB, MIB)]);
+        assert.deepEqual(requests(), [span(5 * MIB, MIB), span(9 * MIB, BYTES.length - 9 * MIB), span(15 * MIB, MIB)]);
+      },
+    ));
 
   for (let seed = 1; seed <= 12; seed++) {
     it(`delivers the right bytes whenever the number of connections changes, seed ${seed}`, async () => {
@@ -103,26 +155,35 @@ describe("Downloader", () => {
         offset = (start % (19 * MIB)) + length;
         return span(offset - length, length);
       });
-      await assertDownloads(remote(change, roll).downloader, pieces);
-      assert.ok((await readAll(new DownloadStream(remote(change, roll)))).equals(BYTES));
+      const misdeed = (number: number) =>
+        seed % 2 === 0 && number > 1 && roll(10) === 0 ? { status: 503 } : undefined;
+      await withRemote({ misdeed }, ({ downloader }) => assertDownloads(downloader, pieces, () => change(downloader)));
+      await withRemote({ misdeed }, async ({ downloader }) => {
+        const stream = new DownloadStream(downloader);
+        const read = (into: Uint8Array) => {
+          if (roll(8) === 0) change(downloader);
+          return stream.read(into);
+        };
+        assert.ok((await readAll({ read, close: () => undefined })).equals(BYTES));
+      });
     });
   }
 });
 
 describe("DownloadStream", () => {
-  it("reads no further ahead than its window", async () => {
-    const file = remote();
-    file.downloader.connections = 8;
-    const stream = new DownloadStream(file);
-    for (let turns = 0; turns < 1000; turns++) await nextTurn();
-    assert.equal(Math.max(...file.requests.map(endOf)), 16 * MIB);
-    stream.close();
-    assert.throws(() => void stream.read(new Uint8Array(1)), Interrupted);
-  });
+  it("reads no further ahead than its window", () =>
+    withRemote({}, async ({ downloader, requests }) => {
+      downloader.connections = 8;
+      const stream = new DownloadStream(downloader);
+      await until(() => requests().length >= 7);
+      for (let turns = 0; turns < 1000; turns++) await nextTurn();
+      assert.equal(Math.max(...requests().map(endOf)), 16 * MIB);
+      stream.close();
+      assert.throws(() => void stream.read(new Uint8Array(1)), Interrupted);
+    }));
 
-  it("fails as a response does", async () => {
-    let reads = 0;
-    const file = remote(() => assert.ok(++reads < 20, "cut"));
-    await assert.rejects(readAll(new DownloadStream(file)), /cut/);
-  });
+  it("fails as a response does", () =>
+    withRemote({ misdeed: (number) => (number === 1 ? { cutAfter: 3 * MIB } : { status: 404 }) }, ({ downloader }) =>
+      assert.rejects(readAll(new DownloadStream(downloader)), { code: "SOURCE_NOT_FOUND" }),
+    ));
 });

@@ -1,14 +1,21 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import net from "node:net";
+import { pipeline } from "node:stream";
 import { describe, it } from "node:test";
 import { readFully } from "../../../formats/byte-stream.ts";
 import { Interrupted, SourceError } from "../../../importer/errors.ts";
 import { mayRestart } from "../../../importer/processor/retry-hints.ts";
 import { Place } from "../../../importer/http/place.ts";
-import { ResumingStream } from "../../../importer/download/resuming-reader.ts";
+import { ResumingReader } from "../../../importer/download/resuming-reader.ts";
 import { baseDisk } from "../../support/base-disk.ts";
+import { makeAuthority } from "../../support/certificates.ts";
 import { readAll, withClient } from "../../support/http-client.ts";
 import { withServer } from "../../support/misbehaving-server.ts";
-import type { MisbehavingServer, ServerSettings } from "../../support/misbehaving-server.ts";
+import type { MisbehavingServer, Misdeed, ServerSettings } from "../../support/misbehaving-server.ts";
+import { readRange } from "../../support/remote-file.ts";
+import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { requireTools } from "../../support/tools.ts";
 
 const BYTES = baseDisk(1_000_003);
 const OTHER = Buffer.from(BYTES.map((byte) => byte ^ 0xff));
@@ -25,10 +32,10 @@ interface Reading {
 async function read(settings: Partial<ServerSettings>, stallMs = 60_000): Promise<Reading> {
   return await withServer({ bytes: BYTES, etag: '"one"', ...settings }, async (server) => {
     return await withClient({ stallMs }, async (client, delays) => {
-      const stream = await ResumingStream.open(client, Place.parse(`${server.origin}/disk`));
+      const stream = await ResumingReader.open(client, Place.parse(`${server.origin}/disk`));
       const bytes = await readAll(stream);
       assert.equal(await stream.read(new Uint8Array(1)), 0, "ended is ended");
-      return { bytes, resumes: stream.resumes, size: stream.representation.size, delays, server };
+      return { bytes, resumes: stream.file.resumes, size: stream.file.representation.size, delays, server };
     });
   });
 }
@@ -48,7 +55,7 @@ function isSource(code: string, restart: boolean, words: RegExp) {
   };
 }
 
-describe("ResumingStream", () => {
+describe("ResumingReader", () => {
   it("reads a body with one request and no HEAD (N01)", async () => {
     const { bytes, resumes, size, server } = await read({
       misdeed: (_, request) => (request.method === "HEAD" ? { status: 403 } : undefined),
@@ -67,7 +74,7 @@ describe("ResumingStream", () => {
     assert.equal(resumes, 3);
     assert.deepEqual(
       server.requests.map((request) => request.headers.range),
-      [undefined, "bytes=300000-", "bytes=600000-", "bytes=900000-"],
+      [undefined, "bytes=300000-1000002", "bytes=600000-1000002", "bytes=900000-1000002"],
     );
     assert.ok(server.requests.slice(1).every((request) => request.headers["if-range"] === '"one"'));
     assert.equal(server.served(), BYTES.length, "no byte comes twice");
@@ -92,10 +99,10 @@ describe("ResumingStream", () => {
     context.mock.timers.enable({ apis: ["setTimeout"] });
     await withServer({ bytes: BYTES, etag: '"one"' }, async (server) => {
       await withClient({ stallMs: 30 }, async (client) => {
-        const stream = await ResumingStream.open(client, Place.parse(`${server.origin}/disk`));
+        const stream = await ResumingReader.open(client, Place.parse(`${server.origin}/disk`));
         context.mock.timers.tick(100);
         assert.ok((await readAll(stream)).equals(BYTES));
-        assert.deepEqual([stream.resumes, server.requests.length], [0, 1]);
+        assert.deepEqual([stream.file.resumes, server.requests.length], [0, 1]);
       });
     });
   });
@@ -170,7 +177,7 @@ describe("ResumingStream", () => {
     assert.equal(server.requests[1]?.headers["if-range"], OLD);
     const fresh = await read({ etag: undefined, lastModified: new Date().toUTCString(), ...cutting(600_000) });
     assert.equal(fresh.server.requests[1]?.headers["if-range"], undefined);
-    assert.equal(fresh.server.requests[1]?.headers.range, `bytes=${600_000 - 65_536}-`);
+    assert.equal(fresh.server.requests[1]?.headers.range, `bytes=${600_000 - 65_536}-1000002`);
   });
 
   it("lets 64 KiB come again where nothing vouches for the file", async () => {
@@ -178,10 +185,10 @@ describe("ResumingStream", () => {
       const { bytes, resumes, server } = await read({ etag, ...cutting(300_000) });
       assert.ok(bytes.equals(BYTES));
       assert.ok(resumes >= 3);
-      assert.equal(server.requests[1]?.headers.range, `bytes=${300_000 - 65_536}-`);
+      assert.equal(server.requests[1]?.headers.range, `bytes=${300_000 - 65_536}-1000002`);
     }
     const early = await read({ etag: undefined, misdeed: (number) => (number === 1 ? { cutAfter: 1000 } : undefined) });
-    assert.equal(early.server.requests[1]?.headers.range, "bytes=0-");
+    assert.equal(early.server.requests[1]?.headers.range, "bytes=0-1000002");
     assert.ok(early.bytes.equals(BYTES));
   });
 
@@ -220,6 +227,117 @@ describe("ResumingStream", () => {
     assert.ok(atEnd.bytes.equals(BYTES), "cut where it would have ended");
   });
 
+  /** A server that never states the size, and sends at most `most` bytes for a range. */
+  function withoutSize(most: number, end: Misdeed): Pick<ServerSettings, "misdeed"> {
+    return {
+      misdeed(_, { headers }) {
+        if (headers.range === undefined) return { framing: "chunked", cutAfter: 400_000 };
+        const start = Number(/\d+/.exec(headers.range)?.[0]);
+        const bytes = BYTES.subarray(start, start + most);
+        const range = `bytes ${start}-${start + bytes.length - 1}/*`;
+        return bytes.length === 0 ? end : { status: 206, bytes, headers: { "content-range": range } };
+      },
+    };
+  }
+
+  for (const etag of ['"one"', undefined]) {
+    for (const most of [30_000, 65_536, 250_000]) {
+      it(`continues ranges of ${most} bytes without a total until 416, ${etag ? "with" : "without"} a validator`, async () => {
+        for (const headers of [{ "content-range": `bytes */${BYTES.length}` }, {}]) {
+          const { bytes, resumes } = await read({ etag, ...withoutSize(most, { status: 416, headers }) });
+          assert.ok(bytes.equals(BYTES), `${bytes.length} bytes`);
+          assert.equal(resumes, 1);
+        }
+      });
+    }
+  }
+
+  it("does not take a 416 for the end if it states another size, or if no range has worked", async () => {
+    const longer = { status: 416, headers: { "content-range": "bytes */2000000" } };
+    await assert.rejects(read(withoutSize(250_000, longer)), isSource("SOURCE_CHANGED", true, /now ends before/));
+    await assert.rejects(read(withoutSize(0, { status: 416 })), isSource("SOURCE_CHANGED", true, /now ends before/));
+  });
+
+  it("asks a server with ranges whether a closed connection was the end", async () => {
+    const cut = { framing: "until-closed", cutAfter: 400_000 } as const;
+    assert.ok((await read({ misdeed: (number) => (number === 1 ? cut : undefined) })).bytes.equals(BYTES));
+  });
+
+  it("accepts 206 for a plain GET only from the first byte, and continues a short one", async () => {
+    const partial = (range: string) => (number: number) =>
+      number === 1
+        ? { status: 206, bytes: BYTES.subarray(0, 1000), headers: { "content-range": range, etag: '"one"' } }
+        : undefined;
+    assert.ok((await read({ misdeed: partial(`bytes 0-999/${BYTES.length}`) })).bytes.equals(BYTES));
+    assert.ok((await read({ misdeed: partial("bytes 0-999/*") })).bytes.equals(BYTES));
+    await assert.rejects(read({ misdeed: partial("bytes 1-1000/2000") }), isSource("SOURCE_UNAVAILABLE", false, /206/));
+  });
+
+  it("continues after a 403 from a server that still counts the old connection", async () => {
+    const { bytes } = await read({ misdeed: (number) => [{ cutAfter: 300_000 }, { status: 403 }][number - 1] });
+    assert.ok(bytes.equals(BYTES));
+  });
+
+  it("continues after a damaged TLS record", { skip: requireTools("openssl") }, () =>
+    withTemporaryFolder(async (folder) => {
+      const tls = makeAuthority(folder).issue("IP:127.0.0.1");
+      await withServer({ bytes: BYTES, etag: '"one"', tls }, async ({ origin }) => {
+        let passed = 0;
+        const relay = net.createServer((near) => {
+          const far = net.connect(Number(new URL(origin).port), "127.0.0.1");
+          far.on("data", (bytes: Buffer) => {
+            const at = 500_000 - passed;
+            if (at >= 0 && at < bytes.length) bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);
+            passed += bytes.length;
+          });
+          pipeline(near, far, near, () => undefined);
+        });
+        await once(relay.listen(0, "127.0.0.1").unref(), "listening");
+        await withClient({ trust: { folders: [], files: [`${folder}/ca.pem`], insecure: false } }, async (client) => {
+          const { port } = relay.address() as net.AddressInfo;
+          const stream = await ResumingReader.open(client, Place.parse(`https://127.0.0.1:${port}`));
+          assert.ok((await readAll(stream)).equals(BYTES));
+          assert.equal(stream.file.resumes, 1);
+        }).finally(() => relay.close());
+      });
+    }),
+  );
+
+  describe("behind a redirect whose target goes away", () => {
+    /** Every target has the same size and ETag. */
+    function redirecting(location: string, bytes: Buffer, first: Misdeed): Pick<ServerSettings, "misdeed"> {
+      return {
+        misdeed(number, { url }) {
+          if (url === "/disk") return { status: 302, headers: { location: number === 1 ? "/v1" : location } };
+          return url === "/v1" ? (number === 2 ? first : { status: 404 }) : { bytes };
+        },
+      };
+    }
+
+    for (const location of ["/v2", "/v1?release=2"]) {
+      it(`continues at ${location} only if it has the same bytes`, async () => {
+        assert.ok((await read(redirecting(location, BYTES, { cutAfter: 300_000 }))).bytes.equals(BYTES));
+        await assert.rejects(
+          read(redirecting(location, OTHER, { cutAfter: 300_000 })),
+          isSource("SOURCE_CHANGED", true, /differs/),
+        );
+      });
+
+      it(`reads a new range at ${location} only if it has the same bytes`, async () => {
+        const range = (bytes: Buffer) =>
+          withServer({ bytes: BYTES, etag: '"one"', ...redirecting(location, bytes, {}) }, ({ origin }) =>
+            withClient({}, async (client) => {
+              const first = await ResumingReader.open(client, Place.parse(`${origin}/disk`));
+              await readFully(first, new Uint8Array(100_000));
+              return await readRange(first.file, 500_000, 1000);
+            }),
+          );
+        assert.ok(BYTES.subarray(500_000, 501_000).equals(await range(BYTES)));
+        await assert.rejects(range(OTHER), isSource("SOURCE_CHANGED", true, /differs/));
+      });
+    }
+  });
+
   it("detects a body that is shorter or longer than was said", async () => {
     await assert.rejects(
       read({
@@ -236,9 +354,9 @@ describe("ResumingStream", () => {
       number === 1
         ? { cutAfter: 300_000 }
         : {
-            bytes: Buffer.concat([BYTES, OTHER]),
-            framing: "chunked" as const,
-            headers: { "content-range": "bytes 300000-1000002/1000003" },
+            status: 206,
+            bytes: Buffer.concat([BYTES.subarray(300_000), OTHER]),
+            headers: { "content-range": "bytes 300000-1000002/1000003", "content-length": undefined },
           };
     await assert.rejects(
       read({ misdeed: longer }),
@@ -246,32 +364,32 @@ describe("ResumingStream", () => {
     );
   });
 
-  it("gives up a waiting read when it is closed, and gives nothing afterwards", async () => {
+  it("gives up a waiting read when it is closed, and never reports an end afterwards", async () => {
     await withServer({ bytes: BYTES, misdeed: () => ({ stallAfter: 0 }) }, async (server) => {
       await withClient({}, async (client) => {
-        const stream = await ResumingStream.open(client, Place.parse(`${server.origin}/disk`));
+        const stream = await ResumingReader.open(client, Place.parse(`${server.origin}/disk`));
         const answer = stream.read(new Uint8Array(10));
         stream.close();
         await assert.rejects(async () => await answer, Interrupted);
         stream.close();
-        assert.equal(await stream.read(new Uint8Array(10)), 0);
+        await assert.rejects(stream.read(new Uint8Array(10)), Interrupted);
       });
     });
   });
 });
 
-describe("ResumingStream that is read for its start", () => {
+describe("ResumingReader that is read for its start", () => {
   const firstLength = 100_000;
 
   /** The first bytes, or all of them. */
   async function readPart(settings: Partial<ServerSettings>, length = Infinity): Promise<Reading> {
     return await withServer({ bytes: BYTES, etag: '"one"', ...settings }, async (server) => {
       return await withClient({ firstLength }, async (client, delays) => {
-        const stream = await ResumingStream.open(client, Place.parse(`${server.origin}/disk`));
+        const stream = await ResumingReader.open(client, Place.parse(`${server.origin}/disk`));
         const head = Buffer.alloc(Math.min(length, 50_000));
         const bytes = length === Infinity ? await readAll(stream) : head.subarray(0, await readFully(stream, head));
         stream.close();
-        return { bytes, resumes: stream.resumes, size: stream.representation.size, delays, server };
+        return { bytes, resumes: stream.file.resumes, size: stream.file.representation.size, delays, server };
       });
     });
   }

@@ -21,21 +21,20 @@ describe("Place", () => {
     assert.deepEqual([place.current.href, place.isTrusted, place.isPinned], ["http://host/a", true, false]);
   });
 
-  it("crosses to another thread", () => {
+  it("is not changed when its copy is pinned elsewhere", () => {
     const place = Place.parse("http://me:pw@host/a?b");
-    assert.equal(Place.fromSpec(structuredClone(place.spec)).isPinned, false);
-    place.pin(new URL("http://blobs/b"), false);
-    const other = Place.fromSpec(structuredClone(place.spec));
-    assert.deepEqual(other.spec, place.spec);
+    place.pin(new URL("http://blobs/b?signature"), false);
+    const other = place.copy();
     assert.deepEqual(
-      [other.name, other.current.href, other.isTrusted, other.isPinned],
-      ["http://host/a", "http://blobs/b", false, true],
+      [other.name, other.auth, other.resource, other.isTrusted],
+      ["http://host/a", place.auth, "http://blobs/b", false],
     );
+    other.pin(other.first, true);
+    assert.deepEqual([place.isPinned, other.isPinned], [true, false]);
   });
 
-  it("shows another name in the place of a secret path, in every thread", () => {
-    const place = Place.parse("https://host/images/secret", "disk 1");
-    const other = Place.fromSpec(structuredClone(place.spec));
+  it("shows another name in the place of a secret path, also as a copy", () => {
+    const other = Place.parse("https://host/images/secret", "disk 1").copy();
     assert.deepEqual([other.name, other.isSecret, other.current.pathname], ["disk 1", true, "/images/secret"]);
     assert.throws(() => Place.parse("ftp://host/secret", "disk 1"), { message: /^disk 1 is not an http/ });
   });

@@ -5,13 +5,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { inspect } from "node:util";
 import type { HttpOptions } from "../../../importer/http/http-options.ts";
-import { RangeReader } from "../../../importer/download/range-reader.ts";
 import { errorText } from "../../../importer/contract/outcome.ts";
 import { openHttp } from "../../../importer/sources/http.ts";
 import { baseDisk } from "../../support/base-disk.ts";
 import { readAll, withClient } from "../../support/http-client.ts";
 import { withProxy } from "../../support/http-proxy.ts";
-import { remoteRanges } from "../../support/remote-ranges.ts";
+import { readRange, remoteFile } from "../../support/remote-file.ts";
 import { withServer } from "../../support/misbehaving-server.ts";
 import type { Misdeed } from "../../support/misbehaving-server.ts";
 
@@ -75,8 +74,7 @@ describe("secrets", () => {
           );
           assert.ok(failure !== undefined, "it fails");
           assertSilent(failure);
-          const reader = new RangeReader(client, remoteRanges(url, BYTES.length).spec);
-          const ranged = await reader.readRange(0, BYTES.length).then(
+          const ranged = await readRange(remoteFile(client, url, BYTES.length), 0, BYTES.length).then(
             () => undefined,
             (error: unknown) => error,
           );

@@ -188,6 +188,23 @@ describe("ImportAttempts", () => {
     }
   });
 
+  it("restarts if a redirect leads to another path, although the validator and the last bytes are the same", async () => {
+    const released = Buffer.from(DISK)
+      .fill(0, 2 * MIB, 2 * MIB + 1)
+      .fill(0, 9 * MIB, 9 * MIB + 1);
+    let isReleased = false;
+    const misdeed = (_: number, { url, headers }: IncomingMessage): Misdeed => {
+      isReleased ||=
+        headers.range?.startsWith(`bytes=${6 * MIB - 65_536}-`) === true ||
+        headers.range?.startsWith(`bytes=${6 * MIB}-`) === true;
+      if (url === "/disk") return { status: 302, headers: { location: isReleased ? "/v2" : "/v1" } };
+      return url === "/v2" ? { bytes: released } : isReleased ? { status: 404 } : { cutAfter: 6 * MIB };
+    };
+    const { report, disk } = await importing({ misdeed });
+    assert.ok(disk.equals(released));
+    assert.match(restarts(report).join(), /redirects to another location$/);
+  });
+
   it("fails where the file changes again", async () => {
     const third = zlib.gzipSync(DISK, { level: 1 });
     let server: MisbehavingServer | undefined;

@@ -48,7 +48,6 @@ function optionsWith(options: Partial<UnwrapSourceOptions>, passing: () => void)
     archives: true,
     inOrder: false,
     asOneStream: false,
-    opened: () => undefined,
     passing: (stream: ByteStream) => {
       passing();
       return new CountedStream(stream);
@@ -121,11 +120,18 @@ describe("unwrapSource", () => {
     ["serves a longer file", { bytes: Buffer.alloc(6 * MIB) }, 1],
     ["answers once only (a ticket, a signed URL)", { status: 403 }, 1],
     ["has forgotten it", { status: 404 }, 1],
+    ["is busy", { status: 503 }, 1],
+    ["resets an extra connection", { hangsUp: true }, 1],
   ] as const) {
     it(`takes the first answer where the server ${what}`, async () => {
       await unwrapping(onRanges(misdeed), async (way) => await assertOneGet(way, DISK, ranges));
     });
   }
+
+  it("takes the first answer after one timeout where the server queues the range", async () => {
+    const settings = { ...onRanges({ stallAfter: 0 }), http: { stallMs: 1000 } };
+    await unwrapping(settings, async (way) => await assertOneGet(way, DISK, 1));
+  });
 
   for (const [what, settings, expected] of [
     ["is small", { bytes: DISK.subarray(0, 4 * MIB - 1) }, DISK.subarray(0, 4 * MIB - 1)],

@@ -5,7 +5,6 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { SourceError, UsageError } from "../../../importer/errors.ts";
 import type { HttpOptions } from "../../../importer/http/http-options.ts";
-import { RangeReader } from "../../../importer/download/range-reader.ts";
 import { openHttp } from "../../../importer/sources/http.ts";
 import type { HttpSource } from "../../../importer/sources/http.ts";
 import { baseDisk } from "../../support/base-disk.ts";
@@ -17,6 +16,7 @@ import { withNginx } from "../../support/nginx.ts";
 import { sourceFacts } from "../../support/source-facts.ts";
 import { withTemporaryFolder } from "../../support/temporary-folder.ts";
 import { requireTools } from "../../support/tools.ts";
+import { readRange } from "../../support/remote-file.ts";
 
 const BYTES = baseDisk(700_001);
 
@@ -58,7 +58,7 @@ describe("source: http", () => {
     const offers = async (settings: Omit<ServerSettings, "bytes">) =>
       await withSource(
         { bytes: BYTES, ...settings },
-        async (source) => await Promise.resolve(source.ranges !== undefined),
+        async (source) => await Promise.resolve(source.download.hasRanges),
       );
     assert.equal(await offers({ etag: '"one"' }), true);
     assert.equal(await offers({ etag: '"one"', misdeed: () => ({ headers: { "accept-ranges": undefined } }) }), true);
@@ -97,7 +97,7 @@ describe("source: http from nginx", { skip: requireTools("nginx", "openssl") }, 
   async function served<T>(
     server: { readonly directives?: string; readonly listen?: string; readonly url: (port: number) => string },
     options: Partial<HttpOptions>,
-    use: (source: HttpSource, log: () => string[], reader: () => RangeReader) => Promise<T>,
+    use: (source: HttpSource, log: () => string[]) => Promise<T>,
     prepare: (folder: string) => void = () => undefined,
   ): Promise<T> {
     return await withTemporaryFolder(async (folder) => {
@@ -109,12 +109,8 @@ describe("source: http from nginx", { skip: requireTools("nginx", "openssl") }, 
         const trust = { folders: [path.join(folder, "trusted")], insecure: false };
         return await withClient({ trust, ...options }, async (client) => {
           const source = await openHttp(server.url(nginx.port), client);
-          const reader = () => {
-            assert.ok(source.ranges !== undefined);
-            return new RangeReader(client, structuredClone(source.ranges.spec));
-          };
           try {
-            return await use(source, nginx.log, reader);
+            return await use(source, nginx.log);
           } finally {
             source.close();
           }
@@ -126,9 +122,9 @@ describe("source: http from nginx", { skip: requireTools("nginx", "openssl") }, 
   const plain = { url: (port: number) => `http://127.0.0.1:${port}/disk.raw` };
 
   it("streams, and reads ranges beside the stream", async () => {
-    await served(plain, {}, async (source, log, reader) => {
+    await served(plain, {}, async (source, log) => {
       assert.equal(source.size, BYTES.length);
-      assert.ok(BYTES.subarray(400_000, 500_000).equals(await reader().readRange(400_000, 100_000)));
+      assert.ok(BYTES.subarray(400_000, 500_000).equals(await readRange(source.download.file, 400_000, 100_000)));
       assert.ok((await readAll(source.stream())).equals(BYTES));
       assert.deepEqual(log().sort(), ["GET /disk.raw 200 -", "GET /disk.raw 206 bytes=400000-499999"]);
     });
@@ -143,11 +139,11 @@ describe("source: http from nginx", { skip: requireTools("nginx", "openssl") }, 
   });
 
   it("finds out that nginx serves no ranges", async () => {
-    await served({ ...plain, directives: "max_ranges 0;" }, {}, async (source, _, reader) => {
+    await served({ ...plain, directives: "max_ranges 0;" }, {}, async (source) => {
       assert.ok((await readAll(source.stream())).equals(BYTES));
-      if (source.ranges === undefined) return;
+      if (!source.download.hasRanges) return;
       await assert.rejects(
-        reader().readRange(5, 5),
+        readRange(source.download.file, 5, 5),
         (error) => error instanceof SourceError && error.code === "SOURCE_TRUNCATED",
       );
     });
@@ -181,8 +177,8 @@ describe("source: http from nginx", { skip: requireTools("nginx", "openssl") }, 
     await served(
       { directives, listen: "ssl", url },
       {},
-      async (source, _, reader) => {
-        assert.ok(BYTES.subarray(1, 1001).equals(await reader().readRange(1, 1000)));
+      async (source) => {
+        assert.ok(BYTES.subarray(1, 1001).equals(await readRange(source.download.file, 1, 1000)));
         assert.ok((await readAll(source.stream())).equals(BYTES));
       },
       prepare,

@@ -9,14 +9,11 @@ import type { ByteStream } from "../../../../formats/byte-stream.ts";
 import { DEFAULT_MEMORY_LIMIT } from "../../../../formats/codecs/codec.ts";
 import { crc32c } from "../../../../formats/crc32c.ts";
 import { SourceError } from "../../../../importer/errors.ts";
-import { HttpClient } from "../../../../importer/http/http-client.ts";
 import { defaultHttpOptions } from "../../../../importer/http/http-options.ts";
-import { RangeReader } from "../../../../importer/download/range-reader.ts";
 import { errorText } from "../../../../importer/contract/outcome.ts";
 import { openGcs } from "../../../../importer/sources/gcs/gcs.ts";
 import type { OpenGcsOptions } from "../../../../importer/sources/gcs/gcs.ts";
 import { unwrapSource } from "../../../../importer/processor/unwrap-source.ts";
-import { clientFor } from "../../../../importer/sources/http.ts";
 import { baseDisk } from "../../../support/base-disk.ts";
 import { withFakeGcs } from "../../../support/fake-gcs.ts";
 import { goProgram } from "../../../support/go-programs.ts";
@@ -26,6 +23,7 @@ import { readAll } from "../../../support/http-client.ts";
 import { withServer } from "../../../support/misbehaving-server.ts";
 import { withTemporaryFolder } from "../../../support/temporary-folder.ts";
 import { requireTools } from "../../../support/tools.ts";
+import { readRange } from "../../../support/remote-file.ts";
 
 const BYTES = baseDisk(700_001);
 
@@ -69,10 +67,8 @@ describe("source: GCS, from fake-gcs-server", { skip: fakeGcs.skip }, () => {
         assert.deepEqual([source.name, source.size], [`gs://bucket/${object}`, BYTES.length]);
         assert.match(source.headers.get("x-goog-hash") ?? "", /crc32c=/);
         assert.ok((await readAll(source.stream())).equals(BYTES));
-        assert.ok(source.ranges !== undefined);
-        const client = new HttpClient(source.ranges.http);
-        assert.ok(BYTES.subarray(9, 109).equals(await new RangeReader(client, source.ranges.spec).readRange(9, 100)));
-        client.close();
+        assert.ok(source.download.hasRanges);
+        assert.ok(BYTES.subarray(9, 109).equals(await readRange(source.download.file, 9, 100)));
         source.close();
       });
     });
@@ -116,7 +112,6 @@ describe("source: GCS", () => {
       member: undefined,
       archives: true,
       asOneStream: false,
-      opened: () => undefined,
       passing: (stream: ByteStream) => stream,
     } as const;
     for (const [bytes, told, inOrder] of [
@@ -193,10 +188,8 @@ describe("source: GCS, as somebody", { skip: requireTools("openssl") }, () => {
       const misdeed = (number: number) => (number === 2 ? { status: 401 } : undefined);
       await withServer({ bytes: BYTES, etag: '"one"', misdeed }, async (server) => {
         const source = await openGcs(`${server.origin}/b/k`, options({ credentialsFile: file, http }));
-        assert.ok(source.ranges !== undefined);
-        const client = clientFor(structuredClone({ http: source.ranges.http, service: source.ranges.credentials }));
-        await new RangeReader(client, source.ranges.spec).readRange(0, 100);
-        client.close();
+        assert.ok(source.download.hasRanges);
+        await readRange(source.download.file, 0, 100);
         source.close();
         const sent = server.requests.map(({ headers }) => headers.authorization);
         assert.deepEqual(sent, ["Bearer token-1", "Bearer token-1", "Bearer token-2"]);

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Interrupted, SourceError } from "../../../../importer/errors.ts";
 import { Place } from "../../../../importer/http/place.ts";
-import { RangeReader } from "../../../../importer/download/range-reader.ts";
 import { representationOf } from "../../../../importer/http/representation.ts";
 import { ExtentStream } from "../../../../importer/sources/imageio/extent-stream.ts";
 import { parseExtents } from "../../../../importer/sources/imageio/extents.ts";
@@ -31,9 +30,9 @@ async function withStream<T>(
   return await withServer({ bytes: DISK, ...settings }, async (server) => {
     return await withClient({ stallMs: 2000 }, async (client) => {
       const representation = { ...representationOf({ get: () => null }, 0), size: DISK.length };
-      const reader = new RangeReader(client, { place: Place.parse(`${server.origin}/t`).spec, representation });
+      const file = { client, place: Place.parse(`${server.origin}/t`), representation, resumes: 0 };
       const extents = parseExtents(Buffer.from(JSON.stringify(extentsOf(DISK))), "disk 1");
-      const stream = new ExtentStream(reader, extents, connections);
+      const stream = new ExtentStream(file, extents, connections);
       try {
         return await use(stream, server);
       } finally {

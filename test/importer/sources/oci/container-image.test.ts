@@ -147,7 +147,7 @@ describe("openContainerImage", () => {
     await withImage(buildArtifact([blob(packed, "x")]), async (name) => {
       const source = await open(name);
       assert.deepEqual([source.size, source.transferred?.(), source.environment], [packed.length, undefined, []]);
-      assert.equal(source.ranges, undefined, "nobody would see the whole to hash it");
+      assert.equal(source.download, undefined, "nobody would see the whole to hash it");
       assert.deepEqual(await readAll(source.stream()), packed);
       source.close();
     });

@@ -50,8 +50,6 @@ describe("TokenAuth", () => {
       assert.equal(await sent(auth), "Bearer t2");
       assert.equal(server.requests[0]?.path, "/token?x=1&service=the+service&scope=repository%3Aa%2Fb%3Apull");
       assert.equal(server.requests[0]?.headers.authorization, undefined);
-      const again = new TokenAuth(auth.access, defaultHttpOptions);
-      assert.equal(await sent(again), "Bearer t2");
     });
   });
 

@@ -4,10 +4,8 @@ import { inspect } from "node:util";
 import { SourceError } from "../../../../importer/errors.ts";
 import { defaultHttpOptions } from "../../../../importer/http/http-options.ts";
 import { systemPace } from "../../../../importer/http/pace.ts";
-import { RangeReader } from "../../../../importer/download/range-reader.ts";
 import { MAX_ATTEMPTS } from "../../../../importer/http/retry-delay.ts";
 import { errorText } from "../../../../importer/contract/outcome.ts";
-import { clientFor } from "../../../../importer/sources/http.ts";
 import { openS3 } from "../../../../importer/sources/s3/s3.ts";
 import type { OpenS3Options } from "../../../../importer/sources/s3/s3.ts";
 import { baseDisk } from "../../../support/base-disk.ts";
@@ -17,6 +15,7 @@ import { withServer } from "../../../support/misbehaving-server.ts";
 import type { MisbehavingServer, Misdeed, ServerSettings } from "../../../support/misbehaving-server.ts";
 import { withVersitygw } from "../../../support/versitygw.ts";
 import type { S3Service } from "../../../support/versitygw.ts";
+import { readRange } from "../../../support/remote-file.ts";
 
 const BYTES = baseDisk(700_001);
 const SECRET = "hunter2";
@@ -71,12 +70,9 @@ describe("source: S3, from versitygw", { skip: versitygw.skip }, () => {
       const source = await openS3("s3://images/disk.raw", options({ credentials, region, env }));
       assert.deepEqual([source.name, source.size, source.path], ["s3://images/disk.raw", BYTES.length, undefined]);
       assert.ok((await readAll(source.stream())).equals(BYTES));
-      assert.ok(source.ranges !== undefined);
-      const { http, spec, credentials: service } = structuredClone(source.ranges);
-      const client = clientFor({ http, service });
-      const part = await new RangeReader(client, spec).readRange(1000, 5000);
+      assert.ok(source.download.hasRanges);
+      const part = await readRange(source.download.file, 1000, 5000);
       assert.ok(BYTES.subarray(1000, 6000).equals(part));
-      client.close();
       source.close();
     });
   });
@@ -156,14 +152,12 @@ describe("source: S3", () => {
         const env = { AWS_ACCESS_KEY_ID: "key", AWS_SECRET_ACCESS_KEY: SECRET, AWS_SESSION_TOKEN: "token/+=" };
         const source = await openS3(`${server.origin}/b/k`, options({ env }));
         assert.ok((await readAll(source.stream())).equals(BYTES));
-        assert.ok(source.ranges !== undefined);
-        const client = clientFor({ http: source.ranges.http, service: source.ranges.credentials });
-        await new RangeReader(client, source.ranges.spec).readRange(5, 100);
-        client.close();
+        assert.ok(source.download.hasRanges);
+        await readRange(source.download.file, 5, 100);
         source.close();
         assert.deepEqual(
           server.requests.map(({ headers }) => headers.range),
-          [undefined, "bytes=300000-", "bytes=5-104"],
+          [undefined, `bytes=300000-${BYTES.length - 1}`, "bytes=5-104"],
         );
         for (const { headers } of server.requests) {
           assert.equal(headers["x-amz-security-token"], "token/+=");

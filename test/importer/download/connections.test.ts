@@ -1,87 +1,86 @@
 /**
- * A file over HTTP, read at random.
+ * Reads out of order, over as many connections as the server allows.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Interrupted, SourceError } from "../../../importer/errors.ts";
 import type { HttpOptions } from "../../../importer/http/http-options.ts";
-import { newRateLimit } from "../../../importer/http/rate-limit.ts";
-import type { RandomAccess } from "../../../importer/io/random-access.ts";
-import { openRemoteFile } from "../../../importer/sources/range-probe.ts";
+import { Place } from "../../../importer/http/place.ts";
+import { RateLimit } from "../../../importer/http/rate-limit.ts";
+import { Connections } from "../../../importer/download/connections.ts";
+import { ResumingReader } from "../../../importer/download/resuming-reader.ts";
 import { baseDisk } from "../../support/base-disk.ts";
+import { withClient } from "../../support/http-client.ts";
 import { withServer } from "../../support/misbehaving-server.ts";
 import type { MisbehavingServer, Misdeed, ServerSettings } from "../../support/misbehaving-server.ts";
-import { remoteRanges } from "../../support/remote-ranges.ts";
+import { remoteFile } from "../../support/remote-file.ts";
 import { until } from "../../support/start-decant.ts";
 
 const BYTES = baseDisk(1_000_003);
 
 type Settings = Partial<ServerSettings> & { readonly options?: Partial<HttpOptions> };
 
-async function withFile<T>(
-  settings: Settings,
-  use: (file: RandomAccess, server: MisbehavingServer) => Promise<T>,
-): Promise<T> {
-  const { options, ...others } = settings;
-  return await withServer({ bytes: BYTES, etag: '"one"', ...others }, async (server) => {
-    const file = await openRemoteFile("disk", remoteRanges(`${server.origin}/disk`, BYTES.length, options));
-    try {
-      return await use(file, server);
-    } finally {
-      file.close();
-    }
-  });
+type File = Connections & { readonly resumes: () => number };
+
+/** No first GET is sent. */
+async function withFile<T>(settings: Settings, use: (file: File, server: MisbehavingServer) => Promise<T>): Promise<T> {
+  const { options = {}, ...others } = settings;
+  return await withServer({ bytes: BYTES, etag: '"one"', ...others }, (server) =>
+    withClient(options, (client) => {
+      const first = new ResumingReader(remoteFile(client, `${server.origin}/disk`, BYTES.length), 0);
+      return use(
+        Object.assign(new Connections(first, first, BYTES.length), { resumes: () => first.file.resumes }),
+        server,
+      );
+    }),
+  );
 }
 
-async function read(file: RandomAccess, offset: number, length: number): Promise<void> {
+async function read(file: File, offset: number, length: number): Promise<void> {
   const into = Buffer.alloc(length, 0xa5);
-  const count = await file.readAt(into, offset);
-  assert.equal(count, Math.max(0, Math.min(length, BYTES.length - offset)));
-  assert.ok(into.subarray(0, count).equals(BYTES.subarray(offset, offset + count)));
-  assert.ok(into.subarray(count).every((byte) => byte === 0xa5));
+  await file.readAt(into, offset);
+  assert.ok(into.equals(BYTES.subarray(offset, offset + length)));
 }
 
-describe("RemoteFile", () => {
-  it("reads what is there, and fewer bytes only at its end", async () => {
+describe("Connections.readAt", () => {
+  it("reads one range after the other over one connection", async () => {
     await withFile({}, async (file, server) => {
-      assert.equal(file.size, BYTES.length);
-      for (const [offset, length] of [
-        [0, 1000],
-        [17, 600_000],
-        [BYTES.length - 10, 10],
-        [BYTES.length - 10, 100],
-      ] as const) {
-        await read(file, offset, length);
-      }
-      assert.equal(server.requests.length, 4);
-      await read(file, BYTES.length, 5);
-      await read(file, BYTES.length + 1000, 5);
-      await read(file, 3, 0);
-      assert.equal(server.requests.length, 4, "nobody is asked for what is not there");
-      assert.equal(server.connections(), 1);
-      assert.equal(file.retries, 0);
+      await read(file, 0, 1000);
+      await read(file, 17, 600_000);
+      await read(file, BYTES.length - 10, 10);
+      assert.deepEqual([server.requests.length, server.connections(), file.resumes()], [3, 1, 0]);
     });
   });
 
-  it("asks a server that has too much to do for less at once, and goes on", async () => {
-    const misdeed = (number: number): Misdeed | undefined => (number > 4 && number <= 16 ? { status: 503 } : undefined);
-    await withFile({ misdeed }, async (file, server) => {
-      await Promise.all(Array.from({ length: 16 }, (_, i) => read(file, i * 50_000, 50_000)));
-      await Promise.all(Array.from({ length: 16 }, (_, i) => read(file, i * 50_000, 50_000)));
-      assert.equal(server.requests.length, 16 + 12 + 16);
-    });
-  });
-
-  it("leaves it to one stream when a single request is too much", async () => {
-    await withFile({ misdeed: () => ({ status: 503 }) }, async (file) => {
-      await assert.rejects(read(file, 0, 1000), (error) => {
-        assert.ok(error instanceof SourceError);
-        assert.match(error.message, /returned 503/);
-        assert.deepEqual([error.context["ranges"], error.context["status"]], ["unusable", 503]);
-        return true;
+  for (const status of [403, 429, 503]) {
+    it(`uses fewer connections after ${status}, and repeats only the refused requests`, async () => {
+      const misdeed = (number: number): Misdeed | undefined => (number > 4 && number <= 16 ? { status } : undefined);
+      await withFile({ misdeed }, async (file, server) => {
+        await Promise.all(Array.from({ length: 16 }, (_, i) => read(file, i * 50_000, 50_000)));
+        await Promise.all(Array.from({ length: 16 }, (_, i) => read(file, i * 50_000, 50_000)));
+        assert.equal(server.requests.length, 16 + 12 + 16);
       });
     });
-  });
+  }
+
+  for (const status of [403, 503]) {
+    it(`leaves it to one stream if what replaces the first GET gets ${status}`, async () => {
+      const misdeed = (number: number): Misdeed | undefined => (number === 1 ? undefined : { status });
+      await withServer({ bytes: BYTES, etag: '"one"', misdeed }, ({ origin }) =>
+        withClient({}, async (client) => {
+          const first = await ResumingReader.open(client, Place.parse(origin));
+          await assert.rejects(
+            new Connections(first, first, BYTES.length).readAt(new Uint8Array(10), 500_000),
+            (error) => {
+              assert.ok(error instanceof SourceError);
+              assert.deepEqual([error.context["ranges"], error.context["status"]], ["unusable", status]);
+              return true;
+            },
+          );
+        }),
+      );
+    });
+  }
 
   it("reads many at once", async () => {
     await withFile({}, async (file, server) => {
@@ -100,7 +99,7 @@ describe("RemoteFile", () => {
         server.requests.map(({ headers }) => headers.range),
         ["bytes=0-9", "bytes=1000-200999", "bytes=71000-200999", "bytes=5-14"],
       );
-      assert.equal(file.retries, 1);
+      assert.equal(file.resumes(), 1);
     });
   });
 
@@ -109,7 +108,7 @@ describe("RemoteFile", () => {
     await withFile({ misdeed }, async (file, server) => {
       await read(file, 0, 200_000);
       assert.equal(server.requests.length, 3);
-      assert.equal(file.retries, 2);
+      assert.equal(file.resumes(), 2);
     });
   });
 
@@ -117,7 +116,7 @@ describe("RemoteFile", () => {
     const misdeed = (number: number): Misdeed | undefined => (number === 1 ? { stallAfter: 70_000 } : undefined);
     await withFile({ misdeed, options: { stallMs: 1000 } }, async (file) => {
       await read(file, 0, 200_000);
-      assert.equal(file.retries, 1);
+      assert.equal(file.resumes(), 1);
     });
   });
 
@@ -126,13 +125,13 @@ describe("RemoteFile", () => {
       await withFile({ misdeed: () => misdeed }, async (file, server) => {
         for (let i = 0; i < 6; i++) await read(file, i * 1000, 100_000);
         assert.equal(server.requests.length, 6);
-        assert.equal(file.retries, 0);
+        assert.equal(file.resumes(), 0);
       });
     }
   });
 
   it("reads under a rate limit", async () => {
-    await withFile({ options: { rateLimit: newRateLimit(1e9) } }, async (file, server) => {
+    await withFile({ options: { rateLimit: new RateLimit(1e9) } }, async (file, server) => {
       await read(file, 5, 100_000);
       assert.equal(server.requests.length, 1);
     });

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Interrupted, SourceError } from "../../../importer/errors.ts";
+import type { RemoteFile } from "../../../importer/download/remote-file.ts";
 import { lacksRanges } from "../../../importer/processor/retry-hints.ts";
 import type { HttpOptions } from "../../../importer/http/http-options.ts";
-import { MAX_RANGE_LENGTH, RangeReader } from "../../../importer/download/range-reader.ts";
 import { baseDisk } from "../../support/base-disk.ts";
 import { withClient } from "../../support/http-client.ts";
-import { remoteRanges } from "../../support/remote-ranges.ts";
+import { readRange, remoteFile } from "../../support/remote-file.ts";
 import { withServer } from "../../support/misbehaving-server.ts";
 import type { MisbehavingServer, Misdeed, ServerSettings } from "../../support/misbehaving-server.ts";
 
@@ -17,13 +17,12 @@ type Settings = Partial<ServerSettings> & Partial<Pick<HttpOptions, "stallMs">>;
 /** Runs `use` with a reader of what a server says it has. */
 async function withReader<T>(
   settings: Settings,
-  use: (reader: RangeReader, server: MisbehavingServer) => Promise<T>,
+  use: (file: RemoteFile, server: MisbehavingServer) => Promise<T>,
 ): Promise<T> {
   const { stallMs = 60_000, ...others } = settings;
   return await withServer({ bytes: BYTES, etag: '"one"', ...others }, async (server) => {
     return await withClient({ stallMs }, async (client) => {
-      const { spec } = remoteRanges(`${server.origin}/disk`, BYTES.length);
-      return await use(new RangeReader(client, spec), server);
+      return await use(remoteFile(client, `${server.origin}/disk`, BYTES.length), server);
     });
   });
 }
@@ -41,20 +40,19 @@ function fails(code: string, unusable: boolean) {
   };
 }
 
-describe("RangeReader", () => {
+describe("ResumingReader of a range", () => {
   it("reads ranges, one after the other over one connection", async () => {
-    await withReader({}, async (reader, server) => {
-      assert.equal(reader.size, BYTES.length);
+    await withReader({}, async (file, server) => {
       for (const [offset, length] of [
         [0, 1],
         [1, 70_000],
         [500_000, 500_003],
       ] as const) {
-        const bytes = await reader.readRange(offset, length);
+        const bytes = await readRange(file, offset, length);
         assert.ok(BYTES.subarray(offset, offset + length).equals(bytes));
       }
-      assert.equal((await reader.readRange(999_999, 100)).length, 4, "the file ends");
-      assert.equal((await reader.readRange(1_000_003, 100)).length, 0);
+      assert.equal((await readRange(file, 999_999, 4)).length, 4, "the file ends");
+      assert.equal((await readRange(file, 1_000_003, 0)).length, 0);
       assert.equal(server.connections(), 1);
       assert.deepEqual(
         server.requests.map((request) => request.headers.range),
@@ -65,9 +63,9 @@ describe("RangeReader", () => {
   });
 
   it("reads many ranges at once", async () => {
-    await withReader({}, async (reader) => {
+    await withReader({}, async (file) => {
       const offsets = Array.from({ length: 20 }, (_, i) => i * 50_000);
-      const parts = await Promise.all(offsets.map(async (offset) => await reader.readRange(offset, 50_000)));
+      const parts = await Promise.all(offsets.map(async (offset) => await readRange(file, offset, 50_000)));
       assert.ok(Buffer.concat(parts).equals(BYTES.subarray(0, 1_000_000)));
     });
   });
@@ -75,14 +73,14 @@ describe("RangeReader", () => {
   it("asks only for what is missing after a cut or a stall", async () => {
     await withReader(
       { ...first({ cutAfter: 100_000 }, { stallAfter: 30_000 }), stallMs: 1000 },
-      async (reader, server) => {
-        const bytes = await reader.readRange(10, 400_000);
+      async (file, server) => {
+        const bytes = await readRange(file, 10, 400_000);
         assert.ok(BYTES.subarray(10, 400_010).equals(bytes));
         assert.deepEqual(
           server.requests.map((request) => request.headers.range),
           ["bytes=10-400009", "bytes=100010-400009", "bytes=130010-400009"],
         );
-        assert.equal(reader.retries, 2);
+        assert.equal(file.resumes, 2);
       },
     );
   });
@@ -93,8 +91,8 @@ describe("RangeReader", () => {
       headers: { "content-range": `bytes 0-299/${BYTES.length}` },
       ignoresRange: false,
     };
-    await withReader(first(shorter), async (reader, server) => {
-      assert.ok(BYTES.subarray(0, 1000).equals(await reader.readRange(0, 1000)));
+    await withReader(first(shorter), async (file, server) => {
+      assert.ok(BYTES.subarray(0, 1000).equals(await readRange(file, 0, 1000)));
       assert.equal(server.requests[1]?.headers.range, "bytes=300-999");
     });
   });
@@ -102,8 +100,8 @@ describe("RangeReader", () => {
   it("survives a server that fails three times out of four", async () => {
     await withReader(
       { misdeed: (number) => (number % 4 === 0 ? undefined : { status: 503 }) },
-      async (reader, server) => {
-        for (let i = 0; i < 5; i++) assert.equal((await reader.readRange(i * 100, 100)).length, 100);
+      async (file, server) => {
+        for (let i = 0; i < 5; i++) assert.equal((await readRange(file, i * 100, 100)).length, 100);
         assert.equal(server.requests.length, 20);
       },
     );
@@ -111,8 +109,8 @@ describe("RangeReader", () => {
 
   it("gives up when no connection brings anything, or next to nothing", async () => {
     for (const cutAfter of [0, 1]) {
-      await withReader({ misdeed: () => ({ cutAfter }) }, async (reader, server) => {
-        await assert.rejects(reader.readRange(5, 100), fails("SOURCE_TRUNCATED", false));
+      await withReader({ misdeed: () => ({ cutAfter }) }, async (file, server) => {
+        await assert.rejects(readRange(file, 5, 100), fails("SOURCE_TRUNCATED", false));
         assert.equal(server.requests.length, 6);
       });
     }
@@ -137,20 +135,19 @@ describe("RangeReader", () => {
     it(`names a server that answers ${what}`, async () => {
       const { extra, ...deed } = { extra: false, ...misdeed };
       const settings: Settings = { misdeed: (_, request) => (extra ? { ...deed, ...widen(request) } : deed) };
-      await withReader(settings, async (reader, server) => {
-        await assert.rejects(reader.readRange(50, 50), fails(code, true));
+      await withReader(settings, async (file, server) => {
+        await assert.rejects(readRange(file, 50, 50), fails(code, true));
         assert.equal(server.requests.length, 1, "asked once");
       });
     });
   }
 
-  it("is interrupted by a signal, and refuses what nobody should ask for", async () => {
-    await withReader({ misdeed: () => ({ stallAfter: 10 }) }, async (reader) => {
+  it("is interrupted by a signal", async () => {
+    await withReader({ misdeed: () => ({ stallAfter: 10 }) }, async (file) => {
       const abort = new AbortController();
-      const answer = reader.readRange(0, 100, abort.signal);
+      const answer = readRange(file, 0, 100, abort.signal);
       setTimeout(() => abort.abort(), 50);
       await assert.rejects(answer, Interrupted);
-      await assert.rejects(reader.readRange(0, MAX_RANGE_LENGTH + 1), /is longer than/);
     });
   });
 });

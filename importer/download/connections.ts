@@ -1,0 +1,215 @@
+/**
+ * The connections of one download, under one rule: the main connection is the import, and every other is optional.
+ *
+ * The main connection starts as the first GET. It serves what lies just ahead of it, and otherwise stays open in reserve.
+ * Whatever an extra connection fails with, it lowers their number for a while. With none left, the main connection reads on to the
+ * wanted bytes, and is given up only for bytes that it cannot reach.
+ */
+import { readFully } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/byte-stream.ts";
+import { MIB } from "../../formats/bytes.ts";
+import { Interrupted, SourceError } from "../errors.ts";
+import { endOf } from "../io/pieces.ts";
+import type { Span } from "../io/pieces.ts";
+import { ChangeSignal } from "../system/change-signal.ts";
+import { RateMeter } from "./rate-meter.ts";
+import type { RemoteFile } from "./remote-file.ts";
+import { ResponseCursor } from "./response-cursor.ts";
+import { ResumingReader } from "./resuming-reader.ts";
+
+/** How long a lowered limit holds. It doubles each time. */
+const FIRST_REST_MS = 4000;
+const MAX_REST_MS = 64_000;
+
+/** Servers close a response that is not read, and a link may have expired by then. So the reserve is requested anew. */
+const MAX_RESERVE_MS = 15_000;
+
+/** Read through at a time, before an extra connection may be tried again. */
+const SKIP_LENGTH = 4 * MIB;
+
+/** @param nextOffset where the next piece begins, if that is known */
+export type Fill = (into: Uint8Array, offset: number, nextOffset?: number) => Promise<void>;
+
+interface Connection {
+  readonly reader: ResumingReader;
+  readonly cursor: ResponseCursor;
+}
+
+/** A span that is being read. */
+interface Run {
+  readonly end: number;
+  extra?: Connection | undefined;
+}
+
+export class Connections {
+  readonly meter = new RateMeter();
+  /** A read fails instead of giving up the first GET. */
+  keepsFirstGet = false;
+  readonly #file: RemoteFile;
+  readonly #size: number;
+  readonly #changed = new ChangeSignal();
+  readonly #extras = new Set<ResumingReader>();
+  /** Oldest first. Only the oldest uses the main connection, which therefore passes no bytes that another may need. */
+  readonly #runs = new Set<Run>();
+  #main: Connection;
+  /** Takes the main connection's place for one read. */
+  #substitute: ResumingReader | undefined;
+  #mainQueue: Promise<unknown> = Promise.resolve();
+  #mainUsedMs: number;
+  #hasGivenUp = false;
+  #refusal: { readonly error: SourceError; readonly limit: number; readonly untilMs: number } | undefined;
+  #restMs = FIRST_REST_MS / 2;
+  #isClosed = false;
+
+  /** @param body the bytes of `first` from the start of the file */
+  constructor(first: ResumingReader, body: ByteStream, size: number) {
+    this.#file = first.file;
+    this.#size = size;
+    this.#main = { reader: first, cursor: new ResponseCursor(body, { offset: 0, length: size }, this.meter) };
+    this.#mainUsedMs = this.#nowMs;
+  }
+
+  /** Reads ascending pieces of a span. `use` must not wait for a span that was begun later. */
+  async readRun(span: Span, use: (fill: Fill) => Promise<void>): Promise<void> {
+    const run: Run = { end: endOf(span) };
+    this.#runs.add(run);
+    try {
+      await use((into, offset, nextOffset) => this.meter.whileReading(() => this.#fill(run, into, offset, nextOffset)));
+    } finally {
+      this.#runs.delete(run);
+      this.#release(run);
+    }
+  }
+
+  /** Reads bytes out of order, such as a table. @throws SourceError, Interrupted */
+  async readAt(into: Uint8Array, offset: number): Promise<void> {
+    for (;;) {
+      const run: Run = { end: offset + into.length };
+      if (this.#takesExtra(run, offset)) {
+        if (await this.#onExtra(run, ({ reader }) => readFully(reader, into))) return this.#release(run);
+      } else if (this.#extras.size > 0) await this.#changed.next();
+      else if (this.keepsFirstGet && this.#refusal !== undefined) throw this.#refusal.error;
+      else return await this.#onMain(() => this.#readInstead(into, offset));
+    }
+  }
+
+  /** Opens one more connection on trial, and closes it after `use`. A failure is no error. */
+  async probe(span: Span, use: (body: ByteStream) => Promise<void>): Promise<void> {
+    const run: Run = { end: endOf(span) };
+    if (!this.#takesExtra(run, span.offset)) return;
+    await this.#onExtra(run, ({ reader }) => reader.connect().then(() => use(reader)));
+    this.#release(run);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const reader of [this.#main.reader, this.#substitute, ...this.#extras]) reader?.close();
+    this.#changed.notify();
+  }
+
+  get #nowMs(): number {
+    return Number(this.#file.client.pace.ticks()) / 1e6;
+  }
+
+  get #limit(): number {
+    return this.#refusal !== undefined && this.#nowMs < this.#refusal.untilMs ? this.#refusal.limit : Infinity;
+  }
+
+  async #fill(run: Run, into: Uint8Array, offset: number, nextOffset: number | undefined): Promise<void> {
+    const piece = { offset, length: into.length };
+    const fill = ({ cursor }: Connection): Promise<void> => cursor.fill(into, offset, nextOffset);
+    while (into.length > 0) {
+      const isOldest = this.#runs.values().next().value === run;
+      if (isOldest && this.#main.cursor.covers(piece)) {
+        if (run.extra !== undefined) this.#release(run);
+        return await this.#onMain(() => fill(this.#main));
+      }
+      if (isOldest && this.#limit === Infinity && this.#nowMs - this.#mainUsedMs > MAX_RESERVE_MS)
+        await this.#renewMain(offset);
+      else if (run.extra !== undefined || this.#takesExtra(run, offset)) {
+        if (await this.#onExtra(run, fill)) return;
+      } else if (isOldest && this.#extras.size === 0) await this.#onMain(() => this.#moveMain(piece, run.end));
+      else await this.#changed.next();
+    }
+  }
+
+  #open(start: number, end: number): Connection {
+    if (this.#isClosed) throw new Interrupted();
+    const reader = new ResumingReader(this.#file, start, end);
+    return { reader, cursor: new ResponseCursor(reader, { offset: start, length: end - start }, this.meter) };
+  }
+
+  /** @returns false if the limit allows no further connection */
+  #takesExtra(run: Run, offset: number): boolean {
+    if (this.#extras.size >= this.#limit) return false;
+    run.extra = this.#open(offset, run.end);
+    run.extra.reader.isOptional = true;
+    this.#extras.add(run.extra.reader);
+    return true;
+  }
+
+  /** @returns false if the connection failed, and was released */
+  async #onExtra(run: Run, work: (extra: Connection) => Promise<unknown>): Promise<boolean> {
+    try {
+      await work(run.extra as Connection);
+      return true;
+    } catch (error) {
+      this.#release(run);
+      if (!(error instanceof SourceError)) throw error;
+      const isResting = this.#limit !== Infinity;
+      if (!isResting) this.#restMs = Math.min(MAX_REST_MS, 2 * this.#restMs);
+      const untilMs = isResting ? (this.#refusal?.untilMs ?? 0) : this.#nowMs + this.#restMs;
+      this.#refusal = { error, limit: Math.min(this.#limit, this.#extras.size), untilMs };
+      return false;
+    }
+  }
+
+  #release(run: Run): void {
+    if (run.extra !== undefined) this.#extras.delete(run.extra.reader);
+    run.extra?.reader.close();
+    run.extra = undefined;
+    this.#changed.notify();
+  }
+
+  /** One at a time. If the server refuses what replaces the first GET, the error says that a single GET may succeed. */
+  async #onMain(work: () => Promise<void>): Promise<void> {
+    const done = this.#mainQueue.then(work);
+    this.#mainQueue = done.catch(() => undefined);
+    try {
+      await done;
+      this.#mainUsedMs = this.#nowMs;
+    } catch (error) {
+      if (!this.#hasGivenUp || !(error instanceof SourceError) || error.context["status"] === undefined) throw error;
+      const { code, message, remedy, context } = error;
+      throw new SourceError(code, message, { ...(remedy && { remedy }), context: { ...context, ranges: "unusable" } });
+    }
+  }
+
+  /** The old response is closed only once the new one has begun. */
+  async #renewMain(offset: number): Promise<void> {
+    this.#mainUsedMs = this.#nowMs;
+    const run: Run = { end: this.#size };
+    if (!this.#takesExtra(run, offset) || !(await this.#onExtra(run, ({ reader }) => reader.connect()))) return;
+    const renewed = run.extra as Connection;
+    renewed.reader.isOptional = false;
+    this.#extras.delete(renewed.reader);
+    this.#main.reader.close();
+    this.#main = renewed;
+  }
+
+  async #moveMain(piece: Span, end: number): Promise<void> {
+    const { reader, cursor } = this.#main;
+    if (reader.isConnected && cursor.reaches(piece)) return await cursor.skip(piece.offset, SKIP_LENGTH);
+    this.#hasGivenUp = true;
+    reader.close();
+    this.#main = this.#open(piece.offset, end);
+  }
+
+  /** The server may allow only one connection, so the main one is paused. */
+  async #readInstead(into: Uint8Array, offset: number): Promise<void> {
+    this.#hasGivenUp = true;
+    this.#main.reader.disconnect();
+    this.#substitute = this.#open(offset, offset + into.length).reader;
+    await readFully(this.#substitute, into);
+  }
+}

@@ -1,0 +1,144 @@
+/**
+ * The download of one file, from its first GET. It offers the file in order, by random access, or for reading an index.
+ */
+import type { ByteStream } from "../../formats/byte-stream.ts";
+import { MIB } from "../../formats/bytes.ts";
+import { SourceError } from "../errors.ts";
+import { proxyFor } from "../http/proxies.ts";
+import type { RandomAccess } from "../io/random-access.ts";
+import { CachedAccess } from "./cached-access.ts";
+import { Connections } from "./connections.ts";
+import { DownloadStream } from "./download-stream.ts";
+import { Downloader } from "./downloader.ts";
+import type { RemoteFile } from "./remote-file.ts";
+import type { ResumingReader } from "./resuming-reader.ts";
+import { mayExpire } from "./signed-url.ts";
+
+/** A shorter file arrives on its first GET before range requests would pay off. */
+const MIN_LENGTH_FOR_RANGES = 4 * MIB;
+
+export class Download {
+  readonly file: RemoteFile;
+  /** Whether the image depends on range requests, so that a single GET may succeed where they fail. */
+  usesRanges = false;
+  readonly #first: ResumingReader;
+  #connections: Connections | undefined;
+  #downloader: Downloader | undefined;
+  #index: Promise<RandomAccess | undefined> | undefined;
+
+  constructor(first: ResumingReader) {
+    this.#first = first;
+    this.file = first.file;
+  }
+
+  /** The size is known, a validator vouches for the bytes, and the server does not deny ranges. They are not tested yet. */
+  get hasRanges(): boolean {
+    const { size, validator, ranges } = this.file.representation;
+    return size !== undefined && validator !== undefined && ranges !== "none";
+  }
+
+  /** The caller needs only the start of the file. */
+  get isPartial(): boolean {
+    return this.file.client.options.firstLength !== undefined;
+  }
+
+  /** False also for a URL that is known to expire soon: a cut is then the only reason for a second request. */
+  get prefersRanges(): boolean {
+    const { place, client } = this.file;
+    if (!this.hasRanges || this.#size < MIN_LENGTH_FOR_RANGES) return false;
+    return this.isPartial || !mayExpire(place.first, this.#size, client.pace.now());
+  }
+
+  /** Time spent waiting for data that is read by random access. */
+  get waitedMs(): number {
+    return this.#connections?.meter.readingMs ?? 0;
+  }
+
+  /**
+   * Reads the file in order, over several connections once they prove faster. There is only one if just the start is needed,
+   * under a rate limit, and through a proxy, which caches a whole GET best.
+   * @param body the first GET from its first byte
+   */
+  inOrder(body: ByteStream): ByteStream {
+    const { rateLimit, proxies } = this.file.client.options;
+    const isProxied = proxyFor(this.file.place.current, proxies) !== undefined;
+    if (!this.prefersRanges || this.isPartial || rateLimit !== undefined || isProxied) return body;
+    this.usesRanges = true;
+    return new DownloadStream((this.#downloader = new Downloader(this.#connect(body), this.#size)));
+  }
+
+  /**
+   * Opens the file for random access on trial.
+   * @param head the first bytes of `body`, which is the first GET from its first byte
+   * @param use  reads from the file with extra connections only
+   * @returns undefined if they fail; `body` is then untouched
+   */
+  async tryRanges<T>(
+    { head, stream: body }: { readonly head: Uint8Array; readonly stream: ByteStream },
+    use: (file: CachedAccess, downloader: Downloader) => Promise<T>,
+  ): Promise<T | undefined> {
+    const connections = this.#connect(body);
+    const downloader = (this.#downloader = new Downloader(connections, this.#size));
+    connections.keepsFirstGet = true;
+    try {
+      const result = await use(new CachedAccess({ ...this.#access(connections), downloader }, head), downloader);
+      if (this.isPartial) this.#first.disconnect();
+      connections.keepsFirstGet = false;
+      this.usesRanges = true;
+      return result;
+    } catch (error) {
+      if (error instanceof SourceError) return undefined;
+      throw error;
+    }
+  }
+
+  /**
+   * Random access beside the stream, for an index at the end. It needs no validator, so the caller must compare what it reads
+   * with the stream.
+   * @returns undefined if the server has no ranges
+   * @throws SourceError
+   */
+  index(): Promise<RandomAccess | undefined> {
+    return (this.#index ??= this.#openIndex());
+  }
+
+  close(): void {
+    this.#downloader?.close();
+    this.#connections?.close();
+    this.#first.close();
+  }
+
+  get #size(): number {
+    return this.file.representation.size ?? 0;
+  }
+
+  #connect(body: ByteStream): Connections {
+    return (this.#connections ??= new Connections(this.#first, body, this.#size));
+  }
+
+  #access(connections: Connections): RandomAccess {
+    const size = this.#size;
+    return {
+      size,
+      spec: { name: this.file.place.name, size, remote: true },
+      async readAt(into, offset) {
+        const length = Math.max(0, Math.min(into.length, size - offset));
+        if (length > 0) await connections.readAt(into.subarray(0, length), offset);
+        return length;
+      },
+      close: () => this.close(),
+    };
+  }
+
+  async #openIndex(): Promise<RandomAccess | undefined> {
+    if (this.#size === 0 || this.file.representation.ranges === "none") return undefined;
+    const file = new CachedAccess(this.#access(this.#connect(this.#first)), new Uint8Array(0));
+    try {
+      await file.readAt(new Uint8Array(1), file.size - 1);
+      return file;
+    } catch (error) {
+      if (error instanceof SourceError && error.context["rangeIgnored"] === true) return undefined;
+      throw error;
+    }
+  }
+}

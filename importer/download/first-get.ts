@@ -1,0 +1,51 @@
+/**
+ * The first request for a file, which tells its size and version.
+ */
+import { parseContentRange } from "../http/content-range.ts";
+import { statusFailure } from "../http/failure.ts";
+import type { Answer, HttpClient } from "../http/http-client.ts";
+import type { Place } from "../http/place.ts";
+import { contentLength, isChunked, representationOf } from "../http/representation.ts";
+import type { Representation } from "../http/representation.ts";
+
+export interface FirstGet {
+  readonly answer: Answer;
+  readonly representation: Representation;
+  /** The length of the body, if the server states it. */
+  readonly end: number | undefined;
+  readonly isUnframed: boolean;
+}
+
+/**
+ * Requests the whole file. With `firstLength` it requests only the start, because a server would send megabytes ahead.
+ * @throws SourceError
+ */
+export async function firstGet(client: HttpClient, place: Place, signal?: AbortSignal): Promise<FirstGet> {
+  const { firstLength } = client.options;
+  const common = { isBulk: true, ...(signal && { signal }) };
+  if (firstLength !== undefined) {
+    const headers = { Range: `bytes=0-${firstLength - 1}` };
+    const answer = await client.get(place, { headers, statuses: [200, 206, 416], ...common });
+    const first = describe(answer, client.pace.now());
+    if (first !== undefined && (answer.status === 200 || first.representation.size !== undefined)) return first;
+    answer.body.close();
+  }
+  // Some servers answer a plain GET with 206.
+  const answer = await client.get(place, { statuses: [200, 206], ...common });
+  const first = describe(answer, client.pace.now());
+  if (first !== undefined) return first;
+  answer.body.close();
+  throw statusFailure(answer, place, client.pace.now()).error;
+}
+
+/** Undefined unless the body is the start of the file. */
+function describe(answer: Answer, nowMs: number): FirstGet | undefined {
+  const { status, headers } = answer;
+  const representation = representationOf(headers, nowMs);
+  const length = contentLength(headers);
+  if (status === 200)
+    return { answer, representation, end: length, isUnframed: length === undefined && !isChunked(headers) };
+  const { start, end, total } = parseContentRange(headers.get("content-range")) ?? {};
+  if (status !== 206 || start !== 0 || end !== (length ?? end)) return undefined;
+  return { answer, representation: { ...representation, size: total, ranges: "bytes" }, end, isUnframed: false };
+}
