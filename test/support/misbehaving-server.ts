@@ -26,6 +26,8 @@ export interface Misdeed {
   /** Served in the place of the image. */
   readonly bytes?: Buffer;
   readonly ignoresRange?: boolean;
+  /** Sends 206 even if it has not applied a range itself. */
+  readonly isPartial?: boolean;
   /** Compares no validator, and sends the range. */
   readonly ignoresIfRange?: boolean;
   /** Bytes of the body after which the connection ends. */
@@ -123,7 +125,7 @@ async function answer(
     response.useChunkedEncodingByDefault = false;
     response.shouldKeepAlive = false;
   }
-  response.writeHead(range === undefined ? 200 : 206, present(headers));
+  response.writeHead(range === undefined && misdeed.isPartial !== true ? 200 : 206, present(headers));
   await send(response, body, misdeed, count);
 }
 
