@@ -61,6 +61,10 @@ export function* walkMarkers(
       ledger.addGrain(value * SECTOR, at);
       yield [grainExtent(header, value * SECTOR, at, checkedLength(header, size, at))];
       at += alignUp(GRAIN_MARKER_LENGTH + size, SECTOR);
+    } else if (type === TYPE_END_OF_STREAM && directoryOffset === undefined) {
+      // The footer is still to come, so this is padding.
+      yield* ask({ offset: at, length: SECTOR, shortAtEnd: true });
+      at += SECTOR;
     } else if (type === TYPE_END_OF_STREAM) {
       if (expectedGrains !== undefined && seen.count !== expectedGrains) throw cutShort(at);
       break;

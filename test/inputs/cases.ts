@@ -139,6 +139,12 @@ export const VARIANTS: readonly Case[] = [
     "gzip README; tar -cf out README.gz disk.img",
     "mv disk.img conectix.img; tar -cf out conectix.img",
   ].map((line): Case => [line, line]),
+  [
+    "VMDK whose footer follows padding, and points to tables before the grains",
+    String.raw`${VMDK}; { head -c 56 disk.vmdk; printf '\377\377\377\377\377\377\377\377'; tail -c +65 disk.vmdk
+      head -c 4096 /dev/zero; printf '\1\0\0\0\0\0\0\0\0\0\0\0\3'; head -c 499 /dev/zero; head -c 512 disk.vmdk
+      head -c 512 /dev/zero; } > out`,
+  ],
   ["encrypted zip", "infozip -P secret disk.img", /encrypted/],
   ["encrypted 7z", "sevenzip -psecret disk.img", /encrypted/],
   ["7z with an encrypted header", "sevenzip -psecret -mhe=on disk.img", /encrypted/],
