@@ -17,6 +17,23 @@ const STREAM_LENGTH = 80;
 const BZ_OK = 0;
 const BZ_STREAM_END = 4;
 
+/** koffi fails with more than 256 asynchronous calls in a process. These keep Node.js's thread pool busy. */
+const MAX_CALLS = 32;
+let calls = 0;
+const waiting: (() => void)[] = [];
+
+async function inTurn(call: () => Promise<number>): Promise<number> {
+  if (calls < MAX_CALLS) calls += 1;
+  else await new Promise<void>((resolve) => waiting.push(resolve));
+  try {
+    return await call();
+  } finally {
+    const next = waiting.shift();
+    if (next === undefined) calls -= 1;
+    else next();
+  }
+}
+
 interface Functions {
   readonly init: (stream: bigint, verbosity: number, small: number) => number;
   readonly decompress: (stream: bigint, done: (error: Error | null, status: number) => void) => void;
@@ -79,10 +96,13 @@ class NativeDecoder implements Bz2Decoder {
   async read(output: Uint8Array): Promise<number> {
     if (this.#closed !== undefined) throw closedStream();
     this.#setBuffer(NEXT_OUT, AVAIL_OUT, output);
-    const call = new Promise<number>((resolve, reject) => {
-      const stream = this.#library.address(this.#stream);
-      this.#functions.decompress(stream, (error, status) => (error === null ? resolve(status) : reject(error)));
-    });
+    const call = inTurn(
+      () =>
+        new Promise<number>((resolve, reject) => {
+          const stream = this.#library.address(this.#stream);
+          this.#functions.decompress(stream, (error, status) => (error === null ? resolve(status) : reject(error)));
+        }),
+    );
     this.#pending = call;
     const status = await call;
     if (status !== BZ_OK && status !== BZ_STREAM_END) throw corruptData("bzip2", `libbz2 error ${status}`);

@@ -37,6 +37,13 @@ describe("bzip2", { skip: requireTools("bzip2") }, () => {
     }
   });
 
+  it("decodes 300 streams at once", async () => {
+    const plain = samplePlain(10_000);
+    const file = compress(plain);
+    const decoded = await Promise.all(Array.from({ length: 300 }, () => decodeAll(bzip2, file, "auto")));
+    assert.ok(decoded.every((bytes) => bytes.equals(plain)));
+  });
+
   it("is not detected in text with a similar start", () => {
     for (const text of ["BZh", "BZh0", "BZh91AY&S", "BZh91AY&SX and more", "BZip2 is a compressor"]) {
       assert.ok(!bzip2.probe(Buffer.from(text)), text);
