@@ -12,6 +12,8 @@ export interface MemberCheck {
   /** Both may be filled in only at the end of the data. */
   readonly size: number | undefined;
   readonly crc: number | undefined;
+  /** `size` is modulo 4 GiB. */
+  readonly sizeWraps?: boolean;
 }
 
 /** @param atEnd runs before the comparison */
@@ -30,13 +32,13 @@ export function crcChecked(
     async read(into) {
       const count = await content.read(into);
       size += count;
-      if (size > (member.size ?? Infinity)) throw mismatch("length");
+      if (member.sizeWraps !== true && size > (member.size ?? Infinity)) throw mismatch("length");
       if (count > 0) {
         crc = crc32(into.subarray(0, count), crc);
         return count;
       }
       await atEnd?.();
-      if (size !== member.size) throw mismatch("length");
+      if ((member.sizeWraps === true ? size % 2 ** 32 : size) !== member.size) throw mismatch("length");
       if (crc !== (member.crc ?? crc)) throw mismatch("CRC-32");
       return 0;
     },

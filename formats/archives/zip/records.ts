@@ -33,6 +33,8 @@ export interface ZipMember {
   crc: number | undefined;
   size: number | undefined;
   storedSize: number | undefined;
+  /** `size` is modulo 4 GiB: macOS writes no zip64. */
+  sizeWraps?: boolean;
 }
 
 export async function readLocalHeader(reader: ArchiveReader): Promise<ZipMember> {

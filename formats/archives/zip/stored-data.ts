@@ -1,8 +1,8 @@
 /**
  * The stored bytes of one zip member.
  *
- * A writer that cannot seek puts the sizes in a data descriptor after the data. That is found by its signature, together
- * with a stored size that equals its distance from the start; the CRC and the central directory confirm it later.
+ * A writer that cannot seek puts the sizes in a data descriptor after the data. That is found by its optional signature or
+ * by the next header, together with a stored size that equals its distance from the start; the CRC and the central directory confirm it later.
  */
 import type { ByteStream } from "../../byte-stream.ts";
 import { hasMagic, u64le, viewOf } from "../../bytes.ts";
@@ -10,10 +10,11 @@ import type { ArchiveReader } from "../archive-reader.ts";
 import { CENTRAL_HEADER, DESCRIPTOR, LOCAL_HEADER } from "./records.ts";
 import type { ZipMember } from "./records.ts";
 
-const DESCRIPTOR_LENGTH = 16;
-const ZIP64_DESCRIPTOR_LENGTH = 24;
+/** A descriptor without its signature: the CRC, the stored size and the size. */
+const FIELDS_LENGTH = 12;
+const ZIP64_FIELDS_LENGTH = 20;
 /** The longest descriptor and the signature after it. */
-const LOOK_AHEAD = ZIP64_DESCRIPTOR_LENGTH + 4;
+const LOOK_AHEAD = DESCRIPTOR.length + ZIP64_FIELDS_LENGTH + 4;
 
 export class StoredData implements ByteStream {
   readonly #reader: ArchiveReader;
@@ -55,19 +56,33 @@ export class StoredData implements ByteStream {
     const bytes = await this.#reader.peek(LOOK_AHEAD);
     const last = bytes.length - LOOK_AHEAD;
     if (last < 0) throw this.#reader.truncated();
-    for (let at = bytes.indexOf(DESCRIPTOR); at !== -1 && at <= last; at = bytes.indexOf(DESCRIPTOR, at + 1)) {
-      const storedSize = this.#end + at - this.#start;
-      if (bytes.readUInt32LE(at + 8) !== storedSize % 2 ** 32) continue;
-      const isZip64 = [LOCAL_HEADER, CENTRAL_HEADER].some((next) =>
-        hasMagic(bytes, next, at + ZIP64_DESCRIPTOR_LENGTH),
-      );
-      this.#member.storedSize = storedSize;
-      this.#member.crc = bytes.readUInt32LE(at + 4);
-      this.#member.size = isZip64 ? u64le(viewOf(bytes), at + 16, "a zip64 size") : bytes.readUInt32LE(at + 12);
-      this.#descriptorLength = isZip64 ? ZIP64_DESCRIPTOR_LENGTH : DESCRIPTOR_LENGTH;
-      this.#end += at;
-      return;
+    for (let at = bytes.indexOf("PK"); at !== -1; at = bytes.indexOf("PK", at + 1)) {
+      for (const { start, fields, length } of candidates(bytes, at)) {
+        const storedSize = this.#end + start - this.#start;
+        if (start < 0 || start > last || bytes.readUInt32LE(fields + 4) !== storedSize % 2 ** 32) continue;
+        const isZip64 = length === ZIP64_FIELDS_LENGTH;
+        this.#member.storedSize = storedSize;
+        this.#member.crc = bytes.readUInt32LE(fields);
+        this.#member.size = isZip64
+          ? u64le(viewOf(bytes), fields + 12, "a zip64 size")
+          : bytes.readUInt32LE(fields + 8);
+        this.#member.sizeWraps = !isZip64;
+        this.#descriptorLength = fields - start + length;
+        this.#end += start;
+        return;
+      }
     }
     this.#end += last + 1;
   }
+}
+
+/** Where a descriptor and its fields may begin, given that a signature is at `at`. */
+function candidates(bytes: Buffer, at: number): { start: number; fields: number; length: number }[] {
+  const isHeader = (offset: number): boolean =>
+    [LOCAL_HEADER, CENTRAL_HEADER].some((next) => hasMagic(bytes, next, offset));
+  if (isHeader(at))
+    return [ZIP64_FIELDS_LENGTH, FIELDS_LENGTH].map((length) => ({ start: at - length, fields: at - length, length }));
+  if (!hasMagic(bytes, DESCRIPTOR, at)) return [];
+  const fields = at + DESCRIPTOR.length;
+  return [{ start: at, fields, length: isHeader(fields + ZIP64_FIELDS_LENGTH) ? ZIP64_FIELDS_LENGTH : FIELDS_LENGTH }];
 }

@@ -70,14 +70,14 @@ export const zip: CompressedArchive = {
         });
     }
     if (await comesNext(reader, SINGLE_SEGMENT)) await reader.take(SINGLE_SEGMENT.length);
-    const seen = new Map<number, string>();
+    const seen = new Set<string>();
     while (await comesNext(reader, LOCAL_HEADER)) {
       checkEntryCount("zip", seen.size + 1);
       const member = await readLocalHeader(reader);
       const stored = new StoredData(reader, member);
       if (!member.name.endsWith("/")) yield { member, open: () => openContent(member, stored, context.decoding) };
       await stored.skip();
-      seen.set(member.offset, fingerprint(member));
+      seen.add(fingerprint(member));
     }
     await checkDirectory(reader, seen);
   },
@@ -103,14 +103,13 @@ function decodeLzma(input: ByteStream, options: DecodeOptions, size: number | un
   return new DecodingStream(input, decoder);
 }
 
-/** @param seen fingerprints by the offset of the local header */
-async function checkDirectory(reader: ArchiveReader, seen: Map<number, string>): Promise<void> {
+/** @param seen the fingerprints of the local headers */
+async function checkDirectory(reader: ArchiveReader, seen: Set<string>): Promise<void> {
   while (await comesNext(reader, CENTRAL_HEADER)) {
     const member = await readCentralHeader(reader);
-    if (seen.get(member.offset) !== fingerprint(member)) {
+    if (!seen.delete(fingerprint(member))) {
       throw corruptData("zip", `the central directory does not match the local header of ${quoted(member.name)}`);
     }
-    seen.delete(member.offset);
   }
   if (await comesNext(reader, ZIP64_END)) {
     const length = u64le(viewOf(await reader.take(12)), 4, "the length of the zip64 end record");
@@ -124,8 +123,13 @@ async function checkDirectory(reader: ArchiveReader, seen: Map<number, string>):
 }
 
 /** Hashes the name so that the fingerprint has a bounded length. */
-function fingerprint({ name, method, isEncrypted, crc, size, storedSize }: ZipMember): string {
-  return [crc32(name), method, isEncrypted, crc, size, storedSize].join();
+function fingerprint({ offset, name, method, isEncrypted, crc, size, storedSize }: ZipMember): string {
+  return [wrapped(offset), crc32(name), method, isEncrypted, crc, wrapped(size), wrapped(storedSize)].join();
+}
+
+/** macOS writes no zip64, but sizes and offsets modulo 4 GiB. */
+function wrapped(value = 0): number {
+  return value % 2 ** 32;
 }
 
 async function comesNext(reader: ArchiveReader, signature: string): Promise<boolean> {
