@@ -14,7 +14,7 @@ import type { MemberClass } from "./classify-member.ts";
 import type { ArchiveEntry } from "./compressed-archive.ts";
 import { MAX_MANIFEST_LENGTH, manifestTooLong } from "./manifest.ts";
 import type { DigestAlgorithm, ManifestDigest } from "./manifest.ts";
-import { doubtAbout, refuseXvaPiece } from "./member-doubts.ts";
+import { doubtAbout, refuseXvaPiece, rivalOf } from "./member-doubts.ts";
 import { digestDiffers, OvaPackage } from "./ova-package.ts";
 import type { HashBytes } from "./ova-package.ts";
 import { MAX_OVF_LENGTH, tooLong } from "./ova.ts";
@@ -38,8 +38,6 @@ export interface ChosenMember {
   readonly name: string;
   /** Zero-based position among the members that were considered. */
   readonly index: number;
-  /** True if this is the member that was taken last, so the provisional choice was right. */
-  readonly stands: boolean;
   /** The digest of the member's stored content according to the OVA's manifest. */
   readonly digest: ManifestDigest | undefined;
   readonly warnings: readonly Warning[];
@@ -71,11 +69,8 @@ interface Remembered extends MemberClass {
  * With random access, walk the whole archive first, ignoring `take`, `maybe` and `skip` and keeping no extents. Then
  * walk again up to member `index` and read it. If `digest` is set, read the member as a stream and hash it.
  *
- * With a stream, on `take` and `maybe` first roll back any member written earlier (truncate the file, or zero the
- * written ranges of the device). Then write the member to the target and hash it with `digestsWanted`. The target must
- * not become bootable before `finish`. Read the archive to its end, and then the source. If `finish` throws, roll back
- * and report the error. If it returns `stands: false`, roll back and restart with `member: name`, or throw `tooLate` if
- * the source cannot be read again.
+ * With a stream, deliver the first member that is taken, and hash it with `digestsWanted`. The target must not become
+ * bootable before `finish`. If that names another member, throw `tooLate`.
  *
  * In both cases, check every member with `checkMemberEnd` once the file's length is known, and call `checkDigest` last.
  * Only the digests of the disk and the descriptor are verified. With `member` the descriptor is not read, so errors in
@@ -86,6 +81,7 @@ export class MemberChoice {
   readonly #ova = new OvaPackage();
   readonly #members = new Map<string, Remembered>();
   readonly #others: string[] = []; // the first few names that do not match `member`, for the error message
+  readonly #doubts: Warning[] = [];
   #namesLength = 0;
   #sawDescriptor = false;
   #count = 0;
@@ -147,16 +143,14 @@ export class MemberChoice {
   finish(): ChosenMember {
     const name = this.#options.member === undefined ? this.#decide() : this.#decideNamed(this.#options.member);
     const { index = 0, member } = this.#members.get(name) ?? {};
-    const stands = this.#taken?.index === index;
-    if (!this.#sawDescriptor) return { name, index, stands, digest: undefined, warnings: [] };
+    if (!this.#sawDescriptor) return { name, index, digest: undefined, warnings: this.#doubts };
     this.#ova.checkDescriptor(this.#options.hash);
     const digest = this.#ova.digestOf(name);
     return {
       name,
       index,
-      stands,
       digest,
-      warnings: this.#warnings(name, member?.size ?? 0, digest),
+      warnings: [...this.#doubts, ...this.#warnings(name, member?.size ?? 0, digest)],
       capacity: this.#ova.hasDescriptor ? this.#ova.onlyDisk().capacity : undefined,
     };
   }
@@ -217,9 +211,10 @@ export class MemberChoice {
     const [first, ...others] = names;
     if (first === undefined) throw new FormatError("FORMAT_INVALID", "the archive contains no regular file");
     if (others.length === 0) return first;
-    const members = [...this.#members].map(([name, { kind, minSize, member }]) => ({
+    const members = [...this.#members].map(([name, { kind, minSize, isCertain = false, member }]) => ({
       name,
       kind,
+      isCertain,
       minSize,
       size: member.size ?? 0,
     }));
@@ -232,11 +227,14 @@ export class MemberChoice {
     const [disk] = disks;
     if (disk === undefined)
       throw ambiguous(`none of the ${names.length} files in the archive looks like a disk image`, names);
-    const doubt = doubtAbout(
-      disk,
-      members.filter((member) => member !== disk),
-    );
+    const rest = members.filter((member) => member !== disk);
+    const doubt = doubtAbout(disk, rest);
     if (doubt !== undefined) throw ambiguous(`${doubt}; it contains`, names);
+    const rival = rivalOf(disk, rest);
+    if (rival !== undefined) {
+      const message = `took ${quoted(disk.name)} for the disk, and ignored the unidentified ${quoted(rival.name)}`;
+      this.#doubts.push({ code: "ARCHIVE_MEMBER_IGNORED", message });
+    }
     return disk.name;
   }
 

@@ -22,16 +22,19 @@ export interface MemberClass {
   readonly kind: "image" | "raw" | "wrapped" | "document" | "unknown";
   /** For an uncompressed raw disk, the size that its partition table or filesystem requires. */
   readonly minSize?: number | undefined;
+  /** It has a disk format's signature, a partition table, or the signature of a type that is no disk. */
+  readonly isCertain?: boolean;
 }
 
 /** @param head the first 64 KiB of the content, or all of it */
 export function classifyHead(head: Uint8Array): MemberClass {
   if (detectWrapper(head) !== undefined) return { kind: "wrapped" };
-  if (detectFormat(head, undefined).name !== "raw") return { kind: "image" };
+  if (detectFormat(head, undefined).name !== "raw") return { kind: "image", isCertain: true };
   const type = identifyHead(head);
-  if (type !== undefined) return { kind: type.mayHoldDisk ? "wrapped" : "document" };
+  if (type !== undefined) return type.mayHoldDisk ? { kind: "wrapped" } : { kind: "document", isCertain: true };
   const layout = diskLayout(head);
-  if (layout !== undefined || hasMagic(head, "\x55\xaa", 510)) return { kind: "raw", minSize: layout?.minSize };
+  if (layout !== undefined || hasMagic(head, "\x55\xaa", 510))
+    return { kind: "raw", minSize: layout?.minSize, isCertain: layout?.isPartitioned === true };
   return { kind: isText(head) ? "document" : "unknown" };
 }
 

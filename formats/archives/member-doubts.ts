@@ -15,20 +15,25 @@ const PIECE_COUNTER = /\d+|(?<=^x|\/x|[._-]|part)[a-z]{2}$/g;
 
 /** Returns a reason to doubt that `disk` is the whole disk, or undefined. */
 export function doubtAbout(disk: ClassifiedMember, others: readonly ClassifiedMember[]): string | undefined {
-  const name = quoted(disk.name);
-  const unknown = others.filter(({ kind, size }) => kind === "unknown" && size > 0);
   if (isRootFilesystem([disk, ...others])) return "the archive is a root filesystem, not a disk image";
-  const rival = unknown.find(({ size }) => size >= disk.size && size % 512 === 0);
-  // An image needs no such checks: its tables reveal missing parts.
+  // An image needs no such check: its tables reveal missing parts.
   if (disk.kind !== "image") {
     const stem = disk.name.replace(PIECE_COUNTER, "#");
     const hasSibling = others.some((other) => other.name.replace(PIECE_COUNTER, "#") === stem);
-    const isShort = (disk.minSize ?? 0) > disk.size && unknown.length > 0;
-    if (hasSibling || isShort) return `${name} may be only one piece of a disk`;
-    const rest = disk.kind === "wrapped" ? others : unknown;
-    if (rest.reduce((sum, { size }) => sum + size, 0) > disk.size) return `${name} is only a small part of the archive`;
+    const isShort = (disk.minSize ?? 0) > disk.size && others.some(({ kind, size }) => kind === "unknown" && size > 0);
+    if (hasSibling || isShort) return `${quoted(disk.name)} may be only one piece of a disk`;
   }
-  return rival && `either ${name} or ${quoted(rival.name)} may be the disk`;
+  const rival = disk.isCertain === true ? undefined : rivalOf(disk, others);
+  return rival && `either ${quoted(disk.name)} or ${quoted(rival.name)} may be the disk`;
+}
+
+/** The largest other member, if what is unidentified is large enough to be the real disk. */
+export function rivalOf(disk: ClassifiedMember, others: readonly ClassifiedMember[]): ClassifiedMember | undefined {
+  const rest = others
+    .filter(({ kind }) => kind === "unknown" || disk.kind === "wrapped")
+    .sort((a, b) => b.size - a.size);
+  if (disk.kind !== "image" && rest.reduce((sum, { size }) => sum + size, 0) > disk.size) return rest[0];
+  return rest.find(({ kind, size }) => kind === "unknown" && size > 0 && size >= disk.size && size % 512 === 0);
 }
 
 function isRootFilesystem(members: readonly ClassifiedMember[]): boolean {

@@ -7,6 +7,7 @@ export interface DiskLayout {
   readonly name: string;
   /** The minimum disk size in bytes that the layout implies; 0 if unknown. */
   readonly minSize: number;
+  readonly isPartitioned?: true;
 }
 
 const SECTOR = 512;
@@ -49,7 +50,7 @@ function gpt(head: Uint8Array): DiskLayout | undefined {
   const sector = [SECTOR, 4096].find((at) => head.length >= at + 92 && hasMagic(head, "EFI PART", at));
   if (sector === undefined || (sector > SECTOR && !hasMagic(head, "\x55\xaa", 510))) return undefined;
   const backupHeader = Number(viewOf(head).getBigUint64(sector + 32, true));
-  return { name: "GPT", minSize: (backupHeader + 1) * sector };
+  return { name: "GPT", minSize: (backupHeader + 1) * sector, isPartitioned: true };
 }
 
 function mbr(head: Uint8Array): DiskLayout | undefined {
@@ -60,7 +61,9 @@ function mbr(head: Uint8Array): DiskLayout | undefined {
   const ends = used.map((at) =>
     head[at + 4] === GPT_PROTECTIVE ? 0 : view.getUint32(at + 8, true) + view.getUint32(at + 12, true),
   );
-  return used.length === 0 ? undefined : { name: "partition table", minSize: Math.max(...ends) * SECTOR };
+  return used.length === 0
+    ? undefined
+    : { name: "partition table", minSize: Math.max(...ends) * SECTOR, isPartitioned: true };
 }
 
 function ext(head: Uint8Array): DiskLayout | undefined {

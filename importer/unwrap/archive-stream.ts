@@ -18,16 +18,19 @@ import { DEFAULT_DECODING } from "../../formats/codecs/codec.ts";
 import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import type { Warning } from "../../formats/disk-format.ts";
+import { identifyHead, refuseFileType } from "../../formats/identify/identify.ts";
 import { Interrupted } from "../errors.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 import { hashBytes, MemberDigests } from "./member-digests.ts";
 import { tarEntries } from "./tar-entries.ts";
 
-/** A fallback candidate up to this size is buffered; a larger one is chosen at once. */
+/** A fallback candidate up to this size is buffered; a larger one is chosen at once, unless it is known to be no disk. */
 const MAX_KEPT_MEMBER = 8 * 1024 * 1024;
 
 export interface MemberStreamOptions extends Partial<Omit<ArchiveContext, "pause">> {
+  /** The disk is declared to be raw, so it may begin like any document. */
+  readonly isRaw?: boolean;
   /** Called at the end of the archive, with its warnings. */
   readonly onChosen?: (chosen: ChosenMember) => void;
 }
@@ -75,6 +78,18 @@ const MANIFEST_UNCHECKED: Warning = {
   message: "the OVF manifest comes after the disk, so only the archive's CRC-32 was verified",
 };
 
+/** A large document that turns out to be the only file. */
+function refusedDocument(start: Uint8Array): ByteStream {
+  const type = identifyHead(start.subarray(0, HEAD_LENGTH));
+  return {
+    read() {
+      refuseFileType(type, "the only file in the archive");
+      throw new Error("a document without a type");
+    },
+    close: () => undefined,
+  };
+}
+
 interface Taken {
   readonly index: number;
   readonly content: ByteStream;
@@ -86,6 +101,7 @@ class ArchiveWalker {
   readonly #entries: AsyncGenerator<ArchiveEntry>;
   readonly #decoding: DecodeOptions;
   readonly #isNamed: boolean;
+  readonly #isRaw: boolean;
   readonly #yielder = new EventLoopYielder();
   #current: ByteStream | undefined;
   #count = 0;
@@ -104,18 +120,21 @@ class ArchiveWalker {
     this.#entries = archive.name === "tar" ? tarEntries(archive, outer) : archive.entries(outer, context);
     this.#decoding = decoding;
     this.#isNamed = wanted !== undefined;
+    this.#isRaw = options.isRaw === true;
   }
 
   /** Advances to the member that appears to be the disk. */
   async untilTaken(): Promise<Taken> {
     let kept: Taken | undefined;
     for (let next = await this.#next(); next !== undefined; next = await this.#next()) {
-      const { index, verdict, size = MAX_KEPT_MEMBER, open } = next;
+      const { index, verdict, content, size = MAX_KEPT_MEMBER, open } = next;
       if (verdict !== "take" && verdict !== "maybe") continue;
-      if (verdict === "take" || size > MAX_KEPT_MEMBER) return { index, content: open() };
-      const { head, stream } = await PeekedStream.peek(open(), size + 1);
-      if (head.length > size) return { index, content: stream };
-      kept = { index, content: bytesStream(head) };
+      const mayBeRaw = this.#isRaw || content.isCertain !== true;
+      if (verdict === "take" || (size > MAX_KEPT_MEMBER && mayBeRaw)) return { index, content: open() };
+      const length = Math.min(size, MAX_KEPT_MEMBER);
+      const { head, stream } = await PeekedStream.peek(open(), length + 1);
+      if (head.length > length && mayBeRaw) return { index, content: stream };
+      kept = { index, content: head.length > length ? refusedDocument(head) : bytesStream(head) };
     }
     const chosen = this.choice.finish();
     if (kept?.index !== chosen.index) throw this.choice.tooLate(chosen);
@@ -139,7 +158,8 @@ class ArchiveWalker {
   }
 
   async #next(): Promise<
-    { index: number; verdict: Verdict; size: number | undefined; open: () => ByteStream } | undefined
+    | { index: number; verdict: Verdict; content: MemberClass; size: number | undefined; open: () => ByteStream }
+    | undefined
   > {
     await this.#current?.close();
     this.#current = undefined;
@@ -161,7 +181,7 @@ class ArchiveWalker {
       const bytes = new Uint8Array((member.size ?? MAX_OVF_LENGTH) + 1);
       this.choice.learn(member.name, bytes.subarray(0, await readFully(open(), bytes)));
     }
-    return { index: this.#count++, verdict, size: member.size, open };
+    return { index: this.#count++, verdict, content, size: member.size, open };
   }
 
   async #pause(): Promise<void> {

@@ -122,6 +122,7 @@ export async function unwrapStream(
         bytes = await openMemberStream(wrapper, stream, options.member, {
           ...access,
           decoding,
+          isRaw: options.format === "raw",
           onChosen: (chosen) => addMember(found, chosen),
         });
     }

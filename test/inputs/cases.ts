@@ -164,8 +164,16 @@ export const VARIANTS: readonly Case[] = [
   ],
   ["a bare disk beside a compressed note", "bzip2 README; tar -cf out README.bz2 noise", /--member/],
   [
-    "a bare disk beside a small image",
-    "qemu-img create -f qcow2 seed 1M; tar -cf out seed noise",
+    "an image beside a larger unidentified file",
+    "image qcow2 disk; cat noise noise noise > kernel; tar -cf out kernel disk",
+  ],
+  [
+    "a partitioned disk beside a larger unidentified file",
+    "cat noise noise noise > kernel; tar -cf out disk.img kernel",
+  ],
+  [
+    "a bare disk beside a small filesystem",
+    "printf XFSB | dd bs=512 conv=sync > seed; tar -cf out seed noise",
     /either "seed" or "noise"/,
   ],
   ["root filesystem with a disk", `${ROOTFS}; mv disk.img usr; tar -czf out etc usr`, /root filesystem/],

@@ -59,7 +59,11 @@ export function pourStream(archive: Archive, file: Uint8Array, member?: string):
     digests = new Map(choice.digestsWanted.map((algorithm) => [algorithm, hash(algorithm, taken)]));
   });
   const chosen = choice.finish();
-  if (!chosen.stands || content === undefined) throw choice.tooLate(chosen);
+  if (
+    chosen.index !== verdicts.findLastIndex((verdict) => verdict === "take" || verdict === "maybe") ||
+    content === undefined
+  )
+    throw choice.tooLate(chosen);
   checkDigest(chosen, digests);
   return { chosen, content, verdicts, undone };
 }

@@ -2,7 +2,9 @@
  * Archives that pass once: which member's bytes come out, and what is refused at the archive's end.
  */
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { describe, it } from "node:test";
+import type { ChosenMember } from "../../../formats/archives/choose-member.ts";
 import { tar } from "../../../formats/archives/tar/tar.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { openMemberStream } from "../../../importer/unwrap/archive-stream.ts";
@@ -77,6 +79,23 @@ describe("openMemberStream", () => {
       /"disk\.qcow2" was identified only after the stream had passed it.*--member "disk\.qcow2"/,
     );
     assert.ok((await read(buildTar([large, image]), "disk.qcow2")).equals(disk));
+  });
+
+  it("passes a large document, and takes it only as the only file of a disk that is declared raw", async () => {
+    const manual = { name: "Manual.pdf", content: Buffer.concat([Buffer.from("%PDF-1.4\n"), randomBytes(9 * MIB)]) };
+    assert.ok((await read(buildTar([manual, image]))).equals(disk));
+    await assertRefused(buildTar([manual]), "FORMAT_UNRECOGNISED", /PDF.*not a disk image/);
+    const asRaw = await openMemberStream(tar, streamOf(buildTar([manual])), undefined, { isRaw: true });
+    assert.ok((await readAll(asRaw)).equals(manual.content));
+  });
+
+  it("takes an image beside a larger unidentified file, and names that in a warning", async () => {
+    const archive = buildTar([image, { name: "kernel", content: Buffer.alloc(MIB, "\x01\x02\x03") }]);
+    const messages: string[] = [];
+    const onChosen = ({ warnings }: ChosenMember) =>
+      messages.push(...warnings.map(({ code, message }) => `${code} ${message}`));
+    assert.ok((await readAll(await openMemberStream(tar, streamOf(archive), undefined, { onChosen }))).equals(disk));
+    assert.match(messages.join(), /^ARCHIVE_MEMBER_IGNORED .*"disk\.qcow2".*"kernel"$/);
   });
 
   it("says that the disk came too late, where its name comes twice", async () => {
