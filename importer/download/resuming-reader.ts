@@ -76,9 +76,13 @@ export class ResumingReader implements ByteStream {
     return this.#response !== undefined;
   }
 
+  get #isComplete(): boolean {
+    return this.#position === (this.#end ?? this.file.representation.size);
+  }
+
   /** @throws SourceError; Interrupted once it is closed */
   async read(into: Uint8Array): Promise<number> {
-    while (into.length > 0 && this.#position !== (this.#end ?? this.file.representation.size)) {
+    while (into.length > 0 && !this.#isComplete) {
       try {
         if (this.#closing.signal.aborted) throw new Interrupted();
         if (this.#response === undefined) await this.connect();
@@ -249,15 +253,19 @@ export class ResumingReader implements ByteStream {
     if (this.file.representation.ranges !== "bytes" || this.#position === 0) return false;
     this.isOptional = true;
     try {
-      await this.connect();
-      return true;
-    } catch (error) {
-      this.disconnect();
-      if (error instanceof SourceError && !(error instanceof Cut)) return false;
-      throw error;
+      for (let cuts = 0; cuts < MAX_ATTEMPTS && !this.isConnected && !this.#isComplete;) {
+        try {
+          await this.connect();
+        } catch (error) {
+          this.disconnect();
+          if (!(error instanceof SourceError)) throw error;
+          cuts += error instanceof Cut ? 1 : MAX_ATTEMPTS;
+        }
+      }
     } finally {
       this.isOptional = false;
     }
+    return this.isConnected || this.file.representation.size !== undefined;
   }
 
   #finishRange(): void {

@@ -263,6 +263,16 @@ describe("ResumingReader", () => {
     assert.ok((await read({ misdeed: (number) => (number === 1 ? cut : undefined) })).bytes.equals(BYTES));
   });
 
+  it("keeps a body that ended by closing if the question about its end is refused half way", async () => {
+    const { misdeed } = withoutSize(30_000, { status: 416 });
+    const { bytes } = await read({
+      etag: undefined,
+      misdeed: (number, request) =>
+        number === 1 ? { framing: "until-closed" } : number === 2 ? misdeed?.(number, request) : { status: 403 },
+    });
+    assert.ok(bytes.equals(BYTES));
+  });
+
   it("accepts 206 for a plain GET only from the first byte, and continues a short one", async () => {
     const partial = (range: string) => (number: number) =>
       number === 1
