@@ -1,13 +1,20 @@
 /**
  * One raw deflate stream, as zip and 7z store it.
  */
+import { inflateRawSync } from "node:zlib";
+import { bytesStream, readFully } from "../byte-stream.ts";
 import type { ByteStream } from "../byte-stream.ts";
 import type { Inflater } from "./backends.ts";
 import type { DecodeOptions } from "./codec.ts";
 import { DecodingStream } from "./decoding-stream.ts";
+import { closedStream } from "./errors.ts";
 import type { InputWindow } from "./input-window.ts";
 import { NodeInflater } from "./node-zlib.ts";
 import { openIsalInflater } from "./system/isal.ts";
+
+/** Shorter input is decoded in one call. A streaming decoder takes 400 KiB, and an archive may have 65,536 members. */
+const SHORT_INPUT = 2048;
+const SHORT_OUTPUT = 64 * 1024;
 
 export function openInflater({ decoders }: DecodeOptions): Inflater {
   return (decoders === "auto" ? openIsalInflater() : undefined) ?? new NodeInflater();
@@ -15,6 +22,38 @@ export function openInflater({ decoders }: DecodeOptions): Inflater {
 
 /** Ends with the input: the archive's length and CRC tell whether that was the whole stream. */
 export function decodeDeflate(input: ByteStream, options: DecodeOptions): ByteStream {
+  let decoded: ByteStream | undefined;
+  let isClosed = false;
+  const start = async (): Promise<ByteStream> => {
+    const buffer = Buffer.allocUnsafe(SHORT_INPUT);
+    const head = buffer.subarray(0, await readFully(input, buffer));
+    if (isClosed) throw closedStream();
+    const short = head.length < SHORT_INPUT ? inflateShort(head) : undefined;
+    if (short !== undefined) return bytesStream(short);
+    const first = bytesStream(head);
+    const read = async (into: Uint8Array): Promise<number> => (await first.read(into)) || (await input.read(into));
+    return inflateStream({ read, close: () => undefined }, options);
+  };
+  return {
+    read: (into) => decoded?.read(into) ?? start().then((stream) => (decoded = stream).read(into)),
+    async close() {
+      isClosed = true;
+      await decoded?.close();
+      await input.close();
+    },
+  };
+}
+
+/** Undefined if the output is long or the data is invalid; the streaming decoder then deals with it. */
+function inflateShort(bytes: Uint8Array): Uint8Array | undefined {
+  try {
+    return inflateRawSync(bytes, { chunkSize: 1024, maxOutputLength: SHORT_OUTPUT });
+  } catch {
+    return undefined;
+  }
+}
+
+function inflateStream(input: ByteStream, options: DecodeOptions): ByteStream {
   const inflater = openInflater(options);
   inflater.begin();
   const decoder = {

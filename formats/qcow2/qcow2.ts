@@ -32,7 +32,7 @@ export const qcow2: DiskFormat = {
     if (name === undefined) return undefined;
     return {
       kind: "overlay",
-      image: new Qcow2Image(header, geometryOf(header, hostSize)),
+      image: new Qcow2Image(header, geometryOf(header, hostSize), OVERLAY_CACHE_LENGTH),
       name,
       format: extensions.backingFormat,
     };
@@ -42,6 +42,8 @@ export const qcow2: DiskFormat = {
 // The caches serve walks in small steps. Each holds at least two of the largest tables.
 const L1_CACHE_LENGTH = 2 * MIB;
 const L2_CACHE_LENGTH = 4 * MIB;
+// A chain has up to 32 overlays, and is walked in ascending order.
+const OVERLAY_CACHE_LENGTH = MIB / 4;
 
 // Limits the L2 tables that one `extents` call reads, so the first extents do not wait for the map of the whole disk.
 // This covers 32 GiB in 64 KiB clusters.
@@ -56,10 +58,11 @@ class Qcow2Image implements DiskImage {
   readonly #header: Header;
   readonly #geometry: Geometry;
   readonly #l1Cache = new TableCache(L1_CACHE_LENGTH);
-  readonly #l2Cache = new TableCache(L2_CACHE_LENGTH);
+  readonly #l2Cache: TableCache;
   #isL1Checked = false;
 
-  constructor(header: Header, geometry: Geometry) {
+  constructor(header: Header, geometry: Geometry, l2CacheLength = L2_CACHE_LENGTH) {
+    this.#l2Cache = new TableCache(l2CacheLength);
     this.virtualSize = geometry.virtualSize;
     this.features = featuresOf(header);
     this.warnings = warningsOf(header, geometry);

@@ -37,16 +37,23 @@ interface Isal {
   readonly inflate: (state: Uint8Array) => number;
 }
 
+/** Bound once, since an archive may have thousands of members and koffi never frees a binding. */
+let bound: Isal | undefined;
+
 /** Undefined if the library or koffi is not installed. */
 export function openIsalInflater(): Inflater | undefined {
+  bound ??= bindIsal();
+  return bound && new IsalInflater(bound);
+}
+
+function bindIsal(): Isal | undefined {
   const library = openLibrary(ISAL_SONAMES);
   if (library === undefined) return undefined;
-  const isal = bindOr<Isal>(() => ({
+  return bindOr<Isal>(() => ({
     library,
     init: library.handle.func("isal_inflate_init", "void", ["void *"]),
     inflate: library.handle.func("isal_inflate", "int", ["void *"]),
   }));
-  return isal === undefined ? undefined : new IsalInflater(isal);
 }
 
 /** Several times as fast as node:zlib's. Undefined if the library or koffi is not installed. */

@@ -402,3 +402,16 @@ function randomCommands(count: number, size: number, clusterSize: number, seed: 
     }
   });
 }
+
+it("an overlay keeps only its last few tables, since a chain has many", () => {
+  const tables = [0, 1, 2, 3, 4, 5, 6, 7];
+  const file = buildQcow2({ size: 4096 * MIB, entries: () => new Map(tables.map((table) => [table * 8192, 1n])) });
+  // The backing file's name.
+  file.writeBigUInt64BE(512n, 8);
+  file.writeUInt32BE(file.write("base", 512), 16);
+  const links = qcow2.links && parse(file, qcow2.links(file.length));
+  assert.ok(links?.kind === "overlay");
+  allExtents(links.image, file);
+  const isCached = (table: number) => links.image.extents(table * 512 * MIB, 64 * KIB).next().done;
+  assert.deepEqual([isCached(0), isCached(7)], [false, true]);
+});
