@@ -171,7 +171,7 @@ export class Connections {
     this.#changed.notify();
   }
 
-  /** One at a time. If the server refuses what replaces the first GET, the error says that a single GET may succeed. */
+  /** One at a time. If what replaces the first GET fails, the error says that a single GET may succeed. */
   async #onMain(work: () => Promise<void>): Promise<void> {
     const done = this.#mainQueue.then(work);
     this.#mainQueue = done.catch(() => undefined);
@@ -179,9 +179,13 @@ export class Connections {
       await done;
       this.#mainUsedMs = this.#nowMs;
     } catch (error) {
-      if (!this.#hasGivenUp || !(error instanceof SourceError) || error.context["status"] === undefined) throw error;
-      const { code, message, remedy, context } = error;
-      throw new SourceError(code, message, { ...(remedy && { remedy }), context: { ...context, ranges: "unusable" } });
+      if (!this.#hasGivenUp || !(error instanceof SourceError)) throw error;
+      const { code, message, remedy, context, cause } = error;
+      throw new SourceError(code, message, {
+        ...(remedy && { remedy }),
+        cause,
+        context: { ...context, ranges: "unusable" },
+      });
     }
   }
 

@@ -63,9 +63,10 @@ describe("Connections.readAt", () => {
     });
   }
 
-  for (const status of [403, 503]) {
-    it(`leaves it to one stream if what replaces the first GET gets ${status}`, async () => {
-      const misdeed = (number: number): Misdeed | undefined => (number === 1 ? undefined : { status });
+  for (const status of [403, 503, undefined]) {
+    it(`leaves it to one stream if what replaces the first GET gets ${status ?? "a reset"}`, async () => {
+      const misdeed = (number: number): Misdeed | undefined =>
+        number === 1 ? undefined : status === undefined ? { hangsUp: true } : { status };
       await withServer({ bytes: BYTES, etag: '"one"', misdeed }, ({ origin }) =>
         withClient({}, async (client) => {
           const first = await ResumingReader.open(client, Place.parse(origin));
