@@ -1,19 +1,14 @@
 /**
- * Keeps the last bytes that a reader has received. A response that no validator vouches for must repeat them.
+ * Received bytes that a response must repeat if no validator vouches for it: a reader's last ones, and a sample that is not zeros.
  */
+import { isZero } from "../../formats/bytes.ts";
 
 /** The number of bytes that are fetched twice. */
 export const OVERLAP_LENGTH = 64 * 1024;
 
 export class Overlap {
   readonly #ring = new Uint8Array(OVERLAP_LENGTH);
-  readonly #start: number;
   #total = 0;
-
-  /** @param start the offset of the first byte */
-  constructor(start = 0) {
-    this.#start = start;
-  }
 
   /** Copies what it needs of `bytes`. */
   push(bytes: Uint8Array): void {
@@ -25,19 +20,26 @@ export class Overlap {
     this.#total += bytes.length;
   }
 
-  /** The offset behind the last byte. */
-  get end(): number {
-    return this.#start + this.#total;
-  }
-
-  get isFull(): boolean {
-    return this.#total >= OVERLAP_LENGTH;
-  }
-
   /** Returns a copy, oldest byte first. */
   bytes(): Uint8Array {
     if (this.#total <= OVERLAP_LENGTH) return this.#ring.slice(0, this.#total);
     const start = this.#total % OVERLAP_LENGTH;
     return Buffer.concat([this.#ring.subarray(start), this.#ring.subarray(0, start)]);
   }
+}
+
+const SAMPLE_LENGTH = 4096;
+
+export interface Sample {
+  readonly offset: number;
+  readonly bytes: Uint8Array;
+}
+
+/** A copy of the last block that is not zeros, which any two disks have in common. @param offset of `bytes` in the file */
+export function sampleOf(bytes: Uint8Array, offset: number): Sample | undefined {
+  if (isZero(bytes)) return undefined;
+  let end = bytes.length;
+  while (isZero(bytes.subarray(Math.max(0, end - SAMPLE_LENGTH), end))) end -= SAMPLE_LENGTH;
+  const start = Math.max(0, end - SAMPLE_LENGTH);
+  return { offset: offset + start, bytes: new Uint8Array(bytes.subarray(start, end)) };
 }

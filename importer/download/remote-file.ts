@@ -4,7 +4,7 @@
 import type { HttpClient } from "../http/http-client.ts";
 import type { Place } from "../http/place.ts";
 import type { Representation } from "../http/representation.ts";
-import type { Overlap } from "./overlap.ts";
+import type { Sample } from "./overlap.ts";
 
 export interface RemoteFile {
   readonly client: HttpClient;
@@ -17,5 +17,5 @@ export interface RemoteFile {
   /** A redirect to another path fails. Otherwise the new URL is trusted if it serves the same `sample`. */
   refusesMoves?: boolean;
   /** Bytes that were received lately. */
-  sample?: Overlap | undefined;
+  sample?: Sample | undefined;
 }

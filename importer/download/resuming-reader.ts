@@ -6,6 +6,7 @@
  */
 import { readFully } from "../../formats/byte-stream.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
+import { isZero } from "../../formats/bytes.ts";
 import { Interrupted, SourceError } from "../errors.ts";
 import type { BodyReader } from "../http/body-reader.ts";
 import { parseContentRange } from "../http/content-range.ts";
@@ -17,7 +18,8 @@ import { MAX_ATTEMPTS, WORTHWHILE_LENGTH } from "../http/retry-delay.ts";
 import { changed, checkRangeAnswer, noRanges, RANGE_STATUSES, rangeHeaders } from "./continuation.ts";
 import { firstGet } from "./first-get.ts";
 import type { FirstGet } from "./first-get.ts";
-import { Overlap } from "./overlap.ts";
+import { Overlap, sampleOf } from "./overlap.ts";
+import type { Sample } from "./overlap.ts";
 import type { RemoteFile } from "./remote-file.ts";
 
 /** A server that limits connections answers 403 until it notices that an earlier one is closed. */
@@ -61,7 +63,7 @@ export class ResumingReader implements ByteStream {
     this.#position = this.#failedAt = start;
     this.#end = end;
     const isUnvouched = file.representation.validator === undefined && end === undefined;
-    this.#overlap = isUnvouched || file.place.isPinned ? new Overlap(start) : undefined;
+    this.#overlap = isUnvouched || file.place.isPinned ? new Overlap() : undefined;
   }
 
   /** Sends the first GET. @throws SourceError */
@@ -103,15 +105,20 @@ export class ResumingReader implements ByteStream {
     const repeated = this.#uncompared ?? this.#overlap?.bytes() ?? new Uint8Array(0);
     const place = file.place.copy();
     const { href } = place.current;
-    let end = await this.#requestUnmoved(place, repeated.length);
+    const request = async (): Promise<number> => {
+      const end = await this.#requestUnmoved(place, repeated.length);
+      await this.#compare(repeated.subarray(0, end - (this.#position - repeated.length)));
+      return end;
+    };
+    let end = await request();
     const isElsewhere = place.current.href !== href;
-    if (isElsewhere && repeated.length === 0 && file.sample !== undefined) {
+    const isUnvouched = isElsewhere || (file.representation.validator === undefined && repeated.length > 0);
+    if (isUnvouched && isZero(repeated) && file.sample !== undefined) {
       // A server with one slot would not answer beside this response.
       if (!this.isOptional) this.disconnect();
       await this.#compareSample(place, file.sample);
-      if (!this.isOptional) end = await this.#requestUnmoved(place, 0);
+      if (!this.isOptional) end = await request();
     }
-    await this.#compare(repeated.subarray(0, end - (this.#position - repeated.length)));
     if (isElsewhere) file.place = place;
     this.#uncompared = end > this.#position ? undefined : repeated.subarray(repeated.length - (this.#position - end));
     if (end <= this.#position) this.#finishRange();
@@ -195,16 +202,12 @@ export class ResumingReader implements ByteStream {
     return (parseContentRange(headers.get("content-range"))?.total ?? this.#rangeEndedAt) === this.#position;
   }
 
-  async #compareSample(place: Place, sample: Overlap): Promise<void> {
-    const [expected, { end }] = [sample.bytes(), sample];
+  async #compareSample(place: Place, { offset, bytes }: Sample): Promise<void> {
+    const end = offset + bytes.length;
     const { client, representation, refusesMoves = false } = this.file;
-    const other = new ResumingReader(
-      { client, place, representation, refusesMoves, resumes: 0 },
-      end - expected.length,
-      end,
-    );
+    const other = new ResumingReader({ client, place, representation, refusesMoves, resumes: 0 }, offset, end);
     other.isOptional = this.isOptional;
-    if (Buffer.compare(expected, await other.readAll(this.#closing.signal)) !== 0) throw differs(place, end);
+    if (Buffer.compare(bytes, await other.readAll(this.#closing.signal)) !== 0) throw differs(place, end);
   }
 
   /** Reads a short range into memory, and closes the reader. @throws as `read` */
@@ -241,9 +244,11 @@ export class ResumingReader implements ByteStream {
     const isLast = this.#position + count === end;
     if (isLast && (await this.#receive(new Uint8Array(1)).catch(() => 0)) > 0)
       throw changed(this.file.place, `received more than the expected ${end} bytes`);
+    if (this.#overlap !== undefined) {
+      this.#overlap.push(into.subarray(0, count));
+      this.file.sample = sampleOf(into.subarray(0, count), this.#position) ?? this.file.sample;
+    }
     this.#position += count;
-    this.#overlap?.push(into.subarray(0, count));
-    if (this.#overlap?.isFull === true || this.file.sample === undefined) this.file.sample = this.#overlap;
     if (isLast) this.#finishRange();
     return count;
   }

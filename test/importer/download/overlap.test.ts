@@ -13,13 +13,12 @@ describe("Overlap", () => {
         overlap.push(BYTES.subarray(at, at + piece));
         const end = Math.min(BYTES.length, at + piece);
         const expected = BYTES.subarray(Math.max(0, end - OVERLAP_LENGTH), end);
-        assert.equal(overlap.end, end);
         assert.ok(expected.equals(overlap.bytes()), `${piece} at ${at}`);
       }
     }
   });
 
   it("is empty at first", () => {
-    assert.deepEqual([new Overlap().end, new Overlap().bytes().length], [0, 0]);
+    assert.equal(new Overlap().bytes().length, 0);
   });
 });

@@ -205,6 +205,17 @@ describe("ResumingReader", () => {
     assert.ok(bytes.equals(BYTES));
   });
 
+  it("compares earlier data too if the last 64 KiB are zeros and nothing vouches for the file", async () => {
+    const holed = (fill: number) => Buffer.alloc(1_000_000, fill).fill(0, 100_000, 900_000);
+    const changingTo = (bytes: Buffer) =>
+      read({
+        etag: undefined,
+        misdeed: (number) => (number === 1 ? { bytes: holed(1), cutAfter: 500_000 } : { bytes }),
+      });
+    assert.ok((await changingTo(holed(1))).bytes.equals(holed(1)));
+    await assert.rejects(changingTo(holed(2)), isSource("SOURCE_CHANGED", true, /differs from what was received/));
+  });
+
   it("reads bodies without a length", async () => {
     for (const framing of ["chunked", "until-closed"] as const) {
       const { bytes, size } = await read({ misdeed: () => ({ framing }) });
@@ -232,8 +243,8 @@ describe("ResumingReader", () => {
     return {
       misdeed(_, { headers }) {
         if (headers.range === undefined) return { framing: "chunked", cutAfter: 400_000 };
-        const start = Number(/\d+/.exec(headers.range)?.[0]);
-        const bytes = BYTES.subarray(start, start + most);
+        const [start = 0, last = Infinity] = headers.range.match(/\d+/g)?.map(Number) ?? [];
+        const bytes = BYTES.subarray(start, Math.min(last + 1, start + most));
         const range = `bytes ${start}-${start + bytes.length - 1}/*`;
         return bytes.length === 0 ? end : { status: 206, bytes, headers: { "content-range": range } };
       },
