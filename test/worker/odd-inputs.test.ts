@@ -214,7 +214,7 @@ describe("an answer", { concurrency: 2 }, () => {
 
   it("with a header without end is refused", async () => {
     const misdeed = () => ({ headers: { "x-long": "x".repeat(200_000) } });
-    await fails({ server: { misdeed } }, /Parse Error: Header overflow \[SOURCE_UNAVAILABLE\]$/);
+    await fails({ server: { misdeed } }, /its headers are longer than 131072 bytes \[SOURCE_UNAVAILABLE\]$/);
   });
 
   it("that leads to a file, to nothing, or to itself is refused", async () => {
