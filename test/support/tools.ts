@@ -27,6 +27,7 @@ const PACKAGES: Readonly<Record<string, string>> = {
   "docker-registry": "docker-registry",
   etcd: "etcd-server",
   fallocate: "util-linux",
+  fdisk: "fdisk",
   git: "git",
   gzip: "gzip",
   igzip: "isal",
