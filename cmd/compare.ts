@@ -4,7 +4,7 @@
 import { compare } from "../importer/index.ts";
 import type { CompareOptions, Comparison } from "../importer/index.ts";
 import type { ConnectionFlags } from "./options/connection-options.ts";
-import { followOption, memoryLimitOption } from "./options/image-options.ts";
+import { followOption, forceShareOption, memoryLimitOption } from "./options/image-options.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import { addConnectionOptions, libraryOptions, tellWarnings } from "./options/connection-options.ts";
@@ -29,6 +29,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
       .argument("<a>", "an image, or - for standard input")
       .argument("<b>", "another")
       .addOption(followOption())
+      .addOption(forceShareOption())
       .addOption(memoryLimitOption())
       .option("--strict", "treat different sizes as a difference, even if the excess is all zeros");
     addConnectionOptions(command);

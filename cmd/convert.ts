@@ -12,6 +12,7 @@ import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts"
 import {
   exitCodesHelp,
   followOption,
+  forceShareOption,
   formatOption,
   memberOption,
   memoryLimitOption,
@@ -62,6 +63,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .addOption(formatOption())
     .addOption(memberOption())
     .addOption(followOption())
+    .addOption(forceShareOption())
     .addOption(memoryLimitOption())
     .option(
       "--checksum <[algorithm:]hex>",

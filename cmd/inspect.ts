@@ -11,6 +11,7 @@ import { addConnectionOptions, libraryOptions } from "./options/connection-optio
 import {
   exitCodesHelp,
   followOption,
+  forceShareOption,
   formatOption,
   memberOption,
   memoryLimitOption,
@@ -31,6 +32,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .addOption(formatOption())
     .addOption(memberOption())
     .addOption(followOption())
+    .addOption(forceShareOption())
     .addOption(memoryLimitOption())
     .addOption(outputOption())
     .option("--json", "print one JSON object");

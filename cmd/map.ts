@@ -14,6 +14,7 @@ import { drawMap } from "./output/draw-map.ts";
 import {
   exitCodesHelp,
   followOption,
+  forceShareOption,
   formatOption,
   memberOption,
   memoryLimitOption,
@@ -37,6 +38,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .addOption(formatOption())
     .addOption(memberOption())
     .addOption(followOption())
+    .addOption(forceShareOption())
     .addOption(memoryLimitOption())
     .addOption(outputOption());
   addConnectionOptions(command);

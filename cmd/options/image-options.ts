@@ -21,6 +21,13 @@ export function followOption(): Option {
   return new Option("--follow", "read backing files and VMDK extents from the image's directory");
 }
 
+export function forceShareOption(): Option {
+  return new Option(
+    "-U, --force-share",
+    "read an image that a running VM is writing to; the result may be inconsistent",
+  );
+}
+
 export function memoryLimitOption(): Option {
   return new Option("--memory-limit <size>", "the largest dictionary a decoder may allocate; default: 512Mi").argParser(
     quantityArgument,

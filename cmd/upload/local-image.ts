@@ -11,11 +11,12 @@ import type { ImageOptions } from "../../importer/index.ts";
 import { encodeSparse } from "../../importer/io/sparse-stream.ts";
 import type { SparseChunk } from "../../importer/io/sparse-stream.ts";
 import { openFile } from "../../importer/sources/file.ts";
+import { SourceLocks } from "../../importer/sources/source-locks.ts";
 import type { Source } from "../../importer/sources/source.ts";
 import { fileVersion, sparseChunks } from "../../importer/sources/sparse-chunks.ts";
 import path from "node:path";
 
-export interface ImageFlags extends Pick<ImageOptions, "format" | "member"> {
+export interface ImageFlags extends Pick<ImageOptions, "format" | "member" | "forceShare"> {
   readonly checksum?: string;
   readonly archive?: true;
 }
@@ -46,7 +47,7 @@ export class LocalImage implements Disposable {
   constructor(file: string, flags: ImageFlags) {
     const { checksum, format, member } = flags;
     this.#path = path.resolve(file);
-    this.#source = openFile(file);
+    this.#source = openFile(file, new SourceLocks(flags.forceShare === true ? "share" : "lock"));
     this.#flags = flags;
     this.size = this.#source.size ?? 0;
     if (this.size === 0) {

@@ -8,7 +8,13 @@ import { Interrupted, UsageError } from "../../importer/errors.ts";
 import { parseChecksum, withAlgorithm } from "../../importer/io/checksum.ts";
 import { orInterrupted } from "../../importer/system/or-interrupted.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "../options/command-line.ts";
-import { exitCodesHelp, formatOption, memberOption, quantityArgument } from "../options/image-options.ts";
+import {
+  exitCodesHelp,
+  forceShareOption,
+  formatOption,
+  memberOption,
+  quantityArgument,
+} from "../options/image-options.ts";
 import { connectAsKubectl } from "../options/kubectl-options.ts";
 import type { CommandIo } from "../output/command-io.ts";
 import { progressDisplay } from "../output/progress-display.ts";
@@ -59,6 +65,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     )
     .addOption(choice("--volume-mode <mode>", "for a new DataVolume", "Filesystem", "Block"))
     .option("--no-force-bind", "on WaitForFirstConsumer storage, wait for a consumer instead of binding at once")
+    .addOption(forceShareOption())
     .option("--archive", "unpack a tar into the volume as files")
     .addOption(formatOption())
     .addOption(memberOption())

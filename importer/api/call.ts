@@ -10,6 +10,8 @@ import type { HttpOptions } from "../http/http-options.ts";
 import { isReconnecting } from "../http/outage.ts";
 import { openReadable } from "../sources/readable.ts";
 import { openSource, sourceTypeOf } from "../sources/registry.ts";
+import { SourceLocks } from "../sources/source-locks.ts";
+import type { Locking } from "../sources/source-locks.ts";
 import type { Source } from "../sources/source.ts";
 import { orInterrupted, throwIfInterrupted } from "../system/or-interrupted.ts";
 import type { Resources } from "../system/resources.ts";
@@ -79,7 +81,11 @@ export class Call {
   }
 
   /** The source is closed with the call's resources. */
-  async open(pending: PendingSource, overrides: Partial<HttpOptions> = {}): Promise<Source> {
+  async open(
+    pending: PendingSource,
+    overrides: Partial<HttpOptions> = {},
+    locking: Locking = this.options.forceShare === true ? "share" : "lock",
+  ): Promise<Source> {
     if (typeof pending !== "string") return pending;
     const { service, netrcFile, region, architecture, member } = this.options;
     const { signal, decoding } = this;
@@ -88,7 +94,8 @@ export class Call {
     await checkCertificates(this.#http.trust);
     const auth = type === "http" ? netrcCredentials(pending, netrcFile, env, this.warnings) : undefined;
     const http = { ...this.#http, auth, ...overrides };
-    const options = { env, http, signal, s3: { region }, registry: { architecture, member, decoding } };
+    const locks = new SourceLocks(locking);
+    const options = { env, http, signal, locks, s3: { region }, registry: { architecture, member, decoding } };
     return this.resources.use(await orInterrupted(openSource(pending, options, type), signal, (late) => late.close()));
   }
 }

@@ -31,6 +31,7 @@ const COMMON_RULES: Rules<CommonOptions> = {
   cacert: ["a path or an array of paths", (value) => [value].flat().every(isText)],
   insecure: FLAG,
   follow: FLAG,
+  forceShare: FLAG,
   memoryLimit: ["a positive number of bytes", (value) => Number.isSafeInteger(value) && Number(value) > 0],
   headers: ["an object of strings or an array of [name, value] pairs", areHeaders],
   netrcFile: TEXT,

@@ -31,7 +31,8 @@ export async function inspect(source: ImageSource, options: ImageOptions = {}): 
   await using resources = new Resources();
   const pending = adoptSource(source, resources);
   const call = new Call(options, IMAGE_RULES, resources);
-  const opened = await call.open(pending, { firstLength: START_LENGTH });
+  // Headers can be read while a virtual machine runs.
+  const opened = await call.open(pending, { firstLength: START_LENGTH }, "share");
   return await orInterrupted(inspectSource(call, opened), call.signal);
 }
 

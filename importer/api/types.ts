@@ -36,6 +36,8 @@ export type CommonOptions = Optional<{
   limitRate: number;
   /** Reads the backing files or extents of a local image, from its own directory. */
   follow: boolean;
+  /** Reads a local image even if QEMU has it open for writing, and takes no lock on it. */
+  forceShare: boolean;
   /** The largest dictionary or window that a decoder may allocate. Default: 512 MiB, or 40 % of the memory if less. */
   memoryLimit: number;
   /** Seconds without data before reconnecting. Default: 60. */

@@ -2,6 +2,9 @@
  * Removes a source's wrappers with the best available access: a local file in place, an unwrapped remote image by range
  * requests, and anything else as a stream.
  */
+import fs from "node:fs";
+import path from "node:path";
+import { quoted } from "../../formats/archives/shown-names.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { MIB } from "../../formats/bytes.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
@@ -46,9 +49,12 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
   if (!options.inOrder && source.file !== undefined) {
     const unwrapped = await unwrapFile(source.file, options, passing);
     const { follow } = options;
-    return follow === undefined || source.path === undefined
-      ? unwrapped
-      : await followReferences(unwrapped, source.path, follow);
+    if (follow === undefined || source.path === undefined) return unwrapped;
+    const followed = await followReferences(unwrapped, source.path, follow);
+    for (const { fd } of followed.file?.spec.parts ?? []) {
+      source.locks?.add(fd, quoted(path.basename(fs.readlinkSync(`/proc/self/fd/${fd}`))));
+    }
+    return followed;
   }
   if (asOneStream || download?.prefersRanges !== true) return await streamed(source.stream());
   const { unchecked = source.stream(), check = (bytes: ByteStream) => bytes } = source.integrity ?? {};

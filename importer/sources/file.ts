@@ -7,16 +7,18 @@ import { FileStream } from "../io/file-stream.ts";
 import { deviceSize } from "../system/kernel.ts";
 import { openLocalAccess } from "../io/random-access.ts";
 import { DescriptorStream } from "./descriptor-stream.ts";
+import type { SourceLocks } from "./source-locks.ts";
 import type { Source } from "./source.ts";
 
 /**
  * Opens `path` for reading only.
- * @throws SourceError SOURCE_NOT_FOUND, SOURCE_DENIED, SOURCE_UNAVAILABLE (a directory, a failing device)
+ * @param locks for a file that a virtual machine may be using
+ * @throws SourceError SOURCE_NOT_FOUND, SOURCE_DENIED, SOURCE_UNAVAILABLE (a directory, a failing device, an image in use)
  */
-export function openFile(path: string): Source {
+export function openFile(path: string, locks?: SourceLocks): Source {
   const fd = openDescriptor(path);
   try {
-    return describe(path, fd);
+    return describe(path, fd, locks);
   } catch (error) {
     fs.closeSync(fd);
     throw error;
@@ -38,13 +40,23 @@ function openDescriptor(path: string): number {
   }
 }
 
-function describe(path: string, fd: number): Source {
+function describe(path: string, fd: number, locks: SourceLocks | undefined): Source {
   const stat = fs.fstatSync(fd);
   if (stat.isDirectory()) throw new SourceError("SOURCE_UNAVAILABLE", `${path} is a directory, not an image`);
   if (!stat.isFile() && !stat.isBlockDevice()) return passingSource(path, fd);
+  locks?.add(fd, path);
   const size = stat.isFile() ? stat.size : deviceSize(fd, stat.rdev);
   const file = openLocalAccess({ fd, name: path, size });
-  return { name: path, path, size, file, stream: () => new FileStream(file), close: closeOnce(fd) };
+  return {
+    name: path,
+    path,
+    size,
+    file,
+    locks,
+    warnings: () => locks?.warnings ?? [],
+    stream: () => new FileStream(file),
+    close: closeOnce(fd),
+  };
 }
 
 /** A second close could hit a descriptor that has been reused. */

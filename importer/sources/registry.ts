@@ -11,6 +11,7 @@ import type { OpenGcsOptions } from "./gcs/gcs.ts";
 import type { ImageioOptions } from "./imageio/imageio.ts";
 import type { ContainerImageOptions } from "./oci/container-image.ts";
 import type { OpenS3Options } from "./s3/s3.ts";
+import type { SourceLocks } from "./source-locks.ts";
 import type { Source } from "./source.ts";
 import { openStandardInput } from "./standard-input.ts";
 import type { VddkOptions } from "./vddk/vddk.ts";
@@ -35,6 +36,8 @@ type Own<Options> = Omit<Options, keyof CommonOptions | "endpoint">;
 
 /** Each source reads the common options and its own section. */
 export interface SourceOptions extends CommonOptions {
+  /** For a path and for standard input. */
+  readonly locks?: SourceLocks;
   readonly s3?: Own<OpenS3Options>;
   readonly gcs?: Own<OpenGcsOptions>;
   readonly registry?: Own<ContainerImageOptions>;
@@ -49,8 +52,8 @@ interface SourceType {
 }
 
 const sourceTypes = {
-  file: { open: (name) => openFile(name) },
-  stdin: { pattern: /^-$/, open: () => openStandardInput() },
+  file: { open: (name, { locks }) => openFile(name, locks) },
+  stdin: { pattern: /^-$/, open: (_, { locks }) => openStandardInput(locks) },
   blank: { pattern: new RegExp(`^${BLANK}`), open: (name) => openBlank(name) },
   http: {
     pattern: /^https?:\/\//i,

@@ -5,6 +5,7 @@ import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { Warning } from "../../formats/disk-format.ts";
 import type { Download } from "../download/download.ts";
 import type { RandomAccess } from "../io/random-access.ts";
+import type { SourceLocks } from "./source-locks.ts";
 
 export interface Source {
   /** Safe to show: no credentials, no query string. */
@@ -15,6 +16,8 @@ export interface Source {
   readonly size: number | undefined;
   /** Undefined if the source is a stream. */
   readonly file: RandomAccess | undefined;
+  /** Of a local file: takes the other files that the image names. */
+  readonly locks?: SourceLocks | undefined;
   /** Of a source whose stream is the body of a GET: the other ways to read it. */
   readonly download?: Download;
   /** A hypervisor serves the guest's own bytes, which may start like any image. */

@@ -1,20 +1,42 @@
 /**
  * Standard input, written `-`. It can be read only once.
  */
+import fs from "node:fs";
 import { DescriptorStream } from "./descriptor-stream.ts";
+import type { SourceLocks } from "./source-locks.ts";
 import type { Source } from "./source.ts";
 
 const STDIN = 0;
+const STDIN_PATH = "/proc/self/fd/0";
 
-export function openStandardInput(): Source {
+/** @throws SourceError SOURCE_UNAVAILABLE if it is redirected from an image in use */
+export function openStandardInput(locks?: SourceLocks): Source {
   const name = "standard input";
+  using opening = new DisposableStack();
+  const fd = locks && reopenRedirected();
+  if (fd !== undefined) locks?.add(opening.adopt(fd, fs.closeSync), name);
+  const held = opening.move();
   const stream = new DescriptorStream(STDIN, name);
   return {
     name,
-    path: "/proc/self/fd/0",
+    path: STDIN_PATH,
     size: undefined,
     file: undefined,
     stream: () => stream,
-    close: () => stream.close(),
+    warnings: () => locks?.warnings ?? [],
+    close() {
+      stream.close();
+      held.dispose();
+    },
   };
+}
+
+/** A lock on the inherited descriptor would outlive this process, since the parent shares it. */
+function reopenRedirected(): number | undefined {
+  try {
+    const stat = fs.fstatSync(STDIN);
+    return stat.isFile() || stat.isBlockDevice() ? fs.openSync(STDIN_PATH, "r") : undefined;
+  } catch {
+    return undefined; // this user may not open it, or /proc is not mounted
+  }
 }

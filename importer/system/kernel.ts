@@ -26,6 +26,12 @@ export interface DeviceGeometry {
   readonly physicalSectorSize: number;
 }
 
+/** Both ends are included; `last` may be Infinity. */
+export interface ByteRange {
+  readonly first: number;
+  readonly last: number;
+}
+
 export interface Kernel {
   fallocate(fd: number, mode: FallocateMode, offset: number, length: number): Errno | undefined;
   /** Zeroes a device's range without unmapping it. The kernel writes zeros if the device has no command for that. */
@@ -44,6 +50,10 @@ export interface Kernel {
   seek(fd: number, what: "data" | "hole", offset: number): number | Errno;
   /** Takes an exclusive flock without waiting. Returns EAGAIN (EWOULDBLOCK) if it is held elsewhere. */
   lock(fd: number): Errno | undefined;
+  /** Takes a shared lock on one byte for the open file description, without waiting. */
+  shareByte(fd: number, offset: number): Errno | undefined;
+  /** A lock that another open file description holds on the byte. Undefined also if locks are unsupported. */
+  lockOnByte(fd: number, offset: number): ByteRange | undefined;
   /** syncfs(2): flushes the descriptor's whole filesystem to stable storage. */
   syncFilesystem(fd: number): Errno | undefined;
   /** Creates a named pipe. @param path without a trailing NUL */
@@ -84,6 +94,14 @@ const SEEK_DATA = 3;
 const SEEK_HOLE = 4;
 
 const LOCK_EX_NB = 2 | 4; // asm-generic/fcntl.h, flock
+
+// asm-generic/fcntl.h; struct flock as on 64-bit systems
+const F_OFD_GETLK = 36;
+const F_OFD_SETLK = 37;
+const F_RDLCK = 0;
+const F_WRLCK = 1;
+const F_UNLCK = 2;
+const FLOCK = { type: 0, start: 8, length: 16, size: 32 } as const;
 
 /** sysfs reports sizes in 512-byte units on every device. */
 const SYSFS_SECTOR = 512;
@@ -175,6 +193,7 @@ function bindCalls(koffi: Koffi): Kernel {
   const lseek = libc.func("int64_t lseek(int fd, int64_t offset, int whence)");
   const _exit = libc.func("void _exit(int status)");
   const flock = libc.func("int flock(int fd, int operation)");
+  const fcntl = libc.func("int fcntl(int fd, int command, _Inout_ uint8_t *argument)");
   const syncfs = libc.func("int syncfs(int fd)");
   const mkfifo = libc.func("int mkfifo(const uint8_t *path, uint32_t mode)");
 
@@ -222,11 +241,28 @@ function bindCalls(koffi: Koffi): Kernel {
     },
     seek: (fd, what, offset) => retried(() => lseek(fd, offset, what === "data" ? SEEK_DATA : SEEK_HOLE)),
     lock: (fd) => failure(() => flock(fd, LOCK_EX_NB)),
+    shareByte: (fd, offset) => failure(() => fcntl(fd, F_OFD_SETLK, byteLock(F_RDLCK, offset))),
+    lockOnByte(fd, offset) {
+      const lock = byteLock(F_WRLCK, offset);
+      const errno = failure(() => fcntl(fd, F_OFD_GETLK, lock));
+      if (errno !== undefined || lock.readInt16LE(FLOCK.type) === F_UNLCK) return undefined;
+      const first = Number(lock.readBigInt64LE(FLOCK.start));
+      const length = Number(lock.readBigInt64LE(FLOCK.length));
+      return { first, last: length === 0 ? Infinity : first + length - 1 };
+    },
     syncFilesystem: (fd) => failure(() => syncfs(fd)),
     makePipe: (path, mode) => failure(() => mkfifo(Buffer.concat([path, Buffer.of(0)]), mode)),
     address: (bytes) => koffi.address(bytes),
     exitNow: (status) => void _exit(status),
   };
+}
+
+function byteLock(type: number, offset: number): Buffer {
+  const lock = Buffer.alloc(FLOCK.size);
+  lock.writeInt16LE(type, FLOCK.type);
+  lock.writeBigInt64LE(BigInt(offset), FLOCK.start);
+  lock.writeBigInt64LE(1n, FLOCK.length);
+  return lock;
 }
 
 function errnoOf(number: number): Errno {

@@ -19,6 +19,7 @@ import { DeviceZeroing } from "./device-zeroing.ts";
 import { PositionedWriter, readFully } from "./positioned-writer.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
 import { allocateLocks } from "./shared-locks.ts";
+import { lockTarget } from "./target-locks.ts";
 import { BOOT_AREA } from "./target.ts";
 import type { Preallocation, Target } from "./target.ts";
 import { writeBehindSpec } from "./write-behind.ts";
@@ -40,7 +41,7 @@ function newMark(): string {
 
 const { O_DIRECT, O_EXCL, O_RDWR } = fs.constants;
 
-/** @throws TargetError TARGET_BUSY (mounted, or held by another device), TARGET_DENIED, TARGET_IO */
+/** @throws TargetError TARGET_BUSY (mounted, held by another device, or open in QEMU), TARGET_DENIED, TARGET_IO */
 export function openBlockDevice(name: string, options: BlockDeviceOptions): Target {
   const notes: string[] = [];
   const { rdev } = fs.statSync(name);
@@ -48,6 +49,8 @@ export function openBlockDevice(name: string, options: BlockDeviceOptions): Targ
   if (use !== undefined) throw busy(name, use, undefined);
   const { fd, direct } = openDescriptor(name, options.direct, notes);
   try {
+    // QEMU does not open a device exclusively.
+    lockTarget(fd, name, options.kernel, notes);
     // The path may have been reassigned between the stat and the open.
     return new BlockDeviceTarget(name, fd, fs.fstatSync(fd).rdev, { ...options, direct }, notes);
   } catch (error) {

@@ -20,6 +20,7 @@ import type { WriterSpec } from "./positioned-writer.ts";
 import { refusalOf } from "./refused-attributes.ts";
 import { allocateLocks } from "./shared-locks.ts";
 import { syncFolder } from "./sync-folder.ts";
+import { lockReplaced } from "./target-locks.ts";
 import { readTarget } from "./target-reader.ts";
 import type { Preallocation, Target } from "./target.ts";
 import { writeBehindSpec } from "./write-behind.ts";
@@ -52,6 +53,7 @@ export function openFileTarget(name: string, place: string, options: FileOptions
   const notes: string[] = [];
   const partial = partialPath(place);
   const direct = options.direct && directNote(notes);
+  let target: FileTarget | undefined;
   try {
     refuseFolder(name, place);
     const flags = direct ? fs.constants.O_DIRECT : 0;
@@ -61,8 +63,11 @@ export function openFileTarget(name: string, place: string, options: FileOptions
     if (kept === undefined) removeCheckpoint(checkpointPath(place));
     if (direct && !isDirect)
       notes.push(`the filesystem of ${name} does not support O_DIRECT; writing through the page cache`);
-    return new FileTarget({ name, place, partial, fd }, { ...options, direct: isDirect }, notes);
+    target = new FileTarget({ name, place, partial, fd }, { ...options, direct: isDirect }, notes);
+    target.lockReplaced();
+    return target;
   } catch (error) {
+    target?.abort();
     throw toTargetError(error, "create", name);
   }
 }
@@ -119,6 +124,7 @@ class FileTarget implements Target {
   #reserved = 0;
   #size: number | undefined;
   #open = true;
+  #replacedLock: Disposable | undefined;
 
   constructor({ name, place, partial, fd }: OpenFile, options: FileOptions, notes: string[]) {
     this.name = name;
@@ -148,6 +154,13 @@ class FileTarget implements Target {
   get startsZeroed(): boolean {
     // Something else may have written to a kept file.
     return this.#startsZeroed && this.checkpoints?.isRestored !== true;
+  }
+
+  /** Locks the file that has the disk's name now. @throws TargetError TARGET_BUSY */
+  lockReplaced(): void {
+    this.#unlockReplaced();
+    if (this.#options.force)
+      this.#replacedLock = lockReplaced(this.#place, this.name, this.#options.kernel, this.notes);
   }
 
   begin(virtualSize: number | undefined): void {
@@ -210,8 +223,11 @@ class FileTarget implements Target {
       if (this.#size !== undefined) fs.ftruncateSync(this.#fd, this.#size);
       this.#adopt();
       fs.fsyncSync(this.#fd);
+      // Again, because another file may have got the name since the start.
+      this.lockReplaced();
       this.checkpoints?.discard();
       this.#rename();
+      this.#unlockReplaced();
       // The disk is now complete and in place, so abort must not touch it.
       this.#open = false;
       syncFolder(path.dirname(this.#place));
@@ -223,6 +239,7 @@ class FileTarget implements Target {
     if (!this.#open) return;
     this.#open = false;
     try {
+      this.#unlockReplaced();
       if (this.checkpoints?.exists !== true && leadsTo(this.#partial, this.#fd)) fs.unlinkSync(this.#partial);
     } catch {
       // The next run removes the partial file.
@@ -232,6 +249,10 @@ class FileTarget implements Target {
     } catch {
       // The data is being discarded anyway.
     }
+  }
+
+  #unlockReplaced(): void {
+    this.#replacedLock?.[Symbol.dispose]();
   }
 
   #setLength(size: number): void {

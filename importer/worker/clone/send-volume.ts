@@ -8,6 +8,7 @@ import { DISK_NAME } from "../paths.ts";
 import type { CloneContent } from "../../contract/transfer.ts";
 import type { Source } from "../../sources/source.ts";
 import { openFile } from "../../sources/file.ts";
+import { SourceLocks } from "../../sources/source-locks.ts";
 import { SourceError, errnoName } from "../../errors.ts";
 import { LOST_AND_FOUND } from "../fill-directory.ts";
 import { packTree, walkTree } from "./pack-tree.ts";
@@ -35,10 +36,12 @@ export function diskFileSize(directory: string): number | undefined {
  */
 export async function* encodeVolume(volume: string, content: CloneContent): AsyncGenerator<Uint8Array[]> {
   let disk: Source | undefined;
+  const locks = new SourceLocks("lock", "Stop the virtual machine that uses the volume");
   try {
     const isDirectory = fs.statSync(volume).isDirectory();
-    if (!isDirectory) disk = openFile(volume);
-    else if (content !== "files" && diskFileSize(volume) !== undefined) disk = openFile(path.join(volume, DISK_NAME));
+    if (!isDirectory) disk = openFile(volume, locks);
+    else if (content !== "files" && diskFileSize(volume) !== undefined)
+      disk = openFile(path.join(volume, DISK_NAME), locks);
     else if (content === "disk") throw new SourceError("SOURCE_NOT_FOUND", `it has no file ${DISK_NAME}`);
 
     // A leftover with the name of the receiver's unfinished disk would replace it, and be committed.

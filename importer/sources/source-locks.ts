@@ -1,0 +1,36 @@
+/**
+ * Keeps a local source from being read while QEMU writes to it.
+ */
+import type { Warning } from "../../formats/disk-format.ts";
+import { SourceError } from "../errors.ts";
+import { lockHolder, lockImage } from "../system/image-locks.ts";
+import { loadKernel } from "../system/kernel.ts";
+
+/** `lock` refuses an image that is being written, and keeps writers out. `share` takes no lock, and only warns. */
+export type Locking = "lock" | "share";
+
+export class SourceLocks {
+  readonly warnings: Warning[] = [];
+  readonly #locking: Locking;
+  readonly #remedy: string;
+
+  constructor(locking: Locking, remedy = "Shut down the virtual machine, or use --force-share to read it anyway.") {
+    this.#locking = locking;
+    this.#remedy = remedy;
+  }
+
+  /**
+   * The lock lasts until `fd` is closed.
+   * @throws SourceError SOURCE_UNAVAILABLE
+   */
+  add(fd: number, name: string): void {
+    const isShared = this.#locking === "share";
+    const holder = (isShared ? lockHolder : lockImage)(fd, "read", loadKernel());
+    if (holder === undefined) return;
+    const use = `${name} is in use: another process has ${holder === "qemu" ? "it open for writing" : "locked it"}`;
+    if (holder === "qemu" && !isShared) throw new SourceError("SOURCE_UNAVAILABLE", use, { remedy: this.#remedy });
+    const message = `${use}, so what is read may be inconsistent`;
+    if (this.warnings.every((known) => known.message !== message))
+      this.warnings.push({ code: "SOURCE_IN_USE", message });
+  }
+}

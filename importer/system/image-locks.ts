@@ -1,0 +1,76 @@
+/**
+ * QEMU's image locks, so that decant and QEMU keep out of each other's files and devices.
+ *
+ * A user of an image holds a shared lock on byte 100 + n for each permission n that it uses, and on byte 200 + n for each
+ * that it denies to others. It takes its own locks first, then looks for opposing ones. The locks belong to the open file
+ * description, and end when that is closed.
+ * @see block/file-posix.c in QEMU
+ */
+import fs from "node:fs";
+import { deviceNumber } from "./kernel.ts";
+import type { ByteRange, Kernel } from "./kernel.ts";
+
+const USES = 100;
+const DENIES = 200;
+/** QEMU has had up to five permissions. */
+const LAST_BYTE = DENIES + 4;
+
+const READ = 0;
+const WRITE = 1;
+const RESIZE = 3;
+
+/** A writer denies reading too, since its disk is incomplete. */
+const CLAIMS = {
+  read: { uses: [READ], denies: [WRITE, RESIZE] },
+  write: { uses: [READ, WRITE, RESIZE], denies: [READ, WRITE, RESIZE] },
+} as const;
+
+export type Access = keyof typeof CLAIMS;
+
+/** `other` is a lock that does not follow QEMU's layout, so its meaning is unknown. */
+export type LockHolder = "qemu" | "other";
+
+/**
+ * Takes the locks until `fd` is closed. Without native calls it only looks, and without lock support it does nothing.
+ * @param fd open for reading
+ * @returns who is in the way, if anybody
+ */
+export function lockImage(fd: number, access: Access, kernel: Kernel | undefined): LockHolder | undefined {
+  const { uses, denies } = CLAIMS[access];
+  // A failure means no lock support, or an exclusive lock, which the search below finds.
+  for (const byte of bytesOf(uses, denies)) kernel?.shareByte(fd, byte);
+  return lockHolder(fd, access, kernel);
+}
+
+/** Like `lockImage`, but takes no lock. */
+export function lockHolder(fd: number, access: Access, kernel: Kernel | undefined): LockHolder | undefined {
+  const { uses, denies } = CLAIMS[access];
+  const opposing = bytesOf(denies, uses);
+  const found =
+    kernel === undefined
+      ? listedLocks(fd).filter(({ first, last }) => opposing.some((byte) => first <= byte && byte <= last))
+      : opposing.flatMap((byte) => kernel.lockOnByte(fd, byte) ?? []);
+  if (found.length === 0) return undefined;
+  return found.some(({ first, last }) => first >= USES && last <= LAST_BYTE) ? "qemu" : "other";
+}
+
+function bytesOf(uses: readonly number[], denies: readonly number[]): number[] {
+  return [...uses.map((permission) => USES + permission), ...denies.map((permission) => DENIES + permission)];
+}
+
+/** This machine's locks on the file, from lines like `1: OFDLCK ADVISORY READ -1 fe:00:1234 100 101` (proc_locks(5)). */
+function listedLocks(fd: number): ByteRange[] {
+  const { dev, ino } = fs.fstatSync(fd, { bigint: true });
+  const device = deviceNumber(Number(dev)).replaceAll(/\d+/g, (part) => Number(part).toString(16).padStart(2, "0"));
+  let text: string;
+  try {
+    text = fs.readFileSync("/proc/locks", "latin1");
+  } catch {
+    return []; // /proc is not mounted
+  }
+  const lines = new RegExp(`^\\d+: (?:OFDLCK|POSIX) .* ${device}:${ino} (\\d+) (\\d+|EOF)$`, "gm");
+  return Array.from(text.matchAll(lines), ([, first, last]) => ({
+    first: Number(first),
+    last: last === "EOF" ? Infinity : Number(last),
+  }));
+}

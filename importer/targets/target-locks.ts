@@ -1,0 +1,48 @@
+/**
+ * Keeps QEMU and a target apart: a device, or the file that the disk will replace.
+ */
+import fs from "node:fs";
+import { TargetError } from "../errors.ts";
+import { lockImage } from "../system/image-locks.ts";
+import type { Kernel } from "../system/kernel.ts";
+
+const { O_NOFOLLOW, O_NONBLOCK, O_RDONLY } = fs.constants;
+
+/**
+ * The lock lasts until `fd` is closed.
+ * @throws TargetError TARGET_BUSY
+ */
+export function lockTarget(fd: number, name: string, kernel: Kernel | undefined, notes: string[]): void {
+  const holder = lockImage(fd, "write", kernel);
+  const note = `another process has locked ${name}, and may still be using its old content`;
+  if (holder === "other" && !notes.includes(note)) notes.push(note);
+  if (holder !== "qemu") return;
+  throw new TargetError("TARGET_BUSY", `${name} is in use: another process holds QEMU's image lock on it`, {
+    remedy: "Shut down the virtual machine or program that has it open (see fuser).",
+    context: { path: name },
+  });
+}
+
+/**
+ * A virtual machine would keep writing to a replaced file, and those writes would be lost.
+ * @returns undefined if there is no readable file at `place`
+ * @throws TargetError TARGET_BUSY
+ */
+export function lockReplaced(
+  place: string,
+  name: string,
+  kernel: Kernel | undefined,
+  notes: string[],
+): Disposable | undefined {
+  let fd: number;
+  try {
+    if (!fs.lstatSync(place).isFile()) return undefined;
+    fd = fs.openSync(place, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
+  } catch {
+    return undefined; // replacing a file needs no permission to read it
+  }
+  using held = new DisposableStack();
+  held.defer(() => fs.closeSync(fd));
+  lockTarget(fd, name, kernel, notes);
+  return held.move();
+}
