@@ -15,7 +15,8 @@ const DIFFERENT = 1;
 const CANNOT_TELL = 2;
 
 const HELP = `Images of different sizes count as identical if the rest of the larger one is all zeros.
---strict also requires equal sizes.
+--strict also requires equal sizes. To check a device that is larger than its image:
+  decant compare --ignore-excess disk.qcow2 /dev/sdb
 
 Exit codes:
   0    the disks are the same
@@ -31,13 +32,20 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
       .addOption(followOption())
       .addOption(forceShareOption())
       .addOption(memoryLimitOption())
-      .option("--strict", "treat different sizes as a difference, even if the excess is all zeros");
+      .option("--strict", "treat different sizes as a difference, even if the excess is all zeros")
+      .option("--ignore-excess", "ignore what <b> holds behind the end of <a>");
     addConnectionOptions(command);
     if (parseCommand(command, args) === HELP_SHOWN) return SAME;
     const [a = "", b = ""] = command.args;
-    const result = await compare(a, b, libraryOptions(command.opts<CompareOptions & ConnectionFlags>(), io));
+    const flags = command.opts<CompareOptions & ConnectionFlags>();
+    const result = await compare(a, b, libraryOptions(flags, io));
     tellWarnings(result.warnings, io);
-    io.stdout.write(`${describe(result)}\n`);
+    io.stdout.write(`${describe(result, flags)}\n`);
+    if (result.firstDifference !== null && result.firstDifference >= Math.min(...result.sizes)) {
+      io.stderr.write(
+        "decant: note: that is behind the shorter disk's end; --ignore-excess compares up to the end of the first disk\n",
+      );
+    }
     return result.equal ? SAME : DIFFERENT;
   } catch (error) {
     report(error, io, false);
@@ -45,8 +53,9 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
   }
 }
 
-function describe({ equal, firstDifference, sizes: [a, b] }: Comparison): string {
+function describe({ equal, firstDifference, sizes: [a, b] }: Comparison, { ignoreExcess }: CompareOptions): string {
   if (firstDifference !== null) return `disks differ at offset ${firstDifference}`;
   if (!equal) return `sizes differ: ${a} and ${b} bytes`;
+  if (ignoreExcess === true && b > a) return `disks are the same in the first ${a} bytes; the rest was ignored`;
   return a === b ? "disks are the same" : `disks are the same; the longer one (${Math.max(a, b)} bytes) ends in zeros`;
 }

@@ -70,7 +70,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
       "expected checksum of the source as stored: md5, sha1, sha256 or sha512; for a container image it covers the " +
         "disk file, for an artifact the blob",
     )
-    .option("--verify", "read the target back and compare it with the source, an uncompressed file")
+    .option("--verify", "read the target back from its storage and compare it with the source")
     .option("--digest", "print the SHA-256 of the disk")
     .addOption(threadsOption())
     .option("--direct", "bypass the page cache (O_DIRECT)")

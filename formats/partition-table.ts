@@ -8,7 +8,7 @@ import { crc32 } from "node:zlib";
 import { hasMagic, isZero, viewOf } from "./bytes.ts";
 
 /** The logical sector sizes for which a GPT is looked for. */
-const SECTOR_SIZES: readonly number[] = [512, 4096, 1024, 2048];
+export const SECTOR_SIZES: readonly number[] = [512, 4096, 1024, 2048];
 
 export interface Partition {
   readonly startInSectors: number;

@@ -49,7 +49,7 @@ export const IMAGE_RULES: Rules<ImageOptions> = {
   member: TEXT,
 };
 
-export const COMPARE_RULES: Rules<CompareOptions> = { ...COMMON_RULES, strict: FLAG };
+export const COMPARE_RULES: Rules<CompareOptions> = { ...COMMON_RULES, strict: FLAG, ignoreExcess: FLAG };
 
 export const CONVERT_RULES: Rules<ConvertOptions> = {
   ...IMAGE_RULES,

@@ -3,6 +3,7 @@
  */
 import { readPieces } from "../engine/disk-reader.ts";
 import { firstDifference } from "../engine/first-difference.ts";
+import { UsageError } from "../errors.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { Resources } from "../system/resources.ts";
 import type { PendingSource } from "./call.ts";
@@ -19,14 +20,17 @@ export async function compare(a: ImageSource, b: ImageSource, options: CompareOp
   await using resources = new Resources();
   const [first, second] = [adoptSource(a, resources), adoptSource(b, resources)];
   const call = new Call(options, COMPARE_RULES, resources);
-  return await orInterrupted(compareImages(call, first, second, options.strict === true), call.signal);
+  if (options.strict === true && options.ignoreExcess === true) {
+    throw new UsageError("--strict and --ignore-excess are mutually exclusive");
+  }
+  return await orInterrupted(compareImages(call, first, second, options), call.signal);
 }
 
 async function compareImages(
   call: Call,
   first: PendingSource,
   second: PendingSource,
-  strict: boolean,
+  { strict = false, ignoreExcess = false }: CompareOptions,
 ): Promise<Comparison> {
   const a = await openImage(call, first);
   const b = await openImage(call, second);
@@ -36,6 +40,6 @@ async function compareImages(
   // Disposal frees the decoders when a difference ends the reading early.
   await using left = interruptible(readPieces(a.image, a.file, call.decoding.decoders), call.signal);
   await using right = interruptible(readPieces(b.image, b.file, call.decoding.decoders), call.signal);
-  const offset = await firstDifference(left, right);
+  const offset = await firstDifference(left, right, ignoreExcess ? a.virtualSize : Infinity);
   return { equal: offset === undefined, firstDifference: offset ?? null, sizes, warnings };
 }

@@ -90,6 +90,8 @@ export type CompareOptions = CommonOptions &
   Optional<{
     /** Different sizes are a difference even if the excess is zeros. */
     strict: boolean;
+    /** Ignores what the second disk, such as a larger device, holds behind the end of the first. */
+    ignoreExcess: boolean;
   }>;
 
 export interface ConvertResult {

@@ -3,6 +3,7 @@
  */
 import { TargetError } from "../errors.ts";
 import type { Target } from "../targets/target.ts";
+import type { DiskSums } from "./disk-sums.ts";
 import type { JobLedger } from "./job-ledger.ts";
 import type { JobPool } from "./job-pool.ts";
 import type { JobResult } from "./job.ts";
@@ -27,7 +28,7 @@ export interface DiskOutlet {
   settle(): Promise<void>;
 }
 
-export function diskOutlet(target: Target, pool: JobPool, zeros: ZeroRanges): DiskOutlet {
+export function diskOutlet(target: Target, pool: JobPool, zeros: ZeroRanges, sums?: DiskSums): DiskOutlet {
   return {
     pool,
     checkFits(end) {
@@ -39,7 +40,10 @@ export function diskOutlet(target: Target, pool: JobPool, zeros: ZeroRanges): Di
     },
     zero: (offset, length) => zeros.add(offset, length),
     settle: () => zeros.settle(),
-    inline: (bytes, offset) => target.writeAt(bytes, offset),
+    inline(bytes, offset) {
+      sums?.add(bytes, offset);
+      target.writeAt(bytes, offset);
+    },
     jobDone: ({ zeroRanges }) => {
       for (let i = 0; i < zeroRanges.length; i += 2) zeros.add(zeroRanges[i] ?? 0, zeroRanges[i + 1] ?? 0);
     },

@@ -14,6 +14,7 @@ import type { ReadSpec, SyncAccess } from "../io/random-access.ts";
 import { PositionedWriter } from "../targets/positioned-writer.ts";
 import type { WriterSpec } from "../targets/positioned-writer.ts";
 import { Counters } from "./counters.ts";
+import { DiskSums } from "./disk-sums.ts";
 import { beyondEnd, decodingFailed } from "./extent-errors.ts";
 import { ITEM, ITEM_FIELDS, itemEncoding, itemField, PLAIN } from "./job.ts";
 import type { Job, JobInput, JobResult } from "./job.ts";
@@ -32,6 +33,8 @@ export interface ExecutorSpec {
   readonly startsZeroed: boolean;
   /** Plain data is shared with the image file where that is possible. */
   readonly reflink?: boolean;
+  /** Of a DiskSums that is given all data, for verification. */
+  readonly sums?: SharedArrayBuffer | undefined;
   readonly decoders: DecoderChoice;
   readonly counters: SharedArrayBuffer;
   /** A flag shared by all threads; once it is set, the rest of a job is abandoned. */
@@ -57,6 +60,7 @@ export class JobExecutor {
   readonly #slab: Uint8Array | undefined;
   readonly #writer: PositionedWriter | undefined;
   readonly #reflink: Reflink | undefined;
+  readonly #sums: DiskSums | undefined;
   readonly #decoder: BlockDecoder;
   readonly #stopped: Int32Array | undefined;
   #readBuffer = Buffer.alloc(0);
@@ -73,6 +77,7 @@ export class JobExecutor {
     this.#slab = spec.slab === undefined ? undefined : new Uint8Array(spec.slab);
     this.#writer = spec.writer === undefined ? undefined : new PositionedWriter(spec.writer);
     this.#reflink = spec.reflink === true ? openReflink(spec.read, spec.writer, loadKernel()) : undefined;
+    this.#sums = spec.sums && new DiskSums(spec.sums);
     this.#decoder = createBlockDecoder(spec.decoders);
     this.#stopped = spec.stopped === undefined ? undefined : new Int32Array(spec.stopped);
   }
@@ -169,6 +174,7 @@ export class JobExecutor {
   /** @param hostOffset where the image file stores these bytes unencoded, if it does */
   #put(bytes: Uint8Array, offset: number, hostOffset?: number): void {
     if (this.#crc !== undefined) this.#crc = crc32(bytes, this.#crc);
+    this.#sums?.add(bytes, offset);
     const started = performance.now();
     let writeMs = 0;
     splitZeros(bytes, offset, (start, end, zero) => {

@@ -4,21 +4,23 @@
 import { isZero } from "../../formats/bytes.ts";
 import type { DiskPiece } from "./disk-reader.ts";
 
-/** The offset of the first differing byte. The shorter disk is padded with zeros. */
+/** The offset of the first differing byte. The shorter disk is padded with zeros. @param end where to stop */
 export async function firstDifference(
   a: AsyncIterable<DiskPiece>,
   b: AsyncIterable<DiskPiece>,
+  end = Infinity,
 ): Promise<number | undefined> {
   const left = new PieceCursor(a);
   const right = new PieceCursor(b);
   let offset = 0;
-  for (;;) {
-    const length = Math.min(await left.available(), await right.available());
+  while (offset < end) {
+    const length = Math.min(await left.available(), await right.available(), end - offset);
     if (length === Infinity) return undefined;
     const at = differenceIn(left.take(length), right.take(length), length);
     if (at !== undefined) return offset + at;
     offset += length;
   }
+  return undefined;
 }
 
 function differenceIn(a: Uint8Array | undefined, b: Uint8Array | undefined, length: number): number | undefined {

@@ -12,6 +12,7 @@ import { ChangeSignal } from "../system/change-signal.ts";
 import type { Checkpoint, CheckpointStore } from "../targets/checkpoint-store.ts";
 import { BOOT_AREA } from "../targets/target.ts";
 import type { Target } from "../targets/target.ts";
+import type { DiskSums } from "./disk-sums.ts";
 import { ITEM, ITEM_FIELDS, itemField } from "./job.ts";
 import type { FileJob } from "./job.ts";
 import type { ZeroRanges } from "./zero-ranges.ts";
@@ -42,6 +43,8 @@ export interface LedgerOptions {
   readonly samplesSource: boolean;
   readonly virtualSize: number;
   readonly zeros: ZeroRanges;
+  /** Is given the data of skipped jobs, which the checkpoint's hash vouches for. */
+  readonly sums?: DiskSums | undefined;
   readonly fail: (error: Error) => void;
 }
 
@@ -81,12 +84,13 @@ export class JobLedger {
     const jobs = this.#planned.jobs + 1;
     const plan = chained(this.#planned.plan, job.items);
     const { length, touchesEnds } = coverage(job, virtualSize);
+    const isSample = samplesSource && (Number.isInteger(Math.log2(jobs)) || jobs === restored?.jobs);
+    const sums = isSample ? undefined : this.#options.sums;
     // A device's ends are kept zero until the commit.
-    const keptCrc = this.isReadingBack && !touchesEnds ? this.#crcOnTarget(job) : undefined;
+    const keptCrc = this.isReadingBack && !touchesEnds ? this.#crcOnTarget(job, sums) : undefined;
     if (keptCrc !== undefined) this.#readBack = chained(this.#readBack, String(keptCrc));
     if (jobs === restored?.jobs && plan !== restored.plan) throw mismatch("the image's tables");
     if (jobs === restored?.jobs && this.#readBack !== restored.data) throw mismatch("the data on the target");
-    const isSample = samplesSource && (Number.isInteger(Math.log2(jobs)) || jobs === restored?.jobs);
     const isSkipped = keptCrc !== undefined && !isSample;
     this.#planned = { jobs, plan, bytes: this.#planned.bytes + (isSkipped ? 0 : job.input.length) };
     if (isSkipped) {
@@ -128,13 +132,15 @@ export class JobLedger {
     if (this.isReadingBack) throw mismatch("the image's tables");
   }
 
-  #crcOnTarget({ items }: FileJob): number {
+  #crcOnTarget({ items }: FileJob, sums: DiskSums | undefined): number {
     let crc = 0;
     for (let row = 0; row < items.length / ITEM_FIELDS; row++) {
       const [offset, length] = [itemField(items, row, ITEM.offset), itemField(items, row, ITEM.length)];
       for (let at = 0; at < length; at += this.#buffer.length) {
         const into = this.#buffer.subarray(0, length - at);
-        crc = crc32(into.subarray(0, this.#options.target.readAt(into, offset + at)), crc);
+        const kept = into.subarray(0, this.#options.target.readAt(into, offset + at));
+        crc = crc32(kept, crc);
+        sums?.add(kept, offset + at);
       }
     }
     return crc;

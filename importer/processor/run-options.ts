@@ -19,7 +19,7 @@ export interface RunOptions {
   /** If false, a tar is treated as a raw disk, as in CDI's importer. */
   readonly archives: boolean;
   readonly checksum: Checksum | undefined;
-  /** Read the target back and compare it with a second decoding of the source. */
+  /** Read the target back and compare it with the source. */
   readonly verify: boolean;
   /** SHA-256 of the disk. */
   readonly digest: boolean;

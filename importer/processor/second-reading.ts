@@ -1,5 +1,5 @@
 /**
- * Opens the image a second time, for --verify and for --digest with `null:`.
+ * Opens the image a second time, for --digest with `null:`, and for --verify of a local file.
  *
  * That needs an uncompressed file. With a checksum the first reading is a stream, so the file is opened again beside
  * it.
@@ -11,22 +11,27 @@ import type { UnwrapOptions, Unwrapped } from "../unwrap/unwrap.ts";
 import type { Context, ImageFile } from "./state.ts";
 
 /**
- * Called before anything is written. Undefined if the options do not need it.
- * @throws UsageError if the source can be read only once
+ * Called before anything is written. Undefined if the options do not need it, or verification has to do without.
+ * @throws UsageError for `null:` with --verify, or with --digest of a source that can be read only once
  */
 export async function openSecondReading(
   { options, source, target }: Context,
   first: Unwrapped,
   unwrapping: UnwrapOptions,
 ): Promise<ImageFile | undefined> {
-  if (!options.verify && !(options.digest && target.kind === "null")) return undefined;
+  if (options.verify && target.kind === "null") {
+    throw new UsageError(`--verify reads the target back, but ${target.name} discards its data`);
+  }
+  const isRequired = options.digest && target.kind === "null";
+  if (!isRequired && !(options.verify && source.file !== undefined && source.file.spec.remote === undefined))
+    return undefined;
   const again = first.file === undefined && source.file !== undefined;
   const unwrapped = again ? await unwrapFile(source.file, unwrapping) : first;
   const { file, format } = unwrapped;
   if (file !== undefined) return { image: await driveParser(format.open(file.size), file), file };
   if (again) await unwrapped.stream?.close();
-  const option = options.verify ? "--verify" : "--digest with null:";
-  throw new UsageError(`${option} needs a source that can be read twice: an uncompressed file`, {
+  if (!isRequired) return undefined;
+  throw new UsageError("--digest with null: needs a source that can be read twice: an uncompressed file", {
     remedy:
       "For other sources, use --checksum to verify the input, or --digest with a file or device target to hash the output.",
   });

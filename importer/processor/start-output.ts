@@ -4,6 +4,7 @@
 import { GIB, MIB } from "../../formats/bytes.ts";
 import { TAIL_LENGTH } from "../../formats/disk-format.ts";
 import { diskOutlet } from "../engine/disk-outlet.ts";
+import { DiskSums } from "../engine/disk-sums.ts";
 import { JobLedger } from "../engine/job-ledger.ts";
 import type { JobPool } from "../engine/job-pool.ts";
 import { openJobPool } from "../engine/open-job-pool.ts";
@@ -32,22 +33,33 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
   // Its errors reach the run through `fail`, and an interrupt must not wait for a slow flush.
   activities.use({ close: () => void earlyFlush?.close().catch(() => undefined) });
   const zeros = activities.use(new ZeroRanges(target, signal));
+  const sums = options.verify && state.input.secondReading === undefined ? new DiskSums() : undefined;
   const samplesSource = context.source.download?.file.place.isPinned === true;
   const ledger =
     store &&
-    new JobLedger({ store, restored, target, samplesSource, virtualSize: virtualSize ?? 0, zeros, fail: context.fail });
+    new JobLedger({
+      store,
+      restored,
+      target,
+      samplesSource,
+      virtualSize: virtualSize ?? 0,
+      zeros,
+      sums,
+      fail: context.fail,
+    });
   // A scan does not report holes, so a device is zeroed first. Raw streams have neither holes nor a known size.
   const zeroesFirst = state.outcome === "stream" && virtualSize !== undefined && !target.startsZeroed;
   if (zeroesFirst) await zeros.zeroFirst(virtualSize);
   throwIfInterrupted(signal);
-  const pool = startPool(context, state, target.startsZeroed || zeroesFirst);
-  return { outlet: { ...diskOutlet(target, activities.use(pool), zeros), ledger }, zeros, earlyFlush };
+  const pool = startPool(context, state, target.startsZeroed || zeroesFirst, sums);
+  return { outlet: { ...diskOutlet(target, activities.use(pool), zeros, sums), ledger }, zeros, earlyFlush, sums };
 }
 
 function startPool(
   { target, options }: Context,
   state: StateOf<"stream" | "random-access">,
   startsZeroed: boolean,
+  sums: DiskSums | undefined,
 ): JobPool {
   const file = state.outcome === "random-access" ? state.file : undefined;
   const local = file?.spec.remote === undefined ? file : undefined;
@@ -58,6 +70,7 @@ function startPool(
       writer: target.writer,
       startsZeroed,
       reflink: options.reflink === true,
+      sums: sums?.shared,
       decoders: options.decoders,
     },
     file !== undefined && file.size < SMALL_IMAGE ? 1 : options.threads,

@@ -5,6 +5,7 @@ import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { DiskImage } from "../../formats/disk-format.ts";
 import type { StreamCopier } from "../engine/copy-stream.ts";
 import type { DiskOutlet } from "../engine/disk-outlet.ts";
+import type { DiskSums } from "../engine/disk-sums.ts";
 import type { ZeroRanges } from "../engine/zero-ranges.ts";
 import type { ChecksummedStream } from "../io/checksum.ts";
 import type { RandomAccess } from "../io/random-access.ts";
@@ -55,6 +56,8 @@ export interface Output {
   readonly outlet: DiskOutlet;
   readonly zeros: ZeroRanges;
   readonly earlyFlush: EarlyFlush | undefined;
+  /** For verification without a second reading. */
+  readonly sums: DiskSums | undefined;
 }
 
 /** All guest data is on the target. */

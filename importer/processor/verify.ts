@@ -1,18 +1,43 @@
 /**
- * Reads the target back and compares it with a second decoding of the source.
+ * Reads the target back from its storage. It is compared with a second decoding of an uncompressed local image, and for
+ * every other source with checksums that were taken while it was decoded.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { hex, isZero } from "../../formats/bytes.ts";
 import { TargetError } from "../errors.ts";
 import { readPieces } from "../engine/disk-reader.ts";
+import { SUMS_PERIOD } from "../engine/disk-sums.ts";
+import type { DiskSums } from "../engine/disk-sums.ts";
 import { throwIfInterrupted } from "../system/or-interrupted.ts";
+import { readTarget } from "../targets/target-reader.ts";
 import type { Target } from "../targets/target.ts";
-import type { Context, ImageFile } from "./state.ts";
+import type { Context, ImageFile, StateOf } from "./state.ts";
 
 const COMPARE_LENGTH = 1024 * 1024;
 
-/** @throws TargetError TARGET_IO at the first byte that differs */
-export async function verifyTarget({ target, options, signal }: Context, { image, file }: ImageFile): Promise<void> {
+/** Called after the flush. @throws TargetError TARGET_IO at the first difference */
+export async function verifyTarget(context: Context, { input, output, finalSize }: StateOf<"resized">): Promise<void> {
+  context.target.startVerifying?.();
+  if (output.sums !== undefined) await compareWithSums(context, output.sums, finalSize);
+  else if (input.secondReading !== undefined) await compareWithImage(context, input.secondReading);
+  else throw new Error("nothing to verify the target against");
+}
+
+async function compareWithSums({ target, signal }: Context, sums: DiskSums, size: number): Promise<void> {
+  for (const { bytes, offset } of readTarget(target, size)) {
+    if (bytes !== undefined) sums.add(bytes, offset);
+    await nextTurn();
+    throwIfInterrupted(signal);
+  }
+  const offset = sums.firstDifference();
+  if (offset === undefined) return;
+  const place = `in the MiB at offset ${hex(offset)}${offset + SUMS_PERIOD < size ? ` (modulo ${hex(SUMS_PERIOD)})` : ""}`;
+  throw new TargetError("TARGET_IO", `verification failed: ${target.name} differs from the source ${place}`, {
+    context: { offset },
+  });
+}
+
+async function compareWithImage({ target, options, signal }: Context, { image, file }: ImageFile): Promise<void> {
   const buffer = Buffer.alloc(COMPARE_LENGTH);
   for await (const piece of readPieces(image, file, options.decoders)) {
     let at = 0;

@@ -7,8 +7,12 @@ import type { RunOptions } from "./run-options.ts";
 import type { ImageInput } from "./state.ts";
 
 /** @throws FormatError FORMAT_INVALID in strict mode, if there is one */
-export function checkWarnings({ unwrapped, image }: ImageInput, { strict }: RunOptions): readonly Warning[] {
-  const warnings = [...unwrapped.warnings, ...image.warnings];
+export function checkWarnings({ unwrapped, image }: ImageInput, options: RunOptions): readonly Warning[] {
+  return checkStrict([...unwrapped.warnings, ...image.warnings], options);
+}
+
+/** @throws FormatError FORMAT_INVALID in strict mode, if there is one */
+export function checkStrict(warnings: readonly Warning[], { strict }: RunOptions): readonly Warning[] {
   const [first] = warnings;
   if (first === undefined || !strict) return warnings;
   throw new FormatError("FORMAT_INVALID", `${first.message} [${first.code}]`, {

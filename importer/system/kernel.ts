@@ -37,6 +37,8 @@ export interface Kernel {
   /** Zeroes a device's range without unmapping it. The kernel writes zeros if the device has no command for that. */
   blockZeroOut(fd: number, offset: number, length: number): Errno | undefined;
   deviceGeometry(fd: number): DeviceGeometry | Errno;
+  /** Has the kernel read a device's partition table again. */
+  rereadPartitions(fd: number): Errno | undefined;
   /** Reflinks a range of whole blocks from another file. A length of 0 extends to the end of `fromFd`. */
   cloneRange(fromFd: number, fromOffset: number, fd: number, offset: number, length: number): Errno | undefined;
   /** Waits for writeback in progress, then starts writeback of all dirty pages without waiting for it. */
@@ -77,6 +79,7 @@ const FALLOCATE_MODES: Readonly<Record<FallocateMode, number>> = {
 };
 
 // linux/fs.h; the same numbers on x86-64 and arm64
+const BLKRRPART = 0x125f;
 const BLKSSZGET = 0x1268;
 const BLKPBSZGET = 0x127b;
 const BLKZEROOUT = 0x127f;
@@ -222,6 +225,7 @@ function bindCalls(koffi: Koffi): Kernel {
   return {
     fallocate: (fd, mode, offset, length) => failure(() => fallocate(fd, FALLOCATE_MODES[mode], offset, length)),
     blockZeroOut: (fd, offset, length) => rangeIoctl(fd, BLKZEROOUT, offset, length),
+    rereadPartitions: (fd) => rangeIoctl(fd, BLKRRPART, 0),
     cloneRange: (fromFd, fromOffset, fd, offset, length) =>
       rangeIoctl(fd, FICLONERANGE, fromFd, fromOffset, length, offset),
     deviceGeometry(fd) {

@@ -3,19 +3,22 @@
  *
  * The device is not assumed to be zeroed. Its first and last MiB are zeroed before any write, and the disk's first MiB
  * is held in memory until commit, so that a killed run or a power loss leaves nothing bootable. A commit preserves data
- * beyond the end of a shorter disk. All writes are whole logical sectors.
+ * beyond the end of a shorter disk, except for the header of an old backup GPT. All writes are whole logical sectors.
  */
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
-import { alignUp } from "../../formats/bytes.ts";
+import { alignUp, hex } from "../../formats/bytes.ts";
+import type { Warning } from "../../formats/disk-format.ts";
 import { canAlignBuffers } from "../system/direct-io.ts";
 import { errnoName, TargetError, toTargetError } from "../errors.ts";
 import { deviceGeometry } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
 import { CheckpointStore } from "./checkpoint-store.ts";
+import { rereadPartitions, staleBackupGpt } from "./device-partitions.ts";
 import { deviceUse } from "./device-use.ts";
 import { DeviceZeroing } from "./device-zeroing.ts";
+import { dropCache } from "./page-cache.ts";
 import { PositionedWriter, readFully } from "./positioned-writer.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
 import { allocateLocks } from "./shared-locks.ts";
@@ -30,6 +33,8 @@ export interface BlockDeviceOptions {
   readonly assumeZero: boolean;
   /** Keep a checkpoint in this directory, and continue from one. */
   readonly stateFolder?: string | undefined;
+  /** Not for the worker: a node's kernel must not parse a tenant's partition table. */
+  readonly rereadsPartitions?: boolean;
   /** Undefined if native calls are unavailable. */
   readonly kernel: Kernel | undefined;
 }
@@ -85,11 +90,14 @@ class BlockDeviceTarget implements Target {
   readonly sectorSize: number;
   readonly capacity: number;
   readonly writer: WriterSpec;
-  readonly notes: readonly string[];
+  readonly notes: string[];
+  readonly warnings: Warning[] = [];
+  readonly sideEffects: Warning[] = [];
   readonly checkpoints: CheckpointStore | undefined;
   #mark = "";
   readonly #fd: number;
-  readonly #direct: boolean;
+  readonly #rdev: number;
+  readonly #options: BlockDeviceOptions;
   readonly #head: Uint8Array;
   readonly #writer: PositionedWriter;
   /** Writes past the held head, directly to the device. */
@@ -99,6 +107,7 @@ class BlockDeviceTarget implements Target {
   /** The device's ends before `begin`. Commit restores whatever lies beyond a shorter disk. */
   #oldEnds: readonly { readonly offset: number; readonly bytes: Uint8Array }[] = [];
   #begun = false;
+  #isVerifying = false;
   #open = true;
 
   constructor(name: string, fd: number, rdev: number, options: BlockDeviceOptions, notes: string[]) {
@@ -110,7 +119,8 @@ class BlockDeviceTarget implements Target {
     this.startsZeroed = options.assumeZero && !preallocate;
     this.notes = notes;
     this.#fd = fd;
-    this.#direct = options.direct;
+    this.#rdev = rdev;
+    this.#options = options;
     const heldHead = new SharedArrayBuffer(Math.min(BOOT_AREA, this.capacity));
     this.#head = new Uint8Array(heldHead);
     this.writer = {
@@ -209,16 +219,27 @@ class BlockDeviceTarget implements Target {
     }
   }
 
+  startVerifying(): void {
+    this.#isVerifying = true;
+    dropCache(this.#fd, this.name, this.#options.kernel, this.notes);
+  }
+
   commit(): void {
     this.flush();
     this.#discardCheckpoint();
     const end = alignUp(this.#size ?? this.capacity, this.sectorSize);
+    const head = this.#head.subarray(0, Math.min(this.#head.length, end));
     for (const { offset, bytes } of this.#oldEnds) {
       const behind = Math.max(0, end - offset);
+      if (offset + bytes.length === this.capacity) this.#removeBackupGpt(bytes.subarray(behind), head);
       if (behind < bytes.length) this.#unheld.write(bytes.subarray(behind), offset + behind);
     }
-    this.#unheld.write(this.#head.subarray(0, Math.min(this.#head.length, end)), 0);
+    this.#unheld.write(head, 0);
     this.flush();
+    if (this.#isVerifying) this.#verifyHead(head);
+    const { rereadsPartitions, kernel } = this.#options;
+    if (rereadsPartitions === true)
+      this.warnings.push(...rereadPartitions({ fd: this.#fd, name: this.name, rdev: this.#rdev, head }, kernel));
     this.#open = false;
     try {
       fs.closeSync(this.#fd);
@@ -245,6 +266,24 @@ class BlockDeviceTarget implements Target {
     } catch {
       // nothing more can be done
     }
+  }
+
+  #removeBackupGpt(tail: Uint8Array, head: Uint8Array): void {
+    const header = staleBackupGpt(tail, this.capacity, head);
+    if (header === undefined) return;
+    header.fill(0);
+    const message = `removed the backup GPT of the previous content from the last sector of ${this.name}`;
+    this.sideEffects.push({ code: "OLD_GPT_REMOVED", message });
+  }
+
+  /** Until now the head was read back from memory. */
+  #verifyHead(head: Uint8Array): void {
+    dropCache(this.#fd, this.name, this.#options.kernel, this.notes);
+    const stored = this.#readBefore(0, head.length);
+    if (Buffer.compare(stored, head) === 0) return;
+    const offset = head.findIndex((byte, at) => byte !== stored[at]);
+    const message = `verification failed: ${this.name} differs from the source at offset ${hex(offset)}`;
+    throw new TargetError("TARGET_IO", message, { context: { offset } });
   }
 
   #writeMark(): void {
@@ -302,7 +341,7 @@ class BlockDeviceTarget implements Target {
   }
 
   #readDevice(into: Uint8Array, offset: number): number {
-    if (!this.#direct) return readFully(this.#fd, into, offset);
+    if (!this.#options.direct) return readFully(this.#fd, into, offset);
     // O_DIRECT cannot read into unaligned memory.
     const fd = fs.openSync(`/proc/self/fd/${this.#fd}`, "r");
     try {

@@ -19,7 +19,8 @@ export function deviceUse(rdev: number): string | undefined {
   return holder === undefined ? undefined : `part of ${holder}`;
 }
 
-function partitionsOf(folder: string): string[] {
+/** The `major:minor` of each partition that the kernel knows. @param folder in sysfs */
+export function partitionsOf(folder: string): string[] {
   return listOrNothing(folder)
     .filter((name) => fs.existsSync(`${folder}/${name}/partition`))
     .map((name) => fs.readFileSync(`${folder}/${name}/dev`, "latin1").trim());

@@ -14,6 +14,8 @@ import { errnoName, TargetError, toTargetError, UsageError } from "../errors.ts"
 import { isUnsupported, kernelError } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
 import { CheckpointStore, removeCheckpoint } from "./checkpoint-store.ts";
+import { refuseIrreplaceable } from "./file-place.ts";
+import { dropCache } from "./page-cache.ts";
 import { checkpointPath, createPartial, leadsTo, partialPath, reopenPartial } from "./partial-file.ts";
 import { PositionedWriter, readFully } from "./positioned-writer.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
@@ -55,7 +57,7 @@ export function openFileTarget(name: string, place: string, options: FileOptions
   const direct = options.direct && directNote(notes);
   let target: FileTarget | undefined;
   try {
-    refuseFolder(name, place);
+    refuseIrreplaceable(name, place);
     const flags = direct ? fs.constants.O_DIRECT : 0;
     const kept = options.resume === true ? reopenPartial(partial, options.kernel, flags) : undefined;
     const { fd, isDirect } =
@@ -70,15 +72,6 @@ export function openFileTarget(name: string, place: string, options: FileOptions
     target?.abort();
     throw toTargetError(error, "create", name);
   }
-}
-
-/** Fails early, since the rename at commit could not replace a directory. */
-function refuseFolder(name: string, place: string): void {
-  if (fs.lstatSync(place, { throwIfNoEntry: false })?.isDirectory() !== true) return;
-  throw new TargetError("TARGET_DENIED", `cannot create the disk: ${name} is a directory`, {
-    remedy: "Remove it.",
-    context: { path: name },
-  });
 }
 
 function directNote(notes: string[]): boolean {
@@ -216,6 +209,10 @@ class FileTarget implements Target {
 
   flush(): void {
     this.#try("flush", () => fs.fsyncSync(this.#fd));
+  }
+
+  startVerifying(): void {
+    dropCache(this.#fd, this.name, this.#options.kernel, this.notes);
   }
 
   commit(): void {

@@ -8,6 +8,7 @@ import path from "node:path";
 import { errnoName, toTargetError, UsageError } from "../errors.ts";
 import { loadKernel } from "../system/kernel.ts";
 import { openBlockDevice } from "./block-device.ts";
+import { refuseMissingDevice } from "./file-place.ts";
 import { openFileTarget, targetExists } from "./file.ts";
 import { NULL_TARGET, openNullTarget } from "./null.ts";
 import type { Preallocation, Target } from "./target.ts";
@@ -35,7 +36,7 @@ const NEW_FILE_MODE = 0o666;
 const PERMISSION_BITS = 0o777;
 
 /**
- * @throws UsageError if the target exists, is a directory or is in a missing directory; TargetError TARGET_DENIED,
+ * @throws UsageError if the target exists, is a directory, is in a missing directory or is a missing device; TargetError TARGET_DENIED,
  *   TARGET_BUSY, TARGET_IO
  */
 export function openTarget(name: string, options: TargetOptions = {}): Target {
@@ -51,7 +52,7 @@ export function openTarget(name: string, options: TargetOptions = {}): Target {
   const stateFolder = resume ? options.stateFolder : undefined;
   const stat = statTarget(name);
   if (stat?.isBlockDevice() === true)
-    return openBlockDevice(name, { preallocate, direct, assumeZero, stateFolder, kernel });
+    return openBlockDevice(name, { preallocate, direct, assumeZero, stateFolder, kernel, rereadsPartitions: true });
   if (stat === undefined) {
     checkFolder(name);
     const mode = NEW_FILE_MODE & ~(options.umask ?? process.umask());
@@ -99,6 +100,7 @@ function checkFolder(name: string): void {
     throw new UsageError(`${name} is a dangling symbolic link`, { remedy: "Remove it, or specify the file directly." });
   }
   if (!fs.existsSync(path.dirname(path.resolve(name)))) throw noFolder(name, undefined);
+  refuseMissingDevice(name);
 }
 
 function noFolder(name: string, cause: unknown): UsageError {

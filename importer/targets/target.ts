@@ -64,10 +64,14 @@ export interface Target {
   resize(size: number): void;
   /** Syncs everything written, except a device's held first MiB. @throws TargetError */
   flush(): void;
+  /** Called after `flush`: reads then come from the storage, and commit reads back what it still has to write. */
+  startVerifying?(): void;
   /** Durably puts the verified disk in place, and closes it. @throws TargetError, UsageError */
   commit(): void;
   /** What commit could not do, although the disk is complete. */
   readonly warnings?: readonly Warning[];
+  /** What commit changed outside the disk. */
+  readonly sideEffects?: readonly Warning[];
   /**
    * Leaves nothing bootable, and closes the target. All writers must have stopped. It never throws, and does nothing
    * after commit.

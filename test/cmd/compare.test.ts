@@ -51,6 +51,20 @@ describe("decant compare", () => {
     }
   });
 
+  it("ignores only the second disk's excess with --ignore-excess", async () => {
+    const device = Buffer.concat([disk, Buffer.alloc(4096, 7)]);
+    assert.match((await compared(disk, device)).stderr, /--ignore-excess/);
+    const { status, stdout } = await compared(disk, device, "--ignore-excess");
+    assert.deepEqual(
+      [status, stdout],
+      [0, `disks are the same in the first ${disk.length} bytes; the rest was ignored\n`],
+    );
+    assert.equal((await compared(device, disk, "--ignore-excess")).status, 1);
+    device[disk.length - 1] = ~disk.readUInt8(disk.length - 1);
+    assert.equal((await compared(disk, device, "--ignore-excess")).status, 1);
+    assert.equal((await compared(disk, disk, "--ignore-excess", "--strict")).status, 2);
+  });
+
   it("takes zeros at the end for nothing, unless sizes matter", async () => {
     const longer = Buffer.concat([disk, Buffer.alloc(1_000_448)]);
     for (const [a, b] of [

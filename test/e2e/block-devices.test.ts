@@ -172,7 +172,7 @@ function changesOf(trace: readonly string[], device: string): Change[] {
     if (write !== null) changes.push({ line, offset: Number(write[2]), length: Number(write[1]) });
     else if (zeroing !== null) changes.push({ line, offset: Number(zeroing[1]), length: Number(zeroing[2]) });
     else if (ioctl !== null) changes.push({ line, offset: Number(ioctl[2]), length: Number(ioctl[3]) });
-    else if (!/\bioctl\(.*BLK\w*(GET|SIZE)/.test(line)) assert.fail(`what is this: ${line}`);
+    else if (!/\bioctl\(.*BLK\w*(GET|SIZE|RRPART)/.test(line)) assert.fail(`what is this: ${line}`);
   }
   return changes;
 }

@@ -144,15 +144,15 @@ describe("a target or source that cannot be meant", { skip: requireTools("qemu-i
     });
   }
 
-  it("--verify and --digest of a stream, before it has passed", async () => {
-    for (const [option, target] of [
-      ["--verify", "disk.raw"],
-      ["--digest", "null:"],
+  it("--verify and --digest of a stream with null:, before it has passed", async () => {
+    for (const [option, target, says] of [
+      ["--verify", "null:", /discards its data/],
+      ["--digest", "null:", /read twice/],
     ] as const) {
       await inFolder(async (folder) => {
         const decant = startDecant(["convert", option, "-", target], { cwd: folder, stdin: "pipe" });
         await decant.feed(image.subarray(0, 1.5 * MIB)); // and no end
-        assertRefused(await decant.ended, 2, /read twice/);
+        assertRefused(await decant.ended, 2, says);
         assert.ok(!readdirSync(folder).includes("disk.raw"));
       });
     }

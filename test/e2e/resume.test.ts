@@ -96,7 +96,7 @@ describe("--resume", () => {
       stage.serve({ status: 404 });
       await assert.rejects(run(stage, target), { code: "SOURCE_NOT_FOUND" });
       stage.serve({});
-      const result = await run(stage, target, { size: 64 * MIB });
+      const result = await run(stage, target, { size: 64 * MIB, verify: true });
       assert.deepEqual(codesOf(result), ["RESUMED", "DISK_GROWN"]);
       assert.ok(result.bytesRead <= 25 * MIB, `${result.bytesRead} bytes read`);
       assert.ok(fs.readFileSync(target).equals(Buffer.concat([DISK], 64 * MIB)));

@@ -6,9 +6,10 @@ import { Counters } from "../../engine/counters.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
 import { digestTarget } from "../digest.ts";
 import type { Completion } from "../report.ts";
+import { sectorSizeWarnings } from "../sector-size.ts";
 import type { Before, Context, StateOf } from "../state.ts";
 import { verifyTarget } from "../verify.ts";
-import { checkWarnings, notesOf } from "../warnings.ts";
+import { checkStrict, checkWarnings, notesOf } from "../warnings.ts";
 
 export async function complete(context: Context, state: Before<"Complete">): Promise<Completion> {
   if (state.outcome === "unpacked") return unpackedCompletion(state);
@@ -18,12 +19,13 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   await context.source.verify?.();
   // A streamed archive reveals its warnings only at its end.
   const warnings = checkWarnings(input, options);
+  const deviceWarnings = checkStrict(sectorSizeWarnings(target, virtualSize), options);
   let started = performance.now();
   await output.earlyFlush?.close();
   throwIfInterrupted(signal);
   target.flush();
   const flushMs = performance.now() - started;
-  if (options.verify && input.secondReading !== undefined) await verifyTarget(context, input.secondReading);
+  if (options.verify) await verifyTarget(context, state);
   const digest = options.digest ? await digestTarget(context, finalSize, input.secondReading) : undefined;
   // The last point at which an interrupt leaves no disk.
   throwIfInterrupted(signal);
@@ -35,11 +37,11 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
     format: input.image.format,
     virtualSize,
     size: finalSize,
-    notes: notesOf(input, virtualSize, finalSize),
+    notes: [...notesOf(input, virtualSize, finalSize), ...(target.sideEffects ?? [])],
     bytesWritten: totals.bytesWritten + output.zeros.writtenZeros,
     spilledBytes,
     resumedBytes: output.outlet.ledger?.skippedBytes ?? 0,
-    warnings: [...warnings, ...(target.warnings ?? [])],
+    warnings: [...warnings, ...deviceWarnings, ...(target.warnings ?? [])],
     totals,
     flushMs: flushMs + performance.now() - started,
     digest,

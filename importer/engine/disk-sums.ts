@@ -1,0 +1,68 @@
+/**
+ * Checksums of a disk whose pieces arrive in any order, of any length and on any thread, in constant memory.
+ *
+ * A CRC is linear: the CRC of a range is the XOR of its pieces' CRCs, each multiplied by a power of x that depends on
+ * its position. Zeros contribute nothing, so holes need no bookkeeping. Adding the same disk twice leaves all sums zero.
+ */
+import { crc32 } from "node:zlib";
+import { alignDown, isZero, MIB } from "../../formats/bytes.ts";
+
+const BLOCK = MIB;
+/** Blocks that lie a multiple of 64 GiB apart share a sum. */
+const SUMS = 65_536;
+export const SUMS_PERIOD = SUMS * BLOCK;
+
+/** CRC-32's polynomial. As in zlib, the highest bit of a word is the coefficient of x^0. */
+const POLYNOMIAL = 0xedb88320;
+const X = 0x4000_0000;
+/** The polynomial is primitive, so x^ORDER is 1. */
+const ORDER = 2 ** 32 - 1;
+
+export class DiskSums {
+  readonly shared: SharedArrayBuffer;
+  readonly #sums: Int32Array;
+
+  constructor(shared = new SharedArrayBuffer(SUMS * Int32Array.BYTES_PER_ELEMENT)) {
+    this.shared = shared;
+    this.#sums = new Int32Array(shared);
+  }
+
+  add(bytes: Uint8Array, offset: number): void {
+    for (let at = offset; at < offset + bytes.length;) {
+      const end = Math.min(offset + bytes.length, alignDown(at, BLOCK) + BLOCK);
+      const piece = bytes.subarray(at - offset, end - offset);
+      if (!isZero(piece)) {
+        // Without the inversions at both ends, which are not linear.
+        const crc = ~crc32(piece, 0xffff_ffff);
+        Atomics.xor(this.#sums, Math.floor(at / BLOCK) % SUMS, timesPowerOfX(crc, 8 * (ORDER - (end % ORDER))));
+      }
+      at = end;
+    }
+  }
+
+  /** The start of the first block whose sum is not zero, modulo SUMS_PERIOD. */
+  firstDifference(): number | undefined {
+    const index = this.#sums.findIndex((sum) => sum !== 0);
+    return index < 0 ? undefined : index * BLOCK;
+  }
+}
+
+function timesPowerOfX(value: number, exponent: number): number {
+  let product = value;
+  let square = X;
+  for (let left = exponent % ORDER; left !== 0; left >>>= 1) {
+    if ((left & 1) !== 0) product = multiply(product, square);
+    square = multiply(square, square);
+  }
+  return product;
+}
+
+function multiply(a: number, b: number): number {
+  let product = 0;
+  let term = b | 0;
+  for (let bits = a | 0; bits !== 0; bits <<= 1) {
+    product ^= term & (bits >> 31);
+    term = (term >>> 1) ^ (POLYNOMIAL & -(term & 1));
+  }
+  return product;
+}

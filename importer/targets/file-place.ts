@@ -1,0 +1,58 @@
+/**
+ * Places that cannot take a disk file, refused before anything is written.
+ */
+import fs from "node:fs";
+import path from "node:path";
+import { TargetError, UsageError } from "../errors.ts";
+
+const O_PATH = 0o10000000; // asm-generic/fcntl.h
+
+/**
+ * A mistyped device name would become a file in memory. Other filesystems below /dev are ordinary directories.
+ * @param name does not exist, but its directory does
+ * @throws UsageError
+ */
+export function refuseMissingDevice(name: string): void {
+  const folder = fs.realpathSync.native(path.dirname(path.resolve(name)));
+  if (!/^\/dev(?:\/(?!shm(?:\/|$))|$)/.test(folder) || fs.statSync(folder).dev !== fs.statSync("/dev").dev) return;
+  throw new UsageError(`the device ${name} does not exist`, {
+    remedy: "Check its name with lsblk; decant creates no files in /dev.",
+    context: { path: name },
+  });
+}
+
+/** @throws TargetError if the rename at commit could not replace what is at `place` */
+export function refuseIrreplaceable(name: string, place: string): void {
+  const stat = fs.lstatSync(place, { throwIfNoEntry: false });
+  const context = { path: name };
+  if (stat?.isDirectory() === true) {
+    throw new TargetError("TARGET_DENIED", `cannot create the disk: ${name} is a directory`, {
+      remedy: "Remove it.",
+      context,
+    });
+  }
+  if (stat?.isFile() === true && isMountPoint(place)) {
+    throw new TargetError("TARGET_BUSY", `cannot replace ${name}: it is a mount point`, {
+      remedy: "Mount its directory instead of the file.",
+      context,
+    });
+  }
+}
+
+/** The device number would not show a bind mount within one filesystem. */
+function isMountPoint(file: string): boolean {
+  try {
+    return mountId(file) !== mountId(path.dirname(file));
+  } catch {
+    return false; // /proc is not mounted
+  }
+}
+
+function mountId(name: string): string | undefined {
+  const fd = fs.openSync(name, O_PATH);
+  try {
+    return /^mnt_id:\s*(\d+)$/m.exec(fs.readFileSync(`/proc/self/fdinfo/${fd}`, "latin1"))?.[1];
+  } finally {
+    fs.closeSync(fd);
+  }
+}

@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { Readable } from "node:stream";
+import { describe, it } from "node:test";
+import { MIB } from "../../../formats/bytes.ts";
+import { convert } from "../../../importer/index.ts";
+import type { ConvertOptions } from "../../../importer/index.ts";
+import { openTarget } from "../../../importer/targets/open-target.ts";
+import { addPartition, withLoopDevice } from "../../support/loop-device.ts";
+import { partitionedDisk } from "../../support/partitioned-disk.ts";
+import { requireLoopDevices, requireTools } from "../../support/tools.ts";
+
+const SIZE = 12 * MIB;
+
+async function codesOf(disk: Buffer, device: string, options: ConvertOptions = {}): Promise<string[]> {
+  const { warnings, notes } = await convert(Readable.from(disk), device, { threads: 1, ...options });
+  return [...warnings, ...notes].map(({ code }) => code);
+}
+
+describe("a device's partition tables", { skip: requireLoopDevices() || requireTools("fdisk") }, () => {
+  for (const sectorSize of [512, 4096] as const) {
+    it(`loses the old backup GPT and nothing else behind the disk, with sectors of ${sectorSize}`, async () => {
+      await withLoopDevice({ size: SIZE, sectorSize, fill: "zeros" }, async (device, backing) => {
+        const old = await partitionedDisk("gpt", sectorSize, SIZE);
+        assert.deepEqual(await codesOf(old, device), []);
+        await codesOf(old.subarray(0, 6 * MIB), device);
+        assert.ok(fs.readFileSync(backing).equals(old), "the backup of the same table stays");
+        const disk = await partitionedDisk("gpt", sectorSize);
+        assert.deepEqual(await codesOf(disk, device), ["OLD_GPT_REMOVED"]);
+        assert.ok(fs.readFileSync(backing).equals(Buffer.concat([disk, old.subarray(disk.length, -sectorSize)], SIZE)));
+      });
+    });
+
+    it(`warns of a table for other sectors than ${sectorSize}, which strict mode refuses`, async () => {
+      await withLoopDevice({ size: SIZE, sectorSize, fill: "zeros" }, async (device) => {
+        for (const scheme of ["mbr", "gpt"] as const) {
+          assert.deepEqual(await codesOf(await partitionedDisk(scheme, sectorSize), device), []);
+          const other = await partitionedDisk(scheme, sectorSize === 512 ? 4096 : 512);
+          assert.deepEqual(await codesOf(other, device), ["SECTOR_SIZE_DIFFERS"]);
+          await assert.rejects(codesOf(other, device, { strict: true }), /SECTOR_SIZE_DIFFERS/);
+        }
+      });
+    });
+  }
+
+  it("has the kernel forget the old partitions, or warns that it has not", async () => {
+    await withLoopDevice({ size: SIZE, fill: "zeros" }, (device) => {
+      for (const [kernelCalls, number] of [
+        [true, 7],
+        [false, 8],
+      ] as const) {
+        const partition = `/sys/class/block/${path.basename(addPartition(device, number, MIB, MIB))}`;
+        const target = openTarget(device, { kernelCalls });
+        target.begin(MIB);
+        target.commit();
+        assert.deepEqual(
+          target.warnings?.map(({ code }) => code),
+          kernelCalls ? [] : ["PARTITIONS_NOT_REREAD"],
+        );
+        if (kernelCalls) assert.equal(fs.existsSync(partition), false);
+      }
+    });
+  });
+});

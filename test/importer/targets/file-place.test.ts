@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import { describe, it } from "node:test";
+import { refuseMissingDevice } from "../../../importer/targets/file-place.ts";
+import { openTarget } from "../../../importer/targets/open-target.ts";
+import { unmount, withFolder } from "../../support/loop-device.ts";
+import { requireRoot, requireTools } from "../../support/tools.ts";
+
+describe("the place of a disk file", () => {
+  it("is refused in /dev, also through a link, but not in /dev/shm", async () => {
+    await withFolder((folder) => {
+      fs.symlinkSync("/dev", path.join(folder, "link"));
+      for (const name of ["/dev/decant-missing", "/dev/../dev/decant-missing", `${folder}/link/decant-missing`]) {
+        assert.throws(() => openTarget(name, { force: true }).abort(), { code: "USAGE", message: /does not exist/ });
+      }
+      if (fs.existsSync("/dev/shm")) refuseMissingDevice("/dev/shm/decant-missing");
+    });
+  });
+
+  it("is refused at once if it is a bind-mounted file", { skip: requireRoot() || requireTools("mount") }, async () => {
+    await withFolder(async (folder) => {
+      const [file, place] = [path.join(folder, "file"), path.join(folder, "place")];
+      for (const name of [file, place]) fs.writeFileSync(name, "old");
+      execFileSync("mount", ["--bind", file, place]);
+      try {
+        assert.throws(() => openTarget(place, { force: true }).abort(), {
+          code: "TARGET_BUSY",
+          message: /mount point/,
+        });
+      } finally {
+        await unmount(place);
+      }
+    });
+  });
+});
