@@ -8,6 +8,7 @@ import { EXIT_OK } from "../importer/contract/outcome.ts";
 import type { ConnectionFlags } from "./options/connection-options.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { addConnectionOptions, libraryOptions } from "./options/connection-options.ts";
+import { checksumOptions } from "./options/checksum-option.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import {
   exitCodesHelp,
@@ -66,9 +67,9 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .addOption(forceShareOption())
     .addOption(memoryLimitOption())
     .option(
-      "--checksum <[algorithm:]hex>",
-      "expected checksum of the source as stored: md5, sha1, sha256 or sha512; for a container image it covers the " +
-        "disk file, for an artifact the blob",
+      "--checksum <[algorithm:]hex|file|url>",
+      "expected checksum of the source as stored: md5, sha1, sha256 or sha512, or a list such as SHA256SUMS; " +
+        "for a container image it covers the disk file, for an artifact the blob",
     )
     .option("--verify", "read the target back from its storage and compare it with the source")
     .option("--digest", "print the SHA-256 of the disk")
@@ -94,9 +95,10 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
   addConnectionOptions(command);
   if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
   const [source = "", target = ""] = command.args;
-  const { json = false, progress, p = false, O: _, ...flags } = command.opts<ConvertFlags>();
+  const { json = false, progress, p = false, O: _, checksum, ...flags } = command.opts<ConvertFlags>();
+  const checksums = checksumOptions(checksum);
   const display = progressDisplay(json && !p && progress === "auto" ? "none" : progress, io);
-  const options = { ...libraryOptions(flags, io), signal: io.signal, onProgress: display?.update };
+  const options = { ...libraryOptions(flags, io), ...checksums, signal: io.signal, onProgress: display?.update };
   const result = await convert(source, target, options).finally(display?.stop);
   if (json) {
     io.stdout.write(`${JSON.stringify(toJson(result, io.maxRss()))}\n`);

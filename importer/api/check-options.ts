@@ -59,6 +59,7 @@ export const CONVERT_RULES: Rules<ConvertOptions> = {
   ],
   preallocate: oneOf(["off", "falloc", "full"]),
   checksum: TEXT,
+  checksumFile: TEXT,
   verify: FLAG,
   digest: FLAG,
   threads: [

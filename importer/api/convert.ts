@@ -43,9 +43,14 @@ export async function convert(
   const call = new Call(options, CONVERT_RULES, resources);
   if (typeof target !== "string" && !(target instanceof URL)) throw new UsageError("the target must be a path");
   const targetName = nameOf(target);
-  const runOptions = toRunOptions(targetName, options, call);
+  const given = toRunOptions(targetName, options, call);
+  const listed =
+    options.checksumFile === undefined
+      ? undefined
+      : await (await import("./checksum-file.ts")).readChecksumFile(options.checksumFile, pending, call);
+  const runOptions = { ...given, checksum: listed?.checksum ?? given.checksum };
   // With a checksum, a redirect from https to http is safe.
-  const opened = await call.open(pending, { allowsDowngrade: options.checksum !== undefined });
+  const opened = await call.open(pending, { allowsDowngrade: runOptions.checksum !== undefined });
   const places = openPlaces(opened, targetName, options, call);
   if (options.resume === true && places.target.kind === "block-device" && places.target.checkpoints === undefined) {
     call.warnings.push({
@@ -72,7 +77,7 @@ export async function convert(
     phases: report.phases,
     stages: stagesOf(report, opened.path !== undefined),
     warnings: [...call.warnings, ...report.warnings],
-    notes: report.notes,
+    notes: [...(listed?.notes ?? []), ...report.notes],
     target: places.target.name,
     ...(report.digest === undefined ? {} : { digest: report.digest }),
   };
@@ -122,7 +127,10 @@ function toRunOptions(targetName: string, options: ConvertOptions, { decoding, w
   if (options.reflink === true && (options.preallocate ?? "off") !== "off") {
     throw new UsageError("--reflink and --preallocate are mutually exclusive: shared blocks cannot be preallocated");
   }
-  if (options.follow === true && options.checksum !== undefined) {
+  if (options.checksum !== undefined && options.checksumFile !== undefined) {
+    throw new UsageError('the options "checksum" and "checksumFile" are mutually exclusive');
+  }
+  if (options.follow === true && (options.checksum ?? options.checksumFile) !== undefined) {
     throw new UsageError("--follow and --checksum are mutually exclusive: one checksum cannot cover several files");
   }
   if (options.resume === true && options.assumeZero === true) {

@@ -62,6 +62,8 @@ export type ConvertOptions = ImageOptions &
     preallocate: "off" | "falloc" | "full";
     /** Expected checksum of the source as stored, such as `"sha256:9f86…"` or the digits alone. */
     checksum: string;
+    /** The path or URL of a list such as SHA256SUMS, in which the source's name is looked up. */
+    checksumFile: string;
     /** Reads the target back and compares it with the source. */
     verify: boolean;
     /** Computes the SHA-256 of the disk. */

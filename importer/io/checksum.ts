@@ -6,7 +6,7 @@ import type { Hash } from "node:crypto";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { SourceError, UsageError } from "../errors.ts";
 
-const HEX_LENGTHS = { md5: 32, sha1: 40, sha256: 64, sha512: 128 } as const;
+export const HEX_LENGTHS = { md5: 32, sha1: 40, sha256: 64, sha512: 128 } as const;
 
 export interface Checksum {
   readonly algorithm: keyof typeof HEX_LENGTHS;

@@ -1,0 +1,110 @@
+/**
+ * Lists of checksums such as SHA256SUMS, in the forms of GNU coreutils, BSD and OpenSSL, plain or clearsigned.
+ */
+import { listed, quoted } from "../../formats/archives/shown-names.ts";
+import { UsageError } from "../errors.ts";
+import { HEX_LENGTHS } from "./checksum.ts";
+import type { Checksum } from "./checksum.ts";
+
+export interface ChecksumList {
+  readonly entries: readonly ChecksumEntry[];
+  readonly isSigned: boolean;
+}
+
+interface ChecksumEntry extends Checksum {
+  /** Empty if the line has only digits. */
+  readonly name: string;
+}
+
+/** Room for a path of PATH_MAX. It bounds the time of the patterns. */
+const MAX_LINE_LENGTH = 4400;
+const MAX_ENTRIES = 50_000;
+
+const GNU_LINE = /^(?<hex>[\da-f]{32,128})(?:[ \t]+\*?(?<name>.*))?$/is;
+const BSD_LINE = /^(?<tag>[\w-]+) ?\((?<name>.*)\) ?= ?(?<hex>[\da-f]{32,128})$/is;
+
+/** Lines that are no checksum of a supported algorithm are skipped. @throws UsageError */
+export function parseChecksumList(text: string): ChecksumList {
+  const signed = signedText(text);
+  const entries: ChecksumEntry[] = [];
+  for (const [line] of (signed ?? text).matchAll(/[^\r\n]+/g)) {
+    const entry = line.length > MAX_LINE_LENGTH ? undefined : entryOf(line.trim());
+    if (entry !== undefined && entries.push(entry) > MAX_ENTRIES) {
+      throw new UsageError(`the checksum file has more than ${MAX_ENTRIES} entries`);
+    }
+  }
+  return { entries, isSigned: signed !== undefined };
+}
+
+/**
+ * Finds the strongest checksum of a file. Among entries with its name, those that share most of its directories count.
+ * @param file its path; undefined if it has none, and the list must then be of one file
+ * @param listName safe to show
+ * @throws UsageError
+ */
+export function findChecksum({ entries }: ChecksumList, file: string | undefined, listName: string): Checksum {
+  if (entries.length === 0) throw new UsageError(`${listName} contains no MD5, SHA-1, SHA-256 or SHA-512 checksum`);
+  const names = [...new Set(entries.map(({ name }) => name))];
+  const remedy = "Pass the checksum itself to --checksum.";
+  if (file === undefined && names.length > 1) {
+    throw new UsageError(`${listName} lists several files, and the source has no file name`, { remedy });
+  }
+  const wanted = file?.split("/").reverse() ?? [];
+  // A name of "-" is what sha256sum prints for a pipe.
+  const isForAny = file === undefined || names.every((name) => name === "" || name === "-");
+  const matches = isForAny ? entries : best(entries, ({ name }) => closeness(name, wanted));
+  const [first, ...others] = best(matches, ({ hex }) => hex.length);
+  const shown = file === undefined ? "the source" : quoted(wanted[0] ?? "");
+  if (first === undefined) {
+    throw new UsageError(`${listName} has no checksum for ${shown}, only for ${listed(names)}`, { remedy });
+  }
+  if (others.some(({ hex }) => hex !== first.hex)) {
+    throw new UsageError(`${listName} has different checksums for ${shown}`, { remedy });
+  }
+  return { algorithm: first.algorithm, hex: first.hex };
+}
+
+/** Text outside the signed part is ignored: someone who checked the signature has not checked that (RFC 9580, 7). */
+function signedText(text: string): string | undefined {
+  const start = text.search(/^-----BEGIN PGP SIGNED MESSAGE-----/m);
+  if (start < 0) return undefined;
+  const rest = text.slice(start);
+  const headersEnd = rest.search(/\n[ \t\r]*\n/);
+  const end = rest.search(/^-----BEGIN PGP SIGNATURE-----/m);
+  return rest.slice(Math.max(0, headersEnd), end < 0 ? undefined : end).replaceAll(/^- /gm, "");
+}
+
+function entryOf(line: string): ChecksumEntry | undefined {
+  // coreutils starts a line with a backslash if it has escaped the name.
+  const isEscaped = line.startsWith("\\");
+  const plain = isEscaped ? line.slice(1) : line;
+  const { tag, name = "", hex = "" } = (GNU_LINE.exec(plain) ?? BSD_LINE.exec(plain))?.groups ?? {};
+  const algorithms = Object.keys(HEX_LENGTHS) as Checksum["algorithm"][];
+  const algorithm = algorithms.find((known) => HEX_LENGTHS[known] === hex.length);
+  if (algorithm === undefined) return undefined;
+  if (tag !== undefined && tag.toLowerCase().replace(/^sha2?-/, "sha") !== algorithm) return undefined;
+  return { algorithm, hex: hex.toLowerCase(), name: isEscaped ? unescaped(name) : name };
+}
+
+function unescaped(name: string): string {
+  return name.replaceAll(/\\(.)/g, (_, letter: string) => ({ n: "\n", r: "\r" })[letter] ?? letter);
+}
+
+/**
+ * 0 for another file name. A name that matches as a whole ranks above one with as many matching parts.
+ * @param wanted the parts of a path, last first
+ */
+function closeness(name: string, wanted: readonly string[]): number {
+  const parts = name
+    .split("/")
+    .filter((part) => part !== "." && part !== "")
+    .reverse();
+  const shared = parts.findIndex((part, index) => part !== wanted[index]);
+  return shared < 0 ? 2 * parts.length : Math.max(0, 2 * shared - 1);
+}
+
+/** The items with the highest score above 0. */
+function best<T>(items: readonly T[], score: (item: T) => number): T[] {
+  const highest = items.reduce((most, item) => Math.max(most, score(item)), 1);
+  return items.filter((item) => score(item) === highest);
+}

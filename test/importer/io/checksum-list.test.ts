@@ -1,0 +1,72 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
+import { describe, it } from "node:test";
+import { findChecksum, parseChecksumList } from "../../../importer/io/checksum-list.ts";
+import { withFolder } from "../../support/loop-device.ts";
+import { requireTools } from "../../support/tools.ts";
+
+const [A, B] = ["a".repeat(64), "b".repeat(64)];
+
+function find(text: string, file: string | undefined): string {
+  return findChecksum(parseChecksumList(text), file, "SUMS").hex;
+}
+
+describe("a checksum list", () => {
+  it("is read as coreutils and OpenSSL write it", { skip: requireTools("openssl") }, async () => {
+    await withFolder((folder) => {
+      const names = ["disk.img", "disk.img.xz", "a (1) = b.img", "back\\slash"];
+      for (const name of names) fs.writeFileSync(path.join(folder, name), name);
+      for (const [algorithm, program, ...options] of [
+        ["sha256", "sha256sum"],
+        ["sha512", "sha512sum", "--binary"],
+        ["md5", "md5sum", "--tag"],
+        ["sha256", "sha256sum", "--tag"],
+        ["sha256", "openssl", "dgst", "-sha256"],
+      ] as const) {
+        const text = execFileSync(program, [...options, ...names], { cwd: folder, encoding: "utf8" });
+        for (const name of names) {
+          assert.equal(find(text, `/images/${name}`), createHash(algorithm).update(name).digest("hex"), text);
+        }
+      }
+    });
+  });
+
+  it("gives the strongest algorithm of the closest path, and skips comments and unknown algorithms", () => {
+    assert.equal(
+      find(`# d: 5 bytes\r\nMD5 (d) = ${"c".repeat(32)}\r\nSHA3-256 (d) = ${B}\r\n${A.toUpperCase()} *./d\r\n`, "d"),
+      A,
+    );
+    assert.equal(find(`${B}  arm64/d\n${A}  amd64/d\n${B}  d\n`, "/x/amd64/d"), A);
+    assert.equal(find(`${B}  old/d\n${A}  d\n`, "/x/d"), A);
+    assert.equal(find(`${A}  /build/d\n${B}  e\n`, "/x/d"), A);
+  });
+
+  it("applies to any source if it names no file, and to a nameless source if it names one", () => {
+    for (const text of [`${A}\n`, `${A}  -\n`]) assert.equal(find(text, "d"), A);
+    assert.equal(find(`${A}  d\n`, undefined), A);
+  });
+
+  it("counts only its signed part", () => {
+    const text = `${B}  d\n-----BEGIN PGP SIGNED MESSAGE-----\nHash: SHA256\n\n- ${A}  d\n-----BEGIN PGP SIGNATURE-----\n\nAAAA\n-----END PGP SIGNATURE-----\n${B}  e\n`;
+    assert.deepEqual(parseChecksumList(text), {
+      entries: [{ algorithm: "sha256", hex: A, name: "d" }],
+      isSigned: true,
+    });
+  });
+
+  it("is refused if it does not settle the checksum", () => {
+    for (const [text, file, message] of [
+      ["<html>", "d", /contains no/],
+      [`${A}  old-d\n`, "d", /no checksum for "d", only for "old-d"/],
+      [`${A}  d\n${B}  d\n`, "d", /different checksums/],
+      [`${A}  a/d\n${B}  b/d\n`, "/c/d", /different checksums/],
+      [`${A}  d\n${B}  e\n`, undefined, /no file name/],
+      [`${A}\n`.repeat(50_001), "d", /more than 50000/],
+    ] as const) {
+      assert.throws(() => find(text, file), { code: "USAGE", message });
+    }
+  });
+});
