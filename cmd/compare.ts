@@ -5,6 +5,7 @@ import { compare } from "../importer/index.ts";
 import type { CompareOptions, Comparison } from "../importer/index.ts";
 import type { ConnectionFlags } from "./options/connection-options.ts";
 import { followOption, forceShareOption, memoryLimitOption } from "./options/image-options.ts";
+import { adviceFor } from "./options/other-tools.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import { addConnectionOptions, libraryOptions, tellWarnings } from "./options/connection-options.ts";
@@ -33,13 +34,15 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
       .addOption(forceShareOption())
       .addOption(memoryLimitOption())
       .option("--strict", "treat different sizes as a difference, even if the excess is all zeros")
-      .option("--ignore-excess", "ignore what <b> holds behind the end of <a>");
+      .option("--ignore-excess", "ignore what <b> holds behind the end of <a>")
+      .option("-q, --quiet", "print only warnings and errors; the exit code has the result");
     addConnectionOptions(command);
-    if (parseCommand(command, args) === HELP_SHOWN) return SAME;
+    if (parseCommand(command, args, adviceFor) === HELP_SHOWN) return SAME;
     const [a = "", b = ""] = command.args;
-    const flags = command.opts<CompareOptions & ConnectionFlags>();
+    const { quiet, ...flags } = command.opts<CompareOptions & ConnectionFlags & { quiet?: true }>();
     const result = await compare(a, b, libraryOptions(flags, io));
     tellWarnings(result.warnings, io);
+    if (quiet) return result.equal ? SAME : DIFFERENT;
     io.stdout.write(`${describe(result, flags)}\n`);
     if (result.firstDifference !== null && result.firstDifference >= Math.min(...result.sizes)) {
       io.stderr.write(

@@ -1,13 +1,14 @@
 /**
  * decant convert: converts an image to a raw disk.
  */
-import { Option } from "commander";
+import { InvalidArgumentError, Option } from "commander";
 import { convert } from "../importer/index.ts";
 import type { ConvertOptions, ConvertResult } from "../importer/index.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
 import type { ConnectionFlags } from "./options/connection-options.ts";
+import { adviceFor, ONLY_RAW } from "./options/other-tools.ts";
 import type { CommandIo } from "./output/command-io.ts";
-import { addConnectionOptions, libraryOptions } from "./options/connection-options.ts";
+import { addConnectionOptions, libraryOptions, tellWarnings } from "./options/connection-options.ts";
 import { checksumOptions } from "./options/checksum-option.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import {
@@ -26,6 +27,7 @@ import { summaryText } from "./output/summary.ts";
 interface ConvertFlags extends ConvertOptions, ConnectionFlags {
   readonly json?: true;
   readonly p?: true;
+  readonly quiet?: true;
   readonly O?: "raw";
   readonly progress: ProgressStyle;
 }
@@ -89,24 +91,31 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
         .default("auto"),
     )
     .option("-p", "show progress, as in qemu-img; it is on by default")
-    .addOption(new Option("-O <format>", "the output format, as in qemu-img").choices(["raw"]))
+    .addOption(new Option("-O <format>", "the output format, as in qemu-img").choices(["raw"]).argParser(outputFormat))
+    .option("-q, --quiet", "print no progress and no summary, only warnings and errors")
     .option("--resume", "keep a checkpoint, and continue an interrupted import of the same remote image")
     .option("--force", "replace an existing file once the new one is complete");
   addConnectionOptions(command);
-  if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
+  if (parseCommand(command, args, adviceFor) === HELP_SHOWN) return EXIT_OK;
   const [source = "", target = ""] = command.args;
-  const { json = false, progress, p = false, O: _, checksum, ...flags } = command.opts<ConvertFlags>();
+  const { json = false, progress, p = false, quiet = false, O: _, checksum, ...flags } = command.opts<ConvertFlags>();
   const checksums = checksumOptions(checksum);
-  const display = progressDisplay(json && !p && progress === "auto" ? "none" : progress, io);
+  const display = progressDisplay((quiet || (json && !p)) && progress === "auto" ? "none" : progress, io);
   const options = { ...libraryOptions(flags, io), ...checksums, signal: io.signal, onProgress: display?.update };
   const result = await convert(source, target, options).finally(display?.stop);
   if (json) {
     io.stdout.write(`${JSON.stringify(toJson(result, io.maxRss()))}\n`);
     return EXIT_OK;
   }
-  io.stderr.write(summaryText(result, io.maxRss()));
+  if (quiet) tellWarnings(result.warnings, io);
+  else io.stderr.write(summaryText(result, io.maxRss()));
   if (result.digest !== undefined) io.stdout.write(`${result.digest}  ${result.target}\n`);
   return EXIT_OK;
+}
+
+function outputFormat(name: string): string {
+  if (name !== "raw") throw new InvalidArgumentError(ONLY_RAW);
+  return name;
 }
 
 function toJson(result: ConvertResult, maxRssBytes: number): ConvertJson {

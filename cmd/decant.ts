@@ -4,6 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { confineHeapLimitToMainThread } from "./heap-limit.ts";
+import { exactArguments } from "./options/exact-arguments.ts";
 import { processIo } from "./output/command-io.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { report } from "./output/report-error.ts";
@@ -80,14 +81,11 @@ async function main(args: readonly string[], io: CommandIo): Promise<number> {
   }
   confineHeapLimitToMainThread();
   const command = await subcommand.load();
-  try {
-    return await command.run(rest, io);
-  } catch (error) {
-    return report(error, io, rest.includes("--json"));
-  }
+  return await command.run(exactArguments(rest), io);
 }
 
 const io = processIo();
-const status = await main(process.argv.slice(2), io);
+const args = process.argv.slice(2);
+const status = await main(args, io).catch((error: unknown) => report(error, io, args.includes("--json")));
 // A pending read on standard input would keep the process alive.
 io.exit(status);

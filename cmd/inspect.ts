@@ -5,6 +5,7 @@ import { inspect } from "../importer/index.ts";
 import type { ImageOptions, Inspection } from "../importer/index.ts";
 import { consequences, EXIT_OK } from "../importer/contract/outcome.ts";
 import type { ConnectionFlags } from "./options/connection-options.ts";
+import { adviceFor } from "./options/other-tools.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import { addConnectionOptions, libraryOptions } from "./options/connection-options.ts";
@@ -37,7 +38,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .addOption(outputOption())
     .option("--json", "print one JSON object");
   addConnectionOptions(command);
-  if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
+  if (parseCommand(command, args, adviceFor) === HELP_SHOWN) return EXIT_OK;
   const { json, output, ...flags } = command.opts<ImageOptions & ConnectionFlags & { json?: true; output?: string }>();
   const inspection = await inspect(command.args[0] ?? "", libraryOptions(flags, io));
   const qemuKeys = output === "json" ? { filename: inspection.source, "virtual-size": inspection.virtualSize } : {};

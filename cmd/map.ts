@@ -1,16 +1,17 @@
 /**
  * decant map: prints a disk's allocation as `qemu-img map` does, or draws it.
  */
-import fs from "node:fs";
 import { openMap } from "../importer/index.ts";
 import type { ImageOptions, MapRow } from "../importer/index.ts";
 import { UsageError } from "../importer/errors.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
 import type { ConnectionFlags } from "./options/connection-options.ts";
+import { adviceFor } from "./options/other-tools.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import { addConnectionOptions, libraryOptions, tellWarnings } from "./options/connection-options.ts";
 import { drawMap } from "./output/draw-map.ts";
+import { writeOutputFile } from "./output/output-file.ts";
 import {
   exitCodesHelp,
   followOption,
@@ -42,7 +43,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .addOption(memoryLimitOption())
     .addOption(outputOption());
   addConnectionOptions(command);
-  if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
+  if (parseCommand(command, args, adviceFor) === HELP_SHOWN) return EXIT_OK;
   const {
     output,
     json = output === "json",
@@ -53,7 +54,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
   const opened = await openMap(command.args[0] ?? "", libraryOptions(flags, io));
   try {
     tellWarnings(opened.warnings, io);
-    if (svg !== undefined) fs.writeFileSync(svg, await drawMap(opened.source, opened, opened.rows));
+    if (svg !== undefined) writeOutputFile(svg, await drawMap(opened.source, opened, opened.rows));
     else if (json) await writeJson(opened.rows, io);
     else await writeTable(opened.rows, io);
     return EXIT_OK;

@@ -23,10 +23,15 @@ export function newCommand(name: string, description: string, example: string, i
 }
 
 /**
+ * @param adviceFor what to do instead of an unknown option
  * @returns HELP_SHOWN if `args` contains `--help`
  * @throws UsageError with commander's message
  */
-export function parseCommand(command: Command, args: readonly string[]): typeof HELP_SHOWN | undefined {
+export function parseCommand(
+  command: Command,
+  args: readonly string[],
+  adviceFor?: (option: string) => string | undefined,
+): typeof HELP_SHOWN | undefined {
   try {
     command.parse(args, { from: "user" });
     return undefined;
@@ -34,6 +39,10 @@ export function parseCommand(command: Command, args: readonly string[]): typeof 
     if (!(error instanceof CommanderError)) throw error;
     if (error.code === "commander.helpDisplayed") return HELP_SHOWN;
     const sentence = error.message.replace(/^error: /, "").replace(/\.$/, "");
-    throw new UsageError(sentence, { remedy: `See ${command.name()} --help.`, cause: undefined });
+    const seeHelp = `See ${command.name()} --help.`;
+    // Without an attached value, which may be a secret: -Htoken, --header=token.
+    const [, option = ""] = /^unknown option '(--[^=']*|-.)/.exec(sentence) ?? [];
+    const advice = adviceFor?.(option);
+    throw new UsageError(advice === undefined ? sentence : `unknown option '${option}'`, { remedy: advice ?? seeHelp });
   }
 }

@@ -6,15 +6,25 @@ import { diskFormats } from "../../formats/registry.ts";
 import { defaultThreads, MAX_THREADS_ASKED } from "../../importer/api/defaults.ts";
 import { parseQuantity } from "../../importer/api/size.ts";
 import { exitMeanings } from "../../importer/contract/outcome.ts";
+import { osPath } from "../../importer/system/os-path.ts";
 
 export function formatOption(): Option {
-  return new Option("-f, --format <name>", "the source format; default: detected from the content").choices(
-    diskFormats.map((format) => format.name),
-  );
+  const names: readonly string[] = diskFormats.map((format) => format.name);
+  return new Option("-f, --format <name>", "the source format, where vhd means vpc; default: detected from the content")
+    .choices(names)
+    .argParser((given) => {
+      const name = given === "vhd" ? "vpc" : given;
+      if (names.includes(name)) return name;
+      throw new InvalidArgumentError(`Allowed choices are ${names.join(", ")}.`);
+    });
 }
 
 export function memberOption(): Option {
-  return new Option("--member <name>", "the archive member that holds the disk");
+  return (
+    new Option("--member <name>", "the archive member that holds the disk")
+      // Members' names are decoded with replacement characters.
+      .argParser((name) => osPath(name).toString())
+  );
 }
 
 export function followOption(): Option {

@@ -3,6 +3,7 @@
  */
 import { readFileSync, writeSync } from "node:fs";
 import { constants } from "node:os";
+import { TargetError } from "../../importer/errors.ts";
 import { loadKernel } from "../../importer/system/kernel.ts";
 import { consequences } from "../../importer/contract/outcome.ts";
 
@@ -13,9 +14,9 @@ export interface TextOutput {
 }
 
 export interface CommandIo {
-  /** Results. */
+  /** Results. A failed write throws TargetError TARGET_IO. */
   readonly stdout: TextOutput;
-  /** Progress, summaries and errors. */
+  /** Progress, summaries and errors. A failed write is dropped, since there is nowhere to report it. */
   readonly stderr: TextOutput;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Aborted by SIGINT, SIGTERM and SIGHUP. */
@@ -98,7 +99,9 @@ function output(fd: number, stream: NodeJS.WriteStream): TextOutput {
         } catch (error) {
           const code = (error as NodeJS.ErrnoException).code;
           if (code === "EPIPE") return; // the reader has closed the pipe
-          if (code !== "EAGAIN") throw error;
+          if (code === "EAGAIN") continue;
+          if (stream === process.stderr) return;
+          throw new TargetError("TARGET_IO", "cannot write to standard output", { cause: error });
         }
       }
     },

@@ -4,6 +4,8 @@
 import { createRequire } from "node:module";
 import { performance } from "node:perf_hooks";
 import type { Progress } from "../../importer/phases.ts";
+import { barLine } from "./bar-line.ts";
+import type { ProgressText } from "./bar-line.ts";
 import type { CommandIo } from "./command-io.ts";
 import { showBytes, showSeconds } from "./units.ts";
 
@@ -31,8 +33,7 @@ function barDisplay(): ProgressDisplay {
   // Loaded only for a terminal, because it costs 2 MB and 13 ms.
   const { SingleBar } = createRequire(import.meta.url)("cli-progress") as typeof import("cli-progress");
   const bar = new SingleBar({
-    format: "{phase} [{bar}] {percent}  {done}  {rate}  {eta}",
-    barsize: 30,
+    format: (_, { progress, maxWidth }, text: ProgressText) => barLine(text, progress, maxWidth),
     hideCursor: true,
     clearOnComplete: true,
     linewrap: false,
@@ -61,10 +62,7 @@ function lineDisplay(io: CommandIo): ProgressDisplay {
   return { update: (progress) => void (latest = progress), stop: () => clearInterval(timer) };
 }
 
-function describe(
-  progress: Progress,
-  rate: Rate,
-): { phase: string; percent: string; done: string; rate: string; eta: string } {
+function describe(progress: Progress, rate: Rate): ProgressText {
   const { phase, done, total } = progress;
   const speed = progress.reconnecting ? 0 : rate.sample(done);
   const known = total !== undefined && total > 0;

@@ -8,13 +8,21 @@ import type { CommandIo } from "./command-io.ts";
 export function report(error: unknown, io: CommandIo, json: boolean): number {
   const code = errorCode(error);
   const { exit, retry } = consequences[code];
-  if (json) {
-    io.stdout.write(`${JSON.stringify({ error: { code, message: errorText(error), retry } })}\n`);
-  } else {
+  if (!json || !tryJson({ error: { code, message: errorText(error), retry } }, io)) {
     io.stderr.write(`decant: ${errorText(error)} [${code}]\n`);
   }
   if (code === "INTERNAL" && error instanceof Error) {
     io.stderr.write(`This is a bug in decant; please report it with the lines below.\n${error.stack ?? ""}\n`);
   }
   return exit;
+}
+
+/** Standard output may be what has failed. */
+function tryJson(value: object, io: CommandIo): boolean {
+  try {
+    io.stdout.write(`${JSON.stringify(value)}\n`);
+    return true;
+  } catch {
+    return false;
+  }
 }

@@ -5,6 +5,7 @@
 import fs from "node:fs";
 import { toUtf8 } from "../../formats/text.ts";
 import { UsageError } from "../errors.ts";
+import { osPath } from "../system/os-path.ts";
 
 export interface SmallFile {
   /** Without a byte order mark, and never UTF-16. */
@@ -17,7 +18,7 @@ export interface SmallFile {
 export function readSmallFile(file: string, limit: number): SmallFile {
   let fd: number;
   try {
-    fd = fs.openSync(file, "r");
+    fd = fs.openSync(osPath(file), "r");
   } catch (error) {
     throw unreadable(file, error);
   }

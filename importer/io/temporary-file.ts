@@ -9,6 +9,7 @@ import { isZero } from "../../formats/bytes.ts";
 import { readFully } from "../../formats/byte-stream.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { toTargetError } from "../errors.ts";
+import { osPath } from "../system/os-path.ts";
 import { openLocalAccess } from "./random-access.ts";
 import type { LocalAccess } from "./random-access.ts";
 
@@ -46,8 +47,8 @@ export function openUnnamed(folder: string): number {
   const name = path.join(folder, `.decant-${randomUUID()}`);
   const { O_RDWR, O_CREAT, O_EXCL, O_NOFOLLOW } = fs.constants;
   try {
-    const fd = fs.openSync(name, O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW, 0o600);
-    fs.unlinkSync(name);
+    const fd = fs.openSync(osPath(name), O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW, 0o600);
+    fs.unlinkSync(osPath(name));
     return fd;
   } catch (error) {
     throw toTargetError(error, "create a temporary file in", folder);

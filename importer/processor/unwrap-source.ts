@@ -11,6 +11,7 @@ import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import type { DiskFormat } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import type { CachedAccess } from "../download/cached-access.ts";
+import { UsageError } from "../errors.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import { extentsAhead } from "../io/extents-ahead.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
@@ -50,6 +51,9 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
     const unwrapped = await unwrapFile(source.file, options, passing);
     const { follow } = options;
     if (follow === undefined || source.path === undefined) return unwrapped;
+    if (!source.path.isWellFormed()) {
+      throw new UsageError(`--follow needs a path in UTF-8, which ${source.path} is not`, { remedy: "Rename it." });
+    }
     const followed = await followReferences(unwrapped, source.path, follow);
     for (const { fd } of followed.file?.spec.parts ?? []) {
       source.locks?.add(fd, quoted(path.basename(fs.readlinkSync(`/proc/self/fd/${fd}`))));

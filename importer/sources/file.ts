@@ -1,11 +1,14 @@
 /**
  * A source with a path: a file or block device, or a pipe or character device, which can be read only once.
  */
+import { addAbortListener } from "node:events";
 import fs from "node:fs";
+import { promisify } from "node:util";
 import { SourceError } from "../errors.ts";
 import { FileStream } from "../io/file-stream.ts";
 import { deviceSize } from "../system/kernel.ts";
 import { openLocalAccess } from "../io/random-access.ts";
+import { osPath } from "../system/os-path.ts";
 import { DescriptorStream } from "./descriptor-stream.ts";
 import type { SourceLocks } from "./source-locks.ts";
 import type { Source } from "./source.ts";
@@ -16,7 +19,43 @@ import type { Source } from "./source.ts";
  * @throws SourceError SOURCE_NOT_FOUND, SOURCE_DENIED, SOURCE_UNAVAILABLE (a directory, a failing device, an image in use)
  */
 export function openFile(path: string, locks?: SourceLocks): Source {
-  const fd = openDescriptor(path);
+  return sourceOf(path, openDescriptor(path), locks);
+}
+
+/**
+ * Like `openFile`, but waits for a FIFO's writer outside the main thread, which must answer signals.
+ * @param signal ends the wait; the source is then empty
+ */
+export async function openPath(path: string, signal: AbortSignal, locks?: SourceLocks): Promise<Source> {
+  if (!isFifo(path)) return openFile(path, locks);
+  using stack = new DisposableStack();
+  // Only a writer can end a blocked open.
+  stack.use(addAbortListener(signal, () => stack.use(openAsWriter(path))));
+  const fd = await promisify(fs.open)(osPath(path), "r").catch((error: unknown) => {
+    throw openFailure(path, error);
+  });
+  return sourceOf(path, fd, locks);
+}
+
+function isFifo(path: string): boolean {
+  try {
+    return fs.statSync(osPath(path)).isFIFO();
+  } catch {
+    return false; // opening reports what is wrong
+  }
+}
+
+function openAsWriter(path: string): Disposable | undefined {
+  try {
+    // Unlike O_WRONLY, this succeeds even if the reader's thread has not reached its open yet.
+    const fd = fs.openSync(osPath(path), "r+");
+    return { [Symbol.dispose]: () => fs.closeSync(fd) };
+  } catch {
+    return undefined; // the thread stays blocked until another writer comes
+  }
+}
+
+function sourceOf(path: string, fd: number, locks: SourceLocks | undefined): Source {
   try {
     return describe(path, fd, locks);
   } catch (error) {
@@ -27,17 +66,21 @@ export function openFile(path: string, locks?: SourceLocks): Source {
 
 function openDescriptor(path: string): number {
   try {
-    return fs.openSync(path, "r");
+    return fs.openSync(osPath(path), "r");
   } catch (error) {
-    const code = (error as NodeJS.ErrnoException).code;
-    if (code === "ENOENT" || code === "ENOTDIR") {
-      throw new SourceError("SOURCE_NOT_FOUND", `${path} does not exist`, { cause: error });
-    }
-    if (code === "EACCES" || code === "EPERM") {
-      throw new SourceError("SOURCE_DENIED", `cannot read ${path}: permission denied`, { cause: error });
-    }
-    throw new SourceError("SOURCE_UNAVAILABLE", `cannot open ${path}`, { cause: error });
+    throw openFailure(path, error);
   }
+}
+
+function openFailure(path: string, error: unknown): SourceError {
+  const code = (error as NodeJS.ErrnoException).code;
+  if (code === "ENOENT" || code === "ENOTDIR") {
+    return new SourceError("SOURCE_NOT_FOUND", `${path} does not exist`, { cause: error });
+  }
+  if (code === "EACCES" || code === "EPERM") {
+    return new SourceError("SOURCE_DENIED", `cannot read ${path}: permission denied`, { cause: error });
+  }
+  return new SourceError("SOURCE_UNAVAILABLE", `cannot open ${path}`, { cause: error });
 }
 
 function describe(path: string, fd: number, locks: SourceLocks | undefined): Source {

@@ -6,7 +6,7 @@
 import { SourceError, UsageError } from "../errors.ts";
 import type { HttpOptions } from "../http/http-options.ts";
 import { BLANK, openBlank } from "./blank.ts";
-import { openFile } from "./file.ts";
+import { openPath } from "./file.ts";
 import type { OpenGcsOptions } from "./gcs/gcs.ts";
 import type { ImageioOptions } from "./imageio/imageio.ts";
 import type { ContainerImageOptions } from "./oci/container-image.ts";
@@ -52,7 +52,7 @@ interface SourceType {
 }
 
 const sourceTypes = {
-  file: { open: (name, { locks }) => openFile(name, locks) },
+  file: { open: (name, { signal, locks }) => openPath(name, signal, locks) },
   stdin: { pattern: /^-$/, open: (_, { locks }) => openStandardInput(locks) },
   blank: { pattern: new RegExp(`^${BLANK}`), open: (name) => openBlank(name) },
   http: {

@@ -14,6 +14,7 @@ import { canAlignBuffers } from "../system/direct-io.ts";
 import { errnoName, TargetError, toTargetError } from "../errors.ts";
 import { deviceGeometry } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
+import { osPath } from "../system/os-path.ts";
 import { CheckpointStore } from "./checkpoint-store.ts";
 import { rereadPartitions, staleBackupGpt } from "./device-partitions.ts";
 import { deviceUse } from "./device-use.ts";
@@ -49,7 +50,7 @@ const { O_DIRECT, O_EXCL, O_RDWR } = fs.constants;
 /** @throws TargetError TARGET_BUSY (mounted, held by another device, or open in QEMU), TARGET_DENIED, TARGET_IO */
 export function openBlockDevice(name: string, options: BlockDeviceOptions): Target {
   const notes: string[] = [];
-  const { rdev } = fs.statSync(name);
+  const { rdev } = fs.statSync(osPath(name));
   const use = deviceUse(rdev);
   if (use !== undefined) throw busy(name, use, undefined);
   const { fd, direct } = openDescriptor(name, options.direct, notes);
@@ -70,7 +71,7 @@ function openDescriptor(name: string, wantsDirect: boolean, notes: string[]): { 
     notes.push("O_DIRECT needs the package @ronomon/direct-io, which is not installed; writing through the page cache");
   try {
     // On a device, O_EXCL fails if it is mounted or another device is stacked on it.
-    return { fd: fs.openSync(name, O_RDWR | O_EXCL | (direct ? O_DIRECT : 0)), direct };
+    return { fd: fs.openSync(osPath(name), O_RDWR | O_EXCL | (direct ? O_DIRECT : 0)), direct };
   } catch (error) {
     const errno = errnoName(error);
     if (errno === "EBUSY") throw busy(name, "in use by the system or another process", error);
@@ -361,7 +362,7 @@ function busy(name: string, use: string, cause: unknown): TargetError {
 }
 
 function denied(name: string, cause: unknown): TargetError {
-  const { uid, gid } = fs.statSync(name);
+  const { uid, gid } = fs.statSync(osPath(name));
   return new TargetError("TARGET_DENIED", `cannot write to the device ${name}: permission denied`, {
     remedy: `It is owned by user ${uid} and group ${gid}: run as that user or group, or change its owner.`,
     context: { path: name, uid, gid },

@@ -7,6 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { promisify } from "node:util";
 import { errnoName, toTargetError } from "../errors.ts";
+import { osPath } from "../system/os-path.ts";
 import { syncFolder } from "./sync-folder.ts";
 
 /** Raise it when a field or the meaning of a job changes. Version 1 has no `data`, so it starts from zero. */
@@ -102,23 +103,25 @@ export class CheckpointStore {
   async #replace(content: object): Promise<boolean> {
     if (this.#isClosed) return false;
     const next = nextPath(this.#file);
-    fs.rmSync(next, { force: true });
-    const fd = fs.openSync(next, "wx", 0o600);
+    fs.rmSync(osPath(next), { force: true });
+    const fd = fs.openSync(osPath(next), "wx", 0o600);
     try {
       fs.writeFileSync(fd, `${JSON.stringify(content)}\n`);
       await fdatasync(fd);
     } finally {
       fs.closeSync(fd);
     }
-    if (!this.#isClosed) fs.renameSync(next, this.#file);
+    if (!this.#isClosed) fs.renameSync(osPath(next), osPath(this.#file));
     return !this.#isClosed;
   }
 }
 
 /** @throws errors of node:fs */
 export function removeCheckpoint(file: string): void {
-  const found = [file, nextPath(file)].filter((name) => fs.lstatSync(name, { throwIfNoEntry: false }) !== undefined);
-  for (const name of found) fs.rmSync(name, { force: true });
+  const found = [file, nextPath(file)].filter(
+    (name) => fs.lstatSync(osPath(name), { throwIfNoEntry: false }) !== undefined,
+  );
+  for (const name of found) fs.rmSync(osPath(name), { force: true });
   if (found.length > 0) syncFolder(path.dirname(file));
 }
 
@@ -128,9 +131,9 @@ function nextPath(file: string): string {
 
 function readCheckpoint(file: string, id: string): (Checkpoint & { readonly source: string }) | undefined {
   try {
-    const stat = fs.lstatSync(file);
+    const stat = fs.lstatSync(osPath(file));
     if (!stat.isFile() || stat.size > MAX_LENGTH || stat.uid !== process.geteuid?.()) return undefined;
-    const { version, target, source, jobs, plan, data } = JSON.parse(fs.readFileSync(file, "utf8")) as Record<
+    const { version, target, source, jobs, plan, data } = JSON.parse(fs.readFileSync(osPath(file), "utf8")) as Record<
       string,
       unknown
     >;

@@ -4,6 +4,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { TargetError, UsageError } from "../errors.ts";
+import { absolutePath, osPath, realPath } from "../system/os-path.ts";
 
 const O_PATH = 0o10000000; // asm-generic/fcntl.h
 
@@ -13,8 +14,9 @@ const O_PATH = 0o10000000; // asm-generic/fcntl.h
  * @throws UsageError
  */
 export function refuseMissingDevice(name: string): void {
-  const folder = fs.realpathSync.native(path.dirname(path.resolve(name)));
-  if (!/^\/dev(?:\/(?!shm(?:\/|$))|$)/.test(folder) || fs.statSync(folder).dev !== fs.statSync("/dev").dev) return;
+  const folder = realPath(path.dirname(absolutePath(name)));
+  if (!/^\/dev(?:\/(?!shm(?:\/|$))|$)/.test(folder) || fs.statSync(osPath(folder)).dev !== fs.statSync("/dev").dev)
+    return;
   throw new UsageError(`the device ${name} does not exist`, {
     remedy: "Check its name with lsblk; decant creates no files in /dev.",
     context: { path: name },
@@ -23,7 +25,7 @@ export function refuseMissingDevice(name: string): void {
 
 /** @throws TargetError if the rename at commit could not replace what is at `place` */
 export function refuseIrreplaceable(name: string, place: string): void {
-  const stat = fs.lstatSync(place, { throwIfNoEntry: false });
+  const stat = fs.lstatSync(osPath(place), { throwIfNoEntry: false });
   const context = { path: name };
   if (stat?.isDirectory() === true) {
     throw new TargetError("TARGET_DENIED", `cannot create the disk: ${name} is a directory`, {
@@ -49,7 +51,7 @@ function isMountPoint(file: string): boolean {
 }
 
 function mountId(name: string): string | undefined {
-  const fd = fs.openSync(name, O_PATH);
+  const fd = fs.openSync(osPath(name), O_PATH);
   try {
     return /^mnt_id:\s*(\d+)$/m.exec(fs.readFileSync(`/proc/self/fdinfo/${fd}`, "latin1"))?.[1];
   } finally {

@@ -13,6 +13,7 @@ import { canAlignBuffers } from "../system/direct-io.ts";
 import { errnoName, TargetError, toTargetError, UsageError } from "../errors.ts";
 import { isUnsupported, kernelError } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
+import { osPath } from "../system/os-path.ts";
 import { CheckpointStore, removeCheckpoint } from "./checkpoint-store.ts";
 import { refuseIrreplaceable } from "./file-place.ts";
 import { dropCache } from "./page-cache.ts";
@@ -86,7 +87,7 @@ function openPartial(partial: string, direct: boolean, kernel: Kernel | undefine
       return { fd: createPartial(partial, kernel, fs.constants.O_DIRECT), isDirect: true };
     } catch (error) {
       if (errnoName(error) !== "EINVAL") throw error;
-      fs.rmSync(partial, { force: true }); // the kernel may create the file before it rejects O_DIRECT
+      fs.rmSync(osPath(partial), { force: true }); // the kernel may create the file before it rejects O_DIRECT
     }
   }
   return { fd: createPartial(partial, kernel), isDirect: false };
@@ -176,7 +177,7 @@ class FileTarget implements Target {
     try {
       if (!this.#options.direct) return readFully(this.#fd, into, offset);
       // O_DIRECT cannot read into unaligned memory.
-      const fd = fs.openSync(this.#partial, "r");
+      const fd = fs.openSync(osPath(this.#partial), "r");
       try {
         return readFully(fd, into, offset);
       } finally {
@@ -237,7 +238,7 @@ class FileTarget implements Target {
     this.#open = false;
     try {
       this.#unlockReplaced();
-      if (this.checkpoints?.exists !== true && leadsTo(this.#partial, this.#fd)) fs.unlinkSync(this.#partial);
+      if (this.checkpoints?.exists !== true && leadsTo(this.#partial, this.#fd)) fs.unlinkSync(osPath(this.#partial));
     } catch {
       // The next run removes the partial file.
     }
@@ -279,7 +280,7 @@ class FileTarget implements Target {
 
   #checkSpace(size: number): void {
     const allocated = fs.fstatSync(this.#fd).blocks * 512;
-    const { bavail, bsize } = fs.statfsSync(path.dirname(this.#place));
+    const { bavail, bsize } = fs.statfsSync(osPath(path.dirname(this.#place)));
     const free = bavail * bsize;
     if (size - allocated <= free) return;
     throw new TargetError("TARGET_NO_SPACE", `${this.name} needs ${size} bytes, and its filesystem has ${free} left`, {
@@ -305,20 +306,20 @@ class FileTarget implements Target {
 
   #rename(): void {
     if (this.#options.force) {
-      fs.renameSync(this.#partial, this.#place);
+      fs.renameSync(osPath(this.#partial), osPath(this.#place));
       return;
     }
     // Link instead of rename, which would replace a file created in the meantime.
     try {
-      fs.linkSync(this.#partial, this.#place);
+      fs.linkSync(osPath(this.#partial), osPath(this.#place));
     } catch (error) {
       if (errnoName(error) === "EEXIST") throw targetExists(this.name, error);
       // A filesystem without hard links.
-      if (fs.existsSync(this.#place)) throw targetExists(this.name, error);
-      fs.renameSync(this.#partial, this.#place);
+      if (fs.existsSync(osPath(this.#place))) throw targetExists(this.name, error);
+      fs.renameSync(osPath(this.#partial), osPath(this.#place));
       return;
     }
-    fs.unlinkSync(this.#partial);
+    fs.unlinkSync(osPath(this.#partial));
   }
 
   #try(doing: string, action: () => void): void {

@@ -7,6 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { errnoName, toTargetError, UsageError } from "../errors.ts";
 import { loadKernel } from "../system/kernel.ts";
+import { absolutePath, osPath, realPath } from "../system/os-path.ts";
 import { openBlockDevice } from "./block-device.ts";
 import { refuseMissingDevice } from "./file-place.ts";
 import { openFileTarget, targetExists } from "./file.ts";
@@ -56,7 +57,7 @@ export function openTarget(name: string, options: TargetOptions = {}): Target {
   if (stat === undefined) {
     checkFolder(name);
     const mode = NEW_FILE_MODE & ~(options.umask ?? process.umask());
-    return openFileTarget(name, path.resolve(name), {
+    return openFileTarget(name, absolutePath(name), {
       preallocate,
       force,
       direct,
@@ -73,7 +74,7 @@ export function openTarget(name: string, options: TargetOptions = {}): Target {
     });
   }
   if (!force) throw targetExists(name);
-  return openFileTarget(name, fs.realpathSync(name), {
+  return openFileTarget(name, realPath(name), {
     preallocate,
     force,
     direct,
@@ -86,7 +87,7 @@ export function openTarget(name: string, options: TargetOptions = {}): Target {
 
 function statTarget(name: string): fs.Stats | undefined {
   try {
-    return fs.statSync(name);
+    return fs.statSync(osPath(name));
   } catch (error) {
     if (errnoName(error) === "ENOENT") return undefined;
     if (errnoName(error) === "ENOTDIR") throw noFolder(name, error);
@@ -96,15 +97,15 @@ function statTarget(name: string): fs.Stats | undefined {
 
 function checkFolder(name: string): void {
   if (name === "" || name.endsWith("/")) throw new UsageError(`"${name}" is not a file name`);
-  if (fs.lstatSync(name, { throwIfNoEntry: false }) !== undefined) {
+  if (fs.lstatSync(osPath(name), { throwIfNoEntry: false }) !== undefined) {
     throw new UsageError(`${name} is a dangling symbolic link`, { remedy: "Remove it, or specify the file directly." });
   }
-  if (!fs.existsSync(path.dirname(path.resolve(name)))) throw noFolder(name, undefined);
+  if (!fs.existsSync(osPath(path.dirname(absolutePath(name))))) throw noFolder(name, undefined);
   refuseMissingDevice(name);
 }
 
 function noFolder(name: string, cause: unknown): UsageError {
-  return new UsageError(`the directory ${path.dirname(path.resolve(name))} does not exist`, {
+  return new UsageError(`the directory ${path.dirname(absolutePath(name))} does not exist`, {
     context: { path: name },
     cause,
   });

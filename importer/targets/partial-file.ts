@@ -11,6 +11,7 @@ import path from "node:path";
 import { errnoName, TargetError, toTargetError } from "../errors.ts";
 import { isUnsupported } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
+import { osPath } from "../system/os-path.ts";
 
 const { O_CREAT, O_EXCL, O_NOFOLLOW, O_RDWR } = fs.constants;
 
@@ -38,7 +39,7 @@ function hiddenPath(finalPath: string, suffix: string): string {
   const name = path.basename(finalPath);
   const partial = `.${name}${suffix}`;
   if (Buffer.byteLength(`.${name}${SUFFIX}`) <= NAME_MAX) return path.join(path.dirname(finalPath), partial);
-  const short = createHash("sha256").update(name).digest("hex").slice(0, 32);
+  const short = createHash("sha256").update(osPath(name)).digest("hex").slice(0, 32);
   return path.join(path.dirname(finalPath), `.${short}${suffix}`);
 }
 
@@ -68,7 +69,7 @@ export function createPartial(partial: string, kernel: Kernel | undefined, flags
 export function reopenPartial(partial: string, kernel: Kernel | undefined, flags = 0): number | undefined {
   let fd: number;
   try {
-    fd = fs.openSync(partial, O_RDWR | O_NOFOLLOW | flags);
+    fd = fs.openSync(osPath(partial), O_RDWR | O_NOFOLLOW | flags);
   } catch {
     return undefined; // createPartial reports what is wrong
   }
@@ -82,13 +83,13 @@ export function reopenPartial(partial: string, kernel: Kernel | undefined, flags
 /** Whether `name` refers to the open file. */
 export function leadsTo(name: string, fd: number): boolean {
   const opened = fs.fstatSync(fd);
-  const named = fs.lstatSync(name, { throwIfNoEntry: false });
+  const named = fs.lstatSync(osPath(name), { throwIfNoEntry: false });
   return named !== undefined && named.ino === opened.ino && named.dev === opened.dev;
 }
 
 function tryCreate(partial: string, flags: number): number | undefined {
   try {
-    return fs.openSync(partial, O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | flags, PARTIAL_MODE);
+    return fs.openSync(osPath(partial), O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | flags, PARTIAL_MODE);
   } catch (error) {
     if (errnoName(error) === "EEXIST") return undefined;
     throw error;
@@ -100,7 +101,7 @@ function tryCreate(partial: string, flags: number): number | undefined {
  * @throws TargetError TARGET_BUSY if it is in use; TARGET_DENIED if it is not a regular file
  */
 export function removeLeftover(partial: string, kernel: Kernel | undefined): void {
-  const stat = fs.lstatSync(partial, { throwIfNoEntry: false });
+  const stat = fs.lstatSync(osPath(partial), { throwIfNoEntry: false });
   if (stat === undefined) return;
   if (!stat.isFile()) {
     throw new TargetError("TARGET_DENIED", `${partial} already exists and is not a regular file`, {
@@ -110,7 +111,7 @@ export function removeLeftover(partial: string, kernel: Kernel | undefined): voi
   }
   let fd: number;
   try {
-    fd = fs.openSync(partial, O_RDWR | O_NOFOLLOW);
+    fd = fs.openSync(osPath(partial), O_RDWR | O_NOFOLLOW);
   } catch (error) {
     if (errnoName(error) === "ENOENT") return;
     throw toTargetError(error, "open the leftover file", partial);
@@ -118,7 +119,7 @@ export function removeLeftover(partial: string, kernel: Kernel | undefined): voi
   try {
     // The other process may not use locks, or the filesystem may not support them.
     if (!isLockedHere(fd, kernel) || isOpenElsewhere(fd)) throw busy(partial);
-    if (leadsTo(partial, fd)) fs.unlinkSync(partial);
+    if (leadsTo(partial, fd)) fs.unlinkSync(osPath(partial));
   } finally {
     fs.closeSync(fd);
   }
@@ -157,7 +158,7 @@ function listOrNothing(folder: string): string[] {
 
 function statOrNothing(name: string): fs.Stats | undefined {
   try {
-    return fs.statSync(name);
+    return fs.statSync(osPath(name));
   } catch {
     return undefined;
   }

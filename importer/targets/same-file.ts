@@ -7,6 +7,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { deviceFolder, deviceNumber } from "../system/kernel.ts";
+import { osPath } from "../system/os-path.ts";
 
 /** Deeper than any real device stack. */
 const MAX_DEPTH = 16;
@@ -73,7 +74,7 @@ function devicesBelow(folder: string): string[] {
 
 function readOrNothing(file: string): string | undefined {
   try {
-    return fs.readFileSync(file, "utf8").replace(/\n$/, "");
+    return fs.readFileSync(osPath(file), "utf8").replace(/\n$/, "");
   } catch {
     return undefined;
   }
@@ -81,7 +82,7 @@ function readOrNothing(file: string): string | undefined {
 
 function statOrNothing(name: string): fs.Stats | undefined {
   try {
-    return fs.statSync(name);
+    return fs.statSync(osPath(name));
   } catch {
     return undefined;
   }

@@ -3,9 +3,10 @@
  */
 import fs from "node:fs";
 import { errnoName } from "../errors.ts";
+import { osPath } from "../system/os-path.ts";
 
 export function syncFolder(folder: string): void {
-  const fd = fs.openSync(folder, "r");
+  const fd = fs.openSync(osPath(folder), "r");
   try {
     fs.fsyncSync(fd);
   } catch (error) {

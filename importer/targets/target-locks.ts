@@ -5,6 +5,7 @@ import fs from "node:fs";
 import { TargetError } from "../errors.ts";
 import { lockImage } from "../system/image-locks.ts";
 import type { Kernel } from "../system/kernel.ts";
+import { osPath } from "../system/os-path.ts";
 
 const { O_NOFOLLOW, O_NONBLOCK, O_RDONLY } = fs.constants;
 
@@ -36,8 +37,8 @@ export function lockReplaced(
 ): Disposable | undefined {
   let fd: number;
   try {
-    if (!fs.lstatSync(place).isFile()) return undefined;
-    fd = fs.openSync(place, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
+    if (!fs.lstatSync(osPath(place)).isFile()) return undefined;
+    fd = fs.openSync(osPath(place), O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
   } catch {
     return undefined; // replacing a file needs no permission to read it
   }

@@ -81,6 +81,13 @@ describe("decant convert --json", () => {
 });
 
 describe("decant convert", () => {
+  it("prints only warnings with -q, and takes -f vhd for vpc", async () => {
+    const vhd = await inFolder("vpc/fixed.vhd", (image) => ["-q", "-f", "vhd", image, "null:"]);
+    assert.deepEqual([vhd.status, vhd.stdout, vhd.stderr], [0, "", ""]);
+    const dirty = await inFolder("qcow2/dirty.qcow2", (image) => ["-q", image, "null:"]);
+    assert.match(dirty.stderr, /^decant: warning: .*\[QCOW2_DIRTY\]\n$/);
+  });
+
   const toDisk =
     (...options: string[]) =>
     (image: string, folder: string): string[] => [...options, image, path.join(folder, "disk.raw")];

@@ -1,0 +1,16 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import fc from "fast-check";
+import { nameFromBytes, osPath } from "../../../importer/system/os-path.ts";
+
+describe("osPath", () => {
+  it("returns the bytes that a name was made from, and leaves UTF-8 as it is", () => {
+    fc.assert(
+      fc.property(fc.uint8Array(), fc.string({ unit: "binary" }), (noise, text) => {
+        const bytes = Buffer.concat([Buffer.from(text), noise]);
+        assert.deepEqual(Buffer.from(osPath(nameFromBytes(bytes))), bytes);
+        assert.equal(osPath(nameFromBytes(Buffer.from(text))), text);
+      }),
+    );
+  });
+});
