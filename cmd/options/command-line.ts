@@ -38,7 +38,10 @@ export function parseCommand(
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     if (error.code === "commander.helpDisplayed") return HELP_SHOWN;
-    const sentence = error.message.replace(/^error: /, "").replace(/\.$/, "");
+    const sentence = error.message
+      .replace(/^error: /, "")
+      .replace(/\.$/, "")
+      .replace("\n(Did", " (did");
     const seeHelp = `See ${command.name()} --help.`;
     // Without an attached value, which may be a secret: -Htoken, --header=token.
     const [, option = ""] = /^unknown option '(--[^=']*|-.)/.exec(sentence) ?? [];

@@ -12,9 +12,9 @@ import { encodeSparse } from "../../importer/io/sparse-stream.ts";
 import type { SparseChunk } from "../../importer/io/sparse-stream.ts";
 import { openFile } from "../../importer/sources/file.ts";
 import { SourceLocks } from "../../importer/sources/source-locks.ts";
+import { absolutePath } from "../../importer/system/os-path.ts";
 import type { Source } from "../../importer/sources/source.ts";
 import { fileVersion, sparseChunks } from "../../importer/sources/sparse-chunks.ts";
-import path from "node:path";
 
 export interface ImageFlags extends Pick<ImageOptions, "format" | "member" | "forceShare"> {
   readonly checksum?: string;
@@ -46,7 +46,7 @@ export class LocalImage implements Disposable {
 
   constructor(file: string, flags: ImageFlags) {
     const { checksum, format, member } = flags;
-    this.#path = path.resolve(file);
+    this.#path = absolutePath(file);
     this.#source = openFile(file, new SourceLocks(flags.forceShare === true ? "share" : "lock"));
     this.#flags = flags;
     this.size = this.#source.size ?? 0;
@@ -76,10 +76,10 @@ export class LocalImage implements Disposable {
 
   /** Undefined for an archive, whose space requirement depends on the filesystem. Call `check` first. */
   async virtualSize(notify: (text: string) => void, signal: AbortSignal): Promise<number | undefined> {
-    const { format, member, archive } = this.#flags;
+    const { format, member, archive, forceShare } = this.#flags;
     if (archive || this.#virtualSize !== undefined) return this.#virtualSize;
     notify("Decompressing the image to find its size; --size skips this");
-    return (await convert(this.#path, "null:", { format, member, signal })).virtualSize;
+    return (await convert(this.#path, "null:", { format, member, forceShare, signal })).virtualSize;
   }
 
   /** A chunk stays valid while the next one is read, and no longer. */

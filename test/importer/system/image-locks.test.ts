@@ -102,6 +102,8 @@ describe("a source that QEMU has open for writing", { skip }, () => {
           ["SOURCE_IN_USE"],
         );
         assert.throws(() => new LocalImage(image, {}), /open for writing/);
+        using shared = new LocalImage(image, { forceShare: true });
+        assert.equal(await shared.virtualSize(() => undefined, new AbortController().signal), 2 ** 20);
         const sent = await Array.fromAsync(encodeVolume(folder, "disk"));
         assert.match(Buffer.concat(sent.flat()).toString(), /cannot read the source volume: .*open for writing/);
       });
