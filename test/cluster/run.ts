@@ -58,11 +58,11 @@ function runTests(args: readonly string[]): number {
     [concurrent, exclusive.length > 0 ? CONCURRENCY : 1],
   ] as const;
   const options = args.filter((arg) => arg.startsWith("-"));
-  for (const [group, concurrency] of groups) {
-    if (group.length === 0) continue;
+  // A failing group does not hide the next one's results.
+  const statuses = groups.map(([group, concurrency]) => {
+    if (group.length === 0) return 0;
     const command = ["test/run.ts", `--test-concurrency=${concurrency}`, ...options, ...group];
-    const { status } = spawnSync(process.execPath, command, { stdio: "inherit" });
-    if (status !== 0) return status ?? 1;
-  }
-  return 0;
+    return spawnSync(process.execPath, command, { stdio: "inherit" }).status ?? 1;
+  });
+  return statuses.find((status) => status !== 0) ?? 0;
 }
