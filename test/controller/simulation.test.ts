@@ -66,4 +66,16 @@ describe("the controller among backups, KubeVirt and tenants", () => {
     } while (performance.now() < until);
     context.diagnostic(`${runs} sequences, up to seed ${seed - 1}`);
   });
+
+  it("keeps a clone's source while a forged temporary PVC claims to be its finished copy", async () => {
+    await simulate({ importsToKeep: 1, garbageCollect: "Outdated", format: "snapshot", isPermitted: true }, [
+      ["changeFormat", 0, 0, 5],
+      ["cloneGoldenImage", 0, 9, 200],
+      ["forgeUnchecked", 0, 0, 200],
+      ["forgeClone", 0, 7, 200],
+      ["veleroRestore", 14, 0, 2],
+      ["import", 0, 0, 9],
+      ["forgeTemporaryClaim", 0, 0, 200],
+    ]);
+  });
 });

@@ -99,7 +99,8 @@ function currentObjects({ namespace }: CloneSource, target: Claim, lookup: Looku
 function needsClone(now: ObservedDataVolume, target: Claim): boolean {
   if (target.metadata.uid === undefined || isLeaving(target) || isLeaving(now.dataVolume)) return false;
   const claim = claimToFill(now);
-  if ((claim !== undefined && isFilled(claim)) || isFilledOtherwise(now) || wasClonedByCdi(now)) return false;
+  const hasCopy = claim !== undefined && isFilled(claim) && checkTemporaryObject(claim, now) === undefined;
+  if (hasCopy || isFilledOtherwise(now) || wasClonedByCdi(now)) return false;
   return fillPath(target) === "legacy" || wantsPrime(target, now);
 }
 
