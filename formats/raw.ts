@@ -8,7 +8,7 @@ import { alignUp, MIB } from "./bytes.ts";
 import type { DiskFormat, DiskImage, Extent, Need, Parsing } from "./disk-format.ts";
 import { FormatError } from "./errors.ts";
 import { FixedImage } from "./vpc/fixed.ts";
-import { decodeFooter, diskType, FOOTER_LENGTH, isIntactFooter, TYPE_FIXED } from "./vpc/footer.ts";
+import { decodeFooter, diskType, FOOTER_LENGTH, footerAtEnd, TYPE_FIXED } from "./vpc/footer.ts";
 
 const SECTOR = 512;
 
@@ -82,9 +82,10 @@ class RawImage implements DiskImage {
     const size = announced + (rest?.length ?? 0);
     let end = size;
     if (size >= FOOTER_LENGTH && this.#rule !== "ignore") {
-      const footer = yield { offset: size - FOOTER_LENGTH, length: FOOTER_LENGTH, peek: true };
-      if (footer !== undefined && isIntactFooter(footer) && diskType(footer) === TYPE_FIXED) {
-        end = new FixedImage(decodeFooter(footer), size).virtualSize;
+      const tail = yield { offset: size - FOOTER_LENGTH, length: FOOTER_LENGTH, peek: true };
+      const found = tail && footerAtEnd(tail);
+      if (found !== undefined && diskType(found.footer) === TYPE_FIXED) {
+        end = new FixedImage(decodeFooter(found.footer), size, found.length).virtualSize;
         this.format = "vpc";
       }
     }

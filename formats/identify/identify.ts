@@ -11,6 +11,8 @@ import {
   BROTLI_STREAM,
   HEAD_SIGNATURES,
   PLAIN_TEXT,
+  SHIFTED_IMAGE,
+  STRAY_TEXT,
   TAIL_SIGNATURES,
   TEXT_SIGNATURES,
   UNALIGNED_TAIL_SIGNATURES,
@@ -57,6 +59,7 @@ export function identifyFile(head: Uint8Array, tail: Uint8Array, size: number): 
   // Weaker hints count only if the length is not a whole number of sectors.
   if (found !== undefined || size % SECTOR === 0 || diskLayout(head) !== undefined) return found;
   if (isText(head)) return PLAIN_TEXT;
+  if (isDiskBehindText(head)) return SHIFTED_IMAGE;
   const [wrapper] = WRAPPER_MAGICS.find(([, magic]) => nearlyMatches(head, magic)) ?? [];
   if (wrapper === undefined)
     return isBrotliStream(head) ? BROTLI_STREAM : match(UNALIGNED_TAIL_SIGNATURES, latin1(tail));
@@ -90,6 +93,12 @@ function match(signatures: readonly Signature[], text: string): FileType | undef
 
 function latin1(bytes: Uint8Array): string {
   return Buffer.from(bytes.subarray(0, MATCH_LENGTH)).toString("latin1");
+}
+
+/** A raw disk has no magic number at its start, so it is looked for behind each line and byte order mark. */
+function isDiskBehindText(head: Uint8Array): boolean {
+  const [text = ""] = STRAY_TEXT.exec(latin1(head)) ?? [];
+  return [...text.matchAll(/[\n\xbf]/g)].some(({ index }) => isCertainlyDisk(head.subarray(index + 1)));
 }
 
 /** One byte differs, or the file ends inside the magic. */

@@ -38,13 +38,44 @@ const other = (name: string, pattern: RegExp, remedy = "Use the path or URL of t
 
 /* oxlint-disable no-control-regex -- magic numbers */
 
+/** Leading text, with or without a byte order mark. */
+export const STRAY_TEXT = /^[\t\n\r\x20-\x7e\xef\xbb\xbf]+/;
+const IMAGE_MAGIC =
+  /QFI\xfb\0\0\0[\x02\x03]|KDMV[\x01-\x03]\0\0\0|vhdxfile(?:.\0){2}|conectix\0\0\0|<<< [ -~]{1,40} >>>\n\0{1,40}\x7f\x10\xda\xbe/;
+const WRAPPER_MAGIC =
+  /\x1f\x8b\x08[\0\x08]|\xfd7zXZ\0|\x28\xb5\x2f\xfd|BZh\d1AY&SY|\x04\x22\x4d\x18|7z\xbc\xaf\x27\x1c|PK\x03\x04/;
+
+const framed = (name: string, pattern: RegExp, remedy: string): Signature => ({
+  name,
+  pattern,
+  remedy,
+  mayHoldDisk: true,
+});
+
+/** The magic numbers of wrappers are short, so they count only behind text. */
+export const SHIFTED_IMAGE: Signature = framed(
+  "an image behind stray bytes",
+  new RegExp(
+    `^.{1,511}?(?:${IMAGE_MAGIC.source})|${STRAY_TEXT.source}?(?:${IMAGE_MAGIC.source}|${WRAPPER_MAGIC.source})`,
+    "s",
+  ),
+  "Remove the bytes in front of the image, or correct the server or script that added them.",
+);
+
 /** At the start of the file. Filesystems, LVM and LUKS are absent on purpose: a raw disk may start with them. */
 export const HEAD_SIGNATURES: readonly Signature[] = [
   qemu("a QED image", /^QED\0/, "qed"),
   qemu("a Parallels image", /^(?:WithoutFreeSpace|WithouFreSpacExt)/, "parallels"),
   qemu("a Bochs image", /^Bochs Virtual HD Image/, "bochs"),
+  container("a Bochs sparse image", /^\xce\x8a\x46\x02[\x01\x02]\0\0\0/, "bximage -func=convert -imgmode=flat FILE"),
   qemu("a cloop image", /^#!\/bin\/sh\n#[VLZ]\d\.0 Format/, "cloop"),
   container("a VMA (Proxmox backup) archive", /^VMA\0/, "vma extract FILE DIRECTORY"),
+  container("a virtnbdbackup stream", /^meta [\da-f]{16} [\da-f]{16}\r\n/, "virtnbdrestore -i DIRECTORY -o OUTPUT"),
+  container(
+    "a Veeam backup",
+    /^[^\0]\0\0\0[\0\x01]\0\0\0(?:\x03\0\0\0md5|\x04\0\0\0sha1|\x06\0\0\0sha256)\0/,
+    "export the disk with Veeam's extract utility",
+  ),
   container("an Android sparse image", /^\x3a\xff\x26\xed/, "simg2img FILE disk.raw"),
   container("an EWF (E01) image", /^(?:[EL]VF\t\r\n\xff\0|(?:EVF|LEF)2\r\n\x81\0)/, "ewfexport -f raw FILE"),
   container("an AFF image", /^AFF10\r\n\0/, "affconvert -r FILE"),
@@ -86,6 +117,8 @@ export const HEAD_SIGNATURES: readonly Signature[] = [
     "gpg -d FILE",
   ),
 
+  archive("a Rockchip firmware update", /^RK(?:FW|AF)/, "unpack it with Rockchip's afptool"),
+  archive("an Allwinner firmware update", /^IMAGEWTY/, "write it to a card with PhoenixCard"),
   archive("a RAR archive", /^Rar!\x1a\x07/, "unrar x FILE"),
   archive(
     "a cpio archive",
@@ -121,6 +154,18 @@ export const HEAD_SIGNATURES: readonly Signature[] = [
   other("a GIF picture", /^GIF8[79]a/),
   other("an SQLite database", /^SQLite format 3\0/),
   other("a macOS metadata file", /^(?:\0\x05\x16\x07\0|\0\0\0\x01Bud1)/),
+
+  framed(
+    "a stored multipart form upload",
+    /^(?:\r\n)?--[ -~]{1,200}\r?\ncontent-(?:disposition|type|length):/i,
+    "Upload the image again as the request's body, e.g. with curl -T instead of curl -F.",
+  ),
+  framed(
+    "an upload stored with its chunked (aws-chunked) framing",
+    /^(?:[\da-f]{1,16};chunk-signature=|[\da-f]{3,16}\r\n.*[\0-\x08])/is,
+    "Upload the image again; with an AWS client, set AWS_REQUEST_CHECKSUM_CALCULATION=when_required.",
+  ),
+  SHIFTED_IMAGE,
 ];
 
 /** In the last 512 bytes. */

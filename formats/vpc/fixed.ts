@@ -16,8 +16,8 @@ export class FixedImage implements DiskImage {
   readonly warnings = [];
 
   /** @throws FormatError FORMAT_INVALID unless the footer's size equals the number of bytes before it */
-  constructor(footer: VhdFooter, hostSize: number) {
-    const before = hostSize - FOOTER_LENGTH;
+  constructor(footer: VhdFooter, hostSize: number, footerLength: number = FOOTER_LENGTH) {
+    const before = hostSize - footerLength;
     if (footer.currentSize !== before) {
       throw new FormatError(
         "FORMAT_INVALID",

@@ -80,6 +80,29 @@ export function isIntactFooter(footer: Uint8Array): boolean {
   return viewOf(footer).getUint32(CHECKSUM_AT) === vhdChecksum(footer, CHECKSUM_AT);
 }
 
+export interface EndFooter {
+  /** A valid footer of 512 bytes. */
+  readonly footer: Uint8Array;
+  /** How many bytes it takes in the file. */
+  readonly length: number;
+}
+
+/**
+ * Versions before Virtual PC 2004 leave out the footer's last byte, which is reserved and zero. Only a fixed disk
+ * needs this, since a dynamic one starts with a whole copy.
+ * @param tail the last 512 bytes of the file
+ */
+export function footerAtEnd(tail: Uint8Array): EndFooter | undefined {
+  if (tail.length !== FOOTER_LENGTH) return undefined;
+  for (const length of [FOOTER_LENGTH, FOOTER_LENGTH - 1]) {
+    const footer = new Uint8Array(FOOTER_LENGTH);
+    footer.set(tail.subarray(-length));
+    if (isIntactFooter(footer) && (length === FOOTER_LENGTH || diskType(footer) === TYPE_FIXED))
+      return { footer, length };
+  }
+  return undefined;
+}
+
 /** The disk type field of a valid footer. */
 export function diskType(footer: Uint8Array): number {
   return viewOf(footer).getUint32(DISK_TYPE_AT);

@@ -23,11 +23,13 @@ import {
   dynamicHeaderOffset,
   FOOTER_COOKIE,
   FOOTER_LENGTH,
+  footerAtEnd,
   isIntactFooter,
   TYPE_DIFFERENCING,
   TYPE_DYNAMIC,
   TYPE_FIXED,
 } from "./footer.ts";
+import type { EndFooter } from "./footer.ts";
 
 export const vpc: DiskFormat = {
   name: "vpc",
@@ -35,17 +37,18 @@ export const vpc: DiskFormat = {
     if (hasMagic(head, FOOTER_COOKIE)) return true;
     // A dynamic image whose first bytes are corrupt still has its header.
     if (hasMagic(head, DYNAMIC_HEADER_COOKIE, FOOTER_LENGTH)) return true;
-    return tail !== undefined && isIntactFooter(tail) && diskType(tail) === TYPE_FIXED;
+    const end = tail && footerAtEnd(tail);
+    return end !== undefined && diskType(end.footer) === TYPE_FIXED;
   },
   *open(hostSize) {
-    const { footer, warnings } = yield* findFooter(hostSize);
+    const { footer, length, warnings } = yield* findFooter(hostSize);
     const type = diskType(footer);
     if (type === TYPE_DIFFERENCING) {
       throw new FormatError("FORMAT_UNSUPPORTED", "this VHD is a differencing disk: it needs its parent", {
         remedy: "Merge it into its parent first: Merge-VHD (Hyper-V) or VBoxManage clonemedium.",
       });
     }
-    if (type === TYPE_FIXED && hostSize !== undefined) return new FixedImage(decodeFooter(footer), hostSize);
+    if (type === TYPE_FIXED && hostSize !== undefined) return new FixedImage(decodeFooter(footer), hostSize, length);
     if (type !== TYPE_DYNAMIC) {
       throw new FormatError("FORMAT_INVALID", `the VHD's footer has the unexpected disk type ${type}`);
     }
@@ -59,22 +62,20 @@ export const vpc: DiskFormat = {
   },
 };
 
-interface FoundFooter {
-  /** A copy of a valid footer. */
-  readonly footer: Uint8Array;
+interface FoundFooter extends EndFooter {
   readonly warnings: readonly Warning[];
 }
 
 /** The copy at the start if it is intact, else the footer at the end. */
 function* findFooter(hostSize: number | undefined): Asking<FoundFooter> {
   const head = Uint8Array.from(yield* ask({ offset: 0, length: FOOTER_LENGTH, shortAtEnd: true }));
-  if (isIntactFooter(head)) return { footer: head, warnings: [] };
+  if (isIntactFooter(head)) return { footer: head, length: FOOTER_LENGTH, warnings: [] };
   if (hostSize !== undefined && hostSize >= FOOTER_LENGTH) {
-    const tail = Uint8Array.from(yield* ask({ offset: hostSize - FOOTER_LENGTH, length: FOOTER_LENGTH }));
-    if (isIntactFooter(tail)) {
+    const end = footerAtEnd(yield* ask({ offset: hostSize - FOOTER_LENGTH, length: FOOTER_LENGTH }));
+    if (end !== undefined) {
       const message = "the copy of the footer at the start of the VHD is corrupt; the footer at the end was used";
-      const damaged = diskType(tail) === TYPE_FIXED ? [] : [{ code: "VPC_FOOTER_COPY_DAMAGED", message }];
-      return { footer: tail, warnings: damaged };
+      const damaged = diskType(end.footer) === TYPE_FIXED ? [] : [{ code: "VPC_FOOTER_COPY_DAMAGED", message }];
+      return { ...end, warnings: damaged };
     }
   }
   if (!hasMagic(head, FOOTER_COOKIE))

@@ -6,9 +6,11 @@ import { alignUp } from "../../formats/bytes.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import { diskLayout } from "../../formats/identify/disk-layout.ts";
 import { identifyFile, identifyHead, refuseFileType } from "../../formats/identify/identify.ts";
+import { requiredSize } from "../../formats/identify/required-size.ts";
 import { raw } from "../../formats/raw.ts";
 import { chooseFormat } from "../../formats/registry.ts";
 import { HEAD_LENGTH, TAIL_LENGTH } from "../../formats/disk-format.ts";
+import { SourceError } from "../errors.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { withTailCheck } from "../io/tail-stream.ts";
 
@@ -19,6 +21,16 @@ export interface DetectOptions {
   readonly format: DiskFormat["name"] | undefined;
   /** What messages call the content. */
   readonly name?: string;
+  /** If false, wrappers stay, and a raw disk may begin like any other type of file. */
+  readonly unwrap?: boolean | undefined;
+  /** The bytes are a download without a length, which may have broken off unnoticed. */
+  readonly mayBeCut?: boolean | undefined;
+}
+
+/** Where detection reports to. */
+interface Remarks {
+  readonly warnings: Warning[];
+  readonly notes: Warning[];
 }
 
 export async function readHead(file: RandomAccess): Promise<Uint8Array> {
@@ -32,13 +44,13 @@ export async function detectInFile(
   file: RandomAccess,
   head: Uint8Array,
   options: DetectOptions,
-  notes: Warning[] = [],
+  remarks: Remarks = { warnings: [], notes: [] },
 ): Promise<DiskFormat> {
   const tail = new Uint8Array(Math.min(TAIL_LENGTH, file.size));
   await file.readAt(tail, file.size - tail.length);
   const format = chooseFormat(options.format, head, tail);
-  if (format === raw) refuseFileType(identifyFile(head, tail, file.size), options.name);
-  if (format.name === "raw") notes.push(...rawNotes(head, file.size));
+  if (format === raw && options.unwrap !== false) refuseFileType(identifyFile(head, tail, file.size), options.name);
+  if (format.name === "raw") checkRawSize(head, file.size, options, remarks);
   return format;
 }
 
@@ -47,27 +59,35 @@ export function detectInStream(
   stream: ByteStream,
   head: Uint8Array,
   options: DetectOptions,
-  notes: Warning[],
+  remarks: Remarks,
 ): { readonly format: DiskFormat; readonly stream: ByteStream } {
   const format = chooseFormat(options.format, head, undefined);
   if (format.name !== "raw") return { format, stream };
-  if (format === raw) refuseFileType(identifyHead(head), options.name);
+  const identifies = format === raw && options.unwrap !== false;
+  if (identifies) refuseFileType(identifyHead(head), options.name);
   const checked = withTailCheck(stream, (tail, size) => {
-    if (format === raw) refuseFileType(identifyFile(head, tail, size), options.name);
-    notes.push(...rawNotes(head, size));
+    if (identifies) refuseFileType(identifyFile(head, tail, size), options.name);
+    checkRawSize(head, size, options, remarks);
   });
   return { format, stream: checked };
 }
 
-function rawNotes(head: Uint8Array, size: number): Warning[] {
-  const notes: Warning[] = [];
-  const layout = diskLayout(head);
-  if (layout !== undefined && layout.minSize > alignUp(size, SECTOR)) {
-    const message = `the ${layout.name} describes ${layout.minSize} bytes, but the image has ${size}; it may be truncated`;
-    notes.push({ code: "RAW_SHORTER_THAN_LAYOUT", message });
+/** @throws SourceError SOURCE_TRUNCATED */
+function checkRawSize(head: Uint8Array, size: number, options: DetectOptions, { warnings, notes }: Remarks): void {
+  const [required, described] = [requiredSize(head), diskLayout(head)].map((layout) =>
+    layout !== undefined && layout.minSize > alignUp(size, SECTOR)
+      ? `the ${layout.name} describes ${layout.minSize} bytes, but the image has ${size}`
+      : undefined,
+  );
+  const code = "RAW_SHORTER_THAN_LAYOUT";
+  if (required !== undefined && options.mayBeCut === true) {
+    throw new SourceError("SOURCE_TRUNCATED", `the download has no length and appears truncated: ${required}`, {
+      remedy: "Try again. If the image is meant to be this short, download it first and convert the file.",
+    });
   }
+  if (required !== undefined) warnings.push({ code, message: `${required}; it may be truncated` });
+  else if (described !== undefined) notes.push({ code, message: `${described}; all partitions are complete` });
   if (size % SECTOR !== 0) {
     notes.push({ code: "RAW_PADDED", message: `the image's ${size} bytes were padded with zeros to a whole sector` });
   }
-  return notes;
 }

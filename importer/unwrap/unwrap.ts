@@ -77,7 +77,7 @@ export async function unwrapFile(
     const head = await readHead(file);
     const wrapper = wrapperOf(head, options);
     if (wrapper === undefined) {
-      const format = await detectInFile(file, head, innermost(options, found), found.notes);
+      const format = await detectInFile(file, head, innermost(options, found), found);
       return { ...found, format, head, file, stream: undefined };
     }
     if (wrapper.name !== "tar")
@@ -110,7 +110,7 @@ export async function unwrapStream(
       if (wrapper === undefined) {
         return {
           ...found,
-          ...detectInStream(stream, head, innermost(options, found), found.notes),
+          ...detectInStream(stream, head, innermost(options, found), found),
           head,
           file: undefined,
         };
@@ -135,7 +135,7 @@ export async function unwrapStream(
 
 /** The outermost wrapper that is to be removed. */
 export function wrapperOf(head: Uint8Array, options: UnwrapOptions): Wrapper | undefined {
-  const wrapper = options.verbatim === true ? undefined : detectWrapper(head);
+  const wrapper = options.verbatim === true || options.unwrap === false ? undefined : detectWrapper(head);
   if (options.isTree === true && wrapper !== undefined && !("decode" in wrapper)) return undefined;
   return wrapper?.name === "tar" && !options.archives ? undefined : wrapper;
 }
@@ -145,12 +145,15 @@ function noFindings(): Findings {
 }
 
 function innermost(
-  { format, verbatim, isTree, name = "the source" }: UnwrapOptions,
+  { format, verbatim, isTree, unwrap, mayBeCut, name = "the source" }: UnwrapOptions,
   { wrappers }: Findings,
 ): DetectOptions {
   return {
     format: verbatim === true || isTree === true ? "raw" : format,
     name: wrappers.length === 0 ? name : `the content of ${name}`,
+    unwrap,
+    // A wrapper notices by itself that its end is missing.
+    mayBeCut: mayBeCut === true && wrappers.length === 0 && isTree !== true,
   };
 }
 

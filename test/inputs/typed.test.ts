@@ -103,7 +103,6 @@ describe("notes, which do not fail --strict", { skip }, () => {
     ],
     ["OPENWRT_SIGNATURE_SKIPPED", () => signedGzip(DISK)],
     ["RAW_PADDED", () => DISK.subarray(0, -1)],
-    ["RAW_SHORTER_THAN_LAYOUT", () => made("head -c 1M disk.img | gzip > out")],
     ["DISK_GROWN", () => DISK, "--size=3Mi"],
   ] as const) {
     it(code, async () => {

@@ -37,6 +37,9 @@ const NUMERIC = [[100, 8], [108, 8], [116, 8], SIZE, [136, 12]] as const;
 
 const V7_TYPES = "\0" + "01234567";
 
+/** GNU tar writes no magic in a volume label or in the header of a continued member. */
+const VOLUME_TYPES = "VM";
+
 /**
  * True if `head` starts with a tar header. With the ustar magic a well-formed checksum field is enough, so that a
  * corrupt archive is reported instead of imported as a raw disk. Without the magic, the checksum must match and every
@@ -47,6 +50,7 @@ export function startsAsTar(head: Uint8Array): boolean {
   const block = head.subarray(0, BLOCK);
   if (!isOctal(block, CHECKSUM) || block[CHECKSUM[0]] === 0) return false;
   if (hasMagic(block, "ustar", MAGIC)) return true;
+  if (VOLUME_TYPES.includes(typeOf(block))) return checksumHolds(block) && isZero(block.subarray(MAGIC, PREFIX[0]));
   return (
     checksumHolds(block) &&
     block[0] !== 0 &&

@@ -27,6 +27,7 @@ const KEPT = [
   "GNU.sparse.realsize",
   "GNU.sparse.size",
   "GNU.sparse.numblocks",
+  "GNU.volume.offset",
 ] as const;
 
 export type PaxKey = (typeof KEPT)[number];

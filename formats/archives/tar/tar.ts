@@ -81,6 +81,7 @@ export function* tarEntries(maxEntries = MAX_ENTRIES): Generator<Need | TarEntry
     let end = content + header.size;
     if (header.type === "g") {
       global = mergePax(global, { ...(yield* readPax(content, header)), sparse: undefined });
+      if (global.values.has("GNU.volume.offset")) throw continuedVolume();
     } else if (header.type === "x" || header.type === "X") {
       pending = { ...pending, pax: yield* readPax(content, header) };
     } else if (header.type === "L") {
@@ -158,15 +159,7 @@ function checkPlace(end: number, offset: number): void {
 
 /** v7 has no directory type; a trailing slash in the name marks a directory. */
 function isRegular(header: TarHeader, name: string): boolean {
-  if (header.type === "M") {
-    throw new FormatError(
-      "FORMAT_UNSUPPORTED",
-      "the archive starts inside a member that is continued from another volume",
-      {
-        remedy: "Join the volumes with tar first.",
-      },
-    );
-  }
+  if (header.type === "M") throw continuedVolume();
   if (header.type === "S" && header.layout !== "gnu") {
     throw new FormatError(
       "FORMAT_UNSUPPORTED",
@@ -177,6 +170,11 @@ function isRegular(header: TarHeader, name: string): boolean {
     );
   }
   return REGULAR.includes(header.type) && !name.endsWith("/");
+}
+
+function continuedVolume(): FormatError {
+  const message = "the archive starts inside a member that is continued from another volume";
+  return new FormatError("FORMAT_UNSUPPORTED", message, { remedy: "Join the volumes with tar first." });
 }
 
 function kindOf(header: TarHeader): TarKind {

@@ -1,0 +1,102 @@
+/**
+ * Inputs that could pass for a raw disk, and are something else or incomplete.
+ */
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { describe, it } from "node:test";
+import zlib from "node:zlib";
+import { buildQcow2 } from "../support/build-qcow2.ts";
+import { buildFooter } from "../support/build-vhd.ts";
+import { convertImage } from "../support/convert-image.ts";
+import { expectDisk, expectRefusal } from "../support/expect-conversion.ts";
+import { noise } from "../support/noise.ts";
+import { partitionedDisk, skip, workshop } from "./workshop.ts";
+
+const DISK = partitionedDisk(128 << 10);
+const QCOW2 = buildQcow2({ content: DISK });
+const make = workshop(DISK);
+const behind = (start: string, rest: Uint8Array): Buffer => Buffer.concat([Buffer.from(start, "latin1"), rest]);
+
+describe("an image behind stray bytes", () => {
+  for (const [start, message] of [
+    ['--a1\r\nContent-Disposition: form-data; name="file"\r\n\r\n', /multipart/],
+    ["20000\r\n", /aws-chunked/],
+    [`10000;chunk-signature=${"0".repeat(64)}\r\n`, /aws-chunked/],
+    ["\n", /stray bytes/],
+    ["\xef\xbb\xbf", /stray bytes/],
+    ["Warning: headers already sent\n", /stray bytes/],
+  ] as const) {
+    it(`is refused behind ${JSON.stringify(start.slice(0, 24))}`, async () => {
+      for (const image of [QCOW2, DISK, zlib.gzipSync(DISK)])
+        await expectRefusal(behind(start, image), "FORMAT_UNSUPPORTED", [message]);
+    });
+  }
+
+  it("is a disk's own content if the disk has a partition table", async () => {
+    const disk = Buffer.from(DISK);
+    disk.set(QCOW2.subarray(0, 8), 16);
+    await expectDisk(disk, disk);
+  });
+});
+
+describe("backup and firmware formats", () => {
+  for (const [name, start, code] of [
+    ["Rockchip", "RKFW\x66\0", "FORMAT_UNRECOGNISED"],
+    ["Allwinner", "IMAGEWTY", "FORMAT_UNRECOGNISED"],
+    ["virtnbdbackup", "meta 0000000000000000 0000000000000030\r\n", "FORMAT_UNSUPPORTED"],
+    ["Veeam", "\x0d\0\0\0\x01\0\0\0\x03\0\0\0md5\0", "FORMAT_UNSUPPORTED"],
+    ["Bochs", "\xce\x8a\x46\x02\x02\0\0\0", "FORMAT_UNSUPPORTED"],
+  ] as const) {
+    it(`${name} is refused by name`, async () => {
+      await expectRefusal(behind(start, noise(1, 8192 - start.length)), code, [new RegExp(name)]);
+    });
+  }
+});
+
+describe("GNU tar's volumes", { skip }, () => {
+  for (const format of ["gnu", "pax"]) {
+    it(`a labelled ${format} archive is read`, async () => {
+      await expectDisk(fs.readFileSync(make(`tar -H ${format} -V label -cf out disk.img`)), DISK);
+    });
+
+    it(`a ${format} continuation volume is refused, with or without a label`, async () => {
+      for (const label of ["", "-V label"]) {
+        const volume = fs.readFileSync(make(`tar -H ${format} ${label} -M -L 100 -f first -f out -c disk.img`));
+        await expectRefusal(volume, "FORMAT_UNSUPPORTED", [/another volume/]);
+      }
+    });
+  }
+});
+
+describe("a fixed VHD", () => {
+  it("loses a footer of 511 bytes", async () => {
+    const footer = buildFooter({ type: 2, currentSize: DISK.length });
+    await expectDisk(Buffer.concat([DISK, footer.subarray(0, 511)]), DISK);
+  });
+});
+
+describe("a raw disk that is shorter than its layout", () => {
+  const volume = (...fields: readonly (readonly [at: number, bytes: string])[]): Buffer => {
+    const bytes = Buffer.alloc(64 << 10);
+    for (const [at, text] of fields) bytes.write(text, at, "latin1");
+    return bytes;
+  };
+  for (const [name, short] of [
+    ["partition table", DISK.subarray(0, 64 << 10)],
+    ["ISO 9660", volume([32_768, "\x01CD001"], [32_848, "\0\x01"], [32_896, "\0\x08"])],
+    ["XFS", volume([0, "XFSB\0\0\x10\0"], [14, "\x01"])],
+    ["NTFS", volume([3, "NTFS    \0\x02"], [41, "\x01"], [510, "\x55\xaa"])],
+    ["exFAT", volume([3, "EXFAT   "], [73, "\x01"], [108, "\x09"], [510, "\x55\xaa"])],
+    ["FAT", volume([11, "\0\x02"], [20, "\x01"], [54, "FAT12"], [510, "\x55\xaa"])],
+  ] as const) {
+    it(`gets a warning that fails --strict: ${name}`, async () => {
+      for (const image of [short, zlib.gzipSync(short)]) {
+        const { disk, result } = await convertImage(image);
+        assert.deepEqual([disk?.equals(short), result?.warnings[0]?.code], [true, "RAW_SHORTER_THAN_LAYOUT"]);
+        const strict = await convertImage(image, { args: ["--strict"] });
+        assert.deepEqual([strict.status, strict.disk], [3, undefined]);
+        assert.match(strict.message, new RegExp(`the ${name} .*truncated`));
+      }
+    });
+  }
+});
