@@ -65,6 +65,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     )
     .addOption(formatOption())
     .addOption(memberOption())
+    .option("--no-unwrap", "keep compression and archives, for a raw disk that begins like one")
     .addOption(followOption())
     .addOption(forceShareOption())
     .addOption(memoryLimitOption())

@@ -60,6 +60,7 @@ export const CONVERT_RULES: Rules<ConvertOptions> = {
   preallocate: oneOf(["off", "falloc", "full"]),
   checksum: TEXT,
   checksumFile: TEXT,
+  unwrap: FLAG,
   verify: FLAG,
   digest: FLAG,
   threads: [

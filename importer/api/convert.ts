@@ -133,6 +133,9 @@ function toRunOptions(targetName: string, options: ConvertOptions, { decoding, w
   if (options.follow === true && (options.checksum ?? options.checksumFile) !== undefined) {
     throw new UsageError("--follow and --checksum are mutually exclusive: one checksum cannot cover several files");
   }
+  if (options.unwrap === false && options.member !== undefined) {
+    throw new UsageError("--no-unwrap and --member are mutually exclusive: a member is part of an archive");
+  }
   if (options.resume === true && options.assumeZero === true) {
     throw new UsageError(
       "--resume and --assume-zero are mutually exclusive: an interrupted run leaves data on the device",
@@ -151,6 +154,7 @@ function toRunOptions(targetName: string, options: ConvertOptions, { decoding, w
     format: options.format,
     member: options.member,
     archives: true,
+    unwrap: options.unwrap,
     follow: options.follow === true,
     checksum: options.checksum === undefined ? undefined : parseChecksum(withAlgorithm(options.checksum)),
     verify: options.verify === true,

@@ -58,6 +58,8 @@ export type ConvertOptions = ImageOptions &
   Optional<{
     /** Grows the disk to this size: bytes, or a quantity such as `"10Gi"`. */
     size: number | string;
+    /** If false, compression and archives are kept, for a raw disk that begins like one. Default: true. */
+    unwrap: boolean;
     /** Default: `off`. */
     preallocate: "off" | "falloc" | "full";
     /** Expected checksum of the source as stored, such as `"sha256:9f86…"` or the digits alone. */

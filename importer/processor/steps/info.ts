@@ -28,6 +28,8 @@ export async function info(context: Context): Promise<After<"Info">> {
     format: isTree ? undefined : options.format,
     member: options.member,
     archives: options.archives && !isTree,
+    unwrap: options.unwrap,
+    mayBeCut: context.source.download !== undefined && context.source.size === undefined,
     isTree,
   };
   const opened = await openInput(context, unwrapping);
