@@ -48,6 +48,8 @@ export interface Source {
   readonly integrity?: { readonly unchecked: ByteStream; readonly check: (bytes: ByteStream) => ByteStream };
   /** Called before the disk is committed: confirms that the transfer was complete. @throws SourceError */
   verify?(): Promise<void>;
+  /** Called after the transfer: warnings about other disks that the source offers. Strict mode makes them errors. */
+  choiceWarnings?(): Promise<readonly Warning[]>;
   /** Reopens the source after it was closed; undefined if it can be read only once. @throws the errors of opening */
   reopen?(): Promise<Source>;
   /**

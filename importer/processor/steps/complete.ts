@@ -17,6 +17,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   const { input, output, virtualSize, finalSize, spilledBytes } = state;
   await input.checksummed?.verify();
   await context.source.verify?.();
+  input.unwrapped.warnings.push(...((await context.source.choiceWarnings?.()) ?? []));
   // A streamed archive reveals its warnings only at its end.
   const warnings = checkWarnings(input, options);
   const deviceWarnings = checkStrict(sectorSizeWarnings(target, virtualSize), options);
