@@ -98,10 +98,10 @@ export class MemberChoice {
     const { name, size = 0 } = member;
     const index = this.#count++;
     if (MACOS_METADATA.test(name) && content.kind === "document") return "skip";
-    const isDisk = mayBeDisk(content);
     this.#sawDescriptor ||= isDescriptor(name);
     this.#remember(name, { ...content, index, member });
-    const verdict = this.#options.member === undefined ? this.#judge(name, size, isDisk) : this.#judgeNamed(name, size);
+    const verdict =
+      this.#options.member === undefined ? this.#judge(name, size, content) : this.#judgeNamed(name, size);
     if (verdict === "take" || verdict === "maybe") this.#taken = { name, index };
     return verdict;
   }
@@ -177,7 +177,7 @@ export class MemberChoice {
     this.#members.set(name, member);
   }
 
-  #judge(name: string, size: number, isDisk: boolean): Verdict {
+  #judge(name: string, size: number, content: MemberClass): Verdict {
     refuseXvaPiece(name);
     if (isDescriptor(name)) {
       if (size > MAX_OVF_LENGTH) throw tooLong(size);
@@ -186,8 +186,9 @@ export class MemberChoice {
     if (isManifest(name)) return readManifest(size);
     if (this.#ova.hasDescriptor) return this.#ova.refersTo(this.#ova.onlyDisk().href, name) ? "take" : "skip";
     const taken = this.#taken;
-    if (taken === undefined || taken.name === name) return isDisk ? "take" : "maybe";
-    return isDisk && !mayBeDisk(this.#members.get(taken.name) ?? { kind: "unknown" }) ? "take" : "skip";
+    const rival = taken === undefined || taken.name === name ? undefined : this.#members.get(taken.name);
+    if (rival !== undefined && rankOf(content) <= rankOf(rival)) return "skip";
+    return rankOf(content) === RANK.disk ? "take" : "maybe";
   }
 
   #judgeNamed(name: string, size: number): Verdict {
@@ -211,14 +212,16 @@ export class MemberChoice {
     const [first, ...others] = names;
     if (first === undefined) throw new FormatError("FORMAT_INVALID", "the archive contains no regular file");
     if (others.length === 0) return first;
-    const members = [...this.#members].map(([name, { kind, minSize, isCertain = false, member }]) => ({
+    const members = [...this.#members].map(([name, { kind, minSize, isCertain = false, isCompanion, member }]) => ({
+      ...(isCompanion && { isCompanion }),
       name,
       kind,
       isCertain,
       minSize,
       size: member.size ?? 0,
     }));
-    const disks = members.filter(mayBeDisk);
+    const best = members.some((member) => rankOf(member) === RANK.disk) ? RANK.disk : RANK.companion;
+    const disks = members.filter((member) => rankOf(member) === best);
     if (disks.length > 1)
       throw ambiguous(
         `the archive contains ${disks.length} disks`,
@@ -285,6 +288,13 @@ export function checkDigest(chosen: ChosenMember, digests: ReadonlyMap<DigestAlg
 
 /** The maximum number of member names kept for an error message. */
 const MAX_OTHERS = 20;
+
+const RANK = { other: 0, companion: 1, disk: 2 } as const;
+
+function rankOf(content: MemberClass): number {
+  if (!mayBeDisk(content)) return RANK.other;
+  return content.isCompanion === true ? RANK.companion : RANK.disk;
+}
 
 function ambiguous(what: string, names: readonly string[]): FormatError {
   return new FormatError("FORMAT_UNSUPPORTED", `${what}: ${listed(names)}`, {

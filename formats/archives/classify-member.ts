@@ -6,6 +6,7 @@ import { hasMagic } from "../bytes.ts";
 import type { DecodeOptions } from "../codecs/codec.ts";
 import { HEAD_LENGTH } from "../disk-format.ts";
 import { FormatError } from "../errors.ts";
+import { isCompanionFile, isFirmware } from "../identify/companion-file.ts";
 import { diskLayout } from "../identify/disk-layout.ts";
 import { identifyHead, isText } from "../identify/identify.ts";
 import { detectFormat } from "../registry.ts";
@@ -24,10 +25,20 @@ export interface MemberClass {
   readonly minSize?: number | undefined;
   /** It has a disk format's signature, a partition table, or the signature of a type that is no disk. */
   readonly isCertain?: boolean;
+  /** It is the disk only if no other file may be: a cloud-init volume, or a document in a zip container. */
+  readonly isCompanion?: true;
 }
+
+/** A file with such a name is meant to be the disk, even if it holds an error page or a Git LFS pointer. */
+const DISK_NAME = /\.(?:img|raw|qcow2?|vmdk|vhdx?|vdi|iso)(?:\.(?:gz|xz|zst|bz2|lz4))?$/i;
 
 /** @param head the first 64 KiB of the content, or all of it */
 export function classifyHead(head: Uint8Array): MemberClass {
+  const content = classifyContent(head);
+  return isCompanionFile(head) ? { ...content, isCompanion: true } : content;
+}
+
+function classifyContent(head: Uint8Array): MemberClass {
   if (detectWrapper(head) !== undefined) return { kind: "wrapped" };
   if (detectFormat(head, undefined).name !== "raw") return { kind: "image", isCertain: true };
   const type = identifyHead(head);
@@ -35,7 +46,7 @@ export function classifyHead(head: Uint8Array): MemberClass {
   const layout = diskLayout(head);
   if (layout !== undefined || hasMagic(head, "\x55\xaa", 510))
     return { kind: "raw", minSize: layout?.minSize, isCertain: layout?.isPartitioned === true };
-  return { kind: isText(head) ? "document" : "unknown" };
+  return { kind: isText(head) || isFirmware(head) ? "document" : "unknown" };
 }
 
 /** Like classifyHead, but looks through one layer of compression: a gzipped changelog is a document. */
@@ -50,8 +61,11 @@ export async function classifyMember(head: Uint8Array, options: DecodeOptions): 
   const decoded = new Uint8Array(HEAD_LENGTH);
   try {
     const length = await readFully(stream, decoded);
-    const { kind } = classifyHead(decoded.subarray(0, length));
-    return { kind: kind === "unknown" && length === HEAD_LENGTH ? "wrapped" : kind };
+    const { kind, isCompanion } = classifyHead(decoded.subarray(0, length));
+    return {
+      kind: kind === "unknown" && length === HEAD_LENGTH ? "wrapped" : kind,
+      ...(isCompanion && { isCompanion }),
+    };
   } catch (error) {
     // The head may end inside the first block. Real corruption is reported if the member is chosen.
     if (error instanceof FormatError) return { kind: "wrapped" };
@@ -59,6 +73,12 @@ export async function classifyMember(head: Uint8Array, options: DecodeOptions): 
   } finally {
     await stream.close();
   }
+}
+
+/** True for a file of a container image or artifact that gives way to any other: a note, a program, a cloud-init volume. */
+export async function isBesideDisk(name: string, head: Uint8Array, options: DecodeOptions): Promise<boolean> {
+  const { kind, isCompanion = false } = await classifyMember(head, options);
+  return isCompanion || ((kind === "document" || head.length === 0) && !DISK_NAME.test(name));
 }
 
 export function mayBeDisk({ kind }: MemberClass): boolean {

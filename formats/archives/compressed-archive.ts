@@ -11,6 +11,8 @@ const MAX_ENTRIES = 65_536;
 export interface ArchiveEntry {
   /** A zip member's size may be undefined until the walk has passed it. */
   readonly member: { readonly name: string; readonly size: number | undefined };
+  /** The archiver took it for a program, and packed it with a method that cannot be read. */
+  readonly isProgram?: boolean;
   /**
    * Opens the content, which is verified at its end. Call it at most once, and close the stream before the next entry.
    */

@@ -163,11 +163,15 @@ class ArchiveWalker {
   > {
     await this.#current?.close();
     this.#current = undefined;
-    const step = await this.#entries.next();
-    await this.#pause();
+    let step: IteratorResult<ArchiveEntry>;
+    do {
+      step = await this.#entries.next();
+      await this.#pause();
+    } while (step.done !== true && step.value.isProgram === true && !this.#isNamed);
     if (step.done === true) return undefined;
-    const { member } = step.value;
-    const open = (): ByteStream => (this.#current ??= step.value.open());
+    const entry = step.value;
+    const { member } = entry;
+    const open = (): ByteStream => (this.#current ??= entry.open());
     // With a name the other members stay closed: they may be encrypted, or use an unsupported method.
     let content: MemberClass = { kind: "document" };
     if (!this.#isNamed) {

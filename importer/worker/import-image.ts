@@ -67,7 +67,8 @@ function runOptions(source: Source, { config, volume, paths, engine, log }: Impo
     checkRoom: (leastSize, known) => requireRoom(leastSize, volume, known ?? "at least"),
     format: namedFormat(config),
     member: config.member,
-    archives: config.ownController || config.member !== undefined,
+    // Under another controller, a declared raw disk may begin with a tar.
+    archives: config.ownController || config.member !== undefined || config.format !== "raw",
     checksum: requireChecksum(config),
     onPhase: (phase) => log.info("phase started", { phase }),
     verify: false,

@@ -45,7 +45,7 @@ interface Row {
   /** Under our own controller exit 0 says that no restart helps. */
   readonly terminal?: true;
   /** Of disk.img; undefined: nothing is left. */
-  readonly disk?: { readonly size: number; readonly starts: Buffer; readonly ownStarts?: Buffer };
+  readonly disk?: { readonly size: number; readonly starts: Buffer };
   readonly log?: RegExp;
 }
 
@@ -81,7 +81,7 @@ const ROWS: readonly Row[] = [
     name: "a tar as a disk",
     serve: tar,
     text: COMPLETE,
-    disk: { size: GROWN, starts: tar, ownStarts: disk },
+    disk: { size: GROWN, starts: disk },
   },
   {
     name: "O_DIRECT asked for",
@@ -272,8 +272,8 @@ const ROWS: readonly Row[] = [
 
 describe("the worker over http", { concurrency: 3 }, () => {
   for (const row of ROWS) {
-    // A success is the same for every controller, but for what is taken for a disk.
-    const variants = row.code === undefined && row.disk?.ownStarts === undefined ? [false] : [false, true];
+    // A success is the same for every controller.
+    const variants = row.code === undefined ? [false] : [false, true];
     for (const own of variants) {
       it(`${row.name}${own ? ", for our own controller" : ""}`, async () => await check(row, own));
     }
@@ -315,8 +315,7 @@ async function check(row: Row, own: boolean): Promise<void> {
     const stat = statSync(file);
     assert.equal(stat.size, row.disk.size);
     assert.equal((stat.mode & 0o777).toString(8), "660");
-    const { starts, ownStarts } = row.disk;
-    const expected = own ? (ownStarts ?? starts) : starts;
+    const expected = row.disk.starts;
     const bytes = readFileSync(file);
     assert.ok(bytes.subarray(0, expected.length).equals(expected), "the disk is another");
     assert.ok(

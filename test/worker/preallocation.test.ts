@@ -86,7 +86,7 @@ const bucket: Serve = async (use) => {
 const ROWS: readonly Row[] = [
   { name: "an ISO", serve: web(iso), disk: iso, onDevice: true },
   { name: "a qcow2", serve: web(qcow2), disk: qcow2Disk, onDevice: true },
-  { name: "a tar as a disk", serve: web(tar), disk: tar, onDevice: true },
+  { name: "a tar as a disk", serve: web(tar), disk, onDevice: true },
   { name: "a container image with a raw disk", serve: registry(disk), disk, onDevice: true },
   { name: "a container image with a qcow2", serve: registry(qcow2), disk: qcow2Disk, onDevice: true },
   { name: "a container beside the worker with a raw disk", serve: node(disk), disk },

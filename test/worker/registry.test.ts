@@ -134,9 +134,10 @@ describe("a container image", { concurrency: 2 }, () => {
     });
   });
 
-  it("whose disk is a tar gives the tar, and to our own controller the disk in it", async () => {
+  it("whose disk is a tar gives the disk in it under any controller, unless it is declared raw", async () => {
     await withImages(async (endpoint) => {
-      await gives(endpoint("tar"), tar);
+      await gives(endpoint("tar"), disk);
+      await gives({ ...endpoint("tar"), DECANT_FORMAT: "raw" }, tar);
       await gives({ ...endpoint("tar"), DECANT_CONTROLLER: "1" }, disk);
     });
   });

@@ -14,7 +14,7 @@ import { extractFirst } from "../compressed-archive.ts";
 import type { ArchiveContext, ArchiveEntry, CompressedArchive } from "../compressed-archive.ts";
 import type { MemberCheck } from "../crc-stream.ts";
 import { crcChecked } from "../crc-stream.ts";
-import { decodeFolder } from "./coders.ts";
+import { decodeFolder, usesProgramFilter } from "./coders.ts";
 import { invalidHeader } from "./header-reader.ts";
 import { encodedHeaderFolder, parseHeader, START_HEADER_LENGTH } from "./header.ts";
 import type { Folder, SevenZipHeader } from "./header.ts";
@@ -52,8 +52,13 @@ export const sevenZip: CompressedArchive = {
     };
     const { folders, names } = await readHeader(location, readRange, context);
     let next = 0;
-    for (const folder of folders)
-      yield* folderEntries(folder, names.slice(next, (next += folder.files.length)), reader, context);
+    const largest = folders.reduce((most, { size }) => Math.max(most, size), 0);
+    for (const folder of folders) {
+      // The filter can be forced on any file, so the largest folder may hold the disk whatever its method.
+      const isProgram = usesProgramFilter(folder) && folder.size < largest;
+      const entries = folderEntries(folder, names.slice(next, (next += folder.files.length)), reader, context);
+      for await (const entry of entries) yield { ...entry, isProgram };
+    }
     for (const { start, bytes } of fetched) {
       await reader.skipTo(start);
       if (!(await reader.take(bytes.length)).equals(bytes)) throw corruptData("7z", "it changed while it was read");

@@ -21,6 +21,7 @@ import { extractFirst } from "../compressed-archive.ts";
 import type { Folder } from "./header.ts";
 
 const COPY = "00";
+const BCJ2 = "0303011b";
 const AES = "06f10701";
 
 /** LZMA2's property byte for 4 MiB. 7-Zip's blocks are four dictionaries long, and longer ones take too much memory. */
@@ -49,8 +50,13 @@ const METHODS: Readonly<Record<string, { readonly name: string; readonly decode?
   "04f71101": zstd,
   "04f71104": lz4,
   "030401": { name: "PPMd" },
-  "0303011b": { name: "BCJ2" },
+  [BCJ2]: { name: "BCJ2" },
 };
+
+/** 7-Zip's higher levels put programs in a folder of their own, with the BCJ2 filter. */
+export function usesProgramFilter({ coders }: Folder): boolean {
+  return coders.some(({ id }) => id === BCJ2);
+}
 
 /** @throws FormatError FORMAT_UNSUPPORTED that names the methods */
 export function decodeFolder(folder: Folder, packed: ByteStream, options: DecodeOptions): ByteStream {

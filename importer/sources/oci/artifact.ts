@@ -2,13 +2,18 @@
  * OCI artifacts: manifests whose blobs are plain files instead of filesystem layers, so that a blob is the disk.
  *
  * A manifest is an artifact if it has an artifactType, if its config is not an image config, or if none of its layers
- * is declared as a tar. The selected blob is used, else the only one.
+ * is declared as a tar. The selected blob is used, else the only one that may be a disk.
  * @see OCI image specification, "Guidelines for artifact usage"
  */
+import { classifyMember, isBesideDisk } from "../../../formats/archives/classify-member.ts";
 import { listed, quoted } from "../../../formats/archives/shown-names.ts";
+import type { DecodeOptions } from "../../../formats/codecs/codec.ts";
+import { HEAD_LENGTH } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
+import { PeekedStream } from "../../io/peeked-stream.ts";
+import type { ImageStore } from "./image-store.ts";
 import type { Descriptor, ImageManifest } from "./manifest.ts";
-import { isSelected, nameOf } from "./select-descriptor.ts";
+import { isSelected, nameOf, TITLE } from "./select-descriptor.ts";
 
 const IMAGE_CONFIGS = ["application/vnd.oci.image.config.v1+json", "application/vnd.docker.container.image.v1+json"];
 
@@ -20,6 +25,51 @@ const LAYER = /\btar\b/;
 
 /** The most names in an error's context. */
 const MAX_NAMES = 20;
+
+/** The most blobs that are opened to tell the disk from its companions. */
+const MAX_EXAMINED_BLOBS = 16;
+
+/** oras gives every file a title, even if it declares it as a layer of an image. */
+export function hasOnlyTitledBlobs({ layers }: ImageManifest): boolean {
+  return layers.every(({ annotations }) => annotations[TITLE] !== undefined);
+}
+
+/**
+ * Like chooseBlob, but looks at the content where names do not decide.
+ * @throws FormatError as chooseBlob, SourceError
+ */
+export async function findBlob(
+  store: ImageStore,
+  manifest: ImageManifest,
+  selector: string | undefined,
+  decoding: DecodeOptions,
+): Promise<Descriptor> {
+  const blobs = manifest.layers.filter(({ mediaType }) => mediaType !== EMPTY);
+  if (selector === undefined && blobs.length > 1 && blobs.length <= MAX_EXAMINED_BLOBS) {
+    const disks: Descriptor[] = [];
+    for (const blob of blobs)
+      if (!(await isBesideDisk(nameOf(blob), await headOf(store, blob), decoding))) disks.push(blob);
+    if (disks.length === 1) return chooseBlob({ ...manifest, layers: disks }, undefined);
+  }
+  const blob = chooseBlob(manifest, selector);
+  if (selector === undefined || isSelected(blob, selector)) return blob;
+  if ((await classifyMember(await headOf(store, blob), decoding)).kind === "wrapped") return blob;
+  throw noSuchFile(selector, [nameOf(blob)]);
+}
+
+async function headOf(store: ImageStore, descriptor: Descriptor): Promise<Uint8Array> {
+  const { stream } = await store.blob(descriptor);
+  try {
+    return (await PeekedStream.peek(stream, HEAD_LENGTH)).head;
+  } finally {
+    await stream.close();
+  }
+}
+
+function noSuchFile(selector: string, names: readonly string[]): FormatError {
+  const message = `the artifact has no file ${quoted(selector)}; it contains ${listed(names)}`;
+  return new FormatError("FORMAT_UNRECOGNISED", message, { context: { members: names.slice(0, MAX_NAMES) } });
+}
 
 export function isArtifact({ artifactType, config, layers }: ImageManifest): boolean {
   if (artifactType !== undefined && artifactType !== "") return true;
@@ -42,10 +92,7 @@ export function chooseBlob(manifest: ImageManifest, selector: string | undefined
   // With a single blob, the selector may name a member of the archive that the blob contains.
   const [only] = blobs;
   if (only !== undefined && blobs.length === 1) return only;
-  if (first === undefined) {
-    const message = `the artifact has no file ${quoted(selector ?? "")}; it contains ${listed(names)}`;
-    throw new FormatError("FORMAT_UNRECOGNISED", message, { context });
-  }
+  if (first === undefined) throw noSuchFile(selector ?? "", names);
   throw new FormatError("FORMAT_UNSUPPORTED", `the artifact contains ${fitting.length} files: ${listed(names)}`, {
     remedy: "Select one with --member NAME, which also accepts a digest or an annotation value.",
     context,

@@ -5,6 +5,7 @@
  * variant is preferred, then the first. The error texts are CDI's.
  */
 import { listed } from "../../../formats/archives/shown-names.ts";
+import type { Warning } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { isSelected } from "./select-descriptor.ts";
 import type { Descriptor, ImageIndex } from "./manifest.ts";
@@ -13,6 +14,19 @@ const OS = "linux";
 
 /** Maps Node.js's architecture names to Go's, which registries use. */
 const GO_NAMES: Readonly<Record<string, string>> = { x64: "amd64", ia32: "386", ppc64: "ppc64le", loong64: "loong64" };
+
+/** The names of `uname -m`, which some indexes use and people type. */
+const UNAME_NAMES: ReadonlyMap<string, string> = new Map([
+  ["x86_64", "amd64"],
+  ["aarch64", "arm64"],
+]);
+
+/** podman marks a second copy of an image that differs only in compression. */
+const RECOMPRESSED = "io.github.containers.compression.zstd";
+
+function isSameArchitecture(one: string, other: string): boolean {
+  return (UNAME_NAMES.get(one) ?? one) === (UNAME_NAMES.get(other) ?? other);
+}
 
 /** @param nodeArch `process.arch` */
 export function goArchitecture(nodeArch: string): string {
@@ -30,7 +44,9 @@ export function choosePlatform(index: ImageIndex, architecture: string, selector
   if (only !== undefined && others.length === 0 && only.platform === undefined) return only;
   const selected = selector === undefined ? [] : index.manifests.filter((manifest) => isSelected(manifest, selector));
   const candidates = selected.length > 0 ? selected : index.manifests;
-  const fitting = candidates.filter(({ platform }) => platform?.architecture === architecture && platform.os === OS);
+  const alike = forArchitecture(candidates, architecture);
+  const exact = alike.filter(({ platform }) => platform?.architecture === architecture);
+  const fitting = exact.length > 0 ? exact : alike;
   const unbound = selected.length === 1 && selected[0]?.platform === undefined ? selected[0] : undefined;
   const chosen = fitting.find(({ platform }) => platform?.variant === "") ?? fitting[0] ?? unbound;
   if (chosen !== undefined) return chosen;
@@ -42,6 +58,34 @@ export function choosePlatform(index: ImageIndex, architecture: string, selector
   });
 }
 
+/** Warns if the index has other manifests for the platform of `chosen`, and the selector does not rule them out. */
+export function otherManifests(index: ImageIndex, chosen: Descriptor, selector: string | undefined): Warning[] {
+  const { architecture = "", variant } = chosen.platform ?? {};
+  const isNarrowed = selector !== undefined && isSelected(chosen, selector);
+  const others = forArchitecture(index.manifests, architecture).filter(
+    (other) =>
+      other.digest.text !== chosen.digest.text &&
+      other.platform?.variant === variant &&
+      other.annotations[RECOMPRESSED] === chosen.annotations[RECOMPRESSED] &&
+      (!isNarrowed || isSelected(other, selector)),
+  );
+  if (others.length === 0) return [];
+  const ignored = listed(others.map((other) => distinctName(other, chosen)));
+  const message = `the index has ${others.length + 1} images for this platform; took the first and ignored ${ignored}, which --member selects`;
+  return [{ code: "IMAGE_MANIFEST_IGNORED", message }];
+}
+
+/** A selector for `manifest` that does not match `other`. */
+function distinctName(manifest: Descriptor, other: Descriptor): string {
+  return Object.values(manifest.annotations).find((value) => !isSelected(other, value)) ?? manifest.digest.text;
+}
+
+function forArchitecture(manifests: readonly Descriptor[], architecture: string): Descriptor[] {
+  return manifests.filter(
+    ({ platform }) => platform?.os === OS && isSameArchitecture(platform.architecture, architecture),
+  );
+}
+
 /**
  * @param asked undefined accepts any architecture
  * @param found from the image's config; empty if it has none
@@ -50,7 +94,7 @@ export function choosePlatform(index: ImageIndex, architecture: string, selector
  * @throws FormatError FORMAT_UNSUPPORTED
  */
 export function checkArchitecture(asked: string | undefined, found: string): void {
-  if (asked === undefined || asked === found) return;
+  if (asked === undefined || isSameArchitecture(asked, found)) return;
   const shown = found.slice(0, MAX_ARCHITECTURE_LENGTH);
   const both = `manifest image architecture: "${shown}" doesn't match requested architecture: "${asked}"`;
   throw new FormatError("FORMAT_UNSUPPORTED", `Error validating architecture: ${both}`, {

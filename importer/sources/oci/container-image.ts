@@ -8,25 +8,28 @@
 import type { DecodeOptions } from "../../../formats/codecs/codec.ts";
 import { DEFAULT_MEMORY_LIMIT } from "../../../formats/codecs/codec.ts";
 import type { ByteStream } from "../../../formats/byte-stream.ts";
+import type { Warning } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
-import { quoted } from "../../../formats/archives/shown-names.ts";
+import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 import { CountedStream } from "../../io/counted-stream.ts";
 import { SourceError, UsageError } from "../../errors.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
 import { closeOnFailure } from "../../system/or-interrupted.ts";
-import { chooseBlob, isArtifact } from "./artifact.ts";
-import { checkArchitecture, choosePlatform, goArchitecture } from "./choose-platform.ts";
+import { findBlob, hasOnlyTitledBlobs, isArtifact } from "./artifact.ts";
+import { checkArchitecture, choosePlatform, goArchitecture, otherManifests } from "./choose-platform.ts";
 import { findLogin, isDockerConfig } from "./docker-config.ts";
 import { findDisk } from "./find-disk.ts";
+import type { FoundDisk } from "./find-disk.ts";
 import { MAX_CONFIG_LENGTH, NO_CONFIG, parseImageConfig, refuseBootc } from "./image-config.ts";
 import type { ImageConfig } from "./image-config.ts";
 import type { ImageStore, StoredBlob } from "./image-store.ts";
-import { Layer } from "./layer.ts";
+import { isNotALayer, Layer } from "./layer.ts";
 import type { Descriptor, ImageManifest } from "./manifest.ts";
 import { OciArchive } from "./oci-archive.ts";
 import { parseImageReference } from "./reference.ts";
 import type { ImageReference, RegistryReference } from "./reference.ts";
 import { RegistryStore } from "./registry-store.ts";
+import { isSelected } from "./select-descriptor.ts";
 import { storedLogin } from "./stored-login.ts";
 import type { RegistryLogin } from "./token-auth.ts";
 import { VerifiedStream } from "./verified-stream.ts";
@@ -70,10 +73,13 @@ export async function openContainerImage(text: string, options: ContainerImageOp
   const reference = parseImageReference(text);
   const store = await openStore(reference, options);
   return await closeOnFailure(store, options.signal, async () => {
-    const manifest = await chooseManifest(store, options);
-    const open = isArtifact(manifest) ? openArtifact : openImage;
-    const source = await open(store, manifest, reference, options);
-    return { ...source, reopen: () => openContainerImage(text, { ...options, asOneStream: true }) };
+    const { manifest, member, warnings } = await chooseManifest(store, options);
+    const source = await openManifest(store, manifest, reference, { ...options, member });
+    return {
+      ...source,
+      choiceWarnings: async () => [...warnings, ...((await source.choiceWarnings?.()) ?? [])],
+      reopen: () => openContainerImage(text, { ...options, asOneStream: true }),
+    };
   });
 }
 
@@ -112,7 +118,16 @@ function givenLogin(reference: RegistryReference, options: ContainerImageOptions
   );
 }
 
-async function chooseManifest(store: ImageStore, options: ContainerImageOptions): Promise<ImageManifest> {
+interface ChosenManifest {
+  readonly manifest: ImageManifest;
+  /** The selector, unless it was used up by selecting the manifest. */
+  readonly member: string | undefined;
+  readonly warnings: readonly Warning[];
+}
+
+async function chooseManifest(store: ImageStore, options: ContainerImageOptions): Promise<ChosenManifest> {
+  const warnings: Warning[] = [];
+  let isMatched = false;
   const architecture = options.architecture ?? goArchitecture(process.arch);
   let manifest = await store.root();
   for (let indexes = 0; manifest.kind === "index"; indexes++) {
@@ -122,9 +137,33 @@ async function chooseManifest(store: ImageStore, options: ContainerImageOptions)
         `the image's indexes are nested more than ${MAX_INDEXES} levels deep`,
       );
     }
-    manifest = await store.manifest(choosePlatform(manifest, architecture, options.member).digest);
+    const chosen = choosePlatform(manifest, architecture, options.member);
+    warnings.push(...otherManifests(manifest, chosen, options.member));
+    isMatched ||= options.member !== undefined && isSelected(chosen, options.member);
+    manifest = await store.manifest(chosen.digest);
   }
-  return manifest;
+  const { member } = options;
+  const selectsBlob = member !== undefined && manifest.layers.some((blob) => isSelected(blob, member));
+  return { manifest, member: isMatched && !selectsBlob ? undefined : member, warnings };
+}
+
+async function openManifest(
+  store: ImageStore,
+  manifest: ImageManifest,
+  reference: ImageReference,
+  options: ContainerImageOptions,
+): Promise<ContainerImage> {
+  try {
+    if (!isArtifact(manifest)) return await openImage(store, manifest, reference, options);
+  } catch (error) {
+    if (!isNotALayer(error) || !hasOnlyTitledBlobs(manifest)) throw error;
+  }
+  return await openArtifact(store, manifest, reference, options);
+}
+
+function decodingOf({ env, decoding }: ContainerImageOptions): DecodeOptions {
+  const decoders = env["DECANT_DECODERS"] === "portable" ? "portable" : "auto";
+  return decoding ?? { decoders, memoryLimit: DEFAULT_MEMORY_LIMIT };
 }
 
 async function openArtifact(
@@ -133,7 +172,7 @@ async function openArtifact(
   reference: ImageReference,
   options: ContainerImageOptions,
 ): Promise<ContainerImage> {
-  const descriptor = chooseBlob(manifest, options.member);
+  const descriptor = await findBlob(store, manifest, options.member, decodingOf(options));
   const { digest, size } = descriptor;
   const blob = await store.blob(descriptor);
   const stream = new VerifiedStream(blob.stream, { digest, size, what: `blob ${digest.text}` });
@@ -155,15 +194,31 @@ async function openImage(
   checkArchitecture(options.architecture, config.architecture);
   refuseBootc(config);
   const reading = new LayerReading(store, manifest, options);
-  const disk = await findDisk(reading.openers(), options.member);
+  const disk = await findDisk(reading.openers(), options.member, decodingOf(options));
   const total = reading.bytes + disk.rest;
-  return sourceOf(store, reference, {
+  const source = sourceOf(store, reference, {
     size: disk.size,
     stream: disk.stream,
     config,
     resumes: () => reading.resumes,
-    transferred: () => ({ bytes: reading.bytes, total, waitedMs: reading.waitedMs }),
+    transferred: () => ({ bytes: reading.bytes, total: Math.max(total, reading.bytes), waitedMs: reading.waitedMs }),
   });
+  return { ...source, choiceWarnings: () => lowerLayerWarnings(disk) };
+}
+
+/** The disk does not depend on the lower layers, so a failure to read them is only a warning. */
+async function lowerLayerWarnings(disk: FoundDisk): Promise<Warning[]> {
+  try {
+    const others = await disk.disksBelow();
+    if (others.length === 0) return [];
+    const message = `took ${quoted(disk.path)} for the disk, and ignored ${listed(others)} in lower layers, which --member selects`;
+    return [{ code: "IMAGE_DISK_IGNORED", message }];
+  } catch (error) {
+    if (!(error instanceof FormatError || error instanceof SourceError)) throw error;
+    return [
+      { code: "IMAGE_LAYER_UNCHECKED", message: `a lower layer was not checked for another disk: ${error.message}` },
+    ];
+  }
 }
 
 /** Opens layers, and sums their transfer statistics. */
@@ -176,8 +231,7 @@ class LayerReading {
   constructor(store: ImageStore, manifest: ImageManifest, options: ContainerImageOptions) {
     this.#store = store;
     this.#manifest = manifest;
-    const decoders = options.env["DECANT_DECODERS"] === "portable" ? "portable" : "auto";
-    this.#decoding = options.decoding ?? { decoders, memoryLimit: DEFAULT_MEMORY_LIMIT };
+    this.#decoding = decodingOf(options);
   }
 
   /** Stored (compressed) bytes read so far. */

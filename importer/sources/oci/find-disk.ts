@@ -1,17 +1,23 @@
 /**
  * Finds the disk in a container image: the single file in `/disk` of the merged filesystem.
  *
- * Layers are streamed from the top down, and nothing is stored. The topmost layer with a file in the directory decides.
- * Lower layers are not checked for more files, because that would download the base image. The deciding layer is read
- * to its end, to detect a second disk and to verify its digest.
+ * Layers are streamed from the top down, and nothing is stored. The topmost layer with a disk in the directory decides;
+ * notes and other companion files count only if there is nothing else. That layer is read to its end, to detect a second
+ * disk and to verify its digest. Of lower layers only the start is checked, to avoid downloading a base image.
  *
  * A link restarts the search at its target, which may be in a lower layer but never outside the image. A hard link
  * refers to its own layer or a lower one, even if an upper layer replaces that path.
  */
+import { isBesideDisk } from "../../../formats/archives/classify-member.ts";
 import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 import type { TarEntry } from "../../../formats/archives/tar/tar.ts";
 import type { ByteStream } from "../../../formats/byte-stream.ts";
+import { MIB } from "../../../formats/bytes.ts";
+import { DEFAULT_DECODING } from "../../../formats/codecs/codec.ts";
+import type { DecodeOptions } from "../../../formats/codecs/codec.ts";
+import { HEAD_LENGTH } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
+import { PeekedStream } from "../../io/peeked-stream.ts";
 import { concerns, CoveredPaths } from "./covered-paths.ts";
 import { imagePath, isBelow, linkTarget } from "./image-path.ts";
 import type { Layer } from "./layer.ts";
@@ -28,6 +34,26 @@ export interface FoundDisk {
   readonly rest: number;
   /** Ends only after the whole layer is read, and fails if the layer is corrupt or has a second disk. */
   readonly stream: ByteStream;
+  /** Paths of other disks at the start of lower layers. Call it after the stream has ended. */
+  disksBelow(): Promise<string[]>;
+}
+
+/** How far a lower layer is read in search of another disk. A layer that adds one has little in front of it. */
+const MAX_LOWER_LAYER_LENGTH = 4 * MIB;
+
+/** What all layers of one search share. */
+interface Search {
+  readonly layers: readonly OpenLayer[];
+  readonly wanted: Wanted;
+  readonly covered: CoveredPaths;
+  /** Undefined if every file counts as a disk. */
+  readonly skips: ((path: string, head: Uint8Array) => Promise<boolean>) | undefined;
+}
+
+interface FoundFile {
+  readonly path: string;
+  readonly size: number;
+  readonly content: ByteStream;
 }
 
 const FOLDER = "disk";
@@ -59,7 +85,11 @@ type Outcome = { readonly found: FoundDisk } | { readonly next: Wanted } | undef
  * @throws FormatError FORMAT_UNRECOGNISED (no disk), FORMAT_UNSUPPORTED (several disks, or a link loop); any error of
  *   a layer
  */
-export async function findDisk(layers: readonly OpenLayer[], member: string | undefined): Promise<FoundDisk> {
+export async function findDisk(
+  layers: readonly OpenLayer[],
+  member: string | undefined,
+  decoding: DecodeOptions = DEFAULT_DECODING,
+): Promise<FoundDisk> {
   let wanted: Wanted =
     member === undefined
       ? { kind: "folder", path: FOLDER, from: 0 }
@@ -70,7 +100,7 @@ export async function findDisk(layers: readonly OpenLayer[], member: string | un
     const place = `${wanted.from} ${wanted.kind} ${wanted.path}`;
     if (before.has(place)) break;
     before.add(place);
-    const outcome: Outcome = await search(layers, wanted);
+    const outcome: Outcome = await searchPastCompanions(layers, wanted, decoding);
     if (outcome === undefined) throw missing(wanted, named);
     if ("found" in outcome) return outcome.found;
     named = `/${outcome.next.path}`;
@@ -85,14 +115,48 @@ function memberPath(member: string): string {
   return member.includes("/") ? path : `${FOLDER}/${path}`;
 }
 
-async function search(layers: readonly OpenLayer[], wanted: Wanted): Promise<Outcome> {
-  const covered = new CoveredPaths();
+async function searchPastCompanions(
+  layers: readonly OpenLayer[],
+  wanted: Wanted,
+  decoding: DecodeOptions,
+): Promise<Outcome> {
+  let hasSkipped = false;
+  const skips = async (path: string, head: Uint8Array): Promise<boolean> => {
+    const isBeside = await isBesideDisk(path, head, decoding);
+    hasSkipped ||= isBeside;
+    return isBeside;
+  };
+  const run = (rule: Search["skips"]): Promise<Outcome> =>
+    searchLayers({ layers, wanted, covered: new CoveredPaths(), skips: rule });
+  const outcome = await run(wanted.kind === "folder" ? skips : undefined);
+  return outcome ?? (hasSkipped ? await run(undefined) : undefined);
+}
+
+async function disksBelow(search: Search, above: number): Promise<string[]> {
+  const paths: string[] = [];
+  if (search.wanted.kind === "file") return paths;
+  for (const [index, open] of search.layers.entries()) {
+    if (index <= above) continue;
+    search.covered.endLayer();
+    const layer = await open();
+    try {
+      const file = await new LayerSearch(layer, index, search).untilFile(MAX_LOWER_LAYER_LENGTH);
+      if (file !== undefined) paths.push(file.path);
+    } finally {
+      await layer.close();
+    }
+  }
+  return paths;
+}
+
+async function searchLayers(search: Search): Promise<Outcome> {
+  const { layers, wanted, covered } = search;
   for (const [index, open] of layers.entries()) {
     if (index < wanted.from) continue;
     const layer = await open();
     let outcome: Outcome;
     try {
-      outcome = await new LayerSearch(layer, index, wanted, covered).run();
+      outcome = await new LayerSearch(layer, index, search).run();
     } catch (error) {
       await layer.close();
       throw error;
@@ -107,40 +171,44 @@ async function search(layers: readonly OpenLayer[], wanted: Wanted): Promise<Out
 class LayerSearch {
   readonly #layer: Layer;
   readonly #index: number;
-  readonly #wanted: Wanted;
+  readonly #search: Search;
   readonly #covered: CoveredPaths;
   /** Candidate links, mapped to their targets. */
   readonly #links = new Map<string, Wanted>();
   #detour: Wanted | undefined;
   #namesLength = 0;
 
-  constructor(layer: Layer, index: number, wanted: Wanted, covered: CoveredPaths) {
+  constructor(layer: Layer, index: number, search: Search) {
     this.#layer = layer;
     this.#index = index;
-    this.#wanted = wanted;
-    this.#covered = covered;
+    this.#search = search;
+    this.#covered = search.covered;
   }
 
   /** The layer is closed unless the disk was found in it. */
   async run(): Promise<Outcome> {
-    const file = await this.#untilFile();
-    if (file !== undefined) return { found: this.#found(file.path, file.entry) };
+    const file = await this.untilFile();
+    if (file !== undefined) return { found: this.#found(file) };
     await this.#layer.finish();
     await this.#layer.close();
     const next = this.#onlyLink() ?? this.#detour;
     return next === undefined ? undefined : { next };
   }
 
-  /** Advances to the next matching file, and records whiteouts and links on the way. */
-  async #untilFile(): Promise<{ readonly path: string; readonly entry: TarEntry } | undefined> {
-    const { path: wanted, kind: wantedKind } = this.#wanted;
+  /**
+   * Advances to the next matching file, and records whiteouts and links on the way.
+   * @param limit gives up instead of passing over content beyond this offset in the tar
+   */
+  async untilFile(limit = Infinity): Promise<FoundFile | undefined> {
+    const { path: wanted, kind: wantedKind } = this.#search.wanted;
     const isOfInterest = (path: string): boolean => concerns(path, wanted, wantedKind === "folder");
-    for (let entry = await this.#layer.next(); entry !== undefined; entry = await this.#layer.next()) {
+    for (let entry = await this.#layer.next(); entry !== undefined; entry = await this.#after(entry, limit)) {
       const path = imagePath(entry.name);
       if (this.#covered.takeWhiteout(path, isOfInterest) || !isOfInterest(path)) continue;
       if (this.#covered.hides(path, entry.kind === "folder")) continue;
       const isMatch = wantedKind === "file" ? path === wanted : isBelow(path, wanted);
-      if (isMatch && entry.kind === "file") return { path, entry };
+      const file = isMatch && entry.kind === "file" ? await this.#unlessSkipped(path, entry) : undefined;
+      if (file !== undefined) return file;
       if (entry.kind === "folder") {
         this.#covered.addFolder(path);
         continue;
@@ -152,6 +220,19 @@ class LayerSearch {
       else this.#detour = { ...next, kind: wantedKind, path: joined(next.path, wanted.slice(path.length)) };
     }
     return undefined;
+  }
+
+  async #after({ extents }: TarEntry, limit: number): Promise<TarEntry | undefined> {
+    const { hostOffset = 0, length = 0 } = extents.at(-1) ?? {};
+    return hostOffset + length > limit ? undefined : await this.#layer.next();
+  }
+
+  async #unlessSkipped(path: string, entry: TarEntry): Promise<FoundFile | undefined> {
+    const { skips } = this.#search;
+    const file = { path, size: entry.size, content: this.#layer.content(entry) };
+    if (skips === undefined) return file;
+    const { head, stream } = await PeekedStream.peek(file.content, HEAD_LENGTH);
+    return (await skips(path, head)) ? undefined : { ...file, content: stream };
   }
 
   #leadsTo(path: string, { kind, link }: TarEntry): Wanted | undefined {
@@ -183,8 +264,7 @@ class LayerSearch {
     return end;
   }
 
-  #found(path: string, entry: TarEntry): FoundDisk {
-    const content = this.#layer.content(entry);
+  #found({ path, size, content }: FoundFile): FoundDisk {
     let isChecked = false;
     const read = async (into: Uint8Array): Promise<number> => {
       const count = await content.read(into);
@@ -193,13 +273,22 @@ class LayerSearch {
       await this.#checkRest(path);
       return 0;
     };
-    return { path, size: entry.size, rest: this.#layer.rest, stream: { read, close: () => this.#layer.close() } };
+    return {
+      path,
+      size,
+      rest: this.#layer.rest,
+      stream: { read, close: () => this.#layer.close() },
+      disksBelow: () => {
+        this.#covered.replace(path);
+        return disksBelow(this.#search, this.#index);
+      },
+    };
   }
 
   /** Reads the rest of the layer, which may contain links to the disk but no other disk. */
   async #checkRest(path: string): Promise<void> {
     const names = [path];
-    for (let file = await this.#untilFile(); file !== undefined; file = await this.#untilFile()) {
+    for (let file = await this.untilFile(); file !== undefined; file = await this.untilFile()) {
       this.#countName(file.path);
       names.push(file.path);
     }

@@ -31,6 +31,13 @@ export interface LayerOptions {
   readonly decoding: DecodeOptions;
 }
 
+const NOT_A_TAR = "not a tar archive";
+
+/** True for the error of `Layer.open` about a blob that is no layer. */
+export function isNotALayer(error: unknown): boolean {
+  return error instanceof FormatError && error.code === "FORMAT_UNRECOGNISED" && error.message.endsWith(NOT_A_TAR);
+}
+
 export class Layer {
   readonly #descriptor: Descriptor;
   readonly #blob: VerifiedStream;
@@ -57,7 +64,7 @@ export class Layer {
       const codec = detectCodec(peeked.head);
       const tar = codec?.decode(peeked.stream, decoding) ?? peeked.stream;
       const { head, stream } = await PeekedStream.peek(tar, HEAD_LENGTH);
-      if (!startsAsLayer(head)) throw new FormatError("FORMAT_UNRECOGNISED", "not a tar archive");
+      if (!startsAsLayer(head)) throw new FormatError("FORMAT_UNRECOGNISED", NOT_A_TAR);
       return new Layer(descriptor, blob, stream);
     } catch (error) {
       await bytes.close();

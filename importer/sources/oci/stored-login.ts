@@ -32,7 +32,7 @@ const NOT_FOUND = /credentials not found|no credentials|not found in/i;
 export async function storedLogin(reference: RegistryReference, env: Environment): Promise<RegistryLogin | undefined> {
   for (const file of configFiles(env)) {
     const text = readConfig(file);
-    if (text === undefined) continue;
+    if (text === undefined || text.trim() === "") continue;
     const finding = foundIn(text, reference, file);
     if (finding === undefined) continue;
     const login = "login" in finding ? finding.login : await askHelper(finding.helper, finding.server, env);

@@ -47,6 +47,13 @@ async function denied(env: Environment, message: RegExp): Promise<void> {
 }
 
 describe("storedLogin", () => {
+  it("finds no credentials in an empty file", async () => {
+    await withTemporaryFolder(async (folder) => {
+      for (const text of ["", "\n"])
+        assert.equal(await find({ REGISTRY_AUTH_FILE: write(path.join(folder, "auth.json"), text) }), undefined);
+    });
+  });
+
   it("asks podman's files before docker's, and a named one alone", async () => {
     await withTemporaryFolder(async (folder) => {
       const env: Environment = { HOME: path.join(folder, "home"), XDG_RUNTIME_DIR: path.join(folder, "run") };

@@ -1,0 +1,47 @@
+/**
+ * Files that are shipped beside a disk, and whose container type alone would let them pass for one.
+ */
+import { hasMagic, MIB, viewOf } from "../bytes.ts";
+import { requiredSize } from "./required-size.ts";
+
+/** Cloud-init data is a few files of text. A larger volume with its label is an installer. */
+const MAX_SEED_SIZE = 64 * MIB;
+
+const SEED_LABEL = /^(?:cidata|config-2)[ \0]/i;
+const ISO_DESCRIPTOR = 32_768;
+/** Where ISO 9660, FAT12 or FAT16, and FAT32 store the volume label. */
+const LABEL_OFFSETS = [ISO_DESCRIPTOR + 40, 43, 71];
+
+/** The first member of an Office Open XML, OpenDocument, EPUB or Java file. */
+const PACKAGE_PART = /^(?:\[Content_Types\]\.xml$|mimetype$|(?:_rels|docProps|word|xl|ppt|META-INF)\/)/;
+
+/**
+ * A cloud-init volume, or a document or program in a zip container.
+ * @param head the first 64 KiB of the file, or all of it
+ */
+export function isCompanionFile(head: Uint8Array): boolean {
+  return isSeedVolume(head) || isZipPackage(head);
+}
+
+/** A UEFI firmware volume, such as OVMF's code and variables, or VMware's NVRAM file. */
+export function isFirmware(head: Uint8Array): boolean {
+  return hasMagic(head, "_FVH", 40) || hasMagic(head, "MRVN");
+}
+
+function isSeedVolume(head: Uint8Array): boolean {
+  const size = requiredSize(head)?.minSize ?? 0;
+  if (size === 0 || size > MAX_SEED_SIZE) return false;
+  const isIso = hasMagic(head, "CD001", ISO_DESCRIPTOR + 1);
+  const directory = isIso ? latin1(head, ISO_DESCRIPTOR, head.length) : "";
+  if (directory.includes("EL TORITO")) return false;
+  return LABEL_OFFSETS.some((at) => SEED_LABEL.test(latin1(head, at, 11))) || /meta[-_]dat/i.test(directory);
+}
+
+function isZipPackage(head: Uint8Array): boolean {
+  if (head.length < 30 || !hasMagic(head, "PK\x03\x04")) return false;
+  return PACKAGE_PART.test(latin1(head, 30, viewOf(head).getUint16(26, true)));
+}
+
+function latin1(bytes: Uint8Array, start: number, length: number): string {
+  return Buffer.from(bytes.subarray(start, start + length)).toString("latin1");
+}

@@ -1,0 +1,135 @@
+/**
+ * Choosing the disk among other files, in archives, container images and artifacts.
+ */
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { describe, it } from "node:test";
+import { buildArtifact, buildImage, buildIndex, buildLayer, file, ociArchive } from "../support/build-image.ts";
+import type { BuiltImage, BuiltLayer } from "../support/build-image.ts";
+import { buildTar } from "../support/build-tar.ts";
+import { convertFile } from "../support/convert-image.ts";
+import type { ConvertedImage } from "../support/convert-image.ts";
+import { assertDisk, assertRefusal, expectDisk, expectRefusal } from "../support/expect-conversion.ts";
+import { noise } from "../support/noise.ts";
+import { withTemporaryFolder } from "../support/temporary-folder.ts";
+import { partitionedDisk, skip, workshop } from "./workshop.ts";
+
+const DISK = partitionedDisk(256 << 10);
+const OTHER = partitionedDisk(128 << 10);
+const make = workshop(DISK);
+
+const SEED = Buffer.alloc(64 << 10);
+SEED.write("\x01CD001", 32_768, "latin1");
+SEED.write("cidata ", 32_808);
+SEED.writeUInt32LE(32, 32_848);
+SEED.writeUInt16LE(2048, 32_896);
+
+const COMPANIONS = {
+  "seed.iso": SEED,
+  README: Buffer.from("Boot this disk.\n"),
+  "OVMF_VARS.fd": Buffer.alloc(512 << 10).fill("_FVH", 40, 44),
+};
+
+async function convert(image: BuiltImage, ...args: string[]): Promise<ConvertedImage> {
+  return await withTemporaryFolder(async (folder) => {
+    const archive = path.join(folder, "image.tar");
+    fs.writeFileSync(archive, ociArchive(image));
+    return await convertFile(`oci-archive:${archive}`, folder, { args });
+  });
+}
+
+function blob(title: string, bytes: Buffer): BuiltLayer {
+  return { bytes, diffId: "", annotations: { "org.opencontainers.image.title": title } };
+}
+
+describe("a file beside the disk", () => {
+  const disk = file("disk/os.img", DISK);
+  for (const [name, content] of Object.entries(COMPANIONS)) {
+    const beside = file(`disk/${name}`, content);
+
+    it(`is ignored in a tar, an image and an artifact: ${name}`, async () => {
+      for (const files of [
+        [disk, beside],
+        [beside, disk],
+      ]) {
+        await expectDisk(buildTar(files), DISK, { args: ["--strict"] });
+        assertDisk(await convert(buildImage([buildLayer(files)]), "--strict"), DISK);
+        assertDisk(await convert(buildImage(files.map((one) => buildLayer([one]))), "--strict"), DISK);
+      }
+      assertDisk(await convert(buildArtifact([blob(name, content), blob("os.img", DISK)]), "--strict"), DISK);
+    });
+  }
+
+  it("is the disk if it is a cloud-init volume and there is no other", async () => {
+    await expectDisk(buildTar([file("README", COMPANIONS.README), file("seed.iso", SEED)]), SEED);
+    assertDisk(await convert(buildImage([buildLayer([file("disk/seed.iso", SEED)])])), SEED);
+  });
+
+  it("is not passed over for a lower layer's disk if it is named like a disk", async () => {
+    const layers = [buildLayer([disk]), buildLayer([file("disk/new.qcow2", "Not found\n")])];
+    assertRefusal(await convert(buildImage(layers)), "FORMAT_UNRECOGNISED", [/text file/]);
+  });
+
+  it("is ignored if it is an Office document", { skip }, async () => {
+    const line = "mkdir word; echo text > word/document.xml; zip -q a.docx word/document.xml; infozip a.docx disk.img";
+    await expectDisk(fs.readFileSync(make(line)), DISK);
+  });
+
+  it("is ignored if 7-Zip packed it as a program, unless it is the largest file", { skip }, async () => {
+    const archive = (length: number): Buffer =>
+      fs.readFileSync(make("sevenzip -mf=BCJ2 tool; sevenzip -mf=off disk.img", { tool: noise(1, length) }));
+    await expectDisk(archive(4096), DISK);
+    await expectRefusal(archive(2 * DISK.length), "FORMAT_UNSUPPORTED", [/BCJ2/]);
+  });
+});
+
+describe("a container image with disks in two layers", () => {
+  const base = buildLayer([file("disk/a.img", OTHER)]);
+  const top = buildLayer([file("disk/b.img", DISK)]);
+
+  it("gives the topmost with a warning, or the one that is named", async () => {
+    const image = buildImage([base, top]);
+    assertDisk(await convert(image), DISK);
+    assertRefusal(await convert(image, "--strict"), "FORMAT_INVALID", [/disk\/a.img.*IMAGE_DISK_IGNORED/]);
+    assertDisk(await convert(image, "--strict", "--member=a.img"), OTHER);
+  });
+
+  it("gives no warning if the lower disk is replaced or deleted", async () => {
+    assertDisk(await convert(buildImage([base, buildLayer([file("disk/a.img", DISK)])]), "--strict"), DISK);
+    assertDisk(await convert(buildImage([base, buildLayer([file("disk/.wh.a.img", "")]), top]), "--strict"), DISK);
+  });
+
+  it("gives a warning if the lower layer is damaged", async () => {
+    const { result } = await convert(buildImage([{ ...base, bytes: base.bytes.subarray(0, 40) }, top]));
+    assert.equal(result?.warnings[0]?.code, "IMAGE_LAYER_UNCHECKED");
+  });
+});
+
+describe("an index with two manifests for one platform", () => {
+  const index = (build: (disk: Buffer) => BuiltImage): BuiltImage =>
+    buildIndex(
+      Object.entries({ applehv: OTHER, qemu: DISK }).map(([disktype, disk]) => ({
+        image: build(disk),
+        fields: { platform: { os: "linux", architecture: "x86_64" }, annotations: { disktype } },
+      })),
+    );
+  for (const [kind, image] of Object.entries({
+    artifacts: index((disk) => buildArtifact([blob("disk", disk)])),
+    images: index((disk) => buildImage([buildLayer([file("disk/a.img", disk)])])),
+  })) {
+    it(`gives the first with a warning, or the one that is named: ${kind}`, async () => {
+      const amd64 = "--architecture=amd64";
+      assertDisk(await convert(image, "--architecture=x86_64"), OTHER);
+      assertRefusal(await convert(image, amd64, "--strict"), "FORMAT_INVALID", [/"qemu"/]);
+      assertDisk(await convert(image, amd64, "--strict", "--member=qemu"), DISK);
+      assertRefusal(await convert(image, amd64, "--member=qmeu"), "FORMAT_UNRECOGNISED", [/no file "qmeu"/]);
+    });
+  }
+});
+
+describe("an artifact with an image's config", () => {
+  it("gives its titled blob", async () => {
+    assertDisk(await convert(buildImage([blob("disk.img", DISK)])), DISK);
+  });
+});
