@@ -21,3 +21,10 @@ function utf16Encoding(bytes: Uint8Array): string | undefined {
   if (hasMagic(bytes, "\xfe\xff") || zeros === "0x0x0x") return "utf-16be";
   return undefined;
 }
+
+/** Removes the zeros with which some writers fill a text file up to the space that they reserved for it. */
+export function withoutPadding(text: string): string {
+  let end = text.length;
+  while (text[end - 1] === "\0") end--;
+  return text.slice(0, end);
+}

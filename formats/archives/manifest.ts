@@ -2,7 +2,7 @@
  * The manifest of an OVA (DMTF DSP0243, "Manifest file"): a line with a digest for each file.
  */
 import { FormatError } from "../errors.ts";
-import { decodeText } from "../text.ts";
+import { decodeText, withoutPadding } from "../text.ts";
 import { quoted } from "./shown-names.ts";
 
 /** Ample for one line per file of the archive. */
@@ -40,10 +40,10 @@ const HEX_LENGTH: Readonly<Record<DigestAlgorithm, number>> = { sha1: 40, sha256
 export function parseManifest(text: Uint8Array): Map<string, ManifestDigest> {
   if (text.length > MAX_MANIFEST_LENGTH) throw manifestTooLong(text.length);
   const digests = new Map<string, ManifestDigest>();
-  for (const [index, line] of decodeText(text)
+  for (const [index, line] of withoutPadding(decodeText(text))
     .split(/\r\n|\r|\n/)
     .entries()) {
-    if (line.trim() === "") continue;
+    if (line.trim() === "" || line.trimStart().startsWith("#")) continue;
     const [word, name, hex] = parseLine(line.trim());
     if (word === undefined || name === undefined || hex === undefined) {
       throw new FormatError("FORMAT_INVALID", `line ${index + 1} of the OVA's manifest is not a valid checksum line`);

@@ -62,6 +62,7 @@ function diskSections(envelope: XmlNode): XmlNode[] {
 
 function toDisk(disk: XmlNode, files: ReadonlyMap<string, XmlNode>): OvfDisk {
   const id = required(disk, "diskId", "Disk");
+  const parent = attribute(disk, "parentRef");
   const fileRef = attribute(disk, "fileRef");
   const file = fileRef === undefined ? undefined : files.get(fileRef);
   if (fileRef !== undefined && file === undefined) {
@@ -78,7 +79,8 @@ function toDisk(disk: XmlNode, files: ReadonlyMap<string, XmlNode>): OvfDisk {
     format: attribute(disk, "format") ?? "",
     compression: compressionOf(id, file === undefined ? undefined : attribute(file, "compression")),
     chunkSize: wholeNumber(file === undefined ? undefined : attribute(file, "chunkSize")),
-    parent: attribute(disk, "parentRef"),
+    // oVirt writes an empty attribute for a disk without a parent.
+    parent: parent === "" ? undefined : parent,
   };
 }
 

@@ -6,7 +6,7 @@
  */
 import { createRequire } from "node:module";
 import { FormatError } from "../errors.ts";
-import { decodeText } from "../text.ts";
+import { decodeText, withoutPadding } from "../text.ts";
 import { quoted } from "./shown-names.ts";
 
 /** Envelope, section, item, property: real descriptors nest 6 deep. */
@@ -40,7 +40,7 @@ export function parseXml(xml: Uint8Array): XmlNode {
       `the OVF descriptor has more than ${MAX_MARKUP} elements or attributes`,
     );
   }
-  const text = decodeText(xml).trimStart();
+  const text = withoutPadding(decodeText(xml)).trimStart();
   if (/<!(?:DOCTYPE|ENTITY)/i.test(text)) {
     throw new FormatError(
       "FORMAT_UNSUPPORTED",

@@ -16,6 +16,9 @@ const LEGACY_MAGIC = "\x02\x21\x4c\x18";
 /** The low four bits are free. zstd uses the same numbers. */
 const SKIPPABLE_MAGIC = 0x184d_2a50;
 
+/** A bit of the byte behind the magic. */
+const CONTENT_CHECKSUM = 0x04;
+
 const LEGACY_BLOCK = 8 * MIB;
 /** LZ4_COMPRESSBOUND; a larger length field is the magic of the next frame. */
 const MAX_STORED_BLOCK = LEGACY_BLOCK + Math.floor(LEGACY_BLOCK / 255) + 16;
@@ -32,13 +35,20 @@ export const lz4: Codec = {
   decode(input, { decoders }) {
     const library = decoders === "auto" ? openLiblz4() : undefined;
     let legacy: LegacyFrames | undefined;
-    const decoder = new StepDecoder("lz4", (window) => {
-      if (library === undefined) throw missingLibrary("lz4", "liblz4-1");
-      if (window.length <= LEGACY_MAGIC.length) return undefined;
-      if (!hasMagic(window.bytes(), LEGACY_MAGIC)) return library.frame();
-      window.consume(LEGACY_MAGIC.length);
-      return (legacy ??= new LegacyFrames(library));
-    });
+    // A frame's end mark is zeros too, so only a checksum tells padding from an unfinished download.
+    let hasChecksum = false;
+    const decoder = new StepDecoder(
+      "lz4",
+      (window) => {
+        if (library === undefined) throw missingLibrary("lz4", "liblz4-1");
+        if (window.length <= LEGACY_MAGIC.length) return undefined;
+        hasChecksum = hasMagic(window.bytes(), FRAME_MAGIC) && ((window.bytes()[4] ?? 0) & CONTENT_CHECKSUM) !== 0;
+        if (!hasMagic(window.bytes(), LEGACY_MAGIC)) return library.frame();
+        window.consume(LEGACY_MAGIC.length);
+        return (legacy ??= new LegacyFrames(library));
+      },
+      () => hasChecksum,
+    );
     return new DecodingStream(input, decoder);
   },
 };

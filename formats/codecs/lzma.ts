@@ -39,13 +39,21 @@ export const lzma: Codec = {
     return high < MAX_SIZE_HIGH_HALF && high + low > 0 && isPlausibleDictionary(dictionary) && isLikely;
   },
   decode(input, options) {
-    const decoder = singleStream("lzma", (window) => {
-      if (window.length < HEADER_LENGTH) return undefined;
-      const header = window.bytes();
-      const size = viewOf(header).getBigInt64(5, true) === -1n ? undefined : u64le(viewOf(header), 5, "the lzma size");
-      window.consume(HEADER_LENGTH);
-      return openRawLzma([{ name: "lzma", properties: header.subarray(0, 5) }], size, options);
-    });
+    // Without an end marker, the zeros of an unfinished download could decode to the declared size.
+    let hasEndMarker = false;
+    const decoder = singleStream(
+      "lzma",
+      (window) => {
+        if (window.length < HEADER_LENGTH) return undefined;
+        const header = window.bytes();
+        const size =
+          viewOf(header).getBigInt64(5, true) === -1n ? undefined : u64le(viewOf(header), 5, "the lzma size");
+        hasEndMarker = size === undefined;
+        window.consume(HEADER_LENGTH);
+        return openRawLzma([{ name: "lzma", properties: header.subarray(0, 5) }], size, options);
+      },
+      () => hasEndMarker,
+    );
     return new DecodingStream(input, decoder);
   },
 };

@@ -30,27 +30,37 @@ export interface Stepper {
 export type BeginStream = (window: InputWindow, index: number) => Stepper | undefined;
 
 /** For formats without concatenation. */
-export function singleStream(name: string, begin: (window: InputWindow) => Stepper | undefined): Decoder {
-  return new StepDecoder(name, (window, index) => {
+export function singleStream(
+  name: string,
+  begin: (window: InputWindow) => Stepper | undefined,
+  mayBePadded?: () => boolean,
+): Decoder {
+  const beginOnce: BeginStream = (window, index) => {
     if (index > 0) throw trailingData(name);
     return begin(window);
-  });
+  };
+  return new StepDecoder(name, beginOnce, mayBePadded);
 }
 
 export class StepDecoder implements Decoder {
   finished = false;
   readonly #name: string;
   readonly #begin: BeginStream;
+  readonly #mayBePadded: () => boolean;
   #stepper: Stepper | undefined;
   #streams = 0;
+  #isPadded = false;
 
-  constructor(name: string, begin: BeginStream) {
+  /** @param mayBePadded whether zeros may follow the stream that has just ended */
+  constructor(name: string, begin: BeginStream, mayBePadded: () => boolean = () => false) {
+    this.#mayBePadded = mayBePadded;
     this.#name = name;
     this.#begin = begin;
   }
 
   run(window: InputWindow, into: Uint8Array): number {
     for (;;) {
+      if (this.#stepper === undefined && this.#streams > 0 && this.#mayBePadded()) this.#skipPadding(window);
       if (window.length > 0) this.#stepper ??= this.#begin(window, this.#streams);
       if (this.#stepper === undefined) break;
       const { consumed, produced, ended } = this.#stepper.step(window.bytes(), into, window.ended);
@@ -71,5 +81,10 @@ export class StepDecoder implements Decoder {
   close(): void {
     this.#stepper?.close();
     this.#stepper = undefined;
+  }
+
+  #skipPadding(window: InputWindow): void {
+    if (window.consumeZeros() > 0) this.#isPadded = true;
+    if (this.#isPadded && window.length > 0) throw trailingData(this.#name);
   }
 }

@@ -1,5 +1,5 @@
 /**
- * zstd: concatenated frames, with skippable frames anywhere.
+ * zstd: concatenated frames, with skippable frames anywhere, and zero padding at the end.
  *
  * Each frame header is parsed here first, to reject an oversized window with a precise message and to tell a truncated
  * frame from the end of the file. node:zlib's stream ends normally after a skippable frame and between frames, so it is
@@ -12,7 +12,7 @@ import type { FrameDecoder } from "./backends.ts";
 import type { Codec, DecodeOptions } from "./codec.ts";
 import { DecodingStream } from "./decoding-stream.ts";
 import type { Decoder } from "./decoding-stream.ts";
-import { truncatedData } from "./errors.ts";
+import { trailingData, truncatedData } from "./errors.ts";
 import type { InputWindow } from "./input-window.ts";
 import { NodeZstd } from "./node-zstd.ts";
 import { openLibzstd } from "./system/libzstd.ts";
@@ -35,6 +35,7 @@ class ZstdDecoder implements Decoder {
   #size = 0; // its output so far
   #frames = 0;
   #skip = 0; // bytes of a skippable frame to step over
+  #isPadded = false;
 
   constructor(options: DecodeOptions) {
     this.#options = options;
@@ -92,10 +93,12 @@ class ZstdDecoder implements Decoder {
       if (this.#skip > 0 && window.ended) throw truncatedData("zstd");
       return this.#skip === 0;
     }
+    if (this.#frames > 0 && window.consumeZeros() > 0) this.#isPadded = true;
     if (window.length === 0 && window.ended && this.#frames > 0) {
       this.finished = true;
       return false;
     }
+    if (this.#isPadded && window.length > 0) throw trailingData("zstd");
     const frame = readFrameHeader(window.bytes());
     if (frame === undefined) {
       if (window.ended) throw truncatedData("zstd");

@@ -40,6 +40,7 @@ export const sevenZip: CompressedArchive = {
   async *entries(input, context) {
     const outer = new ArchiveReader("7z", input, context);
     const location = headerLocation(await outer.peek(START_HEADER_LENGTH));
+    outer.truncated = endsBeforeHeader;
     const whole = location.end <= MAX_BUFFERED ? await outer.take(location.end) : undefined;
     const reader = whole === undefined ? outer : new ArchiveReader("7z", bytesStream(whole), context);
     const fetched: { readonly start: number; readonly bytes: Uint8Array }[] = [];
@@ -75,6 +76,13 @@ function headerLocation(bytes: Buffer): HeaderLocation {
   return { start, end: start + u64le(viewOf(bytes), 20, "the 7z header length"), crc: bytes.readUInt32LE(28) };
 }
 
+/** Volumes are plain pieces of one file, so nothing tells the first from a truncated archive. */
+function endsBeforeHeader(): FormatError {
+  return new FormatError("FORMAT_CORRUPT", "the 7z archive is truncated, or is the first of several volumes", {
+    remedy: "Download it again, or join the volumes: cat FILE.7z.0* > FILE.7z.",
+  });
+}
+
 async function fetchRange(start: number, end: number, context: ArchiveContext): Promise<Uint8Array> {
   const file = await context.randomAccess();
   if (file === undefined) {
@@ -86,11 +94,7 @@ async function fetchRange(start: number, end: number, context: ArchiveContext): 
       },
     );
   }
-  if (end > file.size) {
-    throw new FormatError("FORMAT_CORRUPT", "the 7z archive is truncated, or is the first of several volumes", {
-      remedy: "Download it again, or join the volumes: cat FILE.7z.0* > FILE.7z.",
-    });
-  }
+  if (end > file.size) throw endsBeforeHeader();
   const bytes = new Uint8Array(end - start);
   await file.readAt(bytes, start);
   return bytes;

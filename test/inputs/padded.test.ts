@@ -1,0 +1,54 @@
+/**
+ * Padding, comments and pieces that exporters add around an image.
+ */
+import fs from "node:fs";
+import { describe, it } from "node:test";
+import { file } from "../support/build-image.ts";
+import { buildOva, buildOvf, manifestOf } from "../support/build-ova.ts";
+import { buildTar } from "../support/build-tar.ts";
+import { expectDisk, expectRefusal } from "../support/expect-conversion.ts";
+import { partitionedDisk, skip, workshop } from "./workshop.ts";
+
+const DISK = partitionedDisk(256 << 10);
+const make = workshop(DISK);
+const packed = (tool: string): Buffer => fs.readFileSync(make(`${tool} < disk.img > out`));
+
+describe("zero padding", { skip }, () => {
+  for (const tool of ["zstd", "lz4", "xz -F lzma"]) {
+    it(`is accepted behind ${tool}, unless data follows`, async () => {
+      const stream = packed(tool);
+      for (const length of [1, 300_000]) {
+        const padded = Buffer.concat([stream, Buffer.alloc(length)]);
+        await expectDisk(padded, DISK);
+        await expectRefusal(Buffer.concat([padded, stream]), "FORMAT_CORRUPT", [/trailing data/]);
+      }
+    });
+  }
+
+  it("is refused behind an lz4 frame without a checksum", async () => {
+    await expectRefusal(Buffer.concat([packed("lz4 --no-frame-crc"), Buffer.alloc(512)]), "FORMAT_CORRUPT", [/lz4/]);
+  });
+});
+
+describe("an OVA", () => {
+  const disks = [{ name: "disk", content: DISK, capacity: DISK.length }];
+
+  it("with an empty parentRef is read", async () => {
+    await expectDisk(buildOva({ disks: [{ name: "disk", content: DISK, parentRef: "" }] }), DISK);
+  });
+
+  it("with a padded descriptor and a padded manifest with comments is read and verified", async () => {
+    const ovf = file("vm.ovf", buildOvf({ disks }).padEnd(4096, "\0"));
+    const manifest = file("vm.mf", `# exported\n${manifestOf([ovf, file("disk", DISK)], "sha256")}\0\0\0`);
+    await expectDisk(buildTar([ovf, manifest, file("disk", DISK)]), DISK, { args: ["--strict"] });
+    const changed = file("disk", Buffer.from(DISK).fill(1, 1000, 1001));
+    await expectRefusal(buildTar([ovf, manifest, changed]), "FORMAT_CORRUPT", [/manifest/]);
+  });
+});
+
+describe("the first volume of a small 7z archive", { skip }, () => {
+  it("is refused as a volume", async () => {
+    const volume = fs.readFileSync(make("7zz a -v4k set.7z disk.img; mv set.7z.001 out"));
+    await expectRefusal(volume, "FORMAT_CORRUPT", [/first of several volumes/]);
+  });
+});
