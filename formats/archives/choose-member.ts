@@ -15,6 +15,7 @@ import type { ArchiveEntry } from "./compressed-archive.ts";
 import { MAX_MANIFEST_LENGTH, manifestTooLong } from "./manifest.ts";
 import type { DigestAlgorithm, ManifestDigest } from "./manifest.ts";
 import { doubtAbout, refuseXvaPiece, rivalOf } from "./member-doubts.ts";
+import { OvaChunks } from "./ova-chunks.ts";
 import { digestDiffers, OvaPackage } from "./ova-package.ts";
 import type { HashBytes } from "./ova-package.ts";
 import { MAX_OVF_LENGTH, tooLong } from "./ova.ts";
@@ -82,6 +83,7 @@ export class MemberChoice {
   readonly #members = new Map<string, Remembered>();
   readonly #others: string[] = []; // the first few names that do not match `member`, for the error message
   readonly #doubts: Warning[] = [];
+  #chunks: OvaChunks | undefined;
   #namesLength = 0;
   #sawDescriptor = false;
   #count = 0;
@@ -120,6 +122,18 @@ export class MemberChoice {
     }
   }
 
+  /**
+   * If `name` is a chunk of the OVA's disk, the driver must join the chunks and pass them to `consider` as one member.
+   * @throws FormatError FORMAT_INVALID if the chunks have already ended
+   */
+  beginChunks(name: string): OvaChunks | undefined {
+    const chunks = OvaChunks.of(name, this.#ova);
+    if (chunks === undefined) return undefined;
+    if (this.#chunks !== undefined) throw chunks.outOfOrder(name);
+    this.#chunks = chunks;
+    return chunks;
+  }
+
   /** The archive looks like an OVF package so far. */
   get sawPackageFiles(): boolean {
     return this.#sawDescriptor || this.#ova.hasManifest || /\.vmdk$/i.test(this.#taken?.name ?? "");
@@ -146,11 +160,12 @@ export class MemberChoice {
     if (!this.#sawDescriptor) return { name, index, digest: undefined, warnings: this.#doubts };
     this.#ova.checkDescriptor(this.#options.hash);
     const digest = this.#ova.digestOf(name);
+    const isListed = this.#chunks?.verify() === true || digest !== undefined;
     return {
       name,
       index,
       digest,
-      warnings: [...this.#doubts, ...this.#warnings(name, member?.size ?? 0, digest)],
+      warnings: [...this.#doubts, ...this.#warnings(name, this.#chunks?.size ?? member?.size ?? 0, isListed)],
       capacity: this.#ova.hasDescriptor ? this.#ova.onlyDisk().capacity : undefined,
     };
   }
@@ -202,9 +217,15 @@ export class MemberChoice {
   #decide(): string {
     const names = [...this.#members.keys()];
     if (this.#ova.hasDescriptor) {
-      const { href } = this.#ova.onlyDisk();
+      const { href, chunkSize } = this.#ova.onlyDisk();
       const found = names.find((name) => this.#ova.refersTo(href, name));
       if (found !== undefined) return found;
+      if (chunkSize !== undefined) {
+        const message = `the chunks of the OVA's disk ${quoted(href)} are missing, or precede the descriptor`;
+        throw new FormatError("FORMAT_UNSUPPORTED", message, {
+          remedy: "Extract the OVA and concatenate the chunks first.",
+        });
+      }
       throw new FormatError("FORMAT_INVALID", `the OVA's disk ${quoted(href)} is not in the archive`, {
         remedy: "Download or export the OVA again; its descriptor refers to a missing file.",
       });
@@ -255,9 +276,9 @@ export class MemberChoice {
     return first;
   }
 
-  #warnings(name: string, size: number, digest: ManifestDigest | undefined): Warning[] {
+  #warnings(name: string, size: number, isListed: boolean): Warning[] {
     const warnings: Warning[] = [];
-    if (this.#ova.hasManifest && digest === undefined) {
+    if (this.#ova.hasManifest && !isListed) {
       const message = `the OVA's manifest does not list ${quoted(name)}, so its checksum is not verified`;
       warnings.push({ code: "OVA_DISK_NOT_IN_MANIFEST", message });
     }

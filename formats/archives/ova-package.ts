@@ -22,6 +22,8 @@ const MAX_MANIFESTS = 4;
 
 export class OvaPackage {
   #descriptor: { readonly name: string; readonly bytes: Uint8Array; readonly disks: readonly OvfDisk[] } | undefined;
+  /** A disk in chunks needs a lookup for each of them. */
+  #parsed: { readonly bytes: Uint8Array; readonly digests: Map<string, ManifestDigest> } | undefined;
   readonly #manifests = new Map<string, Uint8Array>();
 
   get hasDescriptor(): boolean {
@@ -58,12 +60,6 @@ export class OvaPackage {
         context: { members: names.slice(0, 20) },
       });
     }
-    if (disk.chunkSize !== undefined) {
-      const message = `the OVA's disk ${quoted(disk.href)} is split into chunks of ${disk.chunkSize} bytes (ovf:chunkSize)`;
-      throw new FormatError("FORMAT_UNSUPPORTED", message, {
-        remedy: "Extract the OVA and concatenate the chunks first.",
-      });
-    }
     if (disk.parent !== undefined) {
       const message = `the OVA's disk ${quoted(disk.href)} is a delta disk that needs its parent ${quoted(disk.parent)}`;
       throw new FormatError("FORMAT_UNSUPPORTED", message, { remedy: "Export the virtual machine without snapshots." });
@@ -89,7 +85,9 @@ export class OvaPackage {
   digestOf(name: string): ManifestDigest | undefined {
     const manifest = this.#manifestBytes();
     if (manifest === undefined) return undefined;
-    const digests = parseManifest(manifest.bytes);
+    if (this.#parsed?.bytes !== manifest.bytes)
+      this.#parsed = { bytes: manifest.bytes, digests: parseManifest(manifest.bytes) };
+    const { digests } = this.#parsed;
     const folder = folderOf(manifest.name);
     return digests.get(name) ?? (name.startsWith(folder) ? digests.get(name.slice(folder.length)) : undefined);
   }

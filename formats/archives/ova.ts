@@ -1,8 +1,8 @@
 /**
  * The OVF descriptor of an OVA (DMTF DSP0243, "References" and "DiskSection"), and version 0.9's older form of it.
  *
- * Only the elements needed to find a disk's file are read. Chunked files (`chunkSize`) and disks with a parent are
- * reported here and rejected in ova-package.ts.
+ * Only the elements needed to find a disk's file are read. Disks with a parent are reported here and rejected in
+ * ova-package.ts.
  */
 import { FormatError } from "../errors.ts";
 import { quoted } from "./shown-names.ts";

@@ -24,6 +24,8 @@ export interface OpenedMember {
   readonly capacity: number | undefined;
   /** If a manifest has the member's digest, a stream of the member that fails at its end on a mismatch. */
   readonly checkedStream: ByteStream | undefined;
+  /** The member is only the first chunk of the disk, so the archive must be read as a stream. */
+  readonly isChunk?: true;
 }
 
 /**
@@ -39,6 +41,15 @@ export async function openMember(
   const choice = new MemberChoice({ member: wanted, hash: hashBytes });
   for await (const member of walk(archive, outer)) {
     const content = memberFile(member, outer);
+    if (choice.beginChunks(member.name) !== undefined)
+      return {
+        name: member.name,
+        file: content,
+        warnings: [],
+        capacity: undefined,
+        checkedStream: undefined,
+        isChunk: true,
+      };
     const head = new Uint8Array(Math.min(HEAD_LENGTH, member.size));
     await content.readAt(head, 0);
     if (choice.consider(member, await classifyMember(head, decoding)) !== "read") continue;

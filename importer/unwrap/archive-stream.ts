@@ -22,6 +22,7 @@ import { identifyHead, refuseFileType } from "../../formats/identify/identify.ts
 import { Interrupted } from "../errors.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";
+import { withJoinedChunks } from "./joined-chunks.ts";
 import { hashBytes, MemberDigests } from "./member-digests.ts";
 import { tarEntries } from "./tar-entries.ts";
 
@@ -117,7 +118,8 @@ class ArchiveWalker {
     const context = { decoding, randomAccess, pause: () => this.#pause() };
     this.choice = new MemberChoice({ member: wanted, hash: hashBytes });
     this.#outer = outer;
-    this.#entries = archive.name === "tar" ? tarEntries(archive, outer) : archive.entries(outer, context);
+    const entries = archive.name === "tar" ? tarEntries(archive, outer) : archive.entries(outer, context);
+    this.#entries = withJoinedChunks(entries, this.choice);
     this.#decoding = decoding;
     this.#isNamed = wanted !== undefined;
     this.#isRaw = options.isRaw === true;

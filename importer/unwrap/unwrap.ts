@@ -80,10 +80,10 @@ export async function unwrapFile(
       const format = await detectInFile(file, head, innermost(options, found), found);
       return { ...found, format, head, file, stream: undefined };
     }
-    if (wrapper.name !== "tar")
+    const member = wrapper.name === "tar" ? await openMember(wrapper, file, options.member, options) : undefined;
+    if (member === undefined || member.isChunk === true)
       return await unwrapStream(counted(new FileStream(file)), options, () => Promise.resolve(file), found);
     addWrapper(found, wrapper);
-    const member = await openMember(wrapper, file, options.member, options);
     addMember(found, member);
     if (member.checkedStream !== undefined)
       return await unwrapStream(counted(member.checkedStream), options, undefined, found);

@@ -6,6 +6,7 @@ import { describe, it } from "node:test";
 import { file } from "../support/build-image.ts";
 import { buildOva, buildOvf, manifestOf } from "../support/build-ova.ts";
 import { buildTar } from "../support/build-tar.ts";
+import type { TarEntry } from "../support/build-tar.ts";
 import { expectDisk, expectRefusal } from "../support/expect-conversion.ts";
 import { partitionedDisk, skip, workshop } from "./workshop.ts";
 
@@ -44,6 +45,44 @@ describe("an OVA", () => {
     const changed = file("disk", Buffer.from(DISK).fill(1, 1000, 1001));
     await expectRefusal(buildTar([ovf, manifest, changed]), "FORMAT_CORRUPT", [/manifest/]);
   });
+});
+
+describe("an OVA with a disk in chunks", () => {
+  const descriptor = buildOvf({ disks: [{ name: "disk", content: DISK, chunkSize: 100_000 }] });
+  const ovf = file("vm.ovf", descriptor);
+  const unsized = file("vm.ovf", descriptor.replace(/ovf:size="\d+"/, ""));
+  const chunk = (index: number, bytes: Buffer = DISK, length = 100_000): TarEntry =>
+    file(`disk.00000000${index}`, bytes.subarray(index * 100_000, index * 100_000 + length));
+  const [a, b, c] = [chunk(0), chunk(1), chunk(2)];
+  const manifest = file("vm.mf", manifestOf([a, b, c], "sha256"));
+  const wholeManifest = file("vm.mf", manifestOf([file("disk", DISK)], "sha256"));
+
+  it("is joined, with a manifest before or behind the chunks, or none", async () => {
+    for (const rest of [
+      [a, b, c],
+      [manifest, a, b, c],
+      [a, b, c, manifest],
+      [wholeManifest, a, b, c],
+    ])
+      await expectDisk(buildTar([ovf, ...rest]), DISK, { args: ["--strict"] });
+  });
+
+  const changed = chunk(1, Buffer.alloc(DISK.length, 1));
+  for (const [fault, entries, code] of [
+    ["lacks the first chunk", [unsized, b, c], "FORMAT_INVALID"],
+    ["lacks a middle chunk", [unsized, a, c], "FORMAT_INVALID"],
+    ["is shorter than declared", [ovf, a, b], "FORMAT_INVALID"],
+    ["lacks a chunk of the manifest", [unsized, manifest, a, b], "FORMAT_INVALID"],
+    ["has a short middle chunk", [unsized, a, chunk(1, DISK, 512), c], "FORMAT_INVALID"],
+    ["has a file between its chunks", [unsized, a, b, file("note", "text"), c], "FORMAT_INVALID"],
+    ["has a changed chunk", [ovf, a, changed, c, manifest], "FORMAT_CORRUPT"],
+    ["differs from the whole file's digest", [ovf, wholeManifest, a, changed, c], "FORMAT_CORRUPT"],
+    ["has its descriptor last", [a, b, c, ovf], "FORMAT_UNSUPPORTED"],
+  ] as const) {
+    it(`is refused if it ${fault}`, async () => {
+      await expectRefusal(buildTar(entries), code, [/OVA/]);
+    });
+  }
 });
 
 describe("the first volume of a small 7z archive", { skip }, () => {

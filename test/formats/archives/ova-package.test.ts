@@ -93,11 +93,11 @@ describe("the disk of an OVA", () => {
     );
   });
 
-  it("is rejected with the reason if it is chunked, a delta disk, or missing", () => {
+  it("is rejected with the reason if it is a delta disk, or it or its chunks are missing", () => {
     assertRefused(
-      buildOva({ disks: [{ name: "a.vmdk", content, chunkSize: 7 }] }),
+      buildOva({ disks: [{ name: "a.vmdk", content: undefined, chunkSize: 7 }] }),
       "FORMAT_UNSUPPORTED",
-      /"a.vmdk" is split into chunks of 7 bytes \(ovf:chunkSize\)/,
+      /chunks of the OVA's disk "a.vmdk" are missing/,
     );
     assertRefused(
       buildOva({ disks: [{ name: "a.vmdk", content, parentRef: "base" }] }),
