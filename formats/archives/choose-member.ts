@@ -202,7 +202,9 @@ export class MemberChoice {
     if (this.#ova.hasDescriptor) return this.#ova.refersTo(this.#ova.onlyDisk().href, name) ? "take" : "skip";
     const taken = this.#taken;
     const rival = taken === undefined || taken.name === name ? undefined : this.#members.get(taken.name);
-    if (rival !== undefined && rankOf(content) <= rankOf(rival)) return "skip";
+    // A VMDK descriptor is never the disk itself, so it must not stand in the way of its extent.
+    if (content.extent !== undefined) return rival === undefined ? "maybe" : "skip";
+    if (rival !== undefined && rival.extent === undefined && rankOf(content) <= rankOf(rival)) return "skip";
     return rankOf(content) === RANK.disk ? "take" : "maybe";
   }
 
@@ -233,7 +235,8 @@ export class MemberChoice {
     const [first, ...others] = names;
     if (first === undefined) throw new FormatError("FORMAT_INVALID", "the archive contains no regular file");
     if (others.length === 0) return first;
-    const members = [...this.#members].map(([name, { kind, minSize, isCertain = false, isCompanion, member }]) => ({
+    const candidates = [...this.#members].filter(([name, { extent }]) => !this.#hasExtent(name, extent));
+    const members = candidates.map(([name, { kind, minSize, isCertain = false, isCompanion, member }]) => ({
       ...(isCompanion && { isCompanion }),
       name,
       kind,
@@ -260,6 +263,13 @@ export class MemberChoice {
       this.#doubts.push({ code: "ARCHIVE_MEMBER_IGNORED", message });
     }
     return disk.name;
+  }
+
+  /** True if the extent of the descriptor `name` is a member that can be copied as it is. */
+  #hasExtent(name: string, extent: MemberClass["extent"]): boolean {
+    if (extent === undefined) return false;
+    const found = this.#members.get(name.slice(0, name.lastIndexOf("/") + 1) + extent.name);
+    return found?.kind === "raw" && found.member.size === extent.size;
   }
 
   #decideNamed(member: string): string {

@@ -10,6 +10,8 @@ import { isCompanionFile, isFirmware } from "../identify/companion-file.ts";
 import { diskLayout } from "../identify/disk-layout.ts";
 import { identifyHead, isText } from "../identify/identify.ts";
 import { detectFormat } from "../registry.ts";
+import { onlyFlatExtent } from "../vmdk/flat-extent.ts";
+import type { FlatExtent } from "../vmdk/flat-extent.ts";
 import { detectWrapper } from "../wrappers.ts";
 
 export interface MemberClass {
@@ -27,6 +29,8 @@ export interface MemberClass {
   readonly isCertain?: boolean;
   /** It is the disk only if no other file may be: a cloud-init volume, or a document in a zip container. */
   readonly isCompanion?: true;
+  /** It is a VMDK descriptor, and this file is its whole disk. */
+  readonly extent?: FlatExtent;
 }
 
 /** A file with such a name is meant to be the disk, even if it holds an error page or a Git LFS pointer. */
@@ -35,6 +39,8 @@ const DISK_NAME = /\.(?:img|raw|qcow2?|vmdk|vhdx?|vdi|iso)(?:\.(?:gz|xz|zst|bz2|
 /** @param head the first 64 KiB of the content, or all of it */
 export function classifyHead(head: Uint8Array): MemberClass {
   const content = classifyContent(head);
+  const extent = onlyFlatExtent(head);
+  if (extent !== undefined) return { ...content, extent };
   return isCompanionFile(head) ? { ...content, isCompanion: true } : content;
 }
 

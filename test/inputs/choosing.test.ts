@@ -8,6 +8,7 @@ import { describe, it } from "node:test";
 import { buildArtifact, buildImage, buildIndex, buildLayer, file, ociArchive } from "../support/build-image.ts";
 import type { BuiltImage, BuiltLayer } from "../support/build-image.ts";
 import { buildTar } from "../support/build-tar.ts";
+import type { TarEntry } from "../support/build-tar.ts";
 import { convertFile } from "../support/convert-image.ts";
 import type { ConvertedImage } from "../support/convert-image.ts";
 import { assertDisk, assertRefusal, expectDisk, expectRefusal } from "../support/expect-conversion.ts";
@@ -81,6 +82,27 @@ describe("a file beside the disk", () => {
       fs.readFileSync(make("sevenzip -mf=BCJ2 tool; sevenzip -mf=off disk.img", { tool: noise(1, length) }));
     await expectDisk(archive(4096), DISK);
     await expectRefusal(archive(2 * DISK.length), "FORMAT_UNSUPPORTED", [/BCJ2/]);
+  });
+});
+
+describe("a flat VMDK in an archive", () => {
+  const extent = `RW ${DISK.length / 512} VMFS "a-flat.vmdk"\n`;
+  const descriptor = (lines: string): TarEntry => file("vm/a.vmdk", `# Disk DescriptorFile\nversion=1\n${lines}`);
+  const flat = file("vm/a-flat.vmdk", DISK);
+
+  it("gives its only extent, in either order", async () => {
+    await expectDisk(buildTar([descriptor(extent), flat]), DISK);
+    await expectDisk(buildTar([flat, descriptor(extent)]), DISK);
+  });
+
+  it("is refused if the extent is not the whole disk", async () => {
+    for (const lines of [
+      `parentCID=12345678\n${extent}`,
+      `${extent}RW 8 ZERO\n`,
+      extent.replace("RW ", "RW 1"),
+      extent.replace("\n", " 8\n"),
+    ])
+      await expectRefusal(buildTar([flat, descriptor(lines)]), "FORMAT_UNSUPPORTED", [/2 disks/]);
   });
 });
 
