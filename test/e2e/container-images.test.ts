@@ -194,11 +194,12 @@ describe("decant convert docker://", { skip }, () => {
     const images = {
       "raw:v1": buildArtifact([blob(DISK, "disk.raw")]),
       "zstd:v1": buildArtifact([blob(zlib.zstdCompressSync(DISK), "disk.raw.zst")]),
-      "two:v1": buildArtifact([blob(qcow2, "disk.qcow2"), blob(Buffer.from("read me"), "README")]),
+      "noted:v1": buildArtifact([blob(qcow2, "disk.qcow2"), blob(Buffer.from("read me"), "README")]),
+      "two:v1": buildArtifact([blob(qcow2, "disk.qcow2"), blob(DISK, "disk.raw")]),
     };
     await withImages(images, {}, async ({ host }) => {
-      for (const name of ["raw:v1", "zstd:v1"]) await pours(`docker://${host}/${name}`);
-      await refuses(`docker://${host}/two:v1`, 3, /the artifact contains 2 files: "disk.qcow2", "README"/);
+      for (const name of ["raw:v1", "zstd:v1", "noted:v1"]) await pours(`docker://${host}/${name}`);
+      await refuses(`docker://${host}/two:v1`, 3, /the artifact contains 2 files: "disk.qcow2", "disk.raw"/);
       await pours(`docker://${host}/two:v1`, ["--member", "disk.qcow2"]);
       await pours(`docker://${host}/raw@${images["raw:v1"].digest}`);
     });
