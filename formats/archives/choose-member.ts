@@ -50,6 +50,7 @@ export interface ChosenMember {
 const MAX_NAMES_LENGTH = 8 * 1024 * 1024;
 
 const NAME_IT = "Select one with --member NAME.";
+const NO_DISK = { holdsDisk: false } as const;
 
 /** Metadata files that macOS archivers add. */
 const MACOS_METADATA = /(?:^|\/)(?:\._[^/]*|\.DS_Store)$/;
@@ -233,7 +234,8 @@ export class MemberChoice {
       });
     }
     const [first, ...others] = names;
-    if (first === undefined) throw new FormatError("FORMAT_INVALID", "the archive contains no regular file");
+    if (first === undefined)
+      throw new FormatError("FORMAT_INVALID", "the archive contains no regular file", { context: NO_DISK });
     if (others.length === 0) return first;
     const candidates = [...this.#members].filter(([name, { extent }]) => !this.#hasExtent(name, extent));
     const members = candidates.map(([name, { kind, minSize, isCertain = false, isCompanion, member }]) => ({
@@ -253,7 +255,7 @@ export class MemberChoice {
       );
     const [disk] = disks;
     if (disk === undefined)
-      throw ambiguous(`none of the ${names.length} files in the archive looks like a disk image`, names);
+      throw ambiguous(`none of the ${names.length} files in the archive looks like a disk image`, names, NO_DISK);
     const rest = members.filter((member) => member !== disk);
     const doubt = doubtAbout(disk, rest);
     if (doubt !== undefined) throw ambiguous(`${doubt}; it contains`, names);
@@ -327,10 +329,10 @@ function rankOf(content: MemberClass): number {
   return content.isCompanion === true ? RANK.companion : RANK.disk;
 }
 
-function ambiguous(what: string, names: readonly string[]): FormatError {
+function ambiguous(what: string, names: readonly string[], context: object = {}): FormatError {
   return new FormatError("FORMAT_UNSUPPORTED", `${what}: ${listed(names)}`, {
     remedy: NAME_IT,
-    context: { members: names.slice(0, MAX_OTHERS) },
+    context: { members: names.slice(0, MAX_OTHERS), ...context },
   });
 }
 

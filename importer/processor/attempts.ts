@@ -1,14 +1,14 @@
 /**
  * Runs an import, and restarts it from the beginning where that can help: once as a single stream if the server's
- * ranges prove unusable, and once if the source changed or a download cannot be resumed. Each attempt gets a new source
- * and target, so nothing of a failed one remains.
+ * ranges prove unusable, once if the source changed or a download cannot be resumed, and once for `keepsTar`. Each attempt gets
+ * a new source and target, so nothing of a failed one remains.
  *
  * The first attempt also ends if a redirect leads to another path, which may be another release of the image. Later
  * attempts follow it if a sample of the bytes is the same, so that a server whose paths keep changing can be read.
  */
 import { DataProcessor } from "./data-processor.ts";
 import type { Report } from "./report.ts";
-import { hasMoved, lacksRanges, mayRestart } from "./retry-hints.ts";
+import { hasMoved, holdsNoDisk, lacksRanges, mayRestart } from "./retry-hints.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { errorText } from "../contract/outcome.ts";
 import type { PhaseRecord, Progress } from "../phases.ts";
@@ -25,11 +25,10 @@ export interface ImportPlaces {
 
 export class ImportAttempts {
   readonly #places: ImportPlaces;
-  readonly #options: RunOptions;
   readonly #signal: AbortSignal;
   readonly #restarts: string[] = [];
   #processor: DataProcessor;
-  #asOneStream = false;
+  #options: RunOptions;
   #fromZero = false;
 
   constructor(places: ImportPlaces, options: RunOptions, signal: AbortSignal) {
@@ -69,7 +68,11 @@ export class ImportAttempts {
     if (this.#signal.aborted || this.#places.source.reopen === undefined) return false;
     if (hasMoved(error)) return true;
     if (lacksRanges(error) && this.#processor.readsRanges) {
-      this.#asOneStream = true;
+      this.#options = { ...this.#options, asOneStream: true };
+      return true;
+    }
+    if (holdsNoDisk(error) && this.#options.keepsTar === true) {
+      this.#options = { ...this.#options, archives: false, keepsTar: false };
       return true;
     }
     if (!mayRestart(error) || this.#fromZero) return false;
@@ -83,8 +86,7 @@ export class ImportAttempts {
     if (reopening === undefined) throw error;
     const source = await orInterrupted(reopening, this.#signal, (late) => late.close());
     try {
-      const options = { ...this.#options, asOneStream: this.#asOneStream || this.#options.asOneStream === true };
-      this.#processor = new DataProcessor(source, this.#places.reopenTarget(), options, this.#signal);
+      this.#processor = new DataProcessor(source, this.#places.reopenTarget(), this.#options, this.#signal);
     } catch (failure) {
       source.close();
       throw failure;

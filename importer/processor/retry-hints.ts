@@ -4,6 +4,7 @@
  *
  * This module is separate from the HTTP code that sets the hints, which would cost a local conversion 9 MB and 20 ms.
  */
+import { FormatError } from "../../formats/errors.ts";
 import { SourceError } from "../errors.ts";
 
 /** Whether reading everything again from the first byte may help. */
@@ -19,4 +20,9 @@ export function lacksRanges(error: unknown): boolean {
 /** Whether a redirect led to another path than before. */
 export function hasMoved(error: unknown): boolean {
   return error instanceof SourceError && error.context["moved"] === true;
+}
+
+/** Whether an archive was read and had nothing like a disk in it. */
+export function holdsNoDisk(error: unknown): boolean {
+  return error instanceof FormatError && error.context["holdsDisk"] === false;
 }

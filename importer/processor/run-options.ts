@@ -18,6 +18,8 @@ export interface RunOptions {
   readonly member: string | undefined;
   /** If false, a tar is treated as a raw disk, as in CDI's importer. */
   readonly archives: boolean;
+  /** A tar with no disk in it is read again as a raw disk. */
+  readonly keepsTar?: boolean;
   /** If false, no compression or archive is removed. */
   readonly unwrap?: boolean | undefined;
   readonly checksum: Checksum | undefined;

@@ -67,7 +67,8 @@ function runOptions(source: Source, { config, volume, paths, engine, log }: Impo
     checkRoom: (leastSize, known) => requireRoom(leastSize, volume, known ?? "at least"),
     format: namedFormat(config),
     member: config.member,
-    // Under another controller, a declared raw disk may begin with a tar.
+    // A raw disk may begin with a tar, and another controller has no annotation to say so.
+    keepsTar: !config.ownController && config.member === undefined,
     archives: config.ownController || config.member !== undefined || config.format !== "raw",
     checksum: requireChecksum(config),
     onPhase: (phase) => log.info("phase started", { phase }),

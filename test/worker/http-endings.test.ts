@@ -23,6 +23,8 @@ const MIB = 1024 * 1024;
 const disk = baseDisk(8 * MIB);
 const image = sampleBytes("qcow2/zlib.qcow2");
 const tar = Buffer.from(buildTar([{ name: "disk.raw", content: disk }]));
+const notes = ["format-me", "keys"].map((name) => ({ name, content: Buffer.from("some text\n") }));
+const tarOfNotes = Buffer.concat([Buffer.from(buildTar(notes))], 2 * MIB);
 const imageDisk = sampleBytes("raw/patterned.raw");
 
 /** Of a claim of 100Mi with an overhead of 0.06. */
@@ -82,6 +84,13 @@ const ROWS: readonly Row[] = [
     serve: tar,
     text: COMPLETE,
     disk: { size: GROWN, starts: disk },
+  },
+  {
+    name: "a raw disk that begins with a tar of notes is copied with a warning",
+    serve: tarOfNotes,
+    text: COMPLETE,
+    disk: { size: GROWN, starts: tarOfNotes },
+    log: /^warning$/m,
   },
   {
     name: "O_DIRECT asked for",
