@@ -48,7 +48,12 @@ describe("a clone", { skip, concurrency: 3 }, () => {
         );
         for (const { imports, strategy, storageClass } of cases)
           await imports.start(strategy, source, { ...BLOCK, storageClass });
-        await far.untilSays("copy", "Bound", "CloneWithoutSource", /PVC test-\w+\/source does not exist/);
+        await far.untilSays(
+          "copy",
+          "Bound",
+          "CloneWithoutSource",
+          /source pvc source doesn.t exist in namespace test-/,
+        );
         await startSource(served, "source", BLOCK);
 
         for (const { imports, strategy } of cases) await assertCloned(cluster, imports, strategy, strategy);
