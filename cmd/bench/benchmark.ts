@@ -119,7 +119,7 @@ function placeOf(name: string): Subject["place"] {
   if (sourceTypeOf(name) === "http") return "http";
   if (/^docker:\/\//i.test(name)) return "registry";
   if (/^oci-archive:/i.test(name)) return "oci-archive";
-  return /^[a-z][a-z0-9+.-]+:\/\//i.test(name) ? "elsewhere" : "file";
+  return /^[a-z][a-z0-9+.-]+:\/\//i.test(name) || sourceTypeOf(name) === "registry" ? "elsewhere" : "file";
 }
 
 /** Finds bin/decant. The bundle is one directory deep and the sources two, so the nearer path is tried first. */

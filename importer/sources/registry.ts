@@ -16,6 +16,7 @@ import type { Source } from "./source.ts";
 import { openStandardInput } from "./standard-input.ts";
 import type { VddkOptions } from "./vddk/vddk.ts";
 import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
 
 /** A scheme has at least two letters. Write `./name` for a file name with a colon. */
 const SCHEME = /^([a-z][a-z0-9+.-]+):\/\//i;
@@ -68,7 +69,7 @@ const sourceTypes = {
     open: async (name, options) => await (await import("./gcs/gcs.ts")).openGcs(name, { ...options, ...options.gcs }),
   },
   registry: {
-    pattern: /^(?:docker:\/\/|oci-archive:)/i,
+    pattern: /^(?:(?:docker|oras):\/\/|(?:oci|oci-archive|docker-archive):)/i,
     async open(name, options) {
       const { openContainerImage } = await import("./oci/container-image.ts");
       return await openContainerImage(name, { ...options, ...options.registry });
@@ -95,6 +96,8 @@ export type SourceTypeName = keyof typeof sourceTypes;
  * @throws UsageError for an unknown scheme
  */
 export function sourceTypeOf(name: string, urlKind: UrlKind = "http"): SourceTypeName {
+  // These prefixes are also the start of a valid file name.
+  if (/^(?:oci|docker-archive):/i.test(name) && existsSync(name)) return "file";
   const [type] = Object.entries<SourceType>(sourceTypes).find(([, { pattern }]) => pattern?.test(name)) ?? [];
   if (type !== undefined) return type === "http" ? urlKind : (type as SourceTypeName);
   const scheme = SCHEME.exec(name)?.[1]?.toLowerCase();

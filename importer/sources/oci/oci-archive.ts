@@ -1,9 +1,10 @@
 /**
- * An OCI image layout in a tar file, as written by `skopeo copy … oci-archive:` and `docker buildx --output type=oci`.
+ * An OCI image layout in a directory or a tar file, as written by `skopeo copy … oci-archive:` and `docker buildx --output type=oci`.
  *
  * The tar's headers are indexed once, and blobs are then read in place.
  * @see OCI image specification, "Image layout"
  */
+import fs from "node:fs";
 import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 import { startsAsTar } from "../../../formats/archives/tar/header.ts";
 import { tar } from "../../../formats/archives/tar/tar.ts";
@@ -35,34 +36,25 @@ const MAX_BLOBS = 65_536;
 /** The standard tag annotation, and containerd's. */
 const REF_NAMES = ["org.opencontainers.image.ref.name", "io.containerd.image.name"];
 
+/** The files of a layout. */
+interface LayoutFiles {
+  /** Undefined if there is none. */
+  open(name: string): LocalAccess | undefined;
+  close(): void;
+}
+
 export class OciArchive implements ImageStore {
   readonly #reference: ArchiveReference;
-  readonly #source: Source;
-  readonly #file: LocalAccess;
-  readonly #members: ReadonlyMap<string, Member>;
+  readonly #files: LayoutFiles;
 
-  private constructor(
-    reference: ArchiveReference,
-    source: Source,
-    file: LocalAccess,
-    members: ReadonlyMap<string, Member>,
-  ) {
+  private constructor(reference: ArchiveReference, files: LayoutFiles) {
     this.#reference = reference;
-    this.#source = source;
-    this.#file = file;
-    this.#members = members;
+    this.#files = files;
   }
 
   /** @throws SourceError; FormatError FORMAT_UNRECOGNISED if it is not a tar with an image layout */
   static open(reference: ArchiveReference): OciArchive {
-    const source = openFile(reference.path);
-    try {
-      const file = localFile(source);
-      return new OciArchive(reference, source, file, readMembers(file));
-    } catch (error) {
-      source.close();
-      throw error;
-    }
+    return new OciArchive(reference, (reference.isDirectory === true ? directoryFiles : tarFiles)(reference.path));
   }
 
   async root(): Promise<ImageIndex | ImageManifest> {
@@ -90,7 +82,7 @@ export class OciArchive implements ImageStore {
   }
 
   close(): void {
-    this.#source.close();
+    this.#files.close();
   }
 
   #isNamed({ annotations }: Descriptor): boolean {
@@ -129,13 +121,51 @@ export class OciArchive implements ImageStore {
   }
 
   #open(name: string): LocalAccess {
-    const member = this.#members.get(name);
-    if (member === undefined) {
-      throw new SourceError("SOURCE_NOT_FOUND", `${name} is not in the archive ${this.#reference.path}`);
-    }
-    const segments = member.extents.flatMap(({ offset, length, hostOffset }) => [offset, length, hostOffset]);
-    return openLocalAccess({ ...this.#file.spec, size: member.size, segments: Float64Array.from(segments) });
+    const file = this.#files.open(name);
+    if (file !== undefined) return file;
+    const { path, isDirectory } = this.#reference;
+    throw new SourceError(
+      "SOURCE_NOT_FOUND",
+      `${name} is not in the ${isDirectory === true ? "directory" : "archive"} ${path}`,
+    );
   }
+}
+
+function tarFiles(path: string): LayoutFiles {
+  const source = openFile(path);
+  try {
+    const file = localFile(source);
+    const members = readMembers(file);
+    return {
+      open(name) {
+        const member = members.get(name);
+        if (member === undefined) return undefined;
+        const segments = member.extents.flatMap(({ offset, length, hostOffset }) => [offset, length, hostOffset]);
+        return openLocalAccess({ ...file.spec, size: member.size, segments: Float64Array.from(segments) });
+      },
+      close: () => source.close(),
+    };
+  } catch (error) {
+    source.close();
+    throw error;
+  }
+}
+
+/** Names are `index.json` or made of a digest, and every blob is checked against its digest. */
+function directoryFiles(path: string): LayoutFiles {
+  const opened = new Map<string, Source>();
+  return {
+    open(name) {
+      const file = `${path}/${name}`;
+      if (!fs.existsSync(file) || !fs.statSync(file).isFile()) return undefined;
+      const source = opened.get(name) ?? openFile(file);
+      opened.set(name, source);
+      return localFile(source);
+    },
+    close() {
+      for (const source of opened.values()) source.close();
+    },
+  };
 }
 
 function blobName({ algorithm, hex }: ContentDigest): string {

@@ -1,6 +1,6 @@
 /**
- * Parses image references: `docker://host[:port]/repository[:tag][@digest]` and `oci-archive:path[:tag]`. An http(s)
- * URL that the user declared to be a registry is parsed like `docker://`.
+ * Parses image references: `docker://host[:port]/repository[:tag][@digest]`, `oci-archive:file[:tag]` and
+ * `oci:directory[:tag]`. `oras://`, `oci://` and an http(s) URL that the user declared to be a registry are parsed like `docker://`.
  *
  * As in docker and skopeo, the host defaults to Docker Hub, the namespace there to `library`, and the tag to `latest`.
  * The first component is a host if it has a dot or a port, or is `localhost`. A digest takes precedence over a tag.
@@ -30,6 +30,8 @@ export interface RegistryReference {
 export interface ArchiveReference {
   readonly kind: "archive";
   readonly path: string;
+  /** The layout is a directory, not a tar. */
+  readonly isDirectory?: true;
   /** Undefined: the only image. */
   readonly tag: string | undefined;
   readonly name: string;
@@ -50,9 +52,16 @@ const TAG = /^[A-Za-z0-9_][A-Za-z0-9_.-]{0,127}$/;
 
 /** @throws UsageError */
 export function parseImageReference(text: string): ImageReference {
-  const registry = /^(?:docker|https?):\/\/(.*)$/is.exec(text)?.[1];
+  const registry = /^(?:docker|oras|oci|https?):\/\/(.*)$/is.exec(text)?.[1];
   if (registry !== undefined) return { ...parseRegistry(registry), ...(/^http:/i.test(text) && { isPlain: true }) };
   if (/^oci-archive:/i.test(text)) return parseArchive(text.slice("oci-archive:".length));
+  if (/^oci:/i.test(text)) return { ...parseArchive(text.slice("oci:".length)), name: text, isDirectory: true };
+  if (/^docker-archive:/i.test(text)) {
+    throw new UsageError("docker-archive: is not supported", {
+      remedy:
+        "Use oci-archive:FILE for an archive of Docker 25 or later; else skopeo copy docker-archive:FILE oci-archive:NEW.",
+    });
+  }
   throw new UsageError(`Invalid image name ${quoted(withoutAuth(text))}, unknown transport`, {
     remedy: "Use docker://HOST/NAME:TAG or oci-archive:PATH.",
   });

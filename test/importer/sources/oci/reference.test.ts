@@ -67,7 +67,7 @@ describe("parseImageReference", () => {
       "docker://quay.io:port/a",
       "docker://ho st.x/a",
       "oci-archive:",
-      "oci:/secret@a",
+      "dir:/secret@a",
       "ftp://me:secret@host/a",
     ];
     for (const text of bad) {
@@ -77,6 +77,15 @@ describe("parseImageReference", () => {
         text,
       );
     }
-    assert.throws(() => parseImageReference("oci:/a"), /^UsageError: Invalid image name "oci:\/a", unknown transport$/);
+    assert.throws(() => parseImageReference("dir:/a"), /^UsageError: Invalid image name "dir:\/a", unknown transport$/);
+  });
+
+  it("reads oras:// and oci:// like docker://", () => {
+    for (const scheme of ["oras", "oci"])
+      assert.deepEqual(parseImageReference(`${scheme}://host.test/a:b`), parseImageReference("docker://host.test/a:b"));
+  });
+
+  it("names the equivalent of docker-archive:", () => {
+    assert.throws(() => parseImageReference("docker-archive:a.tar"), { code: "USAGE", remedy: /oci-archive:FILE/ });
   });
 });
