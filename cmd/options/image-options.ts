@@ -28,7 +28,10 @@ export function memberOption(): Option {
 }
 
 export function followOption(): Option {
-  return new Option("--follow", "read backing files and VMDK extents from the image's directory");
+  return new Option(
+    "--follow",
+    "read backing files, VMDK extents, an OVF's disk or numbered pieces from the image's directory",
+  );
 }
 
 export function forceShareOption(): Option {

@@ -70,7 +70,7 @@ export class OvaPackage {
   /** True if the descriptor's `href` means the member `name`. */
   refersTo(href: string, name: string): boolean {
     const folder = folderOf(this.#descriptor?.name ?? "");
-    return [href, decoded(href)].some((path) => folder + path.replace(/^(?:\.\/)+/, "") === name);
+    return spellingsOf(href).some((path) => folder + path === name);
   }
 
   /** True if a manifest has been read that applies, or may apply once the descriptor arrives. */
@@ -118,6 +118,11 @@ export function digestDiffers(name: string, algorithm: DigestAlgorithm): FormatE
       remedy: "Download the OVA again; it was modified or corrupted after its export.",
     },
   );
+}
+
+/** The file names that a reference may mean. */
+export function spellingsOf(href: string): readonly string[] {
+  return [href, decoded(href)].map((path) => path.replace(/^(?:\.\/)+/, ""));
 }
 
 function hasFile(disk: OvfDisk): disk is OvfDisk & { readonly href: string } {

@@ -190,7 +190,7 @@ export const TEXT_SIGNATURES: readonly Signature[] = [
   other(
     "an OVF descriptor",
     /^(?=<).*<(?:\w+:)?Envelope\b.*ovf/s,
-    "Use the disk file that it names, or the whole OVA.",
+    "Use --follow to read the local disk file that it names, or use that file or the whole OVA.",
   ),
   other(
     "an XML error response",

@@ -38,7 +38,7 @@ export function adoptSource(source: ImageSource, resources: Resources): PendingS
 export function nameOf(name: string | URL): string {
   const text = String(name);
   // A pasted URL often has surrounding white space; in a path, white space is part of the name.
-  if (/^\s*(?:https?|docker):\/\//i.test(text)) return text.trim();
+  if (/^\s*(?:https?|docker|oras|oci):\/\//i.test(text)) return text.trim();
   if (!/^file:\/\//i.test(text)) return text;
   try {
     return fileURLToPath(text);
@@ -56,14 +56,16 @@ export class Call {
   readonly warnings: Warning[] = [];
   readonly env: Environment;
   readonly #http: HttpOptions;
+  readonly #target: string | undefined;
   readonly #cancel = new AbortController();
 
   /** @throws UsageError, Interrupted */
-  constructor(options: ImageOptions, rules: Rules<CommonOptions>, resources: Resources) {
+  constructor(options: ImageOptions, rules: Rules<CommonOptions>, resources: Resources, target?: string) {
     checkOptions(options, rules);
     throwIfInterrupted(options.signal);
     this.options = options;
     this.resources = resources;
+    this.#target = target;
     // A dependent signal adds no listener to the caller's, which many calls may share.
     this.signal = AbortSignal.any([this.#cancel.signal, ...(options.signal === undefined ? [] : [options.signal])]);
     // oxlint-disable-next-line node/no-process-env -- the documented default of the option
@@ -96,6 +98,20 @@ export class Call {
     const http = { ...this.#http, auth, ...overrides };
     const locks = new SourceLocks(locking);
     const options = { env, http, signal, locks, s3: { region }, registry: { architecture, member, decoding } };
-    return this.resources.use(await orInterrupted(openSource(pending, options, type), signal, (late) => late.close()));
+    const source = await orInterrupted(openSource(pending, options, type), signal, (late) => late.close());
+    this.resources.use(source);
+    return this.options.follow === true ? await this.#withSiblings(source) : source;
+  }
+
+  /** An OVF descriptor or a first piece stands for several files. */
+  async #withSiblings(source: Source): Promise<Source> {
+    const { path, file } = source;
+    if (path?.isWellFormed() !== true || file === undefined) return source;
+    const options = { resources: this.resources, target: this.#target, member: this.options.member };
+    const { openOvfFiles } = await import("../sources/ovf-files.ts");
+    const { joinPieces } = await import("../sources/numbered-pieces.ts");
+    return (
+      (await openOvfFiles(source, path, file, options)) ?? (await joinPieces(source, path, file, options)) ?? source
+    );
   }
 }

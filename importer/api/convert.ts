@@ -5,6 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { performance } from "node:perf_hooks";
 import { alignUp } from "../../formats/bytes.ts";
+import { FormatError } from "../../formats/errors.ts";
 import { asError, UsageError } from "../errors.ts";
 import { parseChecksum, withAlgorithm } from "../io/checksum.ts";
 import type { Progress } from "../phases.ts";
@@ -12,6 +13,7 @@ import type { ImportPlaces } from "../processor/attempts.ts";
 import { ImportAttempts } from "../processor/attempts.ts";
 import type { Report } from "../processor/report.ts";
 import type { RunOptions } from "../processor/run-options.ts";
+import { piecesFrom } from "../sources/piece-names.ts";
 import type { Source } from "../sources/source.ts";
 import { Resources } from "../system/resources.ts";
 import { openTarget } from "../targets/open-target.ts";
@@ -25,6 +27,7 @@ import type { ConvertOptions, ConvertResult, ImageSource } from "./types.ts";
 
 const PROGRESS_INTERVAL_MS = 100;
 const SECTOR = 512;
+const JOIN_PIECES = "If the numbered files beside it are its other pieces, use --follow to join them.";
 const NOT_RAW_SUFFIX = /\.(?:qcow2?|qed|vmdk|vdi|vhdx?|vpc|ova|gz|xz|zst|bz2|lz4|lzma|zip|7z|tar)$/i;
 
 /**
@@ -40,9 +43,9 @@ export async function convert(
   const started = performance.now();
   await using resources = new Resources();
   const pending = adoptSource(source, resources);
-  const call = new Call(options, CONVERT_RULES, resources);
   if (typeof target !== "string" && !(target instanceof URL)) throw new UsageError("the target must be a path");
   const targetName = nameOf(target);
+  const call = new Call(options, CONVERT_RULES, resources, targetName);
   const given = toRunOptions(targetName, options, call);
   const listed =
     options.checksumFile === undefined
@@ -60,7 +63,18 @@ export async function convert(
   }
   const attempts = new ImportAttempts(places, runOptions, call.signal);
   const { onProgress } = options;
-  const report = await (onProgress === undefined ? attempts.run() : runWithProgress(attempts, call, onProgress));
+  const isPiece = options.follow !== true && opened.path !== undefined && piecesFrom(opened.path) !== undefined;
+  if (isPiece)
+    call.warnings.push({ code: "SOURCE_MAY_BE_PIECE", message: `only ${opened.name} was read. ${JOIN_PIECES}` });
+  const running = onProgress === undefined ? attempts.run() : runWithProgress(attempts, call, onProgress);
+  const report = await running.catch((error: unknown) => {
+    if (!isPiece || !(error instanceof FormatError)) throw error;
+    throw new FormatError(error.code, error.message, {
+      remedy: JOIN_PIECES,
+      context: error.context,
+      cause: error.cause,
+    });
+  });
   return {
     source: opened.name,
     wrappers: report.wrappers,

@@ -76,8 +76,8 @@ function toRow(part: Extent, whole: Extent, image: DiskImage): MapRow {
   return { ...base, present, zero: true, data, ...offset };
 }
 
-function inOwnFile(row: MapRow, { spec: { parts } }: RandomAccess): MapRow {
-  return parts === undefined || row.offset === undefined
+function inOwnFile(row: MapRow, { spec: { parts, segments } }: RandomAccess): MapRow {
+  return parts === undefined || segments !== undefined || row.offset === undefined
     ? row
     : { ...row, offset: row.offset - (partAt(parts, row.offset)?.start ?? 0) };
 }

@@ -79,7 +79,7 @@ function headerLocation(bytes: Buffer): HeaderLocation {
 /** Volumes are plain pieces of one file, so nothing tells the first from a truncated archive. */
 function endsBeforeHeader(): FormatError {
   return new FormatError("FORMAT_CORRUPT", "the 7z archive is truncated, or is the first of several volumes", {
-    remedy: "Download it again, or join the volumes: cat FILE.7z.0* > FILE.7z.",
+    remedy: "Download it again. Read local volumes with --follow, or join them: cat FILE.7z.0* > FILE.7z.",
   });
 }
 

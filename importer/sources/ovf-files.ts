@@ -1,0 +1,81 @@
+/**
+ * An OVF descriptor beside its files. They are read as the OVA that they would make, so both forms have the same checks.
+ */
+import fs from "node:fs";
+import path from "node:path";
+import { pipeline } from "node:stream/promises";
+import { pack } from "tar-stream";
+import { classifyHead } from "../../formats/archives/classify-member.ts";
+import { MAX_OVF_LENGTH, tooLong } from "../../formats/archives/ova.ts";
+import { OvaPackage, spellingsOf } from "../../formats/archives/ova-package.ts";
+import { quoted } from "../../formats/archives/shown-names.ts";
+import { asError } from "../errors.ts";
+import { openLocalAccess } from "../io/random-access.ts";
+import type { RandomAccess } from "../io/random-access.ts";
+import { readHead } from "../unwrap/detect-image.ts";
+import { ImageDirectory } from "../unwrap/image-directory.ts";
+import type { FollowOptions, ImageFilePart } from "../unwrap/image-directory.ts";
+import { openReadable } from "./readable.ts";
+import type { Source } from "./source.ts";
+
+const CHUNK_LENGTH = 64 * 1024;
+
+/**
+ * @param descriptor the path of `source`, whose bytes `file` has
+ * @returns undefined unless it is a descriptor
+ * @throws FormatError, SourceError, UsageError
+ */
+export async function openOvfFiles(
+  source: Source,
+  descriptor: string,
+  file: RandomAccess,
+  options: FollowOptions & { readonly member: string | undefined },
+): Promise<Source | undefined> {
+  if (!/\.ovf$/i.test(descriptor) || classifyHead(await readHead(file)).kind !== "document") return undefined;
+  if (file.size > MAX_OVF_LENGTH) throw tooLong(file.size);
+  const bytes = new Uint8Array(file.size);
+  await file.readAt(bytes, 0);
+  const ova = new OvaPackage();
+  const own = path.basename(descriptor);
+  ova.addDescriptor(own, bytes);
+
+  const exists = (name: string): boolean => fs.existsSync(`${path.dirname(descriptor)}/${name}`);
+  const manifests = [".mf", ".MF"].map((suffix) => own.replace(/\.ovf$/i, suffix)).filter(exists);
+  const disk = options.member === undefined ? diskFiles(ova, exists) : [options.member];
+  const directory = new ImageDirectory(descriptor, options);
+  const files = [own, ...manifests.slice(0, 1), ...disk].map((name) => ({
+    name,
+    part: directory.open(name, descriptor),
+  }));
+  for (const { name, part } of files) source.locks?.add(part.fd, quoted(name));
+
+  const archive = pack();
+  const packed = options.resources.use(openReadable(archive as AsyncIterable<Uint8Array>));
+  const packAll = async (): Promise<void> => {
+    for (const { name, part } of files) await pipeline(chunksOf(name, part), archive.entry({ name, size: part.size }));
+    archive.finalize();
+  };
+  packAll().catch((error: unknown) => archive.destroy(asError(error)));
+  const size = files.reduce((sum, { part }) => sum + part.size, 0);
+  return { ...source, size, file: undefined, stream: () => packed.stream() };
+}
+
+/** At least one name, so that opening it reports a missing file. */
+function diskFiles(ova: OvaPackage, exists: (name: string) => boolean): readonly string[] {
+  const { href, chunkSize } = ova.onlyDisk();
+  const nameOf = (stem: string, index: number): string =>
+    chunkSize === undefined ? stem : `${stem}.${String(index).padStart(9, "0")}`;
+  const stem = spellingsOf(href).find((one) => exists(nameOf(one, 0))) ?? href;
+  const names = [nameOf(stem, 0)];
+  if (chunkSize !== undefined) while (exists(nameOf(stem, names.length))) names.push(nameOf(stem, names.length));
+  return names;
+}
+
+function* chunksOf(name: string, { fd, size }: ImageFilePart): Generator<Buffer> {
+  const file = openLocalAccess({ fd, size, name });
+  for (let offset = 0; offset < size; offset += CHUNK_LENGTH) {
+    const chunk = Buffer.allocUnsafe(Math.min(CHUNK_LENGTH, size - offset));
+    file.readAt(chunk, offset);
+    yield chunk;
+  }
+}
