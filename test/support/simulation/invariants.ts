@@ -111,8 +111,11 @@ export class Invariants {
       const isOwn = annotations[ANNOTATIONS.createdForDataVolume] === metadata.uid && !claim.metadata.deletionTimestamp;
       const isWaiting =
         isOwn && annotations[ANNOTATIONS.podPhase] !== "Succeeded" && annotations[ANNOTATIONS.clonePhase] !== "Rebind";
+      const copy = isOwn ? this.#cluster.find(PVC, GOLDEN, `tmp-pvc-${claim.metadata.uid}`) : undefined;
+      const hasCopy = copy !== undefined && !copy.metadata.annotations?.["forged"] && this.#isFinished(copy);
       return (
         isWaiting &&
+        !hasCopy &&
         !metadata.annotations?.["forged"] &&
         annotations[ANNOTATIONS.cloneSource] === `${kind}/${GOLDEN}/${name}`
       );
