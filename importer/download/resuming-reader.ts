@@ -55,6 +55,8 @@ export class ResumingReader implements ByteStream {
   #rangeEndedAt: number | undefined;
   /** What a short range has left of the overlap to compare. */
   #uncompared: Uint8Array | undefined;
+  /** It was compared before the current response began, and the file may have changed in between. */
+  #unconfirmed: Sample | undefined;
   #failures = 0;
 
   /** Sends no request yet. @param end undefined: the end of the file */
@@ -94,6 +96,7 @@ export class ResumingReader implements ByteStream {
         await this.#recover(error);
       }
     }
+    if (this.#isComplete) await this.#confirmSample();
     return 0;
   }
 
@@ -102,6 +105,7 @@ export class ResumingReader implements ByteStream {
     if (this.#isFirstGet && this.#position === 0) return await this.#startOver();
     const { file } = this;
     if (file.representation.ranges === "none") throw noRanges(file.place);
+    await this.#confirmSample();
     const repeated = this.#uncompared ?? this.#overlap?.bytes() ?? new Uint8Array(0);
     const place = file.place.copy();
     const { href } = place.current;
@@ -117,7 +121,10 @@ export class ResumingReader implements ByteStream {
       // A server with one slot would not answer beside this response.
       if (!this.isOptional) this.disconnect();
       await this.#compareSample(place, file.sample);
-      if (!this.isOptional) end = await request();
+      if (!this.isOptional) {
+        end = await request();
+        if (file.representation.validator === undefined) this.#unconfirmed = file.sample;
+      }
     }
     if (isElsewhere) file.place = place;
     this.#uncompared = end > this.#position ? undefined : repeated.subarray(repeated.length - (this.#position - end));
@@ -200,6 +207,11 @@ export class ResumingReader implements ByteStream {
   #confirmsEnd({ status, headers }: Answer): boolean {
     if (status !== 416 || this.file.representation.size !== undefined) return false;
     return (parseContentRange(headers.get("content-range"))?.total ?? this.#rangeEndedAt) === this.#position;
+  }
+
+  async #confirmSample(): Promise<void> {
+    if (this.#unconfirmed !== undefined) await this.#compareSample(this.file.place.copy(), this.#unconfirmed);
+    this.#unconfirmed = undefined;
   }
 
   async #compareSample(place: Place, { offset, bytes }: Sample): Promise<void> {

@@ -24,6 +24,8 @@ import { plainRun } from "../../support/run-options.ts";
 import { memoryFolder, withTemporaryFolder } from "../../support/temporary-folder.ts";
 
 const SEEDS = 60;
+/** The file changes between the comparison of a sample and the response that continues the download. */
+const LATE_CHANGES = [838_483_433, 838_805_498];
 const CLUSTER = 64 * 1024;
 
 /** The versions differ everywhere but in their first MiB, as two releases may. */
@@ -117,7 +119,7 @@ it("an import from a randomly misbehaving server gives a whole version of the di
   withTemporaryFolder(
     async (folder) => {
       const only = process.env["FUZZ_SEED"];
-      const seeds = only === undefined ? Array.from({ length: SEEDS }, (_, seed) => seed) : [Number(only)];
+      const seeds = only === undefined ? [...Array.from({ length: SEEDS }).keys(), ...LATE_CHANGES] : [Number(only)];
       const deadline = Date.now() + 1000 * Number(process.env["FUZZ_SECONDS"] ?? 0);
       let [runs, successes] = [0, 0];
       for (; runs < seeds.length || Date.now() < deadline; runs++)
