@@ -75,9 +75,13 @@ export class Invariants {
     const complaint = (why) => `the controller deletes the finished ${label(object)}, although ${why}`;
     assert.ok(isImport(object), complaint("it is no import of a cron"));
     const { garbageCollect, importsToKeep } = cluster.find("DataImportCron", GOLDEN, "cron").spec;
-    const others = [...this.#finished.values()]
-      .map((one) => one.object)
-      .filter((one) => isImport(one) && one.metadata.uid !== object.metadata.uid);
+    // A PVC that has outlived the deletion of its DataVolume is excused, but still an import.
+    const survivors = cluster
+      .all(PVC, GOLDEN)
+      .filter((one) => !one.metadata.deletionTimestamp && !one.metadata.ownerReferences && this.#isFinished(one));
+    const others = [...[...this.#finished.values()].map((one) => one.object), ...survivors].filter(
+      (one) => isImport(one) && one.metadata.uid !== object.metadata.uid,
+    );
     const names = new Set(others.map(({ metadata }) => metadata.name));
     const isSurplus = garbageCollect !== "Never" && names.size >= Math.max(importsToKeep, 1);
     assert.ok(names.has(name) || isSurplus, complaint("no policy retires it"));
