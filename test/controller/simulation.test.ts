@@ -78,4 +78,15 @@ describe("the controller among backups, KubeVirt and tenants", () => {
       ["forgeTemporaryClaim", 0, 0, 200],
     ]);
   });
+
+  it("does not clone again after a revocation if the PVC is reset as soon as its clone has succeeded", async () => {
+    await simulate({ importsToKeep: 1, garbageCollect: "Outdated", format: "pvc", isPermitted: true }, [
+      ["import", 0, 0, 200],
+      ["cloneFutureDataSource", 0, 3, 200],
+      ["revoke", 0, 0, 200],
+      ["createFutureDataSource", 0, 0, 0],
+      ["import", 0, 0, 20],
+      ["forgeRestart", 0, 0, 200],
+    ]);
+  });
 });

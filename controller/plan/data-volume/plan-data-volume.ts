@@ -32,6 +32,8 @@ const STEPS: readonly ((draft: DataVolumeDraft) => void)[] = [
   planFill,
   planHandover,
   planCloneEnd,
+  // Again, so that the grant has ended before the status says that the clone has.
+  recordGrantUse,
   markRecordedState,
   planStatus,
   removeTemporaryObjects,
