@@ -91,8 +91,12 @@ export class OvaChunks {
   }
 
   #nameOf(index: number): string {
-    return `${this.name}.${String(index).padStart(9, "0")}`;
+    return chunkName(this.name, index);
   }
+}
+
+export function chunkName(file: string, index: number): string {
+  return `${file}.${String(index).padStart(9, "0")}`;
 }
 
 function incomplete(reason: string): FormatError {

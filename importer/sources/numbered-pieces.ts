@@ -1,15 +1,14 @@
 /**
  * A file that was cut into numbered pieces, as one source.
  */
-import path from "node:path";
 import { classifyHead, mayBeDisk } from "../../formats/archives/classify-member.ts";
 import { quoted } from "../../formats/archives/shown-names.ts";
 import { SourceError } from "../errors.ts";
 import { FileStream } from "../io/file-stream.ts";
 import { JoinedFiles } from "../io/joined-files.ts";
-import { openLocalAccess } from "../io/random-access.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { readHead } from "../unwrap/detect-image.ts";
+import { accessTo, nameOf } from "../unwrap/follow.ts";
 import { ImageDirectory } from "../unwrap/image-directory.ts";
 import type { FollowOptions, ImageFilePart } from "../unwrap/image-directory.ts";
 import { piecesFrom } from "./piece-names.ts";
@@ -47,14 +46,8 @@ export async function joinPieces(
 /** Numbered files that each begin a disk of the same kind are separate images. */
 async function areAlike(first: RandomAccess, second: ImageFilePart): Promise<boolean> {
   const one = classifyHead(await readHead(first));
-  const other = classifyHead(
-    await readHead(openLocalAccess({ fd: second.fd, size: second.size, name: nameOf(second) })),
-  );
+  const other = classifyHead(await readHead(accessTo(second)));
   return mayBeDisk(one) && one.kind === other.kind && one.isCertain === other.isCertain;
-}
-
-function nameOf(piece: ImageFilePart): string {
-  return quoted(path.basename(piece.path));
 }
 
 function incomplete(message: string): SourceError {

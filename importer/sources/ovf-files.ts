@@ -7,6 +7,7 @@ import { pipeline } from "node:stream/promises";
 import { pack } from "tar-stream";
 import { classifyHead } from "../../formats/archives/classify-member.ts";
 import { MAX_OVF_LENGTH, tooLong } from "../../formats/archives/ova.ts";
+import { chunkName } from "../../formats/archives/ova-chunks.ts";
 import { OvaPackage, spellingsOf } from "../../formats/archives/ova-package.ts";
 import { quoted } from "../../formats/archives/shown-names.ts";
 import { asError } from "../errors.ts";
@@ -63,8 +64,7 @@ export async function openOvfFiles(
 /** At least one name, so that opening it reports a missing file. */
 function diskFiles(ova: OvaPackage, exists: (name: string) => boolean): readonly string[] {
   const { href, chunkSize } = ova.onlyDisk();
-  const nameOf = (stem: string, index: number): string =>
-    chunkSize === undefined ? stem : `${stem}.${String(index).padStart(9, "0")}`;
+  const nameOf = (stem: string, index: number): string => (chunkSize === undefined ? stem : chunkName(stem, index));
   const stem = spellingsOf(href).find((one) => exists(nameOf(one, 0))) ?? href;
   const names = [nameOf(stem, 0)];
   if (chunkSize !== undefined) while (exists(nameOf(stem, names.length))) names.push(nameOf(stem, names.length));

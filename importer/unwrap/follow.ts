@@ -132,10 +132,10 @@ async function linksOf(file: RandomAccess, format: DiskFormat): Promise<Links | 
   return format.links && (await driveParser(format.links(file.size), file));
 }
 
-function accessTo(part: ImageFilePart): RandomAccess {
+export function accessTo(part: ImageFilePart): RandomAccess {
   return openLocalAccess({ fd: part.fd, name: nameOf(part), size: part.size });
 }
 
-function nameOf(part: ImageFilePart): string {
+export function nameOf(part: ImageFilePart): string {
   return quoted(path.basename(part.path));
 }
