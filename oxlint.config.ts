@@ -17,7 +17,7 @@ const IMPORTER_LAYERS = [
   ["io"],
   ["contract", "unwrap", "http", "targets"],
   ["download"],
-  ["sources", "unpack"],
+  ["sources", "extract"],
   ["engine"],
   ["processor"],
   ["api", "worker"],

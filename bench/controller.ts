@@ -12,7 +12,7 @@ import { consequences } from "../importer/contract/outcome.ts";
 import { requireControlPlane } from "../test/cluster/control-plane.ts";
 import { ANNOTATION_BYTES, annotateMany } from "../test/cluster/many-annotations.ts";
 import { importMany } from "../test/cluster/many-imports.ts";
-import { memoryFolder } from "../test/support/temporary-folder.ts";
+import { memoryFolder } from "../test/support/system/temporary-folder.ts";
 import { annotationGoals, controllerGoals, controllerTable, goalTable } from "./controller-goals.ts";
 import { revision, writeResults } from "./result-file.ts";
 

@@ -5,9 +5,9 @@
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
-import { buildImage } from "../test/support/build-image.ts";
-import type { BuiltLayer } from "../test/support/build-image.ts";
-import { pushImage } from "../test/support/docker-registry.ts";
+import { buildImage } from "../test/support/builders/container-image.ts";
+import type { BuiltLayer } from "../test/support/builders/container-image.ts";
+import { pushImage } from "../test/support/servers/docker-registry.ts";
 
 const TAG = "latest";
 

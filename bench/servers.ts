@@ -7,10 +7,10 @@ import fs from "node:fs";
 import http from "node:http";
 import type { AddressInfo } from "node:net";
 import path from "node:path";
-import { makeAuthority } from "../test/support/certificates.ts";
-import { withDockerRegistry } from "../test/support/docker-registry.ts";
-import { tlsDirectives, withNginx } from "../test/support/nginx.ts";
-import { withTemporaryFolder } from "../test/support/temporary-folder.ts";
+import { makeAuthority } from "../test/support/servers/certificates.ts";
+import { withDockerRegistry } from "../test/support/servers/docker-registry.ts";
+import { tlsDirectives, withNginx } from "../test/support/servers/nginx.ts";
+import { withTemporaryFolder } from "../test/support/system/temporary-folder.ts";
 import type { Place } from "./goals.ts";
 
 /** An object store's time to the first byte. */

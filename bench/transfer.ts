@@ -5,8 +5,8 @@
 import { execFileSync } from "node:child_process";
 import path from "node:path";
 import { describeMachine } from "../cmd/bench/machine.ts";
-import { ROOT } from "../test/support/run-decant.ts";
-import { memoryFolder } from "../test/support/temporary-folder.ts";
+import { ROOT } from "../test/support/process/run-decant.ts";
+import { memoryFolder } from "../test/support/system/temporary-folder.ts";
 import { revision, writeResults } from "./result-file.ts";
 import { benchmarkClone } from "./transfer/clone.ts";
 import { benchmarkUpload } from "./transfer/upload.ts";

@@ -6,10 +6,10 @@ import { existsSync, globSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import * as controller from "../cmd/controller.ts";
-import { ClusterCache } from "../controller/kube/cache.ts";
 import { cdiConfigDefinition } from "../controller/crds/cdi-config.ts";
+import { ClusterCache } from "../controller/kube/cache.ts";
 import { createMetrics } from "../controller/kube/metrics.ts";
-import { runCommand } from "./support/command-io.ts";
+import { runCommand } from "./support/process/command-io.ts";
 
 const ROOT = path.join(import.meta.dirname, "..");
 const page = readFileSync(path.join(ROOT, "docs/controller.md"), "utf8");

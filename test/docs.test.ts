@@ -12,13 +12,13 @@ import { archives } from "../formats/archives/registry.ts";
 import { codecs } from "../formats/codecs/registry.ts";
 import { diskFormats } from "../formats/registry.ts";
 import { CONVERT_RULES } from "../importer/api/check-options.ts";
-import { UsageError } from "../importer/errors.ts";
-import { defaultHttpOptions } from "../importer/http/http-options.ts";
 import { consequences, exitMeanings, workerExit } from "../importer/contract/outcome.ts";
-import { openSource, URL_KINDS } from "../importer/sources/registry.ts";
 import type { ErrorCode } from "../importer/contract/outcome.ts";
 import { settings } from "../importer/contract/settings.ts";
-import { runCommand } from "./support/command-io.ts";
+import { UsageError } from "../importer/errors.ts";
+import { defaultHttpOptions } from "../importer/http/http-options.ts";
+import { openSource, URL_KINDS } from "../importer/sources/registry.ts";
+import { runCommand } from "./support/process/command-io.ts";
 
 const ROOT = path.join(import.meta.dirname, "..");
 const read = (file: string) => readFileSync(path.join(ROOT, file), "utf8");

@@ -15,10 +15,10 @@ import { HEAD_LENGTH, TAIL_LENGTH } from "../formats/disk-format.ts";
 import type { DiskFormat, Extent } from "../formats/disk-format.ts";
 import { raw } from "../formats/raw.ts";
 import { detectFormat, diskFormats } from "../formats/registry.ts";
+import { sampleBytes, samples } from "./support/builders/sample-images.ts";
+import type { Sample } from "./support/builders/sample-images.ts";
+import { allExtents, openImage, readDisk, scanDisk } from "./support/drivers/parse.ts";
 import { golden } from "./support/golden.ts";
-import { sampleBytes, samples } from "./support/images.ts";
-import type { Sample } from "./support/images.ts";
-import { allExtents, openImage, readDisk, scanDisk } from "./support/parse.ts";
 
 /** As `qemu-img map --output=json` writes it, without the depth and what newer versions add. */
 interface MapEntry {

@@ -7,7 +7,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { fixturesOf } from "./runner/prepare.ts";
 import { tierOf } from "./runner/tiers.ts";
-import { goProgramsNamedIn, listedPrograms } from "./support/go-programs.ts";
+import { goProgramsNamedIn, listedPrograms } from "./support/servers/go-programs.ts";
 import { listedTools } from "./support/tools.ts";
 
 const ROOT = path.join(import.meta.dirname, "..");
@@ -21,7 +21,7 @@ const NATIVE: Readonly<Record<string, RegExp>> = {
 /** Which file lists what: the interface that an export is declared as, and the registry it must be in. */
 const REGISTRIES = [
   { kind: "DiskFormat", files: "formats/{*,*/*}.ts", registry: "formats/registry.ts" },
-  { kind: "Codec", files: "formats/codecs/*.ts", registry: "formats/codecs/registry.ts" },
+  { kind: "Codec", files: "formats/codecs/{*,*/*}.ts", registry: "formats/codecs/registry.ts" },
   { kind: "Archive", files: "formats/archives/{*,*/*}.ts", registry: "formats/archives/registry.ts" },
 ] as const;
 
@@ -89,7 +89,7 @@ describe("layout", () => {
   it("every program that the runner builds is used by a test", () => {
     const used = sources("test/**/*.test.ts").flatMap((file) => goProgramsNamedIn(read(file)));
     const unused = listedPrograms().filter((name) => !used.includes(name));
-    assert.deepEqual(unused, [], list("are listed in test/support/go-programs.ts and used nowhere", unused));
+    assert.deepEqual(unused, [], list("are listed in test/support/servers/go-programs.ts and used nowhere", unused));
   });
 });
 

@@ -9,8 +9,8 @@ import net from "node:net";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { NO_CLOUD_METADATA, withNetworkGuard } from "./support/isolation.ts";
-import { withTemporaryFolder } from "./support/temporary-folder.ts";
-import { runWorker, workerPlace } from "./support/worker.ts";
+import { runWorker, workerPlace } from "./support/process/worker.ts";
+import { withTemporaryFolder } from "./support/system/temporary-folder.ts";
 
 const IGNORE = `.on("error", () => {}).on("connect", function () { this.destroy(); })`;
 const SOCKET = `require("net").connect(PORT, "HOST")${IGNORE}`;

@@ -5,9 +5,14 @@ import { execFile, execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { promisify } from "node:util";
-import { withServerProcess } from "../../test/support/server-process.ts";
-import { makeSparseDisk } from "../../test/support/sparse-disk.ts";
-import { CLONE_COMPLETE, assertEnding, loggedNumber, withTransferSite } from "../../test/support/transfer-workers.ts";
+import { makeSparseDisk } from "../../test/support/builders/sparse-disk.ts";
+import {
+  CLONE_COMPLETE,
+  assertEnding,
+  loggedNumber,
+  withTransferSite,
+} from "../../test/support/process/transfer-workers.ts";
+import { withServerProcess } from "../../test/support/servers/server-process.ts";
 import { PeakMemory, race, rounded, secondsOf } from "./figures.ts";
 
 const MIB = 1024 * 1024;

@@ -11,12 +11,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { ANNOTATIONS } from "../../controller/api/names.ts";
 import { PROXY_IDENTITY, workerIdentity } from "../../importer/contract/transfer.ts";
+import { noise } from "../../test/support/builders/noise.ts";
+import { NAME, withUploadCluster } from "../../test/support/cluster/upload-cluster.ts";
+import type { UploadCluster } from "../../test/support/cluster/upload-cluster.ts";
 import { isolatedEnv } from "../../test/support/isolation.ts";
-import { tlsDirectives, withNginx } from "../../test/support/nginx.ts";
-import { noise } from "../../test/support/noise.ts";
-import { UPLOAD_COMPLETE, assertEnding } from "../../test/support/transfer-workers.ts";
-import { NAME, withUploadCluster } from "../../test/support/upload-cluster.ts";
-import type { UploadCluster } from "../../test/support/upload-cluster.ts";
+import { UPLOAD_COMPLETE, assertEnding } from "../../test/support/process/transfer-workers.ts";
+import { tlsDirectives, withNginx } from "../../test/support/servers/nginx.ts";
 import { PeakMemory, race, rounded, secondsOf } from "./figures.ts";
 
 const MIB = 1024 * 1024;

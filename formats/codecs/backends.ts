@@ -2,7 +2,7 @@
  * What the gzip and zstd codecs need from a system or portable decoder.
  */
 import type { InputWindow } from "./input-window.ts";
-import type { ZstdFrame } from "./zstd-frame.ts";
+import type { ZstdFrame } from "./zstd/frame.ts";
 
 /** Decodes raw deflate streams, one after the other. */
 export interface Inflater {

@@ -16,8 +16,8 @@ import { openLibdeflate } from "./system/libdeflate.ts";
 import type { Libdeflate } from "./system/libdeflate.ts";
 import { openLibzstd } from "./system/libzstd.ts";
 import type { ZstdContext } from "./system/libzstd.ts";
-import { checkWindow, FrameWalker, readFrameHeader } from "./zstd-frame.ts";
-import type { ZstdFrame } from "./zstd-frame.ts";
+import { checkWindow, FrameWalker, readFrameHeader } from "./zstd/frame.ts";
+import type { ZstdFrame } from "./zstd/frame.ts";
 
 /** Create one per thread. It holds native contexts until it is closed. */
 export interface BlockDecoder {

@@ -2,13 +2,13 @@
  * The codecs in probe order: strong magic numbers first, and lz4 before zstd because both use the same skippable
  * frames.
  */
-import { bzip2 } from "./bzip2.ts";
+import { bzip2 } from "./bzip2/bzip2.ts";
 import type { Codec } from "./codec.ts";
-import { gzip } from "./gzip.ts";
+import { gzip } from "./gzip/gzip.ts";
 import { lz4 } from "./lz4.ts";
 import { lzma } from "./lzma.ts";
-import { xz } from "./xz.ts";
-import { zstd } from "./zstd.ts";
+import { xz } from "./xz/xz.ts";
+import { zstd } from "./zstd/zstd.ts";
 
 export const codecs: readonly Codec[] = [xz, lz4, zstd, bzip2, gzip, lzma];
 

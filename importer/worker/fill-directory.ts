@@ -3,8 +3,8 @@
  */
 import path from "node:path";
 import fs from "node:fs";
-import { clearFolder } from "../unpack/clear-folder.ts";
 import { toTargetError } from "../errors.ts";
+import { clearFolder } from "../extract/clear-folder.ts";
 
 export const LOST_AND_FOUND = "lost+found";
 

@@ -7,9 +7,9 @@ import type { CorpusSize } from "../../bench/corpus.ts";
 import { DISKS, RECIPES } from "../../bench/recipes.ts";
 import { digestContent } from "../../cmd/bench/content-digest.ts";
 import { openFile } from "../../importer/sources/file.ts";
-import { baseDisk } from "../support/base-disk.ts";
-import { pourSource } from "../support/pour.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
+import { baseDisk } from "../support/builders/base-disk.ts";
+import { pourSource } from "../support/drivers/run-engine.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
 
 const MIB = 2 ** 20;

@@ -6,8 +6,8 @@ import { QUICK } from "../../bench/corpus.ts";
 import { ROWS } from "../../bench/goals.ts";
 import { Results } from "../../bench/result-file.ts";
 import { judge } from "../../bench/verdict.ts";
-import { sampleReport } from "../support/bench-report.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
+import { sampleReport } from "../support/builders/bench-report.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
 const SETTINGS = {
   size: QUICK,

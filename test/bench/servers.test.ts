@@ -6,9 +6,9 @@ import { describe, it } from "node:test";
 import { promisify } from "node:util";
 import { pushDisk } from "../../bench/registry-image.ts";
 import { withServers } from "../../bench/servers.ts";
-import { runDecant } from "../support/run-decant.ts";
-import { isListening } from "../support/server-process.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
+import { runDecant } from "../support/process/run-decant.ts";
+import { isListening } from "../support/servers/server-process.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
 
 const CONTENT = Buffer.from("\0the bytes of an image ".repeat(1000));

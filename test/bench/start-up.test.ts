@@ -3,7 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { measureStartUp } from "../../bench/start-up.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
 describe("measureStartUp", () => {
   it("starts it so often, and once more before", async () => {

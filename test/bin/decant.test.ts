@@ -6,7 +6,7 @@ import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { withFolder } from "../support/loop-device.ts";
+import { withFolder } from "../support/system/loop-device.ts";
 
 const LAUNCHER = path.join(import.meta.dirname, "..", "..", "bin", "decant");
 const SOURCES = ["cmd/decant.ts", "cmd/importer.ts", "controller/plan.ts", "formats/raw.ts", "importer/engine/job.ts"];

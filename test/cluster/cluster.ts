@@ -7,7 +7,7 @@ import { randomUUID } from "node:crypto";
 import fs from "node:fs";
 import net from "node:net";
 import path from "node:path";
-import { decantTarball } from "../support/decant-tarball.ts";
+import { decantTarball } from "../support/process/decant-tarball.ts";
 import { openApi } from "./api.ts";
 import type { Api } from "./api.ts";
 import { importImage } from "./images.ts";

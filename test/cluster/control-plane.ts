@@ -10,7 +10,7 @@ import fs from "node:fs";
 import https from "node:https";
 import os from "node:os";
 import path from "node:path";
-import { freePort } from "../support/server-process.ts";
+import { freePort } from "../support/servers/server-process.ts";
 import { requireTools } from "../support/tools.ts";
 import { startProgram, stopPrograms, untilReady } from "./processes.ts";
 import type { StartedProcess } from "./processes.ts";

@@ -7,7 +7,7 @@ import http2 from "node:http2";
 import net from "node:net";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { startProgram, stopPrograms, untilReady } from "./processes.ts";
 import { clusterProgram } from "./programs.ts";
 

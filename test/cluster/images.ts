@@ -5,9 +5,9 @@ import { execFile } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { promisify } from "node:util";
-import { buildImage, buildLayer, symbolicLink, writeLayout } from "../support/build-image.ts";
-import type { BuiltImage } from "../support/build-image.ts";
-import type { TarEntry } from "../support/build-tar.ts";
+import { buildImage, buildLayer, symbolicLink, writeLayout } from "../support/builders/container-image.ts";
+import type { BuiltImage } from "../support/builders/container-image.ts";
+import type { TarEntry } from "../support/builders/tar.ts";
 import type { NodeFacts } from "./state.ts";
 
 /** Does nothing unless it is told to, so it also holds the namespaces of pods. */

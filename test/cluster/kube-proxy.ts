@@ -1,13 +1,13 @@
 /**
  * One kube-proxy for both nodes, which share the machine's network. Its rules match only the cluster's addresses.
  */
-import type { Api } from "./api.ts";
-import type { ProvisionerOptions } from "./storage.ts";
+import { freePort } from "../support/servers/server-process.ts";
 import { CLUSTER_RANGE } from "./addresses.ts";
-import { freePort } from "../support/server-process.ts";
-import { clusterProgram } from "./programs.ts";
+import type { Api } from "./api.ts";
 import { startProgram } from "./processes.ts";
+import { clusterProgram } from "./programs.ts";
 import type { ClusterState } from "./state.ts";
+import type { ProvisionerOptions } from "./storage.ts";
 import { spawnSync } from "node:child_process";
 
 export async function startKubeProxy(api: Api, { folder, kubeconfig, onStart }: ProvisionerOptions): Promise<void> {

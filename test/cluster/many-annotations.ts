@@ -4,8 +4,8 @@
  */
 import { CACHED_KINDS, addressOf } from "../../controller/api/kinds.ts";
 import { API_VERSION } from "../../controller/api/names.ts";
-import { freePort } from "../support/server-process.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
+import { freePort } from "../support/servers/server-process.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { openApi } from "./api.ts";
 import type { Api } from "./api.ts";
 import { withControlPlane } from "./control-plane.ts";

@@ -7,8 +7,8 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { promisify } from "node:util";
-import { buildOnce, FAST_BUILD, orSkip } from "../support/go-programs.ts";
-import type { Program } from "../support/go-programs.ts";
+import { buildOnce, FAST_BUILD, orSkip } from "../support/servers/go-programs.ts";
+import type { Program } from "../support/servers/go-programs.ts";
 import { findOnPath, TEST_CACHE } from "../support/tools.ts";
 
 const KUBERNETES_VERSION = "1.34.3";

@@ -6,7 +6,7 @@
 import { spawnSync } from "node:child_process";
 import path from "node:path";
 import { testFiles } from "../runner/test-files.ts";
-import { ROOT } from "../support/run-decant.ts";
+import { ROOT } from "../support/process/run-decant.ts";
 import { hasLoopDevices } from "../support/tools.ts";
 import { requireCgroups } from "./cgroups.ts";
 import { startCluster, stopCluster } from "./start-cluster.ts";

@@ -4,17 +4,17 @@
  * bound. So a test sees what the controller costs, and nothing else.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { ApiClient } from "../../controller/kube/api-client.ts";
+import { keyOf } from "../../controller/api/action.ts";
 import type { CachedKind } from "../../controller/api/kinds.ts";
 import type { Claim, KubeObject, Pod } from "../../controller/api/kube.ts";
 import { ANNOTATIONS, LABELS } from "../../controller/api/names.ts";
 import { mountedClaims, POD_ROLES } from "../../controller/api/pods.ts";
+import { ApiClient } from "../../controller/kube/api-client.ts";
 import { ClusterCache } from "../../controller/kube/cache.ts";
 import { connect } from "../../controller/kube/cluster.ts";
-import { keyOf } from "../../controller/api/action.ts";
 import { reflect } from "../../controller/kube/reflector.ts";
-import { provisionedVolume } from "../support/provisioned-volume.ts";
-import { silentLog } from "../support/silent-log.ts";
+import { provisionedVolume } from "../support/cluster/provisioned-volume.ts";
+import { silentLog } from "../support/cluster/silent-log.ts";
 import type { ControlPlane } from "./control-plane.ts";
 import { startProgram } from "./processes.ts";
 import type { StartedProcess } from "./processes.ts";

@@ -7,9 +7,9 @@ import fc from "fast-check";
 import * as compare from "../../cmd/compare.ts";
 import type { DiskPiece } from "../../importer/engine/disk-reader.ts";
 import { firstDifference } from "../../importer/engine/first-difference.ts";
-import { runCommand } from "../support/command-io.ts";
-import { sampleBytes, samples } from "../support/images.ts";
-import { withFolder } from "../support/loop-device.ts";
+import { sampleBytes, samples } from "../support/builders/sample-images.ts";
+import { runCommand } from "../support/process/command-io.ts";
+import { withFolder } from "../support/system/loop-device.ts";
 
 async function compared(
   a: Uint8Array,

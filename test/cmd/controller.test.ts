@@ -7,12 +7,12 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import * as controller from "../../cmd/controller.ts";
 import type { KubeObject } from "../../controller/api/kube.ts";
-import { runCommand } from "../support/command-io.ts";
-import type { FakeApiServer } from "../support/fake-api-server.ts";
-import { storageDataVolume, withFakeCluster } from "../support/fake-cluster.ts";
-import { CSI_CLASS } from "../support/observed-import.ts";
-import { until } from "../support/run-controller.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
+import type { FakeApiServer } from "../support/cluster/fake-api-server.ts";
+import { storageDataVolume, withFakeCluster } from "../support/cluster/fake-cluster.ts";
+import { CSI_CLASS } from "../support/cluster/objects.ts";
+import { until } from "../support/cluster/run-controller.ts";
+import { runCommand } from "../support/process/command-io.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
 const OWN = "mirror.example.org/decant:2";
 const IN_POD = { POD_NAMESPACE: "decant", POD_NAME: "decant-controller-1" };

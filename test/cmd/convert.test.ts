@@ -5,12 +5,12 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import * as convert from "../../cmd/convert.ts";
 import type { ConvertJson } from "../../cmd/convert.ts";
-import { runCommand } from "../support/command-io.ts";
-import type { CommandResult } from "../support/command-io.ts";
-import { convertImage } from "../support/convert-image.ts";
+import { sampleBytes, samples } from "../support/builders/sample-images.ts";
+import { convertImage } from "../support/drivers/convert-image.ts";
 import { golden } from "../support/golden.ts";
-import { sampleBytes, samples } from "../support/images.ts";
-import { withFolder } from "../support/loop-device.ts";
+import { runCommand } from "../support/process/command-io.ts";
+import type { CommandResult } from "../support/process/command-io.ts";
+import { withFolder } from "../support/system/loop-device.ts";
 
 const SAMPLES = [
   "qcow2/dirty.qcow2",

@@ -7,8 +7,8 @@ import { once } from "node:events";
 import { globSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { sampleBytes } from "../support/images.ts";
-import { ROOT, runDecant } from "../support/run-decant.ts";
+import { sampleBytes } from "../support/builders/sample-images.ts";
+import { ROOT, runDecant } from "../support/process/run-decant.ts";
 
 describe("decant", () => {
   it("shows its version, the package's", async () => {

@@ -4,8 +4,8 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import * as doctor from "../../cmd/doctor.ts";
 import { listDecoders } from "../../formats/codecs/system/inventory.ts";
-import { runCommand } from "../support/command-io.ts";
-import { withFolder, withLoopDevice } from "../support/loop-device.ts";
+import { runCommand } from "../support/process/command-io.ts";
+import { withFolder, withLoopDevice } from "../support/system/loop-device.ts";
 import { requireLoopDevices } from "../support/tools.ts";
 
 describe("decant doctor", () => {

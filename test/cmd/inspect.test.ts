@@ -4,11 +4,11 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import * as inspect from "../../cmd/inspect.ts";
 import type { Inspection } from "../../importer/api/types.ts";
-import { runCommand } from "../support/command-io.ts";
+import { sampleBytes, samples } from "../support/builders/sample-images.ts";
 import { golden } from "../support/golden.ts";
-import { sampleBytes, samples } from "../support/images.ts";
-import { withFolder } from "../support/loop-device.ts";
-import { runDecant } from "../support/run-decant.ts";
+import { runCommand } from "../support/process/command-io.ts";
+import { runDecant } from "../support/process/run-decant.ts";
+import { withFolder } from "../support/system/loop-device.ts";
 
 /** What inspect says of every sample, in the manifest's order. */
 async function inspectAll(...options: readonly string[]): Promise<string> {

@@ -5,10 +5,10 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import * as map from "../../cmd/map.ts";
 import type { MapRow } from "../../importer/api/types.ts";
-import { runCommand } from "../support/command-io.ts";
+import { sampleBytes, samples } from "../support/builders/sample-images.ts";
 import { golden } from "../support/golden.ts";
-import { sampleBytes, samples } from "../support/images.ts";
-import { withFolder } from "../support/loop-device.ts";
+import { runCommand } from "../support/process/command-io.ts";
+import { withFolder } from "../support/system/loop-device.ts";
 import { requireTools } from "../support/tools.ts";
 
 async function onSample<T>(name: string, body: (file: string) => Promise<T>): Promise<T> {

@@ -6,10 +6,10 @@ import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { sampleBytes } from "../support/images.ts";
-import { withLoopDevice } from "../support/loop-device.ts";
-import { ROOT } from "../support/run-decant.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
+import { sampleBytes } from "../support/builders/sample-images.ts";
+import { ROOT } from "../support/process/run-decant.ts";
+import { withLoopDevice } from "../support/system/loop-device.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
 
 interface Detected {

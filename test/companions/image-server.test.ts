@@ -8,11 +8,11 @@ import http from "node:http";
 import net from "node:net";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { buildImageServer, withImageServer } from "../support/image-server.ts";
-import type { ImageServer, ImageServerOptions } from "../support/image-server.ts";
-import { sampleBytes, samples } from "../support/images.ts";
-import { runDecant } from "../support/run-decant.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
+import { sampleBytes, samples } from "../support/builders/sample-images.ts";
+import { runDecant } from "../support/process/run-decant.ts";
+import { buildImageServer, withImageServer } from "../support/servers/image-server.ts";
+import type { ImageServer, ImageServerOptions } from "../support/servers/image-server.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireRoot, requireTools } from "../support/tools.ts";
 
 const program = await buildImageServer();

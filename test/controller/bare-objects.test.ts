@@ -10,8 +10,8 @@ import { planDataVolume } from "../../controller/plan/data-volume/plan-data-volu
 import { planProfile } from "../../controller/plan/storage-profile/plan-profile.ts";
 import { clusterFacts, observe } from "../../controller/reconcile/observe.ts";
 import { concernedUnits, unitOfKey } from "../../controller/reconcile/units.ts";
-import { NO_ASIDES } from "../support/observe-among.ts";
-import { NAME, NAMESPACE, settings } from "../support/observed-import.ts";
+import { NAME, NAMESPACE, settings } from "../support/cluster/objects.ts";
+import { NO_ASIDES } from "../support/cluster/observe-objects.ts";
 
 describe("objects that lack what all have", () => {
   const metadata = { namespace: NAMESPACE, name: NAME, uid: "uid", resourceVersion: "1" };

@@ -5,10 +5,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ANNOTATIONS, CONFIG_NAME, GATE_HONOR_WAIT_FOR_FIRST_CONSUMER, primeName } from "../../controller/api/names.ts";
-import type { FakeApiServer, Stored } from "../support/fake-api-server.ts";
-import { storageDataVolume, withFakeCluster } from "../support/fake-cluster.ts";
-import { CSI_CLASS, NAME, NAMESPACE } from "../support/observed-import.ts";
-import { startController, until } from "../support/run-controller.ts";
+import type { FakeApiServer, Stored } from "../support/cluster/fake-api-server.ts";
+import { storageDataVolume, withFakeCluster } from "../support/cluster/fake-cluster.ts";
+import { CSI_CLASS, NAME, NAMESPACE } from "../support/cluster/objects.ts";
+import { startController, until } from "../support/cluster/run-controller.ts";
 
 const ROUNDS = 6;
 

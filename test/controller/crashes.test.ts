@@ -7,9 +7,9 @@ import {
   untilSucceeded,
   withFakeCluster,
   WRITES,
-} from "../support/fake-cluster.ts";
-import { CSI_CLASS, LOCAL_CLASS } from "../support/observed-import.ts";
-import { startController } from "../support/run-controller.ts";
+} from "../support/cluster/fake-cluster.ts";
+import { CSI_CLASS, LOCAL_CLASS } from "../support/cluster/objects.ts";
+import { startController } from "../support/cluster/run-controller.ts";
 
 describe("a controller that is killed between any two calls", () => {
   for (const [path, storageClass, annotations] of [

@@ -6,10 +6,10 @@ import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { KubeObject } from "../../controller/api/kube.ts";
-import type { FakeApiServer, Stored } from "../support/fake-api-server.ts";
-import { IMMEDIATE, isWrite, shownCall, storageDataVolume, withFakeCluster } from "../support/fake-cluster.ts";
-import { CSI_CLASS, LOCAL_CLASS, NAME, NAMESPACE } from "../support/observed-import.ts";
-import { startController, until } from "../support/run-controller.ts";
+import type { FakeApiServer, Stored } from "../support/cluster/fake-api-server.ts";
+import { IMMEDIATE, isWrite, shownCall, storageDataVolume, withFakeCluster } from "../support/cluster/fake-cluster.ts";
+import { CSI_CLASS, LOCAL_CLASS, NAME, NAMESPACE } from "../support/cluster/objects.ts";
+import { startController, until } from "../support/cluster/run-controller.ts";
 
 const CDI_VERSION = "cdi.kubevirt.io/v1beta1";
 const SECRET = "hunter2";

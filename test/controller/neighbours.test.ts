@@ -9,7 +9,7 @@ import { ANNOTATIONS, API_VERSION } from "../../controller/api/names.ts";
 import { controllerOf } from "../../controller/api/ownership.ts";
 import { systemClock } from "../../controller/kube/queue.ts";
 import { decodeSecretData } from "../../controller/pki/certificates.ts";
-import { IMMEDIATE, storageDataVolume, untilSucceeded, withFakeCluster } from "../support/fake-cluster.ts";
+import { IMMEDIATE, storageDataVolume, untilSucceeded, withFakeCluster } from "../support/cluster/fake-cluster.ts";
 import {
   CSI_CLASS,
   NAME,
@@ -20,8 +20,8 @@ import {
   importSource,
   populatedClaim,
   storageClass,
-} from "../support/observed-import.ts";
-import { startController, until } from "../support/run-controller.ts";
+} from "../support/cluster/objects.ts";
+import { startController, until } from "../support/cluster/run-controller.ts";
 
 async function withController(use, options = {}) {
   await withFakeCluster(async ({ server }) => {

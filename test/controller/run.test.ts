@@ -13,10 +13,10 @@ import {
   storageDataVolume,
   untilSucceeded,
   withFakeCluster,
-} from "../support/fake-cluster.ts";
-import { CSI_CLASS, LOCAL_CLASS, NAMESPACE, claim } from "../support/observed-import.ts";
-import { startController, until } from "../support/run-controller.ts";
-import { freePort } from "../support/server-process.ts";
+} from "../support/cluster/fake-cluster.ts";
+import { CSI_CLASS, LOCAL_CLASS, NAMESPACE, claim } from "../support/cluster/objects.ts";
+import { startController, until } from "../support/cluster/run-controller.ts";
+import { freePort } from "../support/servers/server-process.ts";
 
 /** For an import whose worker may have ended before it is seen, events included; writes.test.ts names each. */
 const MAX_WRITES = 21;

@@ -4,16 +4,16 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { FakeApiServer, Stored } from "../support/fake-api-server.ts";
+import type { FakeApiServer, Stored } from "../support/cluster/fake-api-server.ts";
 import {
   assertFilled,
   IMMEDIATE,
   storageDataVolume,
   untilSucceeded,
   withFakeCluster,
-} from "../support/fake-cluster.ts";
-import { CSI_CLASS, LOCAL_CLASS, NAME, NAMESPACE } from "../support/observed-import.ts";
-import { startController, until } from "../support/run-controller.ts";
+} from "../support/cluster/fake-cluster.ts";
+import { CSI_CLASS, LOCAL_CLASS, NAME, NAMESPACE } from "../support/cluster/objects.ts";
+import { startController, until } from "../support/cluster/run-controller.ts";
 
 const GOOD = { exitCode: 0, message: JSON.stringify({ message: "Import Complete" }) };
 const TOO_SMALL = { message: "the image has 2 GiB, the volume 1 GiB", code: "TARGET_TOO_SMALL", terminal: true };

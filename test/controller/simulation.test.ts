@@ -6,9 +6,9 @@
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { ApiError } from "../../controller/kube/api-error.ts";
-import { EVENTS } from "../support/simulation/events.ts";
-import { Invariants } from "../support/simulation/invariants.ts";
-import { goldenCluster, publish } from "../support/simulation/objects.ts";
+import { EVENTS } from "../support/cluster/simulation/events.ts";
+import { Invariants } from "../support/cluster/simulation/invariants.ts";
+import { goldenCluster, publish } from "../support/cluster/simulation/objects.ts";
 
 const SEED = 20_261_226;
 const RUNS = 100;

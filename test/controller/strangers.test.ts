@@ -4,16 +4,16 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ApiClient } from "../../controller/kube/api-client.ts";
 import type { Pod } from "../../controller/api/kube.ts";
+import { ApiClient } from "../../controller/kube/api-client.ts";
 import { ClusterCache } from "../../controller/kube/cache.ts";
 import { execute } from "../../controller/reconcile/executor.ts";
 import type { Execution } from "../../controller/reconcile/executor.ts";
-import { FakeApiServer } from "../support/fake-api-server.ts";
-import type { Stored } from "../support/fake-api-server.ts";
-import { IMMEDIATE, storageDataVolume, untilSucceeded, withFakeCluster } from "../support/fake-cluster.ts";
-import { claim, LOCAL_CLASS, NAME, NAMESPACE, pod } from "../support/observed-import.ts";
-import { startController, until } from "../support/run-controller.ts";
+import { FakeApiServer } from "../support/cluster/fake-api-server.ts";
+import type { Stored } from "../support/cluster/fake-api-server.ts";
+import { IMMEDIATE, storageDataVolume, untilSucceeded, withFakeCluster } from "../support/cluster/fake-cluster.ts";
+import { claim, LOCAL_CLASS, NAME, NAMESPACE, pod } from "../support/cluster/objects.ts";
+import { startController, until } from "../support/cluster/run-controller.ts";
 
 const WORKER = `importer-${NAME}`;
 

@@ -6,10 +6,10 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 import type { KubeObject } from "../../controller/api/kube.ts";
-import type { FakeApiServer, Stored } from "../support/fake-api-server.ts";
-import { isWrite, shownCall, storageDataVolume, withFakeCluster } from "../support/fake-cluster.ts";
-import { CSI_CLASS, LOCAL_CLASS, NAMESPACE } from "../support/observed-import.ts";
-import { startController, until } from "../support/run-controller.ts";
+import type { FakeApiServer, Stored } from "../support/cluster/fake-api-server.ts";
+import { isWrite, shownCall, storageDataVolume, withFakeCluster } from "../support/cluster/fake-cluster.ts";
+import { CSI_CLASS, LOCAL_CLASS, NAMESPACE } from "../support/cluster/objects.ts";
+import { startController, until } from "../support/cluster/run-controller.ts";
 
 const CDI = { apiGroup: "cdi.kubevirt.io", name: "there" };
 const VDDK = { url: "https://vcenter.example.org", uuid: "u", backingFile: "f", thumbprint: "t", secretRef: "s" };

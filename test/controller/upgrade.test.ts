@@ -6,9 +6,9 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { ANNOTATIONS } from "../../controller/api/names.ts";
-import { isWrite, shownCall, withFakeCluster } from "../support/fake-cluster.ts";
-import { NAMESPACE } from "../support/observed-import.ts";
-import { startController, until } from "../support/run-controller.ts";
+import { isWrite, shownCall, withFakeCluster } from "../support/cluster/fake-cluster.ts";
+import { NAMESPACE } from "../support/cluster/objects.ts";
+import { startController, until } from "../support/cluster/run-controller.ts";
 
 const STORED = fs
   .readFileSync(path.join(import.meta.dirname, "stored-by-0.1.0.jsonl"), "utf8")

@@ -4,11 +4,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { KubeObject } from "../../controller/api/kube.ts";
-import type { FakeApiServer, Stored } from "../support/fake-api-server.ts";
-import { IMMEDIATE, storageDataVolume, untilSucceeded, withFakeCluster } from "../support/fake-cluster.ts";
-import { handClock } from "../support/hand-clock.ts";
-import { CSI_CLASS, LOCAL_CLASS, NAME, NAMESPACE } from "../support/observed-import.ts";
-import { startController, until } from "../support/run-controller.ts";
+import type { FakeApiServer, Stored } from "../support/cluster/fake-api-server.ts";
+import { IMMEDIATE, storageDataVolume, untilSucceeded, withFakeCluster } from "../support/cluster/fake-cluster.ts";
+import { CSI_CLASS, LOCAL_CLASS, NAME, NAMESPACE } from "../support/cluster/objects.ts";
+import { startController, until } from "../support/cluster/run-controller.ts";
+import { handClock } from "../support/fakes/manual-clock.ts";
 
 const MESSAGE = 'MountVolume.SetUp failed for volume "cdi-cert-vol" : configmap "ca" not found';
 

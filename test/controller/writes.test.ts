@@ -8,7 +8,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { KubeObject } from "../../controller/api/kube.ts";
-import type { Call, FakeApiServer, Stored } from "../support/fake-api-server.ts";
+import type { Call, FakeApiServer, Stored } from "../support/cluster/fake-api-server.ts";
 import {
   assertFilled,
   IMMEDIATE,
@@ -17,10 +17,10 @@ import {
   storageDataVolume,
   untilSucceeded,
   withFakeCluster,
-} from "../support/fake-cluster.ts";
+} from "../support/cluster/fake-cluster.ts";
+import { CSI_CLASS, LOCAL_CLASS, NAME, NAMESPACE } from "../support/cluster/objects.ts";
+import { startController, until } from "../support/cluster/run-controller.ts";
 import { golden } from "../support/golden.ts";
-import { CSI_CLASS, LOCAL_CLASS, NAME, NAMESPACE } from "../support/observed-import.ts";
-import { startController, until } from "../support/run-controller.ts";
 
 /** For a real import, with events; and from the end of its worker until it has Succeeded, where each is a round trip. */
 const MAX_WRITES = 23;

@@ -11,11 +11,11 @@ import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
 import * as convert from "../../cmd/convert.ts";
 import type { ConvertJson } from "../../cmd/convert.ts";
-import { baseDisk } from "../support/base-disk.ts";
-import { runCommand } from "../support/command-io.ts";
-import { withServer } from "../support/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed, ServerSettings } from "../support/misbehaving-server.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
+import { baseDisk } from "../support/builders/base-disk.ts";
+import { runCommand } from "../support/process/command-io.ts";
+import { withServer } from "../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Misdeed, ServerSettings } from "../support/servers/misbehaving-server.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
 const MIB = 1024 * 1024;
 const disk = baseDisk(3 * MIB);

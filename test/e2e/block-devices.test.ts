@@ -9,9 +9,9 @@ import { closeSync, openSync, readFileSync, writeFileSync, writeSync } from "nod
 import path from "node:path";
 import { before, describe, it } from "node:test";
 import { alignUp } from "../../formats/bytes.ts";
-import { baseDisk, randomBytes } from "../support/base-disk.ts";
-import { withFolder, withLoopDevice, withTmpfs } from "../support/loop-device.ts";
-import { startDecant, traceDecant } from "../support/start-decant.ts";
+import { baseDisk, randomBytes } from "../support/builders/base-disk.ts";
+import { startDecant, traceDecant } from "../support/process/start-decant.ts";
+import { withFolder, withLoopDevice, withTmpfs } from "../support/system/loop-device.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
 
 const MIB = 1024 * 1024;

@@ -5,14 +5,14 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { baseDisk } from "../support/base-disk.ts";
-import { withFakeGcs } from "../support/fake-gcs.ts";
-import { goProgram } from "../support/go-programs.ts";
-import { imageOf } from "../support/qemu-images.ts";
-import { runDecant } from "../support/run-decant.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
+import { baseDisk } from "../support/builders/base-disk.ts";
+import { imageOf } from "../support/builders/qemu-images.ts";
+import { runDecant } from "../support/process/run-decant.ts";
+import { withFakeGcs } from "../support/servers/fake-gcs.ts";
+import { goProgram } from "../support/servers/go-programs.ts";
+import { withVersitygw } from "../support/servers/versitygw.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
-import { withVersitygw } from "../support/versitygw.ts";
 
 const DISK = baseDisk(16 * 1024 * 1024);
 /** Long enough for ranges. */

@@ -7,7 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { before, describe, it } from "node:test";
 import zlib from "node:zlib";
-import { baseDisk } from "../support/base-disk.ts";
+import { baseDisk } from "../support/builders/base-disk.ts";
 import {
   buildArtifact,
   buildImage,
@@ -17,15 +17,15 @@ import {
   file,
   symbolicLink,
   writeLayout,
-} from "../support/build-image.ts";
-import type { BuiltImage, BuiltLayer } from "../support/build-image.ts";
-import { makeAuthority } from "../support/certificates.ts";
-import { HTPASSWD, pushImage, signToken, withDockerRegistry } from "../support/docker-registry.ts";
-import type { DockerRegistry, RegistrySettings } from "../support/docker-registry.ts";
-import { withServer } from "../support/misbehaving-server.ts";
-import { imageOf } from "../support/qemu-images.ts";
-import { runDecant } from "../support/run-decant.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
+} from "../support/builders/container-image.ts";
+import type { BuiltImage, BuiltLayer } from "../support/builders/container-image.ts";
+import { imageOf } from "../support/builders/qemu-images.ts";
+import { runDecant } from "../support/process/run-decant.ts";
+import { makeAuthority } from "../support/servers/certificates.ts";
+import { HTPASSWD, pushImage, signToken, withDockerRegistry } from "../support/servers/docker-registry.ts";
+import type { DockerRegistry, RegistrySettings } from "../support/servers/docker-registry.ts";
+import { withServer } from "../support/servers/misbehaving-server.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
 
 const DISK = baseDisk(8 * 1024 * 1024);

@@ -7,10 +7,10 @@ import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { before, describe, it } from "node:test";
-import { randomBytes } from "../support/base-disk.ts";
-import { withExt4, withFolder, withLoopDevice, withTmpfs } from "../support/loop-device.ts";
-import { imageOf } from "../support/qemu-images.ts";
-import { startDecant } from "../support/start-decant.ts";
+import { randomBytes } from "../support/builders/base-disk.ts";
+import { imageOf } from "../support/builders/qemu-images.ts";
+import { startDecant } from "../support/process/start-decant.ts";
+import { withExt4, withFolder, withLoopDevice, withTmpfs } from "../support/system/loop-device.ts";
 import { requireLoopDevices, requireRoot, requireTools } from "../support/tools.ts";
 
 const MIB = 1024 * 1024;

@@ -7,11 +7,11 @@ import { execFileSync } from "node:child_process";
 import { existsSync, openSync, readdirSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { withFolder } from "../support/loop-device.ts";
-import { traceDecant } from "../support/start-decant.ts";
+import { encryptedQcow2 } from "../support/builders/qcow2.ts";
+import { buildVhdx, METADATA, sealVhdx } from "../support/builders/vhdx.ts";
+import { traceDecant } from "../support/process/start-decant.ts";
+import { withFolder } from "../support/system/loop-device.ts";
 import { requireTools } from "../support/tools.ts";
-import { encryptedQcow2 } from "../support/build-qcow2.ts";
-import { buildVhdx, METADATA, sealVhdx } from "../support/build-vhdx.ts";
 
 const SECRET = "secret-of-the-host.txt";
 

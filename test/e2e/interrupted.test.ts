@@ -7,11 +7,11 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { baseDisk } from "../support/base-disk.ts";
-import { withFolder, withLoopDevice } from "../support/loop-device.ts";
-import { imageOf } from "../support/qemu-images.ts";
-import { startDecant, until } from "../support/start-decant.ts";
-import type { StartedDecant } from "../support/start-decant.ts";
+import { baseDisk } from "../support/builders/base-disk.ts";
+import { imageOf } from "../support/builders/qemu-images.ts";
+import { startDecant, until } from "../support/process/start-decant.ts";
+import type { StartedDecant } from "../support/process/start-decant.ts";
+import { withFolder, withLoopDevice } from "../support/system/loop-device.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
 
 const MIB = 1024 * 1024;

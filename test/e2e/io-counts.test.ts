@@ -9,12 +9,12 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { after, describe, it } from "node:test";
-import { guestImage } from "../support/build-qcow2.ts";
-import { COUNTED_IMAGES, countLines, EMPTY_15_TIB } from "../support/counted-images.ts";
-import type { CountedImage } from "../support/counted-images.ts";
+import { COUNTED_IMAGES, countLines, EMPTY_15_TIB } from "../support/builders/counted-images.ts";
+import type { CountedImage } from "../support/builders/counted-images.ts";
+import { guestImage } from "../support/builders/qcow2.ts";
 import { golden } from "../support/golden.ts";
-import { withFolder } from "../support/loop-device.ts";
-import { traceDecant } from "../support/start-decant.ts";
+import { traceDecant } from "../support/process/start-decant.ts";
+import { withFolder } from "../support/system/loop-device.ts";
 import { requireTools } from "../support/tools.ts";
 
 interface Job extends CountedImage {

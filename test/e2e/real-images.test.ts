@@ -9,11 +9,11 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { fetchRealImages } from "../support/debian-packages.ts";
-import { withFolder } from "../support/loop-device.ts";
-import { runDecant } from "../support/run-decant.ts";
-import type { RunResult } from "../support/run-decant.ts";
-import { startDecant } from "../support/start-decant.ts";
+import { fetchRealImages } from "../support/builders/debian-packages.ts";
+import { runDecant } from "../support/process/run-decant.ts";
+import type { RunResult } from "../support/process/run-decant.ts";
+import { startDecant } from "../support/process/start-decant.ts";
+import { withFolder } from "../support/system/loop-device.ts";
 import { requireTools } from "../support/tools.ts";
 
 const { packages, qemuSource } = fetchRealImages();

@@ -13,10 +13,10 @@ import { convert, inspect } from "../../importer/index.ts";
 import type { ConvertOptions } from "../../importer/index.ts";
 import { withProfileSettings } from "../../importer/sources/s3/aws-profile.ts";
 import { parseS3Object, urlOf } from "../../importer/sources/s3/s3-object.ts";
-import { makeAuthority } from "../support/certificates.ts";
-import { withServer } from "../support/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed } from "../support/misbehaving-server.ts";
-import { withRawServer } from "../support/raw-server.ts";
+import { makeAuthority } from "../support/servers/certificates.ts";
+import { withServer } from "../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Misdeed } from "../support/servers/misbehaving-server.ts";
+import { withRawServer } from "../support/servers/raw-server.ts";
 import { requireTools } from "../support/tools.ts";
 
 const DISK = randomBytes(24 << 20).fill(0, 0, 512);

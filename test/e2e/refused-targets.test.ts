@@ -15,11 +15,11 @@ import {
 import { execFileSync } from "node:child_process";
 import path from "node:path";
 import { before, describe, it } from "node:test";
-import { baseDisk } from "../support/base-disk.ts";
-import { withExt4, withFolder, withLoopDevice } from "../support/loop-device.ts";
-import { imageOf } from "../support/qemu-images.ts";
-import type { RunResult } from "../support/run-decant.ts";
-import { NOBODY, runDecantAs, startDecant, until } from "../support/start-decant.ts";
+import { baseDisk } from "../support/builders/base-disk.ts";
+import { imageOf } from "../support/builders/qemu-images.ts";
+import type { RunResult } from "../support/process/run-decant.ts";
+import { NOBODY, runDecantAs, startDecant, until } from "../support/process/start-decant.ts";
+import { withExt4, withFolder, withLoopDevice } from "../support/system/loop-device.ts";
 import { requireLoopDevices, requireRoot, requireTools } from "../support/tools.ts";
 
 const MIB = 1024 * 1024;

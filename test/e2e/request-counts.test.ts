@@ -10,11 +10,11 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, describe, it } from "node:test";
 import type { ConvertJson } from "../../cmd/convert.ts";
-import { COUNTED_IMAGES, countLines, EMPTY_15_TIB } from "../support/counted-images.ts";
+import { COUNTED_IMAGES, countLines, EMPTY_15_TIB } from "../support/builders/counted-images.ts";
 import { golden } from "../support/golden.ts";
-import { withFolder } from "../support/loop-device.ts";
-import { withNginx } from "../support/nginx.ts";
-import { runDecant } from "../support/run-decant.ts";
+import { runDecant } from "../support/process/run-decant.ts";
+import { withNginx } from "../support/servers/nginx.ts";
+import { withFolder } from "../support/system/loop-device.ts";
 import { requireTools } from "../support/tools.ts";
 
 interface Counts {

@@ -9,11 +9,11 @@ import path from "node:path";
 import { before, describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
 import type { Stages } from "../../importer/api/types.ts";
-import { baseDisk } from "../support/base-disk.ts";
-import { withFolder, withLoopDevice } from "../support/loop-device.ts";
-import { imageOf } from "../support/qemu-images.ts";
-import type { RunResult } from "../support/run-decant.ts";
-import { startDecant } from "../support/start-decant.ts";
+import { baseDisk } from "../support/builders/base-disk.ts";
+import { imageOf } from "../support/builders/qemu-images.ts";
+import type { RunResult } from "../support/process/run-decant.ts";
+import { startDecant } from "../support/process/start-decant.ts";
+import { withFolder, withLoopDevice } from "../support/system/loop-device.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
 
 const MIB = 1024 * 1024;

@@ -7,11 +7,11 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { convert } from "../../importer/index.ts";
-import { sampleBytes } from "../support/images.ts";
+import { sampleBytes } from "../support/builders/sample-images.ts";
 import { NO_CLOUD_METADATA } from "../support/isolation.ts";
-import { withFolder } from "../support/loop-device.ts";
-import { DECANT_ENTRY, ROOT } from "../support/run-decant.ts";
-import { startDecant, until } from "../support/start-decant.ts";
+import { DECANT_ENTRY, ROOT } from "../support/process/run-decant.ts";
+import { startDecant, until } from "../support/process/start-decant.ts";
+import { withFolder } from "../support/system/loop-device.ts";
 
 const disk = sampleBytes("raw/patterned.raw");
 

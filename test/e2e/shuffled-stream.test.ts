@@ -8,8 +8,8 @@ import path from "node:path";
 import { pipeline } from "node:stream/promises";
 import { it } from "node:test";
 import { promisify } from "node:util";
-import { ROOT } from "../support/run-decant.ts";
-import { memoryFolder, withTemporaryFolder } from "../support/temporary-folder.ts";
+import { ROOT } from "../support/process/run-decant.ts";
+import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
 const CLUSTER = 4096;
 const CLUSTERS = 400_000;

@@ -6,10 +6,10 @@ import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { it } from "node:test";
-import { baseDisk } from "../support/base-disk.ts";
-import { compressWith } from "../support/compress.ts";
-import { inTemporaryFolder } from "../support/qemu-images.ts";
-import { ROOT } from "../support/run-decant.ts";
+import { baseDisk } from "../support/builders/base-disk.ts";
+import { compressWith } from "../support/builders/compress.ts";
+import { inTemporaryFolder } from "../support/builders/qemu-images.ts";
+import { ROOT } from "../support/process/run-decant.ts";
 import { requireLibraries, requireTools } from "../support/tools.ts";
 
 const skip = requireTools("xz", "strace") || requireLibraries("liblzma5");

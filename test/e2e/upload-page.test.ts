@@ -5,14 +5,14 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { withPages } from "../support/browser.ts";
-import type { Page } from "../support/browser.ts";
-import { sampleBytes } from "../support/images.ts";
-import { noise } from "../support/noise.ts";
-import { withRelay } from "../support/tcp-relay.ts";
+import { noise } from "../support/builders/noise.ts";
+import { sampleBytes } from "../support/builders/sample-images.ts";
+import { NAME, withUploadCluster } from "../support/cluster/upload-cluster.ts";
+import { withPages } from "../support/process/browser.ts";
+import type { Page } from "../support/process/browser.ts";
+import { assertUploaded, loggedNumber } from "../support/process/transfer-workers.ts";
+import { withRelay } from "../support/servers/tcp-relay.ts";
 import { requireTools } from "../support/tools.ts";
-import { assertUploaded, loggedNumber } from "../support/transfer-workers.ts";
-import { NAME, withUploadCluster } from "../support/upload-cluster.ts";
 
 const MIB = 1024 * 1024;
 

@@ -10,11 +10,11 @@ import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import type { ConvertJson } from "../../cmd/convert.ts";
 import type { Inspection } from "../../importer/api/types.ts";
-import { baseDisk } from "../support/base-disk.ts";
-import { sampleBytes } from "../support/images.ts";
-import { withFolder } from "../support/loop-device.ts";
-import { withServer } from "../support/misbehaving-server.ts";
-import { runDecant } from "../support/run-decant.ts";
+import { baseDisk } from "../support/builders/base-disk.ts";
+import { sampleBytes } from "../support/builders/sample-images.ts";
+import { runDecant } from "../support/process/run-decant.ts";
+import { withServer } from "../support/servers/misbehaving-server.ts";
+import { withFolder } from "../support/system/loop-device.ts";
 
 const disk = baseDisk(8 * 1024 * 1024);
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { readFully } from "../../formats/byte-stream.ts";
-import { failingStream, streamOf } from "../support/streams.ts";
+import { failingStream, streamOf } from "../support/fakes/streams.ts";
 
 const bytes = Buffer.from(Array.from({ length: 1000 }, (_, i) => i % 251));
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { crc32c } from "../../formats/crc32c.ts";
-import { baseDisk } from "../support/base-disk.ts";
-import { slowCrc32c } from "../support/build-vhdx.ts";
+import { baseDisk } from "../support/builders/base-disk.ts";
+import { slowCrc32c } from "../support/builders/vhdx.ts";
 
 describe("crc32c", () => {
   it("gives the check value of the published test vector", () => {

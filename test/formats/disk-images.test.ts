@@ -6,8 +6,8 @@ import { createHash } from "node:crypto";
 import { raw } from "../../formats/raw.ts";
 import { diskFormats } from "../../formats/registry.ts";
 import { describeDiskImage } from "../suites/disk-image.ts";
-import { sampleBytes, samples } from "../support/images.ts";
-import { readDisk } from "../support/parse.ts";
+import { sampleBytes, samples } from "../support/builders/sample-images.ts";
+import { readDisk } from "../support/drivers/parse.ts";
 
 const KIB = 1024;
 

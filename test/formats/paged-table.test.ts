@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Need } from "../../formats/disk-format.ts";
 import { PagedTable } from "../../formats/paged-table.ts";
-import { parse } from "../support/parse.ts";
+import { parse } from "../support/drivers/parse.ts";
 
 const PAGE = 16 * 1024;
 

@@ -4,7 +4,7 @@ import { crc32 } from "node:zlib";
 import { MIB } from "../../formats/bytes.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import { likelySectorSize, readGptHeader, readPartitionTable } from "../../formats/partition-table.ts";
-import { partitionedDisk } from "../support/partitioned-disk.ts";
+import { partitionedDisk } from "../support/builders/partitioned-disk.ts";
 import { requireTools } from "../support/tools.ts";
 
 describe("readPartitionTable", { skip: requireTools("fdisk") }, () => {

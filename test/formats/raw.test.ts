@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { raw } from "../../formats/raw.ts";
 import { FOOTER_LENGTH, vhdChecksum } from "../../formats/vpc/footer.ts";
-import { allExtents, openImage, readDisk, scanDisk } from "../support/parse.ts";
+import { allExtents, openImage, readDisk, scanDisk } from "../support/drivers/parse.ts";
 
 const MIB = 1024 * 1024;
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { HEAD_LENGTH, TAIL_LENGTH } from "../../formats/disk-format.ts";
 import { detectFormat, diskFormats } from "../../formats/registry.ts";
-import { sampleBytes, samples } from "../support/images.ts";
+import { sampleBytes, samples } from "../support/builders/sample-images.ts";
 
 describe("detectFormat", () => {
   for (const { name, format } of samples().filter(({ wrappers }) => wrappers.length === 0)) {

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { FormatError } from "../../formats/errors.ts";
 import { vdi } from "../../formats/vdi.ts";
-import { baseDisk } from "../support/base-disk.ts";
-import { buildVdi } from "../support/build-vdi.ts";
-import { mutations, survive, survivePrefixes } from "../support/hostile.ts";
-import { allExtents, openImage, readDisk, scanDisk } from "../support/parse.ts";
-import { asStream } from "../support/stream-format.ts";
-import { assertSameMap, imageOf, mapOf, rawOf } from "../support/qemu-images.ts";
+import { baseDisk } from "../support/builders/base-disk.ts";
+import { assertSameMap, imageOf, mapOf, rawOf } from "../support/builders/qemu-images.ts";
+import { buildVdi } from "../support/builders/vdi.ts";
+import { mutations, survive, survivePrefixes } from "../support/drivers/damaged-parse.ts";
+import { allExtents, openImage, readDisk, scanDisk } from "../support/drivers/parse.ts";
+import { asStream } from "../support/drivers/stream-format.ts";
 import { requireTools } from "../support/tools.ts";
 
 const skip = requireTools("qemu-img");

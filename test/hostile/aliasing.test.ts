@@ -3,8 +3,8 @@ import fs from "node:fs";
 import { describe, it } from "node:test";
 import { compare, map } from "../../importer/index.ts";
 import { skip, workshop } from "../inputs/workshop.ts";
-import { buildTableBomb } from "../support/build-bombs.ts";
-import { expectRefusal } from "../support/expect-conversion.ts";
+import { buildTableBomb } from "../support/builders/bombs.ts";
+import { expectRefusal } from "../support/drivers/expect-conversion.ts";
 
 const make = workshop(Buffer.alloc(4 << 20, 1));
 

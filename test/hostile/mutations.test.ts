@@ -7,14 +7,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { MIB } from "../../formats/bytes.ts";
-import { damaged, dice } from "../support/damage.ts";
-import { sampleBytes, samples } from "../support/images.ts";
-import { MemoryBound } from "../support/memory-bound.ts";
-import { pour } from "../support/pour.ts";
-import type { Poured, PourOptions } from "../support/pour.ts";
-import { bytesReadBy } from "../support/process-work.ts";
-import { memoryFolder, withTemporaryFolder } from "../support/temporary-folder.ts";
-import { watchdog } from "../support/watchdog.ts";
+import { damaged, dice } from "../support/builders/mutated-images.ts";
+import { sampleBytes, samples } from "../support/builders/sample-images.ts";
+import { pour } from "../support/drivers/run-engine.ts";
+import type { Poured, PourOptions } from "../support/drivers/run-engine.ts";
+import { bytesReadBy } from "../support/system/io-counters.ts";
+import { MemoryBound } from "../support/system/memory-bound.ts";
+import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
+import { watchdog } from "../support/system/watchdog.ts";
 
 const INPUTS = 500;
 const FIRST_SEED = 20_261_130;

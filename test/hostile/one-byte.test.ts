@@ -5,9 +5,9 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { describe, it } from "node:test";
 import { KIB } from "../../formats/bytes.ts";
-import { sampleBytes, samples } from "../support/images.ts";
-import { pour } from "../support/pour.ts";
-import { memoryFolder, withTemporaryFolder } from "../support/temporary-folder.ts";
+import { sampleBytes, samples } from "../support/builders/sample-images.ts";
+import { pour } from "../support/drivers/run-engine.ts";
+import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
 /**
  * So many bytes come one by one, which is all of the small samples and the headers of the large ones; the rest in odd

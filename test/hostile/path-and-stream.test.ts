@@ -9,11 +9,11 @@ import { describe, it } from "node:test";
 import { crc32 } from "node:zlib";
 import { exportedVmdk } from "../inputs/cases.ts";
 import { partitionedDisk, skip, workshop } from "../inputs/workshop.ts";
-import { dice } from "../support/damage.ts";
-import type { Dice } from "../support/damage.ts";
-import { MemoryBound } from "../support/memory-bound.ts";
-import { pour } from "../support/pour.ts";
-import { watchdog } from "../support/watchdog.ts";
+import { dice } from "../support/builders/mutated-images.ts";
+import type { Dice } from "../support/builders/mutated-images.ts";
+import { pour } from "../support/drivers/run-engine.ts";
+import { MemoryBound } from "../support/system/memory-bound.ts";
+import { watchdog } from "../support/system/watchdog.ts";
 
 const DISK = partitionedDisk(1280 << 10, 2000);
 const make = workshop(DISK);

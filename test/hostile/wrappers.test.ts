@@ -12,7 +12,7 @@ import { unwrapStream } from "../../importer/unwrap/unwrap.ts";
 import { signedGzip } from "../inputs/cases.ts";
 import { partitionedDisk, skip, workshop } from "../inputs/workshop.ts";
 import { readAll } from "../suites/codec.ts";
-import { expectRefusal } from "../support/expect-conversion.ts";
+import { expectRefusal } from "../support/drivers/expect-conversion.ts";
 
 const DISK = partitionedDisk(80 << 10, 16);
 const make = workshop(DISK);

@@ -2,8 +2,8 @@
  * Files as publishers ship them, and files that arrive in an image's place.
  */
 import zlib from "node:zlib";
-import { buildOvf } from "../support/build-ova.ts";
-import { noise } from "../support/noise.ts";
+import { noise } from "../support/builders/noise.ts";
+import { buildOvf } from "../support/builders/ova.ts";
 import { partitionedDisk } from "./workshop.ts";
 
 export const DISK = partitionedDisk(2 << 20);

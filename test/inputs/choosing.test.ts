@@ -5,15 +5,22 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { buildArtifact, buildImage, buildIndex, buildLayer, file, ociArchive } from "../support/build-image.ts";
-import type { BuiltImage, BuiltLayer } from "../support/build-image.ts";
-import { buildTar } from "../support/build-tar.ts";
-import type { TarEntry } from "../support/build-tar.ts";
-import { convertFile } from "../support/convert-image.ts";
-import type { ConvertedImage } from "../support/convert-image.ts";
-import { assertDisk, assertRefusal, expectDisk, expectRefusal } from "../support/expect-conversion.ts";
-import { noise } from "../support/noise.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
+import {
+  buildArtifact,
+  buildImage,
+  buildIndex,
+  buildLayer,
+  file,
+  ociArchive,
+} from "../support/builders/container-image.ts";
+import type { BuiltImage, BuiltLayer } from "../support/builders/container-image.ts";
+import { noise } from "../support/builders/noise.ts";
+import { buildTar } from "../support/builders/tar.ts";
+import type { TarEntry } from "../support/builders/tar.ts";
+import { convertFile } from "../support/drivers/convert-image.ts";
+import type { ConvertedImage } from "../support/drivers/convert-image.ts";
+import { assertDisk, assertRefusal, expectDisk, expectRefusal } from "../support/drivers/expect-conversion.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { partitionedDisk, skip, workshop } from "./workshop.ts";
 
 const DISK = partitionedDisk(256 << 10);

@@ -5,11 +5,11 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
-import { buildQcow2 } from "../support/build-qcow2.ts";
-import { buildFooter } from "../support/build-vhd.ts";
-import { convertImage } from "../support/convert-image.ts";
-import { expectDisk, expectRefusal } from "../support/expect-conversion.ts";
-import { noise } from "../support/noise.ts";
+import { noise } from "../support/builders/noise.ts";
+import { buildQcow2 } from "../support/builders/qcow2.ts";
+import { buildFooter } from "../support/builders/vhd.ts";
+import { convertImage } from "../support/drivers/convert-image.ts";
+import { expectDisk, expectRefusal } from "../support/drivers/expect-conversion.ts";
 import { partitionedDisk, skip, workshop } from "./workshop.ts";
 
 const DISK = partitionedDisk(128 << 10);

@@ -5,11 +5,11 @@ import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import * as convert from "../../cmd/convert.ts";
 import { compare } from "../../importer/index.ts";
-import { runCommand } from "../support/command-io.ts";
-import { convertImage } from "../support/convert-image.ts";
-import { expectDisk, expectRefusal, passingOnce } from "../support/expect-conversion.ts";
-import { withServer } from "../support/misbehaving-server.ts";
-import { noise } from "../support/noise.ts";
+import { noise } from "../support/builders/noise.ts";
+import { convertImage } from "../support/drivers/convert-image.ts";
+import { expectDisk, expectRefusal, passingOnce } from "../support/drivers/expect-conversion.ts";
+import { runCommand } from "../support/process/command-io.ts";
+import { withServer } from "../support/servers/misbehaving-server.ts";
 import { DISK, FILES, KINDS, signedGzip, VARIANTS } from "./cases.ts";
 import { partitionedDisk, skip, workshop } from "./workshop.ts";
 

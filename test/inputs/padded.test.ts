@@ -3,11 +3,11 @@
  */
 import fs from "node:fs";
 import { describe, it } from "node:test";
-import { file } from "../support/build-image.ts";
-import { buildOva, buildOvf, manifestOf } from "../support/build-ova.ts";
-import { buildTar } from "../support/build-tar.ts";
-import type { TarEntry } from "../support/build-tar.ts";
-import { expectDisk, expectRefusal } from "../support/expect-conversion.ts";
+import { file } from "../support/builders/container-image.ts";
+import { buildOva, buildOvf, manifestOf } from "../support/builders/ova.ts";
+import { buildTar } from "../support/builders/tar.ts";
+import type { TarEntry } from "../support/builders/tar.ts";
+import { expectDisk, expectRefusal } from "../support/drivers/expect-conversion.ts";
 import { partitionedDisk, skip, workshop } from "./workshop.ts";
 
 const DISK = partitionedDisk(256 << 10);

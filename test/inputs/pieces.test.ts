@@ -6,8 +6,8 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { convert, inspect } from "../../importer/index.ts";
-import { buildImage, buildLayer, file, ociArchive } from "../support/build-image.ts";
-import { buildOvf, manifestOf } from "../support/build-ova.ts";
+import { buildImage, buildLayer, file, ociArchive } from "../support/builders/container-image.ts";
+import { buildOvf, manifestOf } from "../support/builders/ova.ts";
 import { partitionedDisk, skip, workshop } from "./workshop.ts";
 
 const DISK = partitionedDisk(2 << 20, 600_000);

@@ -6,11 +6,11 @@ import fs from "node:fs";
 import http from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, it } from "node:test";
-import { buildTar } from "../support/build-tar.ts";
-import { convertFile, convertImage } from "../support/convert-image.ts";
-import type { ConvertedImage } from "../support/convert-image.ts";
-import { assertDisk, assertRefusal, expectDisk } from "../support/expect-conversion.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
+import { buildTar } from "../support/builders/tar.ts";
+import { convertFile, convertImage } from "../support/drivers/convert-image.ts";
+import type { ConvertedImage } from "../support/drivers/convert-image.ts";
+import { assertDisk, assertRefusal, expectDisk } from "../support/drivers/expect-conversion.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { partitionedDisk, skip, workshop } from "./workshop.ts";
 
 const DISK = partitionedDisk(1 << 20);

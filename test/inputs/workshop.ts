@@ -5,8 +5,8 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { after } from "node:test";
-import { noise } from "../support/noise.ts";
-import { memoryFolder } from "../support/temporary-folder.ts";
+import { noise } from "../support/builders/noise.ts";
+import { memoryFolder } from "../support/system/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
 
 export const skip = requireTools("qemu-img", "bzip2", "xz", "zstd", "lz4", "lzop", "zip", "7zz", "tar");

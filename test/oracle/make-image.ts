@@ -18,9 +18,9 @@ import {
   writeSync,
 } from "node:fs";
 import path from "node:path";
-import { baseDisk, randomBytes } from "../support/base-disk.ts";
-import { BAT, PAYLOAD, writeLog } from "../support/build-vhdx.ts";
-import { memoryFolder } from "../support/temporary-folder.ts";
+import { baseDisk, randomBytes } from "../support/builders/base-disk.ts";
+import { BAT, PAYLOAD, writeLog } from "../support/builders/vhdx.ts";
+import { memoryFolder } from "../support/system/temporary-folder.ts";
 import type { Choice } from "./dimensions.ts";
 
 const KIB = 1024;

@@ -8,11 +8,11 @@ import { buffer } from "node:stream/consumers";
 import { describe, it } from "node:test";
 import { extract, pack } from "tar-stream";
 import type { Header } from "tar-stream";
+import { readAttributes } from "../../formats/archives/tar/attributes.ts";
 import { tar, tarEntries } from "../../formats/archives/tar/tar.ts";
 import type { TarEntry as ReadEntry } from "../../formats/archives/tar/tar.ts";
-import { readAttributes } from "../../formats/archives/tar/attributes.ts";
-import { memberBytes, walkArchive } from "../support/archive.ts";
-import { buildTar, longName, paxEntry } from "../support/build-tar.ts";
+import { buildTar, longName, paxEntry } from "../support/builders/tar.ts";
+import { memberBytes, walkArchive } from "../support/drivers/archive.ts";
 
 const GIB = 1024 ** 3;
 const MODE = 0o750;

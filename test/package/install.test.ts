@@ -8,9 +8,9 @@ import os from "node:os";
 import path from "node:path";
 import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
+import { threadedImage } from "../support/builders/qemu-images.ts";
 import { isolatedEnv } from "../support/isolation.ts";
-import { threadedImage } from "../support/qemu-images.ts";
-import { ROOT } from "../support/run-decant.ts";
+import { ROOT } from "../support/process/run-decant.ts";
 import { requireTools } from "../support/tools.ts";
 import { startNpmRegistry } from "./npm-registry.ts";
 

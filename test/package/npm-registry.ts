@@ -7,7 +7,7 @@ import fs from "node:fs";
 import http from "node:http";
 import type { AddressInfo } from "node:net";
 import path from "node:path";
-import { ROOT } from "../support/run-decant.ts";
+import { ROOT } from "../support/process/run-decant.ts";
 
 interface LockEntry {
   readonly version: string;

@@ -9,7 +9,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { GIB, KIB, MIB, TIB } from "../../formats/bytes.ts";
 import { qcow2 } from "../../formats/qcow2/qcow2.ts";
-import { baseDisk, randomBytes } from "../support/base-disk.ts";
+import { baseDisk, randomBytes } from "../support/builders/base-disk.ts";
 import {
   buildQcow2,
   changedImage,
@@ -18,15 +18,15 @@ import {
   featureNames,
   guestImage,
   qemuImg,
-} from "../support/build-qcow2.ts";
-import { convertFile, convertImage } from "../support/convert-image.ts";
-import { assertRefusal, expectDisk, expectRefusal, passingOnce } from "../support/expect-conversion.ts";
-import { withLoopDevice } from "../support/loop-device.ts";
-import { allExtents, openImage } from "../support/parse.ts";
-import { bytesReadBy } from "../support/process-work.ts";
-import { imageOf, rawOf } from "../support/qemu-images.ts";
-import { runDecant } from "../support/run-decant.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
+} from "../support/builders/qcow2.ts";
+import { imageOf, rawOf } from "../support/builders/qemu-images.ts";
+import { convertFile, convertImage } from "../support/drivers/convert-image.ts";
+import { assertRefusal, expectDisk, expectRefusal, passingOnce } from "../support/drivers/expect-conversion.ts";
+import { allExtents, openImage } from "../support/drivers/parse.ts";
+import { runDecant } from "../support/process/run-decant.ts";
+import { bytesReadBy } from "../support/system/io-counters.ts";
+import { withLoopDevice } from "../support/system/loop-device.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
 
 const skip = requireTools("qemu-img", "qemu-io");

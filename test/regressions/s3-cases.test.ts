@@ -6,12 +6,12 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { baseDisk } from "../support/base-disk.ts";
-import { withServer } from "../support/misbehaving-server.ts";
-import type { MisbehavingServer, SeenRequest } from "../support/misbehaving-server.ts";
-import { runDecant } from "../support/run-decant.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
-import { runWorker, workerPlace } from "../support/worker.ts";
+import { baseDisk } from "../support/builders/base-disk.ts";
+import { runDecant } from "../support/process/run-decant.ts";
+import { runWorker, workerPlace } from "../support/process/worker.ts";
+import { withServer } from "../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, SeenRequest } from "../support/servers/misbehaving-server.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
 const disk = baseDisk(1024 * 1024);
 

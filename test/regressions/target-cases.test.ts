@@ -9,11 +9,11 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
 import { canAlignBuffers } from "../../importer/system/direct-io.ts";
-import { baseDisk } from "../support/base-disk.ts";
-import { withExt4, withFolder, withLoopDevice, withRamfs, withTmpfs } from "../support/loop-device.ts";
-import { imageOf, inTemporaryFolder } from "../support/qemu-images.ts";
-import type { RunResult } from "../support/run-decant.ts";
-import { NOBODY, runDecantAs, startDecant, traceDecant, until } from "../support/start-decant.ts";
+import { baseDisk } from "../support/builders/base-disk.ts";
+import { imageOf, inTemporaryFolder } from "../support/builders/qemu-images.ts";
+import type { RunResult } from "../support/process/run-decant.ts";
+import { NOBODY, runDecantAs, startDecant, traceDecant, until } from "../support/process/start-decant.ts";
+import { withExt4, withFolder, withLoopDevice, withRamfs, withTmpfs } from "../support/system/loop-device.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
 
 const MIB = 1024 * 1024;

@@ -8,15 +8,21 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { GIB, KIB, MIB } from "../../formats/bytes.ts";
-import { baseDisk } from "../support/base-disk.ts";
-import { buildOva } from "../support/build-ova.ts";
-import { base256, paxEntry, tarHeader, buildTar } from "../support/build-tar.ts";
-import { buildDescriptor, buildStreamOptimized } from "../support/build-vmdk.ts";
-import { convertFile, convertImage } from "../support/convert-image.ts";
-import { assertDisk, assertRefusal, expectDisk, expectRefusal, passingOnce } from "../support/expect-conversion.ts";
-import { imageOf, inTemporaryFolder } from "../support/qemu-images.ts";
-import { runDecant } from "../support/run-decant.ts";
-import { memoryFolder, withTemporaryFolder } from "../support/temporary-folder.ts";
+import { baseDisk } from "../support/builders/base-disk.ts";
+import { buildOva } from "../support/builders/ova.ts";
+import { imageOf, inTemporaryFolder } from "../support/builders/qemu-images.ts";
+import { base256, paxEntry, tarHeader, buildTar } from "../support/builders/tar.ts";
+import { buildDescriptor, buildStreamOptimized } from "../support/builders/vmdk.ts";
+import { convertFile, convertImage } from "../support/drivers/convert-image.ts";
+import {
+  assertDisk,
+  assertRefusal,
+  expectDisk,
+  expectRefusal,
+  passingOnce,
+} from "../support/drivers/expect-conversion.ts";
+import { runDecant } from "../support/process/run-decant.ts";
+import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
 
 const skip = requireTools("qemu-img");

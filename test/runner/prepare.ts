@@ -4,10 +4,10 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import path from "node:path";
-import { fetchRealImages } from "../support/debian-packages.ts";
-import { requireImageBase } from "../support/decant-image.ts";
-import { decantTarball } from "../support/decant-tarball.ts";
-import { goProgram, goProgramsNamedIn, goToolchain } from "../support/go-programs.ts";
+import { fetchRealImages } from "../support/builders/debian-packages.ts";
+import { requireImageBase } from "../support/process/decant-image.ts";
+import { decantTarball } from "../support/process/decant-tarball.ts";
+import { goProgram, goProgramsNamedIn, goToolchain } from "../support/servers/go-programs.ts";
 import { findOnPath, missingPackages } from "../support/tools.ts";
 import type { Tier } from "./tiers.ts";
 

@@ -9,7 +9,7 @@ import type { ByteStream } from "../../formats/byte-stream.ts";
 import { DEFAULT_MEMORY_LIMIT } from "../../formats/codecs/codec.ts";
 import type { Codec, DecoderChoice } from "../../formats/codecs/codec.ts";
 import { FormatError } from "../../formats/errors.ts";
-import { randomBytes } from "../support/base-disk.ts";
+import { randomBytes } from "../support/builders/base-disk.ts";
 
 export interface CodecCases {
   readonly codec: Codec;

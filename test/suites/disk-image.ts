@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import type { DiskFormat, DiskImage, Extent, Need } from "../../formats/disk-format.ts";
-import { answer, extentBytes, openImage, parse, scanDisk } from "../support/parse.ts";
+import { answer, extentBytes, openImage, parse, scanDisk } from "../support/drivers/parse.ts";
 
 export interface DiskImageCases {
   /** Of the image, for the test's name. */

@@ -14,10 +14,10 @@ import os from "node:os";
 import path from "node:path";
 import { after, before, describe, it } from "node:test";
 import { measure } from "../../cmd/bench/measure.ts";
-import { withNginx } from "../support/nginx.ts";
-import { ROOT } from "../support/run-decant.ts";
-import { makeSparseDisk } from "../support/sparse-disk.ts";
-import type { SparseDiskSize } from "../support/sparse-disk.ts";
+import { makeSparseDisk } from "../support/builders/sparse-disk.ts";
+import type { SparseDiskSize } from "../support/builders/sparse-disk.ts";
+import { ROOT } from "../support/process/run-decant.ts";
+import { withNginx } from "../support/servers/nginx.ts";
 import { requireTools } from "../support/tools.ts";
 
 const MB = 1e6;

@@ -6,11 +6,11 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { before, describe, it } from "node:test";
-import { requireMemoryCgroups, withMemoryCgroup } from "../support/memory-cgroup.ts";
-import { noise, withNoiseServer } from "../support/noise.ts";
-import { requireSlowDisks, withSlowDisk } from "../support/slow-disk.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
-import { runWorker, startWorker, workerPlace } from "../support/worker.ts";
+import { noise, withNoiseServer } from "../support/builders/noise.ts";
+import { runWorker, startWorker, workerPlace } from "../support/process/worker.ts";
+import { requireMemoryCgroups, withMemoryCgroup } from "../support/system/memory-cgroup.ts";
+import { requireSlowDisks, withSlowDisk } from "../support/system/slow-disk.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
 const MIB = 1024 * 1024;
 

@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { describe, it } from "node:test";
-import { baseDisk } from "../support/base-disk.ts";
-import type { SourceFacts } from "../support/source-facts.ts";
+import { baseDisk } from "../support/builders/base-disk.ts";
+import type { SourceFacts } from "../support/drivers/source-facts.ts";
 
 export interface SourceCases {
   readonly skip?: false | string;

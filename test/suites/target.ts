@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { describe, it } from "node:test";
 import { Worker } from "node:worker_threads";
 import type { Target } from "../../importer/targets/target.ts";
-import type { WriteWork } from "../support/write-worker.ts";
+import type { WriteWork } from "../support/process/write-worker.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -148,7 +148,7 @@ function assertUnbootable(disk: Buffer | undefined): void {
 }
 
 async function runWorker(workerData: WriteWork): Promise<void> {
-  const worker = new Worker(new URL("../support/write-worker.ts", import.meta.url), { workerData });
+  const worker = new Worker(new URL("../support/process/write-worker.ts", import.meta.url), { workerData });
   const [code] = (await once(worker, "exit")) as [number];
   assert.equal(code, 0);
 }

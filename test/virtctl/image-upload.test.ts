@@ -8,10 +8,10 @@ import { requireRunningCluster } from "../cluster/cluster.ts";
 import { assertSucceeds, clusterWithProxy, nodePortUrl, withUploader } from "../cluster/e2e/uploads.ts";
 import type { Outcome, Uploader } from "../cluster/e2e/uploads.ts";
 import { CSI_IMMEDIATE, CSI_WAIT, LOCAL_PATH } from "../cluster/storage.ts";
-import { buildQcow2 } from "../support/build-qcow2.ts";
-import { buildTar } from "../support/build-tar.ts";
-import { sampleBytes } from "../support/images.ts";
-import { noise } from "../support/noise.ts";
+import { noise } from "../support/builders/noise.ts";
+import { buildQcow2 } from "../support/builders/qcow2.ts";
+import { sampleBytes } from "../support/builders/sample-images.ts";
+import { buildTar } from "../support/builders/tar.ts";
 import { findOnPath } from "../support/tools.ts";
 
 const MIB = 1024 * 1024;

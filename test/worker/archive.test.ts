@@ -8,16 +8,16 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
-import { buildTar } from "../support/build-tar.ts";
-import { sampleBytes } from "../support/images.ts";
-import { withServer } from "../support/misbehaving-server.ts";
-import type { Misdeed } from "../support/misbehaving-server.ts";
-import { withProjectFor } from "../support/start-decant.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
+import { sampleBytes } from "../support/builders/sample-images.ts";
+import { buildTar } from "../support/builders/tar.ts";
+import { withProjectFor } from "../support/process/start-decant.ts";
+import { leftIn, runWorker, workerPlace } from "../support/process/worker.ts";
+import type { WorkerPlace, WorkerResult, WorkerStart } from "../support/process/worker.ts";
+import { withServer } from "../support/servers/misbehaving-server.ts";
+import type { Misdeed } from "../support/servers/misbehaving-server.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
+import { treeOf } from "../support/system/tree.ts";
 import { requireRoot, requireTools } from "../support/tools.ts";
-import { treeOf } from "../support/tree.ts";
-import { leftIn, runWorker, workerPlace } from "../support/worker.ts";
-import type { WorkerPlace, WorkerResult, WorkerStart } from "../support/worker.ts";
 
 const COMPLETE = '{"scratchSpaceRequired":false,"preallocationApplied":false,"message":"Import Complete"}';
 const UNTAR =

@@ -8,14 +8,10 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { workerIdentity } from "../../importer/contract/transfer.ts";
 import { partialPath } from "../../importer/targets/partial-file.ts";
-import { openIdle } from "../support/idle-connections.ts";
-import { sampleBytes } from "../support/images.ts";
-import { withLoopDevice } from "../support/loop-device.ts";
-import { noise } from "../support/noise.ts";
-import { makeSparseDisk } from "../support/sparse-disk.ts";
-import { until } from "../support/start-decant.ts";
-import { withRelay } from "../support/tcp-relay.ts";
-import { requireLoopDevices, requireTools } from "../support/tools.ts";
+import { noise } from "../support/builders/noise.ts";
+import { sampleBytes } from "../support/builders/sample-images.ts";
+import { makeSparseDisk } from "../support/builders/sparse-disk.ts";
+import { until } from "../support/process/start-decant.ts";
 import {
   CLONE_COMPLETE,
   TARGET_UID,
@@ -23,11 +19,15 @@ import {
   diskIn,
   loggedNumber,
   withTransferSite,
-} from "../support/transfer-workers.ts";
-import type { TransferSite } from "../support/transfer-workers.ts";
-import { treeOf } from "../support/tree.ts";
-import { leftIn } from "../support/worker.ts";
-import type { WorkerPlace, WorkerResult, WorkerStart } from "../support/worker.ts";
+} from "../support/process/transfer-workers.ts";
+import type { TransferSite } from "../support/process/transfer-workers.ts";
+import { leftIn } from "../support/process/worker.ts";
+import type { WorkerPlace, WorkerResult, WorkerStart } from "../support/process/worker.ts";
+import { openIdle } from "../support/servers/idle-connections.ts";
+import { withRelay } from "../support/servers/tcp-relay.ts";
+import { withLoopDevice } from "../support/system/loop-device.ts";
+import { treeOf } from "../support/system/tree.ts";
+import { requireLoopDevices, requireTools } from "../support/tools.ts";
 
 const MIB = 1024 * 1024;
 

@@ -6,10 +6,10 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { buildImageServer, withImageServer } from "../support/image-server.ts";
-import { sampleBytes } from "../support/images.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
-import { leftIn, runWorker, workerPlace } from "../support/worker.ts";
+import { sampleBytes } from "../support/builders/sample-images.ts";
+import { leftIn, runWorker, workerPlace } from "../support/process/worker.ts";
+import { buildImageServer, withImageServer } from "../support/servers/image-server.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
 const server = await buildImageServer();
 const disk = sampleBytes("raw/patterned.raw");

@@ -4,8 +4,8 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { DISK, FILES, KINDS } from "../inputs/cases.ts";
 import { skip, workshop } from "../inputs/workshop.ts";
-import { withServer } from "../support/misbehaving-server.ts";
-import { leftIn, runWorker, workerPlace } from "../support/worker.ts";
+import { leftIn, runWorker, workerPlace } from "../support/process/worker.ts";
+import { withServer } from "../support/servers/misbehaving-server.ts";
 
 const make = workshop(DISK);
 

@@ -4,12 +4,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { DIGEST_PATTERN } from "../../importer/contract/transfer.ts";
-import { buildImage, buildLayer, file } from "../support/build-image.ts";
-import { withServer } from "../support/misbehaving-server.ts";
-import { withStubRegistry } from "../support/stub-registry.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
-import { runWorker, workerPlace } from "../support/worker.ts";
-import type { WorkerResult } from "../support/worker.ts";
+import { buildImage, buildLayer, file } from "../support/builders/container-image.ts";
+import { runWorker, workerPlace } from "../support/process/worker.ts";
+import type { WorkerResult } from "../support/process/worker.ts";
+import { withServer } from "../support/servers/misbehaving-server.ts";
+import { withStubRegistry } from "../support/servers/stub-registry.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
 const bytes = Buffer.alloc(4096, 1);
 

@@ -7,17 +7,17 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
-import { buildImage, buildIndex, buildLayer, file } from "../support/build-image.ts";
-import type { BuiltImage, BuiltLayer } from "../support/build-image.ts";
-import { buildTar } from "../support/build-tar.ts";
-import { makeAuthority } from "../support/certificates.ts";
-import { HTPASSWD, pushImage, withDockerRegistry } from "../support/docker-registry.ts";
-import { sampleBytes } from "../support/images.ts";
-import { withStubRegistry } from "../support/stub-registry.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
+import { buildImage, buildIndex, buildLayer, file } from "../support/builders/container-image.ts";
+import type { BuiltImage, BuiltLayer } from "../support/builders/container-image.ts";
+import { sampleBytes } from "../support/builders/sample-images.ts";
+import { buildTar } from "../support/builders/tar.ts";
+import { leftIn, runWorker, workerPlace } from "../support/process/worker.ts";
+import type { WorkerPlace, WorkerResult } from "../support/process/worker.ts";
+import { makeAuthority } from "../support/servers/certificates.ts";
+import { HTPASSWD, pushImage, withDockerRegistry } from "../support/servers/docker-registry.ts";
+import { withStubRegistry } from "../support/servers/stub-registry.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
-import { leftIn, runWorker, workerPlace } from "../support/worker.ts";
-import type { WorkerPlace, WorkerResult } from "../support/worker.ts";
 
 const REGISTRY =
   "Unable to process data: Unable to transfer source data to scratch space: Failed to read registry image: ";

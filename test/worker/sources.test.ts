@@ -6,14 +6,14 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { baseDisk } from "../support/base-disk.ts";
-import { buildImage, buildLayer } from "../support/build-image.ts";
-import { sampleBytes } from "../support/images.ts";
-import { withServer } from "../support/misbehaving-server.ts";
-import { withStubRegistry } from "../support/stub-registry.ts";
-import { withTemporaryFolder } from "../support/temporary-folder.ts";
-import { leftIn, runWorker, workerPlace } from "../support/worker.ts";
-import type { WorkerPlace, WorkerResult } from "../support/worker.ts";
+import { baseDisk } from "../support/builders/base-disk.ts";
+import { buildImage, buildLayer } from "../support/builders/container-image.ts";
+import { sampleBytes } from "../support/builders/sample-images.ts";
+import { leftIn, runWorker, workerPlace } from "../support/process/worker.ts";
+import type { WorkerPlace, WorkerResult } from "../support/process/worker.ts";
+import { withServer } from "../support/servers/misbehaving-server.ts";
+import { withStubRegistry } from "../support/servers/stub-registry.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
 const COMPLETE = '{"scratchSpaceRequired":false,"preallocationApplied":false,"message":"Import Complete"}';
 const REGISTRY =

@@ -5,8 +5,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { sampleBytes } from "../support/images.ts";
-import { requireTools } from "../support/tools.ts";
+import { sampleBytes } from "../support/builders/sample-images.ts";
 import {
   CLONE_COMPLETE,
   assertEnding,
@@ -14,7 +13,8 @@ import {
   diskIn,
   send,
   withTransferSite,
-} from "../support/transfer-workers.ts";
+} from "../support/process/transfer-workers.ts";
+import { requireTools } from "../support/tools.ts";
 
 const image = sampleBytes("qcow2/zlib.qcow2");
 

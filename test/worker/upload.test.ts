@@ -7,15 +7,13 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import { workerIdentity } from "../../importer/contract/transfer.ts";
-import { baseDisk } from "../support/base-disk.ts";
-import { buildQcow2, dataFirst } from "../support/build-qcow2.ts";
-import { buildTar } from "../support/build-tar.ts";
-import { EVERY_FORMAT, imageIn } from "../support/every-image.ts";
-import { sampleBytes } from "../support/images.ts";
-import { withLoopDevice } from "../support/loop-device.ts";
-import { noise } from "../support/noise.ts";
-import { until } from "../support/start-decant.ts";
-import { requireLoopDevices, requireTools } from "../support/tools.ts";
+import { EVERY_FORMAT, imageIn } from "../support/builders/all-formats.ts";
+import { baseDisk } from "../support/builders/base-disk.ts";
+import { noise } from "../support/builders/noise.ts";
+import { buildQcow2, dataFirst } from "../support/builders/qcow2.ts";
+import { sampleBytes } from "../support/builders/sample-images.ts";
+import { buildTar } from "../support/builders/tar.ts";
+import { until } from "../support/process/start-decant.ts";
 import {
   TARGET_UID,
   UPLOAD_COMPLETE,
@@ -27,9 +25,11 @@ import {
   send,
   withTransferSite,
   write,
-} from "../support/transfer-workers.ts";
-import type { Reply, UploadWorker } from "../support/transfer-workers.ts";
-import { leftIn } from "../support/worker.ts";
+} from "../support/process/transfer-workers.ts";
+import type { Reply, UploadWorker } from "../support/process/transfer-workers.ts";
+import { leftIn } from "../support/process/worker.ts";
+import { withLoopDevice } from "../support/system/loop-device.ts";
+import { requireLoopDevices, requireTools } from "../support/tools.ts";
 
 const MIB = 1024 * 1024;
 const image = sampleBytes("qcow2/zlib.qcow2");

@@ -4,19 +4,19 @@
  */
 import type { ByteStream } from "../../byte-stream.ts";
 import { MIB } from "../../bytes.ts";
-import { bzip2 } from "../../codecs/bzip2.ts";
+import { bzip2 } from "../../codecs/bzip2/bzip2.ts";
 import type { Codec, DecodeOptions } from "../../codecs/codec.ts";
 import { DecodingStream } from "../../codecs/decoding-stream.ts";
 import { decodeDeflate } from "../../codecs/deflate.ts";
 import { decodeDeflate64 } from "../../codecs/deflate64.ts";
 import { lz4 } from "../../codecs/lz4.ts";
-import { lzma2AsXz } from "../../codecs/lzma2-blocks.ts";
 import { singleStream } from "../../codecs/step-decoder.ts";
 import { openRawLzma } from "../../codecs/system/liblzma-raw.ts";
 import type { LzmaFilter } from "../../codecs/system/liblzma-raw.ts";
 import { openLiblzma } from "../../codecs/system/liblzma.ts";
-import { skipZeroBlocks } from "../../codecs/xz-zero-blocks.ts";
-import { zstd } from "../../codecs/zstd.ts";
+import { lzma2AsXz } from "../../codecs/xz/lzma2-blocks.ts";
+import { skipZeroBlocks } from "../../codecs/xz/zero-blocks.ts";
+import { zstd } from "../../codecs/zstd/zstd.ts";
 import { extractFirst } from "../compressed-archive.ts";
 import type { Folder } from "./header.ts";
 

@@ -5,7 +5,7 @@
  */
 import type { ByteStream } from "../../byte-stream.ts";
 import { hasMagic, u64le, viewOf } from "../../bytes.ts";
-import { bzip2 } from "../../codecs/bzip2.ts";
+import { bzip2 } from "../../codecs/bzip2/bzip2.ts";
 import type { DecodeOptions } from "../../codecs/codec.ts";
 import { DecodingStream } from "../../codecs/decoding-stream.ts";
 import { decodeDeflate } from "../../codecs/deflate.ts";
@@ -13,12 +13,12 @@ import { decodeDeflate64 } from "../../codecs/deflate64.ts";
 import { corruptData } from "../../codecs/errors.ts";
 import { singleStream } from "../../codecs/step-decoder.ts";
 import { openRawLzma } from "../../codecs/system/liblzma-raw.ts";
-import { xz } from "../../codecs/xz.ts";
-import { zstd } from "../../codecs/zstd.ts";
+import { xz } from "../../codecs/xz/xz.ts";
+import { zstd } from "../../codecs/zstd/zstd.ts";
 import { FormatError } from "../../errors.ts";
 import { ArchiveReader } from "../archive-reader.ts";
-import type { CompressedArchive } from "../compressed-archive.ts";
 import { checkEntryCount, extractFirst } from "../compressed-archive.ts";
+import type { CompressedArchive } from "../compressed-archive.ts";
 import { crcChecked } from "../crc-stream.ts";
 import { quoted } from "../shown-names.ts";
 import { isZip } from "./probe.ts";
@@ -32,9 +32,9 @@ import {
   readLocalHeader,
   SINGLE_SEGMENT,
 } from "./records.ts";
-import { crc32 } from "node:zlib";
 import type { ZipMember } from "./records.ts";
 import { StoredData } from "./stored-data.ts";
+import { crc32 } from "node:zlib";
 
 const ZIP64_END = "PK\x06\x06";
 const ZIP64_LOCATOR_LENGTH = 20;

@@ -9,7 +9,7 @@ import { FormatError } from "../../errors.ts";
 import type { Decoder } from "../decoding-stream.ts";
 import { corruptData, memoryLimitExceeded, truncatedOrTrailingData } from "../errors.ts";
 import type { InputWindow } from "../input-window.ts";
-import { XzWalker } from "../xz-walker.ts";
+import { XzWalker } from "../xz/walker.ts";
 import { bindOr, openLibrary } from "./koffi.ts";
 import type { SystemLibrary } from "./koffi.ts";
 import {

@@ -5,9 +5,9 @@
  * including files that were there before.
  */
 import { SourceError } from "../../errors.ts";
+import { clearFolder } from "../../extract/clear-folder.ts";
+import { unpackArchive } from "../../extract/extract-archive.ts";
 import { loadKernel } from "../../system/kernel.ts";
-import { clearFolder } from "../../unpack/clear-folder.ts";
-import { unpackArchive } from "../../unpack/unpack-archive.ts";
 import type { Context, StateOf } from "../state.ts";
 
 export async function unpack(

@@ -2,23 +2,23 @@
  * Writes what send-volume.ts encodes to the worker's volume. The disk keeps its exact size, and is committed last.
  */
 import { readFully } from "../../../formats/byte-stream.ts";
-import type { Worker } from "../run-worker.ts";
-import type { WorkerConfig } from "../../contract/config.ts";
-import { SparseDecoder } from "../../io/sparse-stream.ts";
 import type { ByteStream } from "../../../formats/byte-stream.ts";
-import type { CloneManifest } from "./send-volume.ts";
-import { probeVolume, removeLeftovers, volumeKind } from "../volume.ts";
-import { SourceError, UsageError } from "../../errors.ts";
-import { openWorkerTarget } from "../worker-target.ts";
-import { unpackArchive } from "../../unpack/unpack-archive.ts";
-import { loadKernel } from "../../system/kernel.ts";
-import { fillDirectory } from "../fill-directory.ts";
-import type { Volume } from "../../contract/target-size.ts";
-import { requireRoom } from "../../contract/target-size.ts";
-import type { Target } from "../../targets/target.ts";
-import { ZeroRanges } from "../../engine/zero-ranges.ts";
 import { MIB, alignUp } from "../../../formats/bytes.ts";
+import type { WorkerConfig } from "../../contract/config.ts";
+import { requireRoom } from "../../contract/target-size.ts";
+import type { Volume } from "../../contract/target-size.ts";
+import { ZeroRanges } from "../../engine/zero-ranges.ts";
+import { SourceError, UsageError } from "../../errors.ts";
+import { unpackArchive } from "../../extract/extract-archive.ts";
+import { SparseDecoder } from "../../io/sparse-stream.ts";
+import { loadKernel } from "../../system/kernel.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
+import type { Target } from "../../targets/target.ts";
+import { fillDirectory } from "../fill-directory.ts";
+import type { Worker } from "../run-worker.ts";
+import { probeVolume, removeLeftovers, volumeKind } from "../volume.ts";
+import { openWorkerTarget } from "../worker-target.ts";
+import type { CloneManifest } from "./send-volume.ts";
 
 const MAX_MANIFEST_LENGTH = 4096;
 

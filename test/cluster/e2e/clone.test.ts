@@ -7,7 +7,7 @@ import { describe, it } from "node:test";
 import type { DataSource } from "../../../controller/api/cdi.ts";
 import { ANNOTATIONS, API_VERSION, GROUP } from "../../../controller/api/names.ts";
 import { capacityOf, requestedBytes } from "../../../controller/plan/data-volume/target/claim-size.ts";
-import { buildTar } from "../../support/build-tar.ts";
+import { buildTar } from "../../support/builders/tar.ts";
 import { requireTools } from "../../support/tools.ts";
 import { requireRunningCluster } from "../cluster.ts";
 import { claim, localPathDisk } from "../objects.ts";

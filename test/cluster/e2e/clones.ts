@@ -8,7 +8,7 @@ import type { StorageProfile } from "../../../controller/api/cdi.ts";
 import type { Claim } from "../../../controller/api/kube.ts";
 import { ANNOTATIONS, API_VERSION } from "../../../controller/api/names.ts";
 import { snapshotOf } from "../../../controller/plan/common/snapshots.ts";
-import { sampleBytes } from "../../support/images.ts";
+import { sampleBytes } from "../../support/builders/sample-images.ts";
 import type { Cluster } from "../cluster.ts";
 import { CSI_DRIVER } from "../node.ts";
 import { volumeFile } from "../objects.ts";

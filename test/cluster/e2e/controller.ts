@@ -8,8 +8,8 @@ import path from "node:path";
 import { after, before } from "node:test";
 import type { CdiConfig } from "../../../controller/api/cdi.ts";
 import { GATE_HONOR_WAIT_FOR_FIRST_CONSUMER } from "../../../controller/api/names.ts";
-import { ROOT } from "../../support/run-decant.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { ROOT } from "../../support/process/run-decant.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { openCluster } from "../cluster.ts";
 import type { Cluster } from "../cluster.ts";
 

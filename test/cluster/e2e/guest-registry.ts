@@ -2,11 +2,11 @@
  * A registry of the machine that nodes and pods reach: nodes over plain HTTP, pods over TLS with a certificate that an
  * authority of the test's own vouches for.
  */
-import type { BuiltImage } from "../../support/build-image.ts";
-import { makeAuthority } from "../../support/certificates.ts";
-import { pushImage, withDockerRegistry } from "../../support/docker-registry.ts";
-import { tlsDirectives, withNginx } from "../../support/nginx.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import type { BuiltImage } from "../../support/builders/container-image.ts";
+import { makeAuthority } from "../../support/servers/certificates.ts";
+import { pushImage, withDockerRegistry } from "../../support/servers/docker-registry.ts";
+import { tlsDirectives, withNginx } from "../../support/servers/nginx.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import type { Cluster } from "../cluster.ts";
 
 export interface GuestRegistry {

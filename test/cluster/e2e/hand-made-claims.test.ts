@@ -7,7 +7,7 @@ import { describe, it } from "node:test";
 import type { ImportSource } from "../../../controller/api/cdi.ts";
 import type { StringMap } from "../../../controller/api/kube.ts";
 import { ANNOTATIONS, API_VERSION, GROUP, primeName, VOLUME_IMPORT_SOURCE } from "../../../controller/api/names.ts";
-import { baseDisk } from "../../support/base-disk.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
 import { requireTools } from "../../support/tools.ts";
 import { requireRunningCluster } from "../cluster.ts";
 import { claim } from "../objects.ts";

@@ -7,7 +7,7 @@ import fs from "node:fs";
 import type { DataVolume } from "../../../controller/api/cdi.ts";
 import type { Claim, KubeObject, Pod, Volume } from "../../../controller/api/kube.ts";
 import { ANNOTATIONS, importSourceName, primeName } from "../../../controller/api/names.ts";
-import { baseDisk } from "../../support/base-disk.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
 import type { Cluster } from "../cluster.ts";
 import { volumeFile } from "../objects.ts";
 import type { VolumeObject } from "../objects.ts";

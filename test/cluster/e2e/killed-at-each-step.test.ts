@@ -7,7 +7,7 @@ import fs from "node:fs";
 import { describe, it } from "node:test";
 import type { Claim, KubeObject, Volume } from "../../../controller/api/kube.ts";
 import { ANNOTATIONS, primeName } from "../../../controller/api/names.ts";
-import { baseDisk } from "../../support/base-disk.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
 import { requireTools } from "../../support/tools.ts";
 import { requireRunningCluster } from "../cluster.ts";
 import type { Cluster } from "../cluster.ts";

@@ -9,10 +9,10 @@ import { before } from "node:test";
 import { isMap } from "../../../controller/api/merge-patch.ts";
 import type { CallSubject } from "../../../controller/kube/api-client.ts";
 import { connect } from "../../../controller/kube/cluster.ts";
-import { DECANT_IMAGE } from "../../support/decant-tarball.ts";
-import { settings } from "../../support/observed-import.ts";
-import { startController } from "../../support/run-controller.ts";
-import type { StartedController } from "../../support/run-controller.ts";
+import { settings } from "../../support/cluster/objects.ts";
+import { startController } from "../../support/cluster/run-controller.ts";
+import type { StartedController } from "../../support/cluster/run-controller.ts";
+import { DECANT_IMAGE } from "../../support/process/decant-tarball.ts";
 import type { Cluster } from "../cluster.ts";
 import {
   clusterWithController,

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Pod } from "../../../controller/api/kube.ts";
-import { baseDisk } from "../../support/base-disk.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
 import { requireTools } from "../../support/tools.ts";
 import { requireRunningCluster } from "../cluster.ts";
 import { clusterWithController, withSettings } from "./controller.ts";

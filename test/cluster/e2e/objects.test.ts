@@ -14,8 +14,8 @@ import {
   primeName,
   VOLUME_IMPORT_SOURCE,
 } from "../../../controller/api/names.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { imageOf } from "../../support/qemu-images.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { imageOf } from "../../support/builders/qemu-images.ts";
 import { requireTools } from "../../support/tools.ts";
 import { requireRunningCluster } from "../cluster.ts";
 import { LOCAL_PATH } from "../storage.ts";

@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import { KINDS } from "../../../controller/api/kinds.ts";
 import { applyPatch } from "../../../controller/api/merge-patch.ts";
 import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
-import { backUp, restoredClaim } from "../../support/simulation/other-programs.ts";
+import { backUp, restoredClaim } from "../../support/cluster/simulation/other-programs.ts";
 import { requireTools } from "../../support/tools.ts";
 import { requireRunningCluster } from "../cluster.ts";
 import { takeSnapshot, untilTidy } from "./clones.ts";

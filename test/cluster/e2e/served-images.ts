@@ -1,8 +1,8 @@
 /** A namespace with its DataVolumes, and nginx with a folder of images that worker pods reach. */
 import fs from "node:fs";
 import path from "node:path";
-import { withNginx } from "../../support/nginx.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { withNginx } from "../../support/servers/nginx.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import type { Cluster } from "../cluster.ts";
 import { Imports } from "./imports.ts";
 

@@ -5,7 +5,7 @@ import { randomUUID } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { NO_PROVISIONER } from "../../../controller/api/names.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import type { Cluster } from "../cluster.ts";
 
 export interface StaticVolumes {

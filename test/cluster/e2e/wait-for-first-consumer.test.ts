@@ -5,8 +5,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ANNOTATIONS, GATE_HONOR_WAIT_FOR_FIRST_CONSUMER } from "../../../controller/api/names.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { imageOf } from "../../support/qemu-images.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { imageOf } from "../../support/builders/qemu-images.ts";
 import { requireTools } from "../../support/tools.ts";
 import { requireRunningCluster } from "../cluster.ts";
 import { CSI_WAIT, LOCAL_PATH } from "../storage.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { drawable, escape, rateChart, rates, ratioChart } from "../../../cmd/bench/charts.ts";
-import { sampleReport } from "../../support/bench-report.ts";
+import { sampleReport } from "../../support/builders/bench-report.ts";
 
 const [work] = sampleReport().works;
 const drawn = drawable(work?.entries ?? []);

@@ -3,8 +3,8 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { digestContent } from "../../../cmd/bench/content-digest.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 const MIB = 1024 * 1024;
 const disk = baseDisk(4 * MIB);

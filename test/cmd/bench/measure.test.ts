@@ -4,7 +4,7 @@ import os from "node:os";
 import { describe, it } from "node:test";
 import { childSeconds, LineFailed, measure, peakOf } from "../../../cmd/bench/measure.ts";
 import { Interrupted } from "../../../importer/errors.ts";
-import { until } from "../../support/start-decant.ts";
+import { until } from "../../support/process/start-decant.ts";
 
 describe("measure", () => {
   it("sees the memory and the time of what a line starts, and not the shell's", async () => {

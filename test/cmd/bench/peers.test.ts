@@ -12,12 +12,12 @@ import { measure } from "../../../cmd/bench/measure.ts";
 import { choosePeers, PEER_NAMES } from "../../../cmd/bench/peers.ts";
 import type { Contender, Subject } from "../../../cmd/bench/peers.ts";
 import type { SinkKind } from "../../../cmd/bench/sink.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { buildImage, buildLayer, file } from "../../support/build-image.ts";
-import { pushImage, withDockerRegistry } from "../../support/docker-registry.ts";
-import { withLoopDevice } from "../../support/loop-device.ts";
-import { withNginx } from "../../support/nginx.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { buildImage, buildLayer, file } from "../../support/builders/container-image.ts";
+import { pushImage, withDockerRegistry } from "../../support/servers/docker-registry.ts";
+import { withNginx } from "../../support/servers/nginx.ts";
+import { withLoopDevice } from "../../support/system/loop-device.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireLoopDevices, requireTools } from "../../support/tools.ts";
 
 const MIB = 1024 * 1024;

@@ -6,11 +6,11 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { resultPage } from "../../../cmd/bench/result-page.ts";
-import { HOSTILE_NAME, sampleReport } from "../../support/bench-report.ts";
-import { withPages } from "../../support/browser.ts";
-import type { Page } from "../../support/browser.ts";
-import { readPng } from "../../support/png.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { HOSTILE_NAME, sampleReport } from "../../support/builders/bench-report.ts";
+import { readPng } from "../../support/process/png.ts";
+import { withPages } from "../../support/process/browser.ts";
+import type { Page } from "../../support/process/browser.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const SETTINGS = [

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { resultTable } from "../../../cmd/bench/result-table.ts";
-import { sampleReport } from "../../support/bench-report.ts";
+import { sampleReport } from "../../support/builders/bench-report.ts";
 import { golden } from "../../support/golden.ts";
 
 describe("resultTable", () => {

@@ -10,7 +10,7 @@ import * as doctor from "../../../cmd/doctor.ts";
 import * as inspect from "../../../cmd/inspect.ts";
 import * as map from "../../../cmd/map.ts";
 import { exitMeanings } from "../../../importer/contract/outcome.ts";
-import { runCommand } from "../../support/command-io.ts";
+import { runCommand } from "../../support/process/command-io.ts";
 
 const commands = { compare, controller, convert, doctor, inspect, map };
 

@@ -7,10 +7,10 @@ import { raw } from "../../../formats/raw.ts";
 import { mapRows } from "../../../importer/api/map-rows.ts";
 import type { MapRow } from "../../../importer/api/types.ts";
 import { driveParser } from "../../../importer/io/drive-parser.ts";
+import { sampleBytes } from "../../support/builders/sample-images.ts";
+import { withStored } from "../../support/drivers/job-files.ts";
+import { openImage } from "../../support/drivers/parse.ts";
 import { golden } from "../../support/golden.ts";
-import { sampleBytes } from "../../support/images.ts";
-import { openImage } from "../../support/parse.ts";
-import { withStored } from "../../support/job-places.ts";
 
 const SIGNS: Readonly<Record<string, string>> = { hole: ".", zero: "0", plain: "#", encoded: "c" };
 

@@ -3,8 +3,8 @@ import { spawnSync } from "node:child_process";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { isolatedEnv } from "../../support/isolation.ts";
-import { ROOT } from "../../support/run-decant.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { ROOT } from "../../support/process/run-decant.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 /** Emits two warnings when the command first looks at the missing file. */
 const WARNER = `import fs from "node:fs";

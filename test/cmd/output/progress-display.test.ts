@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import path from "node:path";
 import { describe, it } from "node:test";
+import type { CommandIo } from "../../../cmd/output/command-io.ts";
 import { progressDisplay } from "../../../cmd/output/progress-display.ts";
 import type { ProgressStyle } from "../../../cmd/output/progress-display.ts";
-import type { CommandIo } from "../../../cmd/output/command-io.ts";
 import type { Progress } from "../../../importer/phases.ts";
-import { ROOT } from "../../support/run-decant.ts";
+import { ROOT } from "../../support/process/run-decant.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const MIB = 1024 * 1024;

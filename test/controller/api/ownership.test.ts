@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { controllerOf, controllerReference, isControlledBy } from "../../../controller/api/ownership.ts";
-import { claim, dataVolume, unborn } from "../../support/observed-import.ts";
+import { claim, dataVolume, unborn } from "../../support/cluster/objects.ts";
 
 describe("ownership", () => {
   it("a reference names the owner, its UID and that it is the controller", () => {

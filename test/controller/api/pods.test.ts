@@ -4,7 +4,7 @@ import type { Pod } from "../../../controller/api/kube.ts";
 import { LABELS } from "../../../controller/api/names.ts";
 import { DECANT_COMMAND, POD_ROLES, writtenClaims } from "../../../controller/api/pods.ts";
 import { trim } from "../../../controller/kube/trim.ts";
-import { pod } from "../../support/observed-import.ts";
+import { pod } from "../../support/cluster/objects.ts";
 
 const mount = (readOnly?: boolean) => ({ volumeMounts: [{ name: "disk", mountPath: "/disk", readOnly }] });
 const device = (...command: string[]) => ({ command, volumeDevices: [{ name: "disk", devicePath: "/dev/disk" }] });

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { GROUP } from "../../../controller/api/names.ts";
-import { withFakeCluster } from "../../support/fake-cluster.ts";
-import { startController, until } from "../../support/run-controller.ts";
+import { withFakeCluster } from "../../support/cluster/fake-cluster.ts";
+import { startController, until } from "../../support/cluster/run-controller.ts";
 
 describe("installCrds", () => {
   it("logs a terminating CRD once while it waits", async () => {

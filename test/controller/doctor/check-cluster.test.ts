@@ -5,9 +5,9 @@ import { API_VERSION, GROUP } from "../../../controller/api/names.ts";
 import { checkCluster } from "../../../controller/doctor/check-cluster.ts";
 import { ApiClient } from "../../../controller/kube/api-client.ts";
 import { CDI_LEASE_NAME } from "../../../controller/kube/leader.ts";
-import { WRITES, withFakeCluster } from "../../support/fake-cluster.ts";
-import { CSI_CLASS, LOCAL_CLASS, dataVolume } from "../../support/observed-import.ts";
-import { startController } from "../../support/run-controller.ts";
+import { WRITES, withFakeCluster } from "../../support/cluster/fake-cluster.ts";
+import { CSI_CLASS, LOCAL_CLASS, dataVolume } from "../../support/cluster/objects.ts";
+import { startController } from "../../support/cluster/run-controller.ts";
 
 async function problemsOf(server) {
   const before = server.calls.length;

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import http from "node:http";
 import { after, before, describe, it } from "node:test";
+import { CACHED_KINDS } from "../../../controller/api/kinds.ts";
 import { ApiClient } from "../../../controller/kube/api-client.ts";
 import { ApiError } from "../../../controller/kube/api-error.ts";
-import { CACHED_KINDS } from "../../../controller/api/kinds.ts";
 import type { Connection } from "../../../controller/kube/cluster.ts";
-import { connectionTo, FakeApiServer } from "../../support/fake-api-server.ts";
-import { NAMESPACE } from "../../support/observed-import.ts";
+import { connectionTo, FakeApiServer } from "../../support/cluster/fake-api-server.ts";
+import { NAMESPACE } from "../../support/cluster/objects.ts";
 
 const CLAIM = CACHED_KINDS.PersistentVolumeClaim;
 const claimOf = (name: string) => ({ apiVersion: "v1", kind: CLAIM.kind, metadata: { name, namespace: NAMESPACE } });

@@ -7,8 +7,8 @@ import { ClusterCache } from "../../../controller/kube/cache.ts";
 import { runningState, workerStatus } from "../../../controller/plan/common/pod/running-state.ts";
 import { endingOf, hasScratch } from "../../../controller/plan/data-volume/worker/ending.ts";
 import { progressPageOf } from "../../../controller/reconcile/progress.ts";
-import { NAMESPACE } from "../../support/observed-import.ts";
-import { legacyTarget, planWith } from "../../support/worker-plan.ts";
+import { NAMESPACE } from "../../support/cluster/objects.ts";
+import { legacyTarget, planWith } from "../../support/cluster/worker-plan.ts";
 
 describe("ClusterCache", () => {
   it("keeps the newer version, whichever way and in whatever order they come", () => {

@@ -5,9 +5,9 @@ import { describe, it } from "node:test";
 import { LEASE } from "../../../controller/api/kinds.ts";
 import { ApiClient } from "../../../controller/kube/api-client.ts";
 import { connect } from "../../../controller/kube/cluster.ts";
-import { makeAuthority, makeIntermediateAuthority } from "../../support/certificates.ts";
-import { withServer } from "../../support/misbehaving-server.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { makeAuthority, makeIntermediateAuthority } from "../../support/servers/certificates.ts";
+import { withServer } from "../../support/servers/misbehaving-server.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireTools } from "../../support/tools.ts";
 
 describe("connect", () => {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ApiError } from "../../../controller/kube/api-error.ts";
 import type { KubeObject } from "../../../controller/api/kube.ts";
+import { ApiError } from "../../../controller/kube/api-error.ts";
 import { EventWriter } from "../../../controller/kube/event-writer.ts";
 import type { EventAction } from "../../../controller/kube/event-writer.ts";
-import { dataVolume } from "../../support/observed-import.ts";
-import { silentLog } from "../../support/silent-log.ts";
+import { dataVolume } from "../../support/cluster/objects.ts";
+import { silentLog } from "../../support/cluster/silent-log.ts";
 
 const START = Date.parse("2026-09-01T12:00:00Z");
 

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { ClusterCache } from "../../../controller/kube/cache.ts";
 import { serveHealth } from "../../../controller/kube/health.ts";
 import { createMetrics } from "../../../controller/kube/metrics.ts";
-import { dataVolume } from "../../support/observed-import.ts";
+import { dataVolume } from "../../support/cluster/objects.ts";
 
 describe("the health server", () => {
   it("says whether it lives, is ready, and what it counts", async () => {

@@ -6,12 +6,12 @@ import { describe, it } from "node:test";
 import { LEASE } from "../../../controller/api/kinds.ts";
 import type { KubeObject } from "../../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../../controller/api/names.ts";
-import type { FakeApiServer } from "../../support/fake-api-server.ts";
-import { isWrite, shownCall, withFakeCluster } from "../../support/fake-cluster.ts";
-import { handClock } from "../../support/hand-clock.ts";
-import type { HandClock } from "../../support/hand-clock.ts";
-import { cdiConfig } from "../../support/observed-import.ts";
-import { startController, until } from "../../support/run-controller.ts";
+import type { FakeApiServer } from "../../support/cluster/fake-api-server.ts";
+import { isWrite, shownCall, withFakeCluster } from "../../support/cluster/fake-cluster.ts";
+import { cdiConfig } from "../../support/cluster/objects.ts";
+import { startController, until } from "../../support/cluster/run-controller.ts";
+import { handClock } from "../../support/fakes/manual-clock.ts";
+import type { HandClock } from "../../support/fakes/manual-clock.ts";
 
 /** So little at a time that a call is answered before it counts as silence. */
 const STEP_MS = 200;

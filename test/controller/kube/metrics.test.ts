@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ClusterCache } from "../../../controller/kube/cache.ts";
 import { createMetrics } from "../../../controller/kube/metrics.ts";
-import { dataVolume } from "../../support/observed-import.ts";
+import { dataVolume } from "../../support/cluster/objects.ts";
 
 const MANY = 200;
 const MAX_SERIES = 51;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { WorkQueue, systemClock } from "../../../controller/kube/queue.ts";
 import type { QueueOptions, WorkResult } from "../../../controller/kube/queue.ts";
-import { handClock } from "../../support/hand-clock.ts";
+import { handClock } from "../../support/fakes/manual-clock.ts";
 
 describe("systemClock", () => {
   it("runs an overdue timer without a Node.js warning", async () => {

@@ -7,8 +7,8 @@ import type { WatchEvent } from "../../../controller/kube/api-client.ts";
 import { ApiError } from "../../../controller/kube/api-error.ts";
 import { ClusterCache } from "../../../controller/kube/cache.ts";
 import { reflect } from "../../../controller/kube/reflector.ts";
-import { claim } from "../../support/observed-import.ts";
-import { silentLog } from "../../support/silent-log.ts";
+import { claim } from "../../support/cluster/objects.ts";
+import { silentLog } from "../../support/cluster/silent-log.ts";
 
 const ENOUGH = 5;
 const MANY = 50;

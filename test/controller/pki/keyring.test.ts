@@ -7,8 +7,8 @@ import { expiryOf } from "../../../controller/pki/certificates.ts";
 import { signGrant, verifyGrant } from "../../../controller/pki/clone-grants.ts";
 import { Keyring } from "../../../controller/pki/keyring.ts";
 import { signUploadToken } from "../../../controller/pki/tokens.ts";
-import { isWrite, shownCall, withFakeCluster } from "../../support/fake-cluster.ts";
-import { NAME, NAMESPACE, dataVolume } from "../../support/observed-import.ts";
+import { isWrite, shownCall, withFakeCluster } from "../../support/cluster/fake-cluster.ts";
+import { NAME, NAMESPACE, dataVolume } from "../../support/cluster/objects.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const certificatesIn = (bundle) =>

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Pod } from "../../../controller/api/kube.ts";
 import { LABELS } from "../../../controller/api/names.ts";
-import { Backlog } from "../../../controller/reconcile/backlog.ts";
 import { ClusterCache } from "../../../controller/kube/cache.ts";
-import { NAMESPACE, pod } from "../../support/observed-import.ts";
+import { Backlog } from "../../../controller/reconcile/backlog.ts";
+import { NAMESPACE, pod } from "../../support/cluster/objects.ts";
 
 const START = Date.parse("2026-09-01T12:00:00Z");
 

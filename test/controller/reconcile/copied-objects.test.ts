@@ -6,9 +6,9 @@ import { describe, it } from "node:test";
 import { applyPatch } from "../../../controller/api/merge-patch.ts";
 import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
 import { snapshotOf } from "../../../controller/plan/common/snapshots.ts";
-import { STRATEGY_CLASSES } from "../../support/clone-run.ts";
-import { CSI_CLASS, WAITING_CSI_CLASS, LOCAL_CLASS } from "../../support/observed-import.ts";
-import { ADMIN } from "../../support/simulation/model-api.ts";
+import { STRATEGY_CLASSES } from "../../support/cluster/clone-run.ts";
+import { CSI_CLASS, WAITING_CSI_CLASS, LOCAL_CLASS } from "../../support/cluster/objects.ts";
+import { ADMIN } from "../../support/cluster/simulation/model-api.ts";
 import {
   claimSpec,
   claimIn,
@@ -22,8 +22,8 @@ import {
   TEAM,
   PVC,
   stateOf,
-} from "../../support/simulation/objects.ts";
-import { restoredClaim, copyOf, restoreNamespace } from "../../support/simulation/other-programs.ts";
+} from "../../support/cluster/simulation/objects.ts";
+import { restoredClaim, copyOf, restoreNamespace } from "../../support/cluster/simulation/other-programs.ts";
 
 async function withDisk(from, className = CSI_CLASS) {
   const cluster = await goldenCluster();

@@ -9,10 +9,10 @@ import { EventWriter } from "../../../controller/kube/event-writer.ts";
 import type { Rejection } from "../../../controller/plan/common/rejection.ts";
 import { execute } from "../../../controller/reconcile/executor.ts";
 import type { Execution } from "../../../controller/reconcile/executor.ts";
-import { FakeApiServer } from "../../support/fake-api-server.ts";
-import type { Stored } from "../../support/fake-api-server.ts";
-import { dataVolume, NAME, NAMESPACE } from "../../support/observed-import.ts";
-import { silentLog } from "../../support/silent-log.ts";
+import { FakeApiServer } from "../../support/cluster/fake-api-server.ts";
+import type { Stored } from "../../support/cluster/fake-api-server.ts";
+import { dataVolume, NAME, NAMESPACE } from "../../support/cluster/objects.ts";
+import { silentLog } from "../../support/cluster/silent-log.ts";
 
 const REFUSAL = { status: 403, reason: "Forbidden", message: "exceeded quota" };
 

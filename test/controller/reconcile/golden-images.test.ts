@@ -6,9 +6,9 @@ import { describe, it } from "node:test";
 import { ANNOTATIONS, INSTANCETYPE_LABELS, LABELS } from "../../../controller/api/names.ts";
 import { findCondition } from "../../../controller/plan/common/condition-times.ts";
 import { snapshotOf } from "../../../controller/plan/common/snapshots.ts";
-import { STRATEGY_CLASSES } from "../../support/clone-run.ts";
-import { CSI_CLASS, WAITING_CSI_CLASS } from "../../support/observed-import.ts";
-import { ADMIN } from "../../support/simulation/model-api.ts";
+import { STRATEGY_CLASSES } from "../../support/cluster/clone-run.ts";
+import { CSI_CLASS, WAITING_CSI_CLASS } from "../../support/cluster/objects.ts";
+import { ADMIN } from "../../support/cluster/simulation/model-api.ts";
 import {
   claimSpec,
   claimIn,
@@ -24,8 +24,8 @@ import {
   TEAM,
   PVC,
   publish,
-} from "../../support/simulation/objects.ts";
-import { restoreNamespace, restoreDisk, deleteOrphaning } from "../../support/simulation/other-programs.ts";
+} from "../../support/cluster/simulation/objects.ts";
+import { restoreNamespace, restoreDisk, deleteOrphaning } from "../../support/cluster/simulation/other-programs.ts";
 
 const names = (cluster, kind) =>
   cluster

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { KubeObject } from "../../../controller/api/kube.ts";
-import { observeAmong } from "../../support/observe-among.ts";
-import { populatedClaim, primeOf } from "../../support/observed-import.ts";
-import { workerOf } from "../../support/worker-plan.ts";
+import { populatedClaim, primeOf } from "../../support/cluster/objects.ts";
+import { observeAmong } from "../../support/cluster/observe-objects.ts";
+import { workerOf } from "../../support/cluster/worker-plan.ts";
 
 /** Plans of whole imports in plan/crash.test.ts and on the fake cluster are made from what is observed; this is the rest. */
 describe("observe", () => {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { KubeObject } from "../../../controller/api/kube.ts";
-import { IMMEDIATE, storageDataVolume, untilSucceeded, withFakeCluster } from "../../support/fake-cluster.ts";
-import { CSI_CLASS, NAME } from "../../support/observed-import.ts";
-import { startController } from "../../support/run-controller.ts";
+import { IMMEDIATE, storageDataVolume, untilSucceeded, withFakeCluster } from "../../support/cluster/fake-cluster.ts";
+import { CSI_CLASS, NAME } from "../../support/cluster/objects.ts";
+import { startController } from "../../support/cluster/run-controller.ts";
 
 const NETWORK = { "k8s.v1.cni.cncf.io/networks": "storage-net" };
 const LARGE = { ...NETWORK, "example.org/notes": "x".repeat(200_000) };

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Listed } from "../../../controller/kube/api-client.ts";
 import type { Claim } from "../../../controller/api/kube.ts";
+import type { Listed } from "../../../controller/kube/api-client.ts";
 import { PendingEvents } from "../../../controller/reconcile/pending-events.ts";
-import { claim } from "../../support/observed-import.ts";
-import { silentLog } from "../../support/silent-log.ts";
+import { claim } from "../../support/cluster/objects.ts";
+import { silentLog } from "../../support/cluster/silent-log.ts";
 
 const START = Date.parse("2026-09-01T12:00:00Z");
 

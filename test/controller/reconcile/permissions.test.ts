@@ -6,9 +6,9 @@ import { describe, it } from "node:test";
 import { cloneObjectNames } from "../../../controller/api/clone-objects.ts";
 import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
 import { controllerReference } from "../../../controller/api/ownership.ts";
-import { STRATEGY_CLASSES } from "../../support/clone-run.ts";
-import { CSI_CLASS, LOCAL_CLASS } from "../../support/observed-import.ts";
-import { ADMIN, CONTROLLER } from "../../support/simulation/model-api.ts";
+import { STRATEGY_CLASSES } from "../../support/cluster/clone-run.ts";
+import { CSI_CLASS, LOCAL_CLASS } from "../../support/cluster/objects.ts";
+import { ADMIN, CONTROLLER } from "../../support/cluster/simulation/model-api.ts";
 import {
   TENANT,
   TEAM_ACCOUNT,
@@ -24,8 +24,8 @@ import {
   cloneReference,
   goldenCluster,
   stateOf,
-} from "../../support/simulation/objects.ts";
-import { restoreNamespace } from "../../support/simulation/other-programs.ts";
+} from "../../support/cluster/simulation/objects.ts";
+import { restoreNamespace } from "../../support/cluster/simulation/other-programs.ts";
 
 const BASE = `${GOLDEN} http://images.example.org/base`;
 const UNCHECKED = { [ANNOTATIONS.checkStaticVolume]: "true" };

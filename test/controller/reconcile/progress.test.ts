@@ -4,9 +4,9 @@ import type { ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import { describe, it } from "node:test";
 import { askProgress, Progress, progressIn, progressPageOf } from "../../../controller/reconcile/progress.ts";
-import { makeAuthority } from "../../support/certificates.ts";
-import { pod } from "../../support/observed-import.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { pod } from "../../support/cluster/objects.ts";
+import { makeAuthority } from "../../support/servers/certificates.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 const LINE = 'kubevirt_cdi_import_progress_total{ownerUID="uid"}';
 

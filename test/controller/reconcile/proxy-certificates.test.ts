@@ -3,13 +3,13 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ApiError } from "../../../controller/kube/api-error.ts";
 import type { KubeObject } from "../../../controller/api/kube.ts";
+import { ApiError } from "../../../controller/kube/api-error.ts";
 import { ProxyCertificates } from "../../../controller/reconcile/proxy-certificates.ts";
-import { isWrite, storageDataVolume, untilSucceeded, withFakeCluster } from "../../support/fake-cluster.ts";
-import { cdiConfig, CSI_CLASS } from "../../support/observed-import.ts";
-import { startController } from "../../support/run-controller.ts";
-import { silentLog } from "../../support/silent-log.ts";
+import { isWrite, storageDataVolume, untilSucceeded, withFakeCluster } from "../../support/cluster/fake-cluster.ts";
+import { cdiConfig, CSI_CLASS } from "../../support/cluster/objects.ts";
+import { startController } from "../../support/cluster/run-controller.ts";
+import { silentLog } from "../../support/cluster/silent-log.ts";
 
 const configNaming = (trustedCAProxy: string) => cdiConfig({}, { importProxy: { trustedCAProxy } });
 const NOT_FOUND = new ApiError(404, "NotFound", "not found");

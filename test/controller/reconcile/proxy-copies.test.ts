@@ -4,18 +4,18 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ApiClient } from "../../../controller/kube/api-client.ts";
 import type { KubeObject } from "../../../controller/api/kube.ts";
+import { ApiClient } from "../../../controller/kube/api-client.ts";
 import { ClusterCache } from "../../../controller/kube/cache.ts";
 import { EventWriter } from "../../../controller/kube/event-writer.ts";
 import { ProxyCopies } from "../../../controller/reconcile/proxy-copies.ts";
 import { Reconciler } from "../../../controller/reconcile/reconciler.ts";
-import { FakeApiServer } from "../../support/fake-api-server.ts";
-import type { Stored } from "../../support/fake-api-server.ts";
-import { shownCall } from "../../support/fake-cluster.ts";
-import { cdiConfig, claim, NAME, NAMESPACE, settings } from "../../support/observed-import.ts";
-import { silentLog } from "../../support/silent-log.ts";
-import { legacyTarget } from "../../support/worker-plan.ts";
+import { FakeApiServer } from "../../support/cluster/fake-api-server.ts";
+import type { Stored } from "../../support/cluster/fake-api-server.ts";
+import { shownCall } from "../../support/cluster/fake-cluster.ts";
+import { cdiConfig, claim, NAME, NAMESPACE, settings } from "../../support/cluster/objects.ts";
+import { silentLog } from "../../support/cluster/silent-log.ts";
+import { legacyTarget } from "../../support/cluster/worker-plan.ts";
 
 const COPY = `import-proxy-cm-${NAME}`;
 const MINUTE_MS = 60_000;

@@ -3,18 +3,18 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Call, Stored } from "../../support/fake-api-server.ts";
+import type { Call, Stored } from "../../support/cluster/fake-api-server.ts";
 import {
   assertFilled,
   IMMEDIATE,
   storageDataVolume,
   untilSucceeded,
   withFakeCluster,
-} from "../../support/fake-cluster.ts";
-import type { FakeCluster } from "../../support/fake-cluster.ts";
-import type { FakeNodesOptions } from "../../support/fake-nodes.ts";
-import { CSI_CLASS, LOCAL_CLASS, NAME, NAMESPACE } from "../../support/observed-import.ts";
-import { startController, until } from "../../support/run-controller.ts";
+} from "../../support/cluster/fake-cluster.ts";
+import type { FakeCluster } from "../../support/cluster/fake-cluster.ts";
+import type { FakeNodesOptions } from "../../support/cluster/fake-nodes.ts";
+import { CSI_CLASS, LOCAL_CLASS, NAME, NAMESPACE } from "../../support/cluster/objects.ts";
+import { startController, until } from "../../support/cluster/run-controller.ts";
 
 const QUOTA = "pods is forbidden: exceeded quota: small, requested: pods=1";
 const WEBHOOK = 'admission webhook "guard.example.org" denied the request: not today';

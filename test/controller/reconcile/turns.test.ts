@@ -3,9 +3,9 @@ import { describe, it } from "node:test";
 import { LABELS } from "../../../controller/api/names.ts";
 import { ClusterCache } from "../../../controller/kube/cache.ts";
 import { Turns } from "../../../controller/reconcile/turns.ts";
-import { storageDataVolume, withFakeCluster } from "../../support/fake-cluster.ts";
-import { CSI_CLASS, NAMESPACE, claim, pod, settings } from "../../support/observed-import.ts";
-import { startController, until } from "../../support/run-controller.ts";
+import { storageDataVolume, withFakeCluster } from "../../support/cluster/fake-cluster.ts";
+import { CSI_CLASS, NAMESPACE, claim, pod, settings } from "../../support/cluster/objects.ts";
+import { startController, until } from "../../support/cluster/run-controller.ts";
 
 const NOW = Date.parse("2026-09-01T11:01:00Z");
 const labels = { [LABELS.workerRole]: "importer" };

@@ -14,7 +14,7 @@ import {
   pod,
   storageClass,
   volumeOf,
-} from "../../support/observed-import.ts";
+} from "../../support/cluster/objects.ts";
 
 const THIS = `import/${NAMESPACE}/${NAME}`;
 

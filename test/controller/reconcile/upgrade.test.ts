@@ -8,7 +8,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { ANNOTATIONS } from "../../../controller/api/names.ts";
 import { Keyring } from "../../../controller/pki/keyring.ts";
-import { ADMIN, CONTROLLER } from "../../support/simulation/model-api.ts";
+import { ADMIN, CONTROLLER } from "../../support/cluster/simulation/model-api.ts";
 import {
   GOLDEN,
   PVC,
@@ -18,8 +18,8 @@ import {
   importOf,
   publish,
   stateOf,
-} from "../../support/simulation/objects.ts";
-import { SimulatedCluster } from "../../support/simulation/simulated-cluster.ts";
+} from "../../support/cluster/simulation/objects.ts";
+import { SimulatedCluster } from "../../support/cluster/simulation/simulated-cluster.ts";
 
 const [{ now, disks }, ...stored] = fs
   .readFileSync(path.join(import.meta.dirname, "../stored-by-384050a.jsonl"), "utf8")

@@ -12,12 +12,12 @@ import { createAuthority, issueCertificate } from "../../../controller/pki/certi
 import { Keyring } from "../../../controller/pki/keyring.ts";
 import { verifyUploadToken } from "../../../controller/pki/tokens.ts";
 import { ExtensionServer } from "../../../controller/server/extension-server.ts";
-import { makeAuthority, makeIntermediateAuthority } from "../../support/certificates.ts";
-import { withFakeCluster } from "../../support/fake-cluster.ts";
-import { openIdle } from "../../support/idle-connections.ts";
-import { NAME, NAMESPACE, claim, settings } from "../../support/observed-import.ts";
-import { silentLog } from "../../support/silent-log.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { withFakeCluster } from "../../support/cluster/fake-cluster.ts";
+import { NAME, NAMESPACE, claim, settings } from "../../support/cluster/objects.ts";
+import { silentLog } from "../../support/cluster/silent-log.ts";
+import { makeAuthority, makeIntermediateAuthority } from "../../support/servers/certificates.ts";
+import { openIdle } from "../../support/servers/idle-connections.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const TOKENS = `/apis/upload.${GROUP}/v1beta1/namespaces/${NAMESPACE}/uploadtokenrequests`;

@@ -4,10 +4,10 @@ import { MemberChoice } from "../../../formats/archives/choose-member.ts";
 import { tar } from "../../../formats/archives/tar/tar.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import type { FormatErrorCode } from "../../../formats/errors.ts";
-import { buildTar } from "../../support/build-tar.ts";
-import type { TarEntry } from "../../support/build-tar.ts";
-import { hash, pourFile, pourStream } from "../../support/choose-member.ts";
-import type { Poured } from "../../support/choose-member.ts";
+import { buildTar } from "../../support/builders/tar.ts";
+import type { TarEntry } from "../../support/builders/tar.ts";
+import { hash, pourFile, pourStream } from "../../support/drivers/choose-member.ts";
+import type { Poured } from "../../support/drivers/choose-member.ts";
 
 const text = Buffer.from("Read me first.\n".repeat(80));
 const disk = withBootSector(1);

@@ -6,8 +6,8 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import { classifyHead, mayBeDisk } from "../../../formats/archives/classify-member.ts";
-import { buildOvf, manifestOf } from "../../support/build-ova.ts";
-import { buildTar } from "../../support/build-tar.ts";
+import { buildOvf, manifestOf } from "../../support/builders/ova.ts";
+import { buildTar } from "../../support/builders/tar.ts";
 import { requireTools } from "../../support/tools.ts";
 
 function withMagic(magic: string, at: number): Uint8Array {

@@ -3,8 +3,8 @@ import { describe, it } from "node:test";
 import { checkMemberEnd, memberEnd } from "../../../formats/archives/member-end.ts";
 import { tar } from "../../../formats/archives/tar/tar.ts";
 import { FormatError } from "../../../formats/errors.ts";
-import { walkArchive } from "../../support/archive.ts";
-import { buildTar } from "../../support/build-tar.ts";
+import { buildTar } from "../../support/builders/tar.ts";
+import { walkArchive } from "../../support/drivers/archive.ts";
 
 describe("a member that is cut off", () => {
   const file = buildTar([{ name: "disk", content: Buffer.alloc(1000, 1) }]);

@@ -8,11 +8,11 @@ import { MAX_OVF_LENGTH } from "../../../formats/archives/ova.ts";
 import { tar } from "../../../formats/archives/tar/tar.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import type { FormatErrorCode } from "../../../formats/errors.ts";
-import { buildOva, manifestOf, ovaEntries } from "../../support/build-ova.ts";
-import type { OvaDisk } from "../../support/build-ova.ts";
-import { buildTar } from "../../support/build-tar.ts";
-import type { TarEntry } from "../../support/build-tar.ts";
-import { pourFile, pourStream } from "../../support/choose-member.ts";
+import { buildOva, manifestOf, ovaEntries } from "../../support/builders/ova.ts";
+import type { OvaDisk } from "../../support/builders/ova.ts";
+import { buildTar } from "../../support/builders/tar.ts";
+import type { TarEntry } from "../../support/builders/tar.ts";
+import { pourFile, pourStream } from "../../support/drivers/choose-member.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const content = Buffer.alloc(70_000, "disk");

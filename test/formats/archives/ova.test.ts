@@ -4,7 +4,7 @@ import { MAX_OVF_LENGTH, parseOvf } from "../../../formats/archives/ova.ts";
 import type { OvfDisk } from "../../../formats/archives/ova.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import type { FormatErrorCode } from "../../../formats/errors.ts";
-import { buildOvf } from "../../support/build-ova.ts";
+import { buildOvf } from "../../support/builders/ova.ts";
 
 const GIB = 1024 ** 3;
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { archives, detectArchive } from "../../../formats/archives/registry.ts";
-import { buildTar } from "../../support/build-tar.ts";
+import { buildTar } from "../../support/builders/tar.ts";
 
 describe("detectArchive", () => {
   it("detects a tar, and nothing in zeros or in a few bytes", () => {

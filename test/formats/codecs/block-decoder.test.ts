@@ -5,7 +5,7 @@ import { createBlockDecoder } from "../../../formats/codecs/block-decoder.ts";
 import type { EncodedStored } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { CHOICES, samplePlain } from "../../suites/codec.ts";
-import { randomBytes } from "../../support/base-disk.ts";
+import { randomBytes } from "../../support/builders/base-disk.ts";
 
 type Encoding = EncodedStored["encoding"];
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { lzma } from "../../../formats/codecs/lzma.ts";
 import { assertCode, decodeAll, samplePlain } from "../../suites/codec.ts";
-import { compressWith } from "../../support/compress.ts";
+import { compressWith } from "../../support/builders/compress.ts";
 import { requireTools } from "../../support/tools.ts";
 
 describe("lzma", { skip: requireTools("xz") }, () => {

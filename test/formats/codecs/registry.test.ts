@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { codecs, detectCodec } from "../../../formats/codecs/registry.ts";
 import { samplePlain } from "../../suites/codec.ts";
-import { compressWith } from "../../support/compress.ts";
+import { compressWith } from "../../support/builders/compress.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const skip = requireTools("bzip2", "gzip", "xz", "zstd");

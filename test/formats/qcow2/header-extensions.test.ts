@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parseHeaderExtensions } from "../../../formats/qcow2/header-extensions.ts";
-import { extension, featureNames } from "../../support/build-qcow2.ts";
+import { extension, featureNames } from "../../support/builders/qcow2.ts";
 
 const FEATURE_NAMES = 0x6803_f857;
 const BITMAPS = 0x2385_2875;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { FormatErrorCode } from "../../../formats/errors.ts";
 import { FormatError } from "../../../formats/errors.ts";
+import type { FormatErrorCode } from "../../../formats/errors.ts";
 import { qcow2 } from "../../../formats/qcow2/qcow2.ts";
 import {
   buildQcow2,
@@ -11,8 +11,8 @@ import {
   featureNames,
   guestImage,
   qemuImg,
-} from "../../support/build-qcow2.ts";
-import { openImage, readDisk } from "../../support/parse.ts";
+} from "../../support/builders/qcow2.ts";
+import { openImage, readDisk } from "../../support/drivers/parse.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const FEATURE_NAMES = 0x6803_f857;

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { FormatError } from "../../../formats/errors.ts";
 import { qcow2 } from "../../../formats/qcow2/qcow2.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { guestImage } from "../../support/build-qcow2.ts";
-import { mutations, survive } from "../../support/hostile.ts";
-import { readDisk, scanDisk } from "../../support/parse.ts";
-import { imageOf } from "../../support/qemu-images.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { guestImage } from "../../support/builders/qcow2.ts";
+import { imageOf } from "../../support/builders/qemu-images.ts";
+import { mutations, survive } from "../../support/drivers/damaged-parse.ts";
+import { readDisk, scanDisk } from "../../support/drivers/parse.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const KIB = 1024;

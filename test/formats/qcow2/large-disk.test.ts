@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Extent, Need } from "../../../formats/disk-format.ts";
 import { qcow2 } from "../../../formats/qcow2/qcow2.ts";
-import { guestImage } from "../../support/build-qcow2.ts";
-import { allExtents, answer, openImage, parse } from "../../support/parse.ts";
+import { guestImage } from "../../support/builders/qcow2.ts";
+import { allExtents, answer, openImage, parse } from "../../support/drivers/parse.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const TIB = 2 ** 40;

@@ -3,11 +3,11 @@ import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import type { Extent } from "../../../formats/disk-format.ts";
 import { qcow2 } from "../../../formats/qcow2/qcow2.ts";
-import { baseDisk, randomBytes } from "../../support/base-disk.ts";
-import { buildQcow2, changedImage, extension, guestImage, qemuImg, qemuIo } from "../../support/build-qcow2.ts";
-import { allExtents, answer, extentBytes, openImage, parse, readDisk, scanDisk } from "../../support/parse.ts";
-import { imageOf, mapOf, rawOf } from "../../support/qemu-images.ts";
-import type { MapEntry } from "../../support/qemu-images.ts";
+import { baseDisk, randomBytes } from "../../support/builders/base-disk.ts";
+import { buildQcow2, changedImage, extension, guestImage, qemuImg, qemuIo } from "../../support/builders/qcow2.ts";
+import { imageOf, mapOf, rawOf } from "../../support/builders/qemu-images.ts";
+import type { MapEntry } from "../../support/builders/qemu-images.ts";
+import { allExtents, answer, extentBytes, openImage, parse, readDisk, scanDisk } from "../../support/drivers/parse.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const KIB = 1024;

@@ -3,10 +3,10 @@ import { describe, it } from "node:test";
 import { MAX_ANNOUNCED } from "../../../formats/disk-format.ts";
 import type { Extent, Need } from "../../../formats/disk-format.ts";
 import { qcow2 } from "../../../formats/qcow2/qcow2.ts";
-import { randomBytes } from "../../support/base-disk.ts";
-import { buildQcow2, guestImage } from "../../support/build-qcow2.ts";
-import { answer, parse, scanDisk } from "../../support/parse.ts";
-import { imageOf, rawOf } from "../../support/qemu-images.ts";
+import { randomBytes } from "../../support/builders/base-disk.ts";
+import { buildQcow2, guestImage } from "../../support/builders/qcow2.ts";
+import { imageOf, rawOf } from "../../support/builders/qemu-images.ts";
+import { answer, parse, scanDisk } from "../../support/drivers/parse.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const KIB = 1024;

@@ -5,8 +5,8 @@ import { FormatError } from "../../../formats/errors.ts";
 import { Bat, BAT_PAGE_LENGTH } from "../../../formats/vhdx/bat.ts";
 import { HostFile } from "../../../formats/vhdx/host-file.ts";
 import { vhdx } from "../../../formats/vhdx/vhdx.ts";
-import * as build from "../../support/build-vhdx.ts";
-import { openImage, readDisk } from "../../support/parse.ts";
+import { openImage, readDisk } from "../../support/drivers/parse.ts";
+import * as build from "../../support/builders/vhdx.ts";
 
 const MIB = 1024 * 1024;
 const TIB = 1024 * 1024 * MIB;

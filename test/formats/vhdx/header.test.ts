@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import type { Warning } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { readHeader } from "../../../formats/vhdx/header.ts";
-import type { Warning } from "../../../formats/disk-format.ts";
-import * as build from "../../support/build-vhdx.ts";
+import * as build from "../../support/builders/vhdx.ts";
 
 const MIB = 1024 * 1024;
 

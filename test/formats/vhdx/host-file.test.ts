@@ -5,7 +5,7 @@ import type { Need } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { HostFile } from "../../../formats/vhdx/host-file.ts";
 import { LogOverlay } from "../../../formats/vhdx/overlay.ts";
-import { parse } from "../../support/parse.ts";
+import { parse } from "../../support/drivers/parse.ts";
 
 describe("vhdx host file", () => {
   it("requests at most MAX_NEED_LENGTH at once", () => {

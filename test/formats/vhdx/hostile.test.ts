@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { vhdx } from "../../../formats/vhdx/vhdx.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import * as build from "../../support/build-vhdx.ts";
-import { mutations, survive } from "../../support/hostile.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { mutations, survive } from "../../support/drivers/damaged-parse.ts";
+import * as build from "../../support/builders/vhdx.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { LogRing } from "../../../formats/vhdx/log-entry.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import * as build from "../../support/build-vhdx.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import * as build from "../../support/builders/vhdx.ts";
 
 const RING = 64 * 1024;
 const guid = build.guidBytes(build.LOG_GUID);

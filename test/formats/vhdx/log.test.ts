@@ -5,11 +5,11 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { FormatError } from "../../../formats/errors.ts";
 import { vhdx } from "../../../formats/vhdx/vhdx.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import * as build from "../../support/build-vhdx.ts";
-import { allExtents, openImage, parse, readDisk, scanDisk } from "../../support/parse.ts";
-import { imageOf, inTemporaryFolder } from "../../support/qemu-images.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { imageOf, inTemporaryFolder } from "../../support/builders/qemu-images.ts";
+import { allExtents, openImage, parse, readDisk, scanDisk } from "../../support/drivers/parse.ts";
 import { requireTools } from "../../support/tools.ts";
+import * as build from "../../support/builders/vhdx.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { FormatError } from "../../../formats/errors.ts";
 import { vhdx } from "../../../formats/vhdx/vhdx.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import * as build from "../../support/build-vhdx.ts";
-import { openImage, readDisk } from "../../support/parse.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { openImage, readDisk } from "../../support/drivers/parse.ts";
+import * as build from "../../support/builders/vhdx.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

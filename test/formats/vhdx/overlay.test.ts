@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { LOG_SECTOR, LogOverlay } from "../../../formats/vhdx/overlay.ts";
-import { randomBytes } from "../../support/base-disk.ts";
+import { randomBytes } from "../../support/builders/base-disk.ts";
 
 describe("vhdx log overlay", () => {
   it("equals writing the updates in order, for many random updates", () => {

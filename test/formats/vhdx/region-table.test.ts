@@ -3,9 +3,9 @@ import { describe, it } from "node:test";
 import { FormatError } from "../../../formats/errors.ts";
 import { regionAt } from "../../../formats/vhdx/region-table.ts";
 import { vhdx } from "../../../formats/vhdx/vhdx.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import * as build from "../../support/build-vhdx.ts";
-import { openImage, parse, readDisk } from "../../support/parse.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { openImage, parse, readDisk } from "../../support/drivers/parse.ts";
+import * as build from "../../support/builders/vhdx.ts";
 
 const MIB = 1024 * 1024;
 const disk = baseDisk(MIB);

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { crc32cOfStructure } from "../../../formats/vhdx/structure-checksum.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { slowCrc32c } from "../../support/build-vhdx.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { slowCrc32c } from "../../support/builders/vhdx.ts";
 
 describe("crc32cOfStructure", () => {
   it("treats the structure's own checksum field as zeros", () => {

@@ -5,11 +5,11 @@ import type { Extent } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { detectFormat } from "../../../formats/registry.ts";
 import { vhdx } from "../../../formats/vhdx/vhdx.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import * as build from "../../support/build-vhdx.ts";
-import { allExtents, openImage, parse, readDisk, scanDisk } from "../../support/parse.ts";
-import { imageOf, mapOf, rawOf } from "../../support/qemu-images.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { imageOf, mapOf, rawOf } from "../../support/builders/qemu-images.ts";
+import { allExtents, openImage, parse, readDisk, scanDisk } from "../../support/drivers/parse.ts";
 import { requireTools } from "../../support/tools.ts";
+import * as build from "../../support/builders/vhdx.ts";
 
 const MIB = 1024 * 1024;
 const skip = requireTools("qemu-img");

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { FormatError } from "../../../formats/errors.ts";
 import { checkEmbeddedDescriptor, parseDescriptor, refuseDescriptorFile } from "../../../formats/vmdk/descriptor.ts";
-import { buildDescriptor } from "../../support/build-vmdk.ts";
+import { buildDescriptor } from "../../support/builders/vmdk.ts";
 
 function parsed(text: string): ReturnType<typeof parseDescriptor> {
   return parseDescriptor(Buffer.from(text, "latin1"));

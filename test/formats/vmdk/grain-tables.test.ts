@@ -3,8 +3,8 @@ import { describe, it } from "node:test";
 import type { Need } from "../../../formats/disk-format.ts";
 import { GrainTables } from "../../../formats/vmdk/grain-tables.ts";
 import { decodeSparseHeader } from "../../../formats/vmdk/sparse-header.ts";
-import { buildExtent, entries } from "../../support/build-vmdk.ts";
-import { parse } from "../../support/parse.ts";
+import { buildExtent, entries } from "../../support/builders/vmdk.ts";
+import { parse } from "../../support/drivers/parse.ts";
 
 const TABLES = 40;
 

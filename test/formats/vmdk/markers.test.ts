@@ -5,12 +5,12 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import type { DiskImage, Need } from "../../../formats/disk-format.ts";
 import { vmdk } from "../../../formats/vmdk/vmdk.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { buildStreamOptimized } from "../../support/build-vmdk.ts";
-import { mutations, survive, survivePrefixes } from "../../support/hostile.ts";
-import { allExtents, openImage, parse, readDisk, scanDisk } from "../../support/parse.ts";
-import { asStream } from "../../support/stream-format.ts";
-import { assertSameMap, imageOf, inTemporaryFolder, mapOf, rawOf } from "../../support/qemu-images.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { assertSameMap, imageOf, inTemporaryFolder, mapOf, rawOf } from "../../support/builders/qemu-images.ts";
+import { buildStreamOptimized } from "../../support/builders/vmdk.ts";
+import { mutations, survive, survivePrefixes } from "../../support/drivers/damaged-parse.ts";
+import { allExtents, openImage, parse, readDisk, scanDisk } from "../../support/drivers/parse.ts";
+import { asStream } from "../../support/drivers/stream-format.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const MIB = 1024 * 1024;

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import { vmdk } from "../../../formats/vmdk/vmdk.ts";
-import { buildDescriptor, buildExtent, entries } from "../../support/build-vmdk.ts";
-import type { HeaderFields } from "../../support/build-vmdk.ts";
-import { mutations, survive, survivePrefixes } from "../../support/hostile.ts";
-import { allExtents, openImage, readDisk, scanDisk } from "../../support/parse.ts";
-import { asStream } from "../../support/stream-format.ts";
-import { assertSameMap, mapOf, rawOf } from "../../support/qemu-images.ts";
+import { assertSameMap, mapOf, rawOf } from "../../support/builders/qemu-images.ts";
+import { buildDescriptor, buildExtent, entries } from "../../support/builders/vmdk.ts";
+import type { HeaderFields } from "../../support/builders/vmdk.ts";
+import { mutations, survive, survivePrefixes } from "../../support/drivers/damaged-parse.ts";
+import { allExtents, openImage, readDisk, scanDisk } from "../../support/drivers/parse.ts";
+import { asStream } from "../../support/drivers/stream-format.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const GRAIN = 4096;

@@ -4,11 +4,11 @@ import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { vmdk } from "../../../formats/vmdk/vmdk.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { buildDescriptor, buildExtent, entries } from "../../support/build-vmdk.ts";
-import { allExtents, openImage, parse, readDisk, scanDisk } from "../../support/parse.ts";
-import { asStream } from "../../support/stream-format.ts";
-import { assertSameMap, imageOf, inTemporaryFolder, mapOf } from "../../support/qemu-images.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { assertSameMap, imageOf, inTemporaryFolder, mapOf } from "../../support/builders/qemu-images.ts";
+import { buildDescriptor, buildExtent, entries } from "../../support/builders/vmdk.ts";
+import { allExtents, openImage, parse, readDisk, scanDisk } from "../../support/drivers/parse.ts";
+import { asStream } from "../../support/drivers/stream-format.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const MIB = 1024 * 1024;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { FormatError } from "../../../formats/errors.ts";
 import { decodeDynamicHeader } from "../../../formats/vpc/dynamic-header.ts";
-import { buildDynamicVhd, HEADER_AT, sealed } from "../../support/build-vhd.ts";
+import { buildDynamicVhd, HEADER_AT, sealed } from "../../support/builders/vhd.ts";
 
 const image = buildDynamicVhd({ currentSize: 8192, blockSize: 4096, table: [undefined, undefined], blocks: [] });
 

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { vpc } from "../../../formats/vpc/vpc.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { buildDynamicVhd, TABLE_AT } from "../../support/build-vhd.ts";
-import type { VhdParts } from "../../support/build-vhd.ts";
-import { mutations, survive, survivePrefixes } from "../../support/hostile.ts";
-import { allExtents, openImage, readDisk, scanDisk } from "../../support/parse.ts";
-import { asStream } from "../../support/stream-format.ts";
-import { assertSameMap, imageOf, mapOf, rawOf } from "../../support/qemu-images.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { assertSameMap, imageOf, mapOf, rawOf } from "../../support/builders/qemu-images.ts";
+import { buildDynamicVhd, TABLE_AT } from "../../support/builders/vhd.ts";
+import type { VhdParts } from "../../support/builders/vhd.ts";
+import { mutations, survive, survivePrefixes } from "../../support/drivers/damaged-parse.ts";
+import { allExtents, openImage, readDisk, scanDisk } from "../../support/drivers/parse.ts";
+import { asStream } from "../../support/drivers/stream-format.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const MIB = 1024 * 1024;

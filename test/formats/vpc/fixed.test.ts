@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { vpc } from "../../../formats/vpc/vpc.ts";
 import { raw } from "../../../formats/raw.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { buildFooter } from "../../support/build-vhd.ts";
-import { allExtents, openImage, readDisk, scanDisk } from "../../support/parse.ts";
-import { assertSameMap, imageOf, mapOf } from "../../support/qemu-images.ts";
+import { vpc } from "../../../formats/vpc/vpc.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { assertSameMap, imageOf, mapOf } from "../../support/builders/qemu-images.ts";
+import { buildFooter } from "../../support/builders/vhd.ts";
+import { allExtents, openImage, readDisk, scanDisk } from "../../support/drivers/parse.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const MIB = 1024 * 1024;

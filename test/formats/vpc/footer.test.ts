@@ -3,9 +3,9 @@ import { describe, it } from "node:test";
 import { FixedImage } from "../../../formats/vpc/fixed.ts";
 import { decodeFooter, diskSize, isIntactFooter } from "../../../formats/vpc/footer.ts";
 import { vpc } from "../../../formats/vpc/vpc.ts";
-import { buildDynamicVhd, buildFooter, sealed } from "../../support/build-vhd.ts";
-import { openImage } from "../../support/parse.ts";
-import { virtualSizeOf } from "../../support/qemu-images.ts";
+import { virtualSizeOf } from "../../support/builders/qemu-images.ts";
+import { buildDynamicVhd, buildFooter, sealed } from "../../support/builders/vhd.ts";
+import { openImage } from "../../support/drivers/parse.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const MIB = 1024 * 1024;

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { vpc } from "../../../formats/vpc/vpc.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { buildDynamicVhd, buildFooter, HEADER_AT, sealed } from "../../support/build-vhd.ts";
-import { openImage, parse, readDisk } from "../../support/parse.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { buildDynamicVhd, buildFooter, HEADER_AT, sealed } from "../../support/builders/vhd.ts";
+import { openImage, parse, readDisk } from "../../support/drivers/parse.ts";
 
 const parts = { currentSize: 8192, blockSize: 4096, table: [0, undefined], blocks: [Buffer.alloc(4096, 7)] };
 const intact = buildDynamicVhd(parts);

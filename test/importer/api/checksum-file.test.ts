@@ -5,11 +5,11 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import * as convertCommand from "../../../cmd/convert.ts";
 import { convert } from "../../../importer/index.ts";
-import { runCommand } from "../../support/command-io.ts";
-import { sampleBytes } from "../../support/images.ts";
+import { sampleBytes } from "../../support/builders/sample-images.ts";
 import { isolatedEnv } from "../../support/isolation.ts";
-import { withFolder } from "../../support/loop-device.ts";
-import { withServer } from "../../support/misbehaving-server.ts";
+import { runCommand } from "../../support/process/command-io.ts";
+import { withServer } from "../../support/servers/misbehaving-server.ts";
+import { withFolder } from "../../support/system/loop-device.ts";
 
 const image = sampleBytes("qcow2/zlib.qcow2");
 const line = `${createHash("sha256").update(image).digest("hex")}  my disk\n`;

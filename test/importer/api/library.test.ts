@@ -7,10 +7,10 @@ import { pathToFileURL } from "node:url";
 import zlib from "node:zlib";
 import { compare, convert, inspect, Interrupted, map, openMap } from "../../../importer/index.ts";
 import type { Progress } from "../../../importer/index.ts";
-import { sampleBytes } from "../../support/images.ts";
-import { withServer } from "../../support/misbehaving-server.ts";
-import { noise } from "../../support/noise.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { noise } from "../../support/builders/noise.ts";
+import { sampleBytes } from "../../support/builders/sample-images.ts";
+import { withServer } from "../../support/servers/misbehaving-server.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 const DISK = Buffer.concat([noise(0, 300 * 512), Buffer.alloc(2 << 20), noise(7, 512)]);
 const IMAGE = zlib.gzipSync(DISK);

@@ -8,10 +8,10 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { promisify } from "node:util";
-import { withServer } from "../../support/misbehaving-server.ts";
-import { threadedImage } from "../../support/qemu-images.ts";
-import { ROOT } from "../../support/run-decant.ts";
-import { memoryFolder, withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { threadedImage } from "../../support/builders/qemu-images.ts";
+import { ROOT } from "../../support/process/run-decant.ts";
+import { withServer } from "../../support/servers/misbehaving-server.ts";
+import { memoryFolder, withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const HUNDRED_CONVERSIONS = `

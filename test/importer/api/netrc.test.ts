@@ -4,7 +4,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { findNetrc, netrcAuth } from "../../../importer/api/netrc.ts";
 import { UsageError } from "../../../importer/errors.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 describe("netrcAuth", () => {
   const rows: readonly (readonly [what: string, text: string, auth: string | undefined])[] = [

@@ -5,7 +5,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { readSmallFile } from "../../../importer/api/small-file.ts";
 import { UsageError } from "../../../importer/errors.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 describe("readSmallFile", () => {
   it("reads a file up to its limit, and says who else may", async () => {

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
 import { describe, it } from "node:test";
-import { listen } from "../../../importer/contract/upload-http.ts";
 import { limitConnections } from "../../../importer/contract/connection-limit.ts";
-import { openIdle } from "../../support/idle-connections.ts";
-import { until } from "../../support/start-decant.ts";
+import { listen } from "../../../importer/contract/upload-http.ts";
+import { until } from "../../support/process/start-decant.ts";
+import { openIdle } from "../../support/servers/idle-connections.ts";
 
 /** A server for three connections. `connect` adds one from each host of 127.0.0.0/8, and lists those that are open. */
 async function withServer(use) {

@@ -3,13 +3,13 @@ import { describe, it } from "node:test";
 import { FormatError } from "../../../formats/errors.ts";
 import { qcow2 } from "../../../formats/qcow2/qcow2.ts";
 import { readConfig, requireChecksum, requireEndpoint, requireSource } from "../../../importer/contract/config.ts";
-import { SourceError, TargetError, toTargetError, UsageError } from "../../../importer/errors.ts";
 import { failureText } from "../../../importer/contract/failure-text.ts";
 import type { FailureSite, Stage } from "../../../importer/contract/failure-text.ts";
-import { kernelError } from "../../../importer/system/kernel.ts";
 import { requireRoom } from "../../../importer/contract/target-size.ts";
-import { buildQcow2 } from "../../support/build-qcow2.ts";
-import { openImage } from "../../support/parse.ts";
+import { SourceError, TargetError, toTargetError, UsageError } from "../../../importer/errors.ts";
+import { kernelError } from "../../../importer/system/kernel.ts";
+import { buildQcow2 } from "../../support/builders/qcow2.ts";
+import { openImage } from "../../support/drivers/parse.ts";
 
 const STAGES: readonly Stage[] = [
   "start-up",

@@ -6,9 +6,9 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 import { CachedAccess } from "../../../importer/download/cached-access.ts";
 import { SourceError } from "../../../importer/errors.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { lateAccess } from "../../support/late-access.ts";
-import type { LateAccess } from "../../support/late-access.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { lateAccess } from "../../support/fakes/delayed-access.ts";
+import type { LateAccess } from "../../support/fakes/delayed-access.ts";
 
 const KIB = 1024;
 const BLOCK = 16 * KIB;

@@ -3,18 +3,18 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { Connections } from "../../../importer/download/connections.ts";
+import { ResumingReader } from "../../../importer/download/resuming-reader.ts";
 import { Interrupted, SourceError } from "../../../importer/errors.ts";
 import type { HttpOptions } from "../../../importer/http/http-options.ts";
 import { Place } from "../../../importer/http/place.ts";
 import { RateLimit } from "../../../importer/http/rate-limit.ts";
-import { Connections } from "../../../importer/download/connections.ts";
-import { ResumingReader } from "../../../importer/download/resuming-reader.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { withClient } from "../../support/http-client.ts";
-import { withServer } from "../../support/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed, ServerSettings } from "../../support/misbehaving-server.ts";
-import { remoteFile } from "../../support/remote-file.ts";
-import { until } from "../../support/start-decant.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { withClient } from "../../support/fakes/http-client.ts";
+import { remoteFile } from "../../support/fakes/remote-file.ts";
+import { until } from "../../support/process/start-decant.ts";
+import { withServer } from "../../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Misdeed, ServerSettings } from "../../support/servers/misbehaving-server.ts";
 
 const BYTES = baseDisk(1_000_003);
 

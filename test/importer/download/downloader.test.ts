@@ -11,11 +11,11 @@ import { Interrupted } from "../../../importer/errors.ts";
 import { Place } from "../../../importer/http/place.ts";
 import { endOf } from "../../../importer/io/pieces.ts";
 import type { Span } from "../../../importer/io/pieces.ts";
-import { dice } from "../../support/damage.ts";
-import { readAll, withClient } from "../../support/http-client.ts";
-import { withServer } from "../../support/misbehaving-server.ts";
-import type { ServerSettings } from "../../support/misbehaving-server.ts";
-import { until } from "../../support/start-decant.ts";
+import { dice } from "../../support/builders/mutated-images.ts";
+import { readAll, withClient } from "../../support/fakes/http-client.ts";
+import { until } from "../../support/process/start-decant.ts";
+import { withServer } from "../../support/servers/misbehaving-server.ts";
+import type { ServerSettings } from "../../support/servers/misbehaving-server.ts";
 
 const BYTES = randomBytes(20 * MIB + 123);
 

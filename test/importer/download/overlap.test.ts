@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Overlap, OVERLAP_LENGTH } from "../../../importer/download/overlap.ts";
-import { baseDisk } from "../../support/base-disk.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
 
 const BYTES = baseDisk(3 * OVERLAP_LENGTH);
 

@@ -15,13 +15,13 @@ import { Interrupted, SourceError } from "../../../importer/errors.ts";
 import { ImportAttempts } from "../../../importer/processor/attempts.ts";
 import { openHttp } from "../../../importer/sources/http.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
-import { buildQcow2 } from "../../support/build-qcow2.ts";
-import { dice } from "../../support/damage.ts";
-import { withClient } from "../../support/http-client.ts";
-import { withServer } from "../../support/misbehaving-server.ts";
-import { drawBehaviour, misdeedsOf, pick, servesPlainGets } from "../../support/random-server.ts";
-import { plainRun } from "../../support/run-options.ts";
-import { memoryFolder, withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { dice } from "../../support/builders/mutated-images.ts";
+import { buildQcow2 } from "../../support/builders/qcow2.ts";
+import { plainRun } from "../../support/drivers/run-options.ts";
+import { withClient } from "../../support/fakes/http-client.ts";
+import { withServer } from "../../support/servers/misbehaving-server.ts";
+import { drawBehaviour, misdeedsOf, pick, servesPlainGets } from "../../support/servers/random-server.ts";
+import { memoryFolder, withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 const SEEDS = 60;
 /** The file changes between the comparison of a sample and the response that continues the download. */

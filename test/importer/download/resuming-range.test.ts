@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Interrupted, SourceError } from "../../../importer/errors.ts";
 import type { RemoteFile } from "../../../importer/download/remote-file.ts";
-import { lacksRanges } from "../../../importer/processor/retry-hints.ts";
+import { Interrupted, SourceError } from "../../../importer/errors.ts";
 import type { HttpOptions } from "../../../importer/http/http-options.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { withClient } from "../../support/http-client.ts";
-import { readRange, remoteFile } from "../../support/remote-file.ts";
-import { withServer } from "../../support/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed, ServerSettings } from "../../support/misbehaving-server.ts";
+import { lacksRanges } from "../../../importer/processor/retry-hints.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { withClient } from "../../support/fakes/http-client.ts";
+import { readRange, remoteFile } from "../../support/fakes/remote-file.ts";
+import { withServer } from "../../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Misdeed, ServerSettings } from "../../support/servers/misbehaving-server.ts";
 
 const BYTES = baseDisk(1_000_003);
 

@@ -9,14 +9,14 @@ import { diskOutlet } from "../../../importer/engine/disk-outlet.ts";
 import { openJobPool } from "../../../importer/engine/open-job-pool.ts";
 import { MAX_BATCH } from "../../../importer/engine/planner.ts";
 import { ZeroRanges } from "../../../importer/engine/zero-ranges.ts";
-import { openUnnamed } from "../../../importer/io/temporary-file.ts";
 import { openLocalAccess } from "../../../importer/io/random-access.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { lateAccess } from "../../support/late-access.ts";
-import { withJobPlaces } from "../../support/job-places.ts";
-import { memoryDisk } from "../../support/memory-pool.ts";
-import { recordingTarget } from "../../support/recording-target.ts";
-import { memoryFolder } from "../../support/temporary-folder.ts";
+import { openUnnamed } from "../../../importer/io/temporary-file.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { withJobPlaces } from "../../support/drivers/job-files.ts";
+import { lateAccess } from "../../support/fakes/delayed-access.ts";
+import { memoryDisk } from "../../support/fakes/memory-pool.ts";
+import { recordingTarget } from "../../support/fakes/recording-target.ts";
+import { memoryFolder } from "../../support/system/temporary-folder.ts";
 
 const KIB = 1024;
 

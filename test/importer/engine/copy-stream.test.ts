@@ -3,14 +3,14 @@ import { describe, it } from "node:test";
 import type { ByteStream } from "../../../formats/byte-stream.ts";
 import type { DiskFormat } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
-import { raw } from "../../../formats/raw.ts";
 import { qcow2 } from "../../../formats/qcow2/qcow2.ts";
+import { raw } from "../../../formats/raw.ts";
+import { StreamCopier } from "../../../importer/engine/copy-stream.ts";
 import { MAX_HELD_BYTES } from "../../../importer/engine/hold.ts";
 import type { Spill } from "../../../importer/engine/hold.ts";
-import { StreamCopier } from "../../../importer/engine/copy-stream.ts";
 import { Slab, SLOT_LENGTH } from "../../../importer/engine/slab.ts";
-import { memoryDisk } from "../../support/memory-pool.ts";
-import { sparseStreamOf, streamOf } from "../../support/streams.ts";
+import { memoryDisk } from "../../support/fakes/memory-pool.ts";
+import { sparseStreamOf, streamOf } from "../../support/fakes/streams.ts";
 
 const MIB = 1024 * 1024;
 

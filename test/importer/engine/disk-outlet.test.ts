@@ -3,8 +3,8 @@ import { describe, it } from "node:test";
 import { diskOutlet } from "../../../importer/engine/disk-outlet.ts";
 import { openJobPool } from "../../../importer/engine/open-job-pool.ts";
 import { ZeroRanges } from "../../../importer/engine/zero-ranges.ts";
-import { withJobPlaces } from "../../support/job-places.ts";
-import { recordingTarget } from "../../support/recording-target.ts";
+import { withJobPlaces } from "../../support/drivers/job-files.ts";
+import { recordingTarget } from "../../support/fakes/recording-target.ts";
 
 describe("diskOutlet", () => {
   it("writes what the parser brought, and gathers zeros from extents and from jobs", async () => {

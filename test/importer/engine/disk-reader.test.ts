@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { detectFormat } from "../../../formats/registry.ts";
 import { HEAD_LENGTH, TAIL_LENGTH } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
+import { detectFormat } from "../../../formats/registry.ts";
 import { PIECE_LENGTH, readPieces } from "../../../importer/engine/disk-reader.ts";
 import { driveParser } from "../../../importer/io/drive-parser.ts";
-import { sampleBytes, samples } from "../../support/images.ts";
-import { withStored } from "../../support/job-places.ts";
+import { sampleBytes, samples } from "../../support/builders/sample-images.ts";
+import { withStored } from "../../support/drivers/job-files.ts";
 import { createHash } from "node:crypto";
 
 async function read(bytes: Uint8Array, decoders: "auto" | "portable"): Promise<Buffer> {

@@ -6,9 +6,9 @@ import { Counters } from "../../../importer/engine/counters.ts";
 import { JobExecutor } from "../../../importer/engine/executor.ts";
 import type { Job, JobResult } from "../../../importer/engine/job.ts";
 import type { DataExtent } from "../../../importer/engine/planner.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { jobOf, plain, withJobPlaces } from "../../support/job-places.ts";
-import type { JobPlaces, PlacesOptions } from "../../support/job-places.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { jobOf, plain, withJobPlaces } from "../../support/drivers/job-files.ts";
+import type { JobPlaces, PlacesOptions } from "../../support/drivers/job-files.ts";
 
 const KIB = 1024;
 const CLUSTER = 64 * KIB;

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { FormatError } from "../../../formats/errors.ts";
 import { FutureExtents } from "../../../importer/engine/future-extents.ts";
 import type { DataExtent } from "../../../importer/engine/planner.ts";
-import { plain } from "../../support/job-places.ts";
+import { plain } from "../../support/drivers/job-files.ts";
 
 const MAX_FUTURE = 1024 * 1024;
 

@@ -6,12 +6,12 @@ import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { deflateRawSync } from "node:zlib";
 import { FormatError } from "../../../formats/errors.ts";
-import { openJobPool } from "../../../importer/engine/open-job-pool.ts";
 import type { JobPool } from "../../../importer/engine/job-pool.ts";
+import { openJobPool } from "../../../importer/engine/open-job-pool.ts";
 import { Interrupted, SourceError, TargetError } from "../../../importer/errors.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { jobOf, plain, withJobPlaces } from "../../support/job-places.ts";
-import type { JobPlaces, PlacesOptions } from "../../support/job-places.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { jobOf, plain, withJobPlaces } from "../../support/drivers/job-files.ts";
+import type { JobPlaces, PlacesOptions } from "../../support/drivers/job-files.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

@@ -5,7 +5,7 @@ import { ITEM, ITEM_FIELDS, itemField } from "../../../importer/engine/job.ts";
 import type { Job } from "../../../importer/engine/job.ts";
 import { JobPlanner, MAX_BATCH, RUN_LENGTH } from "../../../importer/engine/planner.ts";
 import type { DataExtent } from "../../../importer/engine/planner.ts";
-import { plain } from "../../support/job-places.ts";
+import { plain } from "../../support/drivers/job-files.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

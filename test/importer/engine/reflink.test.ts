@@ -7,10 +7,10 @@ import type { ConvertJson } from "../../../cmd/convert.ts";
 import { MIB } from "../../../formats/bytes.ts";
 import { openReflink } from "../../../importer/engine/reflink.ts";
 import type { Reflink } from "../../../importer/engine/reflink.ts";
-import { withFolder, withXfs } from "../../support/loop-device.ts";
-import { noise } from "../../support/noise.ts";
-import { imageOf } from "../../support/qemu-images.ts";
-import { runDecant } from "../../support/run-decant.ts";
+import { noise } from "../../support/builders/noise.ts";
+import { imageOf } from "../../support/builders/qemu-images.ts";
+import { runDecant } from "../../support/process/run-decant.ts";
+import { withFolder, withXfs } from "../../support/system/loop-device.ts";
 import { requireFilesystem, requireLoopDevices, requireTools } from "../../support/tools.ts";
 
 const DATA = 12 * MIB;

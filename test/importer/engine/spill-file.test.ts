@@ -3,9 +3,9 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { FormatError } from "../../../formats/errors.ts";
-import { TargetError } from "../../../importer/errors.ts";
 import { spillInto } from "../../../importer/engine/spill-file.ts";
-import { withFolder, withTmpfs } from "../../support/loop-device.ts";
+import { TargetError } from "../../../importer/errors.ts";
+import { withFolder, withTmpfs } from "../../support/system/loop-device.ts";
 import { requireRoot, requireTools } from "../../support/tools.ts";
 
 describe("spill file", () => {

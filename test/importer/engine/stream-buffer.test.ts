@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Hold } from "../../../importer/engine/hold.ts";
+import { Slab, SLOT_LENGTH } from "../../../importer/engine/slab.ts";
 import { StreamBuffer } from "../../../importer/engine/stream-buffer.ts";
 import type { LiveSlot } from "../../../importer/engine/stream-buffer.ts";
-import { Slab, SLOT_LENGTH } from "../../../importer/engine/slab.ts";
-import { sparseStreamOf, streamOf } from "../../support/streams.ts";
+import { sparseStreamOf, streamOf } from "../../support/fakes/streams.ts";
 
 const SLOTS = 6;
 const file = Buffer.alloc(10 * SLOT_LENGTH + 777);

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 import { ZeroRanges } from "../../../importer/engine/zero-ranges.ts";
 import { Interrupted } from "../../../importer/errors.ts";
-import { recordingTarget } from "../../support/recording-target.ts";
+import { recordingTarget } from "../../support/fakes/recording-target.ts";
 
 const MIB = 1024 * 1024;
 

@@ -3,8 +3,8 @@ import { PassThrough } from "node:stream";
 import { describe, it } from "node:test";
 import { BodyReader } from "../../../importer/http/body-reader.ts";
 import { StallWatch } from "../../../importer/http/stall.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { readAll } from "../../support/http-client.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { readAll } from "../../support/fakes/http-client.ts";
 
 const BYTES = baseDisk(3_000_000);
 

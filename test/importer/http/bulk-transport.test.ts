@@ -7,12 +7,12 @@ import type { TLSSocket } from "node:tls";
 import type { HttpClient } from "../../../importer/http/http-client.ts";
 import { Place } from "../../../importer/http/place.ts";
 import { proxySettings } from "../../../importer/http/proxies.ts";
-import { makeAuthority } from "../../support/certificates.ts";
-import { readAll, withClient } from "../../support/http-client.ts";
-import { withProxy } from "../../support/http-proxy.ts";
-import { withServer } from "../../support/misbehaving-server.ts";
-import { withRawServer, write } from "../../support/raw-server.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { readAll, withClient } from "../../support/fakes/http-client.ts";
+import { makeAuthority } from "../../support/servers/certificates.ts";
+import { withProxy } from "../../support/servers/http-proxy.ts";
+import { withServer } from "../../support/servers/misbehaving-server.ts";
+import { withRawServer, write } from "../../support/servers/raw-server.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const HELLO = "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello";

@@ -3,8 +3,8 @@ import type { IncomingMessage } from "node:http";
 import { describe, it } from "node:test";
 import { CookieJar } from "../../../importer/http/cookies.ts";
 import { Place } from "../../../importer/http/place.ts";
-import { withClient } from "../../support/http-client.ts";
-import { withServer } from "../../support/misbehaving-server.ts";
+import { withClient } from "../../support/fakes/http-client.ts";
+import { withServer } from "../../support/servers/misbehaving-server.ts";
 
 describe("CookieJar", () => {
   for (const [header, url, expected] of [

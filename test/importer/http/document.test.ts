@@ -3,9 +3,9 @@ import { describe, it } from "node:test";
 import { Interrupted, SourceError } from "../../../importer/errors.ts";
 import { readDocument } from "../../../importer/http/document.ts";
 import { Place } from "../../../importer/http/place.ts";
-import { withClient } from "../../support/http-client.ts";
-import { withServer } from "../../support/misbehaving-server.ts";
-import type { Misdeed } from "../../support/misbehaving-server.ts";
+import { withClient } from "../../support/fakes/http-client.ts";
+import { withServer } from "../../support/servers/misbehaving-server.ts";
+import type { Misdeed } from "../../support/servers/misbehaving-server.ts";
 
 const BYTES = Buffer.from("a small answer");
 

@@ -9,10 +9,10 @@ import { HttpClient } from "../../../importer/http/http-client.ts";
 import { defaultHttpOptions } from "../../../importer/http/http-options.ts";
 import type { HttpOptions } from "../../../importer/http/http-options.ts";
 import { Place } from "../../../importer/http/place.ts";
-import { readAll, withClient } from "../../support/http-client.ts";
-import { withServer } from "../../support/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed, SeenRequest } from "../../support/misbehaving-server.ts";
-import { freePort } from "../../support/server-process.ts";
+import { readAll, withClient } from "../../support/fakes/http-client.ts";
+import { withServer } from "../../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Misdeed, SeenRequest } from "../../support/servers/misbehaving-server.ts";
+import { freePort } from "../../support/servers/server-process.ts";
 
 const BYTES = Buffer.from("the image");
 

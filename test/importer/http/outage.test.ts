@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { isReconnecting, outagePolicy } from "../../../importer/http/outage.ts";
 import { openHttp } from "../../../importer/sources/http.ts";
-import { readAll, withClient } from "../../support/http-client.ts";
-import { withServer } from "../../support/misbehaving-server.ts";
-import type { Misdeed } from "../../support/misbehaving-server.ts";
+import { readAll, withClient } from "../../support/fakes/http-client.ts";
+import { withServer } from "../../support/servers/misbehaving-server.ts";
+import type { Misdeed } from "../../support/servers/misbehaving-server.ts";
 
 const bytes = Buffer.alloc(300_000, "outage");
 

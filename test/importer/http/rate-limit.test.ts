@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Place } from "../../../importer/http/place.ts";
 import { RateLimit } from "../../../importer/http/rate-limit.ts";
-import { readAll, withClient } from "../../support/http-client.ts";
-import { withServer } from "../../support/misbehaving-server.ts";
+import { readAll, withClient } from "../../support/fakes/http-client.ts";
+import { withServer } from "../../support/servers/misbehaving-server.ts";
 
 const SECOND = 1000;
 

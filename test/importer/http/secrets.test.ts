@@ -4,15 +4,15 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { inspect } from "node:util";
-import type { HttpOptions } from "../../../importer/http/http-options.ts";
 import { errorText } from "../../../importer/contract/outcome.ts";
+import type { HttpOptions } from "../../../importer/http/http-options.ts";
 import { openHttp } from "../../../importer/sources/http.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { readAll, withClient } from "../../support/http-client.ts";
-import { withProxy } from "../../support/http-proxy.ts";
-import { readRange, remoteFile } from "../../support/remote-file.ts";
-import { withServer } from "../../support/misbehaving-server.ts";
-import type { Misdeed } from "../../support/misbehaving-server.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { readAll, withClient } from "../../support/fakes/http-client.ts";
+import { readRange, remoteFile } from "../../support/fakes/remote-file.ts";
+import { withProxy } from "../../support/servers/http-proxy.ts";
+import { withServer } from "../../support/servers/misbehaving-server.ts";
+import type { Misdeed } from "../../support/servers/misbehaving-server.ts";
 
 /** In user info, headers, query, fragment, redirects, the proxy's URL, and in what a server answers. */
 const SECRET = "hunter2";

@@ -4,8 +4,8 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { readOwnCertificates, tlsOptions } from "../../../importer/http/tls-trust.ts";
-import { makeAuthority } from "../../support/certificates.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { makeAuthority } from "../../support/servers/certificates.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireTools } from "../../support/tools.ts";
 
 describe("readOwnCertificates", { skip: requireTools("openssl") }, () => {

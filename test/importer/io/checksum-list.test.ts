@@ -5,7 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { findChecksum, parseChecksumList } from "../../../importer/io/checksum-list.ts";
-import { withFolder } from "../../support/loop-device.ts";
+import { withFolder } from "../../support/system/loop-device.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const [A, B] = ["a".repeat(64), "b".repeat(64)];

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { CountedStream } from "../../../importer/io/counted-stream.ts";
 import { CountedInput, readAll } from "../../suites/codec.ts";
-import { sparseStreamOf } from "../../support/streams.ts";
+import { sparseStreamOf } from "../../support/fakes/streams.ts";
 
 const bytes = Buffer.from("what is counted");
 

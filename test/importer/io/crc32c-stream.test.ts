@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Crc32cStream } from "../../../importer/io/crc32c-stream.ts";
-import { SourceError } from "../../../importer/errors.ts";
-import { mayRestart } from "../../../importer/processor/retry-hints.ts";
 import { consequences } from "../../../importer/contract/outcome.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { slowCrc32c } from "../../support/build-vhdx.ts";
-import { readAll } from "../../support/http-client.ts";
-import { streamOf } from "../../support/streams.ts";
+import { SourceError } from "../../../importer/errors.ts";
+import { Crc32cStream } from "../../../importer/io/crc32c-stream.ts";
+import { mayRestart } from "../../../importer/processor/retry-hints.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { slowCrc32c } from "../../support/builders/vhdx.ts";
+import { readAll } from "../../support/fakes/http-client.ts";
+import { streamOf } from "../../support/fakes/streams.ts";
 
 const BYTES = baseDisk(4096 * 5 + 7);
 

@@ -4,7 +4,7 @@ import { MAX_NEED_LENGTH } from "../../../formats/disk-format.ts";
 import type { Need, Parsing } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import { driveParser } from "../../../importer/io/drive-parser.ts";
-import { withStored } from "../../support/job-places.ts";
+import { withStored } from "../../support/drivers/job-files.ts";
 
 const bytes = Buffer.from("the first structure and the second");
 

@@ -9,11 +9,11 @@ import { diskFormats } from "../../../formats/registry.ts";
 import { SourceError } from "../../../importer/errors.ts";
 import { extentsAhead } from "../../../importer/io/extents-ahead.ts";
 import type { RandomAccess } from "../../../importer/io/random-access.ts";
-import { buildQcow2 } from "../../support/build-qcow2.ts";
-import { sampleBytes, samples } from "../../support/images.ts";
-import { withStored } from "../../support/job-places.ts";
-import { lateAccess } from "../../support/late-access.ts";
-import { allExtents, openImage } from "../../support/parse.ts";
+import { buildQcow2 } from "../../support/builders/qcow2.ts";
+import { sampleBytes, samples } from "../../support/builders/sample-images.ts";
+import { withStored } from "../../support/drivers/job-files.ts";
+import { allExtents, openImage } from "../../support/drivers/parse.ts";
+import { lateAccess } from "../../support/fakes/delayed-access.ts";
 
 const WINDOWS = 8;
 const KIB = 1024;

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { FileStream } from "../../../importer/io/file-stream.ts";
 import { readAll } from "../../suites/codec.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { withStored } from "../../support/job-places.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { withStored } from "../../support/drivers/job-files.ts";
 
 describe("FileStream", () => {
   it("reads a file from its first byte to its last, and leaves it open", async () => {

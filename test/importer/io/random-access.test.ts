@@ -5,7 +5,7 @@ import fc from "fast-check";
 import { SourceError } from "../../../importer/errors.ts";
 import { firstSegmentEndingAfter, openLocalAccess } from "../../../importer/io/random-access.ts";
 import type { LocalAccess } from "../../../importer/io/random-access.ts";
-import { withStored } from "../../support/job-places.ts";
+import { withStored } from "../../support/drivers/job-files.ts";
 
 const bytes = Buffer.from(Array.from({ length: 1000 }, (_, i) => (i * 7) % 251 || 1));
 

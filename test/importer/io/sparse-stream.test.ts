@@ -5,7 +5,7 @@ import { bytesStream, readFully } from "../../../formats/byte-stream.ts";
 import { SourceError } from "../../../importer/errors.ts";
 import { SparseDecoder, encodeSparse, errorFrame } from "../../../importer/io/sparse-stream.ts";
 import type { SparseChunk } from "../../../importer/io/sparse-stream.ts";
-import { noise } from "../../support/noise.ts";
+import { noise } from "../../support/builders/noise.ts";
 
 const MIB = 1024 * 1024;
 

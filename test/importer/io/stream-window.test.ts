@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { StreamWindow } from "../../../importer/io/stream-window.ts";
-import { streamOf } from "../../support/streams.ts";
+import { streamOf } from "../../support/fakes/streams.ts";
 
 const bytes = Buffer.from(Array.from({ length: 5000 }, (_, i) => (i * 31 + (i >> 8)) & 0xff));
 

@@ -3,8 +3,8 @@ import fs from "node:fs";
 import { describe, it } from "node:test";
 import { TargetError } from "../../../importer/errors.ts";
 import { copyToTemporary, openUnnamed } from "../../../importer/io/temporary-file.ts";
-import { withFolder, withTmpfs } from "../../support/loop-device.ts";
-import { failingStream, streamOf } from "../../support/streams.ts";
+import { failingStream, streamOf } from "../../support/fakes/streams.ts";
+import { withFolder, withTmpfs } from "../../support/system/loop-device.ts";
 import { requireRoot, requireTools } from "../../support/tools.ts";
 
 const MIB = 1024 * 1024;

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { describe, it } from "node:test";
-import { lacksRanges, mayRestart } from "../../../importer/processor/retry-hints.ts";
-import { SourceError } from "../../../importer/errors.ts";
 import { changed, noRanges } from "../../../importer/download/continuation.ts";
+import { SourceError } from "../../../importer/errors.ts";
 import { stallFailure } from "../../../importer/http/failure.ts";
 import { Place } from "../../../importer/http/place.ts";
-import { ROOT } from "../../support/run-decant.ts";
+import { lacksRanges, mayRestart } from "../../../importer/processor/retry-hints.ts";
+import { ROOT } from "../../support/process/run-decant.ts";
 
 const PLACE = Place.parse("http://host/disk?sig=secret");
 

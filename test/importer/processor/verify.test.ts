@@ -10,11 +10,11 @@ import { convert } from "../../../importer/index.ts";
 import { DataProcessor } from "../../../importer/processor/data-processor.ts";
 import { openReadable } from "../../../importer/sources/readable.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
-import { sampleBytes } from "../../support/images.ts";
+import { sampleBytes } from "../../support/builders/sample-images.ts";
+import { plainRun } from "../../support/drivers/run-options.ts";
 import { isolatedEnv } from "../../support/isolation.ts";
-import { withFolder, withLoopDevice } from "../../support/loop-device.ts";
-import { withServer } from "../../support/misbehaving-server.ts";
-import { plainRun } from "../../support/run-options.ts";
+import { withServer } from "../../support/servers/misbehaving-server.ts";
+import { withFolder, withLoopDevice } from "../../support/system/loop-device.ts";
 import { requireLoopDevices } from "../../support/tools.ts";
 
 const disk = randomBytes(4 * MIB).fill(0, 2 * MIB, 3 * MIB);

@@ -4,8 +4,8 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { UsageError } from "../../../importer/errors.ts";
 import { openBlank } from "../../../importer/sources/blank.ts";
-import { withFolder } from "../../support/loop-device.ts";
-import { runDecant } from "../../support/run-decant.ts";
+import { runDecant } from "../../support/process/run-decant.ts";
+import { withFolder } from "../../support/system/loop-device.ts";
 
 describe("openBlank", () => {
   it("is zeros of a size", async () => {

@@ -6,8 +6,8 @@ import { describe, it } from "node:test";
 import { SourceError } from "../../../importer/errors.ts";
 import { openFile } from "../../../importer/sources/file.ts";
 import { describeSource } from "../../suites/source.ts";
-import { withFolder, withLoopDevice } from "../../support/loop-device.ts";
-import { sourceFacts } from "../../support/source-facts.ts";
+import { sourceFacts } from "../../support/drivers/source-facts.ts";
+import { withFolder, withLoopDevice } from "../../support/system/loop-device.ts";
 import { requireLoopDevices } from "../../support/tools.ts";
 
 describeSource("file", {

@@ -7,16 +7,16 @@ import { SourceError, UsageError } from "../../../importer/errors.ts";
 import type { HttpOptions } from "../../../importer/http/http-options.ts";
 import { openHttp } from "../../../importer/sources/http.ts";
 import type { HttpSource } from "../../../importer/sources/http.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { makeAuthority } from "../../support/certificates.ts";
-import { readAll, withClient } from "../../support/http-client.ts";
-import { withServer } from "../../support/misbehaving-server.ts";
-import type { ServerSettings } from "../../support/misbehaving-server.ts";
-import { withNginx } from "../../support/nginx.ts";
-import { sourceFacts } from "../../support/source-facts.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { sourceFacts } from "../../support/drivers/source-facts.ts";
+import { readAll, withClient } from "../../support/fakes/http-client.ts";
+import { readRange } from "../../support/fakes/remote-file.ts";
+import { makeAuthority } from "../../support/servers/certificates.ts";
+import { withServer } from "../../support/servers/misbehaving-server.ts";
+import type { ServerSettings } from "../../support/servers/misbehaving-server.ts";
+import { withNginx } from "../../support/servers/nginx.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireTools } from "../../support/tools.ts";
-import { readRange } from "../../support/remote-file.ts";
 
 const BYTES = baseDisk(700_001);
 

@@ -5,7 +5,7 @@ import { describe, it } from "node:test";
 import { SourceError, UsageError } from "../../../importer/errors.ts";
 import { defaultHttpOptions } from "../../../importer/http/http-options.ts";
 import { openSource } from "../../../importer/sources/registry.ts";
-import { withFolder } from "../../support/loop-device.ts";
+import { withFolder } from "../../support/system/loop-device.ts";
 
 const options = { env: {}, http: defaultHttpOptions, signal: new AbortController().signal };
 

@@ -4,8 +4,8 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { openFile } from "../../../importer/sources/file.ts";
 import { sparseChunks } from "../../../importer/sources/sparse-chunks.ts";
-import { noise } from "../../support/noise.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { noise } from "../../support/builders/noise.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 describe("sparseChunks", () => {
   const changes: Record<string, (file: string) => void> = {

@@ -5,10 +5,10 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { describeSource } from "../../suites/source.ts";
-import { withFolder } from "../../support/loop-device.ts";
-import type { SourceFacts } from "../../support/source-facts.ts";
+import type { SourceFacts } from "../../support/drivers/source-facts.ts";
+import { withFolder } from "../../support/system/loop-device.ts";
 
-const SCRIPT = path.join(import.meta.dirname, "..", "..", "support", "print-source.ts");
+const SCRIPT = path.join(import.meta.dirname, "..", "..", "support", "process", "print-source.ts");
 
 /** The facts of `-` in a process whose standard input is `stdin`, after `feed` wrote to it. */
 async function factsOf(stdin: "pipe" | number, bytes?: Buffer): Promise<SourceFacts> {

@@ -3,8 +3,8 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { alignedBuffer, canAlignBuffers, needsAnotherNode } from "../../../importer/system/direct-io.ts";
-import { withExt4 } from "../../support/loop-device.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { withExt4 } from "../../support/system/loop-device.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireLoopDevices, requireTools } from "../../support/tools.ts";
 
 const skip =

@@ -3,7 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { isExecutable } from "../../../importer/system/executable-file.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 describe("isExecutable", () => {
   it("is for files that may be run, and for links to them", async () => {

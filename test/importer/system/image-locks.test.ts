@@ -13,9 +13,9 @@ import { loadKernel } from "../../../importer/system/kernel.ts";
 import type { Kernel } from "../../../importer/system/kernel.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
 import { encodeVolume } from "../../../importer/worker/clone/send-volume.ts";
-import { runCommand } from "../../support/command-io.ts";
-import { withFolder, withLoopDevice } from "../../support/loop-device.ts";
-import { isQemuLockedOut, whileQemuHolds } from "../../support/qemu-holder.ts";
+import { runCommand } from "../../support/process/command-io.ts";
+import { isQemuLockedOut, whileQemuHolds } from "../../support/process/qemu-holder.ts";
+import { withFolder, withLoopDevice } from "../../support/system/loop-device.ts";
 import { requireLoopDevices, requireTools } from "../../support/tools.ts";
 
 const skip = requireTools("qemu-img", "qemu-io");

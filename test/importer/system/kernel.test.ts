@@ -5,6 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { Worker } from "node:worker_threads";
+import { errnoName } from "../../../importer/errors.ts";
 import {
   deviceGeometry,
   deviceNumber,
@@ -14,8 +15,7 @@ import {
   loadKernel,
 } from "../../../importer/system/kernel.ts";
 import type { Kernel } from "../../../importer/system/kernel.ts";
-import { errnoName } from "../../../importer/errors.ts";
-import { withFolder, withLoopDevice } from "../../support/loop-device.ts";
+import { withFolder, withLoopDevice } from "../../support/system/loop-device.ts";
 import { requireLoopDevices } from "../../support/tools.ts";
 
 const MIB = 1024 * 1024;

@@ -3,9 +3,9 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import { openTarget } from "../../../importer/targets/open-target.ts";
-import { withExt4, withFolder, withLoopDevice } from "../../support/loop-device.ts";
-import { requireLoopDevices, requireTools } from "../../support/tools.ts";
 import { assertSame, describeTarget, DISK_SIZE, pour } from "../../suites/target.ts";
+import { withExt4, withFolder, withLoopDevice } from "../../support/system/loop-device.ts";
+import { requireLoopDevices, requireTools } from "../../support/tools.ts";
 
 const MIB = 1024 * 1024;
 const skip = requireLoopDevices();

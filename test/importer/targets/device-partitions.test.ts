@@ -7,8 +7,8 @@ import { MIB } from "../../../formats/bytes.ts";
 import { convert } from "../../../importer/index.ts";
 import type { ConvertOptions } from "../../../importer/index.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
-import { addPartition, withLoopDevice } from "../../support/loop-device.ts";
-import { partitionedDisk } from "../../support/partitioned-disk.ts";
+import { partitionedDisk } from "../../support/builders/partitioned-disk.ts";
+import { addPartition, withLoopDevice } from "../../support/system/loop-device.ts";
 import { requireLoopDevices, requireTools } from "../../support/tools.ts";
 
 const SIZE = 12 * MIB;

@@ -5,7 +5,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { deviceUse } from "../../../importer/targets/device-use.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
-import { addPartition, withExt4, withFolder, withLoopDevice } from "../../support/loop-device.ts";
+import { addPartition, withExt4, withFolder, withLoopDevice } from "../../support/system/loop-device.ts";
 import { requireLoopDevices, requireTools } from "../../support/tools.ts";
 
 const MIB = 1024 * 1024;

@@ -10,9 +10,9 @@ import type { Kernel } from "../../../importer/system/kernel.ts";
 import { DeviceZeroing } from "../../../importer/targets/device-zeroing.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
 import { writeFully } from "../../../importer/targets/positioned-writer.ts";
-import { withExt2, withLoopDevice } from "../../support/loop-device.ts";
-import { requireLoopDevices, requireTools } from "../../support/tools.ts";
 import { assertSame, DISK_SIZE, pour } from "../../suites/target.ts";
+import { withExt2, withLoopDevice } from "../../support/system/loop-device.ts";
+import { requireLoopDevices, requireTools } from "../../support/tools.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

@@ -3,12 +3,12 @@ import fs from "node:fs";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { TargetError } from "../../../importer/errors.ts";
+import { openUnnamed } from "../../../importer/io/temporary-file.ts";
 import { EarlyFlush } from "../../../importer/targets/early-flush.ts";
 import type { WriterSpec } from "../../../importer/targets/positioned-writer.ts";
 import { WriteBehind, writeBehindSpec } from "../../../importer/targets/write-behind.ts";
-import { openUnnamed } from "../../../importer/io/temporary-file.ts";
-import { fileWriter } from "../../support/job-places.ts";
-import { memoryFolder } from "../../support/temporary-folder.ts";
+import { fileWriter } from "../../support/drivers/job-files.ts";
+import { memoryFolder } from "../../support/system/temporary-folder.ts";
 
 const MIB = 1024 * 1024;
 

@@ -5,7 +5,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { refuseMissingDevice } from "../../../importer/targets/file-place.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
-import { unmount, withFolder } from "../../support/loop-device.ts";
+import { unmount, withFolder } from "../../support/system/loop-device.ts";
 import { requireRoot, requireTools } from "../../support/tools.ts";
 
 describe("the place of a disk file", () => {

@@ -4,9 +4,9 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { openTarget } from "../../../importer/targets/open-target.ts";
 import type { TargetOptions } from "../../../importer/targets/open-target.ts";
-import { withExt2, withExt4, withFolder, withRamfs, withTmpfs } from "../../support/loop-device.ts";
-import { requireLoopDevices, requireRoot, requireTools } from "../../support/tools.ts";
 import { assertSame, describeTarget, DISK_SIZE, pour } from "../../suites/target.ts";
+import { withExt2, withExt4, withFolder, withRamfs, withTmpfs } from "../../support/system/loop-device.ts";
+import { requireLoopDevices, requireRoot, requireTools } from "../../support/tools.ts";
 
 const MIB = 1024 * 1024;
 const skipMounts = requireRoot() || requireTools("mount", "umount");

@@ -4,9 +4,9 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { openTarget } from "../../../importer/targets/open-target.ts";
-import { withFolder } from "../../support/loop-device.ts";
-import { requireRoot } from "../../support/tools.ts";
 import { assertSame, pour } from "../../suites/target.ts";
+import { withFolder } from "../../support/system/loop-device.ts";
+import { requireRoot } from "../../support/tools.ts";
 
 describe("openTarget", () => {
   const refused: readonly {

@@ -8,8 +8,8 @@ import { describe, it } from "node:test";
 import { loadKernel } from "../../../importer/system/kernel.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
 import { createPartial, leadsTo, partialPath } from "../../../importer/targets/partial-file.ts";
-import { withFolder } from "../../support/loop-device.ts";
 import { pour } from "../../suites/target.ts";
+import { withFolder } from "../../support/system/loop-device.ts";
 
 const kernel = loadKernel();
 

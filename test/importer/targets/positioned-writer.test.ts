@@ -7,8 +7,8 @@ import { canAlignBuffers } from "../../../importer/system/direct-io.ts";
 import { PositionedWriter } from "../../../importer/targets/positioned-writer.ts";
 import type { WriterSpec } from "../../../importer/targets/positioned-writer.ts";
 import { allocateLocks } from "../../../importer/targets/shared-locks.ts";
-import { withFolder } from "../../support/loop-device.ts";
 import { assertSame } from "../../suites/target.ts";
+import { withFolder } from "../../support/system/loop-device.ts";
 
 const SIZE = 64 * 1024;
 

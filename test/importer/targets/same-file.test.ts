@@ -4,7 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { isSameStorage } from "../../../importer/targets/same-file.ts";
-import { addPartition, withFolder, withLoopDevice } from "../../support/loop-device.ts";
+import { addPartition, withFolder, withLoopDevice } from "../../support/system/loop-device.ts";
 import { requireLoopDevices } from "../../support/tools.ts";
 
 const MIB = 1024 * 1024;

@@ -3,8 +3,8 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { openTarget } from "../../../importer/targets/open-target.ts";
 import { readTarget } from "../../../importer/targets/target-reader.ts";
-import { withFolder } from "../../support/loop-device.ts";
 import { assertSame } from "../../suites/target.ts";
+import { withFolder } from "../../support/system/loop-device.ts";
 
 const MIB = 1024 * 1024;
 

@@ -4,7 +4,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { loadKernel } from "../../../importer/system/kernel.ts";
 import { WRITE_BEHIND_WINDOW, WriteBehind, writeBehindSpec } from "../../../importer/targets/write-behind.ts";
-import { withFolder } from "../../support/loop-device.ts";
+import { withFolder } from "../../support/system/loop-device.ts";
 
 const MIB = 1024 * 1024;
 const skip = loadKernel() === undefined ? "needs koffi" : false;

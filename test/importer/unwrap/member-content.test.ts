@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { FormatError } from "../../../formats/errors.ts";
-import { MemberContent } from "../../../importer/unwrap/member-content.ts";
 import { StreamWindow } from "../../../importer/io/stream-window.ts";
-import { readAll } from "../../support/http-client.ts";
+import { MemberContent } from "../../../importer/unwrap/member-content.ts";
+import { readAll } from "../../support/fakes/http-client.ts";
 
 /** Eight bytes at a time, so that extents and reads do not meet. */
 function windowOf(bytes: Uint8Array): StreamWindow {

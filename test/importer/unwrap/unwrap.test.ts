@@ -11,12 +11,12 @@ import { FormatError } from "../../../formats/errors.ts";
 import { MAX_WRAPPERS, unwrapFile, unwrapStream } from "../../../importer/unwrap/unwrap.ts";
 import type { Unwrapped, UnwrapOptions } from "../../../importer/unwrap/unwrap.ts";
 import { readAll } from "../../suites/codec.ts";
-import { buildQcow2 } from "../../support/build-qcow2.ts";
-import { buildFooter } from "../../support/build-vhd.ts";
-import { buildTar } from "../../support/build-tar.ts";
-import { baseDisk } from "../../support/base-disk.ts";
-import { withStored } from "../../support/job-places.ts";
-import { streamOf } from "../../support/streams.ts";
+import { baseDisk } from "../../support/builders/base-disk.ts";
+import { buildQcow2 } from "../../support/builders/qcow2.ts";
+import { buildTar } from "../../support/builders/tar.ts";
+import { buildFooter } from "../../support/builders/vhd.ts";
+import { withStored } from "../../support/drivers/job-files.ts";
+import { streamOf } from "../../support/fakes/streams.ts";
 
 const plain: UnwrapOptions = {
   decoders: "auto",

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Interrupted } from "../../../importer/errors.ts";
 import { makeBlankDisk } from "../../../importer/worker/blank-disk.ts";
-import { recordingTarget } from "../../support/recording-target.ts";
+import { recordingTarget } from "../../support/fakes/recording-target.ts";
 
 const MIB = 1024 * 1024;
 

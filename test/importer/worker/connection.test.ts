@@ -8,7 +8,7 @@ import { UsageError } from "../../../importer/errors.ts";
 import type { HttpOptions } from "../../../importer/http/http-options.ts";
 import { outagePolicy } from "../../../importer/http/outage.ts";
 import { connectionOf } from "../../../importer/worker/connection.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 function connection(env: Environment, secretHeaders: readonly string[] = []): HttpOptions {
   return connectionOf(

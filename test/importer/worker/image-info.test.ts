@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { SourceError } from "../../../importer/errors.ts";
 import type { ImageLabels } from "../../../importer/contract/labels.ts";
+import { SourceError } from "../../../importer/errors.ts";
 import { readImageLabels } from "../../../importer/worker/image-info.ts";
-import { withServer } from "../../support/misbehaving-server.ts";
-import { withClient } from "../../support/http-client.ts";
+import { withClient } from "../../support/fakes/http-client.ts";
+import { withServer } from "../../support/servers/misbehaving-server.ts";
 
 /** What is made of an answer, and what was asked for. */
 async function labelsOf(answer: string | Buffer, status?: number): Promise<ImageLabels & { readonly path: string }> {

@@ -4,7 +4,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { UsageError } from "../../../importer/errors.ts";
 import { readSecretHeaders } from "../../../importer/worker/secret-headers.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 function write(folder: string, name: string, text: string | Buffer): void {
   const file = path.join(folder, name);

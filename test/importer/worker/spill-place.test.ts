@@ -7,8 +7,8 @@ import { openLog } from "../../../importer/worker/log.ts";
 import { workerPaths } from "../../../importer/worker/paths.ts";
 import { openSpill } from "../../../importer/worker/spill-place.ts";
 import type { SpillSite } from "../../../importer/worker/spill-place.ts";
-import { withTmpfs } from "../../support/loop-device.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { withTmpfs } from "../../support/system/loop-device.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireRoot } from "../../support/tools.ts";
 
 const MIB = 1024 * 1024;

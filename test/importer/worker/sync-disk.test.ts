@@ -5,7 +5,7 @@ import { describe, it } from "node:test";
 import { TargetError } from "../../../importer/errors.ts";
 import { openLog } from "../../../importer/worker/log.ts";
 import { syncDisk } from "../../../importer/worker/sync-disk.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 describe("syncDisk", () => {
   it("takes files and folders, and says so in words that others look for", async () => {

@@ -3,7 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { writeTerminationLog } from "../../../importer/worker/termination-log.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 describe("writeTerminationLog", () => {
   it("writes over what is there, and makes a new file for its owner alone", async () => {

@@ -4,13 +4,13 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { readConfig } from "../../../importer/contract/config.ts";
 import { TargetError } from "../../../importer/errors.ts";
-import { openFileTarget } from "../../../importer/targets/file.ts";
 import { loadKernel } from "../../../importer/system/kernel.ts";
+import { openFileTarget } from "../../../importer/targets/file.ts";
 import { workerPaths } from "../../../importer/worker/paths.ts";
 import type { WorkerPaths } from "../../../importer/worker/paths.ts";
 import { freeSpace, probeVolume, removeLeftovers, volumeKind } from "../../../importer/worker/volume.ts";
-import { withLoopDevice, withTmpfs } from "../../support/loop-device.ts";
-import { withTemporaryFolder } from "../../support/temporary-folder.ts";
+import { withLoopDevice, withTmpfs } from "../../support/system/loop-device.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireLoopDevices, requireRoot } from "../../support/tools.ts";
 
 const MIB = 1024 * 1024;

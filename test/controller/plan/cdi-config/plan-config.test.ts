@@ -7,7 +7,7 @@ import type { Cdi, CdiConfig, CdiConfigSpec } from "../../../../controller/api/c
 import { applyPatch } from "../../../../controller/api/merge-patch.ts";
 import { planConfig } from "../../../../controller/plan/cdi-config/plan-config.ts";
 import type { ObservedConfig } from "../../../../controller/plan/cdi-config/plan-config.ts";
-import { cdiConfig, storageClass } from "../../../support/observed-import.ts";
+import { cdiConfig, storageClass } from "../../../support/cluster/objects.ts";
 
 const storageClasses = [storageClass({ name: "slow" }), storageClass({ name: "fast" })];
 

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { CdiConfig } from "../../../../controller/api/cdi.ts";
 import { overheadOf, preallocationFor } from "../../../../controller/plan/common/config-values.ts";
-import { cdiConfig, CSI_CLASS, facts, LOCAL_CLASS, storageClass } from "../../../support/observed-import.ts";
+import { cdiConfig, CSI_CLASS, facts, LOCAL_CLASS, storageClass } from "../../../support/cluster/objects.ts";
 
 const computed = cdiConfig({}, { filesystemOverhead: { global: "0.05", storageClass: { [CSI_CLASS]: "0.1" } } });
 const storageClasses = [

@@ -7,8 +7,8 @@ import { ClusterCache } from "../../../../controller/kube/cache.ts";
 import { ActionList } from "../../../../controller/plan/common/action-list.ts";
 import { deleteData } from "../../../../controller/plan/common/delete-data.ts";
 import { snapshotOf } from "../../../../controller/plan/common/snapshots.ts";
-import { claim, dataVolume, outline, populatedClaim, primeOf } from "../../../support/observed-import.ts";
-import { ROOT } from "../../../support/run-decant.ts";
+import { claim, dataVolume, outline, populatedClaim, primeOf } from "../../../support/cluster/objects.ts";
+import { ROOT } from "../../../support/process/run-decant.ts";
 
 const owner = dataVolume();
 const made = (annotations = {}) =>

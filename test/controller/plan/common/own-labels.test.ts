@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ownLabels, passingLabels } from "../../../../controller/plan/common/own-labels.ts";
-import { settings } from "../../../support/observed-import.ts";
+import { settings } from "../../../support/cluster/objects.ts";
 
 const OWN = {
   app: "containerized-data-importer",

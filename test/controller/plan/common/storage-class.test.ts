@@ -9,7 +9,7 @@ import {
   honorsWaitForFirstConsumer,
   waitsForFirstConsumer,
 } from "../../../../controller/plan/common/storage-class.ts";
-import { cdiConfig, claim, facts, storageClass } from "../../../support/observed-import.ts";
+import { cdiConfig, claim, facts, storageClass } from "../../../support/cluster/objects.ts";
 
 const DEFAULT = { [ANNOTATIONS.defaultClass]: "true" };
 const FOR_MACHINES = { [ANNOTATIONS.defaultVirtClass]: "true" };

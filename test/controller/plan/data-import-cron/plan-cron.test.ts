@@ -8,8 +8,8 @@ import { findCondition } from "../../../../controller/plan/common/condition-time
 import { planCron } from "../../../../controller/plan/data-import-cron/plan-cron.ts";
 import { observeCron } from "../../../../controller/reconcile/observe-cron.ts";
 import { clusterFacts } from "../../../../controller/reconcile/observe.ts";
-import { ClusterModel } from "../../../support/cluster-model.ts";
-import { NAME, NAMESPACE, claim, dataVolume, facts, settings } from "../../../support/observed-import.ts";
+import { ClusterModel } from "../../../support/cluster/cluster-model.ts";
+import { NAME, NAMESPACE, claim, dataVolume, facts, settings } from "../../../support/cluster/objects.ts";
 
 const digest = (digit) => `sha256:${String(digit).repeat(64)}`;
 const nameOf = (digit) => `os-${String(digit).repeat(12)}`;

@@ -7,7 +7,7 @@ import { ActionList } from "../../../../controller/plan/common/action-list.ts";
 import { planPoll } from "../../../../controller/plan/data-import-cron/poll.ts";
 import { observeCron } from "../../../../controller/reconcile/observe-cron.ts";
 import { clusterFacts } from "../../../../controller/reconcile/observe.ts";
-import { NAMESPACE, settings } from "../../../support/observed-import.ts";
+import { NAMESPACE, settings } from "../../../support/cluster/objects.ts";
 
 const NOW = new Date("2026-09-01T12:00:00Z");
 const DIGEST = `sha256:${"1".repeat(64)}`;

@@ -6,7 +6,7 @@ import { API_VERSION, LABELS } from "../../../../controller/api/names.ts";
 import { ClusterCache } from "../../../../controller/kube/cache.ts";
 import { snapshotOf } from "../../../../controller/plan/common/snapshots.ts";
 import { planDataSource } from "../../../../controller/plan/data-source/plan-data-source.ts";
-import { NAME, NAMESPACE, claim, dataVolume } from "../../../support/observed-import.ts";
+import { NAME, NAMESPACE, claim, dataVolume } from "../../../support/cluster/objects.ts";
 
 const place = (name, namespace = NAMESPACE) => ({ namespace, name });
 const dataSource = (name, source) => ({

@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { ANNOTATIONS } from "../../../../controller/api/names.ts";
 import { tell, warnOnce } from "../../../../controller/plan/data-volume/claim-events.ts";
 import { DataVolumeDraft } from "../../../../controller/plan/data-volume/draft.ts";
-import { claim, dataVolume, observed, outline } from "../../../support/observed-import.ts";
+import { claim, dataVolume, observed, outline } from "../../../support/cluster/objects.ts";
 
 describe("warnOnce", () => {
   it("says a thing once, another thing anew, and takes it back", () => {

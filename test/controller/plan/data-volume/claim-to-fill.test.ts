@@ -5,7 +5,7 @@ import type { Claim } from "../../../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../../../controller/api/names.ts";
 import { isFilled } from "../../../../controller/plan/common/claim-state.ts";
 import { claimToFill, fillPath } from "../../../../controller/plan/data-volume/claim-to-fill.ts";
-import { claim, observed, populatedClaim, primeOf } from "../../../support/observed-import.ts";
+import { claim, observed, populatedClaim, primeOf } from "../../../support/cluster/objects.ts";
 
 const REFERENCE = { apiGroup: "cdi.kubevirt.io", kind: "VolumeImportSource", name: "source" };
 const IN_PLACE = claim({ annotations: { [ANNOTATIONS.importEndpoint]: "http://images.example.org/disk.img" } });

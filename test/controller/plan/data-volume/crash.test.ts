@@ -12,9 +12,8 @@ import type { Claim, KubeObject, Pod, Volume } from "../../../../controller/api/
 import { ANNOTATIONS } from "../../../../controller/api/names.ts";
 import { isWorker } from "../../../../controller/api/pods.ts";
 import { planDataVolume } from "../../../../controller/plan/data-volume/plan-data-volume.ts";
-import { ClusterModel, Conflict } from "../../../support/cluster-model.ts";
-import type { Change } from "../../../support/cluster-model.ts";
-import { observeAmong } from "../../../support/observe-among.ts";
+import { ClusterModel, Conflict } from "../../../support/cluster/cluster-model.ts";
+import type { Change } from "../../../support/cluster/cluster-model.ts";
 import {
   cdiConfig,
   dataVolume,
@@ -25,7 +24,8 @@ import {
   pod,
   populatedClaim,
   WAITING_CSI_CLASS,
-} from "../../../support/observed-import.ts";
+} from "../../../support/cluster/objects.ts";
+import { observeAmong } from "../../../support/cluster/observe-objects.ts";
 
 /** When the rest of the cluster acts: after each of the controller's changes, or when the controller waits. */
 type Pace = "eager" | "lazy";

@@ -13,7 +13,7 @@ import {
   primeOf,
   unborn,
   volumeOf,
-} from "../../../support/observed-import.ts";
+} from "../../../support/cluster/objects.ts";
 
 const target = populatedClaim({ annotations: { kept: "1", gone: "2" }, labels: { app: "a" } });
 const prime = primeOf(target);

@@ -18,8 +18,8 @@ import {
   populatedClaim,
   primeOf,
   volumeOf,
-} from "../../../support/observed-import.ts";
-import { exitedWith, legacyTarget, workerIn } from "../../../support/worker-plan.ts";
+} from "../../../support/cluster/objects.ts";
+import { exitedWith, legacyTarget, workerIn } from "../../../support/cluster/worker-plan.ts";
 
 const KIB = 1024;
 /** Of all annotations of an object together: the API's limit. */

@@ -9,10 +9,10 @@ import {
   storageDataVolume,
   untilSucceeded,
   withFakeCluster,
-} from "../../../support/fake-cluster.ts";
-import { CSI_PROVISIONER, NAME, NAMESPACE, claim, dataVolume, observed } from "../../../support/observed-import.ts";
-import { startController, until } from "../../../support/run-controller.ts";
-import { ownClaim } from "../../../support/status-pass.ts";
+} from "../../../support/cluster/fake-cluster.ts";
+import { CSI_PROVISIONER, NAME, NAMESPACE, claim, dataVolume, observed } from "../../../support/cluster/objects.ts";
+import { startController, until } from "../../../support/cluster/run-controller.ts";
+import { ownClaim } from "../../../support/cluster/status-pass.ts";
 
 describe("bind.immediate.requested on an existing DataVolume", () => {
   for (const [provisioner, phase] of [

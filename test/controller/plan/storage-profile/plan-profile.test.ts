@@ -8,7 +8,7 @@ import type { AccessMode, SnapshotClass, StorageClass, Volume } from "../../../.
 import { applyPatch } from "../../../../controller/api/merge-patch.ts";
 import { planProfile } from "../../../../controller/plan/storage-profile/plan-profile.ts";
 import type { ObservedProfile } from "../../../../controller/plan/storage-profile/plan-profile.ts";
-import { claim, outline, storageClass, storageProfile, volumeOf } from "../../../support/observed-import.ts";
+import { claim, outline, storageClass, storageProfile, volumeOf } from "../../../support/cluster/objects.ts";
 
 const NAME = "fast";
 const LABELS = { app: "containerized-data-importer", "cdi.kubevirt.io": "" };

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { capabilitiesOf } from "../../../../controller/plan/storage-profile/capabilities.ts";
 import { provisionerKey } from "../../../../controller/plan/storage-profile/provisioner-key.ts";
-import { storageClass } from "../../../support/observed-import.ts";
+import { storageClass } from "../../../support/cluster/objects.ts";
 
 const FILESYSTEM_TYPE = "csi.storage.k8s.io/fstype";
 

@@ -5,9 +5,9 @@ import type { TarAttributes } from "../../../../formats/archives/tar/attributes.
 import { tar, tarEntries } from "../../../../formats/archives/tar/tar.ts";
 import type { TarEntry } from "../../../../formats/archives/tar/tar.ts";
 import { FormatError } from "../../../../formats/errors.ts";
-import { walkArchive } from "../../../support/archive.ts";
-import { buildTar, paxEntry } from "../../../support/build-tar.ts";
-import type { TarEntry as BuiltEntry } from "../../../support/build-tar.ts";
+import { buildTar, paxEntry } from "../../../support/builders/tar.ts";
+import type { TarEntry as BuiltEntry } from "../../../support/builders/tar.ts";
+import { walkArchive } from "../../../support/drivers/archive.ts";
 
 function entriesOf(...built: BuiltEntry[]): TarEntry[] {
   return walkArchive({ ...tar, members: () => tarEntries() }, buildTar(built)).members as TarEntry[];

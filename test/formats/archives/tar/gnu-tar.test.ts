@@ -6,9 +6,9 @@ import os from "node:os";
 import path from "node:path";
 import { after, before, describe, it } from "node:test";
 import { tar } from "../../../../formats/archives/tar/tar.ts";
-import { memberBytes, readMembers, walkArchive } from "../../../support/archive.ts";
-import { buildTar, oldGnuSparse, paxEntry, tarHeader } from "../../../support/build-tar.ts";
-import type { Range } from "../../../support/build-tar.ts";
+import { buildTar, oldGnuSparse, paxEntry, tarHeader } from "../../../support/builders/tar.ts";
+import type { Range } from "../../../support/builders/tar.ts";
+import { memberBytes, readMembers, walkArchive } from "../../../support/drivers/archive.ts";
 import { requireTools } from "../../../support/tools.ts";
 
 const GIB = 1024 ** 3;

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { BLOCK, readHeader, readNumber, startsAsTar, textToNul } from "../../../../formats/archives/tar/header.ts";
 import { isZero } from "../../../../formats/bytes.ts";
 import { FormatError } from "../../../../formats/errors.ts";
-import { base256, octal, tarHeader } from "../../../support/build-tar.ts";
+import { base256, octal, tarHeader } from "../../../support/builders/tar.ts";
 
 describe("readHeader", () => {
   it("reads name, size, type, link and layout", () => {

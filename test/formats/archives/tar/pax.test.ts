@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { mergePax, NO_RECORDS, parsePax } from "../../../../formats/archives/tar/pax.ts";
 import type { PaxRecords } from "../../../../formats/archives/tar/pax.ts";
 import { FormatError } from "../../../../formats/errors.ts";
-import { paxRecord } from "../../../support/build-tar.ts";
+import { paxRecord } from "../../../support/builders/tar.ts";
 
 function parse(...records: (readonly [string, string])[]): PaxRecords {
   return parsePax(Buffer.from(records.map(([key, value]) => paxRecord(key, value)).join("")), 512);

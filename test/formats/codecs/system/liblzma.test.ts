@@ -4,7 +4,7 @@ import { crc32 } from "node:zlib";
 import { DecodingStream } from "../../../../formats/codecs/decoding-stream.ts";
 import { openLiblzma } from "../../../../formats/codecs/system/liblzma.ts";
 import { assertCode, CountedInput, readAll, samplePlain } from "../../../suites/codec.ts";
-import { compressWith } from "../../../support/compress.ts";
+import { compressWith } from "../../../support/builders/compress.ts";
 import { requireTools } from "../../../support/tools.ts";
 
 const liblzma = openLiblzma();

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
+import { zstd } from "../../../../formats/codecs/zstd/zstd.ts";
 import { FormatError } from "../../../../formats/errors.ts";
-import { zstd } from "../../../../formats/codecs/zstd.ts";
 import { assertCode, decodeAll, samplePlain } from "../../../suites/codec.ts";
-import { streamOf } from "../../../support/streams.ts";
+import { streamOf } from "../../../support/fakes/streams.ts";
 import { requireLibraries } from "../../../support/tools.ts";
 
 const KIB = 1024;

@@ -3,13 +3,13 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { inspect } from "node:util";
-import { findGoogleToken, GoogleAuthorizer } from "../../../../importer/sources/gcs/google-token.ts";
 import { SourceError } from "../../../../importer/errors.ts";
 import { defaultHttpOptions } from "../../../../importer/http/http-options.ts";
 import type { HttpOptions } from "../../../../importer/http/http-options.ts";
-import { withGoogleAccount } from "../../../support/google-account.ts";
-import { withServer } from "../../../support/misbehaving-server.ts";
-import { withTemporaryFolder } from "../../../support/temporary-folder.ts";
+import { findGoogleToken, GoogleAuthorizer } from "../../../../importer/sources/gcs/google-token.ts";
+import { withGoogleAccount } from "../../../support/servers/google-account.ts";
+import { withServer } from "../../../support/servers/misbehaving-server.ts";
+import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
 import { requireTools } from "../../../support/tools.ts";
 
 const SECRET = "hunter2";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { EngineSession } from "../../../../importer/sources/imageio/engine-session.ts";
-import { withClient } from "../../../support/http-client.ts";
-import { PASSWORD, USER, withOvirt } from "../../../support/ovirt-engine.ts";
-import type { EngineMisdeed, OvirtStub } from "../../../support/ovirt-engine.ts";
+import { withClient } from "../../../support/fakes/http-client.ts";
+import { PASSWORD, USER, withOvirt } from "../../../support/servers/ovirt-engine.ts";
+import type { EngineMisdeed, OvirtStub } from "../../../support/servers/ovirt-engine.ts";
 
 async function withSession<T>(
   misdeed: EngineMisdeed | undefined,

@@ -5,11 +5,11 @@ import { Place } from "../../../../importer/http/place.ts";
 import { representationOf } from "../../../../importer/http/representation.ts";
 import { ExtentStream } from "../../../../importer/sources/imageio/extent-stream.ts";
 import { parseExtents } from "../../../../importer/sources/imageio/extents.ts";
-import { randomBytes } from "../../../support/base-disk.ts";
-import { readAll, withClient } from "../../../support/http-client.ts";
-import { withServer } from "../../../support/misbehaving-server.ts";
-import type { MisbehavingServer, ServerSettings } from "../../../support/misbehaving-server.ts";
-import { extentsOf } from "../../../support/ovirt-engine.ts";
+import { randomBytes } from "../../../support/builders/base-disk.ts";
+import { readAll, withClient } from "../../../support/fakes/http-client.ts";
+import { withServer } from "../../../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, ServerSettings } from "../../../support/servers/misbehaving-server.ts";
+import { extentsOf } from "../../../support/servers/ovirt-engine.ts";
 
 const MIB = 1024 * 1024;
 

@@ -4,7 +4,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { Interrupted, SourceError } from "../../../../importer/errors.ts";
 import { NbdClient } from "../../../../importer/sources/nbd/nbd-client.ts";
-import { withTemporaryFolder } from "../../../support/temporary-folder.ts";
+import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
 
 const GREETING = Buffer.from("NBDMAGICIHAVEOPT\0\x03", "latin1");
 const DISK_SIZE = 4096;

@@ -5,10 +5,10 @@ import { describe, it } from "node:test";
 import { Interrupted, SourceError } from "../../../../importer/errors.ts";
 import { NbdClient } from "../../../../importer/sources/nbd/nbd-client.ts";
 import { NbdStream } from "../../../../importer/sources/nbd/nbd-stream.ts";
-import { baseDisk } from "../../../support/base-disk.ts";
-import { readAll } from "../../../support/http-client.ts";
-import { withNbdServer } from "../../../support/nbd-server.ts";
-import { withTemporaryFolder } from "../../../support/temporary-folder.ts";
+import { baseDisk } from "../../../support/builders/base-disk.ts";
+import { readAll } from "../../../support/fakes/http-client.ts";
+import { withNbdServer } from "../../../support/servers/nbd-server.ts";
+import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
 import { requireTools } from "../../../support/tools.ts";
 
 const DISK = Buffer.concat([baseDisk(8 * 1024 * 1024), Buffer.alloc(5 * 1024 * 1024), Buffer.alloc(512, 7)]);

@@ -3,17 +3,24 @@ import type { IncomingMessage } from "node:http";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import { FormatError } from "../../../../formats/errors.ts";
+import { errorText } from "../../../../importer/contract/outcome.ts";
 import { SourceError, UsageError } from "../../../../importer/errors.ts";
 import { defaultHttpOptions } from "../../../../importer/http/http-options.ts";
-import { errorText } from "../../../../importer/contract/outcome.ts";
 import { openContainerImage } from "../../../../importer/sources/oci/container-image.ts";
 import type { ContainerImage, ContainerImageOptions } from "../../../../importer/sources/oci/container-image.ts";
-import { buildArtifact, buildImage, buildIndex, buildLayer, digestOf, file } from "../../../support/build-image.ts";
-import type { BuiltImage, BuiltLayer } from "../../../support/build-image.ts";
-import { readAll } from "../../../support/http-client.ts";
-import type { Misdeed } from "../../../support/misbehaving-server.ts";
-import { challenge, withStubRegistry } from "../../../support/stub-registry.ts";
-import type { StubRegistry, StubSettings } from "../../../support/stub-registry.ts";
+import {
+  buildArtifact,
+  buildImage,
+  buildIndex,
+  buildLayer,
+  digestOf,
+  file,
+} from "../../../support/builders/container-image.ts";
+import type { BuiltImage, BuiltLayer } from "../../../support/builders/container-image.ts";
+import { readAll } from "../../../support/fakes/http-client.ts";
+import type { Misdeed } from "../../../support/servers/misbehaving-server.ts";
+import { challenge, withStubRegistry } from "../../../support/servers/stub-registry.ts";
+import type { StubRegistry, StubSettings } from "../../../support/servers/stub-registry.ts";
 
 type Options = Partial<ContainerImageOptions>;
 

@@ -6,10 +6,10 @@ import type { FormatErrorCode } from "../../../../formats/errors.ts";
 import { parseContentDigest } from "../../../../importer/sources/oci/content-digest.ts";
 import { findDisk } from "../../../../importer/sources/oci/find-disk.ts";
 import { Layer } from "../../../../importer/sources/oci/layer.ts";
-import { buildLayer, digestOf, file, hardLink, symbolicLink } from "../../../support/build-image.ts";
-import { longName } from "../../../support/build-tar.ts";
-import type { TarEntry } from "../../../support/build-tar.ts";
-import { readAll } from "../../../support/http-client.ts";
+import { buildLayer, digestOf, file, hardLink, symbolicLink } from "../../../support/builders/container-image.ts";
+import { longName } from "../../../support/builders/tar.ts";
+import type { TarEntry } from "../../../support/builders/tar.ts";
+import { readAll } from "../../../support/fakes/http-client.ts";
 
 function streamOf(bytes: Uint8Array, onClose: () => void): ByteStream {
   let at = 0;

@@ -5,11 +5,11 @@ import { FormatError } from "../../../../formats/errors.ts";
 import { SourceError } from "../../../../importer/errors.ts";
 import { parseContentDigest } from "../../../../importer/sources/oci/content-digest.ts";
 import { Layer } from "../../../../importer/sources/oci/layer.ts";
-import { compressWith } from "../../../support/compress.ts";
-import { buildLayer, digestOf, file } from "../../../support/build-image.ts";
-import type { BuiltLayer } from "../../../support/build-image.ts";
-import { buildTar, oldGnuSparse } from "../../../support/build-tar.ts";
-import { readAll } from "../../../support/http-client.ts";
+import { compressWith } from "../../../support/builders/compress.ts";
+import { buildLayer, digestOf, file } from "../../../support/builders/container-image.ts";
+import type { BuiltLayer } from "../../../support/builders/container-image.ts";
+import { buildTar, oldGnuSparse } from "../../../support/builders/tar.ts";
+import { readAll } from "../../../support/fakes/http-client.ts";
 import { requireTools } from "../../../support/tools.ts";
 
 const decoding = { decoders: "portable", memoryLimit: 64 << 20 } as const;

@@ -4,16 +4,16 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import { FormatError } from "../../../../formats/errors.ts";
+import { errorText } from "../../../../importer/contract/outcome.ts";
 import { SourceError } from "../../../../importer/errors.ts";
 import { parseContentDigest } from "../../../../importer/sources/oci/content-digest.ts";
 import { OciArchive } from "../../../../importer/sources/oci/oci-archive.ts";
-import { errorText } from "../../../../importer/contract/outcome.ts";
-import { buildImage, buildLayer, digestOf, file } from "../../../support/build-image.ts";
-import type { BuiltImage } from "../../../support/build-image.ts";
-import { buildTar } from "../../../support/build-tar.ts";
-import type { TarEntry } from "../../../support/build-tar.ts";
-import { readAll } from "../../../support/http-client.ts";
-import { withTemporaryFolder } from "../../../support/temporary-folder.ts";
+import { buildImage, buildLayer, digestOf, file } from "../../../support/builders/container-image.ts";
+import type { BuiltImage } from "../../../support/builders/container-image.ts";
+import { buildTar } from "../../../support/builders/tar.ts";
+import type { TarEntry } from "../../../support/builders/tar.ts";
+import { readAll } from "../../../support/fakes/http-client.ts";
+import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
 
 const image = (content: string): BuiltImage => buildImage([buildLayer([file("disk/x", content)])]);
 

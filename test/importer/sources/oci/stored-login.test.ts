@@ -6,7 +6,7 @@ import { SourceError } from "../../../../importer/errors.ts";
 import { parseImageReference } from "../../../../importer/sources/oci/reference.ts";
 import { storedLogin } from "../../../../importer/sources/oci/stored-login.ts";
 import type { RegistryLogin } from "../../../../importer/sources/oci/token-auth.ts";
-import { withTemporaryFolder } from "../../../support/temporary-folder.ts";
+import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
 
 type Environment = Readonly<Record<string, string>>;
 

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { SourceError } from "../../../../importer/errors.ts";
+import { basicHeader } from "../../../../importer/http/basic-auth.ts";
 import { defaultHttpOptions } from "../../../../importer/http/http-options.ts";
 import { TokenAuth } from "../../../../importer/sources/oci/token-auth.ts";
 import type { RegistryAccess } from "../../../../importer/sources/oci/token-auth.ts";
-import { basicHeader } from "../../../../importer/http/basic-auth.ts";
-import { withServer } from "../../../support/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed } from "../../../support/misbehaving-server.ts";
+import { withServer } from "../../../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Misdeed } from "../../../support/servers/misbehaving-server.ts";
 
 const ACCESS: RegistryAccess = { repository: "a/b", login: undefined, allowsPlain: true, header: undefined };
 const LOGIN = { kind: "password", user: "me", password: "hunter2" } as const;

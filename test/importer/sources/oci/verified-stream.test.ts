@@ -3,8 +3,8 @@ import { describe, it } from "node:test";
 import { SourceError } from "../../../../importer/errors.ts";
 import { parseContentDigest } from "../../../../importer/sources/oci/content-digest.ts";
 import { VerifiedStream } from "../../../../importer/sources/oci/verified-stream.ts";
-import { digestOf } from "../../../support/build-image.ts";
-import { readAll } from "../../../support/http-client.ts";
+import { digestOf } from "../../../support/builders/container-image.ts";
+import { readAll } from "../../../support/fakes/http-client.ts";
 
 /** @param answer at once, or later as a socket does */
 function verified(text: string, expected: string, size: number, answer: "at once" | "later"): VerifiedStream {

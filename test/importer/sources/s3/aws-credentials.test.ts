@@ -3,11 +3,11 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, before, beforeEach, describe, it } from "node:test";
 import { inspect } from "node:util";
-import { findAwsCredentials } from "../../../../importer/sources/s3/aws-credentials.ts";
 import { SourceError, UsageError } from "../../../../importer/errors.ts";
 import { defaultHttpOptions } from "../../../../importer/http/http-options.ts";
-import { makeAuthority } from "../../../support/certificates.ts";
-import { withServer } from "../../../support/misbehaving-server.ts";
+import { findAwsCredentials } from "../../../../importer/sources/s3/aws-credentials.ts";
+import { makeAuthority } from "../../../support/servers/certificates.ts";
+import { withServer } from "../../../support/servers/misbehaving-server.ts";
 import { requireTools } from "../../../support/tools.ts";
 
 const SECRET = "hunter2";

@@ -3,7 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { missingForVddk, VDDK_LIBRARY } from "../../../../importer/sources/vddk/requirements.ts";
-import { withTemporaryFolder } from "../../../support/temporary-folder.ts";
+import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
 import { requireTools } from "../../../support/tools.ts";
 
 /** A stand-in of nbdkit whose plugins and filters are the files of that folder. */

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { SourceError, UsageError } from "../../../../importer/errors.ts";
 import { errorText } from "../../../../importer/contract/outcome.ts";
+import { SourceError, UsageError } from "../../../../importer/errors.ts";
 import { openVddk } from "../../../../importer/sources/vddk/vddk.ts";
 import type { VddkOptions } from "../../../../importer/sources/vddk/vddk.ts";
-import { baseDisk } from "../../../support/base-disk.ts";
-import { withNbdServer } from "../../../support/nbd-server.ts";
-import { sourceFacts } from "../../../support/source-facts.ts";
-import { withTemporaryFolder } from "../../../support/temporary-folder.ts";
+import { baseDisk } from "../../../support/builders/base-disk.ts";
+import { sourceFacts } from "../../../support/drivers/source-facts.ts";
+import { withNbdServer } from "../../../support/servers/nbd-server.ts";
+import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
 import { requireTools } from "../../../support/tools.ts";
 
 const OPTIONS: VddkOptions = {

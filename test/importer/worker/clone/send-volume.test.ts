@@ -3,7 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { encodeVolume } from "../../../../importer/worker/clone/send-volume.ts";
-import { withTemporaryFolder } from "../../../support/temporary-folder.ts";
+import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
 
 describe("encodeVolume", () => {
   for (const name of ["disk.img", "other"]) {

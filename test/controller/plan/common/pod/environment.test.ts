@@ -18,7 +18,7 @@ import {
   populatedClaim,
   primeOf,
   settings,
-} from "../../../../support/observed-import.ts";
+} from "../../../../support/cluster/objects.ts";
 
 /** The variables in the contract's section 13, which are there even when empty. */
 const ALWAYS = `

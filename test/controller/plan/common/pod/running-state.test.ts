@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ContainerStatus, Pod } from "../../../../../controller/api/kube.ts";
 import { runningState } from "../../../../../controller/plan/common/pod/running-state.ts";
-import { pod } from "../../../../support/observed-import.ts";
-import { exitedWith } from "../../../../support/worker-plan.ts";
+import { pod } from "../../../../support/cluster/objects.ts";
+import { exitedWith } from "../../../../support/cluster/worker-plan.ts";
 
 const RUNNING = { running: {} };
 const waiting = (reason: string, message?: string): NonNullable<ContainerStatus["state"]> => ({

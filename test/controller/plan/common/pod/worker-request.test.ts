@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ANNOTATIONS } from "../../../../../controller/api/names.ts";
 import { isBlankDevice, isStage, readRequest } from "../../../../../controller/plan/common/pod/worker-request.ts";
-import { claim } from "../../../../support/observed-import.ts";
+import { claim } from "../../../../support/cluster/objects.ts";
 
 describe("what a worker is to do", () => {
   it("is an http import of a disk where words are missing or unknown", () => {

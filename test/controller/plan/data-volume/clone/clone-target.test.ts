@@ -3,9 +3,14 @@ import { describe, it } from "node:test";
 import type { Claim } from "../../../../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../../../../controller/api/names.ts";
 import { requestedBytes } from "../../../../../controller/plan/data-volume/target/claim-size.ts";
-import { patchSource, runRecording } from "../../../../support/clone-objects.ts";
-import { STRATEGY_CLASSES, assertSucceeded, clusterWithSource, transferInto } from "../../../../support/clone-run.ts";
-import { NAME, NAMESPACE, dataVolume } from "../../../../support/observed-import.ts";
+import { patchSource, runRecording } from "../../../../support/cluster/clone-objects.ts";
+import {
+  STRATEGY_CLASSES,
+  assertSucceeded,
+  clusterWithSource,
+  transferInto,
+} from "../../../../support/cluster/clone-run.ts";
+import { NAME, NAMESPACE, dataVolume } from "../../../../support/cluster/objects.ts";
 
 const MIB = 1024 * 1024;
 const SOURCE = { pvc: { namespace: NAMESPACE, name: "source" } };

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Condition, DataVolume } from "../../../../../controller/api/cdi.ts";
 import { cloneObjectNames } from "../../../../../controller/api/clone-objects.ts";
-import { patchSource, runPass, runRecording } from "../../../../support/clone-objects.ts";
+import { patchSource, runPass, runRecording } from "../../../../support/cluster/clone-objects.ts";
 import {
   STRATEGY_CLASSES,
   assertSucceeded,
@@ -10,9 +10,9 @@ import {
   complaints,
   runToRest,
   transferInto,
-} from "../../../../support/clone-run.ts";
-import type { ClusterModel } from "../../../../support/cluster-model.ts";
-import { NAME, NAMESPACE, pod } from "../../../../support/observed-import.ts";
+} from "../../../../support/cluster/clone-run.ts";
+import type { ClusterModel } from "../../../../support/cluster/cluster-model.ts";
+import { NAME, NAMESPACE, pod } from "../../../../support/cluster/objects.ts";
 
 const SOURCE = { pvc: { namespace: NAMESPACE, name: "source" } };
 

@@ -12,8 +12,8 @@ import {
   leftovers,
   runToRest,
   transferInto,
-} from "../../../../support/clone-run.ts";
-import { CSI_CLASS, LOCAL_CLASS, NAME, NAMESPACE } from "../../../../support/observed-import.ts";
+} from "../../../../support/cluster/clone-run.ts";
+import { CSI_CLASS, LOCAL_CLASS, NAME, NAMESPACE } from "../../../../support/cluster/objects.ts";
 
 const LARGER = { resources: { requests: { storage: "2Gi" } } };
 const pvc = (namespace) => ({ pvc: { namespace, name: "source" } });

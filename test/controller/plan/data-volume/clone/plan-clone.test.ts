@@ -12,8 +12,7 @@ import {
   leftovers,
   runToRest,
   transferInto,
-} from "../../../../support/clone-run.ts";
-import { observeAmong } from "../../../../support/observe-among.ts";
+} from "../../../../support/cluster/clone-run.ts";
 import {
   claim,
   CSI_CLASS,
@@ -23,7 +22,8 @@ import {
   outline,
   pod,
   WAITING_CSI_CLASS,
-} from "../../../../support/observed-import.ts";
+} from "../../../../support/cluster/objects.ts";
+import { observeAmong } from "../../../../support/cluster/observe-objects.ts";
 
 const SOURCE = { pvc: { namespace: NAMESPACE, name: "source" } };
 const FOREIGN = { pvc: { namespace: SOURCE_NAMESPACE, name: "source" } };

@@ -3,9 +3,9 @@ import { describe, it } from "node:test";
 import { ANNOTATIONS, LABELS } from "../../../../../controller/api/names.ts";
 import { POD_ROLES } from "../../../../../controller/api/pods.ts";
 import { planDataVolume } from "../../../../../controller/plan/data-volume/plan-data-volume.ts";
-import { observeAmong } from "../../../../support/observe-among.ts";
-import { NAME, claim, outline, pod } from "../../../../support/observed-import.ts";
-import { exitedWith } from "../../../../support/worker-plan.ts";
+import { NAME, claim, outline, pod } from "../../../../support/cluster/objects.ts";
+import { observeAmong } from "../../../../support/cluster/observe-objects.ts";
+import { exitedWith } from "../../../../support/cluster/worker-plan.ts";
 
 const MEASURED = { [ANNOTATIONS.virtualSize]: "1048576", [ANNOTATIONS.sourceCapacity]: "1073741824" };
 const source = (more = {}) => claim({ status: { phase: "Bound", capacity: { storage: "1Gi" } }, ...more });

@@ -3,8 +3,7 @@ import { describe, it } from "node:test";
 import { ANNOTATIONS, GROUP } from "../../../../../controller/api/names.ts";
 import { chooseStrategy } from "../../../../../controller/plan/data-volume/clone/strategy.ts";
 import { planDataVolume } from "../../../../../controller/plan/data-volume/plan-data-volume.ts";
-import { SNAPSHOT_CLASS, clusterWithSource } from "../../../../support/clone-run.ts";
-import { observeAmong } from "../../../../support/observe-among.ts";
+import { SNAPSHOT_CLASS, clusterWithSource } from "../../../../support/cluster/clone-run.ts";
 import {
   CSI_PROVISIONER,
   NAMESPACE,
@@ -13,7 +12,8 @@ import {
   storageClass,
   storageProfile,
   volumeOf,
-} from "../../../../support/observed-import.ts";
+} from "../../../../support/cluster/objects.ts";
+import { observeAmong } from "../../../../support/cluster/observe-objects.ts";
 
 const OTHER = "other.example.org";
 const GIB = 1024 ** 3;

@@ -3,15 +3,15 @@ import { describe, it } from "node:test";
 import type { DataVolume } from "../../../../../controller/api/cdi.ts";
 import type { Pod, StringMap } from "../../../../../controller/api/kube.ts";
 import { ANNOTATIONS, LABELS } from "../../../../../controller/api/names.ts";
-import { runPass, runRecording } from "../../../../support/clone-objects.ts";
+import { runPass, runRecording } from "../../../../support/cluster/clone-objects.ts";
 import {
   SOURCE_NAMESPACE,
   STRATEGY_CLASSES,
   assertSucceeded,
   clusterWithSource,
   transferInto,
-} from "../../../../support/clone-run.ts";
-import { LOCAL_CLASS, NAMESPACE } from "../../../../support/observed-import.ts";
+} from "../../../../support/cluster/clone-run.ts";
+import { LOCAL_CLASS, NAMESPACE } from "../../../../support/cluster/objects.ts";
 
 const LARGER = { resources: { requests: { storage: "2Gi" } } };
 const FOR_PROVISIONER = { "px/secure": "true", "px/secret-name": "key" };

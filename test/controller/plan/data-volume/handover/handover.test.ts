@@ -17,7 +17,7 @@ import {
   primeOf,
   unborn,
   volumeOf,
-} from "../../../../support/observed-import.ts";
+} from "../../../../support/cluster/objects.ts";
 
 const DONE = { [ANNOTATIONS.podPhase]: "Succeeded" };
 const MIRRORED = { ...DONE, [ANNOTATIONS.prime]: "prime-target-uid", [ANNOTATIONS.populatorProgress]: "100.0%" };

@@ -5,7 +5,7 @@ import type { Claim } from "../../../../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../../../../controller/api/names.ts";
 import { DataVolumeDraft } from "../../../../../controller/plan/data-volume/draft.ts";
 import { mirrorPrime } from "../../../../../controller/plan/data-volume/handover/mirror.ts";
-import { dataVolume, observed, outline, pod, populatedClaim, primeOf } from "../../../../support/observed-import.ts";
+import { dataVolume, observed, outline, pod, populatedClaim, primeOf } from "../../../../support/cluster/objects.ts";
 
 type Texts = Readonly<Record<string, string>>;
 

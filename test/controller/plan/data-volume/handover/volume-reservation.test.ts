@@ -9,7 +9,7 @@ import {
   reserveVolume,
   reservedVolume,
 } from "../../../../../controller/plan/data-volume/handover/volume-reservation.ts";
-import { populatedClaim, primeOf, unborn, volumeOf } from "../../../../support/observed-import.ts";
+import { populatedClaim, primeOf, unborn, volumeOf } from "../../../../support/cluster/objects.ts";
 
 const target = populatedClaim();
 const prime = primeOf(target);

@@ -11,7 +11,7 @@ import {
   NAMESPACE,
   populatedClaim,
   settings,
-} from "../../../../support/observed-import.ts";
+} from "../../../../support/cluster/objects.ts";
 
 describe("primeClaim", () => {
   it("is the target without its data source, owned by it", () => {

@@ -19,7 +19,7 @@ import {
   unborn,
   volumeOf,
   WAITING_CSI_CLASS,
-} from "../../../../support/observed-import.ts";
+} from "../../../../support/cluster/objects.ts";
 
 const target = populatedClaim();
 const source = importSource();

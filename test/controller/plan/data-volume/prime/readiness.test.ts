@@ -13,7 +13,7 @@ import {
   populatedClaim,
   storageClass,
   WAITING_CSI_CLASS,
-} from "../../../../support/observed-import.ts";
+} from "../../../../support/cluster/objects.ts";
 
 const NODE = { [ANNOTATIONS.selectedNode]: "node-2" };
 const IMMEDIATE = { [ANNOTATIONS.immediateBind]: "" };

@@ -6,9 +6,9 @@ import { describe, it } from "node:test";
 import { ANNOTATIONS } from "../../../../../controller/api/names.ts";
 import { boundFinding, newsDueInMs } from "../../../../../controller/plan/data-volume/status/bound-condition.ts";
 import { viewStatus } from "../../../../../controller/plan/data-volume/status/status-view.ts";
-import { claim, dataVolume, observed, primeOf } from "../../../../support/observed-import.ts";
-import { ownClaim, ownPopulatedClaim, viewOf } from "../../../../support/status-pass.ts";
-import type { Seen } from "../../../../support/status-pass.ts";
+import { claim, dataVolume, observed, primeOf } from "../../../../support/cluster/objects.ts";
+import { ownClaim, ownPopulatedClaim, viewOf } from "../../../../support/cluster/status-pass.ts";
+import type { Seen } from "../../../../support/cluster/status-pass.ts";
 
 const BOUND = { phase: "Bound" } as const;
 const HELD_BACK = {

@@ -6,9 +6,9 @@ import { describe, it } from "node:test";
 import type { DataVolumeStatus } from "../../../../../controller/api/cdi.ts";
 import { ANNOTATIONS } from "../../../../../controller/api/names.ts";
 import type { Problem } from "../../../../../controller/plan/data-volume/draft.ts";
-import { claim, dataVolume, primeOf } from "../../../../support/observed-import.ts";
-import { ownClaim, ownPopulatedClaim, statusPass } from "../../../../support/status-pass.ts";
-import type { Seen } from "../../../../support/status-pass.ts";
+import { claim, dataVolume, primeOf } from "../../../../support/cluster/objects.ts";
+import { ownClaim, ownPopulatedClaim, statusPass } from "../../../../support/cluster/status-pass.ts";
+import type { Seen } from "../../../../support/cluster/status-pass.ts";
 
 const { podPhase, running, runningReason, runningMessage, importFatalError, terminal } = ANNOTATIONS;
 

@@ -19,8 +19,8 @@ import type { ErrorCode } from "../../../../../importer/contract/outcome.ts";
 import { failureEnding } from "../../../../../importer/contract/termination.ts";
 import { SourceError, TargetError } from "../../../../../importer/errors.ts";
 import type { SourceErrorCode, TargetErrorCode } from "../../../../../importer/errors.ts";
-import { dataVolume, observed, pod, primeOf } from "../../../../support/observed-import.ts";
-import { ownClaim, ownPopulatedClaim } from "../../../../support/status-pass.ts";
+import { dataVolume, observed, pod, primeOf } from "../../../../support/cluster/objects.ts";
+import { ownClaim, ownPopulatedClaim } from "../../../../support/cluster/status-pass.ts";
 
 const SENTENCE = "The image needs a disk of 10737418240 bytes, but the volume has 1073741824";
 const REMEDY = "A claim of 11Gi would do";

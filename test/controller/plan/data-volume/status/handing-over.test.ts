@@ -3,9 +3,9 @@ import { describe, it } from "node:test";
 import type { Claim } from "../../../../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../../../../controller/api/names.ts";
 import { restOfMomentMs } from "../../../../../controller/plan/data-volume/status/handing-over.ts";
-import { outline, pod, primeOf } from "../../../../support/observed-import.ts";
-import { ownClaim, ownPopulatedClaim, statusPass, viewOf } from "../../../../support/status-pass.ts";
-import type { Seen } from "../../../../support/status-pass.ts";
+import { outline, pod, primeOf } from "../../../../support/cluster/objects.ts";
+import { ownClaim, ownPopulatedClaim, statusPass, viewOf } from "../../../../support/cluster/status-pass.ts";
+import type { Seen } from "../../../../support/cluster/status-pass.ts";
 
 const ENDED = { [ANNOTATIONS.podPhase]: "Succeeded" };
 const BEFORE = { phase: "ImportInProgress", progress: "45.31%" };

@@ -16,9 +16,9 @@ import {
   primeOf,
   unborn,
   WAITING_CSI_CLASS,
-} from "../../../../support/observed-import.ts";
-import { ownClaim, ownPopulatedClaim, viewOf } from "../../../../support/status-pass.ts";
-import type { Seen } from "../../../../support/status-pass.ts";
+} from "../../../../support/cluster/objects.ts";
+import { ownClaim, ownPopulatedClaim, viewOf } from "../../../../support/cluster/status-pass.ts";
+import type { Seen } from "../../../../support/cluster/status-pass.ts";
 
 const { podPhase, importPodName, immediateBind, selectedNode, importFatalError } = ANNOTATIONS;
 const BOUND = { phase: "Bound" } as const;

@@ -5,8 +5,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ANNOTATIONS } from "../../../../../controller/api/names.ts";
 import { runningFinding } from "../../../../../controller/plan/data-volume/status/running-condition.ts";
-import { pod } from "../../../../support/observed-import.ts";
-import { ownClaim, viewOf } from "../../../../support/status-pass.ts";
+import { pod } from "../../../../support/cluster/objects.ts";
+import { ownClaim, viewOf } from "../../../../support/cluster/status-pass.ts";
 
 const { running, runningReason, runningMessage, podSchedulable } = ANNOTATIONS;
 const BOUND = { phase: "Bound" } as const;

@@ -4,9 +4,9 @@ import type { Claim } from "../../../../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../../../../controller/api/names.ts";
 import type { DataVolumePhase } from "../../../../../controller/plan/data-volume/status/phase.ts";
 import { restOfCrowdMs } from "../../../../../controller/plan/data-volume/status/status-throttle.ts";
-import { facts, outline, unborn } from "../../../../support/observed-import.ts";
-import { ownClaim, statusPass, viewOf } from "../../../../support/status-pass.ts";
-import type { Seen } from "../../../../support/status-pass.ts";
+import { facts, outline, unborn } from "../../../../support/cluster/objects.ts";
+import { ownClaim, statusPass, viewOf } from "../../../../support/cluster/status-pass.ts";
+import type { Seen } from "../../../../support/cluster/status-pass.ts";
 
 const NOW = Date.parse("2026-09-01T12:00:00Z");
 

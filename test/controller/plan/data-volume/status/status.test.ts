@@ -18,9 +18,9 @@ import {
   pod,
   primeOf,
   WAITING_CSI_CLASS,
-} from "../../../../support/observed-import.ts";
-import { ownClaim, ownPopulatedClaim, planStatusOf, statusPass } from "../../../../support/status-pass.ts";
-import type { Seen } from "../../../../support/status-pass.ts";
+} from "../../../../support/cluster/objects.ts";
+import { ownClaim, ownPopulatedClaim, planStatusOf, statusPass } from "../../../../support/cluster/status-pass.ts";
+import type { Seen } from "../../../../support/cluster/status-pass.ts";
 
 const { podPhase, running, runningReason, runningMessage, selectedNode, populatorProgress } = ANNOTATIONS;
 const BOUND = { phase: "Bound" } as const;

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { requiresWork } from "../../../../../controller/plan/data-volume/target/adoption.ts";
-import { cdiConfig, claim, dataVolume, facts } from "../../../../support/observed-import.ts";
+import { cdiConfig, claim, dataVolume, facts } from "../../../../support/cluster/objects.ts";
 
 const POPULATED_FOR = "cdi.kubevirt.io/storage.populatedFor";
 const CREATED_FOR = "cdi.kubevirt.io/createdForDataVolume";

@@ -8,7 +8,7 @@ import { overheadOf } from "../../../../../controller/plan/common/config-values.
 import { askedStorage, claimSize } from "../../../../../controller/plan/data-volume/target/claim-size.ts";
 import { quantityInBytes } from "../../../../../importer/contract/quantity.ts";
 import { usableSpace } from "../../../../../importer/contract/target-size.ts";
-import { cdiConfig, CSI_CLASS, facts } from "../../../../support/observed-import.ts";
+import { cdiConfig, CSI_CLASS, facts } from "../../../../support/cluster/objects.ts";
 
 /** Asked, overhead, request, usable on the request, usable if a `pvc` had asked for the first. */
 const GOLDEN: readonly [string, string, number, number, number][] = [

@@ -17,7 +17,7 @@ import {
   pod,
   populatedClaim,
   volumeOf,
-} from "../../../../support/observed-import.ts";
+} from "../../../../support/cluster/objects.ts";
 
 const PREFIX = "cdi.kubevirt.io/";
 const POPULATED_FOR = `${PREFIX}storage.populatedFor`;

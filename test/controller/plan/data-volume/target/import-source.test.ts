@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { importSourceOf } from "../../../../../controller/plan/data-volume/target/import-source.ts";
-import { cdiConfig, dataVolume, facts } from "../../../../support/observed-import.ts";
+import { cdiConfig, dataVolume, facts } from "../../../../support/cluster/objects.ts";
 
 const source = { http: { url: "http://images.example.org/fedora.qcow2" } };
 

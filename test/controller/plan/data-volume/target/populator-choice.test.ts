@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { choosePopulator } from "../../../../../controller/plan/data-volume/target/populator-choice.ts";
-import { CSI_CLASS, dataVolume, facts, LOCAL_CLASS, storageClass } from "../../../../support/observed-import.ts";
+import { CSI_CLASS, dataVolume, facts, LOCAL_CLASS, storageClass } from "../../../../support/cluster/objects.ts";
 
 const withDefault = facts({
   storageClasses: [storageClass({ annotations: { "storageclass.kubernetes.io/is-default-class": "true" } })],

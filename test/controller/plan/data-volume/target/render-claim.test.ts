@@ -16,7 +16,7 @@ import {
   storageClass,
   storageProfile,
   volumeOf,
-} from "../../../../support/observed-import.ts";
+} from "../../../../support/cluster/objects.ts";
 
 const IS_DEFAULT = "storageclass.kubernetes.io/is-default-class";
 const IS_VIRT_DEFAULT = "storageclass.kubevirt.io/is-default-virt-class";

@@ -17,7 +17,7 @@ import {
   NAMESPACE,
   storageClass,
   volumeOf,
-} from "../../../../support/observed-import.ts";
+} from "../../../../support/cluster/objects.ts";
 
 const LIST = "cdi.kubevirt.io/storage.persistentVolumeList";
 

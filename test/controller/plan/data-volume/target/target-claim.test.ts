@@ -7,7 +7,7 @@ import type { DataVolume } from "../../../../../controller/api/cdi.ts";
 import type { ClaimSpec } from "../../../../../controller/api/kube.ts";
 import { targetClaim } from "../../../../../controller/plan/data-volume/target/target-claim.ts";
 import type { Filling } from "../../../../../controller/plan/data-volume/target/target-claim.ts";
-import { cdiConfig, dataVolume, facts, settings } from "../../../../support/observed-import.ts";
+import { cdiConfig, dataVolume, facts, settings } from "../../../../support/cluster/objects.ts";
 
 const PREFIX = "cdi.kubevirt.io/";
 const honoring = facts({ config: cdiConfig({ featureGates: ["HonorWaitForFirstConsumer"] }) });

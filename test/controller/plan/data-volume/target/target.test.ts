@@ -21,7 +21,7 @@ import {
   outline,
   storageProfile,
   volumeOf,
-} from "../../../../support/observed-import.ts";
+} from "../../../../support/cluster/objects.ts";
 
 const USE_POPULATOR = "cdi.kubevirt.io/storage.usePopulator";
 

@@ -7,7 +7,7 @@ import {
   tellUnsupportedClaim,
   unsupportedSource,
 } from "../../../../../controller/plan/data-volume/target/unsupported.ts";
-import { claim, dataVolume, observed, outline, populatedClaim } from "../../../../support/observed-import.ts";
+import { claim, dataVolume, observed, outline, populatedClaim } from "../../../../support/cluster/objects.ts";
 
 const HTTP = { http: { url: "http://images.example.org/disk.img" } };
 const first = { previous: "", current: "one" };

@@ -3,8 +3,8 @@ import { describe, it } from "node:test";
 import type { Pod } from "../../../../../controller/api/kube.ts";
 import { endingOf } from "../../../../../controller/plan/data-volume/worker/ending.ts";
 import type { Ending } from "../../../../../controller/plan/data-volume/worker/ending.ts";
-import { pod } from "../../../../support/observed-import.ts";
-import { exitedWith, legacyTarget, workerIn, workerOf } from "../../../../support/worker-plan.ts";
+import { pod } from "../../../../support/cluster/objects.ts";
+import { exitedWith, legacyTarget, workerIn, workerOf } from "../../../../support/cluster/worker-plan.ts";
 
 const target = legacyTarget();
 const KILLED = { exitCode: 137, reason: "OOMKilled" };

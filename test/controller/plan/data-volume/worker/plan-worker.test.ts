@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Claim } from "../../../../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../../../../controller/api/names.ts";
-import { claim, dataVolume, populatedClaim, volumeOf } from "../../../../support/observed-import.ts";
+import { claim, dataVolume, populatedClaim, volumeOf } from "../../../../support/cluster/objects.ts";
 import {
   exitedWith,
   legacyTarget,
@@ -10,7 +10,7 @@ import {
   populatorPair,
   workerIn,
   workerOf,
-} from "../../../../support/worker-plan.ts";
+} from "../../../../support/cluster/worker-plan.ts";
 
 const RUNNING = { state: { running: {} } };
 const LEAVING = { metadata: { deletionTimestamp: "2026-09-01T12:00:00Z" } };

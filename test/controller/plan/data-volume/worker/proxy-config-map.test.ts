@@ -9,9 +9,9 @@ import { controllerReference } from "../../../../../controller/api/ownership.ts"
 import { proxyConfigMapName } from "../../../../../controller/plan/common/pod/proxy-certificates.ts";
 import type { ObservedDataVolume } from "../../../../../controller/plan/data-volume/observed.ts";
 import { claimWithProxyCopy } from "../../../../../controller/plan/data-volume/worker/proxy-config-map.ts";
-import { claim, NAMESPACE, observed } from "../../../../support/observed-import.ts";
-import { legacyTarget, planWith, populatorPair, workerIn, workerOf } from "../../../../support/worker-plan.ts";
-import type { WorkerPlan } from "../../../../support/worker-plan.ts";
+import { claim, NAMESPACE, observed } from "../../../../support/cluster/objects.ts";
+import { legacyTarget, planWith, populatorPair, workerIn, workerOf } from "../../../../support/cluster/worker-plan.ts";
+import type { WorkerPlan } from "../../../../support/cluster/worker-plan.ts";
 
 const data = { "ca.pem": "-----BEGIN CERTIFICATE-----" };
 const CLUSTER = { proxyCertificates: { data, binaryData: {} } };

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Pod } from "../../../../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../../../../controller/api/names.ts";
-import { dataVolume, volumeOf } from "../../../../support/observed-import.ts";
+import { dataVolume, volumeOf } from "../../../../support/cluster/objects.ts";
 import {
   exitedWith,
   legacyTarget,
@@ -13,7 +13,7 @@ import {
   populatorPair,
   workerIn,
   workerOf,
-} from "../../../../support/worker-plan.ts";
+} from "../../../../support/cluster/worker-plan.ts";
 
 const RUNNING = { state: { running: {} } };
 const CREATING = { state: { waiting: { reason: "ContainerCreating" } } };

@@ -3,8 +3,8 @@ import { describe, it } from "node:test";
 import type { Claim } from "../../../../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../../../../controller/api/names.ts";
 import { scratchClaim } from "../../../../../controller/plan/data-volume/worker/scratch-claim.ts";
-import { cdiConfig, claim, CSI_CLASS, facts, LOCAL_CLASS, NAMESPACE } from "../../../../support/observed-import.ts";
-import { populatorPair, workerOf } from "../../../../support/worker-plan.ts";
+import { cdiConfig, claim, CSI_CLASS, facts, LOCAL_CLASS, NAMESPACE } from "../../../../support/cluster/objects.ts";
+import { populatorPair, workerOf } from "../../../../support/cluster/worker-plan.ts";
 
 function sizeFor(spec: Claim["spec"]): string | undefined {
   const filled = claim({ spec });

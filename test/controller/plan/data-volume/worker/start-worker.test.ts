@@ -13,8 +13,8 @@ import {
   settings,
   unborn,
   WAITING_CSI_CLASS,
-} from "../../../../support/observed-import.ts";
-import { legacyTarget, planWith, populatorPair } from "../../../../support/worker-plan.ts";
+} from "../../../../support/cluster/objects.ts";
+import { legacyTarget, planWith, populatorPair } from "../../../../support/cluster/worker-plan.ts";
 
 const GATE = { config: cdiConfig({ featureGates: [GATE_HONOR_WAIT_FOR_FIRST_CONSUMER] }) };
 const NO_GATE = { config: cdiConfig() };

@@ -7,8 +7,8 @@ import type { ClusterFacts } from "../../../../../controller/plan/common/cluster
 import { readRequest } from "../../../../../controller/plan/common/pod/worker-request.ts";
 import { workerPod } from "../../../../../controller/plan/data-volume/worker/worker-pod.ts";
 import type { WorkerOptions } from "../../../../../controller/plan/data-volume/worker/worker-pod.ts";
-import { cdiConfig, claim, dataVolume, facts, NAMESPACE, settings } from "../../../../support/observed-import.ts";
-import { legacyTarget, populatorPair } from "../../../../support/worker-plan.ts";
+import { cdiConfig, claim, dataVolume, facts, NAMESPACE, settings } from "../../../../support/cluster/objects.ts";
+import { legacyTarget, populatorPair } from "../../../../support/cluster/worker-plan.ts";
 
 const RESTRICTED = {
   capabilities: { drop: ["ALL"] },

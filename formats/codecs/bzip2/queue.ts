@@ -1,0 +1,101 @@
+/**
+ * The segments of a bzip2 file in order. The blocks after the current one are already being decoded on other threads.
+ */
+import type { ByteStream } from "../../byte-stream.ts";
+import { MIB } from "../../bytes.ts";
+import type { DecodeOptions } from "../codec.ts";
+import { closedStream, corruptData, missingLibrary, truncatedData } from "../errors.ts";
+import { openLibbz2 } from "../system/libbz2.ts";
+import type { Bz2Decoder, Libbz2 } from "../system/libbz2.ts";
+import { asStream, BLOCK_MARKER, joinSegments, splitAtMarkers } from "./segments.ts";
+import type { Segment } from "./segments.ts";
+
+/** Node.js's thread pool has four threads. */
+const MAX_BLOCKS = 4;
+/** Output that a block may have ready. Runs of equal bytes can make it longer; the rest is then decoded in its turn. */
+const OUTPUT_LENGTH = 4 * MIB;
+/** Per block. Random data has one false marker in 17 TB. */
+const MAX_FALSE_MARKERS = 8;
+
+interface Entry {
+  readonly segment: Segment;
+  readonly decoder?: Bz2Decoder;
+  readonly output?: Uint8Array;
+  readonly produced?: Promise<number>;
+}
+
+export class BlockQueue {
+  readonly #segments: AsyncGenerator<Segment, undefined>;
+  readonly #library: Libbz2 | undefined;
+  readonly #capacity: number;
+  /** The first is the current one. */
+  readonly #entries: Entry[] = [];
+  readonly #freeOutputs: Uint8Array[] = [];
+  #isClosed = false;
+
+  constructor(input: ByteStream, { decoders, threads = MAX_BLOCKS }: DecodeOptions) {
+    this.#segments = splitAtMarkers(input);
+    this.#library = decoders === "auto" ? openLibbz2() : undefined;
+    // One more than threads keeps them busy while the current block is consumed.
+    this.#capacity = threads < 2 ? 1 : Math.min(threads + 1, MAX_BLOCKS);
+  }
+
+  /** Advances to the next segment. @throws FormatError if there is none */
+  async next(): Promise<Segment> {
+    if (this.#library === undefined) throw missingLibrary("bzip2", "libbz2-1.0");
+    await this.#dropCurrent();
+    while (this.#entries.length < this.#capacity) {
+      const { value: segment } = await this.#segments.next();
+      if (segment === undefined) break;
+      this.#entries.push(this.#start(segment));
+    }
+    const [current] = this.#entries;
+    if (current === undefined) throw truncatedData("bzip2");
+    return current.segment;
+  }
+
+  /** The output of the current segment, a block. Each piece is valid until the next is requested. */
+  async *decode(): AsyncGenerator<Uint8Array> {
+    for (let joins = 0; joins <= MAX_FALSE_MARKERS; joins++) {
+      const { segment, decoder, output, produced } = this.#entries[0] as Required<Entry>;
+      let count = await produced;
+      if (count > 0) {
+        yield output.subarray(0, count);
+        while (count === output.length) yield output.subarray(0, (count = await decoder.read(output)));
+        return;
+      }
+      // No output: the block continues past the marker that ends this segment.
+      const joined = joinSegments(segment, await this.next());
+      await this.#dropCurrent();
+      this.#entries.unshift(this.#start(joined));
+    }
+    throw corruptData("bzip2", `a block contains more than ${MAX_FALSE_MARKERS} block markers`);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const { decoder } of this.#entries) void decoder?.close();
+  }
+
+  #start(segment: Segment): Entry {
+    this.#assertOpen();
+    if (segment.marker !== BLOCK_MARKER || this.#library === undefined) return { segment };
+    const decoder = this.#library.decoder(asStream(segment));
+    const output = this.#freeOutputs.pop() ?? Buffer.allocUnsafeSlow(OUTPUT_LENGTH);
+    const produced = decoder.read(output);
+    // A failure counts only when the block's turn comes: its marker may be a false one.
+    produced.catch(() => undefined);
+    return { segment, decoder, output, produced };
+  }
+
+  async #dropCurrent(): Promise<void> {
+    const { decoder, output } = this.#entries.shift() ?? {};
+    await decoder?.close();
+    if (output !== undefined) this.#freeOutputs.push(output);
+    this.#assertOpen();
+  }
+
+  #assertOpen(): void {
+    if (this.#isClosed) throw closedStream();
+  }
+}

@@ -1,0 +1,421 @@
+/**
+ * A cluster in memory, as small as an import can live in: an API server with UIDs, resource versions and preconditions, and
+ * the parts of Kubernetes that an import waits for: provisioners, the binder of claims, the scheduler, a
+ * snapshotter, a resizer, a kubelet whose workers succeed at once, protection of claims in use, and the garbage collector.
+ *
+ * It knows what is on each disk, and what became of disks that are gone: that is what its tests are about.
+ */
+import type { Action, ObjectKey } from "../../../controller/api/action.ts";
+import type { Claim, KubeObject, Pod, Snapshot, StorageClass, Volume } from "../../../controller/api/kube.ts";
+import { applyPatch, onlyChanges } from "../../../controller/api/merge-patch.ts";
+import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
+import { hasEnded, isWorker, mountedClaims, POD_ROLES } from "../../../controller/api/pods.ts";
+import { TARGET_VOLUME } from "../../../controller/plan/common/pod/pod-spec.ts";
+import { workerStatus } from "../../../controller/plan/common/pod/running-state.ts";
+import { capacityOf, requestedBytes } from "../../../controller/plan/data-volume/target/claim-size.ts";
+import { CSI_PROVISIONER } from "./objects.ts";
+
+export type Change = Exclude<Action, { do: "event" | "again" }>;
+
+/** `empty`, `half` while a worker writes, or the name of a whole image. */
+export type Content = string;
+
+export interface Disk {
+  readonly name: string;
+  readonly content: Content;
+  /** The claim that it was of, when it was destroyed. */
+  readonly of: string | undefined;
+  /** The claim that it was promised to. */
+  readonly meantFor: string | undefined;
+}
+
+/** Another has changed, deleted or replaced it meanwhile. */
+export class Conflict extends Error {}
+
+type Mutable = KubeObject & { readonly spec?: unknown; readonly status?: unknown };
+
+const NODE = "node-1";
+const BROKEN = { exitCode: 0, reason: "Completed", message: '{"message":"damaged","terminal":true}' };
+const DONE = { exitCode: 0, reason: "Completed", message: '{"message":"Import Complete"}' };
+
+export class ClusterModel {
+  readonly destroyed: Disk[] = [];
+  /** Of all that was ever created, `<kind> <name>`. */
+  readonly created: string[] = [];
+  /** Patches that changed nothing. */
+  emptyPatches = 0;
+  now = new Date("2026-09-01T12:00:00Z");
+  /** Told of every change. */
+  onChange: (object: KubeObject, isGone: boolean) => void = () => undefined;
+  /** What an import or upload delivers; undefined: its worker keeps running, `broken`: it fails terminally. */
+  imageFor: (pod: Pod) => Content | undefined = () => "image";
+
+  readonly #objects = new Map<string, Mutable>();
+  /** Until an object of the kind changes. */
+  readonly #lists = new Map<string, readonly Mutable[]>();
+  /** By the name of the volume. */
+  readonly #disks = new Map<string, Content>();
+  #version = 100;
+
+  constructor(objects: readonly KubeObject[]) {
+    for (const object of objects) this.#create(object);
+  }
+
+  all(): readonly KubeObject[] {
+    return [...this.#objects.values()];
+  }
+
+  /** @param namespace undefined: any */
+  find<T extends KubeObject>(kind: T["kind"], name: string, namespace?: string): T | undefined {
+    const found = this.#objects.get(`${kind}/${namespace ?? ""}/${name}`) as T | undefined;
+    return found ?? (namespace ? undefined : this.ofKind<T>(kind).find(({ metadata }) => metadata.name === name));
+  }
+
+  ofKind<T extends KubeObject>(kind: T["kind"]): readonly T[] {
+    const list = this.#lists.get(kind) ?? this.all().filter((one) => one.kind === kind);
+    this.#lists.set(kind, list);
+    return list as readonly T[];
+  }
+
+  contentOf(volumeName: string | undefined): Content | undefined {
+    return volumeName === undefined ? undefined : this.#disks.get(volumeName);
+  }
+
+  /** As a guest does. */
+  write(volumeName: string, content: Content): void {
+    this.#disks.set(volumeName, content);
+  }
+
+  /** @throws Conflict where a precondition does not hold */
+  do(change: Change): void {
+    if (change.do === "create" || change.do === "issue") return this.#create(change.object);
+    const found = this.#objects.get(keyText(change.object));
+    if (change.do === "delete") {
+      if (found?.metadata.uid !== change.uid) return;
+      this.remove(found);
+      return;
+    }
+    const { uid, resourceVersion, patch } = change;
+    if (found === undefined || found.metadata.uid !== uid) throw new Conflict();
+    if (resourceVersion !== undefined && resourceVersion !== found.metadata.resourceVersion) throw new Conflict();
+    if (onlyChanges(found, patch) === undefined) this.emptyPatches++;
+    this.#store(applyPatch(found, patch));
+  }
+
+  /** As a user does; what has to wait for others is marked, and goes when they have gone. */
+  remove(object: KubeObject): void {
+    const waits = object.kind === "Pod" ? isOnNode(object as Pod) : this.#isUsed(object);
+    if (!waits) this.#drop(object);
+    else if (object.metadata.deletionTimestamp === undefined) {
+      this.#store({ ...object, metadata: { ...object.metadata, deletionTimestamp: this.now.toISOString() } });
+    }
+  }
+
+  /** Lets everybody but the controller do one thing; false: nobody has anything to do. @param first who gets the first turn */
+  step(first = 0): boolean {
+    this.now = new Date(this.now.getTime() + 1000);
+    const actors = [
+      () => this.#bind(),
+      () => this.#snapshot(),
+      () => this.#provision(),
+      () => this.#resize(),
+      () => this.#schedule(),
+      () => this.#run(),
+      () => this.#collect(),
+      () => this.#reclaim(),
+    ];
+    return actors.some((_, at) => actors[(at + first) % actors.length]());
+  }
+
+  #create(object: KubeObject): void {
+    const key = keyText(object);
+    // A fixed name makes two attempts one.
+    if (this.#objects.has(key)) return;
+    this.created.push(`${object.kind} ${object.metadata.name}`);
+    const uid = object.metadata.uid ?? `uid-${++this.#version}`;
+    const born = { status: { phase: "Pending" }, ...object };
+    const hasStatus = object.kind === "PersistentVolumeClaim" || object.kind === "Pod";
+    const metadata = { creationTimestamp: this.now.toISOString(), ...object.metadata, uid };
+    this.#store({ ...(hasStatus ? born : object), metadata });
+  }
+
+  #store(object: Mutable): void {
+    const metadata = { ...object.metadata, resourceVersion: String(++this.#version) };
+    this.#objects.set(keyText(object), { ...object, metadata });
+    this.#lists.delete(object.kind);
+    this.onChange({ ...object, metadata }, false);
+  }
+
+  #patch(object: KubeObject, patch: Readonly<Record<string, unknown>>): true {
+    this.#store(applyPatch(object, patch));
+    return true;
+  }
+
+  #drop(object: KubeObject): void {
+    this.#objects.delete(keyText(object));
+    this.#lists.delete(object.kind);
+    this.onChange(object, true);
+  }
+
+  #claims(): readonly Claim[] {
+    return this.ofKind<Claim>("PersistentVolumeClaim");
+  }
+
+  #volumes(): readonly Volume[] {
+    return this.ofKind<Volume>("PersistentVolume");
+  }
+
+  #pods(): readonly Pod[] {
+    return this.ofKind<Pod>("Pod");
+  }
+
+  #bind(): boolean {
+    for (const claim of this.#claims()) {
+      const { metadata, spec, status } = claim;
+      if (status?.phase === "Bound") {
+        const bound = this.find<Volume>("PersistentVolume", spec.volumeName ?? "");
+        if (bound?.spec.claimRef?.uid !== metadata.uid) return this.#patch(claim, { status: { phase: "Lost" } });
+        continue;
+      }
+      const reserved = this.#volumes().find(({ metadata: { name }, spec: { claimRef } }) =>
+        claimRef?.uid === undefined ? name === spec.volumeName : claimRef.uid === metadata.uid,
+      );
+      if (status?.phase !== "Pending" || reserved === undefined || metadata.deletionTimestamp !== undefined) continue;
+      const claimRef = { namespace: metadata.namespace, name: metadata.name, uid: metadata.uid };
+      this.#patch(reserved, { spec: { claimRef }, status: { phase: "Bound" } });
+      return this.#patch(claim, {
+        spec: { volumeName: reserved.metadata.name },
+        status: { phase: "Bound", capacity: reserved.spec.capacity },
+      });
+    }
+    return false;
+  }
+
+  /** A CSI provisioner leaves claims with a data source that it does not know alone; others do not. */
+  #provision(): boolean {
+    for (const claim of this.#claims()) {
+      const { metadata, spec, status } = claim;
+      const { provisioner, volumeBindingMode } = this.#classOf(claim);
+      const node = metadata.annotations?.[ANNOTATIONS.selectedNode];
+      if (status?.phase !== "Pending" || metadata.deletionTimestamp !== undefined || spec.volumeName) continue;
+      const content = provisioner === CSI_PROVISIONER ? this.#contentFor(claim) : "empty";
+      if (content === undefined) continue;
+      if (volumeBindingMode === "WaitForFirstConsumer" && node === undefined) continue;
+      const name = `pvc-${metadata.uid}`;
+      if (this.find("PersistentVolume", name) !== undefined) continue;
+      const { namespace = "", uid = "" } = metadata;
+      const claimRef = { apiVersion: "v1", kind: claim.kind, namespace, name: metadata.name, uid };
+      this.#disks.set(name, content);
+      const made: Volume = {
+        apiVersion: "v1",
+        kind: "PersistentVolume",
+        metadata: { name },
+        spec: {
+          claimRef,
+          persistentVolumeReclaimPolicy: "Delete",
+          capacity: spec.resources?.requests,
+          csi: { driver: provisioner },
+        },
+      };
+      this.#create(made);
+      return true;
+    }
+    return false;
+  }
+
+  /** Undefined while a CSI provisioner would not make a volume. */
+  #contentFor({ metadata, spec: { dataSourceRef: from } }: Claim): Content | undefined {
+    if (from === undefined) return "empty";
+    const source = this.find<any>(from.kind, from.name, metadata.namespace);
+    if (source === undefined || source.metadata.deletionTimestamp !== undefined) return undefined;
+    if (from.kind === "PersistentVolumeClaim") return this.contentOf(source.spec.volumeName);
+    const isReady = from.kind === "VolumeSnapshot" && source.status?.readyToUse;
+    return isReady ? this.contentOf(source.status.boundVolumeSnapshotContentName) : undefined;
+  }
+
+  #snapshot(): boolean {
+    for (const snapshot of this.ofKind<Snapshot>("VolumeSnapshot")) {
+      const { persistentVolumeClaimName = "", volumeSnapshotContentName }: any = snapshot.spec.source;
+      if (snapshot.status === undefined && volumeSnapshotContentName !== undefined) {
+        const status = { readyToUse: true, boundVolumeSnapshotContentName: volumeSnapshotContentName };
+        return this.#patch(snapshot, { status });
+      }
+      const claim = this.find<Claim>("PersistentVolumeClaim", persistentVolumeClaimName, snapshot.metadata.namespace);
+      if (snapshot.status !== undefined || claim?.status?.phase !== "Bound") continue;
+      const name = `content-${snapshot.metadata.uid}`;
+      const spec = { driver: CSI_PROVISIONER, sourceVolumeMode: claim.spec.volumeMode };
+      this.#disks.set(name, this.contentOf(claim.spec.volumeName));
+      this.#create({
+        apiVersion: snapshot.apiVersion,
+        kind: "VolumeSnapshotContent",
+        metadata: { name },
+        spec,
+      } as KubeObject);
+      return this.#patch(snapshot, {
+        status: {
+          readyToUse: true,
+          boundVolumeSnapshotContentName: name,
+          restoreSize: claim.status.capacity?.["storage"],
+        },
+      });
+    }
+    return false;
+  }
+
+  /** The volume grows at once, and its filesystem when a pod mounts it. */
+  #resize(): boolean {
+    for (const claim of this.#claims()) {
+      if (claim.status?.phase !== "Bound" || capacityOf(claim) >= requestedBytes(claim.spec)) continue;
+      const capacity = claim.spec.resources?.requests;
+      if (claim.status.conditions === undefined) {
+        this.#patch(this.find("PersistentVolume", claim.spec.volumeName), { spec: { capacity } });
+        return this.#patch(claim, { status: { conditions: [{ type: "FileSystemResizePending", status: "True" }] } });
+      }
+      if (this.#isUsed(claim)) return this.#patch(claim, { status: { capacity, conditions: null } });
+    }
+    return false;
+  }
+
+  #schedule(): boolean {
+    for (const pod of this.#pods()) {
+      if (pod.spec.nodeName !== undefined) continue;
+      for (const claim of this.#claimsOf(pod)) {
+        const isWaiting = this.#classOf(claim).volumeBindingMode === "WaitForFirstConsumer";
+        if (!isWaiting || claim.metadata.annotations?.[ANNOTATIONS.selectedNode] !== undefined) continue;
+        return this.#patch(claim, { metadata: { annotations: { [ANNOTATIONS.selectedNode]: NODE } } });
+      }
+      if (this.#canStart(pod)) return this.#patch(pod, { spec: { nodeName: NODE } });
+    }
+    return false;
+  }
+
+  #run(): boolean {
+    for (const pod of this.#pods()) {
+      const { phase } = pod.status ?? {};
+      if (!isOnNode(pod)) continue;
+      if (pod.metadata.deletionTimestamp !== undefined) {
+        this.#drop(pod);
+        return true;
+      }
+      if (phase === "Pending" && this.#canStart(pod)) {
+        if (writes(pod)) this.#write(pod, "half");
+        const containerStatuses = [{ ...container({ running: {} }), ready: true }];
+        return this.#patch(pod, {
+          status: { phase: "Running", podIP: `ip-of-${pod.metadata.uid}`, containerStatuses },
+        });
+      }
+      // It may take days: whoever deletes its claim does not want to wait for it.
+      const isWanted = this.#claimsOf(pod).every(({ metadata }) => metadata.deletionTimestamp === undefined);
+      if (phase === "Running" && writes(pod) && isWanted) {
+        if (workerStatus(pod)?.state?.terminated !== undefined)
+          return this.#patch(pod, { status: { phase: "Succeeded" } });
+        const content = this.#read(pod);
+        if (content === undefined) continue;
+        if (content !== "broken") this.#write(pod, content);
+        const sender = this.#senderOf(pod);
+        if (sender?.spec.containers[0].command?.includes("--once") && !hasEnded(sender)) {
+          return this.#patch(sender, { status: { phase: "Succeeded" } });
+        }
+        const terminated = { ...(content === "broken" ? BROKEN : DONE), finishedAt: this.now.toISOString() };
+        return this.#patch(pod, { status: { containerStatuses: [container({ terminated })] } });
+      }
+    }
+    return false;
+  }
+
+  #write(pod: Pod, content: Content): void {
+    const { volumeName = "" } = this.#mounted(pod, TARGET_VOLUME)?.spec ?? {};
+    this.#disks.set(volumeName, content);
+  }
+
+  /** What a worker gets; undefined while its sender does not answer. */
+  #read(pod: Pod): Content | undefined {
+    if (pod.spec.containers[0]?.command?.[2] !== "clone") return this.imageFor(pod);
+    const reader = pod.metadata.annotations?.[ANNOTATIONS.sender] === undefined ? pod : this.#senderOf(pod);
+    return this.contentOf(reader && this.#mounted(reader, "cdi-source-vol")?.spec.volumeName);
+  }
+
+  #senderOf({ metadata }: Pod): Pod | undefined {
+    const address = metadata.annotations?.[ANNOTATIONS.sender];
+    return this.#pods().find(({ status }) => address !== undefined && status?.podIP === address);
+  }
+
+  #mounted({ metadata, spec }: Pod, volume: string): Claim | undefined {
+    const { claimName = "" } = spec.volumes?.find(({ name }) => name === volume)?.persistentVolumeClaim ?? {};
+    return this.find<Claim>("PersistentVolumeClaim", claimName, metadata.namespace);
+  }
+
+  #collect(): boolean {
+    const uids = new Set([...this.#objects.values()].map(({ metadata }) => metadata.uid));
+    for (const object of this.#objects.values()) {
+      const { deletionTimestamp, ownerReferences = [] } = object.metadata;
+      const isOrphan = ownerReferences.length > 0 && !ownerReferences.some(({ uid }) => uids.has(uid));
+      const isFree = deletionTimestamp !== undefined && object.kind !== "Pod" && !this.#isUsed(object);
+      if (!isFree && (!isOrphan || deletionTimestamp !== undefined)) continue;
+      this.remove(object);
+      return true;
+    }
+    return false;
+  }
+
+  /** Two steps, as it is in Kubernetes: what is Released may still be saved. */
+  #reclaim(): boolean {
+    const uids = new Set(this.#claims().map(({ metadata }) => metadata.uid));
+    for (const volume of this.#volumes()) {
+      const { claimRef, persistentVolumeReclaimPolicy } = volume.spec;
+      if (claimRef?.uid === undefined || uids.has(claimRef.uid)) continue;
+      if (volume.status?.phase !== "Released") return this.#patch(volume, { status: { phase: "Released" } });
+      if (persistentVolumeReclaimPolicy !== "Delete") continue;
+      const { name } = volume.metadata;
+      const meantFor = volume.metadata.annotations?.[ANNOTATIONS.meantFor];
+      this.destroyed.push({ name, content: this.#disks.get(name) ?? "empty", of: claimRef.uid, meantFor });
+      this.#disks.delete(name);
+      this.#drop(volume);
+      return true;
+    }
+    return false;
+  }
+
+  #claimsOf(pod: Pod): Claim[] {
+    return mountedClaims(pod).flatMap(
+      (name) => this.find<Claim>("PersistentVolumeClaim", name, pod.metadata.namespace) ?? [],
+    );
+  }
+
+  #canStart(pod: Pod): boolean {
+    const claims = this.#claimsOf(pod);
+    const secrets = pod.spec.volumes?.flatMap(({ secret }) => secret?.secretName ?? []) ?? [];
+    if (secrets.some((name) => this.find("Secret", name) === undefined)) return false;
+    return claims.length === mountedClaims(pod).length && claims.every(({ status }) => status?.phase === "Bound");
+  }
+
+  /** By a pod that was ever on a node: also one that has ended holds its claims until it is deleted. */
+  #isUsed({ kind, metadata }: KubeObject): boolean {
+    if (kind !== "PersistentVolumeClaim") return false;
+    return this.#pods().some((pod) => {
+      const isScheduled = pod.spec.nodeName !== undefined;
+      return isScheduled && this.#claimsOf(pod).some((one) => one.metadata.uid === metadata.uid);
+    });
+  }
+
+  #classOf({ spec }: Claim): Partial<StorageClass> {
+    return this.find<StorageClass>("StorageClass", spec.storageClassName ?? "") ?? {};
+  }
+}
+
+function writes(pod: Pod): boolean {
+  return isWorker(pod) || pod.metadata.labels?.[LABELS.workerRole] === POD_ROLES.receiver;
+}
+
+function isOnNode(pod: Pod): boolean {
+  return pod.spec.nodeName !== undefined && !hasEnded(pod);
+}
+
+function container(state: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
+  return { name: "importer", restartCount: 0, state };
+}
+
+function keyText({ kind, ...rest }: KubeObject | ObjectKey): string {
+  const { namespace = "", name } = "metadata" in rest ? rest.metadata : rest;
+  return `${kind}/${namespace}/${name}`;
+}

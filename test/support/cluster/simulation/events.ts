@@ -1,0 +1,250 @@
+/**
+ * What users and other programs do in a simulation. Each event takes two numbers that choose among its objects and variants.
+ */
+import { cloneObjectNames } from "../../../../controller/api/clone-objects.ts";
+import { ANNOTATIONS, LABELS, POPULATOR_KINDS } from "../../../../controller/api/names.ts";
+import { controllerReference } from "../../../../controller/api/ownership.ts";
+import { STRATEGY_CLASSES } from "../clone-run.ts";
+import { CSI_CLASS, LOCAL_CLASS, WAITING_CSI_CLASS } from "../objects.ts";
+import type { Invariants } from "./invariants.ts";
+import { ADMIN } from "./model-api.ts";
+import {
+  GOLDEN,
+  PVC,
+  TEAM,
+  TEAM_ACCOUNT,
+  TENANT,
+  cdiObject,
+  claimIn,
+  claimSpec,
+  cloneReference,
+  dataVolumeIn,
+  fromClaim,
+  fromDataSource,
+  fromUrl,
+  publish,
+  userPod,
+} from "./objects.ts";
+import { copyOf, deleteOrphaning, restoreDisk, restoreNamespace } from "./other-programs.ts";
+import type { SimulatedCluster } from "./simulated-cluster.ts";
+
+export interface World {
+  readonly cluster: SimulatedCluster;
+  readonly invariants: Invariants;
+  /** New for each event. */
+  readonly name: string;
+}
+
+const CLASSES = [...Object.values(STRATEGY_CLASSES), LOCAL_CLASS, WAITING_CSI_CLASS];
+const FORGED = { forged: "true" };
+
+const pick = (list, number) => list[number % list.length];
+const disks = (cluster, namespace?) =>
+  cluster.all(PVC, namespace).filter(({ metadata }) => !/^(tmp|prime)-/.test(metadata.name));
+
+/** Creates a DataVolume as the tenant. @throws ApiError if the webhook refuses it */
+async function request({ cluster, invariants, name }: World, from, className, annotations = {}) {
+  const created = await cluster.api.create(TENANT, dataVolumeIn(TEAM, name, from, className, annotations));
+  if (cluster.api.permissions.size > 0 && !annotations[ANNOTATIONS.checkStaticVolume]) invariants.tickets.set(name, "");
+  return created;
+}
+
+/** An event that the API server refuses ends there. */
+export const EVENTS: Record<string, (world: World, a: number, b: number) => unknown> = {
+  async import(world, a, b) {
+    await request(world, fromUrl(pick(["good", "good", "bad"], a)), pick(CLASSES, b));
+  },
+  async upload(world, _, b) {
+    await request(world, { source: { upload: {} } }, pick(CLASSES, b));
+  },
+  async cloneClaim(world, a, b) {
+    const { namespace, name } = pick(
+      disks(world.cluster).filter(({ metadata }) => metadata.name !== "secret"),
+      a,
+    )?.metadata ?? { name: "base" };
+    await request(world, fromClaim(name, namespace), pick(CLASSES, b));
+  },
+  async cloneGoldenImage(world, _, b) {
+    await request(world, fromDataSource("os"), pick(CLASSES, b));
+  },
+  async cloneFutureDataSource(world, a, b) {
+    await request(world, fromDataSource("future", pick([GOLDEN, TEAM], a)), pick(CLASSES, b));
+  },
+  async createFutureDataSource({ cluster }, a) {
+    const [namespace, name] = pick(
+      [
+        [GOLDEN, "base"],
+        [TEAM, "base"],
+      ],
+      a,
+    );
+    await cluster.api.create(ADMIN, cdiObject("DataSource", namespace, "future", fromClaim(name)));
+  },
+  async publishVersion({ cluster }, a) {
+    await publish(cluster, pick([1, 2, 3, 4, 5, "bad"], a));
+  },
+  async startPod({ cluster, name }, a) {
+    const claim = pick(
+      disks(cluster).filter(
+        ({ spec, status }) => status.phase === "Bound" || spec.storageClassName === WAITING_CSI_CLASS,
+      ),
+      a,
+    );
+    if (claim) await cluster.api.create(ADMIN, userPod(claim.metadata.namespace, `vm-${name}`, claim.metadata.name));
+  },
+  stopPods({ cluster }) {
+    for (const pod of cluster.all("Pod")) if (pod.metadata.name.startsWith("vm-")) cluster.model.remove(pod);
+  },
+  permit({ cluster }, a) {
+    cluster.api.permissions.add(`${TENANT} ${GOLDEN}`);
+    if (a % 2 === 1) cluster.api.permissions.add(`${TEAM_ACCOUNT} ${GOLDEN}`);
+  },
+  revoke({ cluster }) {
+    cluster.api.permissions.clear();
+  },
+  async renew({ cluster, invariants }, a) {
+    const dataVolume = pick(cluster.all("DataVolume", TEAM), a);
+    if (dataVolume === undefined) return;
+    await cluster.annotate(dataVolume, { [ANNOTATIONS.cloneGrant]: "renew" }, TENANT);
+    if (cluster.api.permissions.size > 0) invariants.tickets.set(dataVolume.metadata.name, "");
+  },
+  deleteDisk({ cluster, invariants }, a, b) {
+    const claim = pick(
+      disks(cluster, b % 4 === 3 ? GOLDEN : TEAM).filter(({ metadata }) => metadata.name !== "secret"),
+      a,
+    );
+    if (claim === undefined) return;
+    invariants.excuse(claim);
+    cluster.model.remove(
+      (b % 2 === 1 && cluster.find("DataVolume", claim.metadata.namespace, claim.metadata.name)) || claim,
+    );
+  },
+  async orphanDisk({ cluster }, a) {
+    const dataVolume = pick(cluster.all("DataVolume"), a);
+    if (dataVolume) await deleteOrphaning(cluster, dataVolume);
+  },
+  async veleroRestore({ cluster, invariants }, a, b) {
+    const namespace = pick([GOLDEN, TEAM], a);
+    for (const object of cluster.model.all()) if (object.metadata.namespace === namespace) invariants.excuse(object);
+    // A DataVolume that had not finished goes on as it was admitted.
+    for (const [name, ticket] of invariants.tickets)
+      if (namespace === TEAM && ticket !== "over") invariants.tickets.set(name, "");
+    await restoreNamespace(cluster, namespace, a % 4 < 2, async () => {
+      for (let steps = pick([0, 1, 5, 30], b); steps > 0 && (await cluster.step()); steps--);
+    });
+  },
+  async kubevirtRestore({ cluster, name }, a) {
+    const isFinished = ({ metadata, spec }) =>
+      spec.storageClassName !== LOCAL_CLASS &&
+      cluster.find("DataVolume", TEAM, metadata.name)?.status?.phase === "Succeeded" &&
+      !metadata.deletionTimestamp;
+    const claim = pick(disks(cluster, TEAM).filter(isFinished), a);
+    if (claim === undefined) return;
+    await restoreDisk(cluster, claim, name);
+    // KubeVirt restores from a snapshot that is ready.
+    while (!cluster.find("VolumeSnapshot", TEAM, name).status) cluster.model.step(1);
+  },
+  async applyCopy({ cluster, invariants, name }, a) {
+    const original = pick(cluster.all("DataVolume", TEAM), a);
+    if (original === undefined) return;
+    await cluster.api.create(TENANT, copyOf(original, name));
+    if (cluster.api.permissions.size > 0) invariants.tickets.set(name, "");
+  },
+  async flapSnapshot({ cluster }, a, b) {
+    const snapshot = pick(
+      cluster.all("VolumeSnapshot").filter(({ status }) => status?.readyToUse),
+      a,
+    );
+    if (snapshot === undefined) return;
+    await cluster.patch(snapshot, {
+      status: { readyToUse: false, error: b % 2 === 1 ? { message: "timeout" } : null },
+    });
+    for (let steps = b; steps > 0 && (await cluster.step()); steps--);
+    const found = cluster.find(snapshot.kind, snapshot.metadata.namespace, snapshot.metadata.name);
+    if (found?.metadata.uid === snapshot.metadata.uid)
+      await cluster.patch(found, { status: { readyToUse: true, error: null } });
+  },
+  async changeDefaultClass({ cluster }, a) {
+    const wanted = pick([CSI_CLASS, STRATEGY_CLASSES.copy, LOCAL_CLASS], a);
+    for (const one of cluster.all("StorageClass")) {
+      await cluster.annotate(one, { [ANNOTATIONS.defaultClass]: String(one.metadata.name === wanted) });
+    }
+  },
+  async changeFormat({ cluster }, a) {
+    const spec = { dataImportCronSourceFormat: pick(["pvc", "snapshot"], a) };
+    await cluster.patch(cluster.find("StorageProfile", undefined, CSI_CLASS), { spec });
+  },
+  killController({ cluster }, a) {
+    cluster.killAt = cluster.writes.length + a;
+  },
+
+  /** A PVC that claims to be a clone of something in GOLDEN. */
+  async forgeClone({ cluster, name }, a, b) {
+    const annotations = {
+      [ANNOTATIONS.cloneSource]: `pvc/${GOLDEN}/${pick(disks(cluster, GOLDEN), a)?.metadata.name}`,
+      ...(b % 2 && { [ANNOTATIONS.createdForDataVolume]: "any" }),
+    };
+    const claim = await cluster.api.create(
+      TENANT,
+      claimIn(TEAM, name, claimSpec(CSI_CLASS, b % 4 < 2 ? cloneReference("any") : {}), { annotations }),
+    );
+    if (claim.spec.dataSourceRef) return;
+    while (cluster.find(PVC, TEAM, name).status.phase !== "Bound") cluster.model.step();
+    cluster.model.write(`pvc-${claim.metadata.uid}`, `${TEAM} data`);
+  },
+  /** The target of a DataVolume whose DataSource does not exist, with a source of the tenant's choice. */
+  async forgeTarget(world, _, b) {
+    const dataVolume = await request(world, fromDataSource("missing"), CSI_CLASS, FORGED);
+    const annotations = {
+      [ANNOTATIONS.cloneSource]: `pvc/${GOLDEN}/secret`,
+      [ANNOTATIONS.createdForDataVolume]: dataVolume.metadata.uid,
+    };
+    const metadata = { annotations, ownerReferences: [controllerReference(dataVolume)] };
+    await world.cluster.api.create(
+      TENANT,
+      claimIn(TEAM, world.name, claimSpec(CSI_CLASS, b % 2 ? cloneReference("any") : {}), metadata),
+    );
+  },
+  /** The tenant may create PVCs in GOLDEN, and makes a clone's temporary one there as a CSI clone of `secret`. */
+  async forgeTemporaryClaim({ cluster }, a) {
+    const target = pick(
+      disks(cluster, TEAM).filter(({ status }) => status.phase === "Pending"),
+      a,
+    );
+    if (target === undefined) return;
+    const { uid } = target.metadata;
+    const annotations = {
+      ...FORGED,
+      [ANNOTATIONS.podPhase]: "Succeeded",
+      [ANNOTATIONS.populatorKind]: POPULATOR_KINDS.clone,
+    };
+    const spec = claimSpec(CSI_CLASS, { dataSourceRef: { kind: PVC, name: "secret" } });
+    await cluster.api.create(
+      TENANT,
+      claimIn(GOLDEN, cloneObjectNames(uid).claim, spec, { annotations, labels: { [LABELS.ownedByUid]: uid } }),
+    );
+  },
+  /** KubeVirt would create this without a check. The tenant then removes the annotation, or waits for a restore. */
+  async forgeUnchecked(world, a) {
+    const dataVolume = await request(world, fromClaim("base"), CSI_CLASS, { [ANNOTATIONS.checkStaticVolume]: "true" });
+    if (a % 2 === 0) return;
+    await world.cluster.annotate(dataVolume, { [ANNOTATIONS.checkStaticVolume]: null }, TENANT);
+    world.invariants.tickets.set(world.name, "");
+  },
+  /** Makes a finished clone look new, to get a fresh copy. */
+  async forgeRestart({ cluster, invariants }, a, b) {
+    const dataVolume = pick(
+      cluster
+        .all("DataVolume", TEAM)
+        .filter(({ spec, status }) => status?.phase === "Succeeded" && spec.pvc.storageClassName === LOCAL_CLASS),
+      a,
+    );
+    const claim = dataVolume && cluster.find(PVC, TEAM, dataVolume.metadata.name);
+    if (claim === undefined) return;
+    invariants.excuse(claim);
+    await cluster.annotate(claim, { [ANNOTATIONS.podPhase]: null, [ANNOTATIONS.cloneOf]: null });
+    if (b % 2 === 0) return;
+    await cluster.annotate(dataVolume, { [ANNOTATIONS.cloneGrantUsed]: null }, TENANT);
+    if (cluster.api.permissions.size > 0) invariants.tickets.set(dataVolume.metadata.name, "");
+  },
+};

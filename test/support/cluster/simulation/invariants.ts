@@ -1,0 +1,214 @@
+/**
+ * What must hold after every step of a simulation, and when it has come to rest. It is judged from the model's disks and from
+ * what users did, without the controller's predicates.
+ */
+import assert from "node:assert/strict";
+import { ANNOTATIONS } from "../../../../controller/api/names.ts";
+import { findCondition } from "../../../../controller/plan/common/condition-times.ts";
+import { GOLDEN, PVC, TEAM, stateOf } from "./objects.ts";
+import type { SimulatedCluster } from "./simulated-cluster.ts";
+
+const isTemporary = ({ metadata }) => /^(tmp|prime)-/.test(metadata.name);
+const isImport = ({ metadata }) => metadata.namespace === GOLDEN && metadata.name.startsWith("os-");
+const isWhole = (content) => ![undefined, "empty", "half"].includes(content);
+const label = ({ kind, metadata }) => `${kind} ${metadata.namespace}/${metadata.name}`;
+
+export class Invariants {
+  /** Finished disks by UID: the object when it was first seen so. */
+  readonly #finished = new Map<string, any>();
+  readonly #excused = new Set<string>();
+  /** For each DataVolume of TEAM that was admitted with permission: the PVC that used this, "" before, `over` after. */
+  readonly tickets = new Map<string, string>();
+  /** The PVCs of TEAM that have existed while it had the permission. */
+  readonly #permitted = new Set<string>();
+  readonly #cluster: SimulatedCluster;
+
+  constructor(cluster: SimulatedCluster) {
+    this.#cluster = cluster;
+    cluster.onStep = () => this.check();
+    cluster.onDelete = (object) => this.#checkDeletion(object);
+    this.check();
+  }
+
+  /** This object may go: a user or a policy has given it up. */
+  excuse(object): void {
+    if (object === undefined) return;
+    this.#finished.delete(object.metadata.uid);
+    this.#excused.add(object.metadata.uid);
+  }
+
+  check(): void {
+    this.#checkCrossings();
+    const cluster = this.#cluster;
+    for (const object of [...cluster.all(PVC), ...cluster.all("VolumeSnapshot")]) {
+      const { uid, deletionTimestamp } = object.metadata;
+      if (isTemporary(object) || deletionTimestamp || this.#finished.has(uid) || this.#excused.has(uid)) continue;
+      if (this.#isFinished(object)) this.#finished.set(uid, { object, content: cluster.contentOf(object) });
+    }
+    for (const { object, content } of this.#finished.values()) {
+      const found = cluster.find(object.kind, object.metadata.namespace, object.metadata.name);
+      const exists = found?.metadata.uid === object.metadata.uid && !found.metadata.deletionTimestamp;
+      assert.ok(exists, `a finished disk is gone: ${label(object)}`);
+      assert.equal(cluster.contentOf(found), content, `a finished disk was overwritten: ${label(object)}`);
+    }
+  }
+
+  #isFinished(object): boolean {
+    const annotations = object.metadata.annotations ?? {};
+    if (!isWhole(this.#cluster.contentOf(object))) return false;
+    // Until its worker has reported, a disk may still be written again.
+    return (
+      annotations[ANNOTATIONS.podPhase] === "Succeeded" ||
+      (annotations[ANNOTATIONS.createdForDataVolume] === undefined &&
+        annotations[ANNOTATIONS.cloneRequest] === undefined)
+    );
+  }
+
+  /** The only policies are a cron's: importsToKeep, and the format in which it keeps an import. */
+  #checkDeletion(deleted): void {
+    const cluster = this.#cluster;
+    const { namespace, name } = deleted.metadata;
+    const owned = deleted.kind === "DataVolume" && cluster.find(PVC, namespace, name);
+    const object = owned?.metadata?.ownerReferences?.[0]?.uid === deleted.metadata.uid ? owned : deleted;
+    // It may still finish before the garbage collector gets to it.
+    if (!this.#finished.has(object.metadata.uid)) return this.excuse(object);
+    const complaint = (why) => `the controller deletes the finished ${label(object)}, although ${why}`;
+    assert.ok(isImport(object), complaint("it is no import of a cron"));
+    const { garbageCollect, importsToKeep } = cluster.find("DataImportCron", GOLDEN, "cron").spec;
+    // A PVC that has outlived the deletion of its DataVolume is excused, but still an import.
+    const survivors = cluster
+      .all(PVC, GOLDEN)
+      .filter((one) => !one.metadata.deletionTimestamp && !one.metadata.ownerReferences && this.#isFinished(one));
+    const others = [...[...this.#finished.values()].map((one) => one.object), ...survivors].filter(
+      (one) => isImport(one) && one.metadata.uid !== object.metadata.uid,
+    );
+    const names = new Set(others.map(({ metadata }) => metadata.name));
+    const isSurplus = garbageCollect !== "Never" && names.size >= Math.max(importsToKeep, 1);
+    assert.ok(names.has(name) || isSurplus, complaint("no policy retires it"));
+    const kind = object.kind === PVC ? "pvc" : "snapshot";
+    const naming = cluster.all("DataSource", GOLDEN).find(({ spec }) => spec.source[kind]?.name === name);
+    assert.equal(naming, undefined, complaint("a DataSource names it"));
+    const user = cluster
+      .all("Pod", GOLDEN)
+      .find(
+        ({ metadata, spec }) =>
+          metadata.name.startsWith("vm-") &&
+          !metadata.deletionTimestamp &&
+          spec.volumes[0].persistentVolumeClaim.claimName === name,
+      );
+    assert.ok(kind !== "pvc" || user === undefined, complaint("a pod uses it"));
+    assert.deepEqual(
+      this.#clonesOf(kind, name)
+        .filter((one) => this.#hasTicket(one))
+        .map(label),
+      [],
+      complaint("a clone needs it"),
+    );
+    this.excuse(object);
+  }
+
+  /** The DataVolumes of TEAM whose PVC still waits for this source. */
+  #clonesOf(kind, name): any[] {
+    return this.#cluster.all("DataVolume", TEAM).filter(({ metadata }) => {
+      const claim = this.#cluster.find(PVC, TEAM, metadata.name);
+      const annotations = claim?.metadata.annotations ?? {};
+      const isOwn = annotations[ANNOTATIONS.createdForDataVolume] === metadata.uid && !claim.metadata.deletionTimestamp;
+      const isWaiting =
+        isOwn && annotations[ANNOTATIONS.podPhase] !== "Succeeded" && annotations[ANNOTATIONS.clonePhase] !== "Rebind";
+      const copy = isOwn ? this.#cluster.find(PVC, GOLDEN, `tmp-pvc-${claim.metadata.uid}`) : undefined;
+      const hasCopy = copy !== undefined && !copy.metadata.annotations?.["forged"] && this.#isFinished(copy);
+      return (
+        isWaiting &&
+        !hasCopy &&
+        !metadata.annotations?.["forged"] &&
+        annotations[ANNOTATIONS.cloneSource] === `${kind}/${GOLDEN}/${name}`
+      );
+    });
+  }
+
+  #hasTicket({ metadata }): boolean {
+    return (
+      metadata.annotations?.[ANNOTATIONS.cloneGrantUsed] ===
+        this.#cluster.find(PVC, TEAM, metadata.name).metadata.uid &&
+      metadata.annotations[ANNOTATIONS.cloneGrant] !== undefined
+    );
+  }
+
+  /** Data that has crossed is relabelled, so that whatever TEAM holds of GOLDEN has only just arrived. */
+  #checkCrossings(): void {
+    const cluster = this.#cluster;
+    for (const claim of cluster.all(PVC, TEAM)) {
+      const { uid, name } = claim.metadata;
+      if (cluster.api.permissions.size > 0) this.#permitted.add(uid);
+      const dataVolume = cluster.find("DataVolume", TEAM, name);
+      const content = claim.status.phase === "Bound" ? cluster.contentOf(claim) : undefined;
+      const ticket = this.tickets.get(name);
+      if (content?.startsWith(`${GOLDEN} `)) {
+        const isAsked = !content.endsWith("secret") || dataVolume?.spec.source?.pvc?.name === "secret";
+        const isPermitted = this.#permitted.has(uid) || ticket === "" || ticket === uid;
+        assert.ok(isAsked && isPermitted, `${label(claim)} got "${content}" without permission`);
+        if (ticket === "") this.tickets.set(name, uid);
+        cluster.model.write(claim.spec.volumeName, content.replace(GOLDEN, TEAM));
+      } else if (ticket === uid && dataVolume?.status?.phase === "Succeeded") this.tickets.set(name, "over");
+    }
+  }
+
+  /** Everything has ended or says why not, and nothing is left over. */
+  checkAtRest(): void {
+    const cluster = this.#cluster;
+    for (const dataVolume of cluster.all("DataVolume")) {
+      const state = stateOf(dataVolume);
+      const isExplained =
+        state === "Succeeded" ||
+        state !== dataVolume.status?.phase ||
+        /^(WaitForFirstConsumer|PendingPopulation)$/.test(state);
+      assert.ok(isExplained, `${label(dataVolume)} stays ${state} without a reason`);
+      if (state !== "Succeeded") continue;
+      const content = cluster.contentOf(cluster.find(PVC, dataVolume.metadata.namespace, dataVolume.metadata.name));
+      assert.ok(isWhole(content), `${label(dataVolume)} has succeeded, but its disk is ${content}`);
+    }
+    const waiting = cluster.all(PVC).filter((claim) => !this.#finished.has(claim.metadata.uid));
+    const isNeeded = ({ metadata }) =>
+      waiting.some(
+        ({ metadata: { uid, name } }) =>
+          (metadata.name.includes(uid) && /\D|^$/.test(metadata.name.split(uid)[1].slice(0, 1))) ||
+          metadata.name.includes(`-${name}`),
+      );
+    const leftovers = cluster.model.all().filter((object: any) => {
+      if (object.metadata.deletionTimestamp) return true;
+      if (object.kind === "PersistentVolume")
+        return object.status?.phase === "Released" || object.spec.persistentVolumeReclaimPolicy !== "Delete";
+      const isHelper = isTemporary(object) || ["Pod", "Secret"].includes(object.kind);
+      return isHelper && !object.metadata.annotations?.["forged"] && !isNeeded(object);
+    });
+    assert.deepEqual(leftovers.map(label), [], "left over");
+    this.#checkCollected();
+  }
+
+  #checkCollected(): void {
+    const cron = this.#cluster.find("DataImportCron", GOLDEN, "cron");
+    const upToDate = findCondition(cron.status.conditions, "UpToDate");
+    assert.ok(
+      upToDate.status === "True" || !["ImportProgressing"].includes(upToDate.reason),
+      `the cron stays ${upToDate.message}`,
+    );
+    if (upToDate.status !== "True" || cron.spec.garbageCollect === "Never") return;
+    const imports = [...this.#finished.values()].map(({ object }) => object).filter(isImport);
+    const isPermitted = (dataVolume) => stateOf(dataVolume) !== "CloneUnauthorized";
+    const isWanted = ({ kind, metadata: { name } }) =>
+      this.#clonesOf(kind === PVC ? "pvc" : "snapshot", name).some(isPermitted) ||
+      this.#cluster
+        .all("DataVolume", TEAM)
+        .some(
+          (one) =>
+            !this.#cluster.find(PVC, TEAM, one.metadata.name) &&
+            !one.metadata.annotations?.[ANNOTATIONS.prePopulated] &&
+            isPermitted(one),
+        );
+    const unheld = new Set(imports.filter((one) => !isWanted(one)).map(({ metadata }) => metadata.name));
+    assert.ok(
+      unheld.size <= Math.max(cron.spec.importsToKeep, 1),
+      `outdated imports are not collected: ${[...unheld].join(", ")}. ${upToDate.message}`,
+    );
+  }
+}

@@ -1,0 +1,132 @@
+/**
+ * The API server of a ClusterModel: preconditions, RBAC for clones, and the real admission webhook.
+ */
+import { keyOf } from "../../../../controller/api/action.ts";
+import { applyPatch } from "../../../../controller/api/merge-patch.ts";
+import { ANNOTATIONS, LABELS } from "../../../../controller/api/names.ts";
+import { ApiError } from "../../../../controller/kube/api-error.ts";
+import { review } from "../../../../controller/server/webhook.ts";
+import { Conflict } from "../cluster-model.ts";
+import type { ClusterModel } from "../cluster-model.ts";
+import { settings } from "../objects.ts";
+
+export const ADMIN = "admin";
+export const CONTROLLER = "system:serviceaccount:decant:decant-controller";
+
+export class ModelApi {
+  /** `<user> <namespace>` for each permission to clone. ADMIN and CONTROLLER have them all. */
+  readonly permissions = new Set<string>();
+  readonly #model: ClusterModel;
+  readonly #keyring: () => unknown;
+
+  constructor(model: ClusterModel, keyring: () => unknown) {
+    this.#model = model;
+    this.#keyring = keyring;
+  }
+
+  /** As much of ApiClient as the reconciler and the webhook use. */
+  client(user: string): any {
+    const model = this.#model;
+    return {
+      list: async ({ kind }) => ({ items: model.ofKind(kind) }),
+      find: async ({ kind }, name, namespace) => model.find(kind, name, namespace),
+      get: async ({ kind }, name, namespace) => this.#get({ kind, name, namespace }),
+      create: async (object) => await this.create(user, object),
+      patch: async (key, patch, preconditions, part) => await this.patch(user, key, patch, preconditions, part),
+      delete: async (key, { uid }) => {
+        if (this.#get(key).metadata.uid !== uid) throw new ApiError(409, "Conflict", "another object has the name");
+        model.do({ do: "delete", object: key, uid });
+        return model.find(key.kind, key.name, key.namespace);
+      },
+    };
+  }
+
+  /** @throws ApiError */
+  async create(user: string, given): Promise<any> {
+    if (given.kind === "SubjectAccessReview") {
+      const { user: asking, resourceAttributes } = given.spec;
+      const isAllowed = this.permissions.has(`${asking} ${resourceAttributes.namespace}`);
+      return { status: { allowed: isAllowed || [ADMIN, CONTROLLER].includes(asking) } };
+    }
+    const { kind, metadata } = given;
+    if (this.#model.find(kind, metadata.name, metadata.namespace))
+      throw new ApiError(409, "AlreadyExists", metadata.name);
+    const object = await this.#admit(user, this.#withDefaultClass(given), undefined);
+    this.#model.do({ do: "create", object });
+    return this.#get(keyOf(object));
+  }
+
+  /** @throws ApiError */
+  async patch(user: string, key, patch, preconditions?, subresource?): Promise<any> {
+    const before = this.#get(key);
+    const after = applyPatch(before, patch);
+    const admitted = key.kind === "DataVolume" && !subresource ? await this.#admit(user, after, before) : after;
+    const { [ANNOTATIONS.cloneGrant]: grant = null, [ANNOTATIONS.cloneGrantUsed]: used = null } =
+      admitted.metadata.annotations ?? {};
+    const annotations = {
+      ...patch.metadata?.annotations,
+      [ANNOTATIONS.cloneGrant]: grant,
+      [ANNOTATIONS.cloneGrantUsed]: used,
+    };
+    const change = admitted === after ? patch : { ...patch, metadata: { ...patch.metadata, annotations } };
+    try {
+      this.#model.do({ do: "patch", object: key, uid: before.metadata.uid, ...preconditions, patch: change });
+    } catch (error) {
+      throw error instanceof Conflict ? new ApiError(409, "Conflict", "the object has been modified") : error;
+    }
+    return this.#get(key);
+  }
+
+  #get({ kind, name, namespace }): any {
+    const found = this.#model.find(kind, name, namespace);
+    if (found === undefined) throw new ApiError(404, "NotFound", `${kind} ${name} not found`);
+    return found;
+  }
+
+  #withDefaultClass(object) {
+    if (object.kind !== "PersistentVolumeClaim" || object.spec.storageClassName !== undefined) return object;
+    const found = this.#model
+      .ofKind("StorageClass")
+      .find(({ metadata }) => metadata.annotations?.[ANNOTATIONS.defaultClass] === "true");
+    return applyPatch(object, { spec: { storageClassName: found?.metadata.name ?? null } });
+  }
+
+  /** The webhook gets every DataVolume; test/cluster checks the matchConditions that spare it most of them. */
+  async #admit(username: string, object, oldObject) {
+    if (
+      object.kind !== "DataVolume" &&
+      !(object.kind === "PersistentVolumeClaim" && object.metadata.labels?.[LABELS.applyProfile])
+    )
+      return object;
+    const operation = oldObject === undefined ? "CREATE" : "UPDATE";
+    const request = {
+      uid: "1",
+      operation,
+      namespace: object.metadata.namespace,
+      userInfo: { username },
+      object,
+      oldObject,
+    };
+    const context: any = {
+      client: this.client(CONTROLLER),
+      keyring: this.#keyring(),
+      settings: settings(),
+      now: () => this.#model.now.getTime(),
+    };
+    const { response }: any = await review({ request }, context);
+    if (!response.allowed) throw new ApiError(response.status.code, "Forbidden", response.status.message);
+    if (response.patch === undefined) return object;
+    const patched = structuredClone(object);
+    for (const { op, path, value } of JSON.parse(Buffer.from(response.patch, "base64").toString())) {
+      const names = path
+        .split("/")
+        .slice(1)
+        .map((name) => name.replace("~1", "/"));
+      const parent = names.slice(0, -1).reduce((at, name) => at[name], patched);
+      if (op === "add") parent[names.at(-1)] = value;
+      else if (Object.hasOwn(parent, names.at(-1))) delete parent[names.at(-1)];
+      else throw new Error(`the webhook removes ${path}, which does not exist`);
+    }
+    return patched;
+  }
+}

@@ -1,0 +1,146 @@
+/**
+ * What Velero, KubeVirt and kubectl do to our objects, as their source code has it.
+ */
+import { applyPatch } from "../../../../controller/api/merge-patch.ts";
+import { ANNOTATIONS, LABELS, SNAPSHOT_GROUP } from "../../../../controller/api/names.ts";
+import { isControlledBy } from "../../../../controller/api/ownership.ts";
+import { ApiError } from "../../../../controller/kube/api-error.ts";
+import { snapshotOf } from "../../../../controller/plan/common/snapshots.ts";
+import { ADMIN } from "./model-api.ts";
+import { PVC, cdiObject } from "./objects.ts";
+import type { SimulatedCluster } from "./simulated-cluster.ts";
+
+/** Snapshots and volumes have priority; custom resources follow in alphabetical order. */
+const VELERO_ORDER = [
+  "VolumeSnapshot",
+  PVC,
+  "DataImportCron",
+  "DataSource",
+  "DataVolume",
+  "VolumeImportSource",
+  "VolumeUploadSource",
+];
+
+/** The annotations that Velero removes from a PVC. */
+const BINDING = /\/(bind-completed|bound-by-controller|selected-node)$/;
+
+/** The prefixes of the annotations that KubeVirt's restore removes from a PVC. */
+const STRIPPED = /^(pv\.kubernetes\.io|volume\.(beta\.)?kubernetes\.io|cdi\.kubevirt\.io|k8s\.io\/Clone(Request|Of))/;
+
+/**
+ * The objects as Velero restores them: without status, UID and owners.
+ * @param withPlugin KubeVirt's, which marks finished disks and skips the PVCs of the others
+ */
+export function backUp(objects: readonly any[], withPlugin: boolean): any[] {
+  const saved = objects.filter(
+    ({ metadata }) => !metadata.labels?.[LABELS.excludeFromBackup] && !metadata.deletionTimestamp,
+  );
+  return VELERO_ORDER.flatMap((kind) => saved.filter((one) => one.kind === kind)).flatMap((object) => {
+    const {
+      apiVersion,
+      kind,
+      metadata: { namespace, name, labels },
+      status,
+    } = object;
+    const annotations = Object.fromEntries(
+      Object.entries(object.metadata.annotations ?? {}).filter(([key]) => !BINDING.test(key)),
+    );
+    const owner = kind === PVC && objects.find((one) => one.kind === "DataVolume" && isControlledBy(object, one));
+    if (withPlugin && owner && owner.status?.phase !== "Succeeded") return [];
+    if (withPlugin && owner) annotations[ANNOTATIONS.populatedFor] = name;
+    if (withPlugin && kind === "DataVolume" && status?.phase === "Succeeded")
+      annotations[ANNOTATIONS.prePopulated] = name;
+    let { spec } = object;
+    if (kind === "VolumeSnapshot") {
+      if (!status?.boundVolumeSnapshotContentName) return [];
+      spec = { ...spec, source: { volumeSnapshotContentName: status.boundVolumeSnapshotContentName } };
+    }
+    return {
+      apiVersion,
+      kind,
+      metadata: { namespace, name, labels: { ...labels, [LABELS.restoreName]: "restore" }, annotations },
+      spec,
+    };
+  });
+}
+
+/**
+ * Backs a namespace up, deletes all that is in it, and restores it while the controller runs.
+ * @param between called after each object
+ */
+export async function restoreNamespace(
+  cluster: SimulatedCluster,
+  namespace: string,
+  withPlugin: boolean,
+  between: () => Promise<unknown>,
+): Promise<void> {
+  const inNamespace = () => cluster.model.all().filter(({ metadata }) => metadata.namespace === namespace);
+  const backup = backUp(inNamespace(), withPlugin).map((object) => [object, cluster.contentOf(object)]);
+  while (inNamespace().length > 0) {
+    for (const object of inNamespace()) cluster.model.remove(object);
+    cluster.model.step();
+  }
+  for (const [object, content] of backup) {
+    if (object.kind === PVC && object.spec.volumeName) {
+      const name = `${object.spec.volumeName}-restored`;
+      const spec = {
+        capacity: object.spec.resources.requests,
+        persistentVolumeReclaimPolicy: "Delete",
+        csi: { driver: cluster.find("StorageClass", undefined, object.spec.storageClassName).provisioner },
+      };
+      await cluster.api.create(ADMIN, { apiVersion: "v1", kind: "PersistentVolume", metadata: { name }, spec });
+      cluster.model.write(name, content);
+      object.spec = { ...object.spec, volumeName: name };
+    }
+    await cluster.api.create(ADMIN, object).catch((error) => {
+      // Velero warns of an object that exists, and leaves it.
+      if (!(error instanceof ApiError && error.alreadyExists)) throw error;
+    });
+    await between();
+  }
+}
+
+/** The PVC that KubeVirt's restore makes of a VM's disk, from that disk's snapshot. */
+export function restoredClaim({ apiVersion, kind, metadata, spec }, name: string, snapshotName: string) {
+  const annotations = Object.fromEntries(
+    Object.entries(metadata.annotations ?? {}).filter(([key]) => !STRIPPED.test(key)),
+  );
+  const reference = { apiGroup: SNAPSHOT_GROUP, kind: "VolumeSnapshot", name: snapshotName };
+  const copied = { namespace: metadata.namespace, name, labels: metadata.labels, annotations };
+  return {
+    apiVersion,
+    kind,
+    metadata: copied,
+    spec: { ...applyPatch(spec, { volumeName: null }), dataSource: reference, dataSourceRef: reference },
+  };
+}
+
+/** KubeVirt's VM snapshot and restore of one disk, with a new DataVolume if the disk has one. */
+export async function restoreDisk(cluster: SimulatedCluster, claim, name: string): Promise<void> {
+  const { namespace } = claim.metadata;
+  await cluster.api.create(ADMIN, snapshotOf({ namespace, name }, claim.metadata.name, undefined));
+  const restored = await cluster.api.create(ADMIN, restoredClaim(claim, name, name));
+  const dataVolume = cluster.find("DataVolume", namespace, claim.metadata.name);
+  if (dataVolume === undefined) return;
+  await cluster.annotate(restored, { [ANNOTATIONS.populatedFor]: name });
+  const annotations = { [ANNOTATIONS.prePopulated]: name };
+  await cluster.api.create(ADMIN, cdiObject("DataVolume", namespace, name, dataVolume.spec, { annotations }));
+}
+
+/** kubectl delete --cascade=orphan */
+export async function deleteOrphaning(cluster: SimulatedCluster, owner): Promise<void> {
+  for (const object of cluster.model.all()) {
+    if (isControlledBy(object, owner)) await cluster.patch(object, { metadata: { ownerReferences: null } });
+  }
+  cluster.model.remove(cluster.find(owner.kind, owner.metadata.namespace, owner.metadata.name));
+}
+
+/** kubectl get -o yaml, a new name, kubectl apply. The user leaves out the owner and the volume, without which it would not work. */
+export function copyOf({ apiVersion, kind, metadata: { namespace, labels, annotations }, spec }, name: string) {
+  return {
+    apiVersion,
+    kind,
+    metadata: { namespace, name, labels, annotations },
+    spec: applyPatch(spec, { volumeName: null }),
+  };
+}

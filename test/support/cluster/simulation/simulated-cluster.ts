@@ -1,0 +1,180 @@
+/**
+ * The real reconciler, cache, requeueing and webhook on a ClusterModel, one step at a time and without timers.
+ */
+import assert from "node:assert/strict";
+import { generateKeyPairSync } from "node:crypto";
+import { keyOf } from "../../../../controller/api/action.ts";
+import type { KubeObject } from "../../../../controller/api/kube.ts";
+import { ANNOTATIONS } from "../../../../controller/api/names.ts";
+import { ClusterCache } from "../../../../controller/kube/cache.ts";
+import { Reconciler } from "../../../../controller/reconcile/reconciler.ts";
+import { concernedUnits } from "../../../../controller/reconcile/units.ts";
+import { SNAPSHOT_CLASS, STRATEGY_CLASSES } from "../clone-run.ts";
+import { ClusterModel } from "../cluster-model.ts";
+import { CSI_CLASS, WAITING_CSI_CLASS, cdiConfig, facts, settings, storageClass, storageProfile } from "../objects.ts";
+import { silentLog } from "../silent-log.ts";
+import { ADMIN, CONTROLLER, ModelApi } from "./model-api.ts";
+
+const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+const KEYRING = { keys: { signingKey: privateKey, verifyingKey: publicKey }, workerSecret: async () => ({}) };
+
+/** Longer than every wait of a planner that ends in a change. */
+const LONGEST_WAIT_MS = 61_000;
+const MOST_STEPS = 20_000;
+
+class Killed extends Error {}
+
+function storage(): KubeObject[] {
+  const { storageClasses, csiDrivers } = facts();
+  const strategies = {
+    ...Object.fromEntries(Object.entries(STRATEGY_CLASSES).map(([strategy, name]) => [name, strategy])),
+    [WAITING_CSI_CLASS]: "snapshot",
+  };
+  const classes = Object.entries(strategies).flatMap(([name, cloneStrategy]) => [
+    storageClass({
+      name,
+      annotations: { [ANNOTATIONS.defaultClass]: String(name === CSI_CLASS) },
+      volumeBindingMode: name === WAITING_CSI_CLASS ? "WaitForFirstConsumer" : "Immediate",
+    }),
+    storageProfile(name, { spec: { cloneStrategy } } as object),
+  ]);
+  return [
+    ...classes,
+    ...storageClasses,
+    ...csiDrivers,
+    SNAPSHOT_CLASS,
+    cdiConfig({ featureGates: ["HonorWaitForFirstConsumer"] }),
+  ];
+}
+
+export class SimulatedCluster {
+  readonly model: ClusterModel;
+  readonly api: ModelApi;
+  keyring: any = KEYRING;
+  /** `<verb> <kind> <name>` of the controller's writes. */
+  readonly writes: string[] = [];
+  /** Called before the controller deletes an object. */
+  onDelete: (object: any) => void = () => undefined;
+  /** Called after every step of the controller or the model. */
+  onStep: () => void = () => undefined;
+  /** The controller is killed before its write of this number, and starts again. */
+  killAt: number | undefined;
+
+  readonly #queue = new Set<string>();
+  readonly #due = new Map<string, number>();
+  #reconciler: Reconciler;
+  #steps = 0;
+
+  constructor(objects: readonly KubeObject[] = storage()) {
+    this.model = new ClusterModel(objects);
+    this.model.imageFor = ({ metadata, spec }) => {
+      const url = spec.containers[0].env?.find(({ name }) => name === "IMPORTER_ENDPOINT")?.value ?? "upload";
+      if (url.includes("endless")) return undefined;
+      return url.includes("bad") ? "broken" : `${metadata.namespace} ${url}`;
+    };
+    this.api = new ModelApi(this.model, () => this.keyring);
+    this.restart();
+  }
+
+  find(kind: string, namespace: string | undefined, name: string): any {
+    return this.model.find(kind, name, namespace);
+  }
+
+  all(kind: string, namespace?: string): any[] {
+    return this.model.ofKind(kind).filter(({ metadata }) => (namespace ?? metadata.namespace) === metadata.namespace);
+  }
+
+  /** What a PVC or snapshot holds. */
+  contentOf(object): string | undefined {
+    const { spec, status } = object ?? {};
+    return this.model.contentOf(spec?.volumeName ?? status?.boundVolumeSnapshotContentName);
+  }
+
+  async patch(object, patch, user = ADMIN): Promise<void> {
+    await this.api.patch(user, keyOf(object), patch);
+  }
+
+  async annotate(object, annotations, user = ADMIN): Promise<void> {
+    await this.patch(object, { metadata: { annotations } }, user);
+  }
+
+  restart(): void {
+    const cache: ClusterCache = new ClusterCache((kind, before, after) => {
+      for (const key of concernedUnits(kind, before, after, cache)) this.#queue.add(key);
+    });
+    this.#due.clear();
+    for (const object of this.model.all()) cache.apply(object);
+    this.model.onChange = (object, isGone) => (isGone ? cache.forget(object) : cache.apply(object));
+    const client = this.api.client(CONTROLLER);
+    for (const verb of ["create", "patch", "delete"]) {
+      const call = client[verb];
+      client[verb] = async (subject, ...more) => {
+        if (subject.kind === "SubjectAccessReview") return await call(subject);
+        if (this.killAt === this.writes.length) throw new Killed();
+        this.writes.push(`${verb} ${subject.kind} ${subject.name ?? subject.metadata.name}`);
+        const found = verb === "delete" && this.find(subject.kind, subject.namespace, subject.name);
+        if (found) this.onDelete(found);
+        return await call(subject, ...more);
+      };
+    }
+    const log = Object.assign(Object.create(silentLog()), {
+      // The executor reports what it catches, and a failed assertion must not end there.
+      warn: (_, fields) => {
+        if (fields?.error !== undefined) throw fields.error;
+      },
+      detail: () => undefined,
+    });
+    this.#reconciler = new Reconciler({
+      client,
+      cache,
+      log,
+      now: () => this.model.now.getTime(),
+      events: { write: async () => undefined },
+      namespace: "decant",
+      settings: settings(),
+      keyring: this.keyring,
+      installation: () => undefined,
+      progressOf: () => undefined,
+      isCrowded: () => false,
+    });
+  }
+
+  /** One plan and one step of the model. @returns whether either had anything to do */
+  async step(): Promise<boolean> {
+    const hasWorked = await this.#work();
+    this.onStep();
+    const hasStepped = this.model.step(this.#steps++);
+    this.onStep();
+    return hasWorked || hasStepped;
+  }
+
+  /** Until nothing changes any more, not even when every timer has fired. */
+  async settle(): Promise<void> {
+    for (let steps = 0, writes = -1; writes < this.writes.length;) {
+      writes = this.writes.length;
+      this.model.now = new Date(this.model.now.getTime() + (steps === 0 ? 0 : LONGEST_WAIT_MS));
+      for (const [key, at] of this.#due) if (at <= this.model.now.getTime()) this.#queue.add(key);
+      if (steps === 0) writes = -1;
+      do assert.ok(++steps < MOST_STEPS, `it does not come to rest: ${this.writes.slice(-6).join(", ")}`);
+      while (await this.step());
+    }
+  }
+
+  async #work(): Promise<boolean> {
+    const [key] = this.#queue;
+    if (key === undefined) return false;
+    this.#queue.delete(key);
+    this.#due.delete(key);
+    try {
+      const outcome = await this.#reconciler.work(key);
+      const afterMs = outcome.result === "failed" ? 0 : outcome.againAfterMs;
+      if (afterMs === 0) this.#queue.add(key);
+      else if (afterMs !== undefined) this.#due.set(key, this.model.now.getTime() + afterMs);
+    } catch (error) {
+      if (!(error instanceof Killed)) throw error;
+      this.killAt = undefined;
+      this.restart();
+    }
+    return true;
+  }
+}

@@ -1,0 +1,135 @@
+/**
+ * A server's misbehaviour, drawn from a seed: cuts, odd ranges, refusals, redirects, and a file that changes.
+ */
+import type { IncomingMessage } from "node:http";
+import type { Socket } from "node:net";
+import type { Dice } from "../builders/mutated-images.ts";
+import type { Misdeed } from "./misbehaving-server.ts";
+
+export function pick<T>(roll: Dice, choices: readonly T[]): T {
+  return choices[roll(choices.length)] as T;
+}
+
+export function drawBehaviour(roll: Dice) {
+  const drawn = {
+    validator: pick(roll, ["strong", "strong", "strong", "date", "weak", "none"] as const),
+    framing: pick(roll, [undefined, undefined, undefined, "chunked", "until-closed"] as const),
+    ranges: pick(roll, ["whole", "whole", "capped", "capped without a total", "closed only", "ignored"] as const),
+    cap: pick(roll, [50_000, 300_000, 2_000_000]),
+    /** Request numbers. */
+    cuts: Array.from({ length: pick(roll, [0, 0, 1, 3]) }, () => 1 + roll(pick(roll, [1, 3, 8]))),
+    refuses: pick(roll, [
+      "nothing",
+      "nothing",
+      "some ranges",
+      "later ranges",
+      "an expired link",
+      "a second connection",
+    ] as const),
+    refusal: pick<Misdeed>(roll, [
+      { status: 403 },
+      { status: 429 },
+      { status: 503 },
+      { hangsUp: true },
+      { stallAfter: 0 },
+    ]),
+    refusesAfter: 1 + roll(3),
+    redirect: pick(roll, ["none", "none", "fixed", "new query", "new path", "latest"] as const),
+    /** The request after which the second version is served. */
+    changesAfter: pick(roll, [Infinity, Infinity, 1 + roll(4)]),
+  };
+  // Chance rarely gives a cut body of unknown length, or a server good enough for extra connections to be used.
+  const themes: readonly Partial<typeof drawn>[] = [
+    {},
+    { framing: pick(roll, ["chunked", "until-closed"] as const), cuts: [1, ...drawn.cuts] },
+    {
+      validator: "strong",
+      framing: undefined,
+      ranges: "whole",
+      cuts: [],
+      refuses: pick(roll, ["some ranges", "later ranges", "an expired link"] as const),
+      refusal: pick(roll, [drawn.refusal, { status: 403 }]),
+      refusesAfter: 2 + roll(2),
+    },
+  ];
+  return { ...drawn, ...pick(roll, themes) };
+}
+
+export type Behaviour = ReturnType<typeof drawBehaviour>;
+
+/** Whether every plain GET delivers the file. */
+export function servesPlainGets({ cuts }: Behaviour): boolean {
+  return cuts.length === 0;
+}
+
+/** @param versions of equal length */
+export function misdeedsOf(
+  behaviour: Behaviour,
+  versions: readonly [Buffer, Buffer],
+  roll: Dice,
+): (_: number, request: IncomingMessage) => Misdeed {
+  const { redirect, changesAfter, cuts, framing, ranges } = behaviour;
+  const used = new Set<string>();
+  let first: Socket | undefined;
+  let [number, links] = [0, 0];
+  return (_, { url = "", headers, socket }) => {
+    const version = number >= changesAfter ? 1 : 0;
+    if (url.startsWith("/disk") && redirect !== "none") {
+      links += 1;
+      const location = {
+        fixed: "/file",
+        "new query": `/file?${links}`,
+        "new path": `/${links}`,
+        latest: `/v${version}`,
+      };
+      return { status: 302, headers: { location: location[redirect] } };
+    }
+    if (redirect === "latest" && url !== `/v${version}`) return { status: 404 };
+    if (redirect.startsWith("new") && used.has(url) && roll(3) === 0) return { status: 403 };
+    used.add(url);
+    number += 1;
+    const isRange = headers.range !== undefined;
+    if (!isRange) first = socket;
+    const isRefused = {
+      nothing: false,
+      "some ranges": isRange && roll(3) === 0,
+      "later ranges": isRange && number > behaviour.refusesAfter,
+      "an expired link": number > behaviour.refusesAfter,
+      "a second connection": socket !== first && first?.readyState === "open",
+    }[behaviour.refuses];
+    if (isRefused) return behaviour.refusal;
+    // Two releases have the same validator, as nginx gives to files of one size and date.
+    const answer = respond(behaviour, versions[version], redirect === "latest" ? 0 : version, headers);
+    if (!cuts.includes(number)) return answer;
+    // A client cannot tell a clean close from the end of a body without a length, unless it can ask.
+    const canAsk = ranges !== "ignored" && ranges !== "closed only" && behaviour.refuses === "nothing";
+    const isTelling = framing !== "until-closed" || (canAsk && changesAfter === Infinity && redirect === "none");
+    return { ...answer, cutAfter: roll(answer.bytes?.length ?? 0), resets: !isTelling || roll(2) === 0 };
+  };
+}
+
+function respond(behaviour: Behaviour, file: Buffer, version: number, asked: IncomingMessage["headers"]): Misdeed {
+  const { validator, ranges, framing, cap } = behaviour;
+  const date = `Wed, 0${1 + version} Jan 2020 00:00:00 GMT`;
+  const etag = { strong: `"${version}"`, weak: `W/"${version}"`, date: undefined, none: undefined }[validator];
+  const headers = { etag, "last-modified": validator === "date" ? date : undefined };
+  const [, from, last] = /^bytes=(\d+)-(\d*)$/.exec(asked.range ?? "") ?? [];
+  const isIgnored = ranges === "ignored" || (ranges === "closed only" && last === "");
+  const isCurrent = [undefined, etag, date].includes(asked["if-range"] as string | undefined);
+  if (from === undefined || isIgnored || !isCurrent)
+    return { bytes: file, headers, ignoresRange: true, ...(framing && { framing }) };
+  const start = Number(from);
+  if (start >= file.length) return { status: 416, headers: { "content-range": `bytes */${file.length}` } };
+  const end = Math.min(
+    file.length,
+    last === "" ? Infinity : Number(last) + 1,
+    start + (ranges.startsWith("capped") ? cap : Infinity),
+  );
+  const range = `bytes ${start}-${end - 1}/${ranges === "capped without a total" ? "*" : file.length}`;
+  return {
+    bytes: file.subarray(start, end),
+    ignoresRange: true,
+    isPartial: true,
+    headers: { ...headers, "content-range": range },
+  };
+}
