@@ -20,7 +20,7 @@ function withBootSector(seed: number): Buffer {
 }
 
 /** Asserts that random access and a single pass agree, and returns the single pass's result. */
-function pour(entries: readonly TarEntry[], member?: string): Poured {
+function extractDisk(entries: readonly TarEntry[], member?: string): Poured {
   const file = buildTar(entries);
   const atRandom = pourFile(tar, file, member);
   const inOnePass = pourStream(tar, file, member);
@@ -31,45 +31,45 @@ function pour(entries: readonly TarEntry[], member?: string): Poured {
 
 function assertRefused(entries: readonly TarEntry[], code: FormatErrorCode, message: RegExp, member?: string): void {
   const file = buildTar(entries);
-  for (const way of [pourFile, pourStream]) {
+  for (const extract of [pourFile, pourStream]) {
     assert.throws(
-      () => way(tar, file, member),
+      () => extract(tar, file, member),
       (error) => error instanceof FormatError && error.code === code && message.test(error.message),
-      way.name,
+      extract.name,
     );
   }
 }
 
-function contentIs(poured: Poured, content: Uint8Array): void {
-  assert.ok(Buffer.from(content).equals(poured.content), `got ${poured.chosen.name}`);
+function assertContent(result: Poured, content: Uint8Array): void {
+  assert.ok(Buffer.from(content).equals(result.content), `got ${result.chosen.name}`);
 }
 
-describe("the member that is the disk", () => {
-  it("is the only regular file, whatever it looks like", () => {
-    const poured = pour([
+describe("MemberChoice", () => {
+  it("selects the only regular file, whatever its content", () => {
+    const result = extractDisk([
       { name: "vm/", type: "5" },
       { name: "vm/data", content: text },
       { name: "link", type: "2" },
     ]);
-    contentIs(poured, text);
-    assert.deepEqual([poured.chosen.name, poured.verdicts], ["vm/data", ["maybe"]]);
-    contentIs(pour([{ name: "empty" }]), new Uint8Array(0));
+    assertContent(result, text);
+    assert.deepEqual([result.chosen.name, result.verdicts], ["vm/data", ["maybe"]]);
+    assertContent(extractDisk([{ name: "empty" }]), new Uint8Array(0));
   });
 
-  it("C14: is the only one that starts as a disk, wherever it comes", () => {
+  it("selects the only member with a disk signature, at any position", () => {
     const readme = { name: "README", content: text };
     const notes = { name: "notes.txt", content: text };
     const image = { name: "disk.raw", content: disk };
-    const first = pour([image, readme, notes]);
+    const first = extractDisk([image, readme, notes]);
     assert.deepEqual([first.verdicts, first.undone], [["take", "skip", "skip"], 0]);
-    contentIs(first, disk);
-    const last = pour([readme, notes, image]);
+    assertContent(first, disk);
+    const last = extractDisk([readme, notes, image]);
     assert.deepEqual([last.verdicts, last.undone], [["maybe", "skip", "take"], 1]);
-    contentIs(last, disk);
-    contentIs(pour([{ name: "program.mf", content: Buffer.from("Manifest-Version: 1.0") }, image]), disk);
+    assertContent(last, disk);
+    assertContent(extractDisk([{ name: "program.mf", content: Buffer.from("Manifest-Version: 1.0") }, image]), disk);
   });
 
-  it("C14: is not chosen if there are several disks or none", () => {
+  it("rejects an archive with several disks, no disk or no regular file", () => {
     const disks = [
       { name: "a.img", content: disk },
       { name: "b.img", content: other },
@@ -80,23 +80,23 @@ describe("the member that is the disk", () => {
     assertRefused([{ name: "folder/", type: "5" }], "FORMAT_INVALID", /no regular file/);
   });
 
-  it("is the later of two with the same name", () => {
-    contentIs(
-      pour([
+  it("selects the later of two members with the same name", () => {
+    assertContent(
+      extractDisk([
         { name: "a", content: text },
         { name: "./a", content: disk },
       ]),
       disk,
     );
-    contentIs(
-      pour([
+    assertContent(
+      extractDisk([
         { name: "a", content: disk },
         { name: "./a", content: other },
       ]),
       other,
     );
-    contentIs(
-      pour([
+    assertContent(
+      extractDisk([
         { name: "a", content: disk },
         { name: "a", content: text },
       ]),
@@ -104,18 +104,18 @@ describe("the member that is the disk", () => {
     );
   });
 
-  it("is the one that was named, by its whole name before its base name", () => {
+  it("selects a requested member by full path before base name, and rejects ambiguous or missing names", () => {
     const entries = [
       { name: "x/a.img", content: disk },
       { name: "a.img", content: other },
       { name: "y/a.img", content: text },
       { name: "x/b.img", content: text },
     ];
-    const exact = pour(entries, "a.img");
+    const exact = extractDisk(entries, "a.img");
     assert.deepEqual([exact.verdicts, exact.undone], [["maybe", "take", "skip", "skip"], 1]);
-    contentIs(exact, other);
-    contentIs(pour(entries, "./x/a.img"), disk);
-    contentIs(pour(entries, "b.img"), text);
+    assertContent(exact, other);
+    assertContent(extractDisk(entries, "./x/a.img"), disk);
+    assertContent(extractDisk(entries, "b.img"), text);
     assertRefused(
       [entries[0], entries[2]].filter((each) => each !== undefined),
       "FORMAT_UNSUPPORTED",
@@ -131,7 +131,7 @@ describe("the member that is the disk", () => {
     );
   });
 
-  it("rejects an archive whose names exceed the limit", () => {
+  it("rejects an archive whose member names exceed the total length limit", () => {
     const name = "n".repeat(1000);
     const considerMany = (member: string | undefined): void => {
       const choice = new MemberChoice({ member, hash });

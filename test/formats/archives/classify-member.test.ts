@@ -19,7 +19,7 @@ function withMagic(magic: string, at: number): Uint8Array {
 const startsAsDisk = (head: Uint8Array) => mayBeDisk(classifyHead(head));
 
 describe("classifyHead", () => {
-  it("recognises raw disks by their partition table or filesystem", () => {
+  it("recognises raw disks by their partition table or filesystem signature", () => {
     const magics: [string, number][] = [
       ["\x55\xaa", 510],
       ["EFI PART", 512],
@@ -33,7 +33,7 @@ describe("classifyHead", () => {
     }
   });
 
-  it("recognises wrappers", () => {
+  it("recognises gzip, zstd and tar as possible disks", () => {
     assert.equal(startsAsDisk(zlib.gzipSync("disk")), true);
     assert.equal(startsAsDisk(zlib.zstdCompressSync("disk")), true);
     assert.equal(startsAsDisk(buildTar([{ name: "disk" }])), true);

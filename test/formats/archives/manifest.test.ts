@@ -14,7 +14,7 @@ function assertRefused(text: string, code: FormatErrorCode, message: RegExp): vo
 }
 
 describe("parseManifest", () => {
-  it("reads the forms that tools write", () => {
+  it("parses checksum lines with varying spacing, case and line endings", () => {
     const text = `SHA256(vm.ovf)= ${hex(64)}\r\nSHA1 (disk (1).vmdk) = ${hex(40).toUpperCase()}\n\nsha512(c)=${hex(128)}\nSHA2-256(d)= ${hex(64)}`;
     assert.deepEqual(
       [...parseManifest(Buffer.from(text))],

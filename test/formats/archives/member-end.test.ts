@@ -6,11 +6,11 @@ import { FormatError } from "../../../formats/errors.ts";
 import { buildTar } from "../../support/builders/tar.ts";
 import { walkArchive } from "../../support/drivers/archive.ts";
 
-describe("a member that is cut off", () => {
+describe("memberEnd and checkMemberEnd", () => {
   const file = buildTar([{ name: "disk", content: Buffer.alloc(1000, 1) }]);
   const member = walkArchive(tar, file).members[0] ?? { name: "", size: 0, extents: [] };
 
-  it("is detected by the offset of its last byte", () => {
+  it("reject an archive that ends before the member's last byte", () => {
     assert.equal(memberEnd(member), 512 + 1000);
     checkMemberEnd(member, 512 + 1000);
     assert.throws(
@@ -22,7 +22,7 @@ describe("a member that is cut off", () => {
     );
   });
 
-  it("is never a member without stored content", () => {
+  it("accept a fully sparse member at any archive length", () => {
     const hole = { name: "hole", size: 2 ** 40, extents: [] };
     assert.equal(memberEnd(hole), 0);
     checkMemberEnd(hole, 0);

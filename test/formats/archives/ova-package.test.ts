@@ -18,26 +18,26 @@ import { requireTools } from "../../support/tools.ts";
 const content = Buffer.alloc(70_000, "disk");
 const boot = Buffer.alloc(4096, 7);
 boot.set([0x55, 0xaa], 510);
-const one: OvaDisk[] = [{ name: "disk1.vmdk", content }];
-const two: OvaDisk[] = [...one, { name: "disk2.vmdk", content: boot }];
+const oneDisk: OvaDisk[] = [{ name: "disk1.vmdk", content }];
+const twoDisks: OvaDisk[] = [...oneDisk, { name: "disk2.vmdk", content: boot }];
 const iso: TarEntry = { name: "tools.iso", content: boot };
 
 function assertRefused(file: Uint8Array, code: FormatErrorCode, message: RegExp, member?: string): void {
-  for (const way of [pourFile, pourStream]) {
+  for (const extract of [pourFile, pourStream]) {
     assert.throws(
-      () => way(tar, file, member),
+      () => extract(tar, file, member),
       (error) => error instanceof FormatError && error.code === code && message.test(error.message),
-      way.name,
+      extract.name,
     );
   }
 }
 
-function assertPoured(file: Uint8Array, expected: Uint8Array, member?: string): void {
-  for (const way of [pourFile, pourStream])
-    assert.ok(Buffer.from(expected).equals(way(tar, file, member).content), way.name);
+function assertExtracts(file: Uint8Array, expected: Uint8Array, member?: string): void {
+  for (const extract of [pourFile, pourStream])
+    assert.ok(Buffer.from(expected).equals(extract(tar, file, member).content), extract.name);
 }
 
-describe("the disk of an OVA", () => {
+describe("disk selection in an OVA", () => {
   for (const manifest of [undefined, "sha1", "sha256", "sha512"] as const) {
     for (const order of [
       ["ovf", "mf", "disks"],
@@ -45,8 +45,8 @@ describe("the disk of an OVA", () => {
       ["mf", "disks", "ovf"],
       ["disks", "ovf", "mf"],
     ] as const) {
-      it(`is the one that the descriptor names: ${order.join(", ")}, ${manifest ?? "no"} digests`, () => {
-        const file = buildOva({ disks: one, order, ...(manifest === undefined ? {} : { manifest }) });
+      it(`extracts the disk that the descriptor names (order: ${order.join(", ")}; ${manifest ?? "no"} digests)`, () => {
+        const file = buildOva({ disks: oneDisk, order, ...(manifest === undefined ? {} : { manifest }) });
         assert.ok(content.equals(pourFile(tar, file).content));
         const late = manifest === "sha512" && !(order[0] === "ovf" && order[1] === "mf");
         if (late) assert.throws(() => pourStream(tar, file), /follows the disk and uses sha512/);
@@ -55,12 +55,12 @@ describe("the disk of an OVA", () => {
     }
   }
 
-  it("is not another member that looks like a disk", () => {
-    assertPoured(buildOva({ disks: one, extra: [iso] }), content);
+  it("ignores a disk-like member that the descriptor does not name", () => {
+    assertExtracts(buildOva({ disks: oneDisk, extra: [iso] }), content);
     const descriptorLast = buildTar([
-      ...ovaEntries({ disks: one, order: [] }),
+      ...ovaEntries({ disks: oneDisk, order: [] }),
       iso,
-      ...ovaEntries({ disks: one, order: ["disks", "ovf"] }),
+      ...ovaEntries({ disks: oneDisk, order: ["disks", "ovf"] }),
     ]);
     assert.ok(content.equals(pourFile(tar, descriptorLast).content));
     assert.throws(
@@ -69,31 +69,31 @@ describe("the disk of an OVA", () => {
     );
   });
 
-  it("is written again if the descriptor comes after the wrong one and before the right one", () => {
-    const entries = [iso, ...ovaEntries({ disks: one })];
-    const poured = pourStream(tar, buildTar(entries));
-    assert.deepEqual([poured.verdicts, poured.undone], [["take", "read", "take"], 1]);
-    assert.ok(content.equals(poured.content));
+  it("discards a wrongly selected member if the descriptor precedes the real disk", () => {
+    const entries = [iso, ...ovaEntries({ disks: oneDisk })];
+    const extracted = pourStream(tar, buildTar(entries));
+    assert.deepEqual([extracted.verdicts, extracted.undone], [["take", "read", "take"], 1]);
+    assert.ok(content.equals(extracted.content));
   });
 
-  it("is not chosen among several, unless one is named", () => {
+  it("rejects several disks unless one is requested, no disk, and two descriptors", () => {
     for (const order of [
       ["ovf", "disks"],
       ["disks", "ovf"],
     ] as const) {
-      const file = buildOva({ disks: two, order });
+      const file = buildOva({ disks: twoDisks, order });
       assertRefused(file, "FORMAT_UNSUPPORTED", /the OVA has 2 disks: "disk1.vmdk", "disk2.vmdk"/);
-      assertPoured(file, boot, "disk2.vmdk");
+      assertExtracts(file, boot, "disk2.vmdk");
     }
     assertRefused(buildOva({ disks: [], extra: [iso] }), "FORMAT_UNSUPPORTED", /lists no disk file/);
     assertRefused(
-      buildTar([...ovaEntries({ disks: one }), { name: "b.ovf", content: Buffer.from("<Envelope/>") }]),
+      buildTar([...ovaEntries({ disks: oneDisk }), { name: "b.ovf", content: Buffer.from("<Envelope/>") }]),
       "FORMAT_UNSUPPORTED",
       /two OVF descriptors: "vm.ovf", "b.ovf"/,
     );
   });
 
-  it("is rejected with the reason if it is a delta disk, or it or its chunks are missing", () => {
+  it("rejects a delta disk, a missing disk and missing chunks", () => {
     assertRefused(
       buildOva({ disks: [{ name: "a.vmdk", content: undefined, chunkSize: 7 }] }),
       "FORMAT_UNSUPPORTED",
@@ -111,29 +111,29 @@ describe("the disk of an OVA", () => {
     );
   });
 
-  it("is found beside its descriptor, with percent signs and gzip", () => {
-    assertPoured(buildOva({ disks: [{ name: "a b%.vmdk", href: "./a%20b%25.vmdk", content }] }), content);
-    assertPoured(buildOva({ disks: [{ name: "100%.vmdk", content }] }), content);
-    const inFolder = ovaEntries({ disks: one, manifest: "sha256" }).map((entry) => ({
+  it("resolves percent-encoded, relative and gzip-compressed disk references", () => {
+    assertExtracts(buildOva({ disks: [{ name: "a b%.vmdk", href: "./a%20b%25.vmdk", content }] }), content);
+    assertExtracts(buildOva({ disks: [{ name: "100%.vmdk", content }] }), content);
+    const inFolder = ovaEntries({ disks: oneDisk, manifest: "sha256" }).map((entry) => ({
       ...entry,
       name: `vm/${entry.name}`,
     }));
-    assertPoured(buildTar(inFolder), content);
+    assertExtracts(buildTar(inFolder), content);
     assert.equal(pourFile(tar, buildTar(inFolder)).chosen.digest?.algorithm, "sha256");
-    const gzipped = pourStream(tar, buildOva({ disks: one, gzip: true, manifest: "sha1" }));
+    const gzipped = pourStream(tar, buildOva({ disks: oneDisk, gzip: true, manifest: "sha1" }));
     assert.deepEqual([...gzipped.content.subarray(0, 2)], [0x1f, 0x8b]);
   });
 
-  it("must have the manifest's digest, and the descriptor too", () => {
+  it("rejects a disk or descriptor whose digest differs from the manifest", () => {
     for (const order of [
       ["ovf", "mf", "disks"],
       ["ovf", "disks", "mf"],
     ] as const) {
       for (const name of ["disk1.vmdk", "vm.ovf"]) {
-        const entries = ovaEntries({ disks: one, manifest: "sha256", order }).map((entry) => {
-          const spoilt = Buffer.from(entry.content ?? "");
-          spoilt[spoilt.length - 1] = 0x20; // the descriptor's last newline
-          return entry.name === name ? { ...entry, content: spoilt } : entry;
+        const entries = ovaEntries({ disks: oneDisk, manifest: "sha256", order }).map((entry) => {
+          const damaged = Buffer.from(entry.content ?? "");
+          damaged[damaged.length - 1] = 0x20; // the descriptor's last newline
+          return entry.name === name ? { ...entry, content: damaged } : entry;
         });
         assertRefused(
           buildTar(entries),
@@ -141,26 +141,26 @@ describe("the disk of an OVA", () => {
           new RegExp(`the sha256 checksum of "${name}" does not match`),
         );
       }
-      const named = ovaEntries({ disks: two, manifest: "sha256", order }).map((entry) =>
+      const named = ovaEntries({ disks: twoDisks, manifest: "sha256", order }).map((entry) =>
         entry.name === "disk2.vmdk" ? { ...entry, content } : entry,
       );
       assertRefused(buildTar(named), "FORMAT_CORRUPT", /the sha256 checksum of "disk2.vmdk"/, "disk2.vmdk");
-      assertPoured(buildTar(named), content, "disk1.vmdk");
+      assertExtracts(buildTar(named), content, "disk1.vmdk");
     }
     assertRefused(
-      buildTar([...ovaEntries({ disks: one }), { name: "vm.mf", content: Buffer.from("MD5(a)= 0\n") }]),
+      buildTar([...ovaEntries({ disks: oneDisk }), { name: "vm.mf", content: Buffer.from("MD5(a)= 0\n") }]),
       "FORMAT_UNSUPPORTED",
       /"MD5"/,
     );
   });
 
-  it("is hashed with what the manifest asks for, if it came before", () => {
-    const before = pourStream(tar, buildOva({ disks: one, manifest: "sha512" }));
+  it("hashes the disk with the manifest's algorithm if the manifest comes first", () => {
+    const before = pourStream(tar, buildOva({ disks: oneDisk, manifest: "sha512" }));
     assert.deepEqual([before.chosen.digest?.algorithm, before.chosen.warnings], ["sha512", []]);
   });
 
-  it("causes a warning if the manifest omits it or its size differs", () => {
-    const entries = ovaEntries({ disks: one });
+  it("warns if the manifest omits the disk or its size differs from the descriptor", () => {
+    const entries = ovaEntries({ disks: oneDisk });
     const manifest = { name: "vm.mf", content: Buffer.from(manifestOf(entries.slice(0, 1), "sha256")) };
     const codes = (file: Uint8Array): string[] => pourStream(tar, file).chosen.warnings.map(({ code }) => code);
     assert.deepEqual(codes(buildTar([...entries, manifest])), ["OVA_DISK_NOT_IN_MANIFEST"]);
@@ -172,10 +172,10 @@ describe("the disk of an OVA", () => {
 
   it("uses the manifest named like the descriptor if there are several", () => {
     const stray = { name: "another.mf", content: Buffer.from("no digest") };
-    assertPoured(buildTar([stray, ...ovaEntries({ disks: one, manifest: "sha256" })]), content);
+    assertExtracts(buildTar([stray, ...ovaEntries({ disks: oneDisk, manifest: "sha256" })]), content);
   });
 
-  it("bounds descriptor and manifest before they are read", () => {
+  it("rejects an oversized descriptor or manifest", () => {
     assertRefused(
       buildTar([{ name: "vm.ovf", content: Buffer.alloc(MAX_OVF_LENGTH + 1) }]),
       "FORMAT_OUT_OF_BOUNDS",
@@ -188,7 +188,7 @@ describe("the disk of an OVA", () => {
     );
   });
 
-  it("gives the same disk or one error for every prefix, and for 300 mutations", () => {
+  it("returns the right disk or a FormatError for truncated and mutated archives", () => {
     const small: OvaDisk[] = [{ name: "disk1.vmdk", content: boot }];
     const file = Buffer.from(buildOva({ disks: small, manifest: "sha256" }));
     let random = 12_345;
@@ -202,26 +202,26 @@ describe("the disk of an OVA", () => {
       for (let changes = 1 + next(4); changes > 0; changes--) copy[next(copy.length)] = next(256);
       broken.push(copy);
     }
-    let poured = 0;
+    let extracted = 0;
     for (const each of broken) {
-      for (const way of [pourFile, pourStream]) {
+      for (const extract of [pourFile, pourStream]) {
         try {
-          const result = way(tar, each);
+          const result = extract(tar, each);
           if (result.chosen.digest !== undefined) assert.ok(boot.equals(result.content));
-          poured++;
+          extracted++;
         } catch (error) {
           assert.ok(error instanceof FormatError, String(error));
         }
       }
     }
-    assert.ok(poured > 20, `${poured} were read`);
+    assert.ok(extracted > 20, `${extracted} were read`);
   });
 
-  it("comes from archives that tar and 7-Zip read", { skip: requireTools("tar", "7zz") }, () => {
+  it("uses test archives that GNU tar and 7-Zip can read", { skip: requireTools("tar", "7zz") }, () => {
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), "decant-ova-"));
     try {
       const file = path.join(folder, "vm.ova");
-      fs.writeFileSync(file, buildOva({ disks: two, manifest: "sha256" }));
+      fs.writeFileSync(file, buildOva({ disks: twoDisks, manifest: "sha256" }));
       assert.equal(execFileSync("tar", ["-tf", file], { encoding: "utf8" }), "vm.ovf\nvm.mf\ndisk1.vmdk\ndisk2.vmdk\n");
       assert.ok(boot.equals(execFileSync("7zz", ["e", "-so", "-ttar", file, "disk2.vmdk"])));
     } finally {

@@ -16,12 +16,12 @@ function assertRefused(xml: string | Uint8Array, code: FormatErrorCode, message:
 }
 
 /** A descriptor with one file and one disk, with these attributes. */
-function one(disk: string, file = 'ovf:id="f" ovf:href="a.vmdk"'): string {
+function descriptor(disk: string, file = 'ovf:id="f" ovf:href="a.vmdk"'): string {
   return `<Envelope xmlns:ovf="o"><References><File ${file}/></References><DiskSection><Disk ${disk}/></DiskSection></Envelope>`;
 }
 
 function capacityOf(attributes: string): number | undefined {
-  return parseOvf(Buffer.from(one(`ovf:diskId="d" ${attributes}`)))[0]?.capacity;
+  return parseOvf(Buffer.from(descriptor(`ovf:diskId="d" ${attributes}`)))[0]?.capacity;
 }
 
 describe("parseOvf", () => {
@@ -82,7 +82,7 @@ describe("parseOvf", () => {
     );
   });
 
-  it("multiplies the capacity with its units", () => {
+  it("multiplies the capacity by its allocation units", () => {
     assert.equal(capacityOf('ovf:capacity="16" ovf:capacityAllocationUnits="byte * 2^30"'), 16 * GIB);
     assert.equal(capacityOf('ovf:capacity="16" ovf:capacityAllocationUnits="byte*2^20"'), 16 * 1024 ** 2);
     assert.equal(capacityOf('ovf:capacity="3" ovf:capacityAllocationUnits="byte * 10^9 * 2"'), 6e9);
@@ -91,7 +91,7 @@ describe("parseOvf", () => {
     assert.equal(capacityOf(`ovf:capacity="\${size}"`), undefined);
     assert.equal(capacityOf('ovf:capacity="3" ovf:capacityAllocationUnits="constructor"'), undefined);
     assertRefused(
-      one('ovf:diskId="d" ovf:capacity="9000" ovf:capacityAllocationUnits="byte * 2^50"'),
+      descriptor('ovf:diskId="d" ovf:capacity="9000" ovf:capacityAllocationUnits="byte * 2^50"'),
       "FORMAT_OUT_OF_BOUNDS",
       /capacity/,
     );
@@ -99,26 +99,26 @@ describe("parseOvf", () => {
 
   it("rejects inconsistent descriptors", () => {
     assertRefused(
-      one('ovf:diskId="d" ovf:fileRef="other"'),
+      descriptor('ovf:diskId="d" ovf:fileRef="other"'),
       "FORMAT_INVALID",
       /"d" .* refers to the undefined file "other"/,
     );
-    assertRefused(one('ovf:fileRef="f"'), "FORMAT_INVALID", /a Disk element .* has no diskId/);
+    assertRefused(descriptor('ovf:fileRef="f"'), "FORMAT_INVALID", /a Disk element .* has no diskId/);
     assertRefused(
-      one('ovf:diskId="d" ovf:fileRef="f"', 'ovf:id="f"'),
+      descriptor('ovf:diskId="d" ovf:fileRef="f"', 'ovf:id="f"'),
       "FORMAT_INVALID",
       /a File element .* has no href/,
     );
     assertRefused(
-      one('ovf:diskId="d"', 'ovf:id="f" ovf:href="a"/><File ovf:id="f" ovf:href="b"'),
+      descriptor('ovf:diskId="d"', 'ovf:id="f" ovf:href="a"/><File ovf:id="f" ovf:href="b"'),
       "FORMAT_INVALID",
       /two files/,
     );
     const bzip2 = 'ovf:id="f" ovf:href="a" ovf:compression="bzip2"';
-    assertRefused(one('ovf:diskId="d" ovf:fileRef="f"', bzip2), "FORMAT_UNSUPPORTED", /compression "bzip2"/);
+    assertRefused(descriptor('ovf:diskId="d" ovf:fileRef="f"', bzip2), "FORMAT_UNSUPPORTED", /compression "bzip2"/);
     assertRefused("<Envelopes/>", "FORMAT_INVALID", /no Envelope/);
     assertRefused(
-      one(`ovf:diskId="1"/>${'<Disk ovf:diskId="2"/>'.repeat(1024)}<Disk ovf:diskId="3"`),
+      descriptor(`ovf:diskId="1"/>${'<Disk ovf:diskId="2"/>'.repeat(1024)}<Disk ovf:diskId="3"`),
       "FORMAT_OUT_OF_BOUNDS",
       /1024/,
     );
@@ -131,9 +131,9 @@ describe("parseOvf", () => {
     assertRefused(Buffer.alloc(1000, 0xff), "FORMAT_INVALID", /well-formed|Envelope/);
   });
 
-  it("rejects hostile documents quickly", () => {
+  it("rejects entity declarations and oversized, deeply nested or malformed XML", () => {
     const entity = '<!DOCTYPE a [<!ENTITY b "bbbbbbbb">]>';
-    assertRefused(entity + one('ovf:diskId="&b;"'), "FORMAT_UNSUPPORTED", /DOCTYPE or ENTITY declaration/);
+    assertRefused(entity + descriptor('ovf:diskId="&b;"'), "FORMAT_UNSUPPORTED", /DOCTYPE or ENTITY declaration/);
     assertRefused(Buffer.alloc(MAX_OVF_LENGTH + 1, " "), "FORMAT_OUT_OF_BOUNDS", /4194305 bytes/);
     const megabyte = 2 ** 20;
     assertRefused("<a>".repeat(megabyte), "FORMAT_OUT_OF_BOUNDS", /32768 elements/);
@@ -144,7 +144,7 @@ describe("parseOvf", () => {
     assertRefused(`<a>${"<!--".repeat(1000)}`, "FORMAT_INVALID", /well-formed/);
     assertRefused('<Envelope><__proto__ a="b"/></Envelope', "FORMAT_INVALID", /well-formed/);
     assert.deepEqual(
-      parseOvf(Buffer.from(one('ovf:diskId="&#1114112;&amp;amp;"'))).map(({ id }) => id),
+      parseOvf(Buffer.from(descriptor('ovf:diskId="&#1114112;&amp;amp;"'))).map(({ id }) => id),
       ["&#1114112;&amp;"],
     );
   });

@@ -4,7 +4,7 @@ import { archives, detectArchive } from "../../../formats/archives/registry.ts";
 import { buildTar } from "../../support/builders/tar.ts";
 
 describe("detectArchive", () => {
-  it("detects a tar, and nothing in zeros or in a few bytes", () => {
+  it("detects tar, and returns undefined for zeros or a short input", () => {
     assert.equal(detectArchive(buildTar([{ name: "a" }]))?.name, "tar");
     assert.equal(detectArchive(new Uint8Array(65_536)), undefined);
     assert.equal(detectArchive(Buffer.from("PK")), undefined);

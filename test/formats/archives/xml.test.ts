@@ -22,7 +22,7 @@ describe("parseXml", () => {
     assert.equal(attribute(a, "b"), "&lt; <>\"' AB &nbsp; &#1114112;");
   });
 
-  it("bounds the depth", () => {
+  it("rejects deeply nested elements", () => {
     const nested = (depth: number): string => "<a>".repeat(depth) + "</a>".repeat(depth);
     assert.equal(children(parse(nested(60)), "a").length, 1);
     assert.throws(

@@ -74,7 +74,7 @@ async function lengthsIn(archive: Buffer): Promise<number[]> {
 }
 
 describe("zip", () => {
-  it("is recognised", { skip: requireTools("7zz") }, () => {
+  it("detects an archive written by 7-Zip, but not a truncated header", { skip: requireTools("7zz") }, () => {
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), "decant-zip-"));
     try {
       fs.writeFileSync(path.join(folder, "disk.img"), "disk");
@@ -89,7 +89,7 @@ describe("zip", () => {
   });
 
   for (const width of [4, 8]) {
-    it(`reads members whose descriptors have sizes of ${width} bytes and no signature`, async () => {
+    it(`reads members whose data descriptors have ${width}-byte sizes and no signature`, async () => {
       const contents = [randomBytes(300_000), Buffer.alloc(0), randomBytes(5)];
       const members = contents.map((bytes) => ({
         method: 0,
@@ -101,7 +101,7 @@ describe("zip", () => {
     });
   }
 
-  it("reads a member above 4 GiB whose size is stored modulo 4 GiB, as by macOS", async () => {
+  it("reads a member above 4 GiB whose size is stored modulo 4 GiB, as macOS writes it", async () => {
     const zeros = Buffer.alloc(16 << 20);
     const block = zlib.deflateRawSync(zeros, { finishFlush: zlib.constants.Z_FULL_FLUSH });
     const stored = Buffer.concat([...Array.from({ length: 257 }, () => block), Buffer.of(3, 0)]);
@@ -110,14 +110,14 @@ describe("zip", () => {
     assert.deepEqual(await lengthsIn(deferredZip([member], "PK\x07\x08", 4)), [257 * zeros.length]);
   });
 
-  it("refuses a descriptor with another size", async () => {
+  it("rejects a data descriptor with the wrong size", async () => {
     const member = { method: 0, stored: Buffer.alloc(10), size: 9, crc: zlib.crc32(Buffer.alloc(10)) };
     await assert.rejects(lengthsIn(deferredZip([member], "PK\x07\x08", 4)), /wrong length/);
   });
 
-  it("is recognised when empty", () => assert.equal(detectArchive(empty), zip));
+  it("detects an empty archive", () => assert.equal(detectArchive(empty), zip));
 
-  it("is not recognised by its first four bytes alone", () => {
+  it("does not detect a disk that merely starts with a zip signature", () => {
     for (const magic of ["PK\x03\x04", "PK\x05\x06", "PK\x07\x08"]) {
       for (const fill of [0, 0x90, 0xff]) {
         const disk = Buffer.alloc(65_536, fill);

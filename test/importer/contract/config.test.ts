@@ -17,7 +17,7 @@ function read(env: Environment = {}, secretHeaders: readonly string[] = []): Wor
   return readConfig({ PREALLOCATION: "false", ...env }, secretHeaders);
 }
 
-function refusal(work: () => unknown): string {
+function usageErrorOf(work: () => unknown): string {
   try {
     work();
   } catch (error) {
@@ -28,7 +28,7 @@ function refusal(work: () => unknown): string {
 }
 
 describe("readConfig", () => {
-  it("has a default for everything but the preallocation", () => {
+  it("has a default for everything except PREALLOCATION", () => {
     const nothing = undefined;
     assert.deepEqual(read(), {
       source: "",
@@ -67,7 +67,7 @@ describe("readConfig", () => {
     });
   });
 
-  it("takes every variable", () => {
+  it("reads every variable", () => {
     const config = read(
       {
         IMPORTER_SOURCE: "http",
@@ -150,7 +150,7 @@ describe("readConfig", () => {
     });
   });
 
-  it("has no limit of less than a thousandth of a second, and none for ever", () => {
+  it("accepts DECANT_STALL_SECONDS from 0.001 to 86400, and otherwise uses the default", () => {
     const rows = [
       ["0.001", 1],
       ["86400", 86_400_000],
@@ -164,19 +164,19 @@ describe("readConfig", () => {
     for (const [text, ms] of rows) assert.equal(read({ DECANT_STALL_SECONDS: text }).stallMs, ms, text);
   });
 
-  it("takes an empty variable for an unset one, but for the preallocation", () => {
+  it("treats an empty variable as unset, and rejects an empty or missing PREALLOCATION", () => {
     assert.deepEqual(read({ OWNER_UID: "", IMPORTER_IMAGE_SIZE: "", IMPORTER_CHECKSUM: "", http_proxy: "" }), read());
     assert.equal(
-      refusal(() => readConfig({ PREALLOCATION: "" })),
+      usageErrorOf(() => readConfig({ PREALLOCATION: "" })),
       `PREALLOCATION "" is neither true nor false`,
     );
     assert.equal(
-      refusal(() => readConfig({})),
+      usageErrorOf(() => readConfig({})),
       "PREALLOCATION is not set",
     );
   });
 
-  it("knows truth as Go does", () => {
+  it("parses booleans like Go's strconv.ParseBool", () => {
     for (const [expected, words] of [
       [true, ["1", "t", "T", "TRUE", "true", "True"]],
       [false, ["0", "f", "F", "FALSE", "false", "False"]],
@@ -188,7 +188,7 @@ describe("readConfig", () => {
     }
     for (const word of ["maybe", "yes", "no", "on", "tRUE", " true", "true ", "2", "constructor"]) {
       assert.match(
-        refusal(() => read({ PREALLOCATION: word })),
+        usageErrorOf(() => read({ PREALLOCATION: word })),
         /^PREALLOCATION "/,
       );
       assert.equal(read({ INSECURE_TLS: word }).insecureTls, false, word);
@@ -205,12 +205,12 @@ describe("readConfig", () => {
     ["8Ei", Number.MAX_SAFE_INTEGER],
   ];
   for (const [text, size] of sizes) {
-    it(`takes ${text} for a size`, () => assert.equal(read({ IMPORTER_IMAGE_SIZE: text }).imageSize, size));
+    it(`accepts IMPORTER_IMAGE_SIZE=${text}`, () => assert.equal(read({ IMPORTER_IMAGE_SIZE: text }).imageSize, size));
   }
 
-  it("refuses any other size", () => {
+  it("rejects an invalid IMPORTER_IMAGE_SIZE with a short message", () => {
     for (const text of ["xx", "1 Gi", "-1", "1GiB", "9".repeat(1000)]) {
-      const message = refusal(() => read({ IMPORTER_IMAGE_SIZE: text }));
+      const message = usageErrorOf(() => read({ IMPORTER_IMAGE_SIZE: text }));
       assert.match(message, /^IMPORTER_IMAGE_SIZE "/);
       assert.ok(message.length < 200);
     }
@@ -232,19 +232,19 @@ describe("readConfig", () => {
     ["1e999", 0],
   ];
   for (const [text, overhead] of overheads) {
-    it(`takes ${overhead} of the overhead "${text}"`, () => {
+    it(`reads FILESYSTEM_OVERHEAD="${text}" as ${overhead}`, () => {
       assert.equal(read({ FILESYSTEM_OVERHEAD: text }).filesystemOverhead, overhead);
     });
   }
 
-  it("knows one cache mode and one pull method, spelt exactly", () => {
+  it("matches CACHE_MODE, IMPORTER_PULL_METHOD and DECANT_CONTROLLER exactly", () => {
     for (const text of ["trynone", "none", "TRYNONE "]) assert.equal(read({ CACHE_MODE: text }).directIo, false);
     for (const text of ["pod", "NODE"]) assert.equal(read({ IMPORTER_PULL_METHOD: text }).nodePull, false);
     for (const text of ["0", "true", ""]) assert.equal(hasOwnController({ DECANT_CONTROLLER: text }), false);
     assert.equal(hasOwnController({ DECANT_CONTROLLER: "1", PREALLOCATION: "maybe" }), true);
   });
 
-  it("takes the proxies of either case, upper case first", () => {
+  it("prefers upper-case proxy variables to lower-case ones", () => {
     const lower = { http_proxy: "http://a", https_proxy: "http://b", no_proxy: "c" };
     const upper = { HTTP_PROXY: "http://A", HTTPS_PROXY: "http://B", NO_PROXY: "C" };
     assert.deepEqual(read(upper).proxy, { http: "http://A", https: "http://B", none: "C" });
@@ -252,7 +252,7 @@ describe("readConfig", () => {
     assert.deepEqual(read({ ...lower, HTTP_PROXY: "" }).proxy, { http: "http://a", https: "http://b", none: "c" });
   });
 
-  it("takes headers in their order, the environment's first, and passes over what is none", () => {
+  it("lists extra headers in order, before the secret headers, and skips malformed ones", () => {
     const { extraHeaders } = read(
       {
         IMPORTER_EXTRA_HEADER_1: "X-One: a:b ",
@@ -275,53 +275,53 @@ describe("readConfig", () => {
     );
   });
 
-  it("is frozen through and through", () => {
-    const freeze = (value: unknown): void => {
+  it("returns a deeply frozen object", () => {
+    const assertFrozen = (value: unknown): void => {
       if (typeof value !== "object" || value === null) return;
       assert.ok(Object.isFrozen(value));
-      for (const inner of Object.values(value)) freeze(inner);
+      for (const inner of Object.values(value)) assertFrozen(inner);
     };
-    freeze(read({ IMPORTER_EXTRA_HEADER_0: "a: b" }));
+    assertFrozen(read({ IMPORTER_EXTRA_HEADER_0: "a: b" }));
   });
 });
 
 describe("requireSource", () => {
-  it("knows seven, and says so of any other", () => {
+  it("accepts each source kind and rejects any other", () => {
     for (const source of SOURCE_KINDS) {
       assert.equal(requireSource(read({ IMPORTER_SOURCE: source, IMPORTER_CONTENTTYPE: "kubevirt" })), source);
     }
     assert.equal(
-      refusal(() => requireSource(read({ IMPORTER_SOURCE: "glance" }))),
+      usageErrorOf(() => requireSource(read({ IMPORTER_SOURCE: "glance" }))),
       "Unknown data source: glance",
     );
     assert.equal(
-      refusal(() => requireSource(read())),
+      usageErrorOf(() => requireSource(read())),
       "Unknown data source: ",
     );
     assert.equal(
-      refusal(() => requireSource(read({ IMPORTER_SOURCE: "toString" }))),
+      usageErrorOf(() => requireSource(read({ IMPORTER_SOURCE: "toString" }))),
       "Unknown data source: toString",
     );
   });
 
-  it("makes no blank archive", () => {
+  it("rejects a blank disk with content type archive", () => {
     const config = read({ IMPORTER_SOURCE: "none", IMPORTER_CONTENTTYPE: "archive" });
     assert.equal(
-      refusal(() => requireSource(config)),
+      usageErrorOf(() => requireSource(config)),
       "Cannot create empty disk with content type archive",
     );
   });
 });
 
 describe("refuseContentType", () => {
-  it("refuses archives of sources that have none, and leaves the rest to others", () => {
+  it("rejects content types other than kubevirt for registry and imageio sources only", () => {
     for (const source of ["http", "s3", "gcs", "registry", "imageio", "vddk", "none", "glance"]) {
       for (const contentType of ["kubevirt", "archive", ""]) {
         const config = read({ IMPORTER_SOURCE: source, IMPORTER_CONTENTTYPE: contentType });
         const isRefused = contentType !== "kubevirt" && (source === "registry" || source === "imageio");
         if (isRefused)
           assert.match(
-            refusal(() => refuseContentType(config)),
+            usageErrorOf(() => refuseContentType(config)),
             /^content type ".*" is not supported/,
           );
         else refuseContentType(config);
@@ -331,24 +331,24 @@ describe("refuseContentType", () => {
 });
 
 describe("requireEndpoint", () => {
-  it("is the endpoint, or a refusal in the contract's words", () => {
+  it("returns the endpoint, or fails with CDI's message if it is missing", () => {
     assert.equal(requireEndpoint(read({ IMPORTER_ENDPOINT: "docker://host/image" })), "docker://host/image");
     assert.equal(
-      refusal(() => requireEndpoint(read())),
+      usageErrorOf(() => requireEndpoint(read())),
       'unable to parse endpoint "": endpoint "IMPORTER_ENDPOINT" is missing or blank',
     );
   });
 });
 
 describe("requireChecksum", () => {
-  it("is undefined where none is asked for, and trims and lowers what is", () => {
+  it("returns undefined if unset, and otherwise the trimmed lower-case checksum", () => {
     assert.equal(requireChecksum(read()), undefined);
     const hex = "AB".repeat(16);
     const expected = { algorithm: "md5", hex: hex.toLowerCase() };
     assert.deepEqual(requireChecksum(read({ IMPORTER_CHECKSUM: ` MD5 : ${hex} ` })), expected);
   });
 
-  it("refuses in the contract's words", () => {
+  it("rejects a malformed checksum with CDI's message", () => {
     const rows: readonly [text: string, message: RegExp][] = [
       [
         `sha256:${"0".repeat(65)}`,
@@ -361,7 +361,7 @@ describe("requireChecksum", () => {
     ];
     for (const [text, message] of rows) {
       assert.match(
-        refusal(() => requireChecksum(read({ IMPORTER_CHECKSUM: text }))),
+        usageErrorOf(() => requireChecksum(read({ IMPORTER_CHECKSUM: text }))),
         message,
       );
     }
@@ -369,7 +369,7 @@ describe("requireChecksum", () => {
 });
 
 describe("secretsOf", () => {
-  it("finds passwords, secret headers and queries, wherever they were written", () => {
+  it("collects passwords, tokens, secret header values and URL queries", () => {
     const config = read(
       {
         IMPORTER_ENDPOINT: "https://user:p%40ss@host/disk?X-Amz-Signature=abc",

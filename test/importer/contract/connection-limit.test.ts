@@ -27,7 +27,7 @@ async function withServer(use) {
 }
 
 describe("limitConnections", () => {
-  it("lets one address fill the server, and frees the place of a closed connection", async () => {
+  it("lets one address use every slot, and frees the slot of a closed connection", async () => {
     await withServer(async ({ accepted, clients, connect }) => {
       assert.deepEqual(await connect(2, 2, 2), [0, 1, 2]);
       clients[1].end();
@@ -43,7 +43,7 @@ describe("limitConnections", () => {
     });
   });
 
-  it("refuses a newcomer while all connections are protected, and admits it afterwards", async () => {
+  it("refuses a new connection while all others are protected, and accepts one afterwards", async () => {
     await withServer(async ({ limit, accepted, connect }) => {
       await connect(1, 1, 1);
       const protections = accepted.map((socket) => limit.protect(socket));

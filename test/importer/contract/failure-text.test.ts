@@ -55,48 +55,48 @@ const tooLarge = thrownBy(() =>
 const html = new FormatError("FORMAT_UNRECOGNISED", "the source is an HTML page, not a disk");
 const PREALLOCATED = { PREALLOCATION: "false" };
 
-describe("failureText, equal to what CDI was seen to write", () => {
+describe("failureText equals CDI's message for", () => {
   const rows: readonly [name: string, error: unknown, site: FailureSite, text: string][] = [
     [
-      "404",
+      "a 404 response",
       notFound,
       at("connect"),
       "Unable to connect to http data source: expected status code 200, got 404. Status: 404 Not Found",
     ],
     [
-      "empty endpoint",
+      "an empty endpoint",
       thrownBy(() => requireEndpoint(readConfig(PREALLOCATED))),
       at("connect", { endpoint: "" }),
       'Unable to connect to http data source: unable to parse endpoint "": endpoint "IMPORTER_ENDPOINT" is missing or blank',
     ],
     [
-      "checksum wrong",
+      "a checksum mismatch during the transfer",
       mismatch,
       at("Transfer"),
       "Unable to process data: Unable to transfer source data to scratch space: checksum validation failed: " +
         "checksum mismatch: expected md5:0000, calculated md5:6c14",
     ],
     [
-      "checksum wrong, compared once all has passed",
+      "a checksum mismatch after the transfer",
       mismatch,
       at("Complete"),
       "Unable to process data: Unable to transfer source data to scratch space: checksum validation failed: " +
         "checksum mismatch: expected md5:0000, calculated md5:6c14",
     ],
     [
-      "checksum malformed",
+      "a malformed checksum",
       thrownBy(() => requireChecksum(readConfig({ ...PREALLOCATED, IMPORTER_CHECKSUM: `sha256:${"0".repeat(65)}` }))),
       at("connect"),
       "Unable to connect to http data source: invalid checksum: invalid sha256 hash length: expected 64 hex characters, got 65",
     ],
     [
-      "source glance",
+      "an unknown source kind",
       thrownBy(() => requireSource(readConfig({ ...PREALLOCATED, IMPORTER_SOURCE: "glance" }))),
       at("choice", { source: "glance" }),
       "Unknown data source: glance",
     ],
     [
-      "architecture",
+      "an architecture mismatch",
       new UsageError(
         `Error validating architecture: manifest image architecture: "amd64" doesn't match requested architecture: "arm64"`,
       ),
@@ -104,14 +104,19 @@ describe("failureText, equal to what CDI was seen to write", () => {
       "Unable to process data: Unable to transfer source data to scratch space: Failed to read registry image: " +
         `Error validating architecture: manifest image architecture: "amd64" doesn't match requested architecture: "arm64"`,
     ],
-    ["blank file", new UsageError("no"), at("blank", { source: "none" }), "Unable to create blank image: no"],
+    [
+      "a failure to create a blank image",
+      new UsageError("no"),
+      at("blank", { source: "none" }),
+      "Unable to create blank image: no",
+    ],
   ];
   for (const [name, error, site, text] of rows) {
     it(name, () => assert.equal(failureText(error, site), text));
   }
 });
 
-describe("failureText, beginning as CDI's and saying more", () => {
+describe("failureText starts with CDI's message for", () => {
   const REGISTRY =
     "Unable to process data: Unable to transfer source data to scratch space: Failed to read registry image: ";
   const SCRATCH = "Unable to process data: Unable to transfer source data to scratch space: ";
@@ -122,133 +127,148 @@ describe("failureText, beginning as CDI's and saying more", () => {
     "Unable to process data: Unable to transfer source data to target directory: unable to untar files from endpoint: ";
   const rows: readonly [name: string, error: unknown, site: FailureSite, start: string][] = [
     [
-      "unknown host",
+      "an unknown host",
       unknownHost,
       at("connect", { endpoint: "http://user:pass@host/disk.img?signature=1" }),
       'Unable to connect to http data source: HTTP request errored: Get "http://host/disk.img": dial tcp: ' +
         "lookup host: no such host: cannot read http://host/disk.img: getaddrinfo ENOTFOUND host",
     ],
     [
-      "refused connection",
+      "a refused connection",
       new SourceError("SOURCE_UNAVAILABLE", "cannot read x"),
       at("connect"),
       "Unable to connect to http data source: HTTP request errored: cannot read x",
     ],
     [
-      "a proxy's refusal",
+      "a 407 from the proxy",
       new SourceError("SOURCE_DENIED", "the proxy says no", { context: { status: 407, proxy: true } }),
       at("connect"),
       "Unable to connect to http data source: HTTP request errored: the proxy says no",
     ],
     [
-      "404 in the first phase",
+      "a 404 in the Info phase",
       notFound,
       at("Info"),
       "Unable to connect to http data source: expected status code 200, got 404",
     ],
-    ["503 later", notFound, at("Convert"), `${SCRATCH}failed to pull image: http://host/x returned`],
+    ["a 404 in the Convert phase", notFound, at("Convert"), `${SCRATCH}failed to pull image: http://host/x returned`],
     [
-      "too large, known at once",
+      "an image found too large in the Info phase",
       tooLarge,
       at("Info"),
       `${CONVERT}virtual image size 17592186044416 is larger than the reported available storage 104857600. A larger PVC is required`,
     ],
-    ["too large, known late", tooLarge, at("Convert"), `${CONVERT}virtual image size 17592186044416 is larger`],
     [
-      "too large, grown",
+      "an image found too large in the Convert phase",
+      tooLarge,
+      at("Convert"),
+      `${CONVERT}virtual image size 17592186044416 is larger`,
+    ],
+    [
+      "an image found too large in the Resize phase",
       tooLarge,
       at("Resize"),
       "Unable to process data: Unable to resize disk image to requested size: virtual image size 17592186044416 is larger",
     ],
     [
-      "a device's end",
+      "a write past the end of a device",
       new TargetError("TARGET_TOO_SMALL", "the disk does not fit d"),
       at("Transfer"),
       `${CONVERT}image is larger than the reported available storage: the disk does not fit d`,
     ],
     [
-      "disk full",
+      "ENOSPC",
       noSpace,
       at("Transfer"),
       "Unable to process data: Unable to transfer source data to target file: unable to write to file: no space left on device: cannot write",
     ],
-    ["quota", noQuota, at("Convert"), `${CONVERT}unable to write to file: disk quota exceeded: cannot write`],
+    ["EDQUOT", noQuota, at("Convert"), `${CONVERT}unable to write to file: disk quota exceeded: cannot write`],
     ["an HTML page", html, at("Info"), `${HEADER}the source is an HTML page`],
-    ["a body cut in its header", cut, at("Info"), `${HEADER}http://host/x ended`],
-    ["a body cut later", cut, at("Transfer"), `${SCRATCH}failed to pull image: http://host/x ended`],
+    ["a response truncated in the image header", cut, at("Info"), `${HEADER}http://host/x ended`],
     [
-      "a refused image",
+      "a response truncated during the transfer",
+      cut,
+      at("Transfer"),
+      `${SCRATCH}failed to pull image: http://host/x ended`,
+    ],
+    [
+      "an unsupported image",
       new FormatError("FORMAT_UNSUPPORTED", "it has a backing file"),
       at("Info"),
       `${CONVERT}it has a backing file`,
     ],
     [
-      "a damaged image",
+      "a corrupt image",
       new FormatError("FORMAT_CORRUPT", "a cluster is broken"),
       at("Transfer"),
       `${CONVERT}a cluster is broken`,
     ],
     [
-      "no tar as archive",
+      "an archive that is not a tar",
       new FormatError("FORMAT_UNRECOGNISED", "no tar"),
       at("Transfer", { contentType: "archive" }),
       `${UNTAR}exit status 2: no tar`,
     ],
     [
-      "an archive's checksum",
+      "an archive with a checksum mismatch",
       mismatch,
       at("Transfer", { contentType: "archive" }),
       "Unable to process data: Unable to transfer source data to target directory: checksum validation failed: checksum mismatch: ",
     ],
     [
-      "no such container image",
+      "a missing container image",
       new SourceError("SOURCE_NOT_FOUND", "manifest unknown"),
       at("connect", { source: "registry" }),
       `${REGISTRY}failed to pull image: manifest unknown`,
     ],
     [
-      "a layer cut off",
+      "a truncated layer",
       cut,
       at("Convert", { source: "registry" }),
       `${REGISTRY}failed to pull image: http://host/x ended`,
     ],
     [
-      "an image without a disk",
+      "a container image without a disk",
       new FormatError("FORMAT_UNSUPPORTED", "bootc image detected"),
       at("connect", { source: "registry" }),
       `${REGISTRY}bootc image detected`,
     ],
     [
-      "s3",
+      "a denied S3 request",
       new SourceError("SOURCE_DENIED", "403"),
       at("connect", { source: "s3" }),
       "Unable to connect to s3 data source: could not get s3 object: 403",
     ],
     [
-      "gcs",
+      "a missing GCS object",
       new SourceError("SOURCE_NOT_FOUND", "gone"),
       at("connect", { source: "gcs" }),
       "Unable to connect to gcs data source: storage: object doesn't exist: gone",
     ],
     [
-      "vddk",
+      "a missing VDDK library",
       new UsageError("no library"),
       at("connect", { source: "vddk" }),
       "Unable to connect to vddk data source: no library",
     ],
     [
-      "imageio",
+      "an imageio TLS error",
       new SourceError("SOURCE_TLS", "no"),
       at("connect", { source: "imageio" }),
       "Unable to connect to imageio data source: no",
     ],
     [
-      "ready file",
+      "a timeout waiting for the ready file",
       new SourceError("SOURCE_UNAVAILABLE", "Timeout waiting for file /shared/ready"),
       at("choice"),
       "Timeout waiting for file /shared/ready",
     ],
-    ["flush", new TargetError("TARGET_IO", "cannot flush"), at("Complete"), "Unable to process data: cannot flush"],
+    [
+      "a failed flush",
+      new TargetError("TARGET_IO", "cannot flush"),
+      at("Complete"),
+      "Unable to process data: cannot flush",
+    ],
   ];
   for (const [name, error, site, start] of rows) {
     it(name, () => {
@@ -259,7 +279,7 @@ describe("failureText, beginning as CDI's and saying more", () => {
 });
 
 describe("failureText", () => {
-  it("keeps qemu-img's words for a qcow2 that asks for too much memory", () => {
+  it("uses qemu-img's 'L1 size too big' for an oversized qcow2 L1 table", () => {
     const file = buildQcow2();
     file.writeUInt32BE(0x7fffffff, 36);
     const error = thrownBy(() => openImage(qcow2, file));
@@ -268,7 +288,7 @@ describe("failureText", () => {
     assert.doesNotMatch(failureText(other, at("Info")), /L1/);
   });
 
-  it("has what controllers look for, wherever it happens", () => {
+  it("contains the phrases that controllers match on, in every phase", () => {
     const marks: readonly [error: unknown, mark: string][] = [
       [tooLarge, "is larger than the reported available"],
       [noSpace, "no space left on device"],
@@ -280,7 +300,7 @@ describe("failureText", () => {
     }
   });
 
-  it("calls nothing an image that cannot be pulled but what the source did", () => {
+  it("says 'failed to pull image' only for source errors", () => {
     const others = [tooLarge, noSpace, noQuota, mismatch, html, new Error("a bug"), new UsageError("no")];
     for (const stage of STAGES) {
       for (const source of ["http", "registry", "s3"]) {
@@ -291,7 +311,7 @@ describe("failureText", () => {
     assert.match(failureText(cut, at("Transfer", { source: "s3" })), /failed to pull image/);
   });
 
-  it("takes anything that was thrown, and an endpoint that is none", () => {
+  it("handles non-Error values, an invalid endpoint and missing error context", () => {
     assert.equal(failureText("odd", at("Complete")), "Unable to process data: odd");
     assert.match(failureText(unknownHost, at("connect", { endpoint: "::" })), /dial tcp: lookup: no such host/);
     const bare = new SourceError("SOURCE_CHECKSUM", "m");

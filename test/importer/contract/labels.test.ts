@@ -5,32 +5,36 @@ import { labelsFromEnvironment } from "../../../importer/contract/labels.ts";
 describe("labelsFromEnvironment", () => {
   const rows: readonly [name: string, line: string, labels: Readonly<Record<string, string>>][] = [
     [
-      "a prefix and a name",
+      "converts a variable with a prefix and a name",
       "INSTANCETYPE_KUBEVIRT_IO_DEFAULT_PREFERENCE=fedora",
       { "instancetype.kubevirt.io/default-preference": "fedora" },
     ],
-    ["no prefix", "KUBEVIRT_IO_TEST=testvalue", { "kubevirt.io/test": "testvalue" }],
-    ["longer ones", "TEST_TEST_KUBEVIRT_IO_TEST_TEST=testvalue", { "test.test.kubevirt.io/test-test": "testvalue" }],
-    ["a value in its own case", "KUBEVIRT_IO_A=U1.Micro_x", { "kubevirt.io/a": "U1.Micro_x" }],
-    ["an empty value", "KUBEVIRT_IO_A=", { "kubevirt.io/a": "" }],
-    ["the first of two domains", "KUBEVIRT_IO_KUBEVIRT_IO_A=b", { "kubevirt.io/kubevirt-io-a": "b" }],
-    ["digits", "A1_KUBEVIRT_IO_2=3", { "a1.kubevirt.io/2": "3" }],
-    ["another variable", "PATH=/usr/bin", {}],
-    ["the domain in a value only", "PATH=KUBEVIRT_IO_A", {}],
-    ["no equals sign", "KUBEVIRT_IO_TEST", {}],
-    ["another case", "kubevirt_io_test=a", {}],
-    ["nothing", "", {}],
+    ["converts a variable without a prefix", "KUBEVIRT_IO_TEST=testvalue", { "kubevirt.io/test": "testvalue" }],
+    [
+      "converts a multi-word prefix and name",
+      "TEST_TEST_KUBEVIRT_IO_TEST_TEST=testvalue",
+      { "test.test.kubevirt.io/test-test": "testvalue" },
+    ],
+    ["preserves the case of the value", "KUBEVIRT_IO_A=U1.Micro_x", { "kubevirt.io/a": "U1.Micro_x" }],
+    ["accepts an empty value", "KUBEVIRT_IO_A=", { "kubevirt.io/a": "" }],
+    ["splits at the first KUBEVIRT_IO", "KUBEVIRT_IO_KUBEVIRT_IO_A=b", { "kubevirt.io/kubevirt-io-a": "b" }],
+    ["accepts digits", "A1_KUBEVIRT_IO_2=3", { "a1.kubevirt.io/2": "3" }],
+    ["ignores an unrelated variable", "PATH=/usr/bin", {}],
+    ["ignores KUBEVIRT_IO in a value", "PATH=KUBEVIRT_IO_A", {}],
+    ["ignores a line without an equals sign", "KUBEVIRT_IO_TEST", {}],
+    ["ignores a lower-case variable", "kubevirt_io_test=a", {}],
+    ["ignores an empty line", "", {}],
   ];
   for (const [name, line, labels] of rows) {
     it(name, () => assert.deepEqual(labelsFromEnvironment([line]), { labels, refused: [] }));
   }
 
-  it("sorts, and lets the last of equal names count", () => {
+  it("sorts the labels and keeps the last duplicate", () => {
     const { labels } = labelsFromEnvironment(["KUBEVIRT_IO_B=1", "KUBEVIRT_IO_A=2", "KUBEVIRT_IO_B=3"]);
     assert.equal(JSON.stringify(labels), '{"kubevirt.io/a":"2","kubevirt.io/b":"3"}');
   });
 
-  it("leaves out what the API server would refuse, and says so", () => {
+  it("omits and reports labels that the API server would reject", () => {
     const wrong: readonly [line: string, key: string][] = [
       ["KUBEVIRT_IO_=a", "kubevirt.io/"],
       ["KUBEVIRT_IO_A=two words", "kubevirt.io/a"],

@@ -8,7 +8,7 @@ import { consequences, errorCode, errorText, exitMeanings, workerExit } from "..
 
 const ROOT = path.join(import.meta.dirname, "..", "..", "..");
 
-/** The codes that an errors.ts declares, from its text. */
+/** The error codes declared in the source text of an errors.ts. */
 function declaredCodes(file: string): string[] {
   const text = readFileSync(path.join(ROOT, file), "utf8");
   return [...text.matchAll(/^ {2}\| "([A-Z_]+)"|(?:TargetErrorCode =|\|) "([A-Z_]+)"/gm)].map(
@@ -25,7 +25,7 @@ describe("consequences", () => {
     assert.deepEqual([...rows].sort(), ["INTERNAL", "INTERRUPTED", "USAGE"]);
   });
 
-  it("uses only exit statuses that are explained, and the manual explains them too", () => {
+  it("uses exactly the exit statuses that the help and the manual list", () => {
     const explained = new Map(exitMeanings);
     const manual = readFileSync(path.join(ROOT, "docs/command-line.md"), "utf8");
     for (const { exit } of Object.values(consequences)) assert.ok(explained.has(exit), `${exit}`);
@@ -36,7 +36,7 @@ describe("consequences", () => {
     }
   });
 
-  it("never asks to try again what cannot change", () => {
+  it("marks errors with exit status 2, 3 or 6 as terminal", () => {
     for (const [code, { exit, retry }] of Object.entries(consequences)) {
       if (exit === 2 || exit === 3 || exit === 6) assert.equal(retry, "terminal", code);
     }
@@ -44,14 +44,14 @@ describe("consequences", () => {
 });
 
 describe("workerExit", () => {
-  it("is 1 for all but an interruption and a wrong checksum", () => {
+  it("is 143 for an interruption, 0 for a checksum mismatch and otherwise 1", () => {
     for (const code of Object.keys(consequences) as (keyof typeof consequences)[]) {
       const expected = code === "INTERRUPTED" ? 143 : code === "SOURCE_CHECKSUM" ? 0 : 1;
       assert.equal(workerExit(code, false), expected, code);
     }
   });
 
-  it("is 0 under our own controller for what no restart can mend", () => {
+  it("is 0 for terminal errors under decant's controller", () => {
     for (const code of ["USAGE", "FORMAT_CORRUPT", "TARGET_TOO_SMALL", "SOURCE_CHECKSUM"] as const) {
       assert.equal(workerExit(code, true), 0, code);
     }
@@ -63,7 +63,7 @@ describe("workerExit", () => {
 });
 
 describe("errorCode", () => {
-  it("finds the code of each family, and calls the rest a bug", () => {
+  it("returns the code of each error class, and INTERNAL for anything else", () => {
     assert.equal(errorCode(new FormatError("FORMAT_CORRUPT", "m")), "FORMAT_CORRUPT");
     assert.equal(errorCode(new SourceError("SOURCE_TLS", "m")), "SOURCE_TLS");
     assert.equal(errorCode(new TargetError("TARGET_BUSY", "m")), "TARGET_BUSY");
@@ -75,7 +75,7 @@ describe("errorCode", () => {
 });
 
 describe("errorText", () => {
-  it("is the sentence, its causes once each, and what to do", () => {
+  it("joins the message, each distinct cause and the remedy", () => {
     const kernel = new Error("EIO: i/o error, read");
     const between = new Error("the disk is gone", { cause: new Error("the disk is gone", { cause: kernel }) });
     const error = new SourceError("SOURCE_UNAVAILABLE", "cannot read x", { cause: between, remedy: "Look at dmesg." });
@@ -84,7 +84,7 @@ describe("errorText", () => {
     assert.equal(errorText(42), "42");
   });
 
-  it("ends, also where causes go round", () => {
+  it("terminates on a cycle of causes", () => {
     const error = new Error("round");
     error.cause = new Error("and round", { cause: error });
     assert.equal(errorText(error), "round: and round");

@@ -3,11 +3,11 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 import { PROGRESS_METRIC, progressLine, ProgressScale } from "../../../importer/contract/progress-metric.ts";
 
-/** How a controller finds the figure in the page. */
+/** The pattern with which a controller reads the metric. */
 const FOUND = /^kubevirt_cdi_import_progress_total\{ownerUID="b856691e-1038-11e9"\} (\d{1,3}\.?\d*)$/;
 
 describe("progressLine", () => {
-  it("is spelt as controllers look for it", () => {
+  it("matches the pattern that controllers scrape", () => {
     assert.equal(progressLine("uid", 45.5), 'kubevirt_cdi_import_progress_total{ownerUID="uid"} 45.5');
     assert.equal(PROGRESS_METRIC.help, "The import progress in percentage");
     fc.assert(
@@ -20,7 +20,7 @@ describe("progressLine", () => {
 });
 
 describe("ProgressScale", () => {
-  it("counts in hundredths, rounded down", () => {
+  it("returns a percentage rounded down to two decimals", () => {
     const rows: readonly [done: number, total: number, percent: number][] = [
       [0, 100, 0],
       [1, 3, 33.33],
@@ -33,7 +33,7 @@ describe("ProgressScale", () => {
     for (const [done, total, percent] of rows) assert.equal(new ProgressScale().update(done, total), percent);
   });
 
-  it("never falls, and stays where the total is unknown", () => {
+  it("never decreases, and keeps its value while the total is unknown", () => {
     const scale = new ProgressScale();
     const samples: readonly [done: number, total: number | undefined][] = [
       [50, 100],

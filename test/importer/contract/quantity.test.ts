@@ -84,7 +84,7 @@ describe("quantityInBytes", () => {
     it(`refuses ${JSON.stringify(text.slice(0, 20))}`, () => assert.equal(quantityInBytes(text), undefined));
   }
 
-  it("answers any text at once, with a whole number or not at all", () => {
+  it("returns undefined or an integer up to 2^63 for arbitrary text", () => {
     const unit = fc.constantFrom(..."0123456789.+-eEinumkKMGTP".split(""));
     fc.assert(
       fc.property(fc.string({ unit, maxLength: 120 }), (text) => {

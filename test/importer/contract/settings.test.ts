@@ -4,11 +4,11 @@ import { readConfig, reportsTerminalErrors } from "../../../importer/contract/co
 import { settings } from "../../../importer/contract/settings.ts";
 import { workerPaths } from "../../../importer/worker/paths.ts";
 
-/** The table's way to write any number. */
+/** How the table spells the numbered variables. */
 const NUMBERED = "IMPORTER_EXTRA_HEADER_<n>";
 
 describe("settings", () => {
-  it("are all read, and nothing else is", () => {
+  it("list exactly the variables that the worker reads", () => {
     const read = new Set<string>();
     const env = new Proxy<Record<string, string>>(
       { PREALLOCATION: "true", IMPORTER_EXTRA_HEADER_0: "a: b", DECANT_CONTROLLER: "1" },
@@ -28,7 +28,7 @@ describe("settings", () => {
     assert.deepEqual([...read, NUMBERED].sort(), Object.keys(settings).sort());
   });
 
-  it("each say what they mean and what their absence means, short enough for a table", () => {
+  it("each have a description and a default that fit a table cell", () => {
     for (const [name, { meaning, default: unset }] of Object.entries(settings)) {
       for (const text of [meaning, unset])
         assert.ok(text.length > 0 && text.length <= 100 && !/[|\n]/.test(text), name);

@@ -26,7 +26,7 @@ function block(capacity: number): Volume {
 }
 
 describe("usableSpace and requiredSpace", () => {
-  // Golden: the controller that makes the claim calculates the same figures.
+  // The controller must calculate the same figures when it creates the PVC.
   const rows: readonly [overhead: number, input: number, usable: number | undefined, required: number | undefined][] = [
     [0.06, GIB, 1012924416, 1138166334],
     [0.06, 10 * GIB, 10129244160, 11381663335],
@@ -44,7 +44,7 @@ describe("usableSpace and requiredSpace", () => {
     [0.06, 24452793, 22 * MIB, undefined],
   ];
   for (const [overhead, input, usable, required] of rows) {
-    it(`of ${input} at ${overhead}`, () => {
+    it(`match the reference figures for ${input} bytes at overhead ${overhead}`, () => {
       if (usable !== undefined) assert.equal(usableSpace(overhead, input), usable);
       if (required !== undefined) assert.equal(requiredSpace(overhead, input), required);
     });
@@ -57,7 +57,7 @@ describe("usableSpace and requiredSpace", () => {
     fc.integer({ min: 1, max: 2 ** 22 }).map((mebibytes) => mebibytes * MIB),
   );
 
-  it("a volume of a disk and its overhead bears that disk and no larger one", () => {
+  it("usableSpace of a disk size plus overhead is that disk size", () => {
     fc.assert(
       fc.property(overheads, sizes, (overhead, size) => {
         const rounded = Math.ceil(size / MIB) * MIB;
@@ -66,7 +66,7 @@ describe("usableSpace and requiredSpace", () => {
     );
   });
 
-  it("what is required is enough, and less than a MiB too much", () => {
+  it("usableSpace inverts requiredSpace, rounded up to a MiB", () => {
     fc.assert(
       fc.property(fc.double({ min: 0, max: 1, noNaN: true }), sizes, (overhead, size) => {
         const rounded = Math.ceil(size / MIB) * MIB;
@@ -75,7 +75,7 @@ describe("usableSpace and requiredSpace", () => {
     );
   });
 
-  it("a scratch volume is sized after the disk that is usable on its target", () => {
+  it("size a scratch volume from the usable space of its target", () => {
     const scratch = (target: number, own: number, claim: number): number =>
       Math.ceil(requiredSpace(own, usableSpace(target, claim)) / MIB) * MIB;
     assert.equal(scratch(0.03, 0.03, GIB), 1024 * MIB);
@@ -87,7 +87,7 @@ describe("usableSpace and requiredSpace", () => {
 });
 
 describe("availableSpace", () => {
-  it("is a device's capacity, or the smaller of what is free and what was claimed", () => {
+  it("is a device's capacity, or the smaller of a filesystem's free and requested space", () => {
     assert.equal(availableSpace(block(12345)), 12345);
     assert.equal(availableSpace(filesystem(10, 20)), 10);
     assert.equal(availableSpace(filesystem(20, 10)), 10);
@@ -98,16 +98,21 @@ describe("availableSpace", () => {
 
 describe("finalDiskSize", () => {
   const rows: readonly [name: string, virtualSize: number, volume: Volume, size: number][] = [
-    ["storage: 1Gi", 112 * MIB, filesystem(2 * GIB, 1138166334), GIB],
-    ["storage: 1Gi, less free", 112 * MIB, filesystem(1095216660, 1138166334), 1032847360],
-    ["pvc: 1Gi", 112 * MIB, filesystem(GIB, GIB), 966 * MIB],
-    ["an image as large as its claim", GIB, filesystem(GIB, GIB), GIB],
-    ["a device", 112 * MIB, block(GIB), 112 * MIB],
-    ["22Mi with an image of 18 MiB", 18 * MIB, filesystem(GIB, 24452793), 22 * MIB],
-    ["no claim's size", 18 * MIB, filesystem(GIB, undefined), 18 * MIB],
-    ["100Mi", 8 * MIB, filesystem(GIB, 100 * MIB), 98566144],
-    ["11Gi", 112 * MIB, filesystem(100 * GIB, 11 * GIB), 11142168576],
-    ["no overhead, odd claim", 1000, filesystem(GIB, 100 * MIB + 1, 0), 100 * MIB],
+    ["is 1 GiB for spec.storage of 1Gi", 112 * MIB, filesystem(2 * GIB, 1138166334), GIB],
+    [
+      "shrinks to the usable space if less is free than requested",
+      112 * MIB,
+      filesystem(1095216660, 1138166334),
+      1032847360,
+    ],
+    ["subtracts the overhead for spec.pvc of 1Gi", 112 * MIB, filesystem(GIB, GIB), 966 * MIB],
+    ["keeps the size of an image as large as its PVC", GIB, filesystem(GIB, GIB), GIB],
+    ["keeps the image's size on a block device", 112 * MIB, block(GIB), 112 * MIB],
+    ["grows an 18 MiB image to a requested 22Mi", 18 * MIB, filesystem(GIB, 24452793), 22 * MIB],
+    ["keeps the image's size if no size is requested", 18 * MIB, filesystem(GIB, undefined), 18 * MIB],
+    ["subtracts the overhead from a 100Mi PVC", 8 * MIB, filesystem(GIB, 100 * MIB), 98566144],
+    ["subtracts the overhead from an 11Gi PVC", 112 * MIB, filesystem(100 * GIB, 11 * GIB), 11142168576],
+    ["rounds an unaligned PVC size down to a MiB", 1000, filesystem(GIB, 100 * MIB + 1, 0), 100 * MIB],
   ];
   for (const [name, virtualSize, volume, size] of rows) {
     it(name, () => {
@@ -118,14 +123,14 @@ describe("finalDiskSize", () => {
 });
 
 describe("blankDiskSize", () => {
-  it("is what a filesystem bears, whether reserved or not", () => {
+  it("is a filesystem's usable space, with or without preallocation", () => {
     for (const preallocation of [false, true]) {
       assert.equal(blankDiskSize(filesystem(GIB, 100 * MIB), preallocation), 98566144);
       assert.equal(blankDiskSize(filesystem(100 * MIB, GIB), preallocation), 98566144);
     }
   });
 
-  it("is nothing on a device, or what was claimed of it", () => {
+  it("is 0 on a block device, or with preallocation the requested size up to the capacity", () => {
     assert.equal(blankDiskSize(block(GIB), false, MIB), 0);
     assert.equal(blankDiskSize(block(GIB), true, MIB), MIB);
     assert.equal(blankDiskSize(block(GIB), true, 2 * GIB), GIB);
@@ -134,7 +139,7 @@ describe("blankDiskSize", () => {
 });
 
 describe("sizeWarning", () => {
-  it("names both figures where less is free than was claimed", () => {
+  it("reports both sizes if less space is free than requested", () => {
     assert.match(sizeWarning(filesystem(1095216660, 1138166334)) ?? "", /1095216660.*1138166334/);
     assert.equal(sizeWarning(filesystem(GIB, GIB)), undefined);
     assert.equal(sizeWarning(filesystem(GIB, undefined)), undefined);
@@ -143,7 +148,7 @@ describe("sizeWarning", () => {
 });
 
 describe("requireRoom", () => {
-  it("says which claim would work, after the words that others look for", () => {
+  it("appends a sufficient PVC size to CDI's message", () => {
     const rows: readonly [size: number, volume: Volume, text: string][] = [
       [
         17592186044416,
@@ -158,7 +163,7 @@ describe("requireRoom", () => {
         "virtual image size 10737418240 is larger than the reported available storage 268435456. A larger PVC is required: " +
           "the volume has 268435456 bytes, all usable, 10468982784 more are needed, and a PVC of 10240Mi would work",
       ],
-      // An ext4 takes a fifth of so small a volume, and of a larger one not more.
+      // ext4 metadata takes a fifth of a volume this small, and no larger a share of a bigger one.
       [
         64 * MIB,
         filesystem(28385280, 35567698),
@@ -190,7 +195,7 @@ describe("requireRoom", () => {
     );
   });
 
-  it("speaks of the least where a stream has not ended yet", () => {
+  it("says 'at least' while the stream has not ended", () => {
     const text =
       "virtual image size of at least 2097152 is larger than the reported available storage 1048576. A larger PVC is required: " +
       "the volume has 1048576 bytes, all usable, at least 1048576 more are needed, and a PVC of at least 2Mi would work";
@@ -201,7 +206,7 @@ describe("requireRoom", () => {
     requireRoom(MIB, block(MIB), "at least");
   });
 
-  it("names a claim of whole MiB, and it works", () => {
+  it("suggests a PVC size in whole MiB that fits the image", () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 2 ** 40 }),

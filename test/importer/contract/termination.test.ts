@@ -30,20 +30,20 @@ const MISMATCH =
   "Unable to process data: Unable to transfer source data to scratch space: checksum validation failed: " +
   "checksum mismatch: expected md5:00, calculated md5:6c [SOURCE_CHECKSUM]";
 
-describe("endings without an error", () => {
+describe("termination message with exit status 0", () => {
   const rows: readonly [name: string, ending: Ending, message: string | undefined][] = [
     [
-      "import",
+      "reports a completed import",
       successEnding({ preallocationApplied: false }),
       '{"scratchSpaceRequired":false,"preallocationApplied":false,"message":"Import Complete"}',
     ],
     [
-      "import, reserved",
+      "reports a preallocated import",
       successEnding({ preallocationApplied: true, labels: {} }),
       '{"scratchSpaceRequired":false,"preallocationApplied":true,"message":"Import Complete"}',
     ],
     [
-      "import with all keys",
+      "includes labels and VDDK information",
       successEnding({
         labels: { "kubevirt.io/a": "b", "kubevirt.io/c": "" },
         vddkInfo: { Version: "8.0.1", Host: "esx" },
@@ -53,18 +53,26 @@ describe("endings without an error", () => {
         '"labels":{"kubevirt.io/a":"b","kubevirt.io/c":""},"message":"Import Complete"}',
     ],
     [
-      "scratch",
+      "reports that scratch space is required",
       scratchEnding(),
       '{"scratchSpaceRequired":true,"preallocationApplied":false,"message":"Import Complete"}',
     ],
-    ["blank file", blankEnding("filesystem", false), '{"preallocationApplied":false,"message":"Import Complete"}'],
     [
-      "blank file, reserved",
+      "reports a blank file",
+      blankEnding("filesystem", false),
+      '{"preallocationApplied":false,"message":"Import Complete"}',
+    ],
+    [
+      "reports a preallocated blank file",
       blankEnding("filesystem", true),
       '{"preallocationApplied":true,"message":"Import Complete"}',
     ],
-    ["blank device", blankEnding("block", false), undefined],
-    ["blank device, filled", blankEnding("block", true), '{"preallocationApplied":true,"message":"Import Complete"}'],
+    ["is absent for a blank block device", blankEnding("block", false), undefined],
+    [
+      "reports a preallocated blank block device",
+      blankEnding("block", true),
+      '{"preallocationApplied":true,"message":"Import Complete"}',
+    ],
   ];
   for (const [name, ending, message] of rows) {
     it(name, () => assert.deepEqual(ending, { exit: 0, message, droppedLabels: [] }));
@@ -72,14 +80,14 @@ describe("endings without an error", () => {
 });
 
 describe("failureEnding", () => {
-  it("is plain text with the code at its end", () => {
+  it("is plain text that ends with the error code", () => {
     const message =
       "Unable to connect to http data source: expected status code 200, got 404. Status: 404 Not Found [SOURCE_NOT_FOUND]";
     assert.deepEqual(fail(notFound, "connect"), { exit: 1, message, droppedLabels: [] });
     assert.deepEqual(fail(notFound, "connect", true), { exit: 1, message, droppedLabels: [] });
   });
 
-  it("is JSON and exit 0 for a wrong checksum", () => {
+  it("is JSON with exit status 0 for a checksum mismatch", () => {
     assert.deepEqual(fail(mismatch, "Transfer"), {
       exit: 0,
       message: JSON.stringify({ message: MISMATCH }),
@@ -91,7 +99,7 @@ describe("failureEnding", () => {
     );
   });
 
-  it("is JSON and exit 0 under our own controller where no restart helps", () => {
+  it("is JSON with exit status 0 for a terminal error under decant's controller", () => {
     const error = new FormatError("FORMAT_UNSUPPORTED", "it has a backing file");
     const text =
       "Unable to process data: Unable to convert source data to target format: it has a backing file [FORMAT_UNSUPPORTED]";
@@ -103,7 +111,7 @@ describe("failureEnding", () => {
     });
   });
 
-  it("says nothing before the source is looked at, but to our own controller", () => {
+  it("has no message for a start-up error, unless it is terminal under decant's controller", () => {
     const error = new UsageError("PREALLOCATION is not set");
     assert.deepEqual(fail(error, "start-up"), { exit: 1, message: undefined, droppedLabels: [] });
     assert.equal(
@@ -114,18 +122,18 @@ describe("failureEnding", () => {
     assert.deepEqual(fail(denied, "start-up", true), { exit: 1, message: undefined, droppedLabels: [] });
   });
 
-  it("says nothing when it was told to stop", () => {
+  it("has exit status 143 and no message after an interruption", () => {
     for (const own of [false, true]) {
       assert.deepEqual(fail(new Interrupted(), "Transfer", own), { exit: 143, message: undefined, droppedLabels: [] });
     }
   });
 
-  it("is one line, and takes what is no error of ours", () => {
+  it("joins a multi-line unexpected error into one line marked INTERNAL", () => {
     const { exit, message } = fail(new Error("first\nsecond\r\nthird\rfourth"), "Complete");
     assert.deepEqual([exit, message], [1, "Unable to process data: first second third fourth [INTERNAL]"]);
   });
 
-  it("cuts a text that is too long between two characters, never its code", () => {
+  it("truncates a long message at a character boundary and keeps the error code", () => {
     for (const letter of ["a", "ä", "語", "💾", '"', "\u0001"]) {
       for (const own of [false, true]) {
         const error = new FormatError("FORMAT_CORRUPT", letter.repeat(5000));
@@ -139,7 +147,7 @@ describe("failureEnding", () => {
     }
   });
 
-  it("shows no secret, whatever an error says", () => {
+  it("redacts secrets in the error message", () => {
     const secrets = ["hunter22", "hunter22-and-more", "", "abc", "$&$&"];
     const error = new Error("got http://u:hunter22-and-more@host: hunter22, $&$&, abc");
     for (const own of [false, true]) {
@@ -156,7 +164,7 @@ describe("encodeMessage", () => {
     return Object.fromEntries(Array.from({ length: count }, (_, i) => [`kubevirt.io/label-${100 + i}`, value]));
   }
 
-  it("drops labels from the end until it fits, and no more of them than that", () => {
+  it("drops only as many trailing labels as needed to fit 4096 bytes", () => {
     for (const count of [0, 1, 50, 60, 200]) {
       for (const value of ["x".repeat(40), "ü".repeat(20), '"\\'.repeat(10)]) {
         const given = labels(count, value);
@@ -177,7 +185,7 @@ describe("encodeMessage", () => {
     }
   });
 
-  it("fits to the byte", () => {
+  it("keeps a message of exactly 4096 bytes and shortens one of 4097", () => {
     const empty = Buffer.byteLength(encodeMessage({ labels: { k: "" }, message: "m" }).message);
     const exact = { k: "v".repeat(LIMIT - empty) };
     assert.equal(Buffer.byteLength(encodeMessage({ labels: exact, message: "m" }).message), LIMIT);
@@ -191,14 +199,14 @@ describe("encodeMessage", () => {
     assert.equal(Buffer.byteLength(encodeMessage({ message: `${whole}w` }).message), LIMIT);
   });
 
-  it("gives up all labels before it cuts the message", () => {
+  it("drops all labels before it truncates the message", () => {
     const { message, droppedLabels } = encodeMessage({ labels: labels(2, "v"), message: "w".repeat(5000) }, " [C]");
     assert.equal(droppedLabels.length, 2);
     assert.match(message, /^\{"message":"w+… \[C\]"\}$/);
     assert.equal(Buffer.byteLength(message), LIMIT);
   });
 
-  it("keeps the order of the contract and leaves out what is empty", () => {
+  it("writes the keys in a fixed order and omits empty values", () => {
     const all = encodeMessage({
       terminal: true,
       code: "USAGE",

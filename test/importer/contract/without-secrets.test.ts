@@ -2,16 +2,16 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { withoutSecrets } from "../../../importer/contract/without-secrets.ts";
 
-describe("without secrets", () => {
-  it("blots out every place, and the longer of two that overlap", () => {
+describe("withoutSecrets", () => {
+  it("redacts every occurrence, preferring the longer of two overlapping secrets", () => {
     assert.equal(withoutSecrets("a pass, a password, a pass", ["pass", "password"]), "a ***, a ***, a ***");
   });
 
-  it("takes secrets as they are, not as patterns", () => {
+  it("matches secrets literally, not as patterns", () => {
     assert.equal(withoutSecrets("x.*$& $&y", ["x.*$&"]), "*** $&y");
   });
 
-  it("leaves alone what is too short to be one", () => {
+  it("ignores secrets shorter than four characters", () => {
     assert.equal(withoutSecrets("abc and more", ["abc", ""]), "abc and more");
   });
 });

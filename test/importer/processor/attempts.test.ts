@@ -1,7 +1,4 @@
-/**
- * An import that is tried again: what makes it worth another attempt, that each begins from nothing, and that none is made for
- * nothing.
- */
+/** Restarting an import: which errors cause a restart, and that each attempt starts from scratch. */
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import type { IncomingMessage } from "node:http";
@@ -28,9 +25,9 @@ import { requireLoopDevices } from "../../support/tools.ts";
 
 const MIB = 1024 * 1024;
 
-/** Long enough for ranges and for threads, and without zeros, so that each part is read and written. */
+/** Large enough for ranges and threads, and free of zeros so that every part is written. */
 const DISK = dense(12 * MIB, 7);
-/** Of the same length, with zeros where the other has none. */
+/** Same length as DISK, with zeros where DISK has data. */
 const NEW_DISK = baseDisk(12 * MIB, 9);
 
 const GZ = zlib.gzipSync(DISK, { level: 0 });
@@ -41,19 +38,19 @@ function dense(length: number, seed: number): Buffer {
   return Buffer.alloc(length, Buffer.from(Array.from({ length: 100_003 }, () => next() | 1)));
 }
 
-/** As --checksum has it. */
+/** The mode that --checksum selects. */
 const AS_STREAM: Partial<RunOptions> = { asOneStream: true };
 
-interface Setting extends Partial<ServerSettings> {
+interface Scenario extends Partial<ServerSettings> {
   readonly options?: Partial<RunOptions>;
   readonly signal?: AbortSignal;
   readonly source?: (source: Source) => Source;
-  /** Of the target that the file's path names; the number counts its openings from 1 on. */
+  /** Opens the target; `number` counts the calls from 1. */
   readonly open?: (name: string, number: number) => Target;
   readonly whileRunning?: (attempts: ImportAttempts, server: MisbehavingServer) => Promise<void>;
 }
 
-interface Ended {
+interface Result {
   readonly report: Report;
   readonly server: MisbehavingServer;
   readonly attempts: ImportAttempts;
@@ -62,10 +59,10 @@ interface Ended {
 /** Imports what a server serves into `target`. */
 async function importTo(
   target: string,
-  setting: Setting,
-  use: (ended: Ended) => void = () => undefined,
+  scenario: Scenario,
+  use: (result: Result) => void = () => undefined,
 ): Promise<void> {
-  const { options, signal = new AbortController().signal, source = (same) => same, open, ...others } = setting;
+  const { options, signal = new AbortController().signal, source = (same) => same, open, ...others } = scenario;
   await withServer({ bytes: DISK, etag: '"one"', ...others }, async (server) => {
     await withClient({ stallMs: 30_000 }, async (client) => {
       let opened = 0;
@@ -78,36 +75,36 @@ async function importTo(
       const attempts = new ImportAttempts(places, { ...plainRun, ...options }, signal);
       const run = attempts.run();
       run.catch(() => undefined);
-      await setting.whileRunning?.(attempts, server);
+      await scenario.whileRunning?.(attempts, server);
       use({ report: await run, server, attempts });
     });
   });
 }
 
-/** Into a file of a folder of its own. A failure leaves nothing there. */
-async function importing(setting: Setting): Promise<Ended & { readonly disk: Buffer }> {
+/** Imports into a temporary directory, and asserts that a failure leaves it empty. */
+async function importToFile(scenario: Scenario): Promise<Result & { readonly disk: Buffer }> {
   return await withFolder(async (folder) => {
     const name = path.join(folder, "disk.raw");
-    let ended: Ended | undefined;
+    let result: Result | undefined;
     try {
-      await importTo(name, setting, (all) => (ended = all));
+      await importTo(name, scenario, (all) => (result = all));
     } catch (error) {
       assert.deepEqual(fs.readdirSync(folder), [], "nothing is left");
       throw error;
     }
-    assert.ok(ended !== undefined);
+    assert.ok(result !== undefined);
     assert.deepEqual(fs.readdirSync(folder), ["disk.raw"]);
-    return { ...ended, disk: fs.readFileSync(name) };
+    return { ...result, disk: fs.readFileSync(name) };
   });
 }
 
-/** Undefined: all of it is asked for. */
+/** Start of the Range header, or undefined for a full GET. */
 function firstByte({ headers }: IncomingMessage): number | undefined {
   return headers.range === undefined ? undefined : Number(/\d+/.exec(headers.range)?.[0]);
 }
 
-/** What is done wrong with the range that continues the first GET, which is cut in the middle of the disk. */
-function inTheMiddle(misdeed: Misdeed): Pick<ServerSettings, "misdeed"> {
+/** Cuts the first GET halfway, and applies the fault to the range request that resumes it. */
+function failOnResume(misdeed: Misdeed): Pick<ServerSettings, "misdeed"> {
   return {
     misdeed: (number, request) => {
       if (number === 1) return { cutAfter: 6 * MIB };
@@ -117,7 +114,7 @@ function inTheMiddle(misdeed: Misdeed): Pick<ServerSettings, "misdeed"> {
   };
 }
 
-function wholeGets(server: MisbehavingServer): number {
+function fullGets(server: MisbehavingServer): number {
   return server.requests.filter(({ headers }) => headers.range === undefined).length;
 }
 
@@ -126,10 +123,10 @@ function restarts({ warnings }: Report): string[] {
 }
 
 describe("ImportAttempts", () => {
-  it("makes one attempt where all goes well", async () => {
-    const { report, disk, server, attempts } = await importing({ options: { threads: 2 } });
+  it("makes one attempt if nothing fails", async () => {
+    const { report, disk, server, attempts } = await importToFile({ options: { threads: 2 } });
     assert.ok(disk.equals(DISK));
-    assert.deepEqual([report.warnings, report.resumes, wholeGets(server)], [[], 0, 1]);
+    assert.deepEqual([report.warnings, report.resumes, fullGets(server)], [[], 0, 1]);
     assert.equal(server.requests.length, 2, "the first GET, and the end of the file");
     assert.equal(attempts.phases, report.phases);
     assert.equal(attempts.progress.phase, "Complete");
@@ -138,14 +135,14 @@ describe("ImportAttempts", () => {
   for (const threads of [1, 2]) {
     for (const [what, misdeed] of [
       ["416", { status: 416 }],
-      ["all of it", { ignoresRange: true }],
-      ["another range", { headers: { "content-range": `bytes 0-1/${DISK.length}` } }],
-      ["a range of a new file", { headers: { etag: '"two"' }, ignoresIfRange: true }],
+      ["the whole file", { ignoresRange: true }],
+      ["the wrong range", { headers: { "content-range": `bytes 0-1/${DISK.length}` } }],
+      ["a changed ETag", { headers: { etag: '"two"' }, ignoresIfRange: true }],
     ] as const) {
-      it(`takes one stream once ranges are answered with ${what}, ${threads} thread(s)`, async () => {
-        const { report, disk, server } = await importing({ ...inTheMiddle(misdeed), options: { threads } });
+      it(`restarts as a single stream if a range request gets ${what} (threads: ${threads})`, async () => {
+        const { report, disk, server } = await importToFile({ ...failOnResume(misdeed), options: { threads } });
         assert.ok(disk.equals(DISK));
-        assert.equal(wholeGets(server), 2);
+        assert.equal(fullGets(server), 2);
         const [message, ...more] = restarts(report);
         assert.match(message ?? "", /^restarted from the beginning: /);
         assert.deepEqual(more, []);
@@ -163,7 +160,7 @@ describe("ImportAttempts", () => {
     }
   }
 
-  /** The file is replaced while it is read: as often as there are versions. */
+  /** Serves the next version of the file each time the download is resumed. */
   function replaced(...versions: readonly (readonly [bytes: Buffer, etag: string])[]): Partial<ServerSettings> {
     let version = 0;
     return {
@@ -177,12 +174,12 @@ describe("ImportAttempts", () => {
     };
   }
 
-  it("begins from zero where the file changed behind a stream, once", async () => {
+  it("restarts once if the file changes during a streamed download", async () => {
     for (const threads of [1, 2]) {
-      const setting = { ...replaced([GZ, '"one"'], [NEW_GZ, '"two"']), options: { threads } };
-      const { report, disk, server } = await importing(setting);
+      const scenario = { ...replaced([GZ, '"one"'], [NEW_GZ, '"two"']), options: { threads } };
+      const { report, disk, server } = await importToFile(scenario);
       assert.ok(disk.equals(NEW_DISK), "none of the old bytes is left");
-      assert.equal(wholeGets(server), 2);
+      assert.equal(fullGets(server), 2);
       assert.equal(restarts(report).length, 1);
       assert.match(restarts(report)[0] ?? "", /changed during the download/);
     }
@@ -200,79 +197,82 @@ describe("ImportAttempts", () => {
       if (url === "/disk") return { status: 302, headers: { location: isReleased ? "/v2" : "/v1" } };
       return url === "/v2" ? { bytes: released } : isReleased ? { status: 404 } : { cutAfter: 6 * MIB };
     };
-    const { report, disk } = await importing({ misdeed });
+    const { report, disk } = await importToFile({ misdeed });
     assert.ok(disk.equals(released));
     assert.match(restarts(report).join(), /redirects to another location$/);
   });
 
-  it("fails where the file changes again", async () => {
+  it("fails with SOURCE_CHANGED if the file changes a second time", async () => {
     const third = zlib.gzipSync(DISK, { level: 1 });
     let server: MisbehavingServer | undefined;
     await assert.rejects(
-      importing({
+      importToFile({
         ...replaced([GZ, '"one"'], [NEW_GZ, '"two"'], [third, '"three"']),
         options: AS_STREAM,
-        whileRunning: async (_, its) => void (server = await Promise.resolve(its)),
+        whileRunning: async (_, started) => void (server = await Promise.resolve(started)),
       }),
       (error) => error instanceof SourceError && error.code === "SOURCE_CHANGED",
     );
-    assert.ok(server !== undefined && wholeGets(server) === 2);
+    assert.ok(server !== undefined && fullGets(server) === 2);
   });
 
-  it("leaves ranges, and then begins from zero: three attempts at most", async () => {
+  it("makes at most three attempts: ranges, a single stream, one restart", async () => {
     let whole = 0;
     const misdeed = (_: number, request: IncomingMessage): Misdeed | undefined => {
       const at = firstByte(request);
       if (at === undefined) whole += 1;
       if (whole === 1 && at !== undefined) return at > 5 * MIB && at < 11 * MIB ? { ignoresRange: true } : undefined;
-      // As a stream it is cut, and has changed when it is continued.
+      // The stream is cut, and the file has changed when it is resumed.
       return at === undefined ? { cutAfter: 6 * MIB } : { headers: { etag: '"two"' } };
     };
-    await assert.rejects(importing({ misdeed }), (error) => {
+    await assert.rejects(importToFile({ misdeed }), (error) => {
       return error instanceof SourceError && error.code === "SOURCE_CHANGED";
     });
     assert.equal(whole, 3);
   });
 
-  it("makes no other attempt for what that would not mend", async () => {
+  it("does not restart after a 404 or a corrupt image", async () => {
     const broken = Buffer.from(GZ);
     broken.fill(0xff, 1_000_000, 1_001_000); // a stored block's length
-    for (const [setting, isExpected] of [
+    for (const [scenario, isExpected] of [
       [
-        inTheMiddle({ status: 404 }),
+        failOnResume({ status: 404 }),
         (error: unknown) => error instanceof SourceError && error.code === "SOURCE_NOT_FOUND",
       ],
       [{ bytes: broken.subarray(0, 5 * MIB) }, (error: unknown) => error instanceof FormatError],
     ] as const) {
       let server: MisbehavingServer | undefined;
       await assert.rejects(
-        importing({ ...setting, whileRunning: async (_, its) => void (server = await Promise.resolve(its)) }),
+        importToFile({
+          ...scenario,
+          whileRunning: async (_, started) => void (server = await Promise.resolve(started)),
+        }),
         isExpected,
       );
-      assert.ok(server !== undefined && wholeGets(server) === 1);
+      assert.ok(server !== undefined && fullGets(server) === 1);
     }
   });
 
-  it("makes no other attempt with a source that passes once", async () => {
+  it("does not restart a source that cannot be reopened", async () => {
     const source = (opened: Source): Source => {
       const once = { ...opened };
       delete once.reopen;
       return once;
     };
-    await assert.rejects(importing({ ...inTheMiddle({ status: 416 }), source }), SourceError);
+    await assert.rejects(importToFile({ ...failOnResume({ status: 416 }), source }), SourceError);
   });
 
-  it("says why the source could not be opened again", async () => {
+  it("reports the error from reopening the source", async () => {
     const misdeed = (number: number, request: IncomingMessage): Misdeed | undefined => {
       if (firstByte(request) === undefined) return number === 1 ? { cutAfter: 6 * MIB } : { status: 403 };
-      return inTheMiddle({ status: 416 }).misdeed?.(number, request);
+      return failOnResume({ status: 416 }).misdeed?.(number, request);
     };
-    await assert.rejects(importing({ misdeed }), (error) => {
+    await assert.rejects(importToFile({ misdeed }), (error) => {
       return error instanceof SourceError && error.code === "SOURCE_DENIED";
     });
   });
 
-  it("closes the source where the target could not be opened again", async () => {
+  it("closes the reopened source if the target cannot be reopened", async () => {
     const full = new TargetError("TARGET_BUSY", "somebody else has it by now");
     let closed = 0;
     const source = (opened: Source): Source => {
@@ -291,52 +291,52 @@ describe("ImportAttempts", () => {
       if (number > 1) throw full;
       return openTarget(name);
     };
-    await assert.rejects(importing({ ...inTheMiddle({ status: 416 }), source, open }), full);
+    await assert.rejects(importToFile({ ...failOnResume({ status: 416 }), source, open }), full);
     assert.equal(closed, 1);
   });
 
   for (const [what, stalled] of [
-    ["in ranges", inTheMiddle({ stallAfter: 1000 })],
-    ["as a stream", { bytes: GZ, options: AS_STREAM, misdeed: () => ({ stallAfter: 5 * MIB }) }],
-    ["in ranges of a stream", { bytes: GZ, ...inTheMiddle({ stallAfter: 1000 }) }],
-  ] as const satisfies readonly (readonly [string, Setting])[]) {
-    it(`is interrupted ${what}, and not tried again`, async () => {
+    ["a ranged download", failOnResume({ stallAfter: 1000 })],
+    ["a streamed download", { bytes: GZ, options: AS_STREAM, misdeed: () => ({ stallAfter: 5 * MIB }) }],
+    ["a resumed stream", { bytes: GZ, ...failOnResume({ stallAfter: 1000 }) }],
+  ] as const satisfies readonly (readonly [string, Scenario])[]) {
+    it(`stops without a restart when aborted during ${what}`, async () => {
       for (const threads of [1, 2]) {
         const stop = new AbortController();
-        let asked = 0;
+        let requestsAtAbort = 0;
         const whileRunning = async (attempts: ImportAttempts, server: MisbehavingServer): Promise<void> => {
           await until(() => attempts.progress.done >= 2 * MIB);
-          asked = server.requests.length;
+          requestsAtAbort = server.requests.length;
           stop.abort();
         };
         let server: MisbehavingServer | undefined;
-        const seeing = async (...given: Parameters<typeof whileRunning>): Promise<void> => {
+        const captureServer = async (...given: Parameters<typeof whileRunning>): Promise<void> => {
           server = given[1];
           await whileRunning(...given);
         };
         const options = { ...("options" in stalled ? stalled.options : {}), threads };
-        const setting = { ...stalled, signal: stop.signal, options, whileRunning: seeing };
-        await assert.rejects(importing(setting), Interrupted);
-        assert.ok(server !== undefined && server.requests.length <= asked + 8);
-        assert.equal(wholeGets(server), 1);
+        const scenario = { ...stalled, signal: stop.signal, options, whileRunning: captureServer };
+        await assert.rejects(importToFile(scenario), Interrupted);
+        assert.ok(server !== undefined && server.requests.length <= requestsAtAbort + 8);
+        assert.equal(fullGets(server), 1);
       }
     });
   }
 
-  it("is interrupted while the source is opened again", async () => {
+  it("stops when aborted while the source is being reopened", async () => {
     const stop = new AbortController();
     const misdeed = (number: number, request: IncomingMessage): Misdeed | undefined => {
       if (firstByte(request) === undefined) return number === 1 ? { cutAfter: 6 * MIB } : { stallAfter: 0 };
-      return inTheMiddle({ status: 416 }).misdeed?.(number, request);
+      return failOnResume({ status: 416 }).misdeed?.(number, request);
     };
     const whileRunning = async (_: ImportAttempts, server: MisbehavingServer): Promise<void> => {
-      await until(() => wholeGets(server) === 2);
+      await until(() => fullGets(server) === 2);
       stop.abort();
     };
-    await assert.rejects(importing({ misdeed, signal: stop.signal, whileRunning }), Interrupted);
+    await assert.rejects(importToFile({ misdeed, signal: stop.signal, whileRunning }), Interrupted);
   });
 
-  it("shows how far the present attempt is", async () => {
+  it("resets the progress on a restart", async () => {
     const seen: (readonly [done: number, total: number | undefined])[] = [];
     const whileRunning = async (attempts: ImportAttempts, server: MisbehavingServer): Promise<void> => {
       while (server.served() < 20 * MIB && attempts.progress.phase !== "Complete") {
@@ -345,28 +345,32 @@ describe("ImportAttempts", () => {
         await new Promise((resolve) => setTimeout(resolve, 2));
       }
     };
-    await importing({ ...inTheMiddle({ status: 416 }), whileRunning });
+    await importToFile({ ...failOnResume({ status: 416 }), whileRunning });
     assert.ok(seen.every(([done, total]) => total === DISK.length && done <= total));
     assert.ok(
       seen.some(([done], i) => done < (seen[i - 1]?.[0] ?? 0)),
-      "it fell back",
+      "the progress never decreased",
     );
   });
 
-  it("leaves a device without its start, or with the right disk", { skip: requireLoopDevices() }, async () => {
-    await withLoopDevice({ size: 16 * MIB }, async (device, backing) => {
-      const versions = [GZ, NEW_GZ, zlib.gzipSync(DISK, { level: 1 })].map((bytes, i) => [bytes, `"${i}"`] as const);
-      await assert.rejects(importTo(device, { ...replaced(...versions), options: AS_STREAM }), SourceError);
-      assert.ok(fs.readFileSync(backing).subarray(0, MIB).equals(Buffer.alloc(MIB)));
-      for (const threads of [1, 2]) {
-        for (const [setting, expected] of [
-          [replaced(...versions.slice(0, 2)), NEW_DISK],
-          [inTheMiddle({ status: 416 }), DISK],
-        ] as const) {
-          await importTo(device, { ...setting, options: { threads } });
-          assert.ok(fs.readFileSync(backing).subarray(0, DISK.length).equals(expected));
+  it(
+    "leaves a block device with its first MiB zeroed on failure, and with the right disk after a restart",
+    { skip: requireLoopDevices() },
+    async () => {
+      await withLoopDevice({ size: 16 * MIB }, async (device, backing) => {
+        const versions = [GZ, NEW_GZ, zlib.gzipSync(DISK, { level: 1 })].map((bytes, i) => [bytes, `"${i}"`] as const);
+        await assert.rejects(importTo(device, { ...replaced(...versions), options: AS_STREAM }), SourceError);
+        assert.ok(fs.readFileSync(backing).subarray(0, MIB).equals(Buffer.alloc(MIB)));
+        for (const threads of [1, 2]) {
+          for (const [scenario, expected] of [
+            [replaced(...versions.slice(0, 2)), NEW_DISK],
+            [failOnResume({ status: 416 }), DISK],
+          ] as const) {
+            await importTo(device, { ...scenario, options: { threads } });
+            assert.ok(fs.readFileSync(backing).subarray(0, DISK.length).equals(expected));
+          }
         }
-      }
-    });
-  });
+      });
+    },
+  );
 });

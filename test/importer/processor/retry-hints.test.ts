@@ -10,8 +10,8 @@ import { ROOT } from "../../support/process/run-decant.ts";
 
 const PLACE = Place.parse("http://host/disk?sig=secret");
 
-describe("facts for whoever owns the target", () => {
-  it("say whether all of it again, or one stream, may help", () => {
+describe("mayRestart and lacksRanges", () => {
+  it("are true only for a changed file or missing range support", () => {
     for (const error of [changed(PLACE, "so"), noRanges(PLACE)])
       assert.deepEqual([mayRestart(error), lacksRanges(error)], [true, true]);
     for (const error of [
@@ -25,7 +25,7 @@ describe("facts for whoever owns the target", () => {
   });
 });
 
-/** What Node.js has loaded of its own once these modules are. */
+/** The built-in Node.js modules that importing `modules` loads. */
 function loadedBy(...modules: readonly string[]): string[] {
   const imports = modules.map((module) => `await import("./${module}");`).join("");
   const script = `${imports} console.log(process.moduleLoadList.join("\\n"));`;
@@ -35,8 +35,8 @@ function loadedBy(...modules: readonly string[]): string[] {
   return loaded.flatMap((name) => (name.startsWith("NativeModule ") ? [name.slice("NativeModule ".length)] : []));
 }
 
-describe("what is loaded", () => {
-  it("by a local conversion is no HTTP and no TLS: they are for URLs", () => {
+describe("module loading", () => {
+  it("cmd/convert.ts does not load the HTTP or TLS modules", () => {
     const loaded = loadedBy("cmd/convert.ts");
     assert.deepEqual(
       loaded.filter((name) => /^(http|https|http2|tls|_http_\w+)$/.test(name)),

@@ -1,7 +1,4 @@
-/**
- * Which way a source's bytes come: in place, in ranges, or as the stream of its first answer, which is not given up before
- * ranges have been proved.
- */
+/** Choosing between random access and a stream. The first response is kept until a range request has succeeded. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
@@ -27,11 +24,11 @@ import type { MisbehavingServer, Misdeed, ServerSettings } from "../../support/s
 const MIB = 1024 * 1024;
 const DISK = baseDisk(5 * MIB);
 
-interface Way {
+interface Result {
   readonly unwrapped: Unwrapped;
   readonly server: MisbehavingServer;
-  /** Whether anything was put around a stream of the stored bytes. */
-  readonly hasPassed: boolean;
+  /** Whether the `passing` hook wrapped a stream of the stored bytes. */
+  readonly isStreamed: boolean;
 }
 
 type Settings = Partial<ServerSettings> & {
@@ -56,18 +53,18 @@ function optionsWith(options: Partial<UnwrapSourceOptions>, passing: () => void)
   };
 }
 
-async function unwrapping(settings: Settings, use: (way: Way) => Promise<void>): Promise<void> {
+async function withUnwrapped(settings: Settings, use: (result: Result) => Promise<void>): Promise<void> {
   const { options = {}, http = {}, ...others } = settings;
   await withServer({ bytes: DISK, etag: '"one"', ...others }, async (server) => {
     await withClient(http, async (client) => {
       const source = await openHttp(`${server.origin}/disk`, client);
-      let hasPassed = false;
+      let isStreamed = false;
       try {
         const unwrapped = await unwrapSource(
           source,
-          optionsWith(options, () => (hasPassed = true)),
+          optionsWith(options, () => (isStreamed = true)),
         );
-        await use({ unwrapped, server, hasPassed });
+        await use({ unwrapped, server, isStreamed });
         unwrapped.file?.close();
       } finally {
         source.close();
@@ -76,10 +73,14 @@ async function unwrapping(settings: Settings, use: (way: Way) => Promise<void>):
   });
 }
 
-/** The image came by its first GET, and nobody was asked for all of it again. */
-async function assertOneGet({ unwrapped, server, hasPassed }: Way, expected: Buffer, ranges: number): Promise<void> {
+/** Asserts that the image was streamed from the first GET, with `ranges` further requests. */
+async function assertOneGet(
+  { unwrapped, server, isStreamed }: Result,
+  expected: Buffer,
+  ranges: number,
+): Promise<void> {
   assert.equal(unwrapped.file, undefined);
-  assert.ok(hasPassed);
+  assert.ok(isStreamed);
   assert.ok(unwrapped.stream !== undefined);
   assert.ok((await readAll(unwrapped.stream)).equals(expected));
   const { requests } = server;
@@ -87,25 +88,25 @@ async function assertOneGet({ unwrapped, server, hasPassed }: Way, expected: Buf
   assert.equal(requests.length, 1 + ranges);
 }
 
-/** What is done wrong with requests for a range. */
+/** Applies the fault to range requests only. */
 function onRanges(misdeed: Misdeed): Pick<ServerSettings, "misdeed"> {
   return { misdeed: (_, { headers }) => (headers.range === undefined ? undefined : misdeed) };
 }
 
 describe("unwrapSource", () => {
   it("opens a bare image for random access with one more request", async () => {
-    await unwrapping({}, async ({ unwrapped: { file, format, wrappers }, server, hasPassed }) => {
-      assert.deepEqual([format.name, wrappers, hasPassed, server.requests.length], ["raw", [], false, 2]);
+    await withUnwrapped({}, async ({ unwrapped: { file, format, wrappers }, server, isStreamed }) => {
+      assert.deepEqual([format.name, wrappers, isStreamed, server.requests.length], ["raw", [], false, 2]);
       const into = Buffer.alloc(100_000);
       assert.equal(await file?.readAt(into, 2 * MIB), into.length);
       assert.ok(into.equals(DISK.subarray(2 * MIB, 2 * MIB + into.length)));
     });
   });
 
-  it("knows a fixed VHD by its end, which a stream has not reached", async () => {
+  it("detects a remote fixed VHD by its footer", async () => {
     const vhd = sampleBytes("vpc/fixed.vhd");
     const bytes = Buffer.concat([Buffer.alloc(6 * MIB, 1), vhd.subarray(-512)]);
-    await unwrapping({ bytes }, async ({ unwrapped }) => {
+    await withUnwrapped({ bytes }, async ({ unwrapped }) => {
       assert.equal(unwrapped.format.name, "vpc");
       await Promise.resolve();
     });
@@ -113,64 +114,60 @@ describe("unwrapSource", () => {
 
   for (const [what, misdeed, ranges] of [
     ["ignores ranges", { ignoresRange: true }, 1],
-    ["has no such range", { status: 416 }, 1],
-    ["has a new file by now", { headers: { etag: '"two"' }, ignoresIfRange: true }, 1],
-    ["serves all of a new file", { headers: { etag: '"two"' } }, 1],
-    ["serves another range", { headers: { "content-range": `bytes 0-511/${DISK.length}` } }, 1],
+    ["answers a range with 416", { status: 416 }, 1],
+    ["answers a range with a new ETag", { headers: { etag: '"two"' }, ignoresIfRange: true }, 1],
+    ["answers If-Range with a whole new file", { headers: { etag: '"two"' } }, 1],
+    ["serves the wrong range", { headers: { "content-range": `bytes 0-511/${DISK.length}` } }, 1],
     ["serves a longer file", { bytes: Buffer.alloc(6 * MIB) }, 1],
-    ["answers once only (a ticket, a signed URL)", { status: 403 }, 1],
-    ["has forgotten it", { status: 404 }, 1],
-    ["is busy", { status: 503 }, 1],
+    ["answers a range with 403, as for a single-use URL", { status: 403 }, 1],
+    ["answers a range with 404", { status: 404 }, 1],
+    ["answers a range with 503", { status: 503 }, 1],
     ["resets an extra connection", { hangsUp: true }, 1],
   ] as const) {
-    it(`takes the first answer where the server ${what}`, async () => {
-      await unwrapping(onRanges(misdeed), async (way) => await assertOneGet(way, DISK, ranges));
+    it(`streams the first response if the server ${what}`, async () => {
+      await withUnwrapped(onRanges(misdeed), async (result) => await assertOneGet(result, DISK, ranges));
     });
   }
 
-  it("takes the first answer after one timeout where the server queues the range", async () => {
+  it("streams the first response after one timeout if the range request stalls", async () => {
     const settings = { ...onRanges({ stallAfter: 0 }), http: { stallMs: 1000 } };
-    await unwrapping(settings, async (way) => await assertOneGet(way, DISK, 1));
+    await withUnwrapped(settings, async (result) => await assertOneGet(result, DISK, 1));
   });
 
   for (const [what, settings, expected] of [
-    ["is small", { bytes: DISK.subarray(0, 4 * MIB - 1) }, DISK.subarray(0, 4 * MIB - 1)],
-    ["comes from a server whose ranges have failed", { options: { asOneStream: true } }, DISK],
-    ["has nothing to vouch for it", { etag: undefined }, DISK],
-    ["has a weak validator", { etag: 'W/"one"' }, DISK],
-    [
-      "comes from a server that says that it has no ranges",
-      { misdeed: () => ({ headers: { "accept-ranges": "none" } }) },
-      DISK,
-    ],
-    ["has no length", { misdeed: () => ({ framing: "chunked" }) }, DISK],
+    ["is smaller than 4 MiB", { bytes: DISK.subarray(0, 4 * MIB - 1) }, DISK.subarray(0, 4 * MIB - 1)],
+    ["is opened with asOneStream", { options: { asOneStream: true } }, DISK],
+    ["has no validator", { etag: undefined }, DISK],
+    ["has a weak ETag", { etag: 'W/"one"' }, DISK],
+    ["is served with Accept-Ranges: none", { misdeed: () => ({ headers: { "accept-ranges": "none" } }) }, DISK],
+    ["has no Content-Length", { misdeed: () => ({ framing: "chunked" }) }, DISK],
   ] as const satisfies readonly (readonly [string, Settings, Buffer])[]) {
-    it(`asks once for an image that ${what}`, async () => {
-      await unwrapping(settings, async (way) => await assertOneGet(way, expected, 0));
+    it(`sends a single request for an image that ${what}`, async () => {
+      await withUnwrapped(settings, async (result) => await assertOneGet(result, expected, 0));
     });
   }
 
   for (const [what, bytes] of [
     ["is compressed", zlib.gzipSync(DISK, { level: 0 })],
-    ["lies in an archive", buildTar([{ name: "disk.raw", content: DISK }])],
+    ["is in an archive", buildTar([{ name: "disk.raw", content: DISK }])],
   ] as const) {
-    it(`stays on the first GET for an image that ${what}`, async () => {
-      await unwrapping({ bytes: Buffer.from(bytes) }, async (way) => await assertOneGet(way, DISK, 0));
+    it(`sends a single request for an image that ${what}`, async () => {
+      await withUnwrapped({ bytes: Buffer.from(bytes) }, async (result) => await assertOneGet(result, DISK, 0));
     });
   }
 
-  it("stays on the first GET for what has to pass in order", async () => {
-    await unwrapping({ options: { inOrder: true } }, async (way) => await assertOneGet(way, DISK, 0));
+  it("sends a single request if the bytes must be read in order", async () => {
+    await withUnwrapped({ options: { inOrder: true } }, async (result) => await assertOneGet(result, DISK, 0));
   });
 
-  it("asks for ranges of an image that is just long enough", async () => {
-    await unwrapping({ bytes: DISK.subarray(0, 4 * MIB) }, async ({ unwrapped }) => {
+  it("uses range requests for an image of exactly 4 MiB", async () => {
+    await withUnwrapped({ bytes: DISK.subarray(0, 4 * MIB) }, async ({ unwrapped }) => {
       assert.notEqual(unwrapped.file, undefined);
       await Promise.resolve();
     });
   });
 
-  it("reads a local file in place, or as one stream where it has to pass in order", async () => {
+  it("reads a local file with random access, or as a stream if it must be read in order", async () => {
     await withStored(DISK, async (file) => {
       const source: Source = {
         name: "a file",
@@ -206,26 +203,26 @@ describe("unwrapSource", () => {
     });
   });
 
-  it("refuses a web page (N10), wrapped or not, unless the format was named", async () => {
+  it("rejects a plain or compressed HTML page unless the format is given", async () => {
     const page = Buffer.from("\n<!DOCTYPE html>\n<html><body>Please log in</body></html>");
     for (const bytes of [page, zlib.gzipSync(page)]) {
       await assert.rejects(
-        unwrapping({ bytes }, async () => await Promise.resolve()),
+        withUnwrapped({ bytes }, async () => await Promise.resolve()),
         (error) =>
           error instanceof FormatError &&
           error.code === "FORMAT_UNRECOGNISED" &&
           /disk is a web page/.test(error.message),
       );
     }
-    await unwrapping({ bytes: page, options: { format: "raw" } }, async ({ unwrapped }) => {
+    await withUnwrapped({ bytes: page, options: { format: "raw" } }, async ({ unwrapped }) => {
       assert.ok(unwrapped.stream !== undefined && (await readAll(unwrapped.stream)).equals(page));
     });
   });
 
-  it("passes on why neither came", async () => {
+  it("fails with SOURCE_NOT_FOUND if the first response is cut and the retry gets 404", async () => {
     const misdeed = (number: number): Misdeed => (number === 1 ? { cutAfter: 10 } : { status: 404 });
     await assert.rejects(
-      unwrapping({ misdeed }, async () => await Promise.resolve()),
+      withUnwrapped({ misdeed }, async () => await Promise.resolve()),
       (error) => error instanceof SourceError && error.code === "SOURCE_NOT_FOUND",
     );
   });

@@ -20,7 +20,7 @@ import { requireLoopDevices } from "../../support/tools.ts";
 const disk = randomBytes(4 * MIB).fill(0, 2 * MIB, 3 * MIB);
 
 describe("verification of a source that is read once", () => {
-  it("passes for streams of every kind of extent, and for a compressed file on two threads", async () => {
+  it("succeeds for qcow2, VMDK, VHD and OVA streams, and for a gzip file on two threads", async () => {
     await withFolder(async (folder) => {
       const [image, target] = [path.join(folder, "image"), path.join(folder, "disk")];
       for (const name of ["qcow2/zlib.qcow2", "vmdk/stream-optimized.vmdk", "vpc/fixed.vhd", "ova/sample.ova"]) {
@@ -32,7 +32,7 @@ describe("verification of a source that is read once", () => {
     });
   });
 
-  it("downloads nothing twice", async () => {
+  it("sends no additional requests", async () => {
     await withFolder((folder) =>
       withServer({ bytes: disk, etag: '"1"' }, async ({ origin, requests }) => {
         const options = { env: isolatedEnv(), force: true, threads: 1 };
@@ -49,7 +49,7 @@ describe("verification of a source that is read once", () => {
     ["data", MIB + 700],
     ["zeros", 2 * MIB + 700],
   ] as const) {
-    it(`fails if the device has changed ${place} behind the page cache`, { skip: requireLoopDevices() }, async () => {
+    it(`fails if ${place} on the device changed behind the page cache`, { skip: requireLoopDevices() }, async () => {
       await withLoopDevice({ size: 8 * MIB }, async (device, backing) => {
         const target = openTarget(device);
         const flush = target.flush.bind(target);

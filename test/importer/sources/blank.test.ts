@@ -8,7 +8,7 @@ import { runDecant } from "../../support/process/run-decant.ts";
 import { withFolder } from "../../support/system/loop-device.ts";
 
 describe("openBlank", () => {
-  it("is zeros of a size", async () => {
+  it("reads as zeros of the given size", async () => {
     const { file, size, name } = openBlank("blank:1536");
     assert.deepEqual([size, name], [1536, "blank:1536"]);
     const into = Buffer.alloc(2000, 0xee);
@@ -16,13 +16,13 @@ describe("openBlank", () => {
     assert.ok(into.subarray(0, 536).equals(Buffer.alloc(536)));
   });
 
-  it("refuses what is no size", () => {
+  it("rejects an invalid size", () => {
     for (const name of ["blank:", "blank:0", "blank:-1", "blank:much", "blank:8Ei", `blank:${"9".repeat(200)}`]) {
       assert.throws(() => openBlank(name), UsageError, name);
     }
   });
 
-  it("is poured without a read or a write, whatever its size", async () => {
+  it("converts 2 TiB to a sparse file without reading or writing", async () => {
     await withFolder(async (folder) => {
       const target = path.join(folder, "disk.raw");
       const { status, stdout, stderr } = await runDecant(["convert", "--json", "blank:2Ti", target]);

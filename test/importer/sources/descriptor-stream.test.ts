@@ -5,7 +5,7 @@ import { SourceError } from "../../../importer/errors.ts";
 import { DescriptorStream } from "../../../importer/sources/descriptor-stream.ts";
 
 describe("DescriptorStream", () => {
-  it("waits outside the main thread", async () => {
+  it("reads asynchronously, and returns EOF after close", async () => {
     const stream = new DescriptorStream(fs.openSync("/dev/zero", "r"), "zeros");
     const into = Buffer.alloc(100, 1);
     const answer = stream.read(into);
@@ -17,7 +17,7 @@ describe("DescriptorStream", () => {
     assert.equal(await stream.read(into), 0, "closed is ended");
   });
 
-  it("names what cannot be read", async () => {
+  it("names the source in a read error", async () => {
     await assert.rejects(
       async () => await new DescriptorStream(1_000_000, "the pipe").read(new Uint8Array(1)),
       (error) => {

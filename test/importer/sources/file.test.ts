@@ -38,7 +38,7 @@ describeSource("named pipe", {
       const pipe = path.join(folder, "pipe");
       execFileSync("mkfifo", [pipe]);
       const written = fs.promises.writeFile(pipe, bytes);
-      // Opening a pipe waits for its writer, which this process is: both ends are opened at once.
+      // Opening a FIFO blocks until it has a writer; opening it read-write here provides one.
       const own = fs.openSync(pipe, "r+");
       try {
         const source = openFile(pipe);
@@ -54,7 +54,7 @@ describeSource("named pipe", {
 });
 
 describe("openFile", () => {
-  it("says what is wrong with a path", async () => {
+  it("reports a missing path or a directory without leaking a descriptor", async () => {
     await withFolder((folder) => {
       const missing = path.join(folder, "missing.qcow2");
       const rows: readonly [string, string, RegExp][] = [
@@ -63,17 +63,17 @@ describe("openFile", () => {
         [folder, "SOURCE_UNAVAILABLE", /is a directory/],
       ];
       const open = fs.readdirSync("/proc/self/fd").length;
-      for (const [name, code, sentence] of rows) {
+      for (const [name, code, pattern] of rows) {
         assert.throws(
           () => openFile(name),
-          (error) => error instanceof SourceError && error.code === code && sentence.test(error.message),
+          (error) => error instanceof SourceError && error.code === code && pattern.test(error.message),
         );
       }
       assert.equal(fs.readdirSync("/proc/self/fd").length, open, "nothing stays open");
     });
   });
 
-  it("opens for reading only", async () => {
+  it("opens the file read-only", async () => {
     await withFolder((folder) => {
       const file = path.join(folder, "image");
       fs.writeFileSync(file, "image");

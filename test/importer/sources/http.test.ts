@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
@@ -35,26 +36,27 @@ async function withSource<T>(settings: ServerSettings, use: (source: HttpSource)
 
 describe("source: http", () => {
   for (const length of [0, 1, 4096, 65_536, 700_001]) {
-    it(`gives ${length} bytes from the first to the last`, async () => {
+    it(`streams a file of ${length} bytes and hides the credentials in its name`, async () => {
       await withSource({ bytes: BYTES.subarray(0, length) }, async (source) => {
         const facts = await sourceFacts(source);
         assert.deepEqual(
           [facts.length, facts.size, facts.path, facts.atRandom, facts.afterEnd],
           [length, length, null, null, 0],
         );
+        assert.equal(facts.streamed, createHash("sha256").update(BYTES.subarray(0, length)).digest("hex"));
         assert.match(facts.name, /^http:\/\/127\.0\.0\.1:\d+\/disk\.raw$/);
       });
     });
   }
 
-  it("survives cuts without a word, and counts them (N07)", async () => {
+  it("resumes after dropped connections and counts the resumes", async () => {
     await withSource({ bytes: BYTES, etag: '"one"', misdeed: () => ({ cutAfter: 150_000 }) }, async (source) => {
       assert.ok((await readAll(source.stream())).equals(BYTES));
       assert.equal(source.resumes?.(), 4);
     });
   });
 
-  it("offers ranges only where something vouches for the bytes and the length is known", async () => {
+  it("uses ranges only with a strong validator, a known length and no Accept-Ranges: none", async () => {
     const offers = async (settings: Omit<ServerSettings, "bytes">) =>
       await withSource(
         { bytes: BYTES, ...settings },
@@ -69,7 +71,7 @@ describe("source: http", () => {
     assert.equal(await offers({ etag: '"one"', misdeed: () => ({ framing: "chunked" }) }), false);
   });
 
-  it("does not mind what type the server says it is", async () => {
+  it("ignores a Content-Type of text/html", async () => {
     await withSource(
       { bytes: BYTES, misdeed: () => ({ headers: { "content-type": "text/html" } }) },
       async (source) => {
@@ -79,7 +81,7 @@ describe("source: http", () => {
     );
   });
 
-  it("refuses what is no URL of its kind without showing it", async () => {
+  it("rejects a malformed or non-HTTP URL without revealing its password", async () => {
     for (const url of ["http://me:secret@[bad", "ftp://me:secret@host/disk"]) {
       await withClient({}, async (client) => {
         await assert.rejects(
@@ -94,7 +96,7 @@ describe("source: http", () => {
 describe("source: http from nginx", { skip: requireTools("nginx", "openssl") }, () => {
   const old = new Date("2020-01-01");
 
-  async function served<T>(
+  async function withNginxSource<T>(
     server: { readonly directives?: string; readonly listen?: string; readonly url: (port: number) => string },
     options: Partial<HttpOptions>,
     use: (source: HttpSource, log: () => string[]) => Promise<T>,
@@ -121,8 +123,8 @@ describe("source: http from nginx", { skip: requireTools("nginx", "openssl") }, 
 
   const plain = { url: (port: number) => `http://127.0.0.1:${port}/disk.raw` };
 
-  it("streams, and reads ranges beside the stream", async () => {
-    await served(plain, {}, async (source, log) => {
+  it("reads a range while the stream is open", async () => {
+    await withNginxSource(plain, {}, async (source, log) => {
       assert.equal(source.size, BYTES.length);
       assert.ok(BYTES.subarray(400_000, 500_000).equals(await readRange(source.download.file, 400_000, 100_000)));
       assert.ok((await readAll(source.stream())).equals(BYTES));
@@ -130,18 +132,18 @@ describe("source: http from nginx", { skip: requireTools("nginx", "openssl") }, 
     });
   });
 
-  it("takes its time with a slow server (N09)", async () => {
+  it("does not time out on a rate-limited response", async () => {
     const directives = "limit_rate 1m;";
-    await served({ ...plain, directives }, { stallMs: 1500 }, async (source) => {
+    await withNginxSource({ ...plain, directives }, { stallMs: 1500 }, async (source) => {
       assert.ok((await readAll(source.stream())).equals(BYTES));
       assert.equal(source.resumes?.(), 0);
     });
   });
 
-  it("finds out that nginx serves no ranges", async () => {
-    await served({ ...plain, directives: "max_ranges 0;" }, {}, async (source) => {
+  it("fails a range read with SOURCE_TRUNCATED if the server ignores ranges", async () => {
+    await withNginxSource({ ...plain, directives: "max_ranges 0;" }, {}, async (source) => {
       assert.ok((await readAll(source.stream())).equals(BYTES));
-      if (!source.download.hasRanges) return;
+
       await assert.rejects(
         readRange(source.download.file, 5, 5),
         (error) => error instanceof SourceError && error.code === "SOURCE_TRUNCATED",
@@ -149,21 +151,31 @@ describe("source: http from nginx", { skip: requireTools("nginx", "openssl") }, 
     });
   });
 
-  it("gives user and password", async () => {
+  it("sends Basic credentials, and fails with SOURCE_DENIED for a wrong password", async () => {
     const directives = 'auth_basic "images"; auth_basic_user_file FOLDER/passwords;';
     const prepare = (folder: string) => {
       const hash = execFileSync("openssl", ["passwd", "-apr1", "p:w"], { encoding: "utf8" });
       fs.writeFileSync(path.join(folder, "passwords"), `me:${hash}`);
     };
     const use = async (source: HttpSource) => assert.ok((await readAll(source.stream())).equals(BYTES));
-    await served({ ...plain, directives }, { auth: { kind: "basic", user: "me", password: "p:w" } }, use, prepare);
+    await withNginxSource(
+      { ...plain, directives },
+      { auth: { kind: "basic", user: "me", password: "p:w" } },
+      use,
+      prepare,
+    );
     await assert.rejects(
-      served({ ...plain, directives }, { auth: { kind: "basic", user: "me", password: "wrong" } }, use, prepare),
+      withNginxSource(
+        { ...plain, directives },
+        { auth: { kind: "basic", user: "me", password: "wrong" } },
+        use,
+        prepare,
+      ),
       (error) => error instanceof SourceError && error.code === "SOURCE_DENIED",
     );
   });
 
-  it("believes a private authority", async () => {
+  it("trusts a private CA from the certificate directory", async () => {
     const prepare = (folder: string) => {
       const authority = makeAuthority(folder);
       const { key, cert } = authority.issue("DNS:localhost");
@@ -174,7 +186,7 @@ describe("source: http from nginx", { skip: requireTools("nginx", "openssl") }, 
     };
     const directives = "ssl_certificate FOLDER/tls.crt; ssl_certificate_key FOLDER/tls.key;";
     const url = (port: number) => `https://localhost:${port}/disk.raw`;
-    await served(
+    await withNginxSource(
       { directives, listen: "ssl", url },
       {},
       async (source) => {

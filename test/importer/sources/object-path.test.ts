@@ -4,7 +4,7 @@ import { checkObject, encodeKey, splitPath, splitUrl } from "../../../importer/s
 import { UsageError } from "../../../importer/errors.ts";
 
 describe("object path", () => {
-  it("encodes every byte but the unreserved ones and slashes, and a URL keeps that", () => {
+  it("percent-encodes all but unreserved characters and slashes, and survives URL parsing", () => {
     const keys: readonly (readonly [key: string, encoded: string])[] = [
       ["a/b//c", "a/b//c"],
       ["a b+c&d=e", "a%20b%2Bc%26d%3De"],
@@ -24,14 +24,14 @@ describe("object path", () => {
     assert.doesNotThrow(() => encodeKey("\ud800"), "half a character");
   });
 
-  it("does not resolve what a URL resolves, and leaves its query out", () => {
+  it("keeps dot segments and drops the query", () => {
     assert.equal(splitUrl("https://host:1/b/x/../y/%2e%2e/z?a=b#c").path, "b/x/../y/../z");
     assert.equal(splitUrl("HTTPS://Host//b//k/").path, "b//k");
     assert.equal(splitUrl("http://host").path, "");
     assert.equal(splitUrl("http://me:secret@host/b/k").origin.host, "host");
   });
 
-  it("refuses what is no URL without showing it", () => {
+  it("rejects an invalid URL without revealing it", () => {
     for (const text of [
       "ftp://secret/b",
       "secret",
@@ -53,7 +53,7 @@ describe("object path", () => {
     assert.deepEqual(splitPath("b"), { bucket: "b", key: "" });
   });
 
-  it("refuses objects that no URL leads to, which is better than another object", () => {
+  it("rejects an empty bucket or key, and dot segments that a URL would resolve", () => {
     for (const [bucket, key] of [
       ["", "k"],
       ["b", ""],

@@ -10,7 +10,7 @@ import { withFolder } from "../../support/system/loop-device.ts";
 const options = { env: {}, http: defaultHttpOptions, signal: new AbortController().signal };
 
 describe("openSource", () => {
-  it("takes - for standard input, and any other name for a path", async () => {
+  it("opens - as standard input and other names as paths", async () => {
     assert.equal((await openSource("-", options)).name, "standard input");
     await withFolder(async (folder) => {
       for (const name of ["image", "with:colon", "c://x", "--", "a b"]) {
@@ -25,7 +25,7 @@ describe("openSource", () => {
     await assert.rejects(openSource("no such file", options), SourceError);
   });
 
-  it("refuses a scheme that it does not know", async () => {
+  it("rejects an unknown URL scheme", async () => {
     for (const name of ["ftp://example.org/disk.raw", "FTP://example.org", "x+y.z-1://a"]) {
       await assert.rejects(
         openSource(name, options),

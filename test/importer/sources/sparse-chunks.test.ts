@@ -14,7 +14,7 @@ describe("sparseChunks", () => {
     overwritten: (file) => fs.writeFileSync(file, "other", { flag: "r+" }),
   };
   for (const [how, change] of Object.entries(changes)) {
-    it(`fails for a file that is ${how} meanwhile`, async () => {
+    it(`fails with SOURCE_CHANGED if the file is ${how} while it is read`, async () => {
       await withTemporaryFolder(async (folder) => {
         const file = path.join(folder, "disk");
         fs.writeFileSync(file, noise(0, 2 * 1024 * 1024));

@@ -10,7 +10,7 @@ import { withFolder } from "../../support/system/loop-device.ts";
 
 const SCRIPT = path.join(import.meta.dirname, "..", "..", "support", "process", "print-source.ts");
 
-/** The facts of `-` in a process whose standard input is `stdin`, after `feed` wrote to it. */
+/** Opens `-` in a child process whose standard input is `stdin`, and returns what it read. */
 async function factsOf(stdin: "pipe" | number, bytes?: Buffer): Promise<SourceFacts> {
   const child = spawn(process.execPath, [SCRIPT, "-"], { stdio: [stdin, "pipe", "inherit"] });
   child.stdin?.end(bytes);
@@ -24,7 +24,7 @@ async function factsOf(stdin: "pipe" | number, bytes?: Buffer): Promise<SourceFa
 describeSource("standard input", { passesOnce: true, facts: async (bytes) => await factsOf("pipe", bytes) });
 
 describe("standard input", () => {
-  it("may be a file, and is read from where it stands", async () => {
+  it("reads a redirected file from its current offset", async () => {
     await withFolder(async (folder) => {
       const file = path.join(folder, "image");
       fs.writeFileSync(file, "0123456789");

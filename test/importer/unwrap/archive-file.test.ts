@@ -19,7 +19,7 @@ const text = Buffer.from("words\n".repeat(300));
 
 function contentOf(file: RandomAccess): Buffer {
   const bytes = Buffer.alloc(file.size, 0xee);
-  // From the end to the start, in odd pieces.
+  // Backwards, in unaligned reads.
   for (let end = file.size; end > 0; end -= 4099) {
     const start = Math.max(0, end - 4099);
     assert.equal(file.readAt(bytes.subarray(start, end), start), end - start);
@@ -35,15 +35,15 @@ async function withMember<T>(
   return await withStored(archive, (outer) => openMember(tar, outer, wanted).then(body));
 }
 
-async function assertRefused(archive: Uint8Array, code: string, sentence: RegExp, wanted?: string): Promise<void> {
+async function assertRefused(archive: Uint8Array, code: string, pattern: RegExp, wanted?: string): Promise<void> {
   await assert.rejects(
     withMember(archive, wanted, () => undefined),
-    (error) => error instanceof FormatError && error.code === code && sentence.test(error.message),
+    (error) => error instanceof FormatError && error.code === code && pattern.test(error.message),
   );
 }
 
 describe("openMember", () => {
-  it("opens the disk wherever it lies, to be read at any offset", async () => {
+  it("opens the disk for random access at any position in the archive", async () => {
     const rest: TarEntry[] = [
       { name: "a.txt", content: text },
       { name: "b.txt", content: text },
@@ -62,7 +62,7 @@ describe("openMember", () => {
     }
   });
 
-  it("takes a later member of the same name, as tar does", async () => {
+  it("selects the later of two members with the same name, as tar does", async () => {
     await withMember(
       buildTar([
         { name: "disk", content: disk },
@@ -75,7 +75,7 @@ describe("openMember", () => {
     );
   });
 
-  it("opens the one that was named", async () => {
+  it("opens the requested member, and rejects a name that is not in the archive", async () => {
     const archive = buildTar([
       { name: "x/one", content: disk },
       { name: "x/two", content: text },
@@ -84,7 +84,7 @@ describe("openMember", () => {
     await assertRefused(archive, "FORMAT_UNRECOGNISED", /no file "three"; it contains .*x\/one/, "three");
   });
 
-  it("opens a member of a member, and a sparse one, as parts of the file itself", async () => {
+  it("opens nested and sparse members as ranges of the outer file", async () => {
     const sparse = Buffer.alloc(300_032);
     disk.copy(sparse, 0, 0, 1024);
     sparse.fill(5, 200_192, 260_096);
@@ -107,7 +107,7 @@ describe("openMember", () => {
       assert.ok(contentOf(second.file).equals(sparse));
       assert.equal(second.file.spec.fd, file.spec.fd);
     });
-    // A tar whose content is scattered in the file around it: sparse in sparse.
+    // A sparse member inside a sparse member.
     const holed = Buffer.alloc(Math.ceil(inner.length / 512) * 512 + 4096);
     inner.copy(holed);
     const ranges = [
@@ -122,7 +122,7 @@ describe("openMember", () => {
     });
   });
 
-  it("refuses an archive that is cut short anywhere behind a header", async () => {
+  it("rejects an archive that is truncated inside a member", async () => {
     const archive = buildTar([
       { name: "disk", content: disk },
       { name: "text", content: text },
@@ -132,7 +132,7 @@ describe("openMember", () => {
     }
   });
 
-  it("refuses two disks with their names", async () => {
+  it("rejects an archive with two disks and lists them", async () => {
     await assertRefused(
       buildTar([
         { name: "a", content: disk },
@@ -144,11 +144,11 @@ describe("openMember", () => {
   });
 });
 
-describe("openMember, of an OVA", () => {
+describe("openMember on an OVA", () => {
   const vmdk = buildStreamOptimized(baseDisk(256 * 512));
   const disks = [{ name: "disk1.vmdk", content: vmdk }];
 
-  it("gives a stream that agrees with the manifest, or fails at its end", async () => {
+  it("returns a stream that fails at EOF if the disk's digest differs from the manifest", async () => {
     const orders = [
       ["ovf", "mf", "disks"],
       ["ovf", "disks", "mf"],
@@ -171,7 +171,7 @@ describe("openMember, of an OVA", () => {
     }
   });
 
-  it("leaves a disk without a digest to random access, and warns where a manifest forgot it", async () => {
+  it("uses random access for a disk without a digest, and warns if the manifest omits it", async () => {
     await withMember(buildOva({ disks }), undefined, ({ checkedStream, warnings, file }) => {
       assert.equal(checkedStream, undefined);
       assert.deepEqual(warnings, []);

@@ -1,6 +1,4 @@
-/**
- * Archives that pass once: which member's bytes come out, and what is refused at the archive's end.
- */
+/** Member selection in an archive that is read as a stream. */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { describe, it } from "node:test";
@@ -23,14 +21,14 @@ const disk = buildQcow2({ content: baseDisk(300_000) });
 const other = buildQcow2({ content: baseDisk(65_536, 3) });
 const text = Buffer.from("nothing but words\n".repeat(100));
 
-async function read(archive: Uint8Array, wanted?: string, pieces?: (i: number) => number): Promise<Buffer> {
-  return await readAll(await openMemberStream(tar, streamOf(archive, pieces), wanted));
+async function read(archive: Uint8Array, wanted?: string, chunkSize?: (i: number) => number): Promise<Buffer> {
+  return await readAll(await openMemberStream(tar, streamOf(archive, chunkSize), wanted));
 }
 
-async function assertRefused(archive: Uint8Array, code: string, sentence: RegExp, wanted?: string): Promise<void> {
+async function assertRefused(archive: Uint8Array, code: string, pattern: RegExp, wanted?: string): Promise<void> {
   await assert.rejects(read(archive, wanted), (error) => {
     assert.ok(error instanceof FormatError, String(error));
-    assert.match(`${error.message}. ${error.remedy ?? ""}`, sentence);
+    assert.match(`${error.message}. ${error.remedy ?? ""}`, pattern);
     assert.equal(error.code, code);
     return true;
   });
@@ -46,32 +44,32 @@ describe("openMemberStream", () => {
     ["in the middle", [notes, image, readme]],
     ["last", [notes, readme, image]],
   ] as const) {
-    it(`gives the disk that is ${where}, in pieces of any length`, async () => {
+    it(`returns the disk when it is ${where}, for any chunk size`, async () => {
       const archive = buildTar(entries);
-      for (const pieces of [undefined, (i: number) => 1 + ((i * 7919) % 3000), () => 64 * 1024]) {
-        assert.ok((await read(archive, undefined, pieces)).equals(disk));
+      for (const chunkSize of [undefined, (i: number) => 1 + ((i * 7919) % 3000), () => 64 * 1024]) {
+        assert.ok((await read(archive, undefined, chunkSize)).equals(disk));
       }
     });
   }
 
-  it("gives the only file, whatever it looks like, and however large", async () => {
+  it("returns the only file, whatever its content or size", async () => {
     assert.ok((await read(buildTar([notes]))).equals(text));
     const large = baseDisk(9 * MIB);
     assert.ok((await read(buildTar([{ name: "disk.raw", content: large }]))).equals(large));
     assert.equal((await read(buildTar([{ name: "empty", content: new Uint8Array(0) }]))).length, 0);
   });
 
-  it("refuses several files of which none starts as a disk, with their names", async () => {
+  it("rejects several files without a disk signature and lists them", async () => {
     await assertRefused(buildTar([notes, readme]), "FORMAT_UNSUPPORTED", /notes\.txt.*README.*--member/);
   });
 
-  it("reads on to the second disk, and refuses both", async () => {
+  it("rejects an archive with two disks unless one is requested", async () => {
     const archive = buildTar([image, { name: "data.qcow2", content: other }, notes]);
     await assertRefused(archive, "FORMAT_UNSUPPORTED", /2 disks: .*disk\.qcow2.*data\.qcow2/);
     assert.ok((await read(archive, "data.qcow2")).equals(other));
   });
 
-  it("says that a disk came too late, behind a large file that looked like none", async () => {
+  it("suggests --member if the disk follows a large unidentified file", async () => {
     const large: TarEntry = { name: "large.bin", content: Buffer.alloc(9 * MIB + 1, "x") };
     await assertRefused(
       buildTar([large, image]),
@@ -81,7 +79,7 @@ describe("openMemberStream", () => {
     assert.ok((await read(buildTar([large, image]), "disk.qcow2")).equals(disk));
   });
 
-  it("passes a large document, and takes it only as the only file of a disk that is declared raw", async () => {
+  it("skips a large PDF, and selects it only if it is the only file and the format is raw", async () => {
     const manual = { name: "Manual.pdf", content: Buffer.concat([Buffer.from("%PDF-1.4\n"), randomBytes(9 * MIB)]) };
     assert.ok((await read(buildTar([manual, image]))).equals(disk));
     await assertRefused(buildTar([manual]), "FORMAT_UNRECOGNISED", /PDF.*not a disk image/);
@@ -89,7 +87,7 @@ describe("openMemberStream", () => {
     assert.ok((await readAll(asRaw)).equals(manual.content));
   });
 
-  it("takes an image beside a larger unidentified file, and names that in a warning", async () => {
+  it("selects the image beside a larger unidentified file, and warns about that file", async () => {
     const archive = buildTar([image, { name: "kernel", content: Buffer.alloc(MIB, "\x01\x02\x03") }]);
     const messages: string[] = [];
     const onChosen = ({ warnings }: ChosenMember) =>
@@ -98,7 +96,7 @@ describe("openMemberStream", () => {
     assert.match(messages.join(), /^ARCHIVE_MEMBER_IGNORED .*"disk\.qcow2".*"kernel"$/);
   });
 
-  it("says that the disk came too late, where its name comes twice", async () => {
+  it("rejects a duplicate member name, unless the first member is still buffered", async () => {
     for (const second of [other, text]) {
       const archive = buildTar([image, { name: "disk.qcow2", content: second }]);
       await assertRefused(archive, "FORMAT_UNSUPPORTED", /after the stream had passed it/);
@@ -107,10 +105,10 @@ describe("openMemberStream", () => {
       { name: "a", content: text },
       { name: "a", content: Buffer.from("later") },
     ]);
-    assert.equal((await read(small)).toString(), "later", "the first one waited");
+    assert.equal((await read(small)).toString(), "later", "the first member was buffered");
   });
 
-  it("gives the member that was named, by its last part too, and names what there is instead", async () => {
+  it("returns the member requested by path or base name, and lists the members if it is missing", async () => {
     const archive = buildTar([
       { name: "images/a.qcow2", content: other },
       { name: "images/b.qcow2", content: disk },
@@ -135,7 +133,7 @@ describe("openMemberStream", () => {
     assert.ok((await read(archive)).equals(sparse));
   });
 
-  it("does not mind what lies behind the archive's end, and reads it", async () => {
+  it("reads and ignores data after the end of the archive", async () => {
     const archive = Buffer.concat([buildTar([image]), Buffer.alloc(20 * 512), Buffer.from("junk")]);
     let served = 0;
     const stream = streamOf(archive);
@@ -148,10 +146,10 @@ describe("openMemberStream", () => {
       close: () => undefined,
     };
     assert.ok((await readAll(await openMemberStream(tar, counted, undefined))).equals(disk));
-    assert.equal(served, archive.length, "a decoder before it has yet to see its trailer");
+    assert.equal(served, archive.length, "an outer decoder must reach its trailer");
   });
 
-  it("says where an archive is cut short", async () => {
+  it("reports where an archive is truncated", async () => {
     const archive = buildTar([image, notes]);
     await assertRefused(
       archive.subarray(0, 512 + 1000),
@@ -168,7 +166,7 @@ describe("openMemberStream", () => {
     await assertRefused(buildTar([{ name: "folder/", type: "5" }]), "FORMAT_INVALID", /no regular file/);
   });
 
-  it("closes what it reads from", async () => {
+  it("closes the underlying stream on close", async () => {
     let closes = 0;
     const inner = streamOf(buildTar([image]));
     const stream = await openMemberStream(
@@ -181,7 +179,7 @@ describe("openMemberStream", () => {
   });
 });
 
-describe("openMemberStream, of an OVA", () => {
+describe("openMemberStream on an OVA", () => {
   const vmdk = buildStreamOptimized(baseDisk(256 * 512));
   const options: OvaOptions = { disks: [{ name: "disk1.vmdk", content: vmdk }], manifest: "sha256" };
   for (const order of [
@@ -189,7 +187,7 @@ describe("openMemberStream, of an OVA", () => {
     ["ovf", "disks", "mf"],
     ["disks", "ovf", "mf"],
   ] as const) {
-    it(`checks the manifest, in the order ${order.join(", ")}`, async () => {
+    it(`verifies the disk against the manifest (order: ${order.join(", ")})`, async () => {
       for (const manifest of ["sha1", "sha256"] as const) {
         assert.ok((await read(buildOva({ ...options, order, manifest }))).equals(vmdk));
         const entries = ovaEntries({ ...options, order, manifest }).map((entry) => {
@@ -200,13 +198,13 @@ describe("openMemberStream, of an OVA", () => {
     });
   }
 
-  it("refuses a digest that nobody could know of in time", async () => {
+  it("rejects a SHA-512 manifest that follows the disk", async () => {
     const late = buildOva({ ...options, order: ["ovf", "disks", "mf"], manifest: "sha512" });
     await assertRefused(late, "FORMAT_UNSUPPORTED", /sha512.*Download/);
     assert.ok((await read(buildOva({ ...options, manifest: "sha512" }))).equals(vmdk));
   });
 
-  it("checks the descriptor's own digest", async () => {
+  it("verifies the descriptor against the manifest", async () => {
     const entries = ovaEntries({ ...options, manifest: "sha256" });
     const forged = manifestOf([{ name: "vm.ovf", content: Buffer.from("else") }], "sha256");
     const changed = entries.map((entry) =>
@@ -215,7 +213,7 @@ describe("openMemberStream, of an OVA", () => {
     await assertRefused(buildTar(changed), "FORMAT_CORRUPT", /vm\.ovf/);
   });
 
-  it("says that the disk had gone by, where the descriptor comes last and names another", async () => {
+  it("fails if a trailing descriptor names a disk that the stream has skipped", async () => {
     const entries: TarEntry[] = [
       { name: "other.vmdk", content: vmdk },
       { name: "disk1.vmdk", content: vmdk },
@@ -228,7 +226,7 @@ describe("openMemberStream, of an OVA", () => {
     );
   });
 
-  it("says so too where the descriptor comes between a wrong file and the disk", async () => {
+  it("fails if the descriptor comes between a wrongly selected file and the disk", async () => {
     const entries: TarEntry[] = [
       { name: "other.vmdk", content: vmdk },
       ...ovaEntries({ disks: [{ name: "disk1.vmdk", content: Buffer.from(vmdk).fill(2, 9000) }] }),

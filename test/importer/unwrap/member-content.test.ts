@@ -5,7 +5,7 @@ import { StreamWindow } from "../../../importer/io/stream-window.ts";
 import { MemberContent } from "../../../importer/unwrap/member-content.ts";
 import { readAll } from "../../support/fakes/http-client.ts";
 
-/** Eight bytes at a time, so that extents and reads do not meet. */
+/** Reads of 8 bytes, so that they do not align with the extents. */
 function windowOf(bytes: Uint8Array): StreamWindow {
   let at = 0;
   return new StreamWindow({
@@ -22,7 +22,7 @@ function windowOf(bytes: Uint8Array): StreamWindow {
 const OUTER = Buffer.from("0123456789abcdefghij");
 
 describe("MemberContent", () => {
-  it("puts the extents together, with zeros for what they leave out", async () => {
+  it("concatenates the extents and fills holes with zeros", async () => {
     const extents = [
       { offset: 2, length: 3, hostOffset: 1 },
       { offset: 5, length: 9, hostOffset: 6 },
@@ -34,7 +34,7 @@ describe("MemberContent", () => {
     assert.equal(await content.read(new Uint8Array(1)), 0);
   });
 
-  it("fails where the archive ends first", async () => {
+  it("fails with FORMAT_CORRUPT if the archive ends inside the member", async () => {
     const member = { name: "disk", size: 30, extents: [{ offset: 0, length: 30, hostOffset: 0 }] };
     const content = new MemberContent(member, windowOf(OUTER));
     await assert.rejects(readAll({ read: (into) => content.read(into), close: () => undefined }), (error) => {

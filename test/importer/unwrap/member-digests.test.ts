@@ -9,14 +9,14 @@ const ABC = {
 } as const;
 
 describe("MemberDigests", () => {
-  it("computes all that were asked for as the content passes", () => {
+  it("computes each requested digest incrementally", () => {
     const digests = new MemberDigests(["sha1", "sha256"]);
     for (const piece of ["a", "", "bc"]) digests.update(Buffer.from(piece));
     assert.deepEqual([...digests.finish()], Object.entries(ABC));
     assert.equal(new MemberDigests([]).finish().size, 0);
   });
 
-  it("agrees with the digest of bytes that are all there", () => {
+  it("hashBytes returns the reference digests", () => {
     for (const [algorithm, hex] of Object.entries(ABC)) {
       assert.equal(hashBytes(algorithm as keyof typeof ABC, Buffer.from("abc")), hex);
     }

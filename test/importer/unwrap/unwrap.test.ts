@@ -1,6 +1,4 @@
-/**
- * Wrappers in any order and depth, of a file and of a stream: what is under them, and how it can be read.
- */
+/** Nested codecs and archives, read from a file and from a stream. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { describe, it } from "node:test";
@@ -39,7 +37,7 @@ interface Content {
   readonly wrappers: readonly string[];
   readonly format: string;
   readonly digest: string;
-  /** Whether it can be read at random. */
+  /** Whether it supports random access. */
   readonly isFile: boolean;
 }
 
@@ -52,8 +50,8 @@ async function contentOf({ wrappers, format, file, stream, head }: Unwrapped): P
   return { wrappers, format: format.name, digest, isFile: file !== undefined };
 }
 
-/** As a file and as a stream. */
-async function both(bytes: Uint8Array, options: Partial<UnwrapOptions> = {}): Promise<[Content, Content]> {
+/** Unwraps `bytes` as a file and as a stream. */
+async function unwrapBothWays(bytes: Uint8Array, options: Partial<UnwrapOptions> = {}): Promise<[Content, Content]> {
   const asFile = await withStored(
     bytes,
     async (file) => await contentOf(await unwrapFile(file, { ...plain, ...options })),
@@ -72,11 +70,11 @@ async function both(bytes: Uint8Array, options: Partial<UnwrapOptions> = {}): Pr
 async function assertRefused(
   bytes: Uint8Array,
   code: string,
-  sentence: RegExp,
+  pattern: RegExp,
   options: Partial<UnwrapOptions> = {},
 ): Promise<void> {
   const isRefused = (error: unknown): boolean =>
-    error instanceof FormatError && error.code === code && sentence.test(error.message);
+    error instanceof FormatError && error.code === code && pattern.test(error.message);
   await assert.rejects(
     withStored(bytes, (file) => unwrapFile(file, { ...plain, ...options })),
     isRefused,
@@ -97,8 +95,8 @@ describe("unwrap", () => {
     [["zstd", "tar", "gzip", "zstd"], zstd(tar(gzip(zstd(qcow2))))],
   ];
   for (const [wrappers, bytes] of rows) {
-    it(`takes off ${wrappers.join(", ") || "nothing"}`, async () => {
-      const [file, stream] = await both(bytes);
+    it(`finds a qcow2 image wrapped in ${wrappers.join(", ") || "nothing"}`, async () => {
+      const [file, stream] = await unwrapBothWays(bytes);
       const expected = { wrappers, format: "qcow2", digest };
       // Archives keep random access, codecs end it.
       assert.deepEqual(file, { ...expected, isFile: wrappers.every((wrapper) => wrapper === "tar") });
@@ -106,50 +104,53 @@ describe("unwrap", () => {
     });
   }
 
-  it("goes eight deep and no deeper", async () => {
+  it("unwraps 8 nested layers and rejects 9", async () => {
     let bytes: Uint8Array = qcow2;
     for (let i = 0; i < MAX_WRAPPERS; i++) bytes = i % 2 === 0 ? gzip(bytes) : tar(bytes);
-    const [file, stream] = await both(bytes);
+    const [file, stream] = await unwrapBothWays(bytes);
     assert.deepEqual([file.wrappers.length, file.digest, stream.digest], [MAX_WRAPPERS, digest, digest]);
     await assertRefused(gzip(bytes), "FORMAT_OUT_OF_BOUNDS", /more than 8 nested layers/);
   });
 
-  it("leaves an archive alone where archives are disks like any other", async () => {
-    for (const content of await both(tar(qcow2), { archives: false })) {
+  it("treats a tar as a raw disk if archives are disabled", async () => {
+    for (const content of await unwrapBothWays(tar(qcow2), { archives: false })) {
       assert.deepEqual([content.wrappers, content.format], [[], "raw"]);
     }
-    for (const content of await both(gzip(tar(qcow2)), { archives: false })) {
+    for (const content of await unwrapBothWays(gzip(tar(qcow2)), { archives: false })) {
       assert.deepEqual([content.wrappers, content.format], [["gzip"], "raw"]);
     }
   });
 
-  it("knows a fixed VHD by its end, which a stream shows too late", async () => {
+  it("detects a fixed VHD by its footer in a file, but not in a stream", async () => {
     const data = baseDisk(65_536);
-    const [file, stream] = await both(Buffer.concat([data, buildFooter({ type: 2, currentSize: data.length })]));
+    const [file, stream] = await unwrapBothWays(
+      Buffer.concat([data, buildFooter({ type: 2, currentSize: data.length })]),
+    );
     assert.deepEqual([file.format, stream.format], ["vpc", "raw"]);
   });
 
-  it("takes what is shorter than any header for raw", async () => {
+  it("treats input shorter than any header as raw", async () => {
     for (const bytes of [Buffer.alloc(0), Buffer.from("QF"), Buffer.alloc(511, 1)]) {
-      for (const content of await both(bytes)) assert.deepEqual([content.wrappers, content.format], [[], "raw"]);
+      for (const content of await unwrapBothWays(bytes))
+        assert.deepEqual([content.wrappers, content.format], [[], "raw"]);
     }
-    for (const content of await both(gzip(Buffer.alloc(0))))
+    for (const content of await unwrapBothWays(gzip(Buffer.alloc(0))))
       assert.deepEqual([content.wrappers, content.format], [["gzip"], "raw"]);
   });
 
-  it("opens as the format that was named, if the image is that", async () => {
-    for (const content of await both(gzip(qcow2), { format: "qcow2" })) assert.equal(content.format, "qcow2");
-    for (const content of await both(qcow2, { format: "raw" }))
+  it("uses the requested format, and rejects an image of another format", async () => {
+    for (const content of await unwrapBothWays(gzip(qcow2), { format: "qcow2" })) assert.equal(content.format, "qcow2");
+    for (const content of await unwrapBothWays(qcow2, { format: "raw" }))
       assert.deepEqual([content.format, content.digest], ["raw", digest]);
     await assertRefused(gzip(qcow2), "FORMAT_UNRECOGNISED", /not vmdk: it looks like qcow2/, { format: "vmdk" });
   });
 
-  it("hands on the name of a member, and refuses one that is not there", async () => {
+  it("opens the requested member, and rejects a missing one", async () => {
     const bytes = buildTar([
       { name: "a", content: Buffer.alloc(512, 1) },
       { name: "b", content: qcow2 },
     ]);
-    for (const content of await both(bytes, { member: "a" })) assert.equal(content.format, "raw");
+    for (const content of await unwrapBothWays(bytes, { member: "a" })) assert.equal(content.format, "raw");
     await assertRefused(bytes, "FORMAT_UNRECOGNISED", /no file "c"/, { member: "c" });
   });
 });

@@ -23,7 +23,7 @@ function attributes(field: Partial<Record<"mode" | "time", string>>, ...before: 
   return readAttributes(entry);
 }
 
-describe("tar attributes", () => {
+describe("tar entry attributes", () => {
   it("mask off the file type that old tars store in the mode", () => {
     assert.equal(attributes({ mode: "0000644\0" }).mode, 0o644);
     assert.equal(attributes({ mode: "0104755\0" }).mode, 0o4755);
@@ -35,7 +35,7 @@ describe("tar attributes", () => {
     assert.throws(() => attributes({ mode: "rw-r--r-" }), FormatError);
   });
 
-  it("have the time of the header, or the finer one of pax", () => {
+  it("take the mtime from the header, or from a pax record if there is one", () => {
     assert.equal(attributes({ time: "14371147650\0" }).modifiedAt, 0o14371147650);
     const pax = (time: string): BuiltEntry => paxEntry([["mtime", time]]);
     assert.equal(attributes({ time: "14371147650\0" }, pax("12.5")).modifiedAt, 12.5);
@@ -43,7 +43,7 @@ describe("tar attributes", () => {
     assert.equal(attributes({}, pax("7.")).modifiedAt, 7);
   });
 
-  it("have no time if the field is invalid", () => {
+  it("omit an invalid mtime", () => {
     for (const time of ["1e9", "Infinity", "9999999999999", "yesterday", "0x10"]) {
       assert.equal(attributes({}, paxEntry([["mtime", time]])).modifiedAt, undefined, time);
     }

@@ -16,7 +16,7 @@ describe("parseDecimal", () => {
     }
   });
 
-  it("rejects everything else", () => {
+  it("rejects non-decimal text and numbers above 2^53 - 1", () => {
     for (const text of ["", "-1", "+1", "1.0", "1e3", " 1", "1 ", "0x1"])
       assert.throws(() => parseDecimalText(text, "it"), /it is not a decimal/);
     for (const text of ["9007199254740992", "9".repeat(500)])

@@ -1,4 +1,4 @@
-/** Archives that GNU tar writes, and GNU tar's reading of the ones that the tests build. */
+/** Reads archives written by GNU tar, and checks the test builders against it. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -14,7 +14,7 @@ import { requireTools } from "../../../support/tools.ts";
 const GIB = 1024 ** 3;
 const skip = requireTools("tar");
 
-describe("tar as GNU tar writes it", { skip }, () => {
+describe("tar reader against GNU tar", { skip }, () => {
   let folder = "";
   before(() => {
     folder = fs.mkdtempSync(path.join(os.tmpdir(), "decant-tar-"));
@@ -40,7 +40,7 @@ describe("tar as GNU tar writes it", { skip }, () => {
     ["pax", ["disk.img", "small", deep, "n".repeat(240), "Größe-磁盘.img"]],
   ];
   for (const [format, names] of formats) {
-    it(`reads --format=${format}, with links, folders and pipes between`, () => {
+    it(`reads the files of a --format=${format} archive, skipping links, directories and FIFOs`, () => {
       const contents = names.map((name, i) => write(name, Buffer.alloc(700 * i + 3, `${format}${i}`)));
       fs.rmSync(path.join(folder, "link"), { force: true });
       fs.symlinkSync("x".repeat(format === "v7" || format === "ustar" ? 90 : 300), path.join(folder, "link"));
@@ -75,7 +75,7 @@ describe("tar as GNU tar writes it", { skip }, () => {
     ["pax 1.0", ["--format=pax", "--sparse-version=1.0"]],
   ];
   for (const [title, args] of sparse) {
-    it(`reads --sparse in ${title}, of many ranges and of 9 GiB`, () => {
+    it(`reads ${title} sparse members, including one with many ranges and one of 9 GiB`, () => {
       const content = Buffer.alloc(60 * 65_536 + 12_345);
       for (let i = 0; i < 60; i++) content.fill(i + 1, i * 65_536 + (i % 3) * 4096, i * 65_536 + (i % 3) * 4096 + 4096);
       writeSparse("holes", content.length, (fd) => {
@@ -115,7 +115,7 @@ describe("tar as GNU tar writes it", { skip }, () => {
     fs.closeSync(fd);
   }
 
-  it("reads the sparse archives of the builder as tar does, odd ranges in the middle too", () => {
+  it("reads sparse members with unaligned ranges as GNU tar does", () => {
     const content = Buffer.alloc(70_000);
     const odd: Range[] = [
       [0, 612],
@@ -124,7 +124,7 @@ describe("tar as GNU tar writes it", { skip }, () => {
     ];
     const many: Range[] = Array.from({ length: 50 }, (_, i): Range => [i * 1024, 512]);
     for (const stored of [odd, many]) {
-      const ranges: Range[] = [...stored, [content.length, 0]]; // the mark of the end, as tar writes it
+      const ranges: Range[] = [...stored, [content.length, 0]]; // end marker, as GNU tar writes it
       content.fill(0);
       for (const [offset, length] of ranges) content.fill((offset % 250) + 1, offset, offset + length);
       const file = Buffer.concat([oldGnuSparse("disk", content, ranges), buildTar([{ name: "after" }])]);
@@ -136,7 +136,7 @@ describe("tar as GNU tar writes it", { skip }, () => {
     }
   });
 
-  it("agrees with tar on where the member after one of 20 GiB is", () => {
+  it("finds the member after a 20 GiB one at the same offset as GNU tar", () => {
     const size = 20 * GIB + 1;
     for (const header of [
       tarHeader({ name: "disk", magic: "gnu", size }),
@@ -187,7 +187,7 @@ describe("tar as GNU tar writes it", { skip }, () => {
     assert.ok(content.equals(read[0]?.[1] ?? new Uint8Array(0)));
   });
 
-  it("reads global pax headers, and rejects the second volume of several", () => {
+  it("reads global pax headers, and rejects the volumes of a multi-volume archive", () => {
     write("disk.img", Buffer.alloc(30_000, "d"));
     const file = pack("--format=pax", "--pax-option=globexthdr.name=g,path=renamed.img", "disk.img");
     const listed = execFileSync("tar", ["-tf", "-"], { input: file, encoding: "utf8" });
@@ -204,7 +204,7 @@ describe("tar as GNU tar writes it", { skip }, () => {
     assert.throws(() => walkArchive(tar, second), /continued from another volume/);
   });
 
-  it("reads what 7-Zip writes", { skip: requireTools("7zz") }, () => {
+  it("reads archives written by 7-Zip", { skip: requireTools("7zz") }, () => {
     const contents = ["disk.img", "Größe.img"].map((name) => write(name, Buffer.alloc(3000, name)));
     const file = path.join(folder, "seven.tar");
     execFileSync("7zz", ["a", "-ttar", file, "disk.img", "Größe.img"], { cwd: folder });
@@ -214,7 +214,7 @@ describe("tar as GNU tar writes it", { skip }, () => {
     assert.ok(contents[1]?.equals(read.get("Größe.img") ?? new Uint8Array(0)));
   });
 
-  it("writes headers that tar and 7-Zip read", { skip: requireTools("7zz") }, () => {
+  it("uses test archives that GNU tar and 7-Zip can read", { skip: requireTools("7zz") }, () => {
     const names = ["a", "vm/disk.img"];
     const file = path.join(folder, "built.tar");
     fs.writeFileSync(file, buildTar(names.map((name) => ({ name, content: Buffer.from(name) }))));

@@ -52,7 +52,7 @@ describe("readNumber", () => {
     assert.equal(read(octal(8 ** 11 - 1, 12)), 8 ** 11 - 1);
   });
 
-  it("rejects everything else", () => {
+  it("rejects non-octal text, negative numbers and numbers above 2^53 - 1", () => {
     for (const text of ["-1", "8", "1 1", "1x", "0x10"]) {
       assert.throws(() => read(Buffer.from(text.padEnd(12, "\0"))), /it is not an octal number/, text);
     }
@@ -61,8 +61,8 @@ describe("readNumber", () => {
   });
 });
 
-describe("text and zeros", () => {
-  it("end where they should", () => {
+describe("textToNul and isZero", () => {
+  it("decode text up to the first NUL, and detect all-zero buffers", () => {
     assert.equal(textToNul(Buffer.from("a\u00e4\0b")), "a\u00e4");
     assert.equal(textToNul(Buffer.from("ab")), "ab");
     assert.equal(textToNul(Uint8Array.of(0x61, 0xff)), "a\udcff");
@@ -82,7 +82,7 @@ describe("startsAsTar", () => {
     }
   });
 
-  it("does not match disks", () => {
+  it("does not match a boot sector or a block of one repeated byte", () => {
     const boot = new Uint8Array(65_536).map((_, i) => (i * 17) & 0xff);
     boot.set([0x55, 0xaa], 510);
     assert.equal(startsAsTar(boot), false);

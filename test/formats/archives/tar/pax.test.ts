@@ -10,7 +10,7 @@ function parse(...records: (readonly [string, string])[]): PaxRecords {
 }
 
 describe("parsePax", () => {
-  it("keeps the keys that matter, the last of each", () => {
+  it("keeps the last value of each supported key and drops the others", () => {
     const { values, sparse } = parse(
       ["atime", "1.5"],
       ["path", "a"],
@@ -28,7 +28,7 @@ describe("parsePax", () => {
     assert.equal(sparse, undefined);
   });
 
-  it("counts bytes, not characters, and ends at zeros", () => {
+  it("measures records in bytes and stops at NUL padding", () => {
     const text = paxRecord("path", "\u78c1\u76d8");
     assert.equal(text.slice(0, 3), "15 ");
     assert.deepEqual([...parsePax(Buffer.from(`${text}\0\0\0`), 0).values], [["path", "\u78c1\u76d8"]]);

@@ -21,7 +21,7 @@ function drive<T>(file: Uint8Array, reading: Reading<T>): { readonly result: T; 
 describe("readCopy", () => {
   const file = new Uint8Array(3_000_000).map((_, i) => (i * 7) % 253);
 
-  it("reads in bounded steps and copies borrowed buffers", () => {
+  it("reads at most 1 MiB at a time and copies the caller's buffers", () => {
     const { result, needs } = drive(file, readCopy(100, 2_500_000, "a header"));
     assert.ok(Buffer.from(result).equals(file.subarray(100, 2_500_100)));
     assert.deepEqual(
@@ -42,7 +42,7 @@ describe("readCopy", () => {
 });
 
 describe("readUpTo", () => {
-  it("returns fewer bytes at the end, and treats a missing answer as a bug", () => {
+  it("returns fewer bytes at EOF, and throws a plain Error if the driver supplies no buffer", () => {
     assert.equal(drive(new Uint8Array(700), readUpTo(512, 512)).result.length, 188);
     const reading = readUpTo(0, 512);
     reading.next();

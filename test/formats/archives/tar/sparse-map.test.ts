@@ -9,7 +9,7 @@ function mapOf(...entries: [number, number][]): SparseMap {
 }
 
 describe("SparseMap", () => {
-  it("places each range at a block, and merges only true neighbours", () => {
+  it("aligns each stored range to a block, and merges only contiguous ranges", () => {
     assert.deepEqual(mapOf([0, 512], [512, 100], [612, 512]).extents(2000, 1024, 1536), [
       { offset: 0, length: 612, hostOffset: 1024 },
       { offset: 612, length: 512, hostOffset: 2048 },

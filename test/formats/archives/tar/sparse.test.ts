@@ -16,7 +16,7 @@ function sparse(size: number, ranges: readonly Range[]): Uint8Array {
   return bytes;
 }
 
-/** Every second block stored, `count` of them, and the mark at the end that GNU tar writes. */
+/** `count` stored blocks with a hole after each, then GNU tar's end marker. */
 function everySecond(count: number): readonly Range[] {
   return [...Array.from({ length: count }, (_, i): Range => [i * 1024, 512]), [count * 1024 + 100, 0]];
 }
@@ -102,7 +102,7 @@ describe("sparse members", () => {
         });
       }
 
-      it("merges ranges that are neighbours, and reads a last one of odd length", () => {
+      it("merges adjacent ranges and reads an unaligned last range", () => {
         const ranges: Range[] = [
           [0, 512],
           [512, 1024],
@@ -152,7 +152,7 @@ describe("sparse members", () => {
           assertRefused(odd, "FORMAT_CORRUPT", /describes 612 stored bytes, but the header says 200/);
       });
 
-      it("gives the same member or one error for every prefix", () => {
+      it("returns the whole member or FORMAT_CORRUPT for a truncated archive", () => {
         const ranges = everySecond(30);
         const content = sparse(30 * 1024 + 100, ranges);
         const file = build(content, ranges);
@@ -170,7 +170,7 @@ describe("sparse members", () => {
   }
 
   for (const title of ["pax 0.1", "pax 1.0"]) {
-    it(`reads a map of 100,000 entries in few needs and rejects one of 300,000, in ${title}`, () => {
+    it(`parses a ${title} map of 100,000 entries in few reads, and rejects one of 300,000`, () => {
       const many = Array.from({ length: 100_000 }, (_, i): Range => [i * 1024, 0]);
       const { members, needs } = walkArchive(tar, layouts[title]?.(new Uint8Array(2 ** 27), many) ?? END);
       assert.deepEqual(
@@ -199,7 +199,7 @@ describe("sparse members", () => {
     assertRefused(Buffer.concat([header, endless]), "FORMAT_OUT_OF_BOUNDS", /more than 262144 entries/);
   });
 
-  it("rejects a wrong entry count", () => {
+  it("rejects a wrong entry count, a malformed map and an unknown version", () => {
     const build = (key: string, value: string): Uint8Array =>
       paxSparse(
         [

@@ -82,12 +82,12 @@ describe("tar", () => {
     assert.deepEqual(shown, ["a", "b", "c", "d", ".e", "../f"]);
   });
 
-  it("joins the prefix of ustar, and not that of another layout", () => {
+  it("prepends the prefix field for ustar headers only", () => {
     assert.deepEqual(names([{ name: "disk", prefix: "vm/one" }]), ["vm/one/disk"]);
     assert.deepEqual(names([{ name: "disk", prefix: "vm/one", magic: "gnu" }]), ["disk"]);
   });
 
-  it("prefers the pax name to the GNU long name, and that to the header's", () => {
+  it("prefers the pax path to the GNU long name, and the long name to the header's", () => {
     assert.deepEqual(names([longName("long"), { name: "short" }, { name: "next" }]), ["long", "next"]);
     assert.deepEqual(names([longName("long"), paxEntry([["path", "päx"]]), { name: "short" }]), ["päx"]);
     assert.deepEqual(names([{ name: "k", type: "K", content: disk }, { name: "short" }]), ["short"]);
@@ -113,15 +113,15 @@ describe("tar", () => {
     for (const signedChecksum of [false, true]) assert.deepEqual(names([{ name: "dïsk", signedChecksum }]), ["dïsk"]);
   });
 
-  describe("V10: a member above 8 GiB", () => {
+  describe("a member larger than 8 GiB", () => {
     const size = 8 * GIB + 70_001;
     const after = buildTar([{ name: "after", content: disk }]);
     const headers: [string, Uint8Array][] = [
       ["base-256", tarHeader({ name: "disk", magic: "gnu", size })],
-      ["pax size", buildTar([paxEntry([["size", String(size)]]), { name: "disk", size: 0 }], false)],
+      ["pax", buildTar([paxEntry([["size", String(size)]]), { name: "disk", size: 0 }], false)],
     ];
     for (const [title, header] of headers) {
-      it(`has its size as ${title}`, () => {
+      it(`is read with a ${title} size field`, () => {
         const next = header.length + Math.ceil(size / 512) * 512;
         const last = { offset: header.length + size - 4, bytes: Uint8Array.of(1, 2, 3, 4) };
         const pieces = [{ offset: 0, bytes: header }, last, { offset: next, bytes: after }];
@@ -135,29 +135,29 @@ describe("tar", () => {
     }
   });
 
-  describe("the end", () => {
+  describe("end of archive", () => {
     const one = buildTar([{ name: "a", content: disk }], false);
     const ends: [string, Uint8Array][] = [
       ["two blocks of zeros", new Uint8Array(1024)],
       ["a record of zeros", new Uint8Array(10_240)],
       ["one block of zeros", new Uint8Array(512)],
-      ["no mark", new Uint8Array(0)],
-      ["anything behind the mark", Buffer.concat([new Uint8Array(1024), Buffer.alloc(700, "x")])],
+      ["no end marker", new Uint8Array(0)],
+      ["garbage after the end marker", Buffer.concat([new Uint8Array(1024), Buffer.alloc(700, "x")])],
     ];
     for (const [title, end] of ends) {
-      it(`is ${title}`, () => assert.deepEqual(readMembers(tar, Buffer.concat([one, end])), [["a", disk]]));
+      it(`accepts ${title}`, () => assert.deepEqual(readMembers(tar, Buffer.concat([one, end])), [["a", disk]]));
     }
 
-    it("is not a single block of zeros before another member", () => {
+    it("rejects a lone zero block before another member", () => {
       assertRefused(Buffer.concat([one, new Uint8Array(512), one]), "FORMAT_CORRUPT", /lone zero block at offset 2048/);
     });
 
-    it("may be missing with the last member's padding", () => {
+    it("accepts an archive that ends before the last member's padding", () => {
       assert.deepEqual(readMembers(tar, one.subarray(0, 512 + disk.length)), [["a", disk]]);
     });
   });
 
-  it("gives the same members or one error for every prefix", () => {
+  it("returns complete members or FORMAT_CORRUPT when truncated at any offset", () => {
     const file = buildTar([
       longName("x".repeat(600)),
       { name: "a", content: disk },
@@ -178,7 +178,7 @@ describe("tar", () => {
     assert.deepEqual([...seen], [0, 1, 2]);
   });
 
-  it("gives members or one error for 300 mutations", () => {
+  it("throws nothing but FormatError for 300 mutated archives", () => {
     const ranges: Range[] = [
       [0, 512],
       [1024, 512],
@@ -231,15 +231,15 @@ describe("tar", () => {
     assert.equal(entries, 262_143);
   });
 
-  it("names unsupported features", () => {
+  it("rejects multi-volume and star sparse members as unsupported", () => {
     assertRefused(buildTar([{ name: "a", type: "M", magic: "gnu" }]), "FORMAT_UNSUPPORTED", /another volume/);
     assertRefused(buildTar([{ name: "a", type: "S" }]), "FORMAT_UNSUPPORTED", /star/);
   });
 
   it("rejects corrupt and hostile archives", () => {
-    const spoilt = buildTar([{ name: "a", content: disk }]);
-    spoilt[0] = 0x62;
-    assertRefused(spoilt, "FORMAT_CORRUPT", /header at offset 0 has an invalid checksum/);
+    const damaged = buildTar([{ name: "a", content: disk }]);
+    damaged[0] = 0x62;
+    assertRefused(damaged, "FORMAT_CORRUPT", /header at offset 0 has an invalid checksum/);
     const withSize = (bytes: number[]): Uint8Array =>
       buildTar([{ name: "a", magic: "gnu", patch: (block) => block.set(bytes, 124) }]);
     assertRefused(withSize([0x39, 0x39]), "FORMAT_CORRUPT", /size in the tar header at 0 is not an octal number/);

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 import { decodeText, encodeText } from "../../../../formats/archives/tar/text.ts";
 
-describe("names of tar", () => {
+describe("tar member names", () => {
   it("are decoded as UTF-8 if valid", () => {
     for (const text of ["", "disk.img", "größe", "磁盘", "💿", "\ufffd", "\ufeffbom", "a\0b"]) {
       assert.equal(decodeText(Buffer.from(text)), text);

@@ -1,6 +1,4 @@
-/**
- * An archive through the phases: unpacked, compared with its checksum, and what is told when it cannot be.
- */
+/** contentType: archive through the processor's phases: extraction, checksum and error messages. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { execFileSync } from "node:child_process";
@@ -29,13 +27,13 @@ const archive = buildTar([
   { name: "zeros", content: Buffer.alloc(MIB) },
 ]);
 
-interface Ended {
+interface Result {
   readonly report: Report | undefined;
-  /** As the termination message has it. */
+  /** The text of the termination message. */
   readonly failure: string | undefined;
 }
 
-async function run(bytes: Uint8Array, folder: string, options: Partial<RunOptions> = {}): Promise<Ended> {
+async function run(bytes: Uint8Array, folder: string, options: Partial<RunOptions> = {}): Promise<Result> {
   return await withFolder(async (place) => {
     const file = path.join(place, "source");
     fs.writeFileSync(file, bytes);
@@ -65,7 +63,7 @@ function checksumOf(bytes: Uint8Array): RunOptions["checksum"] {
 
 const WRONG = parseChecksum(`md5:${"0".repeat(32)}`);
 
-describe("an archive in the phases", { skip: requireTools("gzip", "xz", "zstd", "tar") }, () => {
+describe("DataProcessor with contentType: archive", { skip: requireTools("gzip", "xz", "zstd", "tar") }, () => {
   const wrappers: Readonly<Record<string, (plain: Uint8Array) => Uint8Array>> = {
     plain: (plain) => plain,
     gzip: compressWith("gzip"),
@@ -74,7 +72,7 @@ describe("an archive in the phases", { skip: requireTools("gzip", "xz", "zstd", 
     "xz in gzip": (plain) => compressWith("gzip")(compressWith("xz")(plain)),
   };
   for (const [wrapper, wrap] of Object.entries(wrappers)) {
-    it(`is unpacked: ${wrapper}`, async () => {
+    it(`extracts a tar archive (${wrapper})`, async () => {
       await withFolder(async (folder) => {
         const bytes = wrap(archive);
         const { report, failure } = await run(bytes, folder, { checksum: checksumOf(bytes) });
@@ -97,7 +95,7 @@ describe("an archive in the phases", { skip: requireTools("gzip", "xz", "zstd", 
     });
   }
 
-  it("is read to its end before its checksum is compared: padding of records, and more behind it", async () => {
+  it("includes record padding and trailing data in the checksum", async () => {
     await withFolder(async (folder) => {
       fs.writeFileSync(path.join(folder, "f"), content);
       const padded = execFileSync("tar", ["-b", "2048", "-C", folder, "-c", "f"], { maxBuffer: 16 * MIB });
@@ -112,7 +110,7 @@ describe("an archive in the phases", { skip: requireTools("gzip", "xz", "zstd", 
     });
   });
 
-  it("leaves an empty folder after a wrong checksum, whoever put there what was in it", async () => {
+  it("empties the directory, including earlier files, after a checksum mismatch", async () => {
     await withFolder(async (folder) => {
       fs.mkdirSync(path.join(folder, "there", "before"), { recursive: true });
       const { failure } = await run(archive, folder, { checksum: WRONG });
@@ -126,7 +124,7 @@ describe("an archive in the phases", { skip: requireTools("gzip", "xz", "zstd", 
     });
   });
 
-  it("is told in the contract's words where it is none", async () => {
+  it("reports an invalid archive with CDI's 'unable to untar' message", async () => {
     const untar =
       /^Unable to process data: Unable to transfer source data to target directory: unable to untar files from endpoint: /;
     await withFolder(async (folder) => {
@@ -142,7 +140,7 @@ describe("an archive in the phases", { skip: requireTools("gzip", "xz", "zstd", 
     });
   });
 
-  it("keeps the words that a claim that is too small is known by", { skip: requireRoot() }, async () => {
+  it("reports a full volume as 'no space left on device'", { skip: requireRoot() }, async () => {
     await withTmpfs(2 * MIB, async (folder) => {
       const large = buildTar([{ name: "large", content: Buffer.alloc(8 * MIB, 1) }]);
       const { failure } = await run(large, folder);
