@@ -11,7 +11,7 @@ import { sampleBytes, samples } from "../support/builders/sample-images.ts";
 import { runCommand } from "../support/process/command-io.ts";
 import { withFolder } from "../support/system/loop-device.ts";
 
-async function compared(
+async function runCompare(
   a: Uint8Array,
   b: Uint8Array,
   ...options: string[]
@@ -30,13 +30,13 @@ describe("decant compare", () => {
   for (const { name } of samples()
     .filter(({ contentSha256 }) => contentSha256?.startsWith("0f611f20"))
     .filter((_, i) => i % 3 === 0)) {
-    it(`finds the disk of ${name} the same as the raw one`, async () => {
-      const result = await compared(sampleBytes(name), disk);
+    it(`finds ${name} equal to the raw disk`, async () => {
+      const result = await runCompare(sampleBytes(name), disk);
       assert.deepEqual([result.status, result.stdout], [0, "disks are the same\n"]);
     });
   }
 
-  it("says where disks differ first", async () => {
+  it("exits 1 and prints the offset of the first difference", async () => {
     for (const at of [0, 511, 1_048_576, disk.length - 1]) {
       const other = Buffer.from(disk);
       other[at] = (other[at] ?? 0) ^ 0x80;
@@ -45,7 +45,7 @@ describe("decant compare", () => {
         [other, disk],
         [zlib.gzipSync(other), sampleBytes("qcow2/zlib.qcow2")],
       ] as const) {
-        const { status, stdout } = await compared(a, b);
+        const { status, stdout } = await runCompare(a, b);
         assert.deepEqual([status, stdout], [1, `disks differ at offset ${at}\n`]);
       }
     }
@@ -53,42 +53,42 @@ describe("decant compare", () => {
 
   it("ignores only the second disk's excess with --ignore-excess", async () => {
     const device = Buffer.concat([disk, Buffer.alloc(4096, 7)]);
-    assert.match((await compared(disk, device)).stderr, /--ignore-excess/);
-    const { status, stdout } = await compared(disk, device, "--ignore-excess");
+    assert.match((await runCompare(disk, device)).stderr, /--ignore-excess/);
+    const { status, stdout } = await runCompare(disk, device, "--ignore-excess");
     assert.deepEqual(
       [status, stdout],
       [0, `disks are the same in the first ${disk.length} bytes; the rest was ignored\n`],
     );
-    assert.equal((await compared(device, disk, "--ignore-excess")).status, 1);
+    assert.equal((await runCompare(device, disk, "--ignore-excess")).status, 1);
     device[disk.length - 1] = ~disk.readUInt8(disk.length - 1);
-    assert.equal((await compared(disk, device, "--ignore-excess")).status, 1);
-    assert.equal((await compared(disk, disk, "--ignore-excess", "--strict")).status, 2);
+    assert.equal((await runCompare(disk, device, "--ignore-excess")).status, 1);
+    assert.equal((await runCompare(disk, disk, "--ignore-excess", "--strict")).status, 2);
   });
 
-  it("takes zeros at the end for nothing, unless sizes matter", async () => {
+  it("ignores trailing zeros of the longer disk, except with --strict", async () => {
     const longer = Buffer.concat([disk, Buffer.alloc(1_000_448)]);
     for (const [a, b] of [
       [disk, longer],
       [longer, disk],
     ] as const) {
-      const loose = await compared(a, b);
+      const loose = await runCompare(a, b);
       assert.deepEqual(
         [loose.status, loose.stdout],
         [0, `disks are the same; the longer one (${longer.length} bytes) ends in zeros\n`],
       );
-      const strict = await compared(a, b, "--strict");
+      const strict = await runCompare(a, b, "--strict");
       assert.deepEqual([strict.status, strict.stdout], [1, `sizes differ: ${a.length} and ${b.length} bytes\n`]);
     }
     longer[longer.length - 1] = 1;
-    assert.equal((await compared(disk, longer)).stdout, `disks differ at offset ${longer.length - 1}\n`);
+    assert.equal((await runCompare(disk, longer)).stdout, `disks differ at offset ${longer.length - 1}\n`);
   });
 
-  it("cannot tell of images that are missing, damaged or refused", async () => {
+  it("exits 2 when an image is missing, truncated or encrypted", async () => {
     for (const bad of [
       sampleBytes("qcow2/encrypted.qcow2"),
       sampleBytes("qcow2/zlib.qcow2").subarray(0, 200_000 >> 2),
     ]) {
-      const { status, stdout, stderr } = await compared(disk, bad);
+      const { status, stdout, stderr } = await runCompare(disk, bad);
       assert.deepEqual([status, stdout], [2, ""]);
       assert.match(stderr, /^decant: .*\[FORMAT_/);
     }
@@ -100,7 +100,7 @@ describe("decant compare", () => {
 describe("firstDifference", () => {
   const piece = fc.record({ length: fc.integer({ min: 1, max: 5 }), fill: fc.constantFrom(undefined, 0, 0, 1) });
 
-  it("is where the bytes differ first, however they are cut", async () => {
+  it("returns the first differing offset for any chunk boundaries", async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(piece, { maxLength: 8 }), fc.array(piece, { maxLength: 8 }), async (a, b) => {
         const [left, right] = [a, b].map((list) =>
@@ -108,15 +108,15 @@ describe("firstDifference", () => {
         ) as [number[], number[]];
         const length = Math.max(left.length, right.length);
         const at = Array.from({ length }, (_, i) => i).find((i) => (left[i] ?? 0) !== (right[i] ?? 0));
-        assert.equal(await firstDifference(lent(a), lent(b)), at);
+        assert.equal(await firstDifference(reusingBuffer(a), reusingBuffer(b)), at);
       }),
       { seed: 4, numRuns: 500 },
     );
   });
 });
 
-/** Pieces whose memory is used again for the next. */
-async function* lent(
+/** Yields pieces that share one buffer, which is overwritten after each. */
+async function* reusingBuffer(
   list: readonly { readonly length: number; readonly fill: number | undefined }[],
 ): AsyncGenerator<DiskPiece> {
   const memory = new Uint8Array(16);

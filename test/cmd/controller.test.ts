@@ -1,5 +1,5 @@
 /**
- * decant controller as a process's command: which image workers are started from, and how it ends.
+ * How decant controller chooses the worker image, and its start-up errors.
  */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -20,8 +20,8 @@ const IN_POD = { POD_NAMESPACE: "decant", POD_NAME: "decant-controller-1" };
 describe("decant controller", () => {
   for (const [what, options, env, image] of [
     ["of its own pod", [], IN_POD, OWN],
-    ["that the environment names", [], { ...IN_POD, DECANT_WORKER_IMAGE: "decant:3" }, "decant:3"],
-    ["that the command line names", ["--worker-image", "decant:4"], {}, "decant:4"],
+    ["in DECANT_WORKER_IMAGE", [], { ...IN_POD, DECANT_WORKER_IMAGE: "decant:3" }, "decant:3"],
+    ["given with --worker-image", ["--worker-image", "decant:4"], {}, "decant:4"],
   ] as const) {
     it(`starts workers from the image ${what}`, async () => {
       await withFakeCluster(async ({ server }) => {
@@ -50,11 +50,15 @@ describe("decant controller", () => {
   }
 
   for (const [what, pods, message] of [
-    ["its pod is not to be found", [], /cannot read pod decant\/decant-controller-1 for the image of workers/],
-    ["its pod has no such container", [ownPod([{ name: "mesh", image: "mesh:1" }])], /has no container controller/],
-    ["its pod is strange", [ownPod("none")], /has no container controller/],
+    ["its own pod does not exist", [], /cannot read pod decant\/decant-controller-1 for the image of workers/],
+    [
+      "its own pod has no controller container",
+      [ownPod([{ name: "mesh", image: "mesh:1" }])],
+      /has no container controller/,
+    ],
+    ["its own pod has a malformed container list", [ownPod("none")], /has no container controller/],
   ] as const) {
-    it(`ends with a sentence if ${what}`, async () => {
+    it(`exits 1 with a message if ${what}`, async () => {
       await withFakeCluster(async ({ server }) => {
         for (const pod of pods) server.create(pod);
         const { status, stderr } = await runAgainst(server, [], IN_POD, new AbortController().signal);
@@ -64,13 +68,13 @@ describe("decant controller", () => {
     });
   }
 
-  it("takes no pull policy that there is not", async () => {
+  it("exits 2 for an unknown --image-pull-policy", async () => {
     const { status, stderr } = await runCommand(controller, ["--image-pull-policy", "Sometimes"], { env: IN_POD });
     assert.equal(status, 2);
     assert.match(stderr, /--image-pull-policy must be one of IfNotPresent, Always, Never, got "Sometimes"/);
   });
 
-  it("asks for an image where there is no pod", async () => {
+  it("exits 2 and asks for --worker-image when it runs outside a pod", async () => {
     const { status, stderr } = await runCommand(controller, ["--kubeconfig", "/nowhere"]);
     assert.equal(status, 2);
     assert.match(stderr, /no worker image is configured: pass --worker-image/);

@@ -20,7 +20,7 @@ const SAMPLES = [
   "qcow2/backing-file.qcow2",
 ];
 
-/** Runs in a folder with the sample as `image`, and says what is there afterwards. */
+/** Converts the sample in a temporary folder, and returns the files that are left there. */
 async function inFolder(
   sample: string,
   args: (image: string, folder: string) => readonly string[],
@@ -43,7 +43,7 @@ async function inFolder(
 }
 
 describe("decant convert --json", () => {
-  it("prints one object, whatever the end", async () => {
+  it("prints one JSON object on success and on failure", async () => {
     const lines: string[] = [];
     for (const sample of SAMPLES) {
       const args = (image: string, folder: string): string[] => [
@@ -57,7 +57,7 @@ describe("decant convert --json", () => {
       const printed = JSON.parse(stdout) as Partial<ConvertJson>;
       if (printed.seconds !== undefined) {
         assert.ok(printed.seconds > 0 && (printed.maxRssBytes ?? 0) > 2 ** 20);
-        // Not the same twice.
+        // These vary between runs.
         const stages = Object.fromEntries(Object.keys(printed.stages ?? {}).map((name) => [name, "MS"]));
         Object.assign(printed, { seconds: "SECONDS", stages, maxRssBytes: "BYTES" });
       }
@@ -70,7 +70,7 @@ describe("decant convert --json", () => {
     );
   });
 
-  it("gives the digest that the manifest of the samples has", async () => {
+  it("reports the digest that the sample manifest records", async () => {
     for (const { name, contentSha256 } of samples()
       .filter(({ refused, wrappers }) => refused === undefined && wrappers.length < 2)
       .slice(0, 12)) {
@@ -92,7 +92,7 @@ describe("decant convert", () => {
     (...options: string[]) =>
     (image: string, folder: string): string[] => [...options, image, path.join(folder, "disk.raw")];
 
-  it("talks to a person on its standard error, and prints only a digest", async () => {
+  it("prints the summary on stderr, and only the --digest line on stdout", async () => {
     const quiet = await inFolder("qcow2/plain.qcow2", toDisk());
     assert.deepEqual([quiet.status, quiet.stdout, quiet.files], [0, "", ["disk.raw", "image"]]);
     assert.match(quiet.stderr, /^FOLDER\/disk\.raw: 4\.00 MiB disk from FOLDER\/image \(qcow2\) in /);
@@ -101,7 +101,7 @@ describe("decant convert", () => {
     assert.equal(stdout, `${createHash("sha256").update(disk).digest("hex")}  FOLDER/disk.raw\n`);
   });
 
-  it("replaces a file only where it was told to, and then only by a whole disk", async () => {
+  it("replaces an existing target only with --force, and keeps it when the conversion fails", async () => {
     const old = (folder: string): void => fs.writeFileSync(path.join(folder, "disk.raw"), "old");
     const kept = await inFolder("qcow2/plain.qcow2", toDisk(), old);
     assert.deepEqual([kept.status, kept.disk?.toString()], [2, "old"]);
@@ -112,7 +112,7 @@ describe("decant convert", () => {
     assert.deepEqual([refused.status, refused.disk?.toString(), refused.files], [3, "old", ["disk.raw", "image"]]);
   });
 
-  it("never pours an image into itself", async () => {
+  it("refuses a target that is the source or a symlink to it", async () => {
     const itself = await inFolder("qcow2/plain.qcow2", (image) => ["--force", image, image]);
     assert.deepEqual([itself.status, itself.files], [2, ["image"]]);
     assert.match(itself.stderr, /is the same as the source/);
@@ -120,7 +120,7 @@ describe("decant convert", () => {
     assert.equal((await inFolder("qcow2/plain.qcow2", toDisk("--force"), link)).status, 2);
   });
 
-  it("ends with the status of what went wrong", async () => {
+  it("exits with the status of each error class and leaves no target", async () => {
     const wrong = `sha1:${"0".repeat(40)}`;
     const rows: readonly [number, RegExp, (image: string, folder: string) => string[]][] = [
       [2, /USAGE/, (image, folder) => ["--size", "1Mi", image, path.join(folder, "disk.raw")]],
@@ -136,13 +136,13 @@ describe("decant convert", () => {
     }
   });
 
-  it("decodes and throws away with null:", async () => {
+  it("writes no file when the target is null:", async () => {
     const { status, files, stderr } = await inFolder("qcow2/zstd.qcow2", (image) => [image, "null:"]);
     assert.deepEqual([status, files], [0, ["image"]]);
     assert.match(stderr, /^null: 4\.00 MiB disk/);
   });
 
-  it("uses the portable decoders where the environment says so", async () => {
+  it("writes the same disk with DECANT_DECODERS=portable", async () => {
     for (const sample of ["qcow2/zlib.qcow2", "xz/patterned.raw.xz", "zstd/patterned.raw.zst"]) {
       const auto = await convertImage(sampleBytes(sample));
       const portable = await convertImage(sampleBytes(sample), { env: { DECANT_DECODERS: "portable" } });

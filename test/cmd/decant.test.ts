@@ -1,5 +1,5 @@
 /**
- * The program as a process: how it finds a command, and how it ends.
+ * The decant program as a process: command dispatch and exit.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -11,7 +11,7 @@ import { sampleBytes } from "../support/builders/sample-images.ts";
 import { ROOT, runDecant } from "../support/process/run-decant.ts";
 
 describe("decant", () => {
-  it("shows its version, the package's", async () => {
+  it("prints the package's version for --version and -V", async () => {
     const { version } = JSON.parse(readFileSync(path.join(ROOT, "package.json"), "utf8")) as { version: string };
     for (const flag of ["--version", "-V"]) {
       const { status, stdout, stderr } = await runDecant([flag]);
@@ -19,7 +19,7 @@ describe("decant", () => {
     }
   });
 
-  it("shows what commands there are, every file with a run", async () => {
+  it("lists every command for --help, and on stderr with exit 2 without arguments", async () => {
     const { status, stdout, stderr } = await runDecant(["--help"]);
     assert.deepEqual([status, stderr], [0, ""]);
     const files = globSync("cmd/*.ts", { cwd: ROOT }).filter((file) => {
@@ -31,13 +31,13 @@ describe("decant", () => {
     assert.deepEqual([none.status, none.stdout, none.stderr], [2, "", stdout]);
   });
 
-  it("shows the help of a command in both ways", async () => {
+  it("prints the same text for help convert and convert --help", async () => {
     const [topic, option] = await Promise.all([runDecant(["help", "convert"]), runDecant(["convert", "--help"])]);
     assert.deepEqual(topic, option);
     assert.equal(option.status, 0);
   });
 
-  it("knows no other command, whatever its name", async () => {
+  it("exits 2 for an unknown command", async () => {
     for (const name of ["frobnicate", "constructor", "--json"]) {
       const { status, stdout, stderr } = await runDecant([name]);
       assert.deepEqual([status, stdout], [2, ""]);
@@ -45,7 +45,7 @@ describe("decant", () => {
     }
   });
 
-  it("reads an image from its standard input and ends, though that stays open", async () => {
+  it("exits after inspecting stdin even if the pipe stays open", async () => {
     const child = spawn(process.execPath, ["cmd/decant.ts", "inspect", "-"], {
       cwd: ROOT,
       stdio: ["pipe", "pipe", "inherit"],
@@ -61,12 +61,12 @@ describe("decant", () => {
     assert.match(text, /format +qcow2/);
   });
 
-  it("does not mind that nobody reads what it says", async () => {
+  it("exits 0 silently when stdout is closed early", async () => {
     const child = spawn(process.execPath, ["cmd/decant.ts", "help"], { cwd: ROOT, stdio: ["ignore", "pipe", "pipe"] });
     child.stdout.destroy();
-    let talk = "";
-    child.stderr.on("data", (chunk: Buffer) => (talk += chunk.toString()));
+    let stderr = "";
+    child.stderr.on("data", (chunk: Buffer) => (stderr += chunk.toString()));
     const [status] = (await once(child, "close")) as [number];
-    assert.deepEqual([status, talk], [0, ""]);
+    assert.deepEqual([status, stderr], [0, ""]);
   });
 });

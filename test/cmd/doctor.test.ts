@@ -9,7 +9,7 @@ import { withFolder, withLoopDevice } from "../support/system/loop-device.ts";
 import { requireLoopDevices } from "../support/tools.ts";
 
 describe("decant doctor", () => {
-  it("names every decoder with what is in use", async () => {
+  it("lists each decoder with the library or fallback in use", async () => {
     const { status, stdout } = await runCommand(doctor, []);
     assert.equal(status, 0);
     assert.match(stdout, new RegExp(`Node\\.js +${process.versions.node}`));
@@ -22,13 +22,13 @@ describe("decant doctor", () => {
     }
   });
 
-  it("names the portable ones where the environment asks for them", async () => {
+  it("lists the portable decoders when DECANT_DECODERS=portable", async () => {
     const { stdout } = await runCommand(doctor, [], { env: { DECANT_DECODERS: "portable" } });
     assert.equal(stdout.split("DECANT_DECODERS=portable").length - 1, listDecoders().length);
     assert.ok(!stdout.includes("apt-get"));
   });
 
-  it("names the proxies of the environment without their passwords, and the certificates", async () => {
+  it("lists the proxy variables without passwords, and the CA certificate source", async () => {
     const env = {
       http_proxy: "http://me:hunter2@proxy.example:3128/hunter3",
       HTTPS_PROXY: "https://me:hunter2@proxy.example",
@@ -45,7 +45,7 @@ describe("decant doctor", () => {
     assert.doesNotMatch(stdout + odd.stdout, /hunter/);
   });
 
-  it("tries what a folder can do, and leaves nothing there", async () => {
+  it("probes a directory for free space, sparse files and O_DIRECT, and leaves no file", async () => {
     await withFolder(async (folder) => {
       for (const place of [folder, path.join(folder, "disk.raw")]) {
         if (place !== folder) fs.writeFileSync(place, "");
@@ -59,7 +59,7 @@ describe("decant doctor", () => {
     });
   });
 
-  it("asks a device for its geometry, and reads nothing else", { skip: requireLoopDevices() }, async () => {
+  it("reports the size and sector size of a block device", { skip: requireLoopDevices() }, async () => {
     for (const sectorSize of [512, 4096] as const) {
       await withLoopDevice({ size: 8 * 1024 * 1024, sectorSize }, async (device) => {
         const { status, stdout } = await runCommand(doctor, [device]);
@@ -70,7 +70,7 @@ describe("decant doctor", () => {
     }
   });
 
-  it("says that a place is not there", async () => {
+  it("exits 2 for a path that does not exist", async () => {
     const { status, stdout, stderr } = await runCommand(doctor, ["/no/such/place"]);
     assert.deepEqual([status, stdout], [2, ""]);
     assert.match(stderr, /\/no\/such\/place does not exist/);

@@ -28,7 +28,7 @@ async function inspectAll(...options: readonly string[]): Promise<string> {
 }
 
 describe("decant inspect", () => {
-  it("describes every sample, refused or not", async () => {
+  it("matches the golden text for every sample image, including refused ones", async () => {
     const text = await inspectAll();
     assert.equal(
       text,
@@ -36,7 +36,7 @@ describe("decant inspect", () => {
     );
   });
 
-  it("says the same as JSON", async () => {
+  it("matches the golden JSON for every sample image", async () => {
     const text = await inspectAll("--json");
     assert.equal(
       text,
@@ -50,27 +50,26 @@ describe("decant inspect", () => {
         const file = path.join(folder, "image");
         fs.writeFileSync(file, sampleBytes(sample.name));
         const { stdout } = await runCommand(inspect, ["--json", file]);
-        const said = JSON.parse(stdout) as Inspection;
-        if (said.refused !== null) continue;
-        assert.deepEqual(said.wrappers, sample.wrappers, sample.name);
-        assert.equal(said.format, sample.format, sample.name);
-        if (said.virtualSize !== null) assert.equal(said.virtualSize, sample.virtualSize, sample.name);
+        const printed = JSON.parse(stdout) as Inspection;
+        if (printed.refused !== null) continue;
+        assert.deepEqual(printed.wrappers, sample.wrappers, sample.name);
+        assert.equal(printed.format, sample.format, sample.name);
+        if (printed.virtualSize !== null) assert.equal(printed.virtualSize, sample.virtualSize, sample.name);
       }
     });
   });
 
-  it("reads no more than the headers of a stream", async () => {
+  it("needs only the headers of an image on stdin", async () => {
     const image = sampleBytes("qcow2/plain.qcow2");
-    // A stream that ends behind the headers is as good.
     const { status, stdout } = await runDecant(["inspect", "--json", "-"], { input: image.subarray(0, 70_000) });
-    const said = JSON.parse(stdout) as Inspection;
+    const printed = JSON.parse(stdout) as Inspection;
     assert.deepEqual(
-      [status, said.source, said.format, said.virtualSize, said.storedSize],
+      [status, printed.source, printed.format, printed.virtualSize, printed.storedSize],
       [0, "standard input", "qcow2", 4_195_840, null],
     );
   });
 
-  it("fails where there is nothing to look at", async () => {
+  it("exits 5 for a file that does not exist", async () => {
     const missing = await runCommand(inspect, ["no such image"]);
     assert.deepEqual([missing.status, missing.stdout], [5, ""]);
     assert.match(missing.stderr, /no such image does not exist/);

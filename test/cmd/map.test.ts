@@ -23,13 +23,13 @@ describe("decant map --json", { skip: requireTools("qemu-img") }, () => {
   for (const { name, format } of samples().filter(
     ({ wrappers, refused }) => wrappers.length === 0 && refused === undefined,
   )) {
-    it(`prints what qemu-img prints of ${name}`, async () => {
+    it(`matches qemu-img map for ${name}`, async () => {
       await onSample(name, async (file) => {
         const { status, stdout } = await runCommand(map, ["--json", file]);
         assert.equal(status, 0);
         const theirs = execFileSync("qemu-img", ["map", "-f", format, "--output=json", file], { encoding: "utf8" });
         let rows = JSON.parse(stdout) as MapRow[];
-        // qemu-img knows no offsets in a VHDX.
+        // qemu-img reports no host offsets for VHDX.
         if (format === "vhdx") rows = rows.map(({ offset: _offset, ...row }) => row);
         assert.deepEqual(split(rows, theirs), split(JSON.parse(theirs) as MapRow[], stdout));
       });
@@ -37,7 +37,7 @@ describe("decant map --json", { skip: requireTools("qemu-img") }, () => {
   }
 });
 
-/** `rows` cut at the borders of the other map too: qemu-img merges less in places. */
+/** Splits `rows` at the other map's boundaries too, because qemu-img merges fewer extents. */
 function split(rows: readonly MapRow[], other: string): MapRow[] {
   const borders = (JSON.parse(other) as MapRow[]).map(({ start }) => start);
   return rows.flatMap((row) => {
@@ -55,7 +55,7 @@ function split(rows: readonly MapRow[], other: string): MapRow[] {
 }
 
 describe("decant map", () => {
-  it("prints a table of the data", async () => {
+  it("prints a table of the allocated extents", async () => {
     const texts = await Promise.all(
       ["qcow2/zlib.qcow2", "qcow2/plain.qcow2", "vmdk/stream-optimized.vmdk"].map(async (name) => {
         const { status, stdout } = await onSample(name, (file) => runCommand(map, [file]));
@@ -70,7 +70,7 @@ describe("decant map", () => {
     );
   });
 
-  it("looks through wrappers", async () => {
+  it("maps the disk inside a gzip file", async () => {
     const plain = await onSample("raw/patterned.raw", (file) => runCommand(map, ["--json", file]));
     const wrapped = await onSample("gzip/patterned.raw.gz", (file) => runCommand(map, ["--json", file]));
     assert.equal(wrapped.status, 0);
@@ -78,7 +78,7 @@ describe("decant map", () => {
     assert.equal(size(wrapped.stdout), size(plain.stdout));
   });
 
-  it("draws into a file", async () => {
+  it("writes an SVG file with --svg", async () => {
     await onSample("qcow2/zlib.qcow2", async (file) => {
       const picture = `${file}.svg`;
       const { status, stdout } = await runCommand(map, ["--svg", picture, file]);
@@ -87,7 +87,7 @@ describe("decant map", () => {
     });
   });
 
-  it("refuses what convert refuses", async () => {
+  it("exits 3 for an image with a backing file", async () => {
     const { status, stderr } = await onSample("qcow2/backing-file.qcow2", (file) => runCommand(map, [file]));
     assert.equal(status, 3);
     assert.match(stderr, /FORMAT_UNSUPPORTED/);

@@ -1,5 +1,5 @@
 /**
- * The size detection as a process: exit statuses and the termination message, with qemu-img beside it.
+ * cdi-image-size-detection as a process: exit status and termination message, compared with qemu-img.
  */
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -7,7 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { sampleBytes } from "../support/builders/sample-images.ts";
-import { ROOT } from "../support/process/run-decant.ts";
+import { entryOf, ROOT } from "../support/process/run-decant.ts";
 import { withLoopDevice } from "../support/system/loop-device.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
@@ -23,7 +23,7 @@ async function detect(...args: readonly string[]): Promise<Detected> {
 }
 
 function detectInto(terminationLog: string, args: readonly string[]): Detected {
-  const { status, stderr } = spawnSync(process.execPath, [path.join(ROOT, "cmd", "size-detection.ts"), ...args], {
+  const { status, stderr } = spawnSync(process.execPath, [path.join(ROOT, entryOf("size-detection")), ...args], {
     encoding: "utf8",
     env: {
       ...process.env,
@@ -52,7 +52,7 @@ function qemuSize(file: string, ...args: readonly string[]): string {
 }
 
 describe("size detection", () => {
-  it("says the size of an image as qemu-img does", { skip: requireTools("qemu-img") }, async () => {
+  it("reports the same virtual size as qemu-img info", { skip: requireTools("qemu-img") }, async () => {
     const chosen = ["qcow2/zlib.qcow2", "vhdx/dynamic.vhdx", "vdi/dynamic.vdi", "raw/patterned.raw"];
     for (const name of chosen) {
       await withFile(sampleBytes(name), async (file) => {
@@ -65,22 +65,26 @@ describe("size detection", () => {
     }
   });
 
-  it("rounds up to a sector, and unwraps nothing, as qemu-img does", { skip: requireTools("qemu-img") }, async () => {
-    for (const bytes of [Buffer.alloc(1000, 1), Buffer.from("1f8b0800".padEnd(2048, "0"), "hex")]) {
-      await withFile(bytes, async (file) => {
-        const { status, message } = await detect("-image-path", file, "-scheme", "file://");
-        assert.deepEqual([status, message], [0, qemuSize(file, "-f", "raw")]);
-      });
-    }
-  });
+  it(
+    "rounds a raw file up to a sector and does not decompress gzip, like qemu-img",
+    { skip: requireTools("qemu-img") },
+    async () => {
+      for (const bytes of [Buffer.alloc(1000, 1), Buffer.from("1f8b0800".padEnd(2048, "0"), "hex")]) {
+        await withFile(bytes, async (file) => {
+          const { status, message } = await detect("-image-path", file, "-scheme", "file://");
+          assert.deepEqual([status, message], [0, qemuSize(file, "-f", "raw")]);
+        });
+      }
+    },
+  );
 
-  it("says the size of a device", { skip: requireLoopDevices() }, async () => {
+  it("reports the size of a block device", { skip: requireLoopDevices() }, async () => {
     await withLoopDevice({ size: 5 * 1024 * 1024 }, async (device) => {
       assert.deepEqual((await detect("-image-path", device)).message, String(5 * 1024 * 1024));
     });
   });
 
-  it("ends with 1 for wrong arguments", async () => {
+  it("exits 1 for invalid arguments", async () => {
     for (const args of [
       [],
       ["-image-path"],
@@ -95,18 +99,18 @@ describe("size detection", () => {
     }
   });
 
-  it("ends with 2 for a file that is no image, a folder, or an image that is refused", async () => {
+  it("exits 2 for a corrupt image or a directory", async () => {
     await withFile(Buffer.from("QFI\xfb\0\0\0\x03".padEnd(600, "\xff"), "latin1"), async (file) => {
       assert.equal((await detect("-image-path", file)).status, 2);
       assert.equal((await detect("-image-path", path.dirname(file))).status, 2);
     });
   });
 
-  it("ends with 3 for a path that is not there", async () => {
+  it("exits 3 for a path that does not exist", async () => {
     assert.equal((await detect("-image-path", "/nowhere/disk.img")).status, 3);
   });
 
-  it("ends with 4 where the message cannot be written", async () => {
+  it("exits 4 when the termination message cannot be written", async () => {
     await withFile(Buffer.alloc(512), (file) => {
       assert.equal(detectInto(path.dirname(file), ["-image-path", file]).status, 4);
     });

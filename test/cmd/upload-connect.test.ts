@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import { ProxyClient } from "../../cmd/upload/proxy-client.ts";
 
 describe("the connection to the upload proxy", () => {
-  it("is given up when the TLS handshake gets no answer", async (t) => {
+  it("times out after 15 s when the TLS handshake gets no answer", async (t) => {
     t.mock.timers.enable({ apis: ["setTimeout"] });
     const server = net.createServer((socket) => socket.on("error", () => undefined).resume());
     await once(server.listen(0, "127.0.0.1"), "listening");

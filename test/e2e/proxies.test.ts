@@ -1,6 +1,5 @@
 /**
- * The whole way through a proxy: squid, of http and of https, with and without a password. The client cannot resolve the
- * name of the server, squid can.
+ * decant convert through squid, with HTTP and HTTPS origins. Only squid can resolve the servers' name.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -25,23 +24,23 @@ const BYTES = sampleBytes("raw/patterned.raw");
 const CHECKSUM = `sha256:${createHash("sha256").update(BYTES).digest("hex")}`;
 const AUTH = { user: "me", password: "pass:hunter2" };
 
-interface Stage {
+interface ProxySetup {
   readonly squid: Squid;
-  /** Of http, and of https with a certificate for NAME and 0.0.0.0. */
+  /** An HTTP server, and an HTTPS server with a certificate for NAME and 0.0.0.0. */
   readonly servers: readonly MisbehavingServer[];
-  /** Converts from the server, by the name that only squid knows, or by another. */
-  readonly pour: (
+  /** Converts from the server, addressed as `host`. */
+  readonly convertFrom: (
     server: MisbehavingServer,
     env: Readonly<Record<string, string>>,
     host?: string,
   ) => Promise<CommandResult>;
-  /** What squid was asked for, besides the connection that looks whether it is there. */
-  readonly asked: () => string[];
+  /** Squid's access log, without the readiness probe. */
+  readonly accessLog: () => string[];
 }
 
-async function withStage(
+async function withProxySetup(
   settings: (authority: Authority) => Omit<SquidSettings, "hosts">,
-  use: (stage: Stage) => Promise<void>,
+  use: (stage: ProxySetup) => Promise<void>,
 ): Promise<void> {
   await withTemporaryFolder(async (folder) => {
     const authority = makeAuthority(folder);
@@ -53,8 +52,8 @@ async function withStage(
           await use({
             squid,
             servers: [plain, secure],
-            asked: () => squid.log().filter((line) => !line.includes("transaction-end-before-headers")),
-            pour: ({ origin }, env, host = NAME) => {
+            accessLog: () => squid.log().filter((line) => !line.includes("transaction-end-before-headers")),
+            convertFrom: ({ origin }, env, host = NAME) => {
               const url = `${origin.replace("127.0.0.1", host)}/disk?sig=hunter3`;
               const options = ["--checksum", CHECKSUM, "--threads", "1", "--cacert", file];
               return runCommand(convert, [...options, url, "null:"], { env });
@@ -67,11 +66,11 @@ async function withStage(
 }
 
 /** In the variables of both kinds of URL. */
-function both(proxy: string): Record<string, string> {
+function proxyEnv(proxy: string): Record<string, string> {
   return { http_proxy: proxy, HTTPS_PROXY: proxy };
 }
 
-function assertPoured({ status, stderr }: CommandResult): void {
+function assertConverted({ status, stderr }: CommandResult): void {
   assert.equal(status, 0, stderr);
 }
 
@@ -81,68 +80,71 @@ function assertRefused({ status, stdout, stderr }: CommandResult, words: RegExp)
   assert.doesNotMatch(stdout + stderr, /hunter/);
 }
 
-describe("through squid", { skip: requireTools("squid", "openssl"), concurrency: true }, () => {
-  it("forwards http and tunnels https, under our name, and trusts the server by the given authority alone", async () => {
-    await withStage(
+describe("decant convert through squid", { skip: requireTools("squid", "openssl"), concurrency: true }, () => {
+  it("forwards HTTP and tunnels HTTPS, with decant's User-Agent", async () => {
+    await withProxySetup(
       () => ({}),
-      async ({ squid, servers, pour, asked }) => {
+      async ({ squid, servers, convertFrom, accessLog }) => {
         for (const server of servers) {
-          assertPoured(await pour(server, both(squid.host)));
+          assertConverted(await convertFrom(server, proxyEnv(squid.host)));
           assert.equal(server.requests[0]?.headers["user-agent"], "decant");
         }
         const [plain, secure] = servers.map(({ origin }) => origin.replace("127.0.0.1", NAME));
         const lines = [`GET ${plain}/disk? 200 - decant`, `CONNECT ${secure?.slice("https://".length)} 200 - decant`];
-        await until(() => lines.every((line) => asked().includes(line)));
+        await until(() => lines.every((line) => accessLog().includes(line)));
       },
     );
   });
 
-  it("leaves it out for what no_proxy names", async () => {
-    await withStage(
+  it("bypasses the proxy for hosts that match no_proxy", async () => {
+    await withProxySetup(
       () => ({}),
-      async ({ squid, servers, pour, asked }) => {
+      async ({ squid, servers, convertFrom, accessLog }) => {
         for (const server of servers) {
           for (const list of ["*", "example.com, 0.0.0.0", `0.0.0.0:${new URL(server.origin).port}`]) {
-            assertPoured(await pour(server, { ...both(squid.host), no_proxy: list }, "0.0.0.0"));
+            assertConverted(await convertFrom(server, { ...proxyEnv(squid.host), no_proxy: list }, "0.0.0.0"));
           }
         }
-        assert.deepEqual(asked(), []);
+        assert.deepEqual(accessLog(), []);
       },
     );
   });
 
-  it("tells user and password, and says who asks for them", async () => {
-    await withStage(
+  it("authenticates with the credentials in the proxy URL, and reports a 407 with a remedy", async () => {
+    await withProxySetup(
       () => ({ auth: AUTH }),
-      async ({ squid, servers, pour, asked }) => {
+      async ({ squid, servers, convertFrom, accessLog }) => {
         const words =
           /returned 407 Proxy Authentication Required\. Add the user name and password to the proxy URL\. \[SOURCE_DENIED\]\n$/;
         for (const server of servers) {
-          assertRefused(await pour(server, both(`http://${squid.host}`)), words);
-          assertRefused(await pour(server, both(`http://me:hunter9@${squid.host}`)), words);
+          assertRefused(await convertFrom(server, proxyEnv(`http://${squid.host}`)), words);
+          assertRefused(await convertFrom(server, proxyEnv(`http://me:hunter9@${squid.host}`)), words);
           assert.equal(server.requests.length, 0);
-          assertPoured(await pour(server, both(`http://me:pass%3Ahunter2@${squid.host}`)));
+          assertConverted(await convertFrom(server, proxyEnv(`http://me:pass%3Ahunter2@${squid.host}`)));
           assert.equal(server.requests[0]?.headers["proxy-authorization"], undefined);
         }
-        await until(() => asked().filter((line) => line.endsWith(" 200 me decant")).length === servers.length);
+        await until(() => accessLog().filter((line) => line.endsWith(" 200 me decant")).length === servers.length);
       },
     );
   });
 
-  it("speaks TLS with the proxy itself, and verifies it", async () => {
-    await withStage(
+  it("connects to an HTTPS proxy, and verifies its certificate", async () => {
+    await withProxySetup(
       (authority) => ({ tls: authority.issue("IP:127.0.0.1"), auth: AUTH }),
-      async ({ squid, servers, pour }) => {
+      async ({ squid, servers, convertFrom }) => {
         for (const server of servers) {
-          assertPoured(await pour(server, both(`https://me:pass%3Ahunter2@${squid.host}`)));
+          assertConverted(await convertFrom(server, proxyEnv(`https://me:pass%3Ahunter2@${squid.host}`)));
         }
       },
     );
-    await withStage(
+    await withProxySetup(
       (authority) => ({ tls: authority.issue("DNS:proxy.example") }),
-      async ({ squid, servers, pour }) => {
+      async ({ squid, servers, convertFrom }) => {
         for (const server of servers) {
-          assertRefused(await pour(server, both(`https://${squid.host}`)), /DNS:proxy\.example.*\[SOURCE_TLS\]\n$/s);
+          assertRefused(
+            await convertFrom(server, proxyEnv(`https://${squid.host}`)),
+            /DNS:proxy\.example.*\[SOURCE_TLS\]\n$/s,
+          );
           assert.equal(server.connections(), 0);
         }
       },

@@ -9,22 +9,22 @@ const DISK = partitionedDisk(8 << 20);
 const make = workshop(DISK);
 const follow = { follow: true };
 
-const over = (name: string, backing: string, format: string, more = "") =>
+const overlay = (name: string, backing: string, format: string, more = "") =>
   `qemu-img create -f qcow2 -b ${backing} -F ${format} ${name} ${more}`;
 const edit = (name: string) =>
   `qemu-io -c 'write -P 7 1100k 70k' -c 'write -z 4M 68k' -c 'write -c -P 9 6M 64k' ${name}`;
 const descriptor = (...lines: string[]) =>
   ["# Disk DescriptorFile", "version=1", "CID=1", "parentCID=ffffffff", 'createType="vmfs"', ...lines, ""].join("\n");
 
-describe("follow", { skip }, () => {
+describe("--follow", { skip }, () => {
   for (const [name, line] of Object.entries({
-    "an overlay of a raw file": `${over("out", "disk.img", "raw")}; ${edit("out")}`,
-    "subclusters over compressed clusters": `image qcow2 base -c; ${over("out", "base", "qcow2", "-o extended_l2=on")}; ${edit("out")}`,
-    "a chain that shrinks and grows": `${over("middle", "disk.img", "raw", "4100k")}; ${over("out", "middle", "qcow2", "12M -o compat=0.10")}; ${edit("out")}`,
-    "a chain through a subdirectory and a link": `mkdir a; ln -s ../disk.img a/link; ${over("a/middle", "link", "raw")}; ${over("out", "$PWD/a/middle", "qcow2")}`,
-    "a raw backing file that starts like a qcow2": `image qcow2 base; ${over("out", "base", "raw")}`,
-    "an overlay of a VHDX": `image vhdx base; ${over("out", "base", "vhdx")}; ${edit("out")}`,
-    "an overlay of a flat VMDK": `image vmdk bä.vmdk -o subformat=monolithicFlat; ${over("out", "bä.vmdk", "vmdk")}`,
+    "an overlay of a raw file": `${overlay("out", "disk.img", "raw")}; ${edit("out")}`,
+    "subclusters over compressed clusters": `image qcow2 base -c; ${overlay("out", "base", "qcow2", "-o extended_l2=on")}; ${edit("out")}`,
+    "a chain that shrinks and grows": `${overlay("middle", "disk.img", "raw", "4100k")}; ${overlay("out", "middle", "qcow2", "12M -o compat=0.10")}; ${edit("out")}`,
+    "a chain through a subdirectory and a link": `mkdir a; ln -s ../disk.img a/link; ${overlay("a/middle", "link", "raw")}; ${overlay("out", "$PWD/a/middle", "qcow2")}`,
+    "a raw backing file that starts like a qcow2": `image qcow2 base; ${overlay("out", "base", "raw")}`,
+    "an overlay of a VHDX": `image vhdx base; ${overlay("out", "base", "vhdx")}; ${edit("out")}`,
+    "an overlay of a flat VMDK": `image vmdk bä.vmdk -o subformat=monolithicFlat; ${overlay("out", "bä.vmdk", "vmdk")}`,
     ...Object.fromEntries(
       ["twoGbMaxExtentSparse", "twoGbMaxExtentFlat"].map((type) => [
         type,
@@ -53,47 +53,55 @@ describe("follow", { skip }, () => {
   });
 
   it("maps data with qemu-img's depths and offsets", async () => {
-    const file = make(`image qcow2 base; ${over("out", "base", "qcow2")}; ${edit("out")}`);
+    const file = make(`image qcow2 base; ${overlay("out", "base", "qcow2")}; ${edit("out")}`);
     const expected = JSON.parse(execFileSync("qemu-img", ["map", "--output=json", file], { encoding: "utf8" }));
     const data = (rows: Awaited<ReturnType<typeof map>>["rows"]) =>
       rows.filter((row) => row.data).map(({ start, length, depth, offset }) => [start, length, depth, offset]);
     assert.deepEqual(data((await map(file, follow)).rows), data(expected));
   });
 
-  const naming = (name: string, format = "raw") => over("image", name, format, "1M -u");
+  const overlayOf = (name: string, format = "raw") => overlay("image", name, format, "1M -u");
   const described = (line: string) => `printf '%s' '${descriptor(line)}' > image`;
   for (const [name, line, message] of [
-    ["a parent directory", naming("../disk.img"), /outside/],
-    ["a missing file outside", naming("../missing"), /outside/],
+    ["a parent directory", overlayOf("../disk.img"), /outside/],
+    ["a missing file outside its directory", overlayOf("../missing"), /outside/],
     [
-      "a sibling with the same prefix",
-      `mkdir ../out2; mv ../disk.img ../out2; ${naming("$PWD/../out2/disk.img")}`,
+      "a sibling directory with the same name prefix",
+      `mkdir ../out2; mv ../disk.img ../out2; ${overlayOf("$PWD/../out2/disk.img")}`,
       /outside/,
     ],
-    ["a link to the outside", `ln -s ../disk.img link; ${naming("link")}`, /outside/],
+    ["a symlink that leaves its directory", `ln -s ../disk.img link; ${overlayOf("link")}`, /outside/],
     ["an extent behind a linked directory", `ln -s .. up; ${described('RW 8 FLAT "up/disk.img" 0')}`, /outside/],
-    ["a FIFO", `mkfifo pipe; ${naming("pipe")}`, /not a regular file/],
-    ["a URL", naming("http://me:hunter2@127.0.0.1/a"), /^the image refers to something that is not a file name$/],
-    ["a missing file", naming("base"), /cannot open "base"/],
-    ["a loop", `${naming("other", "qcow2")}; ${over("other", "image", "qcow2", "1M -u")}`, /loops/],
+    ["a FIFO", `mkfifo pipe; ${overlayOf("pipe")}`, /not a regular file/],
+    ["a URL", overlayOf("http://me:hunter2@127.0.0.1/a"), /^the image refers to something that is not a file name$/],
+    ["a missing file", overlayOf("base"), /cannot open "base"/],
     [
-      "a long chain",
-      `for i in $(seq 33); do ${over("$i", "$((i + 1))", "qcow2", "1M -u")}; done; mv 1 image`,
+      "itself through another overlay",
+      `${overlayOf("other", "qcow2")}; ${overlay("other", "image", "qcow2", "1M -u")}`,
+      /loops/,
+    ],
+    [
+      "a chain of more than 32 files",
+      `for i in $(seq 33); do ${overlay("$i", "$((i + 1))", "qcow2", "1M -u")}; done; mv 1 image`,
       /more than 32/,
     ],
-    ["another format than declared", `mv ../disk.img .; ${naming("disk.img", "qcow2")}`, /not qcow2/],
+    [
+      "a backing file that is not in its declared format",
+      `mv ../disk.img .; ${overlayOf("disk.img", "qcow2")}`,
+      /not qcow2/,
+    ],
     ["a truncated extent", `mv ../disk.img .; ${described('RW 16385 FLAT "disk.img" 0')}`, /holds 8388608 bytes/],
     ["a mistyped extent", described('RW 8 ZERO\nRW 1O FLAT "a" 0'), /invalid line/],
   ] as const) {
-    it(`refuses ${name}`, async () => {
+    it(`refuses an image that refers to ${name}`, async () => {
       const folder = make(`mkdir out; cd out; ${line}`);
       await assert.rejects(convert(`${folder}/image`, `${folder}.raw`, follow), { message });
       assert.equal(fs.existsSync(`${folder}.raw`), false);
     });
   }
 
-  it("never replaces a backing file, and follows nothing from a stream", async () => {
-    const file = make(`${over("out", "disk.img", "raw")}; ${edit("out")}`);
+  it("refuses a backing file as the target, and follows no reference from a stream", async () => {
+    const file = make(`${overlay("out", "disk.img", "raw")}; ${edit("out")}`);
     const backing = file.replace(/out$/, "disk.img");
     await assert.rejects(convert(file, backing, { ...follow, force: true }), { code: "USAGE" });
     assert.ok(fs.readFileSync(backing).equals(DISK));

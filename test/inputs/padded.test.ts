@@ -16,7 +16,7 @@ const packed = (tool: string): Buffer => fs.readFileSync(make(`${tool} < disk.im
 
 describe("zero padding", { skip }, () => {
   for (const tool of ["zstd", "lz4", "xz -F lzma"]) {
-    it(`is accepted behind ${tool}, unless data follows`, async () => {
+    it(`is accepted after a ${tool} stream, unless data follows`, async () => {
       const stream = packed(tool);
       for (const length of [1, 300_000]) {
         const padded = Buffer.concat([stream, Buffer.alloc(length)]);
@@ -26,7 +26,7 @@ describe("zero padding", { skip }, () => {
     });
   }
 
-  it("is refused behind an lz4 frame without a checksum", async () => {
+  it("is refused after an lz4 frame without a checksum", async () => {
     await expectRefusal(Buffer.concat([packed("lz4 --no-frame-crc"), Buffer.alloc(512)]), "FORMAT_CORRUPT", [/lz4/]);
   });
 });
@@ -57,7 +57,7 @@ describe("an OVA with a disk in chunks", () => {
   const manifest = file("vm.mf", manifestOf([a, b, c], "sha256"));
   const wholeManifest = file("vm.mf", manifestOf([file("disk", DISK)], "sha256"));
 
-  it("is joined, with a manifest before or behind the chunks, or none", async () => {
+  it("is joined, with a manifest before or after the chunks, or none", async () => {
     for (const rest of [
       [a, b, c],
       [manifest, a, b, c],
@@ -86,7 +86,7 @@ describe("an OVA with a disk in chunks", () => {
 });
 
 describe("the first volume of a small 7z archive", { skip }, () => {
-  it("is refused as a volume", async () => {
+  it("is refused as the first of several volumes", async () => {
     const volume = fs.readFileSync(make("7zz a -v4k set.7z disk.img; mv set.7z.001 out"));
     await expectRefusal(volume, "FORMAT_CORRUPT", [/first of several volumes/]);
   });

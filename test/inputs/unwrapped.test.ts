@@ -49,12 +49,12 @@ describe("a raw download", () => {
     }
   }
 
-  it("without a length fails only if it is shorter than its partitions", async () => {
+  it("without Content-Length fails only if it is shorter than its partitions", async () => {
     assertDisk(await download(DISK, false), DISK);
     assertRefusal(await download(DISK.subarray(0, 128 << 10), false), "SOURCE_TRUNCATED", [/no length/]);
   });
 
-  it("with a length only warns if it is shorter than its partitions", async () => {
+  it("with Content-Length only warns if it is shorter than its partitions", async () => {
     const { result } = await download(DISK.subarray(0, 128 << 10), true);
     assert.equal(result?.warnings[0]?.code, "RAW_SHORTER_THAN_LAYOUT");
   });

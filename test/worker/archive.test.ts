@@ -1,5 +1,5 @@
 /**
- * The worker unpacks an archive, as the user that an importer pod has.
+ * The worker with contentType: archive.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -38,7 +38,7 @@ async function withPlace<T>(use: (place: WorkerPlace) => Promise<T>): Promise<T>
   return await withTemporaryFolder(async (folder) => await use(workerPlace(folder)));
 }
 
-async function unpackFrom(
+async function importArchive(
   place: WorkerPlace,
   bytes: Buffer,
   env: Readonly<Record<string, string>> = {},
@@ -53,13 +53,13 @@ async function unpackFrom(
   );
 }
 
-describe("an archive", { concurrency: 2 }, () => {
-  it("is unpacked, and syncs its folder", async () => {
+describe("importing an archive", { concurrency: 2 }, () => {
+  it("extracts a tar.gz, verifies its checksum and syncs the directory", async () => {
     await withPlace(async (place) => {
       const gzip = zlib.gzipSync(archive);
       const checksum = `sha256:${createHash("sha256").update(gzip).digest("hex")}`;
       const env = { IMPORTER_CHECKSUM: checksum, PREALLOCATION: "true", IMPORTER_IMAGE_SIZE: "1Gi" };
-      const { status, message, lines } = await unpackFrom(place, gzip, env);
+      const { status, message, lines } = await importArchive(place, gzip, env);
       assert.deepEqual([status, message], [0, COMPLETE]);
       assert.deepEqual(leftIn(place), ["disk.img", "folder"]);
       assert.equal(fs.readFileSync(path.join(place.data, "folder", "file"), "utf8"), "the content\n");
@@ -68,12 +68,12 @@ describe("an archive", { concurrency: 2 }, () => {
     });
   });
 
-  it("goes on after a cut, and replaces what an attempt before has left", async () => {
+  it("resumes after a dropped connection, and overwrites the files of an earlier attempt", async () => {
     await withPlace(async (place) => {
       fs.mkdirSync(path.join(place.data, "folder"));
       fs.writeFileSync(path.join(place.data, "folder", "file"), "half");
       fs.writeFileSync(path.join(place.data, "disk.img"), "old");
-      const { status } = await unpackFrom(
+      const { status } = await importArchive(
         place,
         archive,
         {},
@@ -85,10 +85,10 @@ describe("an archive", { concurrency: 2 }, () => {
     });
   });
 
-  it("with a wrong checksum leaves an empty folder, and ends for good", async () => {
+  it("empties the volume and reports a terminal failure on a checksum mismatch", async () => {
     await withPlace(async (place) => {
       fs.writeFileSync(path.join(place.data, "old"), "old");
-      const { status, message } = await unpackFrom(place, archive, { IMPORTER_CHECKSUM: `md5:${"0".repeat(32)}` });
+      const { status, message } = await importArchive(place, archive, { IMPORTER_CHECKSUM: `md5:${"0".repeat(32)}` });
       assert.equal(status, 0);
       assert.match(
         message ?? "",
@@ -98,9 +98,9 @@ describe("an archive", { concurrency: 2 }, () => {
     });
   });
 
-  it("that is none fails in the contract's words", async () => {
+  it("fails with CDI's untar message when the source is not a tar", async () => {
     await withPlace(async (place) => {
-      const { status, message } = await unpackFrom(place, sampleBytes("qcow2/zlib.qcow2"));
+      const { status, message } = await importArchive(place, sampleBytes("qcow2/zlib.qcow2"));
       assert.equal(status, 1);
       assert.ok(message?.startsWith(`${UNTAR}exit status 2: this does not look like a tar archive`), message);
       assert.ok(message?.endsWith(" [FORMAT_UNRECOGNISED]"), message);
@@ -108,19 +108,19 @@ describe("an archive", { concurrency: 2 }, () => {
     });
   });
 
-  it("on a block volume has no folder to go to", async () => {
+  it("fails when the block volume's path is not a block device", async () => {
     await withTemporaryFolder(async (folder) => {
       const device = path.join(folder, "device");
       fs.writeFileSync(device, "");
-      const { status, log } = await unpackFrom(workerPlace(folder, { device }), archive);
+      const { status, log } = await importArchive(workerPlace(folder, { device }), archive);
       assert.equal(status, 1);
       assert.match(log, /is not a block device/);
     });
   });
 });
 
-describe("an archive, unpacked by the importer's user", { skip: requireRoot() || requireTools("tar") }, () => {
-  it("is the tree that tar makes for that user, in a folder that is root's", async () => {
+describe("importing an archive as the non-root importer user", { skip: requireRoot() || requireTools("tar") }, () => {
+  it("produces the same tree as GNU tar in a root-owned volume, and leaves the volume's own mode", async () => {
     const special = (mode: string) => (block: Uint8Array) => block.set(Buffer.from(mode), 100);
     const bytes = Buffer.from(
       buildTar([
@@ -143,7 +143,7 @@ describe("an archive, unpacked by the importer's user", { skip: requireRoot() ||
       }
       const [ours, theirs] = places as [WorkerPlace, WorkerPlace];
       const { status, log } = await withProjectFor(
-        async (root) => await unpackFrom(ours, bytes, {}, { start: { user: QEMU, root } }),
+        async (root) => await importArchive(ours, bytes, {}, { start: { user: QEMU, root } }),
       );
       assert.equal(status, 0, log);
       execFileSync("tar", ["--preserve-permissions", "--no-same-owner", "-xC", theirs.data], {
@@ -153,7 +153,7 @@ describe("an archive, unpacked by the importer's user", { skip: requireRoot() ||
       });
       assert.deepEqual(treeOf(ours.data).slice(1), treeOf(theirs.data).slice(1));
       assert.equal(fs.statSync(path.join(ours.data, "set-id")).uid, QEMU);
-      // An archive of `.` would change the volume's own folder, which is root's: tar fails at that.
+      // An entry for `./` would change the root-owned mount point. GNU tar fails there; the worker warns.
       const withDot = Buffer.from(
         buildTar([
           { name: "./", type: "5" },
@@ -161,7 +161,7 @@ describe("an archive, unpacked by the importer's user", { skip: requireRoot() ||
         ]),
       );
       const again = await withProjectFor(
-        async (root) => await unpackFrom(ours, withDot, {}, { start: { user: QEMU, root } }),
+        async (root) => await importArchive(ours, withDot, {}, { start: { user: QEMU, root } }),
       );
       assert.equal(again.status, 0, again.log);
       assert.match(again.log, /is owned by another user/);

@@ -1,6 +1,6 @@
 /**
- * Checksums of every source that the worker has: what they are of, what is left where one is wrong, and that it is said where
- * one is right. A wrong one is found when the whole image has passed, and has been written: nothing of it may boot.
+ * IMPORTER_CHECKSUM with every source. A mismatch is found only after the image was written, so nothing bootable may
+ * remain.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -30,23 +30,23 @@ const ALGORITHMS = ["md5", "sha1", "sha256", "sha512"] as const;
 type Algorithm = (typeof ALGORITHMS)[number];
 type Env = Readonly<Record<string, string>>;
 
-/** Long enough for ranges, where a server has them. */
+/** Large enough to be read with range requests. */
 const disk = baseDisk(8 * MIB);
 const gz = zlib.gzipSync(disk);
 
 /** A source of `disk`, in some wrapper or none. */
 interface Row {
   readonly name: string;
-  /** What the checksum is of. */
+  /** The bytes that the checksum covers. */
   readonly stored: Buffer;
   readonly algorithms: readonly Algorithm[];
   readonly serve: (use: (env: Env) => Promise<void>) => Promise<void>;
   readonly skip?: false | string;
-  /** Whose ending is like no other's. */
+  /** Also tested on a block device, because its failure path differs from the other sources'. */
   readonly onDevice?: true;
 }
 
-/** @param check looks at what the server was asked */
+/** @param check asserts on the requests that the server received */
 function web(env: (origin: string) => Env, bytes: Buffer, misdeed: Misdeed = {}, check = assertOneGet): Row["serve"] {
   return async (use) => {
     await withServer({ bytes, etag: '"v1"', misdeed: () => misdeed }, async (server) => {
@@ -56,7 +56,7 @@ function web(env: (origin: string) => Env, bytes: Buffer, misdeed: Misdeed = {},
   };
 }
 
-/** Of each run: one GET for all of it, and perhaps ranges in order. */
+/** The whole file is fetched by one GET without a range. */
 function assertOneGet({ requests }: MisbehavingServer): void {
   assert.ok(requests.every(({ method }) => method === "GET"));
   assert.ok(requests.some(({ headers }) => headers.range === undefined));
@@ -76,7 +76,7 @@ function registry(image: BuiltImage): Row["serve"] {
 
 const ROWS: readonly Row[] = [
   {
-    name: "http, as a stream",
+    name: "HTTP without range support",
     onDevice: true,
     stored: gz,
     algorithms: ALGORITHMS,
@@ -86,14 +86,14 @@ const ROWS: readonly Row[] = [
     }),
   },
   {
-    name: "http, from a server that has ranges",
+    name: "HTTP with range support",
     onDevice: true,
     stored: disk,
     algorithms: ["sha1"],
     serve: web((origin) => ({ IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: `${origin}/disk` }), disk),
   },
   {
-    name: "a container beside the worker",
+    name: "node pull",
     stored: gz,
     algorithms: ["sha256"],
     serve: web(
@@ -118,20 +118,20 @@ const ROWS: readonly Row[] = [
     serve: web((origin) => ({ IMPORTER_SOURCE: "gcs", IMPORTER_ENDPOINT: `${origin}/bucket/disk.gz` }), gz),
   },
   {
-    name: "a container image: the disk's file in it",
+    name: "the disk file in a container image",
     onDevice: true,
     stored: gz,
     algorithms: ["sha256"],
     serve: registry(buildImage([buildLayer([file("disk/disk.gz", gz), file("README", "more of the layer")])])),
   },
   {
-    name: "an artifact: its blob",
+    name: "the blob of an OCI artifact",
     stored: disk,
     algorithms: ["sha512"],
     serve: registry(buildArtifact([{ bytes: disk, diffId: "", mediaType: "application/vnd.test.disk" }])),
   },
   {
-    name: "oVirt: the disk's content, holes included",
+    name: "an oVirt disk, holes included",
     onDevice: true,
     stored: disk,
     algorithms: ["sha1"],
@@ -142,7 +142,7 @@ const ROWS: readonly Row[] = [
     },
   },
   {
-    name: "VMware: the disk's content, holes included",
+    name: "a VMware disk, holes included",
     stored: disk,
     algorithms: ["md5"],
     skip: requireTools("nbdkit"),
@@ -168,27 +168,27 @@ function hash(algorithm: Algorithm, bytes: Uint8Array): string {
   return createHash(algorithm).update(bytes).digest("hex");
 }
 
-/** One of another image. */
+/** The digest of other bytes. */
 function wrong(algorithm: Algorithm): string {
   return hash(algorithm, Buffer.from("another image"));
 }
 
-describe("the checksum of", { concurrency: 3 }, () => {
+describe("IMPORTER_CHECKSUM", { concurrency: 3 }, () => {
   for (const { name, stored, algorithms, serve, skip = false } of ROWS) {
-    it(`${name}, right`, { skip }, async () => {
+    it(`passes when it matches: ${name}`, { skip }, async () => {
       for (const algorithm of algorithms) {
-        await serve(async (env) => await passes(env, `${algorithm}:${hash(algorithm, stored)}`));
+        await serve(async (env) => await assertPasses(env, `${algorithm}:${hash(algorithm, stored)}`));
       }
     });
 
-    it(`${name}, wrong`, { skip }, async () => {
+    it(`fails the import and empties the volume when it differs: ${name}`, { skip }, async () => {
       const [algorithm = "md5"] = algorithms;
-      await serve(async (env) => await isRefused(env, algorithm, hash(algorithm, stored)));
+      await serve(async (env) => await assertMismatch(env, algorithm, hash(algorithm, stored)));
     });
   }
 });
 
-async function passes(env: Env, checksum: string): Promise<void> {
+async function assertPasses(env: Env, checksum: string): Promise<void> {
   await withTemporaryFolder(async (folder) => {
     const place = workerPlace(folder);
     const { status, message, lines, log } = await runWorker(place, { env: { ...env, IMPORTER_CHECKSUM: checksum } });
@@ -199,7 +199,7 @@ async function passes(env: Env, checksum: string): Promise<void> {
   });
 }
 
-async function isRefused(env: Env, algorithm: Algorithm, actual: string): Promise<void> {
+async function assertMismatch(env: Env, algorithm: Algorithm, actual: string): Promise<void> {
   await withTemporaryFolder(async (folder) => {
     const place = workerPlace(folder);
     const expected = wrong(algorithm);
@@ -212,9 +212,9 @@ async function isRefused(env: Env, algorithm: Algorithm, actual: string): Promis
   });
 }
 
-describe("a device, after a wrong checksum of", { skip: requireLoopDevices(), concurrency: 3 }, () => {
+describe("a checksum mismatch on a block volume", { skip: requireLoopDevices(), concurrency: 3 }, () => {
   for (const { name, serve, algorithms } of ROWS.filter((row) => row.onDevice === true)) {
-    it(`${name}: has no start and no end of a disk`, async () => {
+    it(`zeroes the first and last MiB: ${name}`, async () => {
       await serve(async (env) => {
         await withLoopDevice({ size: 12 * MIB }, async (device, backing) => {
           await withTemporaryFolder(async (folder) => {
@@ -237,8 +237,8 @@ describe("a device, after a wrong checksum of", { skip: requireLoopDevices(), co
   }
 });
 
-describe("a digest that a registry vouches for", () => {
-  it("and is wrong is told with the layer, and leaves nothing", async () => {
+describe("a registry layer that does not match its digest", () => {
+  it("fails the import with both digests and empties the volume", async () => {
     const layer = buildLayer([file("disk/disk.raw", disk)], "none");
     const image = buildImage([layer]);
     const damaged = Buffer.from(layer.bytes);
@@ -268,7 +268,7 @@ describe("a digest that a registry vouches for", () => {
 
 describe("decant convert --checksum of standard input", { concurrency: 2 }, () => {
   for (const algorithm of ["md5", "sha512"] as const) {
-    it(algorithm, async () => {
+    it(`exits 6 for a wrong ${algorithm} and converts with the right one`, async () => {
       await withTemporaryFolder(async (folder) => {
         const target = path.join(folder, "disk.raw");
         const convert = async (hex: string) => {

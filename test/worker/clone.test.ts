@@ -128,7 +128,7 @@ for (const [how, clone] of [
       });
     });
 
-    it("reports a source without a disk", async () => {
+    it("fails when the source volume has no disk.img", async () => {
       await withTransferSite(async (site) => {
         const place = site.place();
         const { status, message } = await clone(site, site.directory(), "disk", place);
@@ -141,7 +141,7 @@ for (const [how, clone] of [
 }
 
 describe("a clone", { skip: requireTools("openssl"), concurrency: 2 }, () => {
-  it("ends a sender that was started with --once when its receiver is done", async () => {
+  it("with --once, the sender exits when its receiver is done", async () => {
     await withTransferSite(async (site) => {
       const [sender, place] = [await site.sender(volumeWith(site, disk), "disk", {}, "--once"), site.place()];
       assertEnding(await site.receiver(place, sender.port).ended, CLONE_COMPLETE);
@@ -163,7 +163,7 @@ describe("a clone", { skip: requireTools("openssl"), concurrency: 2 }, () => {
     });
   });
 
-  it("takes the files beside the disk, but no unfinished disk and no lost+found", async () => {
+  it("copies the files next to disk.img, except a partial disk and lost+found", async () => {
     await withTransferSite(async (site) => {
       const [source, place] = [volumeWith(site, disk), site.place()];
       addTree(source);
@@ -185,7 +185,7 @@ describe("a clone", { skip: requireTools("openssl"), concurrency: 2 }, () => {
     });
   });
 
-  it("preallocates on request", async () => {
+  it("preallocates the target with PREALLOCATION=true", async () => {
     await withTransferSite(async (site) => {
       const place = site.place();
       const result = await locally(site, volumeWith(site, disk), "disk", place, { env: { PREALLOCATION: "true" } });
@@ -194,16 +194,20 @@ describe("a clone", { skip: requireTools("openssl"), concurrency: 2 }, () => {
     });
   });
 
-  it("stops for good at a device that is too small, with both sizes", { skip: requireLoopDevices() }, async () => {
-    await withTransferSite(async (site) => {
-      await withLoopDevice({ size: 4 * MIB }, async (device) => {
-        const { message } = await locally(site, volumeWith(site, disk), "disk", site.place({ device }));
-        assert.match(message ?? "", /8388608.*4194304.*"code":"TARGET_TOO_SMALL","terminal":true/);
+  it(
+    "fails terminally on a device that is too small, and reports both sizes",
+    { skip: requireLoopDevices() },
+    async () => {
+      await withTransferSite(async (site) => {
+        await withLoopDevice({ size: 4 * MIB }, async (device) => {
+          const { message } = await locally(site, volumeWith(site, disk), "disk", site.place({ device }));
+          assert.match(message ?? "", /8388608.*4194304.*"code":"TARGET_TOO_SMALL","terminal":true/);
+        });
       });
-    });
-  });
+    },
+  );
 
-  it("leaves nothing after a cut, and succeeds on restart", async () => {
+  it("leaves nothing after a dropped connection, and succeeds on restart", async () => {
     await withTransferSite(async (site) => {
       const [source, place] = [volumeWith(site, disk), site.place()];
       addTree(source);
@@ -230,7 +234,7 @@ describe("a clone", { skip: requireTools("openssl"), concurrency: 2 }, () => {
     });
   });
 
-  it("stops on SIGTERM while the sender is silent", async () => {
+  it("exits 143 on SIGTERM while the sender does not respond", async () => {
     await withTransferSite(async (site) => {
       const sender = await site.sender(volumeWith(site, disk), "disk");
       sender.child.kill("SIGSTOP");
@@ -241,7 +245,7 @@ describe("a clone", { skip: requireTools("openssl"), concurrency: 2 }, () => {
     });
   });
 
-  it("is served to its own receiver only", async () => {
+  it("is refused to a client whose certificate is not that of this clone's receiver", async () => {
     await withTransferSite(async (site) => {
       const [sender, place] = [await site.sender(volumeWith(site, disk), "disk"), site.place()];
       for (const identity of [workerIdentity("receiver", "another"), workerIdentity("sender", TARGET_UID)]) {
@@ -260,7 +264,7 @@ describe("a clone", { skip: requireTools("openssl"), concurrency: 2 }, () => {
     });
   });
 
-  it("is taken from its own sender only", async () => {
+  it("is not accepted from a sender with another clone's certificate", async () => {
     await withTransferSite(async (site) => {
       const { directory } = site.identity(workerIdentity("sender", "another"));
       const task = ["clone-source", "--uid", TARGET_UID, "--tls-dir", directory, "--port", "0"];
@@ -271,7 +275,7 @@ describe("a clone", { skip: requireTools("openssl"), concurrency: 2 }, () => {
     });
   });
 
-  it("reports the size of the source's disk", async () => {
+  it("clone-size reports the size of disk.img, or 0 without one", async () => {
     await withTransferSite(async (site) => {
       for (const [source, size] of [
         [volumeWith(site, disk), disk.length],

@@ -1,7 +1,6 @@
 /**
- * Formats of disks through the worker, over https with an authority of the claim's own, and by the sources that read ranges
- * or extents of their own. All pairs of formats, wrappers and sources are poured elsewhere; these are those that tests of CDI
- * import.
+ * The disk formats that CDI's own tests import, through the worker. The full matrix of formats, wrappers and sources is
+ * in test/e2e/sources-matrix.test.ts.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -22,24 +21,24 @@ const patterned = sampleBytes("raw/patterned.raw");
 
 type Env = Readonly<Record<string, string>>;
 
-async function gives(env: Env, expected: Buffer): Promise<string> {
+async function assertImports(env: Env, expected: Buffer): Promise<string> {
   return await withTemporaryFolder(async (folder) => {
     const place = workerPlace(folder);
     const { status, message, log } = await runWorker(place, { env: { HOME: folder, ...env } });
     assert.deepEqual([status, message], [0, COMPLETE], log);
     assert.deepEqual(leftIn(place), ["disk.img"]);
     const disk = fs.readFileSync(path.join(place.data, "disk.img"));
-    assert.ok(disk.subarray(0, expected.length).equals(expected), "the disk is another");
+    assert.ok(disk.subarray(0, expected.length).equals(expected), "the disk differs");
     assert.ok(
       disk.subarray(expected.length).equals(Buffer.alloc(disk.length - expected.length)),
-      "the rest is no zeros",
+      "the rest is not zero",
     );
     return log;
   });
 }
 
 describe(
-  "over https, with certificates in a file of an odd name",
+  "the worker over HTTPS, with a CA certificate in an arbitrarily named file",
   { skip: requireTools("openssl"), concurrency: 2 },
   () => {
     for (const name of [
@@ -54,7 +53,7 @@ describe(
       "zstd/patterned.raw.zst",
       "xz/patterned.qcow2.xz",
     ]) {
-      it(name, async () => {
+      it(`imports ${name}`, async () => {
         await withTemporaryFolder(async (keys) => {
           const authority = makeAuthority(keys);
           const certs = path.join(keys, "certs");
@@ -62,7 +61,7 @@ describe(
           fs.writeFileSync(path.join(certs, "my odd (1) name"), authority.certificate);
           await withServer({ bytes: sampleBytes(name), tls: authority.issue("IP:127.0.0.1") }, async ({ origin }) => {
             const env = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: `${origin}/disk`, IMPORTER_CERT_DIR: certs };
-            await gives(env, patterned);
+            await assertImports(env, patterned);
           });
         });
       });
@@ -70,8 +69,8 @@ describe(
   },
 );
 
-describe("Google Cloud Storage", { skip: requireTools("openssl") }, () => {
-  it("is asked as anybody where no credentials are given, whatever the node has", async () => {
+describe("the worker with Google Cloud Storage", { skip: requireTools("openssl") }, () => {
+  it("sends anonymous requests without credentials, and does not ask the metadata server", async () => {
     await withTemporaryFolder(async (keys) => {
       const authority = makeAuthority(keys);
       const certs = path.join(keys, "certs");
@@ -89,7 +88,7 @@ describe("Google Cloud Storage", { skip: requireTools("openssl") }, () => {
               METADATA_SERVER_DETECTION: "assume-present",
               GCE_METADATA_HOST: new URL(metadata.origin).host,
             };
-            await gives(env, patterned);
+            await assertImports(env, patterned);
             assert.deepEqual([google.requests[0]?.path, metadata.requests], ["/bucket/folder/disk", []]);
             assert.equal(google.requests[0]?.headers.authorization, undefined);
           });
@@ -98,21 +97,21 @@ describe("Google Cloud Storage", { skip: requireTools("openssl") }, () => {
     });
   });
 
-  it("gives a raw disk and a qcow2", async () => {
+  it("imports a raw disk and a qcow2", async () => {
     for (const name of ["raw/patterned.raw", "qcow2/plain.qcow2"]) {
       await withServer({ bytes: sampleBytes(name), etag: '"v1"' }, async ({ origin }) => {
-        await gives({ IMPORTER_SOURCE: "gcs", IMPORTER_ENDPOINT: `${origin}/bucket/disk` }, patterned);
+        await assertImports({ IMPORTER_SOURCE: "gcs", IMPORTER_ENDPOINT: `${origin}/bucket/disk` }, patterned);
       });
     }
   });
 });
 
-describe("oVirt", () => {
-  it("gives a disk by its extents, and as a stream where it tells of none; both are finished there", async () => {
+describe("the worker with oVirt", () => {
+  it("imports a disk with or without the extents API, and finalizes the transfer", async () => {
     const disk = baseDisk(2 * 1024 * 1024);
     for (const features of [["extents"], []]) {
       await withOvirt({ disk, features }, async (engine) => {
-        const log = await gives(importEnvironment(engine.endpoint), disk);
+        const log = await assertImports(importEnvironment(engine.endpoint), disk);
         assert.equal(
           engine.calls.some(({ what }) => what.endsWith("/extents")),
           features.length > 0,

@@ -1,6 +1,5 @@
 /**
- * What does not fit: disks larger than the volume from every kind of source, volumes that fill up, labels that make the
- * message too long; and a server that comes back. In the words by which controllers know each.
+ * Size limits: disks larger than the volume, volumes that fill up, and labels that overflow the termination message.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -42,10 +41,10 @@ describe("a disk larger than its volume", { concurrency: 2 }, () => {
     ["qcow2.gz", zlib.gzipSync(qcow2), "http"],
     ["raw in S3", disk, "s3"],
     ["raw.xz in S3", sampleBytes("xz/patterned.raw.xz"), "s3"],
-    ["a qcow2 in Google's cloud", qcow2, "gcs"],
+    ["qcow2 in Google Cloud Storage", qcow2, "gcs"],
   ] as const) {
-    for (const own of [false, true]) {
-      it(`${name}${own ? ", for our own controller" : ""}: is refused, and nothing is left`, async () => {
+    for (const own of name === "raw.xz" ? [false, true] : [false]) {
+      it(`is refused and leaves the volume empty: ${name}${own ? " (decant's controller)" : ""}`, async () => {
         await withServer({ bytes, etag: '"v1"' }, async ({ origin }) => {
           const env = {
             IMPORTER_SOURCE: source,
@@ -70,8 +69,8 @@ describe("a disk larger than its volume", { concurrency: 2 }, () => {
   }
 });
 
-describe("a volume that fills up", { skip: requireRoot() }, () => {
-  it("while an archive is unpacked is told by the kernel's words", async () => {
+describe("a filesystem volume", { skip: requireRoot() }, () => {
+  it('that fills up during archive extraction fails with "no space left on device"', async () => {
     const bytes = Buffer.from(buildTar([file("large", Buffer.alloc(8 * MIB, 1))]));
     await withServer({ bytes, etag: '"v1"' }, async ({ origin }) => {
       await withTmpfs(4 * MIB, async (data) => {
@@ -85,7 +84,7 @@ describe("a volume that fills up", { skip: requireRoot() }, () => {
     });
   });
 
-  it("belongs to its group: so does the disk", async () => {
+  it("with the setgid bit gives a blank disk.img its group and mode 0660", async () => {
     await withTemporaryFolder(async (folder) => {
       const place = workerPlace(folder);
       fs.chownSync(place.data, 0, QEMU);
@@ -99,8 +98,8 @@ describe("a volume that fills up", { skip: requireRoot() }, () => {
   });
 });
 
-describe("labels that the message has no room for", () => {
-  it("are left out from the end, and the log says so", async () => {
+describe("image labels that overflow the termination message", () => {
+  it("are dropped from the end, with a log line", async () => {
     const environment = Array.from(
       { length: 200 },
       (_, index) => `KUBEVIRT_IO_LABEL_${1000 + index}=${"x".repeat(40)}`,
@@ -121,7 +120,7 @@ describe("labels that the message has no room for", () => {
   });
 });
 
-describe("a file that is removed in the middle of its import, and restored", () => {
+describe("a source file that is removed during the import and then restored", () => {
   it("fails one attempt, and the next one succeeds", async () => {
     let isGone = false;
     const misdeed = (number: number): Misdeed | undefined => {

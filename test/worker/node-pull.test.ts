@@ -1,6 +1,6 @@
 /**
- * Node pull as a pod does it: the image's container runs the companion server, the worker beside it imports from there, and
- * the server ends when the worker is done.
+ * Node pull as in a pod: the image's container runs the image server, the worker imports from it, and the server then
+ * exits.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -14,12 +14,12 @@ import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 const server = await buildImageServer();
 const disk = sampleBytes("raw/patterned.raw");
 
-describe("the worker and the image server", { skip: server.skip, concurrency: 2 }, () => {
+describe("node pull", { skip: server.skip, concurrency: 2 }, () => {
   for (const [name, image] of [
     ["disk.qcow2", sampleBytes("qcow2/zlib.qcow2")],
     ["50% of my disk?#.img", disk],
   ] as const) {
-    it(`import ${name}`, async () => {
+    it(`imports ${name} with the image's labels, and the image server then exits`, async () => {
       if (server.skip !== false) return;
       await withTemporaryFolder(async (folder) => {
         const [imageFolder, shared] = ["disk", "shared"].map((part) => path.join(folder, part)) as [string, string];
@@ -36,7 +36,7 @@ describe("the worker and the image server", { skip: server.skip, concurrency: 2 
               IMPORTER_ENDPOINT: `${running.origin()}/disk.img`,
               IMPORTER_READY_FILE: path.join(shared, "ready"),
               IMPORTER_DONE_FILE: path.join(shared, "done"),
-              // A proxy is for other machines.
+              // Must be bypassed for the sidecar.
               http_proxy: "http://127.0.0.1:9",
             },
           });

@@ -25,7 +25,7 @@ function digestOf({ status, message = "", log }: WorkerResult): string {
   return digest;
 }
 
-describe("a poll", { concurrency: 2 }, () => {
+describe("a DataImportCron poll", { concurrency: 2 }, () => {
   it("reports a digest that changes only with the ETag", async () => {
     let etag = '"1"';
     await withServer({ bytes, misdeed: () => ({ headers: { etag } }) }, async ({ origin }) => {
@@ -36,7 +36,7 @@ describe("a poll", { concurrency: 2 }, () => {
     });
   });
 
-  it("fails where a change cannot be detected", async () => {
+  it("fails when the server sends neither ETag nor Last-Modified", async () => {
     await withServer({ bytes }, async ({ origin }) => {
       const { status, message } = await poll("http", `${origin}/disk`);
       assert.equal(status, 1);

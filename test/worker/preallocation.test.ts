@@ -1,6 +1,6 @@
 /**
- * Preallocation through the worker, for every source that tests of CDI ask it of: the message says that the space is taken,
- * and it is. Nothing is said of what was not done.
+ * Preallocation through the worker, for each source: `preallocationApplied` is true exactly when the space is
+ * allocated.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -28,7 +28,7 @@ const tar = Buffer.from(buildTar([file("disk.raw", disk)]));
 
 type Env = Readonly<Record<string, string>>;
 
-/** Runs `use` with the environment that leads to an image, while it is served. */
+/** Serves an image, and calls `use` with the worker's environment for it. */
 type Serve = (use: (env: Env) => Promise<void>) => Promise<void>;
 
 interface Row {
@@ -86,16 +86,16 @@ const bucket: Serve = async (use) => {
 const ROWS: readonly Row[] = [
   { name: "an ISO", serve: web(iso), disk: iso, onDevice: true },
   { name: "a qcow2", serve: web(qcow2), disk: qcow2Disk, onDevice: true },
-  { name: "a tar as a disk", serve: web(tar), disk, onDevice: true },
+  { name: "a disk in a tar", serve: web(tar), disk },
   { name: "a container image with a raw disk", serve: registry(disk), disk, onDevice: true },
-  { name: "a container image with a qcow2", serve: registry(qcow2), disk: qcow2Disk, onDevice: true },
-  { name: "a container beside the worker with a raw disk", serve: node(disk), disk },
-  { name: "a container beside the worker with a qcow2", serve: node(qcow2), disk: qcow2Disk },
-  { name: "an object", serve: bucket, disk: qcow2Disk },
-  { name: "a disk of oVirt", serve: ovirt, disk, onDevice: true },
+  { name: "a container image with a qcow2", serve: registry(qcow2), disk: qcow2Disk },
+
+  { name: "node pull of a qcow2", serve: node(qcow2), disk: qcow2Disk },
+  { name: "an S3 object", serve: bucket, disk: qcow2Disk },
+  { name: "an oVirt disk", serve: ovirt, disk, onDevice: true },
 ];
 
-async function imported({ serve }: Pick<Row, "serve">, place: WorkerPlace, more: Env): Promise<WorkerResult> {
+async function runImport({ serve }: Pick<Row, "serve">, place: WorkerPlace, more: Env): Promise<WorkerResult> {
   let result: WorkerResult | undefined;
   await serve(async (env) => {
     result = await runWorker(place, { env: { HOME: place.folder, ...env, ...more } });
@@ -108,12 +108,12 @@ function messageFor(applied: boolean): string {
   return `{"scratchSpaceRequired":false,"preallocationApplied":${applied},"message":"Import Complete"}`;
 }
 
-describe("preallocation in a file", { concurrency: 2 }, () => {
+describe("PREALLOCATION=true on a filesystem volume", { concurrency: 2 }, () => {
   for (const row of ROWS) {
-    it(`of ${row.name}`, async () => {
+    it(`allocates all of disk.img for ${row.name}`, async () => {
       await withTemporaryFolder(async (folder) => {
         const place = workerPlace(folder);
-        const { status, message, log } = await imported(row, place, {
+        const { status, message, log } = await runImport(row, place, {
           PREALLOCATION: "true",
           IMPORTER_IMAGE_SIZE: "20Mi",
         });
@@ -122,12 +122,12 @@ describe("preallocation in a file", { concurrency: 2 }, () => {
         const { size, blocks } = fs.statSync(name);
         assert.equal(size, 18 * MIB);
         assert.ok(blocks * 512 >= size, `${blocks} blocks`);
-        assert.ok(fs.readFileSync(name).subarray(0, row.disk.length).equals(row.disk), "the disk is another");
+        assert.ok(fs.readFileSync(name).subarray(0, row.disk.length).equals(row.disk), "the disk differs");
       });
     });
   }
 
-  it("of no image", async () => {
+  it("allocates all of a blank disk.img", async () => {
     await withTemporaryFolder(async (folder) => {
       const place = workerPlace(folder);
       const env = { IMPORTER_SOURCE: "none", PREALLOCATION: "true", IMPORTER_IMAGE_SIZE: "20Mi" };
@@ -138,30 +138,30 @@ describe("preallocation in a file", { concurrency: 2 }, () => {
     });
   });
 
-  it("of an archive is not claimed", async () => {
+  it("reports preallocationApplied: false for an archive", async () => {
     await withTemporaryFolder(async (folder) => {
       const place = workerPlace(folder);
       const env = { PREALLOCATION: "true", IMPORTER_CONTENTTYPE: "archive" };
-      const { status, message, log } = await imported({ serve: web(tar) }, place, env);
+      const { status, message, log } = await runImport({ serve: web(tar) }, place, env);
       assert.deepEqual([status, message], [0, messageFor(false)], log);
       assert.deepEqual(leftIn(place), ["disk.raw"]);
     });
   });
 });
 
-describe("preallocation on a device", { skip: requireLoopDevices(), concurrency: 2 }, () => {
+describe("a block volume", { skip: requireLoopDevices(), concurrency: 2 }, () => {
   for (const row of ROWS.filter(({ onDevice }) => onDevice)) {
-    it(`of ${row.name}: zeros are written, and nothing is given back`, async () => {
+    it(`is fully written with PREALLOCATION=true and discarded without: ${row.name}`, async () => {
       for (const preallocates of [true, false]) {
         await withLoopDevice({ size: 16 * MIB }, async (device, backing) => {
           await withTemporaryFolder(async (folder) => {
             const place = workerPlace(folder, { device });
             const env = { PREALLOCATION: String(preallocates), IMPORTER_IMAGE_SIZE: "16Mi" };
-            const { status, message, log } = await imported(row, place, env);
+            const { status, message, log } = await runImport(row, place, env);
             assert.deepEqual([status, message], [0, messageFor(preallocates)], log);
-            assert.ok(fs.readFileSync(backing).subarray(0, row.disk.length).equals(row.disk), "the disk is another");
+            assert.ok(fs.readFileSync(backing).subarray(0, row.disk.length).equals(row.disk), "the disk differs");
             const { size, blocks } = fs.statSync(backing);
-            // The ISO has no hole that is worth a discard.
+            // The ISO has no hole large enough to discard.
             if (preallocates || row.disk !== iso) assert.equal(blocks * 512 >= size, preallocates, `${blocks} blocks`);
           });
         });

@@ -1,5 +1,5 @@
 /**
- * The worker as a process: its flags, signals, files and pages, and how it reaches the network.
+ * The worker as a process: flags, signals, the termination log, metrics and HTTP behaviour.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -32,7 +32,7 @@ async function withPlace<T>(use: (place: WorkerPlace) => Promise<T>): Promise<T>
   return await withTemporaryFolder(async (folder) => await use(workerPlace(folder)));
 }
 
-/** Imports from a server of `settings`, and looks at both. */
+/** Imports from a server with `settings`, then calls `check`. */
 async function importFrom(
   settings: Partial<ServerSettings>,
   env: (server: MisbehavingServer, place: WorkerPlace) => Readonly<Record<string, string>>,
@@ -48,11 +48,11 @@ async function importFrom(
 
 function checkDisk(place: WorkerPlace, expected: Buffer): void {
   assert.deepEqual(leftIn(place), ["disk.img"]);
-  assert.ok(fs.readFileSync(path.join(place.data, "disk.img")).equals(expected), "the disk is another");
+  assert.ok(fs.readFileSync(path.join(place.data, "disk.img")).equals(expected), "the disk differs");
 }
 
-describe("flags", { concurrency: 2 }, () => {
-  it("that nobody knows end it with 2, and no message", async () => {
+describe("the worker's flags", { concurrency: 2 }, () => {
+  it("an unknown flag exits 2 without a termination message", async () => {
     await withPlace(async (place) => {
       const { status, message, log } = await runWorker(place, { args: ["-fancy"] });
       assert.deepEqual([status, message], [2, undefined]);
@@ -60,7 +60,7 @@ describe("flags", { concurrency: 2 }, () => {
     });
   });
 
-  it("of another verbosity show less", async () => {
+  it("the fsync line is logged at -v=3 but not at -v=2", async () => {
     await importFrom(
       {},
       () => ({}),
@@ -76,7 +76,7 @@ describe("flags", { concurrency: 2 }, () => {
     });
   });
 
-  it("--explain alone prints the phases, with a run its path", async () => {
+  it("--explain prints the phase table, and marks the path that an import took", async () => {
     const { status, stdout } = await runDecant(["import", "--explain"], { env: { IMPORTER_SOURCE: "" } });
     assert.equal(status, 0);
     assert.match(stdout, /^ {2}Info {6}stream → Transfer · random-access → Convert/);
@@ -90,8 +90,8 @@ describe("flags", { concurrency: 2 }, () => {
   });
 });
 
-describe("an error that nobody caught", () => {
-  it("ends the worker as a failure, and shows no secret", async () => {
+describe("an unhandled rejection in the worker", () => {
+  it("exits 1 and logs no secret", async () => {
     const env = ({ origin }: MisbehavingServer, { folder }: WorkerPlace): Record<string, string> => {
       const preload = path.join(folder, "preload.mjs");
       const bug = "Promise.reject(new Error('GET http://host/?sig=hunter2'))";
@@ -107,7 +107,7 @@ describe("an error that nobody caught", () => {
 });
 
 describe("the termination log", () => {
-  it("is overwritten, and readable for its owner alone where it is new", async () => {
+  it("is created with mode 0600 and holds the result", async () => {
     await importFrom(
       {},
       () => ({}),
@@ -118,7 +118,7 @@ describe("the termination log", () => {
     );
   });
 
-  it("that cannot be written makes a success a failure", async () => {
+  it("fails an otherwise successful import when it cannot be written", async () => {
     const nowhere = { DECANT_TERMINATION_LOG: "/nowhere/termination-log" };
     await importFrom(
       {},
@@ -131,12 +131,12 @@ describe("the termination log", () => {
   });
 });
 
-describe("SIGTERM", { concurrency: 2 }, () => {
+describe("SIGTERM to the worker", { concurrency: 2 }, () => {
   for (const [name, misdeed] of [
-    ["while the disk comes", { stallAfter: 3 * MIB }],
-    ["before anything came", { stallAfter: 0 }],
+    ["during the transfer", { stallAfter: 3 * MIB }],
+    ["before the first byte", { stallAfter: 0 }],
   ] as const) {
-    it(`${name}: stops, leaves nothing, says nothing`, async () => {
+    it(`${name}: exits 143 with an empty volume and no termination message`, async () => {
       await withPlace(async (place) => {
         await withServer(
           { bytes: disk, etag: '"v1"', misdeed: () => ({ ...misdeed, ignoresRange: true }) },
@@ -157,8 +157,8 @@ describe("SIGTERM", { concurrency: 2 }, () => {
   }
 });
 
-describe("SIGKILL", () => {
-  it("leaves what the next attempt takes away", async () => {
+describe("SIGKILL to the worker", () => {
+  it("leaves a partial disk that the next attempt removes", async () => {
     await withPlace(async (place) => {
       const misdeed = (number: number): Misdeed => ({
         ignoresRange: true,
@@ -181,8 +181,8 @@ describe("SIGKILL", () => {
   });
 });
 
-describe("the metrics page", () => {
-  it("has the progress under the owner's name while the disk comes", async () => {
+describe("the worker's metrics endpoint", () => {
+  it("reports progress labelled with the owner's UID during the transfer", async () => {
     await withPlace(async (place) => {
       await withServer(
         { bytes: disk, etag: '"v1"', misdeed: () => ({ stallAfter: 4 * MIB, ignoresRange: true }) },
@@ -207,7 +207,7 @@ describe("the metrics page", () => {
     });
   });
 
-  it("that cannot be had fails nothing, and the log says so", async () => {
+  it("logs an error but does not fail the import when its port is taken", async () => {
     await withServer(
       { bytes: disk, misdeed: (number) => (number === 1 ? { stallAfter: MIB } : {}) },
       async ({ origin }) => {
@@ -229,7 +229,7 @@ describe("the metrics page", () => {
   });
 });
 
-/** Asks until there is a page. */
+/** Retries until the metrics server is up. */
 async function getPage(port: number): Promise<string> {
   for (let tries = 0; ; tries++) {
     try {
@@ -253,8 +253,8 @@ async function askForPage(port: number): Promise<string> {
   });
 }
 
-describe("an http server", { concurrency: 2 }, () => {
-  it("is asked by the importer's name, with user and password, and all headers", async () => {
+describe("the worker as an HTTP client", { concurrency: 2 }, () => {
+  it("sends CDI's User-Agent, basic auth, and extra headers from variables and Secrets", async () => {
     const env = (_: MisbehavingServer, { folder }: WorkerPlace): Record<string, string> => {
       const secrets = path.join(folder, "extraheaders", "0");
       fs.mkdirSync(path.join(secrets, "..data"), { recursive: true });
@@ -278,7 +278,7 @@ describe("an http server", { concurrency: 2 }, () => {
     });
   });
 
-  it("is told no half of user and password", async () => {
+  it("sends no Authorization header when the password is missing", async () => {
     await importFrom(
       {},
       () => ({ IMPORTER_ACCESS_KEY_ID: "user" }),
@@ -289,7 +289,7 @@ describe("an http server", { concurrency: 2 }, () => {
     );
   });
 
-  it("that forbids HEAD, has no ranges, and answers 503 three times out of four gives its disk", async () => {
+  it("imports from a server that forbids HEAD, has no ranges and answers 503 three times out of four", async () => {
     const misdeed: ServerSettings["misdeed"] = (number, { method }) => {
       if (method === "HEAD") return { status: 403 };
       return number % 4 === 0 ? { ignoresRange: true, headers: { "accept-ranges": undefined } } : { status: 503 };
@@ -305,7 +305,7 @@ describe("an http server", { concurrency: 2 }, () => {
     );
   });
 
-  it("that hangs up in the middle is asked for the rest", async () => {
+  it("resumes after the connection drops", async () => {
     const misdeed = (number: number): object => (number <= 2 ? { cutAfter: 100_000 } : {});
     await importFrom(
       { misdeed },
@@ -319,7 +319,7 @@ describe("an http server", { concurrency: 2 }, () => {
     );
   });
 
-  it("whose file went away in the middle fails the import, whose next attempt starts from nothing", async () => {
+  it("fails and empties the volume when the file disappears during the transfer", async () => {
     const misdeed = (number: number): object => (number === 1 ? { cutAfter: 100_000 } : { status: 404 });
     await importFrom(
       { misdeed },
@@ -332,7 +332,7 @@ describe("an http server", { concurrency: 2 }, () => {
     );
   });
 
-  it("that stalls is given up by the configured limit", async () => {
+  it("fails after DECANT_STALL_SECONDS when the server stalls", async () => {
     const misdeed = (): object => ({ stallAfter: 100_000, ignoresRange: true });
     await importFrom(
       { misdeed },
@@ -345,7 +345,7 @@ describe("an http server", { concurrency: 2 }, () => {
     );
   });
 
-  it("with a certificate of its own is trusted for a folder of any name, a proxy's too, or for no check at all", async () => {
+  it("trusts a private CA only through IMPORTER_CERT_DIR, IMPORTER_PROXY_CERT_DIR or INSECURE_TLS", async () => {
     await withTemporaryFolder(async (keys) => {
       const authority = makeAuthority(keys);
       const { key, cert } = authority.issue("IP:127.0.0.1");
@@ -374,7 +374,7 @@ describe("an http server", { concurrency: 2 }, () => {
     });
   });
 
-  it("is not reached by a name that nobody knows", async () => {
+  it('fails with CDI\'s "no such host" message when the name does not resolve', async () => {
     const env = { IMPORTER_ENDPOINT: "http://decant.invalid/disk.img?key=hunter2", DECANT_CONTROLLER: "1" };
     await importFrom(
       {},
@@ -391,14 +391,14 @@ describe("an http server", { concurrency: 2 }, () => {
   });
 });
 
-describe("nginx", { skip: requireTools("nginx") }, () => {
-  it("gives its disk in one pass, and is told nothing by HEAD", async () => {
+describe("the worker with nginx", { skip: requireTools("nginx") }, () => {
+  it("imports a raw disk with GET requests only", async () => {
     await withPlace(async (place) => {
       fs.writeFileSync(path.join(place.folder, "disk.raw"), disk);
       await withNginx(place.folder, {}, async ({ port, log }) => {
         const env = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: `http://127.0.0.1:${port}/disk.raw` };
-        const { status, message, log: said } = await runWorker(place, { env });
-        assert.deepEqual([status, message], [0, COMPLETE], said);
+        const { status, message, log: workerLog } = await runWorker(place, { env });
+        assert.deepEqual([status, message], [0, COMPLETE], workerLog);
         checkDisk(place, disk);
         assert.ok(log().every((line) => line.startsWith("GET ")));
       });
@@ -406,7 +406,7 @@ describe("nginx", { skip: requireTools("nginx") }, () => {
   });
 });
 
-describe("a container beside the worker", { concurrency: 2 }, () => {
+describe("node pull", { concurrency: 2 }, () => {
   const served = (files: Readonly<Record<string, Buffer>>): Partial<ServerSettings> => ({
     bytes: Buffer.alloc(0),
     misdeed: (_, { url }) => {
@@ -415,7 +415,7 @@ describe("a container beside the worker", { concurrency: 2 }, () => {
     },
   });
 
-  it("is waited for, asked for its labels, and told when all is done", async () => {
+  it("waits for the ready file, reports the image's labels and creates the done file", async () => {
     const info = JSON.stringify({ env: ["INSTANCETYPE_KUBEVIRT_IO_DEFAULT_PREFERENCE=fedora", "PATH=/bin"] });
     const files = { "/my%20disk.img": image, "/info": Buffer.from(info) };
     const env = ({ origin }: MisbehavingServer, { folder }: WorkerPlace): Record<string, string> => {
@@ -439,7 +439,7 @@ describe("a container beside the worker", { concurrency: 2 }, () => {
     });
   });
 
-  it("may have no labels, and is not told of a failure", async () => {
+  it("succeeds without labels, and creates no done file after a failure", async () => {
     for (const [files, status] of [
       [{ "/disk.img": image }, 0],
       [{}, 1],

@@ -1,6 +1,5 @@
 /**
- * Progress on the metrics page, for the sources of which others show none: while half of the bytes are there, and no more
- * come, it says so.
+ * The progress metric for sources other than plain HTTP, read while the server stalls halfway.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -44,14 +43,14 @@ const registry: Serve = async (use) => {
   });
 };
 
-describe("progress", { concurrency: 2 }, () => {
+describe("the worker's progress metric", { concurrency: 2 }, () => {
   for (const [name, serve] of [
     ["S3", over("s3", disk)],
     ["Google Cloud Storage", over("gcs", disk)],
     ["a registry", registry],
     ["an archive", over("http", Buffer.from(buildTar([file("a", disk)])), { IMPORTER_CONTENTTYPE: "archive" })],
   ] as const) {
-    it(`of ${name} is that of its bytes`, async () => {
+    it(`rises to about 50 % when half of the bytes have arrived: ${name}`, async () => {
       await withTemporaryFolder(async (folder) => {
         await serve(async (env) => {
           const place = workerPlace(folder);
@@ -59,7 +58,7 @@ describe("progress", { concurrency: 2 }, () => {
           const own = { HOME: folder, OWNER_UID: "uid-1", DECANT_METRICS_PORT: String(port) };
           const { child, ended } = startWorker(place, { env: { ...env, ...own } });
           const seen: number[] = [];
-          // The last blocks are on their way to the volume when they have come.
+          // Slightly under 50 %, because the last blocks may not be written yet.
           while ((seen.at(-1) ?? 0) < 45 && child.exitCode === null) {
             await sleep(50);
             const percent = await askForProgress(port);
@@ -79,7 +78,7 @@ describe("progress", { concurrency: 2 }, () => {
   }
 });
 
-/** Undefined: there is no page yet. */
+/** Undefined until the metrics server is up. */
 async function askForProgress(port: number): Promise<number | undefined> {
   return await new Promise((resolve) => {
     https

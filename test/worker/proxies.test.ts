@@ -1,6 +1,6 @@
 /**
- * The worker through squid: of http and of https, with and without a password, for a web server, a registry and an object
- * store. The worker cannot resolve the servers' name, squid can. Its log shows who asked: tests of CDI compare the user agents.
+ * The worker through squid, for each source. Only squid can resolve the servers' name. The proxy protocol itself is
+ * tested in test/e2e/proxies.test.ts.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -30,18 +30,18 @@ const containerDisk = buildImage([buildLayer([{ name: "disk/disk.qcow2", content
 
 type Env = Readonly<Record<string, string>>;
 
-interface Stage {
+interface ProxySetup {
   readonly squid: string;
-  /** What to import, by the name that only squid knows: plain http, https, a registry and a bucket over https. */
+  /** HTTP, HTTPS, S3 and a registry, each with the line that it leaves in squid's log. */
   readonly sources: readonly { readonly env: Env; readonly seen: RegExp }[];
-  /** Imports with the certificates of all servers where a proxy's are, and nowhere else. */
-  readonly imported: (env: Env) => Promise<WorkerResult & { readonly disk: Buffer | undefined }>;
-  readonly asked: () => string[];
+  /** Imports with the servers' CA in IMPORTER_PROXY_CERT_DIR only. */
+  readonly runImport: (env: Env) => Promise<WorkerResult & { readonly disk: Buffer | undefined }>;
+  readonly accessLog: () => string[];
 }
 
-async function withStage(
+async function withProxySetup(
   settings: (authority: Authority) => Omit<SquidSettings, "hosts">,
-  use: (stage: Stage) => Promise<void>,
+  use: (setup: ProxySetup) => Promise<void>,
 ): Promise<void> {
   await withTemporaryFolder(async (folder) => {
     const authority = makeAuthority(folder);
@@ -57,14 +57,13 @@ async function withStage(
               origin.replace("127.0.0.1", NAME),
             );
             const agent = "cdi-golang-importer";
-            const tunnel = (origin = "", by = agent): RegExp =>
-              new RegExp(`^CONNECT ${origin.slice(8)} 200 \\S+ ${by}$`);
+            const tunnel = (origin = "", by = agent): RegExp => new RegExp(`^CONNECT ${origin.slice(8)} 200 me ${by}$`);
             await use({
               squid: host,
               sources: [
                 {
                   env: { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: `${web}/disk?sig=hunter3` },
-                  seen: new RegExp(`^GET ${web}/disk\\? 200 \\S+ ${agent}$`),
+                  seen: new RegExp(`^GET ${web}/disk\\? 200 me ${agent}$`),
                 },
                 { env: { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: `${bucket}/disk` }, seen: tunnel(bucket) },
                 {
@@ -84,8 +83,8 @@ async function withStage(
                   seen: tunnel(container, "Go-http-client/1\\.1"),
                 },
               ],
-              asked: () => log().filter((line) => !line.includes("transaction-end-before-headers")),
-              imported: async (env) => {
+              accessLog: () => log().filter((line) => !line.includes("transaction-end-before-headers")),
+              runImport: async (env) => {
                 return await withTemporaryFolder(async (home) => {
                   const place = workerPlace(home);
                   const disk = path.join(place.data, "disk.img");
@@ -102,49 +101,39 @@ async function withStage(
   });
 }
 
-function both(proxy: string): Env {
+function proxyEnv(proxy: string): Env {
   return { http_proxy: proxy, https_proxy: proxy };
 }
 
-async function succeeds(stage: Stage, env: Env): Promise<void> {
-  const { status, message, log, disk } = await stage.imported(env);
+async function succeeds(setup: ProxySetup, env: Env): Promise<void> {
+  const { status, message, log, disk } = await setup.runImport(env);
   assert.equal(status, 0, message ?? log);
   assert.ok(disk?.equals(imageDisk));
   assert.doesNotMatch(log + message, /hunter/);
 }
 
 describe("the worker through squid", { skip: requireTools("squid", "openssl"), concurrency: 2 }, () => {
-  it("shows whose request it is, and trusts servers by a proxy's certificates alone", async () => {
-    await withStage(
-      () => ({}),
-      async (stage) => {
-        for (const { env } of stage.sources) await succeeds(stage, { ...env, ...both(`http://${stage.squid}`) });
-        await until(() => stage.sources.every(({ seen }) => stage.asked().some((line) => seen.test(line))));
-      },
-    );
-  });
-
-  it("speaks TLS with it, and tells it user and password", async () => {
-    await withStage(
+  it("reaches every source through an HTTPS proxy with a password, with CDI's User-Agent and the proxy's CA only", async () => {
+    await withProxySetup(
       (authority) => ({ tls: authority.issue("IP:127.0.0.1"), auth: AUTH }),
-      async (stage) => {
-        const proxies = both(`https://me:pass%3Ahunter2@${stage.squid}`);
-        for (const { env } of stage.sources) await succeeds(stage, { ...env, ...proxies });
-        await until(() => stage.asked().filter((line) => line.includes(" 200 me ")).length >= stage.sources.length);
+      async (setup) => {
+        const proxies = proxyEnv(`https://me:pass%3Ahunter2@${setup.squid}`);
+        for (const { env } of setup.sources) await succeeds(setup, { ...env, ...proxies });
+        await until(() => setup.sources.every(({ seen }) => setup.accessLog().some((line) => seen.test(line))));
       },
     );
   });
 
-  it("says that it wants a password, in the contract's words", async () => {
-    await withStage(
+  it("fails with CDI's message for each source when the proxy answers 407", async () => {
+    await withProxySetup(
       () => ({ auth: AUTH }),
-      async (stage) => {
-        for (const { env } of stage.sources) {
+      async (setup) => {
+        for (const { env } of setup.sources) {
           const {
             status,
             message = "",
             log,
-          } = await stage.imported({ ...env, ...both(`http://me:hunter9@${stage.squid}`) });
+          } = await setup.runImport({ ...env, ...proxyEnv(`http://me:hunter9@${setup.squid}`) });
           assert.equal(status, 1);
           const words =
             env["IMPORTER_SOURCE"] === "registry"
@@ -157,15 +146,15 @@ describe("the worker through squid", { skip: requireTools("squid", "openssl"), c
     );
   });
 
-  it("leaves it out for all that no_proxy=* names", async () => {
-    await withStage(
+  it("bypasses the proxy for every source with no_proxy=*", async () => {
+    await withProxySetup(
       () => ({}),
-      async (stage) => {
-        for (const { env } of stage.sources) {
+      async (setup) => {
+        for (const { env } of setup.sources) {
           const endpoint = { IMPORTER_ENDPOINT: (env["IMPORTER_ENDPOINT"] ?? "").replace(NAME, "0.0.0.0") };
-          await succeeds(stage, { ...env, ...endpoint, ...both(`http://${stage.squid}`), no_proxy: "*" });
+          await succeeds(setup, { ...env, ...endpoint, ...proxyEnv(`http://${setup.squid}`), no_proxy: "*" });
         }
-        assert.deepEqual(stage.asked(), []);
+        assert.deepEqual(setup.accessLog(), []);
       },
     );
   });

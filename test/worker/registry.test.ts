@@ -1,6 +1,6 @@
 /**
- * The worker and container images: a real registry with passwords and certificates, and one of this process that serves what
- * is built for it. Each failure keeps the words by which controllers know that an image cannot be pulled.
+ * The worker with container images, from docker-registry and from a stub. Pull failures keep the texts that CDI's
+ * controller matches on.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -28,7 +28,7 @@ const disk = sampleBytes("raw/patterned.raw");
 
 type Env = Readonly<Record<string, string>>;
 
-async function imported(env: Env, check: (result: WorkerResult, place: WorkerPlace) => void): Promise<void> {
+async function runImport(env: Env, check: (result: WorkerResult, place: WorkerPlace) => void): Promise<void> {
   await withTemporaryFolder(async (folder) => {
     const place = workerPlace(folder);
     const result = await runWorker(place, { env: { HOME: folder, IMPORTER_SOURCE: "registry", ...env } });
@@ -37,23 +37,23 @@ async function imported(env: Env, check: (result: WorkerResult, place: WorkerPla
   });
 }
 
-async function gives(env: Env, expected: Buffer = disk): Promise<void> {
-  await imported(env, ({ status, message, log }, { data }) => {
+async function assertImports(env: Env, expected: Buffer = disk): Promise<void> {
+  await runImport(env, ({ status, message, log }, { data }) => {
     assert.equal(status, 0, message ?? log);
     const bytes = fs.readFileSync(path.join(data, "disk.img"));
-    assert.ok(bytes.subarray(0, expected.length).equals(expected), "the disk is another");
+    assert.ok(bytes.subarray(0, expected.length).equals(expected), "the disk differs");
   });
 }
 
-async function refuses(env: Env, text: RegExp): Promise<void> {
-  await imported(env, ({ status, message, log }, place) => {
+async function assertFails(env: Env, text: RegExp): Promise<void> {
+  await runImport(env, ({ status, message, log }, place) => {
     assert.equal(status, 1, log);
     assert.match(message ?? "", text);
     assert.deepEqual(leftIn(place), []);
   });
 }
 
-/** Of the layers alone. */
+/** An amd64 image with these layers. */
 function imageOf(...layers: readonly BuiltLayer[]): BuiltImage {
   return buildImage(layers, { architecture: "amd64" });
 }
@@ -62,8 +62,8 @@ function imageWith(name: string, content: Uint8Array): BuiltImage {
   return imageOf(buildLayer([file(name, content)]));
 }
 
-describe("docker-registry", { skip: requireTools("docker-registry", "openssl") }, () => {
-  it("is shown a password, and believed by certificates in files of any name or for no check at all", async () => {
+describe("the worker with docker-registry", { skip: requireTools("docker-registry", "openssl") }, () => {
+  it("pulls with a password and a trusted CA or INSECURE_TLS, and fails without either", async () => {
     await withTemporaryFolder(async (folder) => {
       const authority = makeAuthority(folder);
       const [store, certs] = ["store", "certs"].map((name) => path.join(folder, name)) as [string, string];
@@ -71,7 +71,7 @@ describe("docker-registry", { skip: requireTools("docker-registry", "openssl") }
       fs.mkdirSync(certs);
       await withDockerRegistry(store, {}, async ({ host }) => {
         await pushImage(host, "disks/fedora", "41", imageWith("disk/disk.qcow2", qcow2));
-        await gives({ IMPORTER_ENDPOINT: `docker://${host}/disks/fedora:41` });
+        await assertImports({ IMPORTER_ENDPOINT: `docker://${host}/disks/fedora:41` });
       });
       const settings = { tls: authority.issue("IP:127.0.0.1"), htpasswd: HTPASSWD };
       await withDockerRegistry(store, settings, async ({ host }) => {
@@ -79,27 +79,27 @@ describe("docker-registry", { skip: requireTools("docker-registry", "openssl") }
         const password = { IMPORTER_ACCESS_KEY_ID: "me", IMPORTER_SECRET_KEY: "hunter2" };
         for (const name of ["tls.crt", "ca.pem", "my odd name"]) {
           fs.writeFileSync(path.join(certs, name), authority.certificate);
-          await gives({ ...endpoint, ...password, IMPORTER_CERT_DIR: certs });
+          await assertImports({ ...endpoint, ...password, IMPORTER_CERT_DIR: certs });
           fs.rmSync(path.join(certs, name));
         }
-        await gives({ ...endpoint, ...password, INSECURE_TLS: "true" });
+        await assertImports({ ...endpoint, ...password, INSECURE_TLS: "true" });
         fs.writeFileSync(path.join(certs, "other.pem"), settings.tls.cert);
         for (const given of [{}, { IMPORTER_CERT_DIR: certs }]) {
-          await refuses(
+          await assertFails(
             { ...endpoint, ...password, ...given },
             new RegExp(`^${PULL}the TLS handshake with ${host} failed: .* \\[SOURCE_TLS\\]$`),
           );
         }
         for (const given of [{}, { IMPORTER_ACCESS_KEY_ID: "me" }, { ...password, IMPORTER_SECRET_KEY: "hunter" }]) {
           const denied = new RegExp(`^${PULL}reading manifest 41 in ${host}/disks/fedora: .* \\[SOURCE_DENIED\\]$`);
-          await refuses({ ...endpoint, ...given, INSECURE_TLS: "true" }, denied);
+          await assertFails({ ...endpoint, ...given, INSECURE_TLS: "true" }, denied);
         }
       });
     });
   });
 });
 
-describe("a container image", { concurrency: 2 }, () => {
+describe("the worker with a container image", { concurrency: 2 }, () => {
   const tar = Buffer.from(buildTar([file("inside.raw", disk)]));
   const platform = (architecture: string, content: Buffer): Parameters<typeof buildIndex>[0][number] => ({
     image: buildImage([buildLayer([file("disk/disk.raw", content)])], { architecture }),
@@ -121,32 +121,35 @@ describe("a container image", { concurrency: 2 }, () => {
     "qcow2:1": imageWith("disk/disk.qcow2", qcow2),
   };
 
-  /** By its name, with a registry that knows plain http only. */
+  /** Serves `images` from a plain HTTP registry. */
   async function withImages(use: (endpoint: (name: string) => Env) => Promise<void>): Promise<void> {
     await withStubRegistry({ images }, async ({ host }) => {
       await use((name) => ({ IMPORTER_ENDPOINT: `docker://${host}/${name}:1`, INSECURE_TLS: "true" }));
     });
   }
 
-  it("may hold a disk of any kind, packed or not, in any layer, under any name", async () => {
+  it("imports a raw or gzipped disk, with a non-ASCII name, or from the top layer", async () => {
     await withImages(async (endpoint) => {
-      for (const name of ["raw", "blank", "packed", "upper"]) await gives(endpoint(name));
+      for (const name of ["raw", "blank", "packed", "upper"]) await assertImports(endpoint(name));
     });
   });
 
-  it("whose disk is a tar gives the disk in it under any controller, unless it is declared raw", async () => {
+  it("imports the disk inside a tar under either controller, unless DECANT_FORMAT=raw", async () => {
     await withImages(async (endpoint) => {
-      await gives(endpoint("tar"), disk);
-      await gives({ ...endpoint("tar"), DECANT_FORMAT: "raw" }, tar);
-      await gives({ ...endpoint("tar"), DECANT_CONTROLLER: "1" }, disk);
+      await assertImports(endpoint("tar"), disk);
+      await assertImports({ ...endpoint("tar"), DECANT_FORMAT: "raw" }, tar);
+      await assertImports({ ...endpoint("tar"), DECANT_CONTROLLER: "1" }, disk);
     });
   });
 
-  it("for several architectures gives the one that is asked for, or names those that there are", async () => {
+  it("imports the requested architecture from an index, or lists the available ones", async () => {
     await withImages(async (endpoint) => {
-      await gives({ ...endpoint("several"), IMPORTER_REGISTRY_IMAGE_ARCHITECTURE: "arm64" }, disk.subarray(4096));
-      await gives({ ...endpoint("several"), IMPORTER_REGISTRY_IMAGE_ARCHITECTURE: "amd64" });
-      await refuses(
+      await assertImports(
+        { ...endpoint("several"), IMPORTER_REGISTRY_IMAGE_ARCHITECTURE: "arm64" },
+        disk.subarray(4096),
+      );
+      await assertImports({ ...endpoint("several"), IMPORTER_REGISTRY_IMAGE_ARCHITECTURE: "amd64" });
+      await assertFails(
         { ...endpoint("several"), IMPORTER_REGISTRY_IMAGE_ARCHITECTURE: "s390x" },
         new RegExp(
           `^${REGISTRY}Error retrieving image: choosing image instance: no image found in image index for architecture "s390x", variant "", OS "linux"\\. ` +
@@ -156,25 +159,25 @@ describe("a container image", { concurrency: 2 }, () => {
     });
   });
 
-  it("without a disk, with two, or of a whole system is refused", async () => {
+  it("refuses an image with no disk, with two disks, or a bootc image", async () => {
     await withImages(async (endpoint) => {
       for (const [name, text] of [
         ["none", new RegExp(`^${REGISTRY}Failed to find VM disk image file in the container image`)],
         ["two", /the container image has 2 files in its \/disk directory: "disk\/a\.img", "disk\/b\.img"/],
         ["bootc", new RegExp(`^${REGISTRY}bootc image detected: `)],
       ] as const) {
-        await refuses(endpoint(name), text);
+        await assertFails(endpoint(name), text);
       }
     });
   });
 
-  it("whose disk is larger than the volume is refused, for our own controller for good", async () => {
+  it("refuses a disk larger than the volume, terminally under decant's controller", async () => {
     const words = /is larger than the reported available storage 2097152\. A larger PVC is required: .* would work/;
     await withImages(async (endpoint) => {
       for (const name of ["raw", "qcow2"]) {
         const env = { ...endpoint(name), IMPORTER_IMAGE_SIZE: "2Mi" };
-        await refuses(env, words);
-        await imported({ ...env, DECANT_CONTROLLER: "1" }, ({ status, message = "" }) => {
+        await assertFails(env, words);
+        await runImport({ ...env, DECANT_CONTROLLER: "1" }, ({ status, message = "" }) => {
           assert.equal(status, 0);
           const { code, terminal } = JSON.parse(message) as { code: string; terminal: boolean };
           assert.deepEqual([code, terminal], ["TARGET_TOO_SMALL", true]);
@@ -188,7 +191,7 @@ describe("a container image", { concurrency: 2 }, () => {
 describe("a container image that cannot be pulled", { concurrency: 2 }, () => {
   const images = { "disks/fedora:41": imageWith("disk/disk.qcow2", qcow2) };
 
-  it("is told from other failures by the contract's words", async () => {
+  it('fails with CDI\'s "failed to pull image" for a lost blob, an unknown host or a missing archive', async () => {
     await withStubRegistry(
       {
         images,
@@ -199,14 +202,14 @@ describe("a container image that cannot be pulled", { concurrency: 2 }, () => {
       },
       async ({ host }) => {
         const env = { IMPORTER_ENDPOINT: `docker://${host}/disks/fedora:41`, INSECURE_TLS: "true" };
-        await refuses(env, new RegExp(`^${PULL}.* returned 404 Not Found \\[SOURCE_NOT_FOUND\\]$`));
+        await assertFails(env, new RegExp(`^${PULL}.* returned 404 Not Found \\[SOURCE_NOT_FOUND\\]$`));
       },
     );
-    await refuses(
+    await assertFails(
       { IMPORTER_ENDPOINT: "docker://registry.invalid/disks/fedora:41" },
       new RegExp(`^${PULL}cannot read https://registry\\.invalid/v2/disks/fedora/manifests/41: .*ENOTFOUND`),
     );
-    await refuses(
+    await assertFails(
       { IMPORTER_ENDPOINT: "oci-archive:/nowhere.tar" },
       new RegExp(`^${PULL}/nowhere\\.tar does not exist`),
     );

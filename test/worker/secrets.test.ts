@@ -1,8 +1,7 @@
 /**
- * No secret shows, whatever goes wrong: each way that a secret comes in by (the carriers) meets failures of every kind, at
- * the highest log level. Looked at is everything that is printed, the termination message, the metrics page, and every file
- * that stays; and the servers' side, to see that the secret was used at all. Servers repeat in their refusals what they were
- * sent.
+ * No failure may leak a secret. Each channel that carries one meets several failures at the highest log level, against
+ * servers that echo requests in their errors. The tests search the output, the termination message, the metrics and
+ * every file left behind, and check on the server that the secret was really sent.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -31,7 +30,7 @@ const damaged = zlib.gzipSync(disk);
 damaged.writeUInt32LE(0, damaged.length - 8);
 const wrong = createHash("sha256").update("another image").digest("hex");
 
-/** With all that was sent, as services do that explain themselves. */
+/** An error response that echoes the request, as some services do. */
 function refusal(status: number): NonNullable<Failure["misdeed"]> {
   return (_, { url, headers }) => {
     const sent = `${url} ${headers.authorization} ${JSON.stringify(headers)}`;
@@ -55,7 +54,7 @@ const FAILURES: readonly Failure[] = [
   },
   {
     name: "a signed redirect that has expired",
-    // The proxied one was to be encrypted.
+    // SOURCE_TLS: through the proxy, the redirect goes from HTTPS to HTTP.
     codes: ["SOURCE_DENIED", "SOURCE_UNAVAILABLE", "SOURCE_TLS"],
     misdeed: (number, request) => {
       if (request.url?.startsWith("/elsewhere") === true) return refusal(403)(number, request);
@@ -99,7 +98,7 @@ const FAILURES: readonly Failure[] = [
 /** For each carrier. */
 const FAILURES_EACH = 4;
 
-/** Four failures for each carrier, and others for the next one; and all pairs of those that are few. */
+/** Four failures per channel, rotating through the list, plus the proxy failure wherever it applies. */
 const PAIRS = CARRIERS.flatMap((carrier, c) => {
   const possible = FAILURES.filter(({ name, args }) => {
     return carrier.without?.includes(name) !== true && (args !== undefined || !isConvert(carrier));
@@ -119,13 +118,17 @@ before(() => {
 });
 after(() => fs.rmSync(keys, { recursive: true, force: true }));
 
-describe("no secret shows", { skip: requireTools("openssl"), concurrency: 6 }, () => {
+describe("secret redaction", { skip: requireTools("openssl"), concurrency: 6 }, () => {
   for (const { carrier, failure, own } of PAIRS) {
     const skip = failure.hasFullVolume === true && requireRoot();
-    it(`${carrier.name}; ${failure.name}`, { skip }, async () => await check(carrier, failure, own));
+    it(
+      `leaks no secret from ${carrier.name} on ${failure.name}`,
+      { skip },
+      async () => await check(carrier, failure, own),
+    );
   }
 
-  it("because it would be found, however it is written", () => {
+  it("the leak detector finds a secret that is URL-encoded, quoted, truncated, hex or base64", () => {
     const secret = secretFor("x");
     const basic = Buffer.from(`somebody:${secret}`);
     const forms = [encodeURIComponent(secret), JSON.stringify(secret), secret.slice(0, 8), basic.toString("hex")];
@@ -137,7 +140,7 @@ describe("no secret shows", { skip: requireTools("openssl"), concurrency: 6 }, (
     assert.deepEqual(secretsIn("no secret", ["a secret"]), []);
   });
 
-  it("of any carrier in four failures, nor in any failure of fewer than two carriers", () => {
+  it("the matrix has at least four failures per channel and two channels per failure", () => {
     for (const carrier of CARRIERS) {
       assert.ok(PAIRS.filter((pair) => pair.carrier === carrier).length >= FAILURES_EACH, carrier.name);
     }
@@ -155,22 +158,22 @@ async function check(carrier: Carrier, failure: Failure, own: boolean): Promise<
       assert.ok(certificates !== undefined);
       await carrier.serve(filling(failure, data), { folder: inputs, certificates }, async (served) => {
         const controller: Env = own ? { DECANT_CONTROLLER: "1" } : {};
-        const { said, status } = await runProgram(
+        const { output, status } = await runProgram(
           { ...served, env: { ...served.env, ...failure.env, ...controller } },
           failure,
           work,
           data,
         );
-        if (failure.isKilled === true) assert.ok(status === 143 || status === 130, `${status}: ${said}`);
+        if (failure.isKilled === true) assert.ok(status === 143 || status === 130, `${status}: ${output}`);
         else
           assert.ok(
-            failure.codes.some((code) => said.includes(code)),
-            said,
+            failure.codes.some((code) => output.includes(code)),
+            output,
           );
         const others = served.secrets?.() ?? [];
-        assert.deepEqual(secretsIn(said, others), [], "what was said");
-        assert.doesNotMatch(said, /\*\*\*/, "what only the last net has held back");
-        assert.deepEqual(secretsIn(allTextIn(work) + allTextIn(data), others), [], "what was left");
+        assert.deepEqual(secretsIn(output, others), [], "in the output");
+        assert.doesNotMatch(output, /\*\*\*/, "only the log's fallback redaction caught a secret");
+        assert.deepEqual(secretsIn(allTextIn(work) + allTextIn(data), others), [], "in the files left behind");
         if (failure.hasStrangersCertificate === true && failure.proxyPassword === undefined) return;
         const seen = served.seen();
         assert.ok(secretsIn(seen, others).length > 0, "no secret was used");
@@ -182,7 +185,7 @@ async function check(carrier: Carrier, failure: Failure, own: boolean): Promise<
   });
 }
 
-/** Takes the room, once the image is asked for: the volume was measured before. */
+/** Fills the volume on the first request, after the worker has measured its free space. */
 function filling(failure: Failure, data: string): Failure {
   if (failure.hasFullVolume !== true) return failure;
   const misdeed = (number: number): undefined => {
@@ -191,13 +194,13 @@ function filling(failure: Failure, data: string): Failure {
   return { ...failure, misdeed };
 }
 
-interface Ran {
+interface RunOutput {
   readonly status: number | null;
   /** All that was printed, the termination message, and the metrics page. */
-  readonly said: string;
+  readonly output: string;
 }
 
-async function runProgram(served: Served, failure: Failure, work: string, data: string): Promise<Ran> {
+async function runProgram(served: Served, failure: Failure, work: string, data: string): Promise<RunOutput> {
   const temporary = path.join(work, "tmp");
   fs.mkdirSync(temporary);
   const port = await freePort();
@@ -213,16 +216,16 @@ async function runProgram(served: Served, failure: Failure, work: string, data: 
     const { child, ended } = startWorker(workerPlace(work, { data }), { env, args: ["-v=9", "--explain"] });
     await killed(child, true);
     const { status, stdout, log, message = "" } = await ended;
-    return { status, said: [stdout, log, message, page].join("\n") };
+    return { status, output: [stdout, log, message, page].join("\n") };
   }
   const args = ["convert", "--json", ...(failure.args ?? []), ...served.args, path.join(data, "disk.raw")];
   const { child, ended } = startDecant(args, { env, cwd: work });
   await killed(child, false);
   const { status, stdout, stderr } = await ended;
-  return { status, said: [stdout, stderr].join("\n") };
+  return { status, output: [stdout, stderr].join("\n") };
 }
 
-/** Asks until there is one. */
+/** Retries until the metrics server is up. */
 async function metricsPage(port: number): Promise<string> {
   for (let tries = 0; ; tries++) {
     try {

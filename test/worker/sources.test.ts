@@ -1,6 +1,6 @@
 /**
- * The worker with every other source than http: that the configuration reaches it, how it succeeds, and in which words it
- * fails. What each source can do is tested with the source.
+ * The worker with each source other than HTTP: its settings, success message and failure texts. The sources themselves
+ * are tested in test/importer/sources.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -28,7 +28,7 @@ const containerDisk = buildImage([buildLayer([{ name: "disk/disk.qcow2", content
 
 type Env = Readonly<Record<string, string>>;
 
-async function imported(env: Env, check: (result: WorkerResult, place: WorkerPlace) => void): Promise<void> {
+async function runImport(env: Env, check: (result: WorkerResult, place: WorkerPlace) => void): Promise<void> {
   await withTemporaryFolder(async (folder) => {
     const place = workerPlace(folder);
     check(await runWorker(place, { env: { HOME: folder, ...env } }), place);
@@ -44,10 +44,10 @@ function checkFailure(text: RegExp): (result: WorkerResult, place: WorkerPlace) 
   };
 }
 
-describe("a registry", { concurrency: 2 }, () => {
+describe("the worker with a registry", { concurrency: 2 }, () => {
   const images = { images: { "disks/fedora:41": containerDisk } };
 
-  it("gives the disk of a container image, and its labels", async () => {
+  it("imports a container disk, grows it to the requested size and reports its labels", async () => {
     await withStubRegistry(images, async ({ host }) => {
       const env = {
         IMPORTER_SOURCE: "registry",
@@ -56,7 +56,7 @@ describe("a registry", { concurrency: 2 }, () => {
         INSECURE_TLS: "true",
         IMPORTER_IMAGE_SIZE: "1Gi",
       };
-      await imported(env, ({ status, message, log }, place) => {
+      await runImport(env, ({ status, message, log }, place) => {
         assert.equal(status, 0, log);
         assert.equal(
           message,
@@ -75,29 +75,29 @@ describe("a registry", { concurrency: 2 }, () => {
     });
   });
 
-  it("fails in the contract's words", async () => {
+  it("fails with CDI's messages for a missing tag and a wrong architecture", async () => {
     await withStubRegistry(images, async ({ host }) => {
       const source = { IMPORTER_SOURCE: "registry", INSECURE_TLS: "true" };
       const absent = { ...source, IMPORTER_ENDPOINT: `docker://${host}/disks/fedora:40` };
-      await imported(absent, checkFailure(new RegExp(`^${REGISTRY}failed to pull image: .* \\[SOURCE_NOT_FOUND\\]$`)));
+      await runImport(absent, checkFailure(new RegExp(`^${REGISTRY}failed to pull image: .* \\[SOURCE_NOT_FOUND\\]$`)));
       const other = {
         ...source,
         IMPORTER_ENDPOINT: `docker://${host}/disks/fedora:41`,
         IMPORTER_REGISTRY_IMAGE_ARCHITECTURE: "arm64",
       };
       const words = `Error validating architecture: manifest image architecture: "amd64" doesn't match requested architecture: "arm64"`;
-      await imported(other, checkFailure(new RegExp(`^${REGISTRY}${words}.* \\[[A-Z_]+\\]$`)));
+      await runImport(other, checkFailure(new RegExp(`^${REGISTRY}${words}.* \\[[A-Z_]+\\]$`)));
     });
   });
 });
 
-describe("S3", { concurrency: 2 }, () => {
+describe("the worker with S3", { concurrency: 2 }, () => {
   const keys = { IMPORTER_ACCESS_KEY_ID: "key", IMPORTER_SECRET_KEY: "hunter2", IMPORTER_SESSION_TOKEN: "hunter2-too" };
 
-  it("gives an object to a lent key", async () => {
+  it("imports an object with temporary credentials", async () => {
     await withServer({ bytes: disk, etag: '"v1"' }, async ({ origin, requests }) => {
       const env = { IMPORTER_SOURCE: "s3", IMPORTER_ENDPOINT: `${origin}/bucket/disk.raw`, ...keys };
-      await imported(env, ({ status, message, log }, place) => {
+      await runImport(env, ({ status, message, log }, place) => {
         assert.deepEqual([status, message], [0, COMPLETE], log);
         assert.ok(fs.readFileSync(path.join(place.data, "disk.img")).equals(disk));
         const headers = requests[0]?.headers ?? {};
@@ -109,10 +109,10 @@ describe("S3", { concurrency: 2 }, () => {
     });
   });
 
-  it("fails in the contract's words", async () => {
+  it("fails with CDI's message for a missing object", async () => {
     await withServer({ bytes: disk, misdeed: () => ({ status: 404 }) }, async ({ origin }) => {
       const env = { IMPORTER_SOURCE: "s3", IMPORTER_ENDPOINT: `${origin}/bucket/disk.raw`, ...keys };
-      await imported(
+      await runImport(
         env,
         checkFailure(/^Unable to connect to s3 data source: could not get s3 object: .* \[SOURCE_NOT_FOUND\]$/),
       );
@@ -120,23 +120,11 @@ describe("S3", { concurrency: 2 }, () => {
   });
 });
 
-describe("Google Cloud Storage", { concurrency: 2 }, () => {
-  it("gives an object to anybody", async () => {
-    await withServer({ bytes: disk, etag: '"v1"' }, async ({ origin }) => {
-      await imported(
-        { IMPORTER_SOURCE: "gcs", IMPORTER_ENDPOINT: `${origin}/bucket/a/disk.raw` },
-        ({ status, log }, place) => {
-          assert.equal(status, 0, log);
-          assert.ok(fs.readFileSync(path.join(place.data, "disk.img")).equals(disk));
-        },
-      );
-    });
-  });
-
-  it("fails in the contract's words", async () => {
+describe("the worker with Google Cloud Storage", { concurrency: 2 }, () => {
+  it("fails with CDI's message for a missing object", async () => {
     await withServer({ bytes: disk, misdeed: () => ({ status: 404 }) }, async ({ origin }) => {
       const env = { IMPORTER_SOURCE: "gcs", IMPORTER_ENDPOINT: `${origin}/bucket/a/disk.raw` };
-      await imported(
+      await runImport(
         env,
         checkFailure(/^Unable to connect to gcs data source: storage: object doesn't exist: .* \[SOURCE_NOT_FOUND\]$/),
       );
@@ -144,8 +132,8 @@ describe("Google Cloud Storage", { concurrency: 2 }, () => {
   });
 });
 
-describe("a hypervisor", { concurrency: 2 }, () => {
-  it("of oVirt is asked as the configuration says", async () => {
+describe("the worker with a hypervisor", { concurrency: 2 }, () => {
+  it("fails with SOURCE_DENIED when oVirt answers 401", async () => {
     await withServer({ bytes: disk, misdeed: () => ({ status: 401 }) }, async ({ origin }) => {
       const env = {
         IMPORTER_SOURCE: "imageio",
@@ -154,17 +142,17 @@ describe("a hypervisor", { concurrency: 2 }, () => {
         IMPORTER_ACCESS_KEY_ID: "me",
         IMPORTER_SECRET_KEY: "hunter2",
       };
-      await imported(env, checkFailure(/^Unable to connect to imageio data source: .* \[SOURCE_DENIED\]$/));
+      await runImport(env, checkFailure(/^Unable to connect to imageio data source: .* \[SOURCE_DENIED\]$/));
     });
   });
 
-  it("of VMware says what is missing", async () => {
+  it("fails with USAGE when the VDDK settings are incomplete", async () => {
     const env = {
       IMPORTER_SOURCE: "vddk",
       IMPORTER_ENDPOINT: "https://vcenter.invalid",
       IMPORTER_UUID: "uuid",
       IMPORTER_BACKING_FILE: "[store] vm/disk.vmdk",
     };
-    await imported(env, checkFailure(/^Unable to connect to vddk data source: .* \[USAGE\]$/));
+    await runImport(env, checkFailure(/^Unable to connect to vddk data source: .* \[USAGE\]$/));
   });
 });

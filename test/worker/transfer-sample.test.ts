@@ -19,7 +19,7 @@ import { requireTools } from "../support/tools.ts";
 const image = sampleBytes("qcow2/zlib.qcow2");
 
 describe("transfer workers", { skip: requireTools("openssl") }, () => {
-  it("an upload is converted", async () => {
+  it("the upload worker converts a qcow2 to raw", async () => {
     await withTransferSite(async (site) => {
       const worker = await site.upload();
       assert.equal((await send(worker.endpoint, image)).status, 200);
@@ -27,7 +27,7 @@ describe("transfer workers", { skip: requireTools("openssl") }, () => {
     });
   });
 
-  it("a clone is not converted", async () => {
+  it("the clone workers copy a qcow2 file unchanged", async () => {
     await withTransferSite(async (site) => {
       const [source, place] = [site.directory(), site.place()];
       fs.writeFileSync(path.join(source, "disk.img"), image);

@@ -46,36 +46,41 @@ function formOf(name: string, content: Buffer, end = "\r\n--b--\r\n"): Buffer {
   return Buffer.concat([Buffer.from(head), content, Buffer.from(end)]);
 }
 
-describe("every format is converted in one pass", { ...options, skip: requireTools("openssl", "qemu-img") }, () => {
-  const convert = async (body: Buffer, expected: Buffer): Promise<void> => {
-    await withTransferSite(async (site) => {
-      const worker = await site.upload();
-      const { status, text } = await send(worker.endpoint, body);
-      assert.deepEqual([status, text], [200, ""]);
-      await assertUploaded(worker, expected);
-      assert.equal(loggedNumber(worker.log(), "spilledBytes"), 0);
-    });
-  };
-  for (const format of EVERY_FORMAT) {
-    it(`${format.name}, bare and compressed`, async () => {
-      const made = imageIn(format, baseDisk(2 * MIB));
-      await convert(made.image, made.raw);
-      await convert(zlib.zstdCompressSync(made.image), made.raw);
-    });
-  }
-  for (const name of [
-    "xz/patterned.qcow2.xz",
-    "bzip2/patterned.raw.bz2",
-    "gzip/patterned.tar.gz",
-    "zip/patterned.zip",
-    "ova/sample.ova",
-  ]) {
-    it(name, () => convert(sampleBytes(name), patterned));
-  }
-});
+describe(
+  "the upload worker converts without spilling",
+  { ...options, skip: requireTools("openssl", "qemu-img") },
+  () => {
+    const convert = async (body: Buffer, expected: Buffer): Promise<void> => {
+      await withTransferSite(async (site) => {
+        const worker = await site.upload();
+        const { status, text } = await send(worker.endpoint, body);
+        assert.deepEqual([status, text], [200, ""]);
+        await assertUploaded(worker, expected);
+        assert.equal(loggedNumber(worker.log(), "spilledBytes"), 0);
+      });
+    };
+    for (const [index, format] of EVERY_FORMAT.entries()) {
+      // Decompression does not depend on the disk format, so the formats take turns.
+      const isCompressed = index % 2 === 1;
+      it(`${format.name}${isCompressed ? " in zstd" : ""}`, async () => {
+        const made = imageIn(format, baseDisk(2 * MIB));
+        await convert(isCompressed ? zlib.zstdCompressSync(made.image) : made.image, made.raw);
+      });
+    }
+    for (const name of [
+      "xz/patterned.qcow2.xz",
+      "bzip2/patterned.raw.bz2",
+      "gzip/patterned.tar.gz",
+      "zip/patterned.zip",
+      "ova/sample.ova",
+    ]) {
+      it(name, () => convert(sampleBytes(name), patterned));
+    }
+  },
+);
 
-describe("a POST", options, () => {
-  it("is refused with its cause and leaves nothing, and the next one succeeds", async () => {
+describe("a POST to the upload worker", options, () => {
+  it("with a bad image gets 400 with the cause and leaves nothing, and the next one succeeds", async () => {
     await withTransferSite(async (site) => {
       const worker = await site.upload(site.place(), { env: { IMPORTER_IMAGE_SIZE: "68Mi" } });
       const gzip = zlib.gzipSync(raw);
@@ -120,7 +125,7 @@ describe("a POST", options, () => {
     });
   });
 
-  it("that is cut or idle never succeeds, and excludes others meanwhile", async () => {
+  it("that is aborted or idle fails, and a concurrent one gets 503", async () => {
     await withTransferSite(async (site) => {
       const worker = await site.upload(site.place(), { env: { DECANT_STALL_SECONDS: "2" } });
       const post = { ...worker.endpoint, method: "POST", path: "/v1beta1/upload" };
@@ -147,7 +152,7 @@ describe("a POST", options, () => {
     });
   });
 
-  it("may be a form, whose file must be complete", async () => {
+  it("of a multipart form succeeds only with a complete part named file", async () => {
     await withTransferSite(async (site) => {
       const worker = await site.upload();
       const headers = { "content-type": "multipart/form-data; boundary=b" };
@@ -161,7 +166,7 @@ describe("a POST", options, () => {
     });
   });
 
-  it("may be an archive, and a failed one leaves no files", async () => {
+  it("of an archive extracts it, and leaves no files when it fails", async () => {
     await withTransferSite(async (site) => {
       const worker = await site.upload(site.place(), { env: { IMPORTER_CONTENTTYPE: "archive" } });
       const post = { ...worker.endpoint, path: "/v1beta1/upload-archive" };
@@ -177,7 +182,7 @@ describe("a POST", options, () => {
     });
   });
 
-  it("fills a block volume, which a failure leaves unbootable", { skip: requireLoopDevices() }, async () => {
+  it("writes a block volume, and zeroes its first MiB after a failure", { skip: requireLoopDevices() }, async () => {
     await withTransferSite(async (site) => {
       await withLoopDevice({ size: 64 * MIB }, async (device) => {
         const worker = await site.upload(site.place({ device }));
@@ -192,7 +197,7 @@ describe("a POST", options, () => {
     });
   });
 
-  it("is taken from the proxy only, on known routes, with bounded headers", async () => {
+  it("needs the proxy's client certificate, a known route and headers under 16 KiB", async () => {
     await withTransferSite(async (site) => {
       const { endpoint, place } = await site.upload();
       const anonymous = { ...endpoint, key: undefined, cert: undefined };
@@ -220,14 +225,14 @@ describe("a POST", options, () => {
   });
 });
 
-describe("tus", options, () => {
+describe("a tus upload", options, () => {
   const BASE = "/v1beta1/tus/";
   const tus = (worker: UploadWorker, method: string, id: string, more = {}, body?: Buffer): Promise<Reply> => {
     const headers = { "tus-resumable": "1.0.0", "content-type": "application/offset+octet-stream", ...more };
     return send({ ...worker.endpoint, method, path: BASE + id, headers }, body);
   };
 
-  it("resumes after a cut, and reports the outcome until the client deletes the upload", async () => {
+  it("resumes after a stalled connection, and reports completion until the client deletes it", async () => {
     await withTransferSite(async (site) => {
       const worker = await site.upload();
       const id = (await tus(worker, "POST", "", { "upload-length": raw.length })).headers.location ?? "";

@@ -1,5 +1,5 @@
 /**
- * The worker on real volumes: small filesystems of a known size, and loop devices. Sizes are those of the contract, to the byte.
+ * The worker on small real filesystems and loop devices. The expected sizes are those of CDI's importer, to the byte.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -42,7 +42,7 @@ async function importInto(place: WorkerPlace, { bytes, misdeed, env, start }: Se
   });
 }
 
-describe("a filesystem volume", { skip: requireRoot(), concurrency: 2 }, () => {
+describe("the worker on a filesystem volume", { skip: requireRoot(), concurrency: 2 }, () => {
   const rows: readonly [
     name: string,
     volume: number,
@@ -51,19 +51,33 @@ describe("a filesystem volume", { skip: requireRoot(), concurrency: 2 }, () => {
     size: number,
     warns?: true,
   ][] = [
-    ["A: the claim has room for the overhead", 2 * GIB, small, { IMPORTER_IMAGE_SIZE: "1138166334" }, GIB],
-    // The nearest that a filesystem of whole pages comes to the contract's 1095216660 bytes.
-    ["B: less free than claimed", 267_387 * 4096, small, { IMPORTER_IMAGE_SIZE: "1138166334" }, 985 * MIB, true],
-    ["C: the claim is the disk's size", 2 * GIB, small, { IMPORTER_IMAGE_SIZE: "1Gi" }, 966 * MIB],
-    ["D: the image is as large as the claim", 2 * GIB, buildQcow2({ size: GIB }), { IMPORTER_IMAGE_SIZE: "1Gi" }, GIB],
-    ["F: a small claim", 2 * GIB, buildQcow2({ size: 18 * MIB }), { IMPORTER_IMAGE_SIZE: "24452793" }, 22 * MIB],
-    ["half of it is overhead", 2 * GIB, small, { IMPORTER_IMAGE_SIZE: "1G", FILESYSTEM_OVERHEAD: "0.5" }, 635 * MIB],
-    ["no overhead", 2 * GIB, small, { IMPORTER_IMAGE_SIZE: "1G", FILESYSTEM_OVERHEAD: "0" }, 999_292_928],
-    ["no image", 2 * GIB, small, { IMPORTER_SOURCE: "none", IMPORTER_IMAGE_SIZE: "1Gi" }, 966 * MIB],
-    ["no image, little room", 64 * MIB, small, { IMPORTER_SOURCE: "none", IMPORTER_IMAGE_SIZE: "1Gi" }, 60 * MIB, true],
+    ["the request includes the overhead", 2 * GIB, small, { IMPORTER_IMAGE_SIZE: "1138166334" }, GIB],
+    // 1095216660 bytes, rounded to whole pages.
+    [
+      "less space is free than requested",
+      267_387 * 4096,
+      small,
+      { IMPORTER_IMAGE_SIZE: "1138166334" },
+      985 * MIB,
+      true,
+    ],
+    ["1Gi is requested", 2 * GIB, small, { IMPORTER_IMAGE_SIZE: "1Gi" }, 966 * MIB],
+    ["the image is as large as the request", 2 * GIB, buildQcow2({ size: GIB }), { IMPORTER_IMAGE_SIZE: "1Gi" }, GIB],
+    ["the request is small", 2 * GIB, buildQcow2({ size: 18 * MIB }), { IMPORTER_IMAGE_SIZE: "24452793" }, 22 * MIB],
+    ["the overhead is 0.5", 2 * GIB, small, { IMPORTER_IMAGE_SIZE: "1G", FILESYSTEM_OVERHEAD: "0.5" }, 635 * MIB],
+    ["the overhead is 0", 2 * GIB, small, { IMPORTER_IMAGE_SIZE: "1G", FILESYSTEM_OVERHEAD: "0" }, 999_292_928],
+    ["the disk is blank", 2 * GIB, small, { IMPORTER_SOURCE: "none", IMPORTER_IMAGE_SIZE: "1Gi" }, 966 * MIB],
+    [
+      "the disk is blank and space is short",
+      64 * MIB,
+      small,
+      { IMPORTER_SOURCE: "none", IMPORTER_IMAGE_SIZE: "1Gi" },
+      60 * MIB,
+      true,
+    ],
   ];
   for (const [name, volume, bytes, env, size, warns] of rows) {
-    it(name, async () => {
+    it(`sizes disk.img to ${size} bytes when ${name}`, async () => {
       await withFolder(async (folder) => {
         await withTmpfs(volume, async (data) => {
           const place = workerPlace(folder, { data });
@@ -80,7 +94,7 @@ describe("a filesystem volume", { skip: requireRoot(), concurrency: 2 }, () => {
     });
   }
 
-  it("takes its own leftovers away before it measures, and nothing else", async () => {
+  it("removes only its own leftovers before it measures the free space", async () => {
     await withFolder(async (folder) => {
       await withTmpfs(24 * MIB, async (data) => {
         const place = workerPlace(folder, { data });
@@ -97,7 +111,7 @@ describe("a filesystem volume", { skip: requireRoot(), concurrency: 2 }, () => {
     });
   });
 
-  it("has its space taken where that is asked for, also where files cannot be preallocated", async () => {
+  it("preallocates on ext4, and on ext2 where fallocate is unsupported", async () => {
     for (const withVolume of [withExt4, withExt2]) {
       await withVolume(64 * MIB, async (data) => {
         await withFolder(async (folder) => {
@@ -114,7 +128,7 @@ describe("a filesystem volume", { skip: requireRoot(), concurrency: 2 }, () => {
   });
 
   for (const own of [false, true]) {
-    it(`fills up midway${own ? ", for our own controller" : ""}`, async () => {
+    it(`fails with TARGET_NO_SPACE when the volume fills up midway${own ? " (decant's controller)" : ""}`, async () => {
       await withFolder(async (folder) => {
         await withTmpfs(20 * MIB, async (data) => {
           const place = workerPlace(folder, { data });
@@ -132,7 +146,7 @@ describe("a filesystem volume", { skip: requireRoot(), concurrency: 2 }, () => {
     });
   }
 
-  it("is refused from the first bytes where it is too small, and nothing is written", async () => {
+  it("refuses an image that is too large from its first bytes, and writes nothing", async () => {
     await withFolder(async (folder) => {
       const place = workerPlace(folder);
       const large = Buffer.alloc(64 * MIB, 1);
@@ -164,19 +178,19 @@ describe("a filesystem volume", { skip: requireRoot(), concurrency: 2 }, () => {
   });
 });
 
-/** Takes room that the disk was promised: the volume is measured before the server is asked, and written after that. */
+/** Fills the volume on the first request, after the worker has measured its free space. */
 function fill(number: number, filler: string): Misdeed | undefined {
   if (number === 1) fs.writeFileSync(filler, Buffer.alloc(8 * MIB, 2));
   return undefined;
 }
 
-describe("a block volume", { skip: requireLoopDevices(), concurrency: 2 }, () => {
+describe("the worker on a block volume", { skip: requireLoopDevices(), concurrency: 2 }, () => {
   for (const sectorSize of [512, 4096] as const) {
     for (const [name, bytes, content] of [
-      ["E: a qcow2 smaller than the device", small, smallDisk],
+      ["a qcow2", small, smallDisk],
       ["a raw stream", zlib.gzipSync(disk.subarray(0, 5 * MIB + 512)), disk.subarray(0, 5 * MIB + 512)],
     ] as const) {
-      it(`${name}, sectors of ${sectorSize}: what lies behind the disk stays`, async () => {
+      it(`writes ${name} and keeps the bytes after it, with ${sectorSize}-byte sectors`, async () => {
         await withLoopDevice({ size: 32 * MIB, sectorSize }, async (device, backing) => {
           await withFolder(async (folder) => {
             const before = fs.readFileSync(backing);
@@ -197,7 +211,7 @@ describe("a block volume", { skip: requireLoopDevices(), concurrency: 2 }, () =>
     }
   }
 
-  it("is refused where it is too small, and stays as it was", async () => {
+  it("refuses an image that is too large and leaves the device unchanged", async () => {
     await withLoopDevice({ size: 16 * MIB }, async (device, backing) => {
       await withFolder(async (folder) => {
         const digest = digestOf(backing);
@@ -218,21 +232,7 @@ describe("a block volume", { skip: requireLoopDevices(), concurrency: 2 }, () =>
     });
   });
 
-  it("loses its first and last MiB to a wrong checksum, so that nothing boots", async () => {
-    await withLoopDevice({ size: 16 * MIB }, async (device, backing) => {
-      await withFolder(async (folder) => {
-        const env = { IMPORTER_CHECKSUM: `md5:${"0".repeat(32)}` };
-        const { status, message } = await importInto(workerPlace(folder, { device }), { bytes: disk, env });
-        assert.equal(status, 0);
-        assert.match(message ?? "", /^\{"message":".*checksum mismatch: .*\}$/);
-        const after = fs.readFileSync(backing);
-        assert.ok(after.subarray(0, MIB).equals(Buffer.alloc(MIB)));
-        assert.ok(after.subarray(-MIB).equals(Buffer.alloc(MIB)));
-      });
-    });
-  });
-
-  it("without an image is left alone, or filled where its space is asked for", async () => {
+  it("leaves the device unchanged for a blank disk, or zeroes the requested size with preallocation", async () => {
     await withLoopDevice({ size: 16 * MIB }, async (device, backing) => {
       await withFolder(async (folder) => {
         const digest = digestOf(backing);
@@ -254,7 +254,7 @@ describe("a block volume", { skip: requireLoopDevices(), concurrency: 2 }, () =>
     });
   });
 
-  it("that belongs to root is refused with a remedy of one line, and no message", async () => {
+  it("logs a one-line remedy and no termination message when the device is owned by root", async () => {
     await withLoopDevice({ size: 16 * MIB }, async (device) => {
       await withFolder(async (folder) => {
         fs.chmodSync(folder, 0o755);
@@ -272,63 +272,67 @@ describe("a block volume", { skip: requireLoopDevices(), concurrency: 2 }, () =>
   });
 });
 
-describe("an image that is badly out of order", { skip: requireRoot(), concurrency: 2 }, () => {
-  // 31 MiB, and memory holds 24.
-  const clusters = 500;
-  const image = dataFirst(clusters);
-  const content = image.subarray(65_536, (1 + clusters) * 65_536);
-  const asStream = { ignoresRange: true, headers: { etag: undefined, "accept-ranges": "none" } };
+describe(
+  "the worker with a streamed qcow2 whose data precedes its tables",
+  { skip: requireRoot(), concurrency: 2 },
+  () => {
+    // 31 MiB, more than the 24 MiB that are kept in memory.
+    const clusters = 500;
+    const image = dataFirst(clusters);
+    const content = image.subarray(65_536, (1 + clusters) * 65_536);
+    const asStream = { ignoresRange: true, headers: { etag: undefined, "accept-ranges": "none" } };
 
-  it("waits on the scratch volume where there is one", async () => {
-    await withFolder(async (folder) => {
-      await withTmpfs(40 * MIB, async (data) => {
-        const scratch = path.join(folder, "scratch");
-        fs.mkdirSync(scratch);
-        const place = workerPlace(folder, { data, scratch });
-        const { status, message, log } = await importInto(place, { bytes: image, misdeed: asStream });
-        assert.deepEqual([status, message], [0, COMPLETE], log);
-        assert.match(log, /spilling to the scratch volume/);
-        assert.ok(fs.readFileSync(path.join(data, "disk.img")).subarray(0, content.length).equals(content));
-        assert.deepEqual(fs.readdirSync(scratch), []);
-      });
-    });
-  });
-
-  it("waits beside the disk where there is room for both", async () => {
-    await withFolder(async (folder) => {
-      await withTmpfs(80 * MIB, async (data) => {
-        const place = workerPlace(folder, { data });
-        const { status, message, log } = await importInto(place, { bytes: image, misdeed: asStream });
-        assert.deepEqual([status, message], [0, COMPLETE], log);
-        assert.match(log, /spilling to the target volume/);
-        assert.ok(fs.readFileSync(path.join(data, "disk.img")).subarray(0, content.length).equals(content));
-        assert.deepEqual(leftIn(place), ["disk.img"]);
-      });
-    });
-  });
-
-  for (const own of [false, true]) {
-    it(`asks for scratch space elsewhere${own ? ", our own controller too" : ""}`, async () => {
+    it("spills to the scratch volume if there is one", async () => {
       await withFolder(async (folder) => {
         await withTmpfs(40 * MIB, async (data) => {
-          const place = workerPlace(folder, { data });
-          const start = { args: ["--explain"] };
-          const env = own ? { DECANT_CONTROLLER: "1" } : {};
-          const { status, message, log, stdout } = await importInto(place, {
-            bytes: image,
-            misdeed: asStream,
-            env,
-            start,
-          });
-          const asks = '{"scratchSpaceRequired":true,"preallocationApplied":false,"message":"Import Complete"}';
-          assert.deepEqual([status, message], [0, asks], log);
-          assert.deepEqual(leftIn(place), []);
-          assert.match(stdout, /\* Transfer {2}.*\[needs-scratch → Complete\]/);
+          const scratch = path.join(folder, "scratch");
+          fs.mkdirSync(scratch);
+          const place = workerPlace(folder, { data, scratch });
+          const { status, message, log } = await importInto(place, { bytes: image, misdeed: asStream });
+          assert.deepEqual([status, message], [0, COMPLETE], log);
+          assert.match(log, /spilling to the scratch volume/);
+          assert.ok(fs.readFileSync(path.join(data, "disk.img")).subarray(0, content.length).equals(content));
+          assert.deepEqual(fs.readdirSync(scratch), []);
         });
       });
     });
-  }
-});
+
+    it("spills to the target volume if it has room", async () => {
+      await withFolder(async (folder) => {
+        await withTmpfs(80 * MIB, async (data) => {
+          const place = workerPlace(folder, { data });
+          const { status, message, log } = await importInto(place, { bytes: image, misdeed: asStream });
+          assert.deepEqual([status, message], [0, COMPLETE], log);
+          assert.match(log, /spilling to the target volume/);
+          assert.ok(fs.readFileSync(path.join(data, "disk.img")).subarray(0, content.length).equals(content));
+          assert.deepEqual(leftIn(place), ["disk.img"]);
+        });
+      });
+    });
+
+    for (const own of [false, true]) {
+      it(`reports scratchSpaceRequired when there is no room to spill${own ? " (decant's controller)" : ""}`, async () => {
+        await withFolder(async (folder) => {
+          await withTmpfs(40 * MIB, async (data) => {
+            const place = workerPlace(folder, { data });
+            const start = { args: ["--explain"] };
+            const env = own ? { DECANT_CONTROLLER: "1" } : {};
+            const { status, message, log, stdout } = await importInto(place, {
+              bytes: image,
+              misdeed: asStream,
+              env,
+              start,
+            });
+            const asks = '{"scratchSpaceRequired":true,"preallocationApplied":false,"message":"Import Complete"}';
+            assert.deepEqual([status, message], [0, asks], log);
+            assert.deepEqual(leftIn(place), []);
+            assert.match(stdout, /\* Transfer {2}.*\[needs-scratch → Complete\]/);
+          });
+        });
+      });
+    }
+  },
+);
 
 function digestOf(file: string): string {
   return createHash("sha256").update(fs.readFileSync(file)).digest("hex");

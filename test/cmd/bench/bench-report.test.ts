@@ -9,13 +9,13 @@ function run(seconds: number, more: Partial<Run> = {}): Run {
 }
 
 describe("median", () => {
-  it("is the middle value, whatever the order", () => {
+  it("returns the middle value of unsorted input, or the mean of the middle two", () => {
     assert.equal(median([3, 1, 2]), 2);
     assert.equal(median([10, 9, 1, 2]), 5.5);
     assert.equal(median([7]), 7);
   });
 
-  it("is not defined for nothing", () => {
+  it("throws for an empty list", () => {
     assert.throws(() => median([]));
   });
 });
@@ -32,7 +32,7 @@ describe("figuresOf", () => {
     assert.equal(figures?.ratio, 2);
   });
 
-  it("claims nothing that is not known of every run", () => {
+  it("gives null for a figure that some run lacks, and for no runs", () => {
     const figures = figuresOf([run(1, { bytesWritten: 5 }), run(2)], [], { storedBytes: null, virtualSize: null });
     assert.equal(figures?.bytesWritten, null);
     assert.equal(figures?.sourceBytesPerSecond, null);
@@ -42,7 +42,7 @@ describe("figuresOf", () => {
 });
 
 describe("middleRun", () => {
-  it("is one that took place", () => {
+  it("returns the run with the median time, the faster one of an even count", () => {
     assert.equal(middleRun([run(5), run(1), run(2)])?.seconds, 2);
     assert.equal(middleRun([run(5), run(1)])?.seconds, 1);
     assert.equal(middleRun([]), undefined);

@@ -28,28 +28,28 @@ const PATH = process.env["PATH"] ?? "";
 
 let folder = "";
 /** Where reports are written. */
-let desk = "";
+let reportFolder = "";
 before(() => {
-  desk = fs.mkdtempSync("/tmp/decant-test-desk-");
+  reportFolder = fs.mkdtempSync("/tmp/decant-test-desk-");
   folder = fs.mkdtempSync("/tmp/decant-test-bench-");
   if (skip === false) fs.writeFileSync(path.join(folder, "disk.qcow2"), imageOf(DISK, "qcow2", ["-c"]));
   fs.writeFileSync(path.join(folder, "raw.gz"), gzipSync(DISK));
 });
 after(() => {
-  for (const place of [folder, desk]) fs.rmSync(place, { recursive: true, force: true });
+  for (const place of [folder, reportFolder]) fs.rmSync(place, { recursive: true, force: true });
 });
 
 interface Outcome extends CommandResult {
   readonly report: BenchReport;
 }
 
-/** Runs it once over a source in the folder, which must look afterwards as it did before. */
-async function race(source: string, args: readonly string[], search = PATH): Promise<Outcome> {
-  const json = path.join(desk, "result.json");
+/** Benchmarks one source, and asserts that its folder is left unchanged. */
+async function runBench(source: string, args: readonly string[], search = PATH): Promise<Outcome> {
+  const json = path.join(reportFolder, "result.json");
   const name = source.includes("://") ? source : path.join(folder, source);
-  const few = ["--runs", "1", "--warmup", "0", "--threads", "1", "--json", json];
+  const shortRun = ["--runs", "1", "--warmup", "0", "--threads", "1", "--json", json];
   const before = leftovers();
-  const result = await runCommand(bench, [...few, ...args, name], { env: { PATH: search } });
+  const result = await runCommand(bench, [...shortRun, ...args, name], { env: { PATH: search } });
   const report = fs.existsSync(json) ? (JSON.parse(fs.readFileSync(json, "utf8")) as BenchReport) : undefined;
   fs.rmSync(json, { force: true });
   assert.deepEqual(leftovers(), before);
@@ -65,14 +65,14 @@ function entriesOf({ report }: Outcome): readonly Entry[] {
   return report.works.flatMap((work) => work.entries);
 }
 
-/** A folder for the PATH with a program of this text, before all others. */
+/** A PATH whose first entry holds a shell script of this name. */
 function withProgram(name: string, text: string): { readonly search: string; remove(): void } {
   const place = fs.mkdtempSync("/tmp/decant-test-path-");
   fs.writeFileSync(path.join(place, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
   return { search: `${place}:${PATH}`, remove: () => fs.rmSync(place, { recursive: true, force: true }) };
 }
 
-/** The types of all values; of lists the first one's. */
+/** Replaces each value by its type, and each array by its first element. */
 function shapeOf(value: unknown): unknown {
   if (Array.isArray(value)) return value.length === 0 ? [] : [shapeOf(value[0])];
   if (value === null || typeof value !== "object") return value === null ? null : typeof value;
@@ -80,10 +80,19 @@ function shapeOf(value: unknown): unknown {
 }
 
 describe("decant bench", { skip }, () => {
-  it("races decant and qemu-img into a file, and writes what it found", async () => {
+  it("measures decant and qemu-img writing a file, and reports as text, JSON and HTML", async () => {
     const target = path.join(folder, "disk.raw");
-    const html = path.join(desk, "result.html");
-    const outcome = await race("disk.qcow2", ["--to", target, "--peers", "qemu-img", "--runs", "2", "--html", html]);
+    const html = path.join(reportFolder, "result.html");
+    const outcome = await runBench("disk.qcow2", [
+      "--to",
+      target,
+      "--peers",
+      "qemu-img",
+      "--runs",
+      "2",
+      "--html",
+      html,
+    ]);
     assert.match(fs.readFileSync(html, "utf8"), /<h2>.*disk\.qcow2<\/h2>/);
     assert.equal(outcome.status, 0, outcome.stderr);
     const entries = entriesOf(outcome);
@@ -99,7 +108,7 @@ describe("decant bench", { skip }, () => {
         assert.equal(run.samples.at(-1)?.[1], run.bytesWritten);
       }
     }
-    // qemu-img may be done before the clock of processes ticks, and before its memory was looked at.
+    // qemu-img can exit before the first CPU tick and the first memory sample.
     assert.ok(entries[0]?.runs.every((run) => run.peakRssBytes > MIB && run.cpuSeconds > 0));
     const [work] = outcome.report.works;
     assert.equal(work?.virtualSize, DISK.length);
@@ -114,8 +123,8 @@ describe("decant bench", { skip }, () => {
     );
   });
 
-  it("takes turns, with each number of threads that was asked for", async () => {
-    const { stderr, status } = await race("disk.qcow2", [
+  it("interleaves the runs of each thread count given with --threads", async () => {
+    const { stderr, status } = await runBench("disk.qcow2", [
       "--peers",
       "none",
       "--runs",
@@ -126,19 +135,19 @@ describe("decant bench", { skip }, () => {
       "1,2",
     ]);
     assert.equal(status, 0);
-    const said = stderr
+    const steps = stderr
       .trimEnd()
       .split("\n")
       .map((line) => line.split(": ").at(-1));
     const both = (what: string): string[] => [`decant, 1 thread, ${what}`, `decant, 2 threads, ${what}`];
-    assert.deepEqual(said, ["checking the output", "warming up", "run 1 of 2", "run 2 of 2"].flatMap(both));
+    assert.deepEqual(steps, ["checking the output", "warming up", "run 1 of 2", "run 2 of 2"].flatMap(both));
   });
 
-  it("finds out who writes another disk, whatever the target", async () => {
+  it("exits 1 when a peer's output differs from the reference, for null: and for a file", async () => {
     const fake = withProgram("gzip", "head -c 1048576 /dev/zero; echo something else");
     try {
       for (const to of ["null:", path.join(folder, "disk.raw")]) {
-        const outcome = await race("raw.gz", ["--to", to, "--peers", "gzip"], fake.search);
+        const outcome = await runBench("raw.gz", ["--to", to, "--peers", "gzip"], fake.search);
         assert.equal(outcome.status, 1);
         assert.deepEqual(
           entriesOf(outcome).map(({ verdict }) => verdict),
@@ -151,11 +160,11 @@ describe("decant bench", { skip }, () => {
     }
   });
 
-  it("gives a row to who fails, and says why; nobody else is stopped by it", async () => {
+  it("records a failing peer's status and message, and still measures decant", async () => {
     const fake = withProgram("gzip", "echo no memory left >&2; exit 7");
     try {
-      const outcome = await race("raw.gz", ["--to", path.join(folder, "disk.raw"), "--peers", "gzip"], fake.search);
-      assert.equal(outcome.status, 0, "decant is well");
+      const outcome = await runBench("raw.gz", ["--to", path.join(folder, "disk.raw"), "--peers", "gzip"], fake.search);
+      assert.equal(outcome.status, 0, "a peer's failure does not fail the command");
       const [own, other] = entriesOf(outcome);
       assert.equal(own?.runs.length, 1);
       assert.deepEqual([other?.runs, other?.figures], [[], null]);
@@ -165,10 +174,10 @@ describe("decant bench", { skip }, () => {
     }
   });
 
-  it("fails if decant does", async () => {
+  it("exits 1 when decant itself fails", async () => {
     fs.writeFileSync(path.join(folder, "cut.gz"), gzipSync(DISK).subarray(0, -100_000));
     try {
-      const outcome = await race("cut.gz", ["--peers", "none"]);
+      const outcome = await runBench("cut.gz", ["--peers", "none"]);
       assert.equal(outcome.status, 1);
       assert.match(entriesOf(outcome)[0]?.failure ?? "", /^status 3: .*\[FORMAT_CORRUPT\]$/);
       assert.match(outcome.stdout, /^decant, 1 thread: failed, status 3: /m);
@@ -177,7 +186,7 @@ describe("decant bench", { skip }, () => {
     }
   });
 
-  it("leaves out who is not installed, and who cannot read it, and says so", async () => {
+  it("skips peers that are not installed or cannot read the source, and gives the reason", async () => {
     const place = fs.mkdtempSync("/tmp/decant-test-path-");
     try {
       for (const tool of ["sh", "dirname", "readlink", "uname", "sync"]) {
@@ -186,7 +195,7 @@ describe("decant bench", { skip }, () => {
           path.join(place, tool),
         );
       }
-      const outcome = await race("disk.qcow2", [], place);
+      const outcome = await runBench("disk.qcow2", [], place);
       assert.equal(outcome.status, 0, outcome.stderr);
       assert.equal(entriesOf(outcome).length, 1);
       const reasons = new Map(outcome.report.works[0]?.leftOut.map(({ peer, reason }) => [peer, reason]));
@@ -201,38 +210,42 @@ describe("decant bench", { skip }, () => {
     }
   });
 
-  it("writes to a device, all of which is compared", { skip: requireLoopDevices() }, async () => {
+  it("writes to a block device and verifies each peer's output", { skip: requireLoopDevices() }, async () => {
     await withLoopDevice({ size: DISK.length + MIB }, async (device) => {
-      const outcome = await race("disk.qcow2", ["--to", device, "--peers", "qemu-img"]);
+      const outcome = await runBench("disk.qcow2", ["--to", device, "--peers", "qemu-img"]);
       assert.equal(outcome.status, 0, outcome.stdout);
       assert.deepEqual([...new Set(entriesOf(outcome).map(({ verdict }) => verdict))], ["same"]);
       for (const { runs } of entriesOf(outcome)) assert.ok((runs[0]?.bytesWritten ?? 0) >= MIB);
     });
   });
 
-  it("reads from a web server, and shows nobody's password", { skip: requireTools("nginx") }, async () => {
-    const fake = withProgram("nbdkit", 'echo "cannot open $2" >&2; exit 1');
-    try {
-      await withNginx(folder, {}, async ({ port }) => {
-        const url = `http://me:hunter2@127.0.0.1:${port}/disk.qcow2?token=hunter2`;
-        const outcome = await race(url, ["--peers", "nbdkit"], fake.search);
-        assert.equal(outcome.status, 0, outcome.stdout);
-        const [own, peer] = entriesOf(outcome);
-        assert.equal(own?.runs.length, 1);
-        assert.match(
-          peer?.failure ?? "",
-          new RegExp(`^status 1: cannot open url=http://127.0.0.1:${port}/disk.qcow2$`),
-        );
-        assert.doesNotMatch(JSON.stringify(outcome), /hunter2/);
-      });
-    } finally {
-      fake.remove();
-    }
-  });
+  it(
+    "reads from a URL and keeps its password and query out of the report",
+    { skip: requireTools("nginx") },
+    async () => {
+      const fake = withProgram("nbdkit", 'echo "cannot open $2" >&2; exit 1');
+      try {
+        await withNginx(folder, {}, async ({ port }) => {
+          const url = `http://me:hunter2@127.0.0.1:${port}/disk.qcow2?token=hunter2`;
+          const outcome = await runBench(url, ["--peers", "nbdkit"], fake.search);
+          assert.equal(outcome.status, 0, outcome.stdout);
+          const [own, peer] = entriesOf(outcome);
+          assert.equal(own?.runs.length, 1);
+          assert.match(
+            peer?.failure ?? "",
+            new RegExp(`^status 1: cannot open url=http://127.0.0.1:${port}/disk.qcow2$`),
+          );
+          assert.doesNotMatch(JSON.stringify(outcome), /hunter2/);
+        });
+      } finally {
+        fake.remove();
+      }
+    },
+  );
 });
 
 describe("decant bench, interrupted", { skip }, () => {
-  it("ends who is at work, and leaves nothing behind", async () => {
+  it("kills the running peer and removes its files on SIGINT and SIGTERM", async () => {
     const started = path.join(folder, "started");
     const fake = withProgram("gzip", `head -c 1048576 /dev/zero; echo $$ > '${started}'; exec sleep 100`);
     try {
@@ -267,7 +280,7 @@ describe("decant bench refuses", { skip }, () => {
     assert.deepEqual(leftovers(), SOURCES);
   }
 
-  it("what cannot be meant, before anything is run", async () => {
+  it("invalid arguments before it runs anything", async () => {
     const source = path.join(folder, "disk.qcow2");
     await refuses([], 2, /missing required argument 'source'/);
     await refuses(["-"], 2, /cannot benchmark standard input/);
@@ -282,7 +295,7 @@ describe("decant bench refuses", { skip }, () => {
     await refuses([path.join(folder, "none")], 5, /none does not exist/);
   });
 
-  it("an image that decant refuses", async () => {
+  it("an image with a backing file, with exit 3", async () => {
     const overlay = path.join(folder, "overlay");
     execFileSync("qemu-img", [
       "create",
@@ -304,7 +317,7 @@ describe("decant bench refuses", { skip }, () => {
     }
   });
 
-  it("a device that is in use", { skip: requireLoopDevices() }, async () => {
+  it("a mounted target device", { skip: requireLoopDevices() }, async () => {
     await withLoopDevice({ size: 16 * MIB, fill: "zeros" }, async (device) => {
       execFileSync("mke2fs", ["-q", "-F", device]);
       const place = fs.mkdtempSync("/tmp/decant-test-mount-");

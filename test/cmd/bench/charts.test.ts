@@ -7,7 +7,7 @@ const [work] = sampleReport().works;
 const drawn = drawable(work?.entries ?? []);
 
 describe("rates", () => {
-  it("are what arrived in equal parts of the time", () => {
+  it("gives the throughput in each of 40 equal intervals", () => {
     const samples = [
       [1, 0],
       [2, 400],
@@ -22,7 +22,7 @@ describe("rates", () => {
     assert.ok(Math.abs(sum - 800) < 0.001, `${sum}`);
   });
 
-  it("are none of a run that nobody watched, and never below zero", () => {
+  it("is empty without samples or duration, and never negative", () => {
     assert.deepEqual(rates({ seconds: 1, samples: [] }), []);
     assert.deepEqual(
       rates({
@@ -46,7 +46,7 @@ describe("rates", () => {
 });
 
 describe("charts", () => {
-  it("give the ratio of each peer to each decant", () => {
+  it("ratioChart shows the ratio of each peer to each decant configuration", () => {
     const text = ratioChart(drawn);
     // 2.5 s and 0.1 s by 0.8 s and by 0.5 s.
     assert.deepEqual(
@@ -56,7 +56,7 @@ describe("charts", () => {
     assert.equal(ratioChart(drawn.filter(({ entry }) => entry.peer === "decant")), "");
   });
 
-  it("draw a line for everybody who was watched", () => {
+  it("rateChart draws one line per sampled entry", () => {
     assert.equal([...rateChart(drawn, true).matchAll(/<polyline/g)].length, 4);
     assert.doesNotMatch(rateChart(drawn, true), /NaN|Infinity/);
     assert.match(rateChart(drawn, false), /as reported by decant/);
@@ -64,7 +64,7 @@ describe("charts", () => {
 });
 
 describe("escape", () => {
-  it("leaves no sign that HTML would take for its own", () => {
+  it("escapes HTML metacharacters and replaces control characters", () => {
     assert.equal(escape(`<a href='x'>&"`), "&lt;a href=&#39;x&#39;&gt;&amp;&quot;");
     assert.equal(escape("\u001b[2J"), "\u{fffd}[2J");
   });

@@ -25,7 +25,7 @@ async function digestOf(
   });
 }
 
-/** What is not zero, in blocks of so many bytes. */
+/** The non-zero blocks of the disk, with their offsets. */
 function sparse(grain: number): [Uint8Array, number][] {
   const blocks = Array.from({ length: disk.length / grain }, (_, at) => at * grain);
   return blocks
@@ -34,7 +34,7 @@ function sparse(grain: number): [Uint8Array, number][] {
 }
 
 describe("digestContent", () => {
-  it("is the same however zeros are kept", async () => {
+  it("is the same for written zeros and holes, and ignores bytes beyond the length", async () => {
     const whole = await digestOf([[disk, 0]], disk.length);
     for (const grain of [4096, 65536]) assert.equal(await digestOf(sparse(grain), disk.length), whole);
     assert.equal(await digestOf([[disk, 0]], disk.length + MIB), whole, "zeros behind the end");
@@ -51,7 +51,7 @@ describe("digestContent", () => {
     );
   });
 
-  it("differs with every bit, its place, and what is missing", async () => {
+  it("changes when a bit flips, data moves or the end is missing", async () => {
     const whole = await digestOf([[disk, 0]], disk.length);
     const changed = Buffer.from(disk);
     changed[3 * MIB - 1] = (changed[3 * MIB - 1] ?? 0) ^ 1;
@@ -62,7 +62,7 @@ describe("digestContent", () => {
     assert.notEqual(await digestOf([[one, 0]], MIB), await digestOf([[one, 4096]], MIB));
   });
 
-  it("knows a disk of zeros, of any size", async () => {
+  it("is the same for an empty sparse file and a file of zeros", async () => {
     assert.equal(await digestOf([], MIB), await digestOf([[Buffer.alloc(MIB), 0]], 4 * MIB));
   });
 });

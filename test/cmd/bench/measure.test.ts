@@ -7,7 +7,7 @@ import { Interrupted } from "../../../importer/errors.ts";
 import { until } from "../../support/process/start-decant.ts";
 
 describe("measure", () => {
-  it("sees the memory and the time of what a line starts, and not the shell's", async () => {
+  it("reports the peak memory and CPU time of the processes that a command starts", async () => {
     const grow = `'const kept = Buffer.alloc(120e6, 1); const end = Date.now() + 300; while (Date.now() < end) kept[0] ^= 1'`;
     const one = await measure(`"$NODE" -e ${grow}`, { NODE: process.execPath }, os.tmpdir());
     assert.ok(one.peakRssBytes > 120e6 && one.peakRssBytes < 250e6, `${one.peakRssBytes} bytes`);
@@ -17,7 +17,7 @@ describe("measure", () => {
     assert.ok(two.peakRssBytes > 240e6, `${two.peakRssBytes} bytes of two processes`);
   });
 
-  it("fails with what the line said", async () => {
+  it("rejects with the status and output of a failed command or pipeline", async () => {
     await assert.rejects(measure("echo no luck >&2; exit 3", {}, os.tmpdir()), /status 3\nno luck/);
     await assert.rejects(measure("false | cat", {}, os.tmpdir()), /status 1/);
     await assert.rejects(measure("echo this >&1; kill -9 $$", {}, os.tmpdir()), (error: LineFailed) => {
@@ -25,13 +25,13 @@ describe("measure", () => {
     });
   });
 
-  it("gives what the line prints, the end of what is too long", async () => {
+  it("returns stderr and the last 64 KiB of stdout", async () => {
     const { stdout, stderr } = await measure("seq 100000; echo said >&2", {}, os.tmpdir());
     assert.ok(stdout.length <= 65_536 && stdout.endsWith("99999\n100000\n"));
     assert.equal(stderr, "said\n");
   });
 
-  it("watches, listens, and hands a name on as it is", async () => {
+  it("samples progress, streams stderr, and passes variables without shell expansion", async () => {
     const heard: string[] = [];
     let asked = 0;
     const { samples, stdout } = await measure(
@@ -49,7 +49,7 @@ describe("measure", () => {
     );
   });
 
-  it("ends all that a line started when it is told to stop", async () => {
+  it("kills every process of the command on abort", async () => {
     const stop = new AbortController();
     const pids: number[] = [];
     const heard = (text: string): void => {
@@ -59,14 +59,14 @@ describe("measure", () => {
     const line = "sleep 100 & sleep 100 & echo $! $$ >&2; wait";
     await assert.rejects(measure(line, {}, os.tmpdir(), { signal: stop.signal, heard }), Interrupted);
     assert.equal(pids.length, 2);
-    // Whoever inherits them takes a moment to bury them.
+    // Orphans are reaped with a delay.
     await until(() => !pids.some(isRunning));
     await assert.rejects(measure("true", {}, os.tmpdir(), { signal: stop.signal }), Interrupted);
   });
 });
 
 describe("peakOf", () => {
-  it("takes the high-water mark, in bytes", () => {
+  it("returns VmHWM in bytes, or 0 if it is missing", () => {
     assert.equal(peakOf("Name:\tnode\nVmPeak:\t  900 kB\nVmHWM:\t  512 kB\nVmRSS:\t  100 kB\n"), 512 * 1024);
     assert.equal(peakOf("Name:\tkthreadd\n"), 0);
     assert.equal(peakOf(""), 0);
@@ -79,12 +79,12 @@ describe("childSeconds", () => {
     assert.equal(childSeconds("0m0.000s 0m0.001s\n0m0.300s 0m0.200s\n"), 0.5);
   });
 
-  it("refuses anything else", () => {
+  it("throws for text that is not the output of times", () => {
     assert.throws(() => childSeconds("0.00s 0.01s\n"), /times/);
   });
 });
 
-/** False also of one that nobody has waited for yet. */
+/** False for a zombie too. */
 function isRunning(pid: number): boolean {
   try {
     return !/\) Z /.test(fs.readFileSync(`/proc/${pid}/stat`, "latin1"));

@@ -7,7 +7,7 @@ import { measure } from "../../../cmd/bench/measure.ts";
 import { openMemoryGroup, places } from "../../../cmd/bench/memory-group.ts";
 
 describe("places", () => {
-  it("finds the group of this process for memory, of either version", () => {
+  it("finds the process's memory cgroup under cgroup v1 and v2", () => {
     const v1 = "9:cpu,cpuacct:/a\n4:memory:/docker/one\n1:name=systemd:/x\n0::/";
     assert.deepEqual(places(v1, "/cg"), [
       { folder: "/cg/memory/docker/one", peakFile: "memory.max_usage_in_bytes" },
@@ -17,13 +17,13 @@ describe("places", () => {
     assert.deepEqual(places(v2, "/cg"), [{ folder: "/cg/user.slice/user-0.slice", peakFile: "memory.peak" }]);
   });
 
-  it("finds nothing in what it does not know", () => {
+  it("finds no cgroup in malformed text", () => {
     for (const text of ["", "nonsense", "1:2", "x:memory:/"]) assert.deepEqual(places(text, "/cg"), []);
   });
 });
 
 describe("openMemoryGroup", () => {
-  it("counts what a line allocates, and leaves no group behind", async (test) => {
+  it("measures a command's peak memory, and removes the cgroup on close", async (test) => {
     const group = openMemoryGroup();
     if (group === undefined) {
       test.skip("no control group can be made here");

@@ -1,5 +1,5 @@
 /**
- * Every line of every peer, run: it writes the disk that it should, into whatever there is.
+ * Runs every command line of every benchmark peer, and checks the disk that it writes.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -23,7 +23,7 @@ import { requireLoopDevices, requireTools } from "../../support/tools.ts";
 const MIB = 1024 * 1024;
 const DISK = baseDisk(8 * MIB);
 
-/** A name that no shell, and no program, may take for anything else. */
+/** Full of shell metacharacters, to catch missing quotes. */
 const FOLDER_NAME = `it's $(touch owned) \`touch owned\` "x"; a:b`;
 
 const RECIPES: Readonly<Record<string, string>> = {
@@ -39,7 +39,7 @@ const RECIPES: Readonly<Record<string, string>> = {
 };
 const WRAPPERS: Readonly<Record<string, string>> = { gz: "gzip", zst: "zstd", xz: "xz" };
 
-/** How many lines each image has as a file, and from a web server. */
+/** The number of command lines for each image: from a file, and over HTTP. */
 const LINES: Readonly<Record<string, readonly [file: number, http: number]>> = {
   "disk.raw": [3, 4], // qemu-img twice, nbdcopy; curl
   "zlib.qcow2": [2, 3],
@@ -72,7 +72,7 @@ function contendersFor(image: string, place: Subject["place"], sink: SinkKind): 
 }
 
 describe("choosePeers", () => {
-  it("says of everybody who is not there why", () => {
+  it("either runs each peer or gives a reason for skipping it", () => {
     for (const image of Object.keys(RECIPES)) {
       for (const place of ["file", "http", "registry", "elsewhere"] as const) {
         const { contenders, leftOut } = choosePeers(subjectOf(image, place), "file", undefined, () => true);
@@ -83,7 +83,7 @@ describe("choosePeers", () => {
     }
   });
 
-  it("names the package of what is not installed", () => {
+  it("names the Debian package of a peer that is not installed", () => {
     const { contenders, leftOut } = choosePeers(
       subjectOf("raw.gz", "file"),
       "file",
@@ -97,7 +97,7 @@ describe("choosePeers", () => {
     assert.deepEqual(leftOut, [{ peer: "igzip", reason: "not installed: apt-get install isal (provides igzip)" }]);
   });
 
-  it("ends every line with its target on the disk, and leaves names out of all of them", () => {
+  it("syncs the target at the end of each command, and passes paths as variables", () => {
     for (const image of Object.keys(RECIPES)) {
       for (const place of ["file", "http"] as const) {
         for (const { line, writesDisk } of contendersFor(image, place, "file")) {
@@ -108,7 +108,7 @@ describe("choosePeers", () => {
     }
   });
 
-  it("has nothing to do with a disk of unknown size where it is to be known", () => {
+  it("skips gzip to null: for a compressed qcow2 of unknown virtual size", () => {
     const unknown = { ...subjectOf("qcow2.gz", "file"), virtualSize: null };
     assert.deepEqual(choosePeers(unknown, "null", ["gzip"], () => true).leftOut, [
       { peer: "gzip", reason: "needs the disk size in advance" },
@@ -117,7 +117,7 @@ describe("choosePeers", () => {
   });
 });
 
-describe("the lines of peers", { skip }, () => {
+describe("peer commands", { skip }, () => {
   let web = "";
   let folder = "";
   let expected = "";
@@ -136,11 +136,11 @@ describe("the lines of peers", { skip }, () => {
   });
   after(() => fs.rmSync(path.dirname(folder), { recursive: true, force: true }));
 
-  /** Runs the line, to a target that nobody can take for an option. */
+  /** Fails if the shell expanded a file name or URL. */
   async function runLine(line: string, source: string, target: string): Promise<void> {
     await withTemporaryFolder(async (scratch) => {
       await measure(line, { SOURCE: source, TARGET: target, SCRATCH: scratch, SIZE: String(DISK.length) }, scratch);
-      assert.equal(fs.existsSync(path.join(scratch, "owned")), false, "a name was run");
+      assert.equal(fs.existsSync(path.join(scratch, "owned")), false, "the shell expanded a name");
     });
   }
 
@@ -156,13 +156,13 @@ describe("the lines of peers", { skip }, () => {
   }
 
   for (const [image, [files, urls]] of Object.entries(LINES)) {
-    it(`write ${image} from a file`, async () => {
+    it(`convert ${image} from a file`, async () => {
       const contenders = contendersFor(image, "file", "file");
       assert.equal(contenders.length, files);
       for (const contender of contenders) await writesTheDisk(contender, path.join(folder, image));
     });
 
-    it(`write ${image} from a web server`, async () => {
+    it(`convert ${image} from a web server`, async () => {
       const contenders = contendersFor(image, "http", "file");
       assert.equal(contenders.length, urls);
       await withNginx(web, {}, async ({ port, log }) => {
@@ -177,7 +177,7 @@ describe("the lines of peers", { skip }, () => {
     });
   }
 
-  it("throw away what goes nowhere", async () => {
+  it("create no file when the target is null:", async () => {
     for (const image of Object.keys(RECIPES)) {
       const contenders = contendersFor(image, "file", "null");
       assert.equal(contenders.length, LINES[image]?.[0]);
@@ -186,7 +186,7 @@ describe("the lines of peers", { skip }, () => {
     assert.deepEqual(fs.readdirSync(folder).sort(), Object.keys(RECIPES).sort());
   });
 
-  it("write all of a device, whatever was on it", { skip: requireLoopDevices() }, async () => {
+  it("overwrite the old contents of a block device", { skip: requireLoopDevices() }, async () => {
     for (const image of ["disk.raw", "raw.gz", "raw.zst"]) {
       for (const { line, name, writesDisk } of contendersFor(image, "file", "device")) {
         await withLoopDevice({ size: DISK.length }, async (device) => {
@@ -197,7 +197,7 @@ describe("the lines of peers", { skip }, () => {
     }
   });
 
-  it("fail if the server has no such file", async () => {
+  it("fail on HTTP 404", async () => {
     await withNginx(web, {}, async ({ port }) => {
       for (const image of ["zlib.qcow2", "disk.raw"]) {
         for (const { line } of contendersFor(image, "http", "file")) {
@@ -208,8 +208,8 @@ describe("the lines of peers", { skip }, () => {
   });
 });
 
-describe("skopeo's lines", { skip: requireTools("skopeo", "qemu-img", "tar", "docker-registry") }, () => {
-  it("write the disk of a container image", async () => {
+describe("the skopeo peer command", { skip: requireTools("skopeo", "qemu-img", "tar", "docker-registry") }, () => {
+  it("writes the disk of a container image", async () => {
     const subject = { ...subjectOf("disk.raw", "registry"), format: "raw" };
     const image = buildImage([
       buildLayer([file("disk/disk.img", DISK)], "gzip"),

@@ -20,7 +20,7 @@ const SETTINGS = [
   { scheme: "dark", width: 390, height: 700 },
 ] as const;
 
-/** Elements that reach over the window, or over the box that they are in; a wide table scrolls in its own. */
+/** Elements that overflow the window or their chart. A wide table scrolls by design. */
 const OVERFLOWING = `[...document.querySelectorAll("body *")].filter((element) => {
   if (element.closest(".wide") !== null || element.closest("details:not([open])") !== null) return false;
   const box = element.getBoundingClientRect();
@@ -33,7 +33,7 @@ const BARS = `[...document.querySelectorAll(".chart")].slice(0, 1).flatMap((char
   [...chart.querySelectorAll(".bar")].map((bar) => bar.getBoundingClientRect().width / bar.parentElement.getBoundingClientRect().width))`;
 
 describe("resultPage", () => {
-  it("needs nothing else, and takes nothing of a name for its own", () => {
+  it("is self-contained and escapes source names", () => {
     const html = resultPage(sampleReport());
     assert.doesNotMatch(html, /<(?:script|link|img|iframe|object)|https?:|@import|url\(/i);
     assert.match(html, /Content-Security-Policy" content="default-src 'none'/);
@@ -41,7 +41,7 @@ describe("resultPage", () => {
     assert.doesNotMatch(html.replaceAll("\n", ""), /\p{Cc}/u);
   });
 
-  it("is drawn without a run, too", () => {
+  it("renders a report in which every run failed", () => {
     const report = sampleReport();
     const works = report.works.map((work) => ({
       ...work,
@@ -51,7 +51,7 @@ describe("resultPage", () => {
   });
 
   it(
-    "shows all of itself, light and dark, in a wide window and a narrow one",
+    "does not overflow in light or dark mode, in a wide or narrow window",
     { skip: requireTools("chromium") },
     async () => {
       const shades = new Map<string, number>();
@@ -63,7 +63,7 @@ describe("resultPage", () => {
         assert.equal(await page.evaluate("document.querySelectorAll('.chart').length"), 8);
         const picture = readPng(await page.screenshot());
         assert.deepEqual([picture.width, picture.height], [width, height]);
-        const { shade, colours } = look(picture.pixels);
+        const { shade, colours } = colourStats(picture.pixels);
         assert.ok(colours > 50, `${colours} colours`);
         shades.set(`${scheme} ${width}`, shade);
       });
@@ -75,7 +75,7 @@ describe("resultPage", () => {
   );
 
   it(
-    "draws bars as long as they should be, and words that can be told from the ground",
+    "draws bars in proportion to the times, and text with a contrast of at least 4.5",
     { skip: requireTools("chromium") },
     async () => {
       await inBrowser(async (page) => {
@@ -101,8 +101,8 @@ async function inBrowser(use: Parameters<typeof withPages>[2]): Promise<void> {
   });
 }
 
-/** Of the colours of a picture: the middle shade, and how many there are. */
-function look(pixels: Buffer): { readonly shade: number; readonly colours: number } {
+/** A picture's median brightness and number of colours. */
+function colourStats(pixels: Buffer): { readonly shade: number; readonly colours: number } {
   const shades: number[] = [];
   const colours = new Set<number>();
   for (let at = 0; at < pixels.length; at += 3 * 7) {

@@ -17,7 +17,7 @@ describe("resultTable", () => {
     });
   }
 
-  it("moves no cursor, whatever a name says", () => {
+  it("prints no control characters from source names", () => {
     assert.doesNotMatch(resultTable(sampleReport(), 80).replaceAll("\n", ""), /\p{Cc}/u);
   });
 });

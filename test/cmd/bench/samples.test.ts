@@ -3,14 +3,14 @@ import { describe, it } from "node:test";
 import { Samples } from "../../../cmd/bench/samples.ts";
 
 describe("Samples", () => {
-  it("keeps all of a short run", () => {
+  it("keeps every sample of a short run", () => {
     const samples = new Samples();
     for (let at = 1; at <= 100; at++) samples.add(at / 10, () => at);
     assert.equal(samples.list.length, 100);
     assert.deepEqual(samples.list[99], [10, 100]);
   });
 
-  it("keeps a bounded number of a long one, evenly from all over it", () => {
+  it("thins a long run to fewer than 400 evenly spaced samples", () => {
     const samples = new Samples();
     for (let at = 1; at <= 100_000; at++) samples.add(at, () => 2 * at);
     assert.ok(samples.list.length >= 200 && samples.list.length < 400, `${samples.list.length}`);

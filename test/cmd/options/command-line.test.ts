@@ -1,5 +1,5 @@
 /**
- * What every command does with a wrong line: exit status 2 and one sentence, before it touches anything.
+ * Invalid command lines: every command exits 2 with a one-line message.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -75,7 +75,7 @@ describe("the command line", () => {
         assert.deepEqual([status, stderr], [0, ""]);
         assert.ok(stdout.startsWith(`Usage: decant ${name} `), stdout.slice(0, 60));
         assert.match(stdout, /Exit codes:/);
-        if (name === "compare" || name === "controller") continue; // have their own
+        if (name === "compare" || name === "controller") continue; // they have their own exit codes
         for (const [exit, meaning] of exitMeanings) assert.match(stdout, new RegExp(`^ +${exit} +${meaning}`, "m"));
       }
     });

@@ -4,7 +4,7 @@ import { parseGoFlags } from "../../../cmd/options/go-flags.ts";
 import { UsageError } from "../../../importer/errors.ts";
 
 describe("parseGoFlags", () => {
-  it("takes what an importer pod is started with", () => {
+  it("accepts the klog flags of an importer pod", () => {
     const none = { verbosity: 0, explain: false, help: false };
     assert.deepEqual(parseGoFlags([]), none);
     assert.deepEqual(parseGoFlags(["-alsologtostderr", "-v=3"]), { ...none, verbosity: 3 });
@@ -14,7 +14,7 @@ describe("parseGoFlags", () => {
     assert.deepEqual(parseGoFlags(["-explain=false"]), none);
   });
 
-  it("refuses what it does not know, and verbosities that are none", () => {
+  it("rejects unknown flags, positional arguments and invalid -v values", () => {
     const rows: readonly (readonly [args: readonly string[], text: RegExp])[] = [
       [["-fancy"], /^flag provided but not defined: -fancy$/],
       [["--"], /not defined/],

@@ -14,7 +14,7 @@ import { golden } from "../../support/golden.ts";
 
 const SIGNS: Readonly<Record<string, string>> = { hole: ".", zero: "0", plain: "#", encoded: "c" };
 
-/** The picture as text: a sign for each cell, of the kind that fills most of it above the ground. */
+/** The SVG as text: one character per cell, for the kind of extent that fills most of it. */
 function asText(svg: string): string {
   const cells = svg.split("\n").filter((line) => line.startsWith('<rect class="hole"') && !line.includes("<text"));
   const signs = cells.map((cell) => {
@@ -31,7 +31,7 @@ function row(start: number, length: number, kind: Partial<MapRow>): MapRow {
 }
 
 describe("drawMap", () => {
-  it("draws each range where it lies, and what is compressed in another colour", async () => {
+  it("draws extents at their offsets, with compressed data in its own colour", async () => {
     const texts: string[] = [];
     for (const name of ["qcow2/plain.qcow2", "qcow2/zlib.qcow2", "qcow2/zero-clusters.qcow2"]) {
       const bytes = sampleBytes(name);
@@ -50,7 +50,7 @@ describe("drawMap", () => {
     );
   });
 
-  it("cannot be made to run what an image is called", async () => {
+  it("escapes markup in the image name", async () => {
     const image = openImage(raw, new Uint8Array(512));
     for (const name of ['<script>alert("1")</script>', "a&b]]>", "]]>'\"<!--", "line\nbreak"]) {
       const svg = await drawMap(name, image, [row(0, 512, { offset: 0 })]);
@@ -60,7 +60,7 @@ describe("drawMap", () => {
     assert.match(await drawMap("a<b", image, []), /<title>a&#60;b: allocation map<\/title>/);
   });
 
-  it("shows the smallest file on a large disk, and adds up to the disk", async () => {
+  it("keeps a 512-byte extent of a 1 TiB disk visible, and totals each kind in the legend", async () => {
     const size = 2 ** 40;
     const image = { ...openImage(raw, new Uint8Array(0)), format: "raw", virtualSize: size } as never;
     const rows = [
@@ -76,7 +76,7 @@ describe("drawMap", () => {
     assert.match(svg, /<rect class="encoded"[^>]* height="1"\/>/, "a pixel at least");
   });
 
-  it("draws a disk of no bytes", async () => {
+  it("draws valid SVG for an empty disk", async () => {
     const svg = await drawMap("empty", openImage(raw, new Uint8Array(0)), []);
     assert.equal(XMLValidator.validate(svg), true);
     assert.ok(!/NaN|Infinity/.test(svg));

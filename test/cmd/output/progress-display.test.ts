@@ -39,7 +39,7 @@ function linesOf(
 }
 
 describe("progressDisplay", () => {
-  it("writes a line every five seconds where there is no terminal, until it is stopped", (context) => {
+  it("writes a line every five seconds without a terminal, until it is stopped", (context) => {
     let done = 0;
     for (const style of ["auto", "plain"] as const) {
       done = 0;
@@ -50,28 +50,28 @@ describe("progressDisplay", () => {
     }
   });
 
-  it("writes JSON for programs, a line for each update", (context) => {
+  it("writes one JSON line per update in the json style", (context) => {
     let done = 0;
     const lines = linesOf(context, "json", 21, () => ({ phase: "Convert", done: (done += 1), total: undefined }));
     assert.equal(lines.length, 21);
     assert.deepEqual(JSON.parse(lines[20] ?? ""), { phase: "Convert", done: 21 });
   });
 
-  it("says no share and no time left where the end is not known", (context) => {
+  it("omits the percentage and remaining time when the total is unknown", (context) => {
     for (const total of [undefined, 0]) {
       const lines = linesOf(context, "plain", 5, () => ({ phase: "Info", done: 1536, total }));
       assert.deepEqual(lines, ["Info  1.50 KiB\n"]);
     }
   });
 
-  it("shows nothing where that was asked for", (context) => {
+  it("writes nothing and takes no sample in the none style", (context) => {
     const lines = linesOf(context, "none", 30, () => {
-      throw new Error("nobody asked");
+      throw new Error("progress must not be sampled");
     });
     assert.deepEqual(lines, []);
   });
 
-  it("draws a bar on a terminal and takes it away at the end", { skip: requireTools("script") }, () => {
+  it("draws a bar on a terminal, then clears it and restores the cursor", { skip: requireTools("script") }, () => {
     // The image's contents do not matter: a bar is drawn at the start.
     const image = path.join(ROOT, "images", "qcow2", "two-partitions.qcow2");
     const command = `'${process.execPath}' cmd/decant.ts convert '${image}' null:`;

@@ -19,7 +19,7 @@ function reported(error: unknown, json: boolean): { status: number; stdout: stri
 describe("report", () => {
   const refused = new FormatError("FORMAT_UNSUPPORTED", "it has a backing file", { remedy: "Flatten it." });
 
-  it("tells a person in one line, with the code", () => {
+  it("prints one line with the remedy and the error code on stderr", () => {
     assert.deepEqual(reported(refused, false), {
       status: 3,
       stdout: "",
@@ -28,7 +28,7 @@ describe("report", () => {
     assert.equal(reported(new Interrupted(), false).status, 130);
   });
 
-  it("tells a program in one object on its standard output", () => {
+  it("prints one JSON object on stdout with --json", () => {
     const full = new TargetError("TARGET_NO_SPACE", "no space", { cause: new Error("ENOSPC") });
     const { status, stdout, stderr } = reported(full, true);
     assert.deepEqual(JSON.parse(stdout), {
@@ -37,7 +37,7 @@ describe("report", () => {
     assert.deepEqual([status, stderr, stdout.endsWith("}\n")], [4, "", true]);
   });
 
-  it("asks for a report of what is a bug, with its stack", () => {
+  it("exits 70 and prints the stack for an unexpected error", () => {
     for (const json of [false, true]) {
       const { status, stderr } = reported(new TypeError("x is undefined"), json);
       assert.equal(status, 70);

@@ -16,14 +16,14 @@ for (const [name, ms] of [
 const report = { totals: counters.totals(), waitedForSourceMs: 50, unwrapMs: 70, flushMs: 80 };
 
 describe("stagesOf", () => {
-  it("takes waiting for a file's bytes for reading, and waiting for the network for waiting", () => {
+  it("counts source wait time as reading for a local file, and as waiting for a remote one", () => {
     const { sourceWaitMs, readMs, writeMs } = stagesOf(report, true);
     assert.deepEqual([sourceWaitMs, readMs, writeMs], [0, 250, 400.1]);
     const remote = stagesOf(report, false);
     assert.deepEqual([remote.sourceWaitMs, remote.readMs], [50, 200]);
   });
 
-  it("knows a name for every stage", () => {
+  it("returns the keys of STAGES, in order", () => {
     assert.deepEqual(
       Object.keys(stagesOf(report, true)),
       STAGES.map(({ key }) => key),
@@ -32,7 +32,7 @@ describe("stagesOf", () => {
 });
 
 describe("stagesText", () => {
-  it("tells working from waiting, and leaves out what took no time", () => {
+  it("separates working from waiting, and omits stages that took no measurable time", () => {
     const text = "worked: read 0.20 s, unwrap 0.07 s, decode 0.30 s, write 0.40 s; waited: source 0.05 s, flush 0.08 s";
     assert.equal(stagesText(stagesOf(report, false)), text);
   });

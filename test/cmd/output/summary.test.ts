@@ -42,7 +42,7 @@ function summary(report: Partial<Report>, target = "disk.raw"): string {
 }
 
 describe("summaryText", () => {
-  it("says what was done, where the time went and what was odd", () => {
+  it("matches the golden summaries of a plain and of a spilled, resumed conversion", () => {
     const text = [
       summary({ format: "raw", phases: [{ phase: "Info", outcome: "random-access", seconds: 0.014 }] }),
       summary(

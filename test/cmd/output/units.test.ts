@@ -19,7 +19,8 @@ describe("parseQuantity", () => {
     ["1.2", 2],
     ["0.0001k", 1],
   ];
-  for (const [text, bytes] of rows) it(`reads ${text}`, () => assert.equal(parseQuantity(text), bytes));
+  for (const [text, bytes] of rows)
+    it(`parses "${text}" as ${bytes} bytes`, () => assert.equal(parseQuantity(text), bytes));
 
   for (const text of [
     "",
@@ -37,7 +38,7 @@ describe("parseQuantity", () => {
     "1toString",
     "1constructor",
   ]) {
-    it(`refuses ${text.slice(0, 20) || "nothing"}`, () => {
+    it(`refuses ${text.slice(0, 20) || "an empty string"}`, () => {
       assert.throws(
         () => parseQuantity(text),
         (error) => error instanceof UsageError && error.message.length < 200,
@@ -58,7 +59,7 @@ describe("showBytes", () => {
     [2 ** 53 - 1, "8.00 PiB"],
     [1e18, "888 PiB"],
   ];
-  for (const [bytes, text] of rows) it(`shows ${bytes}`, () => assert.equal(showBytes(bytes), text));
+  for (const [bytes, text] of rows) it(`formats ${bytes} as ${text}`, () => assert.equal(showBytes(bytes), text));
 });
 
 describe("showSeconds", () => {
@@ -71,5 +72,6 @@ describe("showSeconds", () => {
     [3720, "1 h 02 min"],
     [360_000, "100 h 00 min"],
   ];
-  for (const [seconds, text] of rows) it(`shows ${seconds}`, () => assert.equal(showSeconds(seconds), text));
+  for (const [seconds, text] of rows)
+    it(`formats ${seconds} as ${text}`, () => assert.equal(showSeconds(seconds), text));
 });

@@ -8,7 +8,11 @@ import { NO_CLOUD_METADATA } from "../isolation.ts";
 export const ROOT = path.join(import.meta.dirname, "..", "..", "..");
 
 /** Relative to ROOT. Coverage is measured on the sources, which take 0.3 s longer to start. */
-export const DECANT_ENTRY = process.env["NODE_V8_COVERAGE"] === undefined ? "dist/decant.js" : "cmd/decant.ts";
+export function entryOf(program: string): string {
+  return process.env["NODE_V8_COVERAGE"] === undefined ? `dist/${program}.js` : `cmd/${program}.ts`;
+}
+
+export const DECANT_ENTRY = entryOf("decant");
 
 export interface RunOptions {
   /** Written to standard input through a pipe; without it there is none. */

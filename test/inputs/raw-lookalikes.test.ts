@@ -15,9 +15,9 @@ import { partitionedDisk, skip, workshop } from "./workshop.ts";
 const DISK = partitionedDisk(128 << 10);
 const QCOW2 = buildQcow2({ content: DISK });
 const make = workshop(DISK);
-const behind = (start: string, rest: Uint8Array): Buffer => Buffer.concat([Buffer.from(start, "latin1"), rest]);
+const prefixed = (start: string, rest: Uint8Array): Buffer => Buffer.concat([Buffer.from(start, "latin1"), rest]);
 
-describe("an image behind stray bytes", () => {
+describe("an image preceded by stray bytes", () => {
   for (const [start, message] of [
     ['--a1\r\nContent-Disposition: form-data; name="file"\r\n\r\n', /multipart/],
     ["20000\r\n", /aws-chunked/],
@@ -26,13 +26,13 @@ describe("an image behind stray bytes", () => {
     ["\xef\xbb\xbf", /stray bytes/],
     ["Warning: headers already sent\n", /stray bytes/],
   ] as const) {
-    it(`is refused behind ${JSON.stringify(start.slice(0, 24))}`, async () => {
+    it(`is refused when it starts with ${JSON.stringify(start.slice(0, 24))}`, async () => {
       for (const image of [QCOW2, DISK, zlib.gzipSync(DISK)])
-        await expectRefusal(behind(start, image), "FORMAT_UNSUPPORTED", [message]);
+        await expectRefusal(prefixed(start, image), "FORMAT_UNSUPPORTED", [message]);
     });
   }
 
-  it("is a disk's own content if the disk has a partition table", async () => {
+  it("is copied as raw if the leading bytes are a sector with a partition table", async () => {
     const disk = Buffer.from(DISK);
     disk.set(QCOW2.subarray(0, 8), 16);
     await expectDisk(disk, disk);
@@ -47,13 +47,13 @@ describe("backup and firmware formats", () => {
     ["Veeam", "\x0d\0\0\0\x01\0\0\0\x03\0\0\0md5\0", "FORMAT_UNSUPPORTED"],
     ["Bochs", "\xce\x8a\x46\x02\x02\0\0\0", "FORMAT_UNSUPPORTED"],
   ] as const) {
-    it(`${name} is refused by name`, async () => {
-      await expectRefusal(behind(start, noise(1, 8192 - start.length)), code, [new RegExp(name)]);
+    it(`${name} is refused with a message that names the format`, async () => {
+      await expectRefusal(prefixed(start, noise(1, 8192 - start.length)), code, [new RegExp(name)]);
     });
   }
 });
 
-describe("GNU tar's volumes", { skip }, () => {
+describe("GNU tar volumes", { skip }, () => {
   for (const format of ["gnu", "pax"]) {
     it(`a labelled ${format} archive is read`, async () => {
       await expectDisk(fs.readFileSync(make(`tar -H ${format} -V label -cf out disk.img`)), DISK);
@@ -69,13 +69,13 @@ describe("GNU tar's volumes", { skip }, () => {
 });
 
 describe("a fixed VHD", () => {
-  it("loses a footer of 511 bytes", async () => {
+  it("converts without its footer when that has the legacy length of 511 bytes", async () => {
     const footer = buildFooter({ type: 2, currentSize: DISK.length });
     await expectDisk(Buffer.concat([DISK, footer.subarray(0, 511)]), DISK);
   });
 });
 
-describe("a raw disk that is shorter than its layout", () => {
+describe("a raw disk that is shorter than its partition table or filesystem", () => {
   const volume = (...fields: readonly (readonly [at: number, bytes: string])[]): Buffer => {
     const bytes = Buffer.alloc(64 << 10);
     for (const [at, text] of fields) bytes.write(text, at, "latin1");

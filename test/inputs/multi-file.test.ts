@@ -1,5 +1,5 @@
 /**
- * Images that lie in several files: numbered pieces, an OVF descriptor with its files, and an OCI layout.
+ * Images stored in several files: numbered pieces, an OVF descriptor with its files, and an OCI layout.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -14,7 +14,7 @@ const DISK = partitionedDisk(2 << 20, 600_000);
 const make = workshop(DISK);
 
 /** Builds the files, and returns the path of the one that is named. */
-const place = (name: string, line: string, files = {}) => path.join(path.dirname(make(line, files)), name);
+const buildFile = (name: string, line: string, files = {}) => path.join(path.dirname(make(line, files)), name);
 
 async function assertDisk(source: string, options = {}, target = `${source}.raw`) {
   const result = await convert(source, target, { follow: true, threads: 2, verify: true, ...options });
@@ -27,11 +27,11 @@ async function assertRefused(source: string, code: string, message: RegExp, opti
   assert.equal(fs.existsSync(`${source}.raw`), false);
 }
 
-describe("numbered pieces with follow", { skip }, () => {
+describe("numbered pieces with --follow", { skip }, () => {
   for (const [what, first, line] of [
-    ["a raw disk with letters", "disk.aa", "split -b 300001 disk.img disk."],
+    ["a raw disk with alphabetic suffixes", "disk.aa", "split -b 300001 disk.img disk."],
     ["a raw disk with split's default names", "xaa", "split -n 7 disk.img"],
-    ["more pieces than two digits count", "d.00", "split -d -b 16k disk.img d."],
+    ["more than 100 pieces with two-digit suffixes", "d.00", "split -d -b 16k disk.img d."],
     ["a qcow2", "q.001", "image qcow2 q -c; split -a3 --numeric-suffixes=1 -b 100k q q."],
     ["a tar", "t.part00", "image qcow2 q; tar cf - q | split -d -b 250000 - t.part"],
     ["a sparse tar", "t.00", "fallocate -d disk.img; tar cSf - disk.img | split -d -b 250000 - t."],
@@ -40,14 +40,14 @@ describe("numbered pieces with follow", { skip }, () => {
     ["a zip archive", "s.zip.001", "7zz a -v200k s.zip disk.img"],
   ]) {
     it(`joins ${what}`, async () => {
-      const { source } = await assertDisk(place(first, line));
+      const { source } = await assertDisk(buildFile(first, line));
       assert.match(source, / to \S+$/);
     });
   }
 
   const split = "split -d -b 400k disk.img d.";
   it("reports the size of all pieces", async () => {
-    assert.equal((await inspect(place("d.00", split), { follow: true })).storedSize, DISK.length);
+    assert.equal((await inspect(buildFile("d.00", split), { follow: true })).storedSize, DISK.length);
   });
 
   for (const [fault, change, message] of [
@@ -57,79 +57,79 @@ describe("numbered pieces with follow", { skip }, () => {
     ["a piece that is a link to another", "ln -f d.01 d.02", /same file/],
   ] as const) {
     it(`refuses ${fault}`, async () => {
-      await assertRefused(place("d.00", `${split}; ${change}`), "SOURCE_TRUNCATED", message);
+      await assertRefused(buildFile("d.00", `${split}; ${change}`), "SOURCE_TRUNCATED", message);
     });
   }
 
   it("refuses a piece that links out of the directory", async () => {
     const line = `mkdir in; cd in; split -d -b 1M ../disk.img d.; ln -sf ../disk.img d.01`;
-    await assertRefused(place("in/d.00", line), "FORMAT_UNSUPPORTED", /outside/);
+    await assertRefused(buildFile("in/d.00", line), "FORMAT_UNSUPPORTED", /outside/);
   });
 
   it("refuses to overwrite a piece", async () => {
-    const first = place("d.00", split);
+    const first = buildFile("d.00", split);
     await assert.rejects(convert(first, first.replace(/0$/, "2"), { follow: true, force: true }), { code: "USAGE" });
   });
 
   it("refuses a split overlay instead of reading its first piece alone", async () => {
     const line = `qemu-img create -f qcow2 -b disk.img -F raw o; qemu-io -c 'write -P 7 0 1M' o; split -d -b 512k o o.`;
-    await assert.rejects(convert(place("o.00", line), "null:", { follow: true }), { name: "FormatError" });
+    await assert.rejects(convert(buildFile("o.00", line), "null:", { follow: true }), { name: "FormatError" });
   });
 
-  it("is named by the warning or the error that a first piece gets without it", async () => {
-    const { warnings } = await convert(place("d.00", split), "null:");
+  it("without --follow, the first piece gets a warning or an error that suggests it", async () => {
+    const { warnings } = await convert(buildFile("d.00", split), "null:");
     assert.match(warnings.find(({ code }) => code === "SOURCE_MAY_BE_PIECE").message, /--follow/);
-    const compressed = place("g.aa", "gzip < disk.img | split -b 100k - g.");
+    const compressed = buildFile("g.aa", "gzip < disk.img | split -b 100k - g.");
     await assert.rejects(convert(compressed, "null:"), { code: "FORMAT_CORRUPT", remedy: /--follow/ });
   });
 
   it("does not join numbered disks that are each whole", async () => {
-    await assertDisk(place("vm.01", "cp disk.img vm.01; cp disk.img vm.02"));
+    await assertDisk(buildFile("vm.01", "cp disk.img vm.01; cp disk.img vm.02"));
   });
 });
 
-describe("an OVF descriptor with follow", { skip }, () => {
+describe("an OVF descriptor with --follow", { skip }, () => {
   const disk = { name: "my disk", content: DISK, capacity: DISK.length };
   const ovf = buildOvf({ disks: [disk] });
   const manifest = manifestOf([file("vm.ovf", ovf), file(disk.name, DISK)], "sha256");
   const files = { "vm.ovf": ovf, "vm.mf": manifest, [disk.name]: DISK };
 
-  it("gives its disk without a warning", async () => {
-    await assertDisk(place("vm.ovf", "", files), { strict: true });
+  it("converts its disk without a warning", async () => {
+    await assertDisk(buildFile("vm.ovf", "", files), { strict: true });
   });
 
   it("finds a file whose name is percent-encoded", async () => {
-    await assertDisk(place("vm.ovf", "rm vm.mf", { ...files, "vm.ovf": ovf.replaceAll("my disk", "my%20disk") }));
+    await assertDisk(buildFile("vm.ovf", "rm vm.mf", { ...files, "vm.ovf": ovf.replaceAll("my disk", "my%20disk") }));
   });
 
   it("joins the chunks of its disk", async () => {
     const chunked = buildOvf({ disks: [{ ...disk, name: "d", chunkSize: 900_000 }] });
-    await assertDisk(place("vm.ovf", "split -d -a9 -b 900000 disk.img d.", { "vm.ovf": chunked }));
+    await assertDisk(buildFile("vm.ovf", "split -d -a9 -b 900000 disk.img d.", { "vm.ovf": chunked }));
   });
 
-  it("needs a member to choose among several disks", async () => {
+  it("needs --member to choose among several disks", async () => {
     const two = { "vm.ovf": buildOvf({ disks: [{ ...disk, name: "other" }, disk] }), [disk.name]: DISK };
-    await assertRefused(place("vm.ovf", "", two), "FORMAT_UNSUPPORTED", /2 disks/);
-    await assertDisk(place("vm.ovf", "", two), { member: disk.name });
+    await assertRefused(buildFile("vm.ovf", "", two), "FORMAT_UNSUPPORTED", /2 disks/);
+    await assertDisk(buildFile("vm.ovf", "", two), { member: disk.name });
   });
 
   it("refuses a disk that differs from the manifest", async () => {
     const changed = Buffer.from(DISK).fill(1, 1000, 1001);
-    await assertRefused(place("vm.ovf", "", { ...files, [disk.name]: changed }), "FORMAT_CORRUPT", /manifest/);
+    await assertRefused(buildFile("vm.ovf", "", { ...files, [disk.name]: changed }), "FORMAT_CORRUPT", /manifest/);
   });
 
   it("refuses a disk that is missing or outside its directory", async () => {
-    await assertRefused(place("vm.ovf", "rm my*", files), "SOURCE_NOT_FOUND", /my disk/);
+    await assertRefused(buildFile("vm.ovf", "rm my*", files), "SOURCE_NOT_FOUND", /my disk/);
     const outside = buildOvf({ disks: [{ ...disk, name: "../disk.img" }] });
     await assertRefused(
-      place("in/o.ovf", "mkdir in; mv o.ovf in", { "o.ovf": outside }),
+      buildFile("in/o.ovf", "mkdir in; mv o.ovf in", { "o.ovf": outside }),
       "FORMAT_UNSUPPORTED",
       /outside/,
     );
   });
 
-  it("is refused without the option, which the remedy names", async () => {
-    await assert.rejects(convert(place("vm.ovf", "", files), "null:"), { remedy: /--follow/ });
+  it("is refused without --follow, and the remedy suggests it", async () => {
+    await assert.rejects(convert(buildFile("vm.ovf", "", files), "null:"), { remedy: /--follow/ });
   });
 });
 
@@ -137,13 +137,13 @@ describe("an OCI layout in a directory", { skip }, () => {
   const files = { "image.tar": ociArchive(buildImage([buildLayer([file("disk/disk.img", DISK)])])) };
   const unpack = "mkdir layout; tar xf image.tar -C layout";
 
-  it("gives its disk", async () => {
-    const layout = place("layout", unpack, files);
+  it("converts its disk", async () => {
+    const layout = buildFile("layout", unpack, files);
     await assertDisk(`oci:${layout}`, { follow: false }, `${layout}.raw`);
   });
 
   it("is refused if a blob is missing", async () => {
-    const layout = place("layout", `${unpack}; cd layout/blobs/sha256; rm $(ls -S | head -1)`, files);
+    const layout = buildFile("layout", `${unpack}; cd layout/blobs/sha256; rm $(ls -S | head -1)`, files);
     await assert.rejects(convert(`oci:${layout}`, "null:"), {
       code: "SOURCE_NOT_FOUND",
       message: /not in the directory/,

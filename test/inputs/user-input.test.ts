@@ -1,5 +1,5 @@
 /**
- * What people type and save, and what they are told about it.
+ * Arguments and configuration files in the spellings and encodings that users produce.
  */
 import assert from "node:assert/strict";
 import { hash } from "node:crypto";
@@ -18,8 +18,8 @@ import { skip, workshop } from "./workshop.ts";
 const make = workshop(DISK);
 const codes = (list: readonly { code: string }[] = []) => list.map(({ code }) => code);
 
-describe("what people type", { skip }, () => {
-  it("takes sizes in qemu-img's spellings, and warns of decimal ones", async () => {
+describe("decant convert arguments", { skip }, () => {
+  it("--size accepts qemu-img's spellings, and warns about decimal units", async () => {
     for (const size of ["20Mi", "20MiB", "20m", "20480K", "20 MiB", "20971520b", "0x1400000", "20971009"]) {
       const { result } = await convertImage(DISK, { args: ["--size", size] });
       assert.deepEqual([result?.size, result?.warnings], [20 << 20, []], size);
@@ -31,7 +31,7 @@ describe("what people type", { skip }, () => {
     }
   });
 
-  it("checks a bare checksum", async () => {
+  it("--checksum accepts a bare hex digest or a sha256sum line", async () => {
     for (const algorithm of ["md5", "sha1", "sha256", "sha512"]) {
       assert.equal(
         (await convertImage(DISK, { args: ["--checksum", `${hash(algorithm, DISK).toUpperCase()}  disk.img\n`] }))
@@ -42,7 +42,7 @@ describe("what people type", { skip }, () => {
     }
   });
 
-  it("takes qemu-img's command lines and file URLs", async () => {
+  it("qemu-img's options and file:// URLs are accepted", async () => {
     const file = make("image qcow2 out");
     const args = ["-p", "-f", "qcow2", "-O", "raw"];
     const { disk, result } = await convertFile(`file://${file}`, path.dirname(file), { args, target: `${file}.qcow2` });
@@ -52,7 +52,7 @@ describe("what people type", { skip }, () => {
     assert.deepEqual([info.format, info["virtual-size"]], ["qcow2", DISK.length]);
   });
 
-  it("has the memory limit that its remedy names", async () => {
+  it("--memory-limit applies to xz, lzma, 7z and zstd, and the error names the option", async () => {
     for (const line of [
       "xz < disk.img > out",
       "xz -F lzma < disk.img > out",
@@ -65,13 +65,13 @@ describe("what people type", { skip }, () => {
   });
 });
 
-describe("what people save", { skip: requireTools("openssl") }, () => {
+describe("configuration files saved by Windows editors", { skip: requireTools("openssl") }, () => {
   for (const [name, save] of Object.entries({
     "UTF-16LE": (text: string) => Buffer.from(`\ufeff${text.replaceAll("\n", "\r\n")}`, "utf16le"),
-    "UTF-16BE without a mark": (text: string) => Buffer.from(text, "utf16le").swap16(),
+    "UTF-16BE without a BOM": (text: string) => Buffer.from(text, "utf16le").swap16(),
     "a BOM and stray white space": (text: string) => `\ufeff  ${text.replaceAll("\n", " \n\n  ")}`,
   })) {
-    it(`reads certificates, headers and netrc with ${name}`, async () => {
+    it(`CA certificates, headers and netrc are read with ${name}`, async () => {
       const folder = path.dirname(
         make("", { headers: save("X-Key: a\n"), netrc: save("machine 127.0.0.1\nlogin me password it\n") }),
       );
@@ -91,7 +91,7 @@ describe("what people save", { skip: requireTools("openssl") }, () => {
   }
 });
 
-describe("notes, which do not fail --strict", { skip }, () => {
+describe("informational notes", { skip }, () => {
   const made = (line: string) => fs.readFileSync(make(line, { ...FILES, "disk.vmdk": exportedVmdk(DISK) }));
   for (const [code, image, ...args] of [
     ["QCOW2_SNAPSHOTS_DROPPED", () => sampleBytes("qcow2/snapshots.qcow2")],
@@ -105,7 +105,7 @@ describe("notes, which do not fail --strict", { skip }, () => {
     ["RAW_PADDED", () => DISK.subarray(0, -1)],
     ["DISK_GROWN", () => DISK, "--size=3Mi"],
   ] as const) {
-    it(code, async () => {
+    it(`${code} is reported and does not fail --strict`, async () => {
       const { message, result } = await convertImage(image(), { args: ["--strict", ...args] });
       assert.deepEqual([message, codes(result?.notes)], ["", [code]]);
     });

@@ -21,18 +21,21 @@ async function expectImport(file: string, expected: Buffer | RegExp, more: Recor
   });
 }
 
+/** test/inputs/published-files.test.ts converts every kind. These need a system library or seeking, or have a remedy. */
+const SAMPLE = /^(?:bzip2|7z|OVA packed on macOS|S3 error body|qcow2 overlay)$/;
+
 describe("the worker", { skip }, () => {
-  for (const [name, input, refusal] of KINDS) {
+  for (const [name, input, refusal] of KINDS.filter(([kind]) => SAMPLE.test(kind))) {
     it(`${refusal === undefined ? "imports" : "refuses"}: ${name}`, async () => {
       await expectImport(typeof input === "string" ? make(input, FILES) : make("", { out: input }), refusal ?? DISK);
     });
   }
 
-  it("reads a zip under CDI's controller too", async () => {
+  it("imports a zip under CDI's controller too", async () => {
     await expectImport(make("infozip disk.img"), DISK, { DECANT_CONTROLLER: "" });
   });
 
-  it("asks for a member or a format by annotation, and takes them", async () => {
+  it("names the member or format annotation in its error, and honours it", async () => {
     const two = make("image qcow2 other; infozip other disk.img");
     await expectImport(two, /with the annotation decant\.dev\/member\./);
     await expectImport(two, DISK, { DECANT_MEMBER: "disk.img" });
@@ -42,7 +45,7 @@ describe("the worker", { skip }, () => {
     await expectImport(qed, fs.readFileSync(qed), { DECANT_FORMAT: "raw" });
   });
 
-  it("drops the newline that echo leaves in a Secret, but no space of a password", async () => {
+  it("strips a trailing newline from Secret values, but keeps a password's spaces", async () => {
     const env = { IMPORTER_ACCESS_KEY_ID: "me\n", IMPORTER_SECRET_KEY: " hunter2 \r\n" };
     const [request] = await expectImport(make("cp disk.img out"), DISK, env);
     assert.equal(request?.headers.authorization, `Basic ${btoa("me: hunter2 ")}`);

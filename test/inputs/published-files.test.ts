@@ -26,7 +26,7 @@ async function expectFrom(source: string, file: string, expected: Buffer | RegEx
   assert.deepEqual(fs.readdirSync(path.dirname(target)), []);
 }
 
-describe("by path, standard input and HTTP", { skip }, () => {
+describe("decant convert from a file, stdin and HTTP", { skip }, () => {
   for (const [name, input, refusal] of [...KINDS, ...VARIANTS]) {
     it(`${refusal === undefined ? "reads" : "refuses"}: ${name}`, async () => {
       const file = typeof input === "string" ? make(input, FILES) : make("", { out: input });
@@ -36,7 +36,7 @@ describe("by path, standard input and HTTP", { skip }, () => {
     });
   }
 
-  it("reads a large 7z wherever there is random access, also with a checksum", async () => {
+  it("reads a large 7z from a file or URL, also with --checksum, and refuses it on stdin", async () => {
     const disk = partitionedDisk(12 << 20, 9 << 20);
     const file = make("sevenzip -mx=0 large README", { ...FILES, large: disk });
     const bytes = fs.readFileSync(file);
@@ -49,7 +49,7 @@ describe("by path, standard input and HTTP", { skip }, () => {
     await expectRefusal(bytes.subarray(0, -1), "FORMAT_CORRUPT", [/truncated.*volumes/]);
   });
 
-  it("takes a named member without opening the others", async () => {
+  it("reads the file that --member names without opening the others", async () => {
     for (const line of [
       "zip -P a out.zip noise; infozip disk.img",
       "cp disk.img a.img; sevenzip a.img disk.img noise",
@@ -64,7 +64,7 @@ describe("by path, standard input and HTTP", { skip }, () => {
       await expectDisk(signedGzip(disk), disk, { env: { DECANT_DECODERS } });
   });
 
-  it("reads zip with the portable decoder, and names the library that the others need", async () => {
+  it("reads zip with the portable decoders, and names the missing library for bzip2, lz4 and lzma", async () => {
     const env = { DECANT_DECODERS: "portable" };
     await expectDisk(fs.readFileSync(make("infozip -fd disk.img README", FILES)), DISK, { env });
     for (const [tool, library] of [
@@ -77,8 +77,8 @@ describe("by path, standard input and HTTP", { skip }, () => {
   });
 });
 
-describe("raw disks", { skip }, () => {
-  it("need no signature, and may start with a stale one", async () => {
+describe("a raw disk", { skip }, () => {
+  it("is copied without a signature, or with another format's stale magic in its boot sector", async () => {
     const stale = ["QED\0", "\x1f\x8b\x08", "#!/bin/sh\n", "\x7fELF\x02"].map((magic) =>
       Buffer.from(DISK).fill(magic, 0, magic.length, "latin1"),
     );
@@ -91,14 +91,14 @@ describe("raw disks", { skip }, () => {
     for (const disk of [...stale, ...bare]) await expectDisk(disk, disk);
   });
 
-  it("are whatever --format raw names, also in a stream", async () => {
+  it("is copied unchanged with --format raw, even if it looks like QED, VHD or text", async () => {
     for (const line of ["image qed out", "image vpc out -o subformat=fixed", "yes | head -c 512 > out"]) {
       const bytes = fs.readFileSync(make(line));
       await expectDisk(bytes, bytes, { args: ["--format", "raw"] });
     }
   });
 
-  it("lose a fixed VHD's footer in every command, and --format vpc demands one", async () => {
+  it("with a fixed VHD footer loses it in convert and compare, and --format vpc requires the footer", async () => {
     const file = make("image vpc a -o subformat=fixed,force_size=on; gzip < a > out");
     await expectDisk(fs.readFileSync(file), DISK, { args: ["--format", "vpc"] });
     assert.equal((await compare(file, path.join(file, "../disk.img"), { strict: true })).equal, true);

@@ -51,12 +51,12 @@ function blob(title: string, bytes: Buffer): BuiltLayer {
   return { bytes, diffId: "", annotations: { "org.opencontainers.image.title": title } };
 }
 
-describe("a file beside the disk", () => {
+describe("a companion file next to the disk", () => {
   const disk = file("disk/os.img", DISK);
   for (const [name, content] of Object.entries(COMPANIONS)) {
     const beside = file(`disk/${name}`, content);
 
-    it(`is ignored in a tar, an image and an artifact: ${name}`, async () => {
+    it(`is ignored in a tar, a container image and an OCI artifact: ${name}`, async () => {
       for (const files of [
         [disk, beside],
         [beside, disk],
@@ -69,12 +69,12 @@ describe("a file beside the disk", () => {
     });
   }
 
-  it("is the disk if it is a cloud-init volume and there is no other", async () => {
+  it("is imported if it is a cloud-init ISO and there is no other disk", async () => {
     await expectDisk(buildTar([file("README", COMPANIONS.README), file("seed.iso", SEED)]), SEED);
     assertDisk(await convert(buildImage([buildLayer([file("disk/seed.iso", SEED)])])), SEED);
   });
 
-  it("is not passed over for a lower layer's disk if it is named like a disk", async () => {
+  it("fails the import if it is text named *.qcow2, rather than using a lower layer's disk", async () => {
     const layers = [buildLayer([disk]), buildLayer([file("disk/new.qcow2", "Not found\n")])];
     assertRefusal(await convert(buildImage(layers)), "FORMAT_UNRECOGNISED", [/text file/]);
   });
@@ -84,7 +84,7 @@ describe("a file beside the disk", () => {
     await expectDisk(fs.readFileSync(make(line)), DISK);
   });
 
-  it("is ignored if 7-Zip packed it as a program, unless it is the largest file", { skip }, async () => {
+  it("is ignored if 7-Zip packed it with BCJ2, unless it is the largest file", { skip }, async () => {
     const archive = (length: number): Buffer =>
       fs.readFileSync(make("sevenzip -mf=BCJ2 tool; sevenzip -mf=off disk.img", { tool: noise(1, length) }));
     await expectDisk(archive(4096), DISK);
@@ -97,7 +97,7 @@ describe("a flat VMDK in an archive", () => {
   const descriptor = (lines: string): TarEntry => file("vm/a.vmdk", `# Disk DescriptorFile\nversion=1\n${lines}`);
   const flat = file("vm/a-flat.vmdk", DISK);
 
-  it("gives its only extent, in either order", async () => {
+  it("converts from its single extent file, whether that precedes or follows the descriptor", async () => {
     await expectDisk(buildTar([descriptor(extent), flat]), DISK);
     await expectDisk(buildTar([flat, descriptor(extent)]), DISK);
   });
@@ -117,25 +117,25 @@ describe("a container image with disks in two layers", () => {
   const base = buildLayer([file("disk/a.img", OTHER)]);
   const top = buildLayer([file("disk/b.img", DISK)]);
 
-  it("gives the topmost with a warning, or the one that is named", async () => {
+  it("converts the top layer's disk with a warning, or the disk that --member names", async () => {
     const image = buildImage([base, top]);
     assertDisk(await convert(image), DISK);
     assertRefusal(await convert(image, "--strict"), "FORMAT_INVALID", [/disk\/a.img.*IMAGE_DISK_IGNORED/]);
     assertDisk(await convert(image, "--strict", "--member=a.img"), OTHER);
   });
 
-  it("gives no warning if the lower disk is replaced or deleted", async () => {
+  it("does not warn if the lower disk is overwritten or whited out", async () => {
     assertDisk(await convert(buildImage([base, buildLayer([file("disk/a.img", DISK)])]), "--strict"), DISK);
     assertDisk(await convert(buildImage([base, buildLayer([file("disk/.wh.a.img", "")]), top]), "--strict"), DISK);
   });
 
-  it("gives a warning if the lower layer is damaged", async () => {
+  it("warns if the lower layer is damaged", async () => {
     const { result } = await convert(buildImage([{ ...base, bytes: base.bytes.subarray(0, 40) }, top]));
     assert.equal(result?.warnings[0]?.code, "IMAGE_LAYER_UNCHECKED");
   });
 });
 
-describe("an index with two manifests for one platform", () => {
+describe("an OCI index with two manifests for one platform", () => {
   const index = (build: (disk: Buffer) => BuiltImage): BuiltImage =>
     buildIndex(
       Object.entries({ applehv: OTHER, qemu: DISK }).map(([disktype, disk]) => ({
@@ -147,7 +147,7 @@ describe("an index with two manifests for one platform", () => {
     artifacts: index((disk) => buildArtifact([blob("disk", disk)])),
     images: index((disk) => buildImage([buildLayer([file("disk/a.img", disk)])])),
   })) {
-    it(`gives the first with a warning, or the one that is named: ${kind}`, async () => {
+    it(`converts the first with a warning, or the one that --member names: ${kind}`, async () => {
       const amd64 = "--architecture=amd64";
       assertDisk(await convert(image, "--architecture=x86_64"), OTHER);
       assertRefusal(await convert(image, amd64, "--strict"), "FORMAT_INVALID", [/"qemu"/]);
@@ -157,8 +157,8 @@ describe("an index with two manifests for one platform", () => {
   }
 });
 
-describe("an artifact with an image's config", () => {
-  it("gives its titled blob", async () => {
+describe("an OCI artifact with an image config", () => {
+  it("converts the blob that has a title annotation", async () => {
     assertDisk(await convert(buildImage([blob("disk.img", DISK)])), DISK);
   });
 });

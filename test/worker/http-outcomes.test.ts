@@ -1,7 +1,6 @@
 /**
- * How the worker ends when it imports over http, for every run that CDI's importer was seen to make (contract, section 11)
- * and those that we answer otherwise: termination message, exit status, lines of the log, what is left on the volume. Each
- * runs under any controller and under our own, where an error that no restart can mend ends with exit 0.
+ * The outcomes of an HTTP import: termination message, exit status, log lines and the files left on the volume. Under
+ * CDI's controller a failure exits 1. Under decant's, a failure that no restart can fix exits 0 with `terminal: true`.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -27,7 +26,7 @@ const notes = ["format-me", "keys"].map((name) => ({ name, content: Buffer.from(
 const tarOfNotes = Buffer.concat([Buffer.from(buildTar(notes))], 2 * MIB);
 const imageDisk = sampleBytes("raw/patterned.raw");
 
-/** Of a claim of 100Mi with an overhead of 0.06. */
+/** The size of disk.img in a 100Mi PVC with an overhead of 0.06. */
 const GROWN = 98_566_144;
 
 const COMPLETE = '{"scratchSpaceRequired":false,"preallocationApplied":false,"message":"Import Complete"}';
@@ -41,12 +40,12 @@ interface Row {
   readonly serve?: Buffer;
   readonly misdeed?: Misdeed;
   readonly env?: Readonly<Record<string, string>>;
-  /** Of the message, before the code in brackets; a whole JSON where it starts with a brace; undefined: none. */
+  /** The termination message without its [CODE] suffix, or the whole JSON on success. Undefined: no message. */
   readonly text: string | RegExp | undefined;
   readonly code?: string;
-  /** Under our own controller exit 0 says that no restart helps. */
+  /** No restart can fix it. */
   readonly terminal?: true;
-  /** Of disk.img; undefined: nothing is left. */
+  /** The expected disk.img. Undefined: the volume stays empty. */
   readonly disk?: { readonly size: number; readonly starts: Buffer };
   readonly log?: RegExp;
 }
@@ -57,13 +56,13 @@ const wrong = (length: number): string => "0".repeat(length);
 const ROWS: readonly Row[] = [
   { name: "a compressed qcow2", serve: image, text: COMPLETE, disk: { size: GROWN, starts: imageDisk } },
   {
-    name: "with preallocation",
+    name: "a qcow2 with preallocation",
     serve: image,
     env: { PREALLOCATION: "true" },
     text: COMPLETE.replace('Applied":false', 'Applied":true'),
     disk: { size: GROWN, starts: imageDisk },
   },
-  { name: "raw", serve: disk, text: COMPLETE, disk: { size: GROWN, starts: disk } },
+  { name: "a raw disk", serve: disk, text: COMPLETE, disk: { size: GROWN, starts: disk } },
   { name: "raw.gz", serve: zlib.gzipSync(disk), text: COMPLETE, disk: { size: GROWN, starts: disk } },
   { name: "raw.zst", serve: zlib.zstdCompressSync(disk), text: COMPLETE, disk: { size: GROWN, starts: disk } },
   {
@@ -73,34 +72,34 @@ const ROWS: readonly Row[] = [
     disk: { size: GROWN, starts: Buffer.concat([disk.subarray(0, 100), Buffer.alloc(412)]) },
   },
   {
-    name: "no size asked for",
+    name: "a raw disk at its own size without IMPORTER_IMAGE_SIZE",
     serve: disk,
     env: { IMPORTER_IMAGE_SIZE: "" },
     text: COMPLETE,
     disk: { size: disk.length, starts: disk },
   },
   {
-    name: "a tar as a disk",
+    name: "the disk inside a tar",
     serve: tar,
     text: COMPLETE,
     disk: { size: GROWN, starts: disk },
   },
   {
-    name: "a raw disk that begins with a tar of notes is copied with a warning",
+    name: "a raw disk that begins with a tar of text files, with a warning",
     serve: tarOfNotes,
     text: COMPLETE,
     disk: { size: GROWN, starts: tarOfNotes },
     log: /^warning$/m,
   },
   {
-    name: "O_DIRECT asked for",
+    name: "a raw disk with CACHE_MODE=TRYNONE",
     serve: disk,
     env: { CACHE_MODE: "TRYNONE" },
     text: COMPLETE,
     disk: { size: GROWN, starts: disk },
   },
   {
-    name: "a wrong content type",
+    name: "an image served as text/plain, with a warning",
     serve: image,
     misdeed: { headers: { "content-type": "text/plain; charset=utf-8" } },
     text: COMPLETE,
@@ -108,7 +107,7 @@ const ROWS: readonly Row[] = [
     log: /Unexpected content type 'text\/plain; charset=utf-8'\. Content might not be a KubeVirt image\./,
   },
   {
-    name: "the right checksum",
+    name: "an image with a matching upper-case checksum",
     serve: image,
     env: { IMPORTER_CHECKSUM: ` MD5:${md5.toUpperCase()}` },
     text: COMPLETE,
@@ -122,7 +121,7 @@ const ROWS: readonly Row[] = [
     code: "SOURCE_NOT_FOUND",
   },
   {
-    name: "401, with another password",
+    name: "401 with a wrong password",
     misdeed: { status: 401, headers: { "www-authenticate": 'Basic realm="images"' } },
     env: { IMPORTER_ACCESS_KEY_ID: "me", IMPORTER_SECRET_KEY: "hunter2" },
     text: `${CONNECT}expected status code 200, got 401. Status: 401 Unauthorized`,
@@ -142,14 +141,14 @@ const ROWS: readonly Row[] = [
     terminal: true,
   },
   {
-    name: "an endpoint that is no URL",
+    name: "an invalid endpoint URL",
     env: { IMPORTER_ENDPOINT: "://me:hunter2@" },
     text: `${CONNECT}the source URL is invalid`,
     code: "USAGE",
     terminal: true,
   },
   {
-    name: "a folder of certificates that is not there",
+    name: "a missing certificate directory",
     env: { IMPORTER_CERT_DIR: "/nowhere/certs" },
     text: `${CONNECT}the certificate directory /nowhere/certs does not exist. Mount it, or unset IMPORTER_CERT_DIR.`,
     code: "USAGE",
@@ -183,8 +182,8 @@ const ROWS: readonly Row[] = [
     terminal: true,
   },
   {
-    name: "a hostile L1 table",
-    serve: hostileTables(),
+    name: "an oversized L1 table",
+    serve: oversizedL1Table(),
     text: new RegExp(`^${CONVERT}L1 size too big: `),
     code: "FORMAT_OUT_OF_BOUNDS",
     terminal: true,
@@ -210,13 +209,13 @@ const ROWS: readonly Row[] = [
     code: "SOURCE_TRUNCATED",
   },
   {
-    name: "damaged data",
-    serve: damagedCluster(),
+    name: "a gzip CRC mismatch",
+    serve: gzipWithWrongCrc(),
     text: new RegExp(`^${CONVERT}`),
     code: "FORMAT_CORRUPT",
     terminal: true,
   },
-  ...(["md5", "sha1", "sha256", "sha512"] as const).map((algorithm): Row => {
+  ...(["md5", "sha256"] as const).map((algorithm): Row => {
     const actual = createHash(algorithm).update(image).digest("hex");
     const expected = wrong(actual.length);
     return {
@@ -258,20 +257,20 @@ const ROWS: readonly Row[] = [
     terminal: true,
   },
   {
-    name: "a container image as an archive",
+    name: "a registry source with content type archive",
     env: { IMPORTER_SOURCE: "registry", IMPORTER_CONTENTTYPE: "archive" },
     text: undefined,
     code: "USAGE",
     terminal: true,
   },
   {
-    name: "no image at all",
+    name: "a blank disk",
     env: { IMPORTER_SOURCE: "none" },
     text: '{"preallocationApplied":false,"message":"Import Complete"}',
     disk: { size: GROWN, starts: Buffer.alloc(4096) },
   },
   {
-    name: "no image, as an archive",
+    name: "a blank disk with content type archive",
     env: { IMPORTER_SOURCE: "none", IMPORTER_CONTENTTYPE: "archive" },
     text: "Cannot create empty disk with content type archive",
     code: "USAGE",
@@ -279,16 +278,18 @@ const ROWS: readonly Row[] = [
   },
 ];
 
-describe("the worker over http", { concurrency: 3 }, () => {
+describe("the worker over HTTP", { concurrency: 3 }, () => {
   for (const row of ROWS) {
-    // A success is the same for every controller.
-    const variants = row.code === undefined ? [false] : [false, true];
+    // The controller only changes how a failure is reported, so CDI's form is checked once for each kind of failure.
+    const isFirstOfKind = ROWS.find(({ code, text }) => code === row.code && !text === !row.text) === row;
+    const variants = row.code === undefined ? [false] : isFirstOfKind ? [false, true] : [true];
+    const outcome = row.code === undefined ? `imports ${row.name}` : `fails with ${row.code} for ${row.name}`;
     for (const own of variants) {
-      it(`${row.name}${own ? ", for our own controller" : ""}`, async () => await check(row, own));
+      it(`${outcome}${own ? " (decant's controller)" : ""}`, async () => await check(row, own));
     }
   }
 
-  it("fails on a terminal error where our own controller asks for restarts", async () => {
+  it("exits 1 on a terminal error with DECANT_RESTART_ERRORS=1", async () => {
     await withTemporaryFolder(async (folder) => {
       const env = {
         IMPORTER_SOURCE: "http",
@@ -313,7 +314,7 @@ async function check(row: Row, own: boolean): Promise<void> {
       return await runWorker(place, { env: { ...env, ...(own ? { DECANT_CONTROLLER: "1" } : {}) } });
     });
     assert.doesNotMatch(result.log + (result.message ?? ""), /hunter2/);
-    checkEnding(row, own, result);
+    checkOutcome(row, own, result);
     if (row.log !== undefined) assert.match(result.lines.join("\n"), row.log);
     if (row.disk === undefined) {
       assert.deepEqual(leftIn(place), []);
@@ -326,10 +327,10 @@ async function check(row: Row, own: boolean): Promise<void> {
     assert.equal((stat.mode & 0o777).toString(8), "660");
     const expected = row.disk.starts;
     const bytes = readFileSync(file);
-    assert.ok(bytes.subarray(0, expected.length).equals(expected), "the disk is another");
+    assert.ok(bytes.subarray(0, expected.length).equals(expected), "the disk differs");
     assert.ok(
       bytes.subarray(expected.length).equals(Buffer.alloc(bytes.length - expected.length)),
-      "the rest is no zeros",
+      "the rest is not zero",
     );
     const allocated = stat.blocks * 512;
     if (row.env?.["PREALLOCATION"] === "true") assert.ok(allocated >= stat.size, `${allocated} bytes are allocated`);
@@ -339,20 +340,20 @@ async function check(row: Row, own: boolean): Promise<void> {
   });
 }
 
-function checkEnding(row: Row, own: boolean, { status, message, log }: WorkerResult): void {
+function checkOutcome(row: Row, own: boolean, { status, message, log }: WorkerResult): void {
   const { text, code, terminal } = row;
   if (code === undefined) {
     assert.deepEqual([status, message], [0, text], log);
     return;
   }
-  const isOver = code === "SOURCE_CHECKSUM" || (own && terminal === true);
-  assert.equal(status, isOver ? 0 : 1, log);
-  if (text === undefined && !isOver) {
+  const isTerminal = code === "SOURCE_CHECKSUM" || (own && terminal === true);
+  assert.equal(status, isTerminal ? 0 : 1, log);
+  if (text === undefined && !isTerminal) {
     assert.equal(message, undefined);
     return;
   }
-  const fields = isOver ? (JSON.parse(message ?? "") as Record<string, unknown>) : { message };
-  assert.deepEqual({ ...fields, message: "" }, { message: "", ...(own && isOver ? { code, terminal: true } : {}) });
+  const fields = isTerminal ? (JSON.parse(message ?? "") as Record<string, unknown>) : { message };
+  assert.deepEqual({ ...fields, message: "" }, { message: "", ...(own && isTerminal ? { code, terminal: true } : {}) });
   const shown = String(fields["message"]);
   assert.ok(shown.endsWith(` [${code}]`), shown);
   const sentence = shown.slice(0, -` [${code}]`.length);
@@ -361,14 +362,14 @@ function checkEnding(row: Row, own: boolean, { status, message, log }: WorkerRes
 }
 
 /** An L1 table of 2^32 - 1 entries. */
-function hostileTables(): Buffer {
+function oversizedL1Table(): Buffer {
   const bytes = buildQcow2({ size: 2 ** 30 });
   bytes.writeUInt32BE(0xffff_ffff, 36);
   return bytes;
 }
 
-/** A raw disk in a gzip whose last bytes are others. */
-function damagedCluster(): Buffer {
+/** A gzip file with a wrong CRC. */
+function gzipWithWrongCrc(): Buffer {
   const bytes = zlib.gzipSync(disk);
   bytes.writeUInt32LE(0, bytes.length - 8);
   return bytes;

@@ -1,6 +1,5 @@
 /**
- * What nobody listed: volumes, files and addresses as a newcomer may have them. Each run ends in one sentence that says what
- * to do, or in a disk; none in a stack trace.
+ * Unusual volumes, paths, URLs and responses. Each run ends in a disk or a one-line error, never in a stack trace.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -24,14 +23,14 @@ const COMPLETE = '{"scratchSpaceRequired":false,"preallocationApplied":false,"me
 
 type Env = Readonly<Record<string, string>>;
 
-interface Odd {
+interface Scenario {
   readonly server?: Partial<ServerSettings>;
   readonly prepare?: (place: WorkerPlace) => void;
   readonly env?: (server: MisbehavingServer, place: WorkerPlace) => Env;
 }
 
 async function withResult(
-  { server: settings, prepare, env }: Odd,
+  { server: settings, prepare, env }: Scenario,
   check: (result: WorkerResult, place: WorkerPlace, server: MisbehavingServer) => void,
 ): Promise<void> {
   await withTemporaryFolder(async (folder) => {
@@ -46,32 +45,32 @@ async function withResult(
   });
 }
 
-async function succeeds(odd: Odd, expected: Buffer = imageDisk): Promise<readonly string[]> {
+async function succeeds(scenario: Scenario, expected: Buffer = imageDisk): Promise<readonly string[]> {
   let asked: readonly string[] = [];
-  await withResult(odd, ({ status, message, log }, place, { requests }) => {
+  await withResult(scenario, ({ status, message, log }, place, { requests }) => {
     assert.deepEqual([status, message], [0, COMPLETE], log);
     const disk = fs.readFileSync(path.join(place.data, "disk.img"));
-    assert.ok(disk.subarray(0, expected.length).equals(expected), "the disk is another");
+    assert.ok(disk.subarray(0, expected.length).equals(expected), "the disk differs");
     asked = requests.map(({ path: name }) => name);
   });
   return asked;
 }
 
-async function fails(odd: Odd, text: RegExp): Promise<void> {
-  await withResult(odd, ({ status, message, log }) => {
+async function fails(scenario: Scenario, text: RegExp): Promise<void> {
+  await withResult(scenario, ({ status, message, log }) => {
     assert.equal(status, 1, log);
     assert.match(message ?? "", text);
     assert.doesNotMatch(log + (message ?? ""), /hunter2/);
   });
 }
 
-describe("a volume", { concurrency: 2 }, () => {
-  it("where disk.img is a folder is refused before anything is written", async () => {
+describe("the worker on an unusual volume", { concurrency: 2 }, () => {
+  it("fails when disk.img is a directory", async () => {
     const prepare = ({ data }: WorkerPlace): void => fs.mkdirSync(path.join(data, "disk.img"));
     await fails({ prepare }, /cannot create the disk: \S*disk\.img is a directory\. Remove it\. \[TARGET_DENIED\]$/);
   });
 
-  it("where disk.img is a link loses the link, not the file that it leads to", async () => {
+  it("replaces a disk.img symlink and leaves its target unchanged", async () => {
     const prepare = ({ data, folder }: WorkerPlace): void => {
       fs.writeFileSync(path.join(folder, "victim"), "precious");
       fs.symlinkSync("../victim", path.join(data, "disk.img"));
@@ -83,7 +82,7 @@ describe("a volume", { concurrency: 2 }, () => {
     });
   });
 
-  it("with something else under the name of a partial disk is refused", async () => {
+  it("fails when the partial disk's path is a directory or a symlink", async () => {
     for (const make of [
       ({ data }: WorkerPlace): void => fs.mkdirSync(path.join(data, ".disk.img.decant-partial")),
       ({ data }: WorkerPlace): void => fs.symlinkSync("/etc/hostname", path.join(data, ".disk.img.decant-partial")),
@@ -95,7 +94,7 @@ describe("a volume", { concurrency: 2 }, () => {
     }
   });
 
-  it("that is not there is told to the log alone, and one that is a file to whoever looks at the pod", async () => {
+  it("fails without a termination message when the volume is missing, and with one when it is a file", async () => {
     await withResult({ prepare: ({ data }) => fs.rmdirSync(data) }, ({ status, message, log }) => {
       assert.deepEqual([status, message], [1, undefined]);
       assert.match(log, /cannot get the free space of [^"]*data/);
@@ -108,8 +107,8 @@ describe("a volume", { concurrency: 2 }, () => {
   });
 });
 
-describe("a file of the pod's", { concurrency: 2 }, () => {
-  it("that cannot be made or written is told to the log in a sentence", async () => {
+describe("the worker with unusable pod files", { concurrency: 2 }, () => {
+  it("logs an error when the done file or the termination log cannot be written", async () => {
     const env = (): Env => ({ IMPORTER_DONE_FILE: "/nowhere/done" });
     await withResult({ env }, ({ status, log }) => {
       assert.equal(status, 0);
@@ -121,14 +120,14 @@ describe("a file of the pod's", { concurrency: 2 }, () => {
     });
   });
 
-  it("that says ready is no folder", async () => {
+  it("fails when the ready file is a directory", async () => {
     const env = (_: MisbehavingServer, { folder }: WorkerPlace): Env => ({ IMPORTER_READY_FILE: folder });
     await fails({ env }, / is not a regular file \[SOURCE_UNAVAILABLE\]$/);
   });
 });
 
-describe("an address", { concurrency: 2 }, () => {
-  it("may have blanks, letters of any alphabet, a fragment, or no path", async () => {
+describe("IMPORTER_ENDPOINT", { concurrency: 2 }, () => {
+  it("may contain spaces, non-ASCII letters or a fragment, or have no path", async () => {
     for (const [name, asked] of [
       ["/my disk ü.qcow2", "/my%20disk%20%C3%BC.qcow2"],
       ["/disk#part", "/disk"],
@@ -139,7 +138,7 @@ describe("an address", { concurrency: 2 }, () => {
     }
   });
 
-  it("may be one of IPv6", async () => {
+  it("may be an IPv6 address", async () => {
     const head = `HTTP/1.1 200 OK\r\nContent-Length: ${image.length}\r\nConnection: close\r\n\r\n`;
     const answer = async (socket: Parameters<typeof write>[0]): Promise<void> => {
       await write(socket, head);
@@ -151,7 +150,7 @@ describe("an address", { concurrency: 2 }, () => {
     });
   });
 
-  it("of another kind is refused", async () => {
+  it("is refused when it is not a valid URL for the source type", async () => {
     for (const [source, endpoint, text] of [
       ["http", "file:///etc/passwd", /file:\/\/\/etc\/passwd is not an http or https URL \[USAGE\]$/],
       [
@@ -167,8 +166,8 @@ describe("an address", { concurrency: 2 }, () => {
     }
   });
 
-  it("behind a proxy that is not there is not blamed for it", async () => {
-    // Not a port that is free just now: a proxy of another test may get it.
+  it("behind an unreachable proxy fails with an error that names the proxy", async () => {
+    // A fixed closed port, because another test could take a free one.
     const proxy = "http://me:hunter2@127.0.0.1:1";
     const dead = { http_proxy: proxy, https_proxy: proxy, IMPORTER_ENDPOINT: "http://images.test/disk" };
     await fails(
@@ -180,21 +179,21 @@ describe("an address", { concurrency: 2 }, () => {
   });
 });
 
-describe("an answer", { concurrency: 2 }, () => {
-  it("may be of 511 bytes, or packed twice, or with a long header", async () => {
+describe("the worker with an unusual HTTP response", { concurrency: 2 }, () => {
+  it("imports a 511-byte body, a doubly gzipped image, and a response with a 12 kB header", async () => {
     const short = Buffer.alloc(511, "\0binary");
     await succeeds({ server: { bytes: short } }, Buffer.concat([short, Buffer.alloc(1)]));
     await succeeds({ server: { bytes: zlib.gzipSync(zlib.gzipSync(image)) } });
     await succeeds({ server: { misdeed: () => ({ headers: { "x-long": "x".repeat(12_000) } }) } });
   });
 
-  it("of nothing, packed or not, is no disk", async () => {
+  it("fails on an empty body, gzipped or not", async () => {
     for (const bytes of [Buffer.alloc(0), zlib.gzipSync(Buffer.alloc(0))]) {
       await fails({ server: { bytes } }, /could not process image header: .* is empty\. .* \[SOURCE_TRUNCATED\]$/);
     }
   });
 
-  it("that leads to another server takes neither password nor headers there", async () => {
+  it("does not send credentials or extra headers after a redirect to another origin", async () => {
     await withServer({ bytes: image }, async (other) => {
       const misdeed = (): Misdeed => ({ status: 302, headers: { location: `${other.origin}/disk` } });
       const env = (): Env => ({
@@ -212,12 +211,12 @@ describe("an answer", { concurrency: 2 }, () => {
     });
   });
 
-  it("with a header without end is refused", async () => {
+  it("fails on headers longer than 128 KiB", async () => {
     const misdeed = () => ({ headers: { "x-long": "x".repeat(200_000) } });
     await fails({ server: { misdeed } }, /its headers are longer than 131072 bytes \[SOURCE_UNAVAILABLE\]$/);
   });
 
-  it("that leads to a file, to nothing, or to itself is refused", async () => {
+  it("fails on a redirect to file://, an empty Location or a redirect loop", async () => {
     for (const [location, text] of [
       ["file:///etc/passwd", /redirects to a location that is not an http or https URL/],
       ["", /has a redirect loop/],
@@ -228,7 +227,7 @@ describe("an answer", { concurrency: 2 }, () => {
   });
 
   it(
-    "that leads out of https is refused, unless a digest vouches for the bytes",
+    "follows a redirect from HTTPS to HTTP only when a checksum is set",
     { skip: requireTools("openssl") },
     async () => {
       await withTemporaryFolder(async (keys) => {
