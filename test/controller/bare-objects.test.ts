@@ -1,5 +1,5 @@
 /**
- * Objects with a name and nothing else, of every kind that is kept: as the cache has them, nobody trips over one.
+ * A cached object of any kind that has only metadata must not make a planner throw.
  */
 import { describe, it } from "node:test";
 import { CACHED_KINDS } from "../../controller/api/kinds.ts";
@@ -13,7 +13,7 @@ import { concernedUnits, unitOfKey } from "../../controller/reconcile/units.ts";
 import { NAME, NAMESPACE, settings } from "../support/cluster/objects.ts";
 import { NO_ASIDES } from "../support/cluster/observe-objects.ts";
 
-describe("objects that lack what all have", () => {
+describe("an object without spec or status", () => {
   const metadata = { namespace: NAMESPACE, name: NAME, uid: "uid", resourceVersion: "1" };
   const objects = Object.entries(CACHED_KINDS).map(([kind, { apiVersion }]): KubeObject => ({
     apiVersion,
@@ -27,7 +27,7 @@ describe("objects that lack what all have", () => {
 
   // A pod without claims is not kept.
   for (const [kind, object] of cache.everything()) {
-    it(`${kind}: somebody plans for it`, () => {
+    it(`does not make a planner throw: ${kind}`, () => {
       for (const key of concernedUnits(kind, undefined, object, cache)) {
         const unit = unitOfKey(key);
         if (unit.of === "config") planConfig(facts);

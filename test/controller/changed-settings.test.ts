@@ -1,6 +1,5 @@
 /**
- * Settings of the cluster reach the next plan: what is planned after the controller has shown that it saw a change goes by it, and
- * while there are no settings no claim is made that would have to go by them.
+ * A change of CDIConfig applies to the next plan, and no PVC is created while there is no CDIConfig.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -12,8 +11,8 @@ import { startController, until } from "../support/cluster/run-controller.ts";
 
 const ROUNDS = 6;
 
-describe("changed settings", () => {
-  it("a gate that the controller has seen holds for every claim that is made after", async () => {
+describe("a change of CDIConfig", () => {
+  it("applies its feature gate to every PVC created afterwards", async () => {
     await withFakeCluster(async ({ server }) => {
       const controller = startController(server.connect());
       await controller.started;
@@ -27,7 +26,7 @@ describe("changed settings", () => {
     });
   });
 
-  it("somebody deletes CDIConfig: nothing is made that would have to wait by it", async () => {
+  it("creates no PVC after CDIConfig is deleted until it is recreated, and starts no waiting worker", async () => {
     await withFakeCluster(async ({ server }) => {
       const name = "waiting";
       const volumeBindingMode = "WaitForFirstConsumer";
@@ -46,13 +45,13 @@ describe("changed settings", () => {
       server.delete(config(server));
       await until(
         () => isAsked,
-        () => "nobody makes a new one",
+        () => "CDIConfig is not recreated",
       );
       const refused = server.calls.length;
       server.create(storageDataVolume(CSI_CLASS));
       await until(
         () => server.calls.slice(refused).some(({ kind }) => kind === "CDIConfig"),
-        () => "nobody tries again",
+        () => "the create of CDIConfig is not retried",
       );
       assert.equal(server.find("PersistentVolumeClaim", NAME, NAMESPACE), undefined);
       server.refuse = () => undefined;
@@ -64,7 +63,7 @@ describe("changed settings", () => {
       };
       await until(
         () => workers().length > 0,
-        () => "nobody fills the claim",
+        () => "no worker pod is created",
       );
       assert.deepEqual(workers(), [`importer-${primeName(claim.metadata.uid ?? "")}`]);
       await controller.stop();
@@ -78,7 +77,7 @@ function config(server: FakeApiServer): Stored {
   return found;
 }
 
-/** Until the controller has seen them: the address shows in the status. */
+/** Waits until the controller has seen the change, which the proxy URL in the status shows. */
 async function setGates(server: FakeApiServer, featureGates: readonly string[], address: string): Promise<void> {
   server.patch(config(server), { spec: { featureGates, uploadProxyURLOverride: address } });
   await until(

@@ -11,14 +11,14 @@ import {
 import { CSI_CLASS, LOCAL_CLASS } from "../support/cluster/objects.ts";
 import { startController } from "../support/cluster/run-controller.ts";
 
-describe("a controller that is killed between any two calls", () => {
+describe("a controller that is killed before any one write", () => {
   for (const [path, storageClass, annotations] of [
-    ["by a prime", CSI_CLASS, {}],
+    ["populator", CSI_CLASS, {}],
     ["in place", LOCAL_CLASS, IMMEDIATE],
   ] as const) {
-    it(`is followed by one that comes to the same end: ${path}`, async () => {
+    it(`is replaced by one that completes the import: ${path}`, async () => {
       let round = 1;
-      while (await killAndFollow(round, storageClass, annotations)) round += 1;
+      while (await killAndRestart(round, storageClass, annotations)) round += 1;
       assert.ok(round > 8, `${round} rounds`);
     });
   }
@@ -28,7 +28,7 @@ describe("a controller that is killed between any two calls", () => {
  * Kills the controller instead of its write of this number.
  * @returns false if it made fewer
  */
-async function killAndFollow(killAt: number, storageClass: string, annotations: object): Promise<boolean> {
+async function killAndRestart(killAt: number, storageClass: string, annotations: object): Promise<boolean> {
   let writes = 0;
   await withFakeCluster(async ({ server, nodes }) => {
     server.create(storageDataVolume(storageClass, annotations as Record<string, string>));

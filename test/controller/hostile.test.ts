@@ -1,6 +1,6 @@
 /**
- * A cluster full of objects that no sensible person writes, and an import in the middle of it: the import succeeds, whoever's
- * object is at fault is told, no plan fails, nothing is written over and over, and no log line shows a password.
+ * An import among malformed objects: it succeeds, each faulty DataVolume reports its fault, no plan throws,
+ * writes stop, and no log line shows a password.
  */
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
@@ -25,8 +25,8 @@ const CLAIM = {
 const BLANK = { source: { blank: {} } };
 const REFERENCE = { apiGroup: "cdi.kubevirt.io", kind: "VolumeImportSource", name: "blank" };
 
-/** Of the cluster, and nobody's import. */
-const AROUND: readonly Record<string, unknown>[] = [
+/** Malformed objects that belong to no import. */
+const MALFORMED_OBJECTS: readonly Record<string, unknown>[] = [
   { apiVersion: "storage.k8s.io/v1", kind: "StorageClass", metadata: { name: "no-provisioner-at-all" } },
   {
     apiVersion: "storage.k8s.io/v1",
@@ -111,18 +111,18 @@ const AROUND: readonly Record<string, unknown>[] = [
 interface Row {
   readonly what: string;
   readonly object: KubeObject;
-  /** Where it ends up: its phase, and a sentence in one of its conditions. */
+  /** The final phase; `says` matches the message of one of the conditions. */
   readonly phase: string | undefined;
   readonly says?: RegExp;
 }
 
 const SIZES: readonly (readonly [string, unknown, RegExp])[] = [
-  ["negative", "-1Gi", /is not a quantity/],
-  ["of nothing", "0", /less than 1Mi/],
-  ["beyond all volumes", "9e99", /larger than any volume/],
+  ["that is negative", "-1Gi", /is not a quantity/],
+  ["of zero", "0", /less than 1Mi/],
+  ["of 9e99", "9e99", /larger than any volume/],
   ["of 1,000 digits", "9".repeat(1000), /is not a quantity/],
-  ["in words", "much", /is not a quantity/],
-  ["of another type", { much: true }, /storage request is missing/],
+  ["that is a word", "much", /is not a quantity/],
+  ["that is an object", { much: true }, /storage request is missing/],
 ];
 
 const ROWS: readonly Row[] = [
@@ -137,13 +137,13 @@ const ROWS: readonly Row[] = [
     phase: "Succeeded",
   },
   {
-    what: "annotations of garbage",
+    what: "a node selector annotation of invalid JSON",
     object: dataVolume("placement", { annotations: { "decant.dev/node-selector": GARBAGE } }),
     phase: "Pending",
     says: /annotation decant\.dev\/node-selector is not a JSON object/,
   },
   {
-    what: "a choice that is none",
+    what: "a usePopulator annotation that is not a boolean",
     object: dataVolume("choice", { annotations: { "cdi.kubevirt.io/storage.usePopulator": GARBAGE } }),
     phase: undefined,
     says: /must be true or false/,
@@ -160,19 +160,19 @@ const ROWS: readonly Row[] = [
     phase: "Succeeded",
   },
   {
-    what: "a class of nonsense",
+    what: "a StorageProfile with an absurd minimum size",
     object: dataVolume("nonsense", {}, { storage: { ...CLAIM, storageClassName: "nonsense" } }),
     phase: undefined,
     says: /the smallest volume that its StorageProfile allows is larger than any volume/,
   },
   {
-    what: "a worker whose message is cut in the middle",
+    what: "a truncated termination message",
     object: dataVolume("cut"),
     phase: "ImportInProgress",
     says: /cut off, so the disk may be incomplete/,
   },
-  { what: "a worker that says something else", object: dataVolume("text"), phase: "Succeeded" },
-  { what: "a worker that brings labels of steering", object: dataVolume("labelled"), phase: "Succeeded" },
+  { what: "a termination message of arbitrary text", object: dataVolume("text"), phase: "Succeeded" },
+  { what: "a termination message with disallowed labels", object: dataVolume("labelled"), phase: "Succeeded" },
 ];
 
 const ENDINGS: Readonly<Record<string, string>> = {
@@ -188,16 +188,16 @@ const ENDINGS: Readonly<Record<string, string>> = {
   }),
 };
 
-describe("a controller among strange objects", () => {
+describe("a controller among malformed objects", () => {
   const ends = new Map<Row, Stored>();
   let lines: readonly Readonly<Record<string, unknown>>[] = [];
-  let writesAtRest: readonly string[] = [];
+  let idleWrites: readonly string[] = [];
   let labels: unknown;
   let copy: Stored | undefined;
 
   before(async () => {
     const useCluster = async ({ server }: { readonly server: FakeApiServer }): Promise<void> => {
-      for (const object of AROUND) server.create(object as unknown as KubeObject);
+      for (const object of MALFORMED_OBJECTS) server.create(object as unknown as KubeObject);
       const controller = startController(server.connect());
       await controller.started;
       for (const { object } of ROWS) server.create(object);
@@ -216,7 +216,7 @@ describe("a controller among strange objects", () => {
       await sleep(300);
       const from = server.calls.length;
       await sleep(700);
-      writesAtRest = server.calls.slice(from).filter(isWrite).map(shownCall);
+      idleWrites = server.calls.slice(from).filter(isWrite).map(shownCall);
       for (const row of ROWS) ends.set(row, stateOf(row));
       labels = server.find("PersistentVolumeClaim", "labelled", NAMESPACE)?.metadata.labels;
       copy = server.all("ConfigMap").find(({ metadata }) => metadata.namespace === NAMESPACE);
@@ -231,32 +231,32 @@ describe("a controller among strange objects", () => {
   });
 
   for (const row of ROWS) {
-    it(row.what, () => {
+    it(`leaves a DataVolume in phase ${row.phase ?? "(none)"} for ${row.what}`, () => {
       const { phase, conditions } = ends.get(row)?.["status"] ?? {};
       assert.equal(phase, row.phase);
       for (const { message = "" } of conditions) assert.ok(Buffer.byteLength(message) <= 32_768);
     });
   }
 
-  it("copies certificates as they are, whatever they are", () => {
-    const [original] = AROUND.filter((one) => "binaryData" in one);
+  it("copies an invalid proxy CA ConfigMap unchanged", () => {
+    const [original] = MALFORMED_OBJECTS.filter((one) => "binaryData" in one);
     assert.deepEqual([copy?.["data"], copy?.["binaryData"]], [original?.["data"], original?.["binaryData"]]);
   });
 
-  it("takes no label that steers from an image", () => {
+  it("copies only valid KubeVirt labels from an image", () => {
     assert.equal((labels as Record<string, string>)["kubevirt.io/good"], "yes");
     assert.equal((labels as Record<string, string>)["kubevirt.io/os"], undefined);
     assert.equal((labels as Record<string, string>)["cdi.kubevirt.io/applyStorageProfile"], undefined);
   });
 
-  it("has no plan that fails", () => {
+  it("logs no error or stack trace", () => {
     assert.deepEqual(
       lines.filter(({ level, stack }) => level === "error" || stack !== undefined),
       [],
     );
   });
 
-  it("says in its log what a user is warned of", () => {
+  it("logs each warning event with its kind, namespace and reason", () => {
     const [warning] = lines.filter(({ msg, name }) => msg === "a warning is told" && name === "size-0");
     assert.deepEqual(
       [warning?.["kind"], warning?.["namespace"], warning?.["reason"]],
@@ -264,7 +264,7 @@ describe("a controller among strange objects", () => {
     );
   });
 
-  it("shows no password in its log, nor in what it tells", () => {
+  it("shows no password in its log or in a status", () => {
     const shown = [...lines, ...ends.values()].map((one) => JSON.stringify("status" in one ? one["status"] : one));
     assert.deepEqual(
       shown.filter((text) => text.includes(SECRET)),
@@ -272,7 +272,7 @@ describe("a controller among strange objects", () => {
     );
   });
 
-  it("is quiet when there is nothing to do", () => assert.deepEqual(writesAtRest, []));
+  it("writes nothing once idle", () => assert.deepEqual(idleWrites, []));
 });
 
 function dataVolume(name: string, { annotations = {}, labels = {} } = {}, spec: object = {}): KubeObject {

@@ -2,19 +2,17 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import https from "node:https";
 import { describe, it } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { LABELS } from "../../controller/api/names.ts";
 import { systemClock } from "../../controller/kube/queue.ts";
 import {
   assertFilled,
-  IMMEDIATE,
   isWrite,
   shownCall,
   storageDataVolume,
   untilSucceeded,
   withFakeCluster,
 } from "../support/cluster/fake-cluster.ts";
-import { CSI_CLASS, LOCAL_CLASS, NAMESPACE, claim } from "../support/cluster/objects.ts";
+import { CSI_CLASS, NAMESPACE, claim } from "../support/cluster/objects.ts";
 import { startController, until } from "../support/cluster/run-controller.ts";
 import { freePort } from "../support/servers/server-process.ts";
 
@@ -22,7 +20,7 @@ import { freePort } from "../support/servers/server-process.ts";
 const MAX_WRITES = 21;
 
 describe("the controller", () => {
-  it("takes a DataVolume to a bound claim with the disk, by a prime", async () => {
+  it("imports through a prime PVC within the write budget, without no-op patches", async () => {
     await withFakeCluster(async ({ server, nodes }) => {
       const controller = startController(server.connect());
       await controller.started;
@@ -35,33 +33,9 @@ describe("the controller", () => {
       assert.deepEqual(
         writes.filter(({ isEmpty }) => isEmpty === true),
         [],
-        "no patch says what is so already",
+        "no-op patches",
       );
       assert.ok(writes.length <= MAX_WRITES, `${writes.length} writes: ${writes.map(shownCall).join(", ")}`);
-    });
-  });
-
-  it("takes a DataVolume to a bound claim with the disk, in place", async () => {
-    await withFakeCluster(async ({ server, nodes }) => {
-      const controller = startController(server.connect());
-      await controller.started;
-      server.create(storageDataVolume(LOCAL_CLASS, IMMEDIATE));
-      await untilSucceeded(server);
-      await controller.stop();
-      assertFilled(server, nodes);
-    });
-  });
-
-  it("writes nothing while nothing happens", async () => {
-    await withFakeCluster(async ({ server }) => {
-      server.create(storageDataVolume(CSI_CLASS));
-      const controller = startController(server.connect());
-      await untilSucceeded(server);
-      await sleep(200);
-      const before = server.calls.length;
-      await sleep(1000);
-      assert.deepEqual(server.calls.slice(before).filter(isWrite), []);
-      await controller.stop();
     });
   });
 

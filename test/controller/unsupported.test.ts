@@ -1,7 +1,6 @@
 /**
- * What KubeVirt's CDI does and this controller does not: whoever asks for it is told, once and in one sentence, by a condition
- * and an event, or by an event alone where an object has no conditions. Nothing is made that would wait for ever, and imports
- * beside it go on.
+ * Features of CDI that decant lacks are reported once, by an event and, for a DataVolume, a condition.
+ * Nothing is created for them, and other imports continue.
  */
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
@@ -43,34 +42,34 @@ const ROWS: readonly Row[] = [
   ...[CSI_CLASS, LOCAL_CLASS].flatMap((storageClass) => [
     rowOf(`VMware, ${storageClass}`, { source: { vddk: VDDK } }, /VMware/, storageClass),
     rowOf(
-      `an import in stages, ${storageClass}`,
+      `a multi-stage import, ${storageClass}`,
       { source: { imageio: IMAGEIO }, checkpoints: STAGES },
       /Multi-stage/,
       storageClass,
     ),
   ]),
   {
-    what: "a DataVolume whose claim names a DataSource",
+    what: "a DataVolume whose dataSourceRef names a DataSource",
     object: dataVolume("names-data-source", { pvc: { ...CLAIM, dataSourceRef: { ...CDI, kind: "DataSource" } } }),
     reason: "SourceNotSupported",
     says: /DataSource cannot populate/,
   },
   {
-    what: "a claim that names a source in another namespace",
+    what: "a PVC that names a source in another namespace",
     object: claim("elsewhere", { spec: { dataSourceRef: { ...CDI, kind: "VolumeCloneSource", namespace: "golden" } } }),
     reason: "SourceNotSupported",
     says: /use a DataVolume/,
   },
   ...SOURCES.map(({ name, says }) => ({
-    what: `a claim that names a VolumeImportSource with ${name}`,
+    what: `a PVC that names a VolumeImportSource with ${name}`,
     object: claim(`claim-of-${name}`, { spec: { dataSourceRef: { ...CDI, kind: "VolumeImportSource", name } } }),
     reason: "SourceNotSupported",
     says,
   })),
 ];
 
-describe("whoever asks for what is not supported is told", () => {
-  let shown: (object: KubeObject) => Told;
+describe("an unsupported source", () => {
+  let shown: (object: KubeObject) => Outcome;
   let writes: readonly string[] = [];
 
   before(async () => {
@@ -97,14 +96,14 @@ describe("whoever asks for what is not supported is told", () => {
         .map(shownCall)
         .filter((call) => ROWS.some(({ object }) => call.includes(` ${object.metadata.name}`)));
       await controller.stop();
-      const objects = new Map(ROWS.map(({ object }) => [object, toldOf(server, object)]));
+      const objects = new Map(ROWS.map(({ object }) => [object, outcomeOf(server, object)]));
       shown = (object) => objects.get(object) ?? assert.fail();
     };
     await withFakeCluster(useCluster);
   });
 
   for (const { what, object, reason, says } of ROWS) {
-    it(what, () => {
+    it(`gets one ${reason} warning and no objects: ${what}`, () => {
       const { events, conditions, made } = shown(object);
       assert.deepEqual(
         events.map(({ type, reason: given }) => [type, given]),
@@ -119,11 +118,11 @@ describe("whoever asks for what is not supported is told", () => {
     });
   }
 
-  it("and is told once", () => assert.deepEqual(writes, []));
+  it("causes no further writes after its warning", () => assert.deepEqual(writes, []));
 });
 
-describe("a DataVolume whose claim names a VolumeImportSource", () => {
-  it("is filled from it", async () => {
+describe("a DataVolume whose dataSourceRef names a VolumeImportSource", () => {
+  it("is imported by a worker, and the VolumeImportSource is kept", async () => {
     await withFakeCluster(async ({ server }) => {
       const controller = startController(server.connect());
       await controller.started;
@@ -173,14 +172,14 @@ function claim(
   } as KubeObject;
 }
 
-interface Told {
+interface Outcome {
   readonly events: readonly Stored[];
   readonly conditions: readonly Stored[];
   /** Kinds of what has it for an owner. */
   readonly made: readonly string[];
 }
 
-function toldOf(server: FakeApiServer, object: KubeObject): Told {
+function outcomeOf(server: FakeApiServer, object: KubeObject): Outcome {
   const found = server.find(object.kind, object.metadata.name, NAMESPACE);
   const owned = ["PersistentVolumeClaim", "VolumeImportSource", "Pod"].flatMap((kind) => server.all(kind));
   return {

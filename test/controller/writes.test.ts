@@ -1,9 +1,6 @@
 /**
- * What an import costs the API server: every write, in its order, where the controller sees each thing that happens. Whoever
- * adds one changes the golden file, and has to say what for.
- *
- * What is not seen one by one (a worker that has ended by the time that anybody looks) costs less; plan/crash.test.ts counts
- * that.
+ * Every API write of an import, in order, when the controller sees each state of the worker. A new write changes
+ * the golden file and needs a reason. plan/data-volume/crash.test.ts counts the writes for a worker that ends unseen.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -22,7 +19,7 @@ import { CSI_CLASS, LOCAL_CLASS, NAME, NAMESPACE } from "../support/cluster/obje
 import { startController, until } from "../support/cluster/run-controller.ts";
 import { golden } from "../support/golden.ts";
 
-/** For a real import, with events; and from the end of its worker until it has Succeeded, where each is a round trip. */
+/** Including events. Each write after the worker's end delays Succeeded by a round trip. */
 const MAX_WRITES = 23;
 const MAX_WRITES_AFTER_END = 7;
 
@@ -46,9 +43,9 @@ const CLAIM: KubeObject = {
 } as KubeObject;
 
 const IMPORTS: Readonly<Record<string, readonly KubeObject[]>> = {
-  "a DataVolume, by a prime": [storageDataVolume(CSI_CLASS)],
+  "a DataVolume, through a prime PVC": [storageDataVolume(CSI_CLASS)],
   "a DataVolume, in place": [storageDataVolume(LOCAL_CLASS, IMMEDIATE)],
-  "a claim made by hand": [SOURCE, CLAIM],
+  "a hand-made PVC": [SOURCE, CLAIM],
 };
 
 interface Costs {
@@ -63,9 +60,9 @@ const costs: Record<string, Costs> = {};
 for (const [name, objects] of Object.entries(IMPORTS)) costs[name] = await costsOf(objects);
 
 describe("the writes of an import", () => {
-  it("are those of the golden file", () => {
+  it("match the golden file", () => {
     const text = Object.entries(costs)
-      .map(([name, cost]) => story(name, cost))
+      .map(([name, cost]) => transcript(name, cost))
       .join("\n");
     assert.equal(
       text,
@@ -74,7 +71,7 @@ describe("the writes of an import", () => {
   });
 
   for (const [name, { writes, untilEnd, untilSuccess, reads }] of Object.entries(costs)) {
-    it(`are few, and each changes something: ${name}`, () => {
+    it(`stay within the budget and include no no-op patch: ${name}`, () => {
       assert.ok(writes.length <= MAX_WRITES, `${writes.length} writes`);
       assert.ok(untilSuccess - untilEnd <= MAX_WRITES_AFTER_END, `${untilSuccess - untilEnd} after the worker's end`);
       const empty = writes.filter(({ isEmpty }) => isEmpty === true);
@@ -126,8 +123,8 @@ function saysSucceeded({ kind, body }: Call): boolean {
   return kind === "DataVolume" && body?.["status"]?.phase === "Succeeded";
 }
 
-/** As a reader of the diff wants it: what happened in between, too. */
-function story(name: string, { writes, untilEnd, untilSuccess }: Costs): string {
+/** The text of the golden file for one import. */
+function transcript(name: string, { writes, untilEnd, untilSuccess }: Costs): string {
   const lines = writes.map((call) => `  ${shown(call)}`);
   lines.splice(untilSuccess, 0, "  -- it has succeeded");
   lines.splice(untilEnd, 0, "  -- the worker has ended");

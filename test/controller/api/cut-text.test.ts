@@ -15,12 +15,12 @@ describe("cutText", () => {
     ["äöüäöü", 10, "äöü…"],
     ["🐟🐟🐟", 8, "🐟…"],
   ] as const) {
-    it(`${text} in ${maxLength} bytes is ${wanted}`, () => {
+    it(`cuts "${text}" to "${wanted}" for a limit of ${maxLength} bytes`, () => {
       assert.equal(cutText(text, maxLength), wanted);
     });
   }
 
-  it("is never too long, and whole characters of the text's start", () => {
+  it("returns a prefix within the limit and never splits a character", () => {
     fc.assert(
       fc.property(
         fc.string({ unit: "grapheme", maxLength: 40 }),

@@ -1,5 +1,5 @@
 /**
- * Go's words for a truth value.
+ * The values of Go's strconv.ParseBool.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -11,7 +11,7 @@ describe("parseGoBool", () => {
     [false, ["0", "f", "F", "FALSE", "false", "False"]],
     [undefined, [undefined, "", "yes", "tRUE", " true", "constructor"]],
   ] as const) {
-    it(String(wanted), () => {
+    it(`returns ${wanted} for ${JSON.stringify(words)}`, () => {
       for (const word of words) assert.equal(parseGoBool(word), wanted, word);
     });
   }

@@ -1,5 +1,5 @@
 /**
- * Whose an object is.
+ * Owner references.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -7,7 +7,7 @@ import { controllerOf, controllerReference, isControlledBy } from "../../../cont
 import { claim, dataVolume, unborn } from "../../support/cluster/objects.ts";
 
 describe("ownership", () => {
-  it("a reference names the owner, its UID and that it is the controller", () => {
+  it("controllerReference names the owner and sets controller and blockOwnerDeletion", () => {
     assert.deepEqual(controllerReference(dataVolume()), {
       apiVersion: "cdi.kubevirt.io/v1beta1",
       kind: "DataVolume",
@@ -18,19 +18,19 @@ describe("ownership", () => {
     });
   });
 
-  it("what has no UID owns nothing", () => {
+  it("an object without a UID cannot be an owner", () => {
     assert.throws(() => controllerReference(unborn(dataVolume())), /does not exist yet/);
     assert.equal(isControlledBy(claim({ owner: dataVolume() }), unborn(dataVolume())), false);
   });
 
-  it("the UID decides, not the name", () => {
+  it("isControlledBy compares UIDs, not names", () => {
     const owned = claim({ owner: dataVolume() });
     assert.equal(isControlledBy(owned, dataVolume()), true);
     assert.equal(isControlledBy(owned, dataVolume({ uid: "another" })), false);
     assert.equal(isControlledBy(claim(), dataVolume()), false);
   });
 
-  it("an owner that is not the controller does not control", () => {
+  it("controllerOf ignores an owner reference with controller=false", () => {
     const reference = { ...controllerReference(dataVolume()), controller: false };
     const owned = claim({ metadata: { ownerReferences: [reference] } });
     assert.equal(controllerOf(owned), undefined);

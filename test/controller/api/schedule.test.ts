@@ -26,7 +26,7 @@ describe("nextRun", () => {
     ["0 0 L * *", "2026-09-30T00:00:00"],
     ["0 0 * * 7", "2026-09-06T00:00:00"],
   ]) {
-    it(schedule, () => assert.deepEqual(nextRun(schedule, now), new Date(`${expected}Z`)));
+    it(`is ${expected} for "${schedule}"`, () => assert.deepEqual(nextRun(schedule, now), new Date(`${expected}Z`)));
   }
 
   it("accepts a date that never comes", () => assert.equal(nextRun("0 0 30 2 *", now), NEVER));
@@ -41,6 +41,6 @@ describe("nextRun", () => {
     ["@every 99999999999h", /@every 1h30m/],
     ["@every day", /@every 1h30m/],
   ] as const) {
-    it(`says what is wrong with ${schedule}`, () => assert.match(nextRun(schedule, now).invalid, cause));
+    it(`explains why "${schedule}" is invalid`, () => assert.match(nextRun(schedule, now).invalid, cause));
   }
 });

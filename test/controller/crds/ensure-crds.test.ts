@@ -1,5 +1,5 @@
 /**
- * Which CRDs are made, brought up to date, left alone, and refused.
+ * Which CRDs are created, updated, left alone or refused.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -13,19 +13,19 @@ const wanted = allCrds();
 const NAMES = wanted.map(({ metadata }) => metadata.name);
 
 describe("ensureCrds", () => {
-  it("makes all of them in an empty cluster, and waits until they are served", () => {
+  it("creates all CRDs in an empty cluster, and is ready once they are Established", () => {
     assert.deepEqual(outline(ensureCrds(wanted, [])), { do: NAMES.map((name) => `create ${name}`), isReady: false });
     const unserved = wanted.map((crd) => ({ ...served(crd), status: { conditions: [] } }));
     assert.deepEqual(outline(ensureCrds(wanted, unserved)), { do: [], isReady: false });
     assert.deepEqual(outline(ensureCrds(wanted, wanted.map(served))), { do: [], isReady: true });
   });
 
-  it("makes those that are missing", () => {
+  it("creates only the missing CRDs", () => {
     const [first, ...others] = wanted.map(served);
     assert.deepEqual(outline(ensureCrds(wanted, others)), { do: [`create ${first?.metadata.name}`], isReady: false });
   });
 
-  it("brings an older schema up to date, in the version that was seen", () => {
+  it("patches an older schema, with UID and resourceVersion preconditions", () => {
     for (const schema of ["0-abcdef012345", "1-abcdef012345", "", "no schema", "9999999999-00"]) {
       const decision = ensureCrds(wanted, withFirst({ annotations: { [SCHEMA_ANNOTATION]: schema } }));
       assert.deepEqual(outline(decision), { do: [`patch ${NAMES[0]}`], isReady: false }, schema);
@@ -44,12 +44,12 @@ describe("ensureCrds", () => {
     assert.deepEqual(outline(ensureCrds(wanted, newer)), { do: [], isReady: true });
   });
 
-  it("waits for one that is being deleted, and changes nothing on it", () => {
+  it("waits for a terminating CRD without changing it", () => {
     const going = withFirst({ deletionTimestamp: "2026-08-01T00:00:00Z", annotations: {} });
     assert.deepEqual(outline(ensureCrds(wanted, going)), { do: [], isReady: false });
   });
 
-  it("refuses those of another installation, by name and with a way out, and changes nothing", () => {
+  it("refuses the CRDs of another installation and names the command to adopt them", () => {
     for (const labels of [{}, { "operator.cdi.kubevirt.io": "" }, { [OWNER_LABEL]: "somebody" }]) {
       const decision = ensureCrds(wanted, withFirst({ labels }).slice(0, 1));
       assert.ok(decision.kind === "refused");
@@ -58,7 +58,7 @@ describe("ensureCrds", () => {
     }
   });
 
-  it("pays no attention to other CRDs", () => {
+  it("ignores unrelated CRDs", () => {
     const other = { apiVersion: "v1", kind: "CustomResourceDefinition", metadata: { name: "pours.example.org" } };
     assert.deepEqual(outline(ensureCrds(wanted, [other, ...wanted.map(served)])), { do: [], isReady: true });
   });

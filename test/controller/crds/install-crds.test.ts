@@ -13,12 +13,12 @@ describe("installCrds", () => {
         deletionTimestamp: "2026-09-01T12:00:00Z",
       };
       server.update(server.find("CustomResourceDefinition", name), { metadata });
-      let looks = 0;
-      const onCall = (verb, _, subject) => void (looks += Number(verb === "get" && subject.name === name));
+      let gets = 0;
+      const onCall = (verb, _, subject) => void (gets += Number(verb === "get" && subject.name === name));
       const controller = startController(server.connect(), { onCall });
       await until(
-        () => looks >= 3,
-        () => `${looks} looks`,
+        () => gets >= 3,
+        () => `${gets} gets`,
       );
       await controller.stop();
       const warnings = controller.lines.filter(({ msg }) => msg === "waiting for a terminating CRD");

@@ -57,7 +57,7 @@ describe("checkCluster", () => {
     });
   });
 
-  it("says how each class clones, and which needs a profile", async () => {
+  it("reports each storage class's clone strategy and missing access modes", async () => {
     await withFakeCluster(async ({ server }) => {
       const controller = startController(server.connect());
       await controller.started;

@@ -23,7 +23,7 @@ describe("ApiClient", () => {
     await server.stop();
   });
 
-  it("lists page by page, and says of each object what it is", async () => {
+  it("lists in pages, and sets apiVersion and kind on each item", async () => {
     for (let number = 0; number < 260; number++) server.create(claimOf(`claim-${number}`));
     const { items, resourceVersion } = await new ApiClient(connection).list(CLAIM);
     assert.equal(items.length, 260);
@@ -32,7 +32,7 @@ describe("ApiClient", () => {
     assert.match(resourceVersion, /^\d+$/);
   });
 
-  it("watches from where a list ended, and nothing is missed", async () => {
+  it("watches from a list's resourceVersion without missing events", async () => {
     const client = new ApiClient(connection);
     const { resourceVersion } = await client.list(CLAIM);
     const created = server.create(claimOf("watched"));
@@ -47,7 +47,7 @@ describe("ApiClient", () => {
     assert.deepEqual(events, ["ADDED watched", "DELETED watched"]);
   });
 
-  it("tells of each call what it is about, before it is made", async () => {
+  it("reports the verb, kind, name and body of each call to its hook", async () => {
     const calls: unknown[] = [];
     const client = new ApiClient(connection, (verb, kind, { name, sent } = {}) => calls.push([verb, kind, name, sent]));
     const claim = claimOf("told");
@@ -66,13 +66,13 @@ describe("ApiClient", () => {
     ]);
   });
 
-  it("says when it is too late to watch from there", async () => {
+  it("fails a watch from an expired resourceVersion with isExpired", async () => {
     server.forgetThePast();
     const watch = new ApiClient(connection).watch(CLAIM, "1", new AbortController().signal);
     await assert.rejects(watch.next(), (error) => error instanceof ApiError && error.isExpired);
   });
 
-  it("says what the server says no with", async () => {
+  it("maps NotFound and AlreadyExists responses to ApiError", async () => {
     const client = new ApiClient(connection);
     await assert.rejects(
       client.get(CLAIM, "nobody", NAMESPACE),
@@ -85,23 +85,23 @@ describe("ApiClient", () => {
   });
 });
 
-describe("ApiClient and a server that misbehaves", () => {
+describe("ApiClient against a misbehaving server", () => {
   const cases: readonly (readonly [string, (response: http.ServerResponse) => void, RegExp])[] = [
-    ["answers with no JSON", (response) => response.end("<html>"), /JSON/],
-    ["answers with no object", (response) => response.end("[1]"), /no object/],
-    ["hangs up", (response) => response.destroy(), /socket hang up|ECONNRESET|aborted/],
-    ["fails with a page", (response) => response.writeHead(502).end("<html>bad gateway"), /answered 502/],
-    ["fails without end", (response) => response.writeHead(500).end("x".repeat(1e6)), /answered 500/],
+    ["invalid JSON", (response) => response.end("<html>"), /JSON/],
+    ["JSON that is not an object", (response) => response.end("[1]"), /no object/],
+    ["a closed connection", (response) => response.destroy(), /socket hang up|ECONNRESET|aborted/],
+    ["an HTML 502 page", (response) => response.writeHead(502).end("<html>bad gateway"), /answered 502/],
+    ["a 500 with a 1 MB body", (response) => response.writeHead(500).end("x".repeat(1e6)), /answered 500/],
   ];
   for (const [what, answer, expected] of cases) {
-    it(`that ${what}`, async () => {
+    it(`rejects on ${what}`, async () => {
       await withServer(answer, async (client) => {
         await assert.rejects(client.get(CLAIM, "a", NAMESPACE), (error: Error) => expected.test(error.message));
       });
     });
   }
 
-  it("tries again as often as Retry-After asks, up to a limit", async () => {
+  it("retries a 429 with Retry-After, for at most 10 attempts", async () => {
     for (const [throttled, calls] of [
       [2, 3],
       [Infinity, 10],
@@ -119,7 +119,7 @@ describe("ApiClient and a server that misbehaves", () => {
     }
   });
 
-  it("passes on a bookmark, which has no name", async () => {
+  it("passes on a BOOKMARK event, which has no name", async () => {
     const bookmark = { type: "BOOKMARK", object: { metadata: { resourceVersion: "999" } } };
     await withServer(
       (response) => response.end(`${JSON.stringify(bookmark)}\n`),
@@ -128,7 +128,7 @@ describe("ApiClient and a server that misbehaves", () => {
     );
   });
 
-  it("hands over each object of a page before the rest has arrived", async () => {
+  it("yields each item of a list before the page is complete", async () => {
     const [first, second] = [claimOf("first"), claimOf("second")];
     let sendRest = (): void => undefined;
     await withServer(
@@ -146,14 +146,14 @@ describe("ApiClient and a server that misbehaves", () => {
     );
   });
 
-  it("breaks off a list whose object does not end", async () => {
+  it("aborts a list with an item over the size limit", async () => {
     await withServer(
       (response) => response.write(`{"items":[{"a":"${"x".repeat(9 * 1024 * 1024)}`),
       async (client) => await assert.rejects(client.list(CLAIM), /longer than/),
     );
   });
 
-  it("breaks off a watch whose line does not end", async () => {
+  it("aborts a watch with a line over the size limit", async () => {
     await withServer(
       (response) => response.write(Buffer.alloc(9 * 1024 * 1024, "x")),
       async (client) => {

@@ -11,7 +11,7 @@ import { NAMESPACE } from "../../support/cluster/objects.ts";
 import { legacyTarget, planWith } from "../../support/cluster/worker-plan.ts";
 
 describe("ClusterCache", () => {
-  it("keeps the newer version, whichever way and in whatever order they come", () => {
+  it("keeps the highest resourceVersion in any order of arrival, also above 2^64", () => {
     const cache = new ClusterCache();
     for (const [version, expected] of [
       ["9", "9"],
@@ -26,7 +26,7 @@ describe("ClusterCache", () => {
     }
   });
 
-  it("tells of a change once, though it hears of it twice", () => {
+  it("notifies once of a change that it receives twice", () => {
     const changes: string[] = [];
     const cache = new ClusterCache((kind, before, after) => {
       changes.push(`${kind} ${before?.metadata.resourceVersion} ${after?.metadata.resourceVersion}`);
@@ -40,7 +40,7 @@ describe("ClusterCache", () => {
     assert.deepEqual(changes, [`${kind} undefined 1`, `${kind} 1 2`, `${kind} 2 undefined`]);
   });
 
-  it("does not bring back what was deleted, and takes another one of its name", () => {
+  it("does not resurrect a deleted object, and accepts a new one of the same name", () => {
     const cache = new ClusterCache();
     cache.apply(claim("a", { resourceVersion: "1" }));
     cache.forget(claim("a", { resourceVersion: "3" }));
@@ -51,7 +51,7 @@ describe("ClusterCache", () => {
     assert.equal(cache.claims.get(NAMESPACE, "a")?.metadata.uid, "second");
   });
 
-  it("drops what a list does not have, unless it is younger than the list", () => {
+  it("drops objects missing from a relist, unless they are newer than the list", () => {
     const cache = new ClusterCache();
     cache.apply(claim("old", { resourceVersion: "5" }));
     cache.apply(claim("young", { resourceVersion: "12" }));
@@ -59,7 +59,7 @@ describe("ClusterCache", () => {
     assert.deepEqual([...cache.claims.all()].map(({ metadata }) => metadata.name).sort(), ["listed", "young"]);
   });
 
-  it("finds pods by the claims that they mount, until they have ended", () => {
+  it("indexes pods by the PVCs that they mount, until they terminate", () => {
     const cache = new ClusterCache();
     cache.apply(pod("user", "1", { phase: "Running" }));
     assert.equal(cache.pods.by("claim", `${NAMESPACE}/disk`).length, 1);
@@ -68,7 +68,7 @@ describe("ClusterCache", () => {
     assert.equal(cache.pods.size, 0, "nothing is kept of a pod that has ended");
   });
 
-  it("counts workers by node until they have ended, and keeps them", () => {
+  it("counts active workers by node, and keeps terminated ones in the cache", () => {
     const cache = new ClusterCache();
     const labels = { [LABELS.workerRole]: "importer" };
     cache.apply(pod("worker", "1", { phase: "Running", labels }));
@@ -78,7 +78,7 @@ describe("ClusterCache", () => {
     assert.equal(cache.pods.size, 1);
   });
 
-  it("keeps of a worker what is asked of it, and not the rest", () => {
+  it("trims a worker pod to the fields that the planners read", () => {
     const cache = new ClusterCache();
     const target = legacyTarget({
       annotations: { [ANNOTATIONS.importRequiresScratch]: "true", [ANNOTATIONS.importRequiresDirectIo]: "true" },
@@ -115,7 +115,7 @@ describe("ClusterCache", () => {
     assert.equal(kept.spec.nodeName, "node-1");
   });
 
-  it("keeps neither histories nor second copies nor other people's containers", () => {
+  it("drops managedFields, last-applied-configuration and the containers of other pods", () => {
     const cache = new ClusterCache();
     const annotations = { "kubectl.kubernetes.io/last-applied-configuration": "{}", mine: "yes" };
     const metadata = { annotations, managedFields: [{ manager: "kubectl" }], resourceVersion: "1" };

@@ -21,12 +21,12 @@ describe("connect", () => {
     });
   });
 
-  it("asks a plug-in for a token, and again only when it has to be a fresh one", async () => {
+  it("caches an exec plugin's token until a fresh one is requested", async () => {
     await withTemporaryFolder(async (folder) => {
-      const asked = path.join(folder, "asked");
+      const callLog = path.join(folder, "asked");
       const plugin = path.join(folder, "plugin");
       const answer = `{"apiVersion":"client.authentication.k8s.io/v1","kind":"ExecCredential","status":{"token":"t'$n'"}}`;
-      fs.writeFileSync(plugin, `#!/bin/sh\necho x >> ${asked}\nn=$(grep -c x ${asked})\necho '${answer}'\n`, {
+      fs.writeFileSync(plugin, `#!/bin/sh\necho x >> ${callLog}\nn=$(grep -c x ${callLog})\necho '${answer}'\n`, {
         mode: 0o700,
       });
       const exec = { apiVersion: "client.authentication.k8s.io/v1", command: plugin };
@@ -43,8 +43,8 @@ describe("connect", () => {
   });
 
   for (const [what, config, expected] of [
-    ["is no YAML map", "- a\n- b", /no kubeconfig|missing/],
-    ["names a context that is not there", `{"current-context": "other", "contexts": []}`, /current context/],
+    ["is not a YAML map", "- a\n- b", /no kubeconfig|missing/],
+    ["names a missing context", `{"current-context": "other", "contexts": []}`, /current context/],
   ] as const) {
     it(`refuses a file that ${what}`, async () => {
       await withTemporaryFolder(async (folder) => {
@@ -98,7 +98,7 @@ describe("connect", () => {
     });
   });
 
-  it("says in one sentence that there is no cluster", async () => {
+  it("fails with a one-line message without a kubeconfig or in-cluster settings", async () => {
     await assert.rejects(connect({ kubeconfig: undefined, env: {} }), /^Error: there is no cluster: [^\n]+$/);
   });
 });

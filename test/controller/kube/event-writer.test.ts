@@ -10,9 +10,9 @@ import { silentLog } from "../../support/cluster/silent-log.ts";
 const START = Date.parse("2026-09-01T12:00:00Z");
 
 describe("EventWriter", () => {
-  it("counts what it says again of the same object", async () => {
-    const { say, calls } = setUp();
-    for (let time = 0; time < 3; time++) await say("the server answered 503");
+  it("increments the count of a repeated event", async () => {
+    const { emit, calls } = setUp();
+    for (let time = 0; time < 3; time++) await emit("the server answered 503");
     assert.deepEqual(calls, [
       "create fedora.1a05cd72a00000: the server answered 503",
       "patch fedora.1a05cd72a00000: 2 at 2026-09-01T12:00:01Z",
@@ -20,21 +20,21 @@ describe("EventWriter", () => {
     ]);
   });
 
-  it("makes another event of another message, type, or object", async () => {
-    const { say, calls } = setUp();
-    await say("the server answered 503");
-    await say("the server answered 404");
-    await say("the server answered 503", { type: "Normal" });
-    await say("the server answered 503", { on: dataVolume({ uid: "another" }) });
+  it("creates a new event for another message, type or object", async () => {
+    const { emit, calls } = setUp();
+    await emit("the server answered 503");
+    await emit("the server answered 404");
+    await emit("the server answered 503", { type: "Normal" });
+    await emit("the server answered 503", { on: dataVolume({ uid: "another" }) });
     assert.equal(calls.filter((call) => call.startsWith("create")).length, 4);
   });
 
-  it("makes a new one when the old one is gone", async () => {
-    const { say, calls, lose } = setUp();
-    await say("the server answered 503");
-    lose();
-    await say("the server answered 503");
-    await say("the server answered 503");
+  it("creates a new event when the old one has been deleted", async () => {
+    const { emit, calls, deleteEvent } = setUp();
+    await emit("the server answered 503");
+    deleteEvent();
+    await emit("the server answered 503");
+    await emit("the server answered 503");
     assert.deepEqual(
       calls.map((call) => call.split(" ", 1)[0]),
       ["create", "patch", "create", "patch"],
@@ -42,19 +42,19 @@ describe("EventWriter", () => {
     assert.match(calls.at(-1) ?? "", /: 2 at/);
   });
 
-  it("forgets what was said long ago", async () => {
-    const { say, calls } = setUp();
-    for (let number = 0; number <= 1000; number++) await say(`message ${number}`);
-    await say("message 1");
-    await say("message 0");
+  it("remembers only the latest 1000 events", async () => {
+    const { emit, calls } = setUp();
+    for (let number = 0; number <= 1000; number++) await emit(`message ${number}`);
+    await emit("message 1");
+    await emit("message 0");
     assert.deepEqual([calls.at(-2)?.split(" ", 1)[0], calls.at(-1)?.split(" ", 1)[0]], ["patch", "create"]);
   });
 
-  it("goes on where events cannot be written", async () => {
-    const { say, calls, refuse } = setUp();
+  it("does not throw when the API server rejects an event", async () => {
+    const { emit, calls, refuse } = setUp();
     refuse();
-    await say("the server answered 503");
-    await say("the server answered 503");
+    await emit("the server answered 503");
+    await emit("the server answered 503");
     assert.deepEqual(calls, []);
   });
 });
@@ -78,9 +78,9 @@ function setUp() {
     },
   };
   const writer = new EventWriter({ client, log: silentLog(), now: () => new Date(now), identity: "replica" });
-  const say = async (message: string, more: Partial<EventAction> = {}): Promise<void> => {
+  const emit = async (message: string, more: Partial<EventAction> = {}): Promise<void> => {
     await writer.write({ do: "event", on: dataVolume(), type: "Warning", reason: "Error", message, ...more }, 0);
     now += 1000;
   };
-  return { say, calls, lose: (): void => void (isGone = true), refuse: (): void => void (isRefused = true) };
+  return { emit, calls, deleteEvent: (): void => void (isGone = true), refuse: (): void => void (isRefused = true) };
 }

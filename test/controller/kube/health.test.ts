@@ -6,7 +6,7 @@ import { createMetrics } from "../../../controller/kube/metrics.ts";
 import { dataVolume } from "../../support/cluster/objects.ts";
 
 describe("the health server", () => {
-  it("says whether it lives, is ready, and what it counts", async () => {
+  it("serves /healthz, /readyz and /metrics, and rejects other paths and methods", async () => {
     const cache = new ClusterCache();
     const conditions = [{ type: "Running", status: "False", reason: "Completed" }] as const;
     cache.apply(dataVolume({ status: { phase: "Succeeded", conditions } }));

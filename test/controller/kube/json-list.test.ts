@@ -3,13 +3,13 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 import { parseList } from "../../../controller/kube/json-list.ts";
 
-async function* piecesOf(text: string, size: number): AsyncGenerator<Uint8Array> {
+async function* chunksOf(text: string, size: number): AsyncGenerator<Uint8Array> {
   const bytes = Buffer.from(text);
   for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
 }
 
 describe("parseList", () => {
-  it("agrees with JSON.parse, wherever the pieces end and whatever the strings hold", async () => {
+  it("agrees with JSON.parse for any chunk size and string content", async () => {
     const text = fc.string({ unit: fc.constantFrom('"', "\\", "{", "}", "[", "]", ",", "é", "a") });
     const object = fc.dictionary(text, fc.oneof(text, fc.jsonValue()));
     await fc.assert(
@@ -17,7 +17,7 @@ describe("parseList", () => {
         const page = JSON.stringify({ kind: "List", items, metadata }, undefined, size % 2);
         const expected = JSON.parse(page);
         const found: unknown[] = [];
-        const rest = await parseList(piecesOf(page, size), (item) => found.push(item));
+        const rest = await parseList(chunksOf(page, size), (item) => found.push(item));
         assert.deepEqual([found, rest], [expected.items, { ...expected, items: items.map(() => 0) }]);
       }),
     );
@@ -27,13 +27,13 @@ describe("parseList", () => {
     const page = JSON.stringify({ metadata: {}, items: [{ a: "}]}" }, { b: [] }] });
     for (let length = 0; length < page.length; length++)
       await assert.rejects(
-        parseList(piecesOf(page.slice(0, length), 5), () => undefined),
+        parseList(chunksOf(page.slice(0, length), 5), () => undefined),
         SyntaxError,
       );
   });
 
-  it("limits each item and the rest, but not their sum", async () => {
-    const parse = async (page: object) => await parseList(piecesOf(JSON.stringify(page), 7), () => undefined, 50);
+  it("limits the size of each item and of the envelope, but not their sum", async () => {
+    const parse = async (page: object) => await parseList(chunksOf(JSON.stringify(page), 7), () => undefined, 50);
     const [short, long] = [{ a: "x".repeat(40) }, { a: "x".repeat(50) }];
     assert.deepEqual(await parse({ items: [short, short, short] }), { items: [0, 0, 0] });
     await assert.rejects(parse({ items: [long] }), /longer than 50 bytes/);

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { keepNewest } from "../../../controller/kube/keep-newest.ts";
 
 describe("keepNewest", () => {
-  it("forgets what was added first", () => {
+  it("evicts the oldest entries of a Set or Map", () => {
     const names = new Set(["a", "b", "c", "d"]);
     keepNewest(names, 2);
     assert.deepEqual([...names], ["c", "d"]);
@@ -15,7 +15,7 @@ describe("keepNewest", () => {
     assert.deepEqual([...counts], [["b", 2]]);
   });
 
-  it("leaves what is not too much as it is", () => {
+  it("leaves a collection at or below the limit unchanged", () => {
     const names = new Set(["a", "b"]);
     keepNewest(names, 2);
     assert.deepEqual([...names], ["a", "b"]);

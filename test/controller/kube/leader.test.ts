@@ -1,5 +1,5 @@
 /**
- * One controller at a time: the Lease is kept while the work begins, what ends it then, and who else is looked for.
+ * Leader election: holding the Lease during start-up, losing it, and detecting other controllers.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -13,12 +13,12 @@ import { startController, until } from "../../support/cluster/run-controller.ts"
 import { handClock } from "../../support/fakes/manual-clock.ts";
 import type { HandClock } from "../../support/fakes/manual-clock.ts";
 
-/** So little at a time that a call is answered before it counts as silence. */
+/** Small enough that a call is answered before it times out. */
 const STEP_MS = 200;
 const RENEWALS = 4;
 
-describe("a controller whose cache is not filled yet", () => {
-  it("keeps its Lease, though the CRDs and the first lists take long", async () => {
+describe("a controller whose cache has not synced", () => {
+  it("renews its Lease while the CRDs or the first lists are slow", async () => {
     for (const slow of ["CustomResourceDefinition", "PersistentVolumeClaim"]) {
       await withFakeCluster(async ({ server }) => {
         const { promise: released, resolve: release } = Promise.withResolvers<void>();
@@ -33,7 +33,7 @@ describe("a controller whose cache is not filled yet", () => {
     }
   });
 
-  it("ends at once when it is told to, and gives the Lease back", async () => {
+  it("stops promptly on request and releases the Lease", async () => {
     for (const slow of ["CustomResourceDefinition", "PersistentVolumeClaim"]) {
       await withFakeCluster(async ({ server }) => {
         const { promise: asked, resolve: onAsked } = Promise.withResolvers<void>();
@@ -51,7 +51,7 @@ describe("a controller whose cache is not filled yet", () => {
     }
   });
 
-  it("ends when the Lease is taken from it", async () => {
+  it("exits when another replica takes the Lease", async () => {
     await withFakeCluster(async ({ server }) => {
       server.hold = async (_, kind) => (kind === "Pod" ? await new Promise(() => undefined) : undefined);
       const clock = handClock();
@@ -79,7 +79,7 @@ describe("a controller that holds the Lease", () => {
     });
   });
 
-  it("ends when the API server is silent for too long", async () => {
+  it("exits when its Lease renewals time out", async () => {
     await withFakeCluster(async ({ server }) => {
       const clock = handClock();
       const controller = startController(server.connect(), { clock });
@@ -91,8 +91,8 @@ describe("a controller that holds the Lease", () => {
   });
 });
 
-describe("a controller that is not alone", () => {
-  for (const [name, namespace, isCompany] of [
+describe("a controller beside another controller", () => {
+  for (const [name, namespace, isConflict] of [
     ["decant-controller", "installed-before", true],
     ["decant-controller", "tenant", false],
     ["cdi-controller-leader-election-helper", "tenant", false],
@@ -100,7 +100,7 @@ describe("a controller that is not alone", () => {
     ["cdi-controller-leader-election-helper", "decant", true],
     ["another-controller", "elsewhere", false],
   ] as const) {
-    it(`${isCompany ? "refuses to work beside" : "does not mind"} the Lease ${namespace}/${name}`, async () => {
+    it(`${isConflict ? "refuses to start beside" : "ignores"} the Lease ${namespace}/${name}`, async () => {
       await withFakeCluster(async ({ server }) => {
         server.create(leaseOf(namespace, name, new Date()));
         const config = cdiConfig();
@@ -109,7 +109,7 @@ describe("a controller that is not alone", () => {
           metadata: { name: "config", annotations: { [ANNOTATIONS.namespace]: "installed-before" } },
         });
         const controller = startController(server.connect());
-        if (isCompany) {
+        if (isConflict) {
           await assert.rejects(controller.ended, new RegExp(`it holds the Lease ${namespace}/${name}; stop it first$`));
           assert.deepEqual(
             server.calls.filter(({ verb }) => verb !== "list" && verb !== "get"),
@@ -138,7 +138,7 @@ describe("a controller that is not alone", () => {
     });
   });
 
-  it("does not mind one that has gone without a word", async () => {
+  it("ignores an expired Lease", async () => {
     await withFakeCluster(async ({ server }) => {
       server.create(leaseOf("cdi", "decant-controller", new Date(Date.now() - 60_000)));
       const controller = startController(server.connect());
@@ -147,7 +147,7 @@ describe("a controller that is not alone", () => {
     });
   });
 
-  it("waits for another replica of its own", async () => {
+  it("waits for another replica to release the Lease, and logs the holder once", async () => {
     await withFakeCluster(async ({ server }) => {
       const clock = handClock();
       const first = startController(server.connect(), { identity: "first", clock });

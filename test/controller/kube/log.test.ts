@@ -7,7 +7,7 @@ import { Refusal } from "../../../controller/kube/refusal.ts";
 const TIME = "2026-09-01T12:00:00.000Z";
 
 describe("the controller's log", () => {
-  it("is an object a line, with details only for whoever asks for them", () => {
+  it("writes one JSON object per line, with debug lines only at verbosity 1", () => {
     for (const [verbosity, expected] of [
       [0, ["info", "warn", "error"]],
       [1, ["debug", "info", "warn", "error"]],
@@ -25,7 +25,7 @@ describe("the controller's log", () => {
     }
   });
 
-  it("shows what the API server said, what failed outside, and where a bug is", () => {
+  it("logs status and reason for API errors, and a stack only for unexpected errors", () => {
     const { log, lines } = open(0);
     const outside = Object.assign(new Error("connect ECONNREFUSED"), { code: "ECONNREFUSED" });
     for (const error of [

@@ -1,5 +1,5 @@
 /**
- * Labels of metrics have few values, whatever the cluster's objects say.
+ * Metric labels have bounded cardinality, whatever the objects contain.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -10,8 +10,8 @@ import { dataVolume } from "../../support/cluster/objects.ts";
 const MANY = 200;
 const MAX_SERIES = 51;
 
-describe("imports by phase and reason", () => {
-  it("are counted together", async () => {
+describe("decant_controller_imports", () => {
+  it("counts DataVolumes by phase and reason", async () => {
     const page = await pageOf([
       ["Succeeded", "Completed"],
       ["Succeeded", "Completed"],
@@ -29,14 +29,14 @@ describe("imports by phase and reason", () => {
     ["reasons", (index: number) => ["ImportInProgress", `Reason${index}`]],
     ["phases", (index: number) => [`Phase${index}`, "Error"]],
   ] as const) {
-    it(`are few, however many ${what} there are`, async () => {
+    it(`has at most ${MAX_SERIES} series for ${MANY} distinct ${what}`, async () => {
       const page = await pageOf(Array.from({ length: MANY }, (_, index) => rowOf(index)));
       assert.equal(page.length, MAX_SERIES);
       assert.ok(page.some((line) => line.includes('"other"') && line.endsWith(` ${MANY - MAX_SERIES + 1}`)));
     });
   }
 
-  it("show no sentence", async () => {
+  it('replaces a free-text or overlong reason with "other"', async () => {
     assert.deepEqual(await pageOf([["Failed", "https://user:password@images.example.org/ said no"]]), [
       '{phase="Failed",reason="other"} 1',
     ]);
@@ -44,7 +44,7 @@ describe("imports by phase and reason", () => {
   });
 });
 
-/** What the page says of imports in these phases, with these reasons. */
+/** The metric's series for DataVolumes with these phases and reasons. */
 async function pageOf(rows: readonly (readonly string[])[]): Promise<string[]> {
   const cache = new ClusterCache();
   for (const [index, [phase, reason]] of rows.entries()) {

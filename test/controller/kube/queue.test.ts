@@ -14,17 +14,17 @@ describe("systemClock", () => {
 });
 
 describe("WorkQueue", () => {
-  it("works on a key once, however often it was added before", async () => {
+  it("coalesces repeated adds of a key into one more run", async () => {
     const { queue, worked, settle } = start(() => ({ result: "done" }), 1);
     for (const key of ["a", "b", "a", "a"]) queue.add(key);
     await settle();
-    // "a" was taken when it was first added, so the later ones ask for another round: one.
+    // "a" starts at its first add, so the later adds cause exactly one more run.
     assert.deepEqual(worked, ["a", "b", "a"]);
   });
 
-  it("never works on a key twice at a time", async () => {
+  it("never processes a key concurrently with itself", async () => {
     let running = 0;
-    const { queue, worked, settle } = start(async () => {
+    const { queue, worked, errors, settle } = start(async () => {
       running += 1;
       assert.equal(running, 1);
       await Promise.resolve();
@@ -34,10 +34,11 @@ describe("WorkQueue", () => {
     queue.add("a");
     queue.add("a");
     await settle();
+    assert.deepEqual(errors, [], "the queue catches the failed assertion in the worker");
     assert.deepEqual(worked, ["a", "a"]);
   });
 
-  it("waits longer after each failure, and forgets them after a success", async () => {
+  it("backs off exponentially after failures, and resets after a success", async () => {
     let failures = 5;
     const { queue, clock, settle, worked } = start(() => ({ result: failures-- > 0 ? "failed" : "done" }), 1);
     queue.add("a");
@@ -66,7 +67,7 @@ describe("WorkQueue", () => {
     assert.equal(clock.advanceToNext(), 100);
   });
 
-  it("comes back when it was asked to, or before if something changes", async () => {
+  it("requeues after the requested delay, or earlier when the key is added", async () => {
     const { queue, clock, settle, worked } = start(() => ({ result: "done", againAfterMs: 5000 }), 1);
     queue.add("a");
     await settle();
@@ -77,10 +78,10 @@ describe("WorkQueue", () => {
     queue.add("a");
     await settle();
     assert.equal(worked.length, 3);
-    assert.equal(queue.scheduled, 1, "a change takes the place of the time that was asked for before");
+    assert.equal(queue.scheduled, 1, "an add replaces the pending timer");
   });
 
-  it("begins nothing once it is stopped", async () => {
+  it("starts no work after stop()", async () => {
     const { queue, settle, worked } = start(() => ({ result: "done", againAfterMs: 1 }), 1);
     queue.add("a");
     queue.add("b");
@@ -91,14 +92,14 @@ describe("WorkQueue", () => {
     assert.equal(queue.scheduled, 0);
   });
 
-  it("goes on with what is begun before it begins anything new", async () => {
+  it("processes keys in progress before new ones", async () => {
     const { queue, settle, worked } = start(() => ({ result: "done" }), 1);
     for (const key of ["new 1", "new 2", "new 3", "a", "new 2", "b"]) queue.add(key);
     await settle();
     assert.deepEqual(worked, ["new 1", "a", "b", "new 2", "new 3"]);
   });
 
-  it("begins few at a time, however many it may work on", async () => {
+  it("limits new keys to concurrencyOfNew", async () => {
     const ends: (() => void)[] = [];
     const work = async (): Promise<WorkResult> => {
       await new Promise<void>((resolve) => ends.push(resolve));
@@ -113,7 +114,7 @@ describe("WorkQueue", () => {
     assert.equal(worked.at(-1), "new 3");
   });
 
-  it("begins what may be begun, and looks again by itself", async () => {
+  it("holds back new keys that mayBegin refuses, and polls them again", async () => {
     let isFull = true;
     let asked = 0;
     const mayBegin = (key: string): boolean => {

@@ -1,5 +1,5 @@
 /**
- * From where a kind is watched after something went wrong, and that nobody is asked without a pause.
+ * The resourceVersion from which a watch resumes after an error, and the backoff before it.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -10,42 +10,42 @@ import { reflect } from "../../../controller/kube/reflector.ts";
 import { claim } from "../../support/cluster/objects.ts";
 import { silentLog } from "../../support/cluster/silent-log.ts";
 
-const ENOUGH = 5;
-const MANY = 50;
+const MAX_PAUSES = 5;
+const MAX_CALLS = 50;
 const event: WatchEvent = { type: "MODIFIED", object: claim({ metadata: { resourceVersion: "20" } }) };
 
 describe("reflect", () => {
-  it("goes on where it stopped if only the connection broke", async () => {
-    const { asked } = await reflectWith(() => new Error("socket hang up"), [event]);
-    assert.deepEqual(asked.slice(0, 3), ["list", "watch 10", "watch 20"]);
+  it("resumes the watch from the last resourceVersion after a connection error", async () => {
+    const { calls } = await reflectWith(() => new Error("socket hang up"), [event]);
+    assert.deepEqual(calls.slice(0, 3), ["list", "watch 10", "watch 20"]);
   });
 
-  it("does not list again when it is throttled", async () => {
-    const { asked } = await reflectWith(() => new ApiError(429, "TooManyRequests", "busy"), [event]);
-    assert.deepEqual(asked.slice(0, 3), ["list", "watch 10", "watch 20"]);
+  it("does not relist after a 429", async () => {
+    const { calls } = await reflectWith(() => new ApiError(429, "TooManyRequests", "busy"), [event]);
+    assert.deepEqual(calls.slice(0, 3), ["list", "watch 10", "watch 20"]);
   });
 
-  it("lists again where the watch has expired, later and later", async () => {
-    const { asked, pauses } = await reflectWith(() => new ApiError(410, "Expired", "too old"));
-    assert.deepEqual(asked.slice(0, 4), ["list", "watch 10", "list", "watch 10"]);
+  it("relists with exponential backoff after 410 Expired", async () => {
+    const { calls, pauses } = await reflectWith(() => new ApiError(410, "Expired", "too old"));
+    assert.deepEqual(calls.slice(0, 4), ["list", "watch 10", "list", "watch 10"]);
     assert.deepEqual(pauses, [200, 400, 800, 1600, 3200]);
   });
 
-  it("pauses where every watch ends at once", async () => {
-    const { asked, pauses } = await reflectWith(() => undefined);
-    assert.deepEqual(asked.slice(0, 3), ["list", "watch 10", "watch 10"]);
+  it("pauses between watches that end immediately", async () => {
+    const { calls, pauses } = await reflectWith(() => undefined);
+    assert.deepEqual(calls.slice(0, 3), ["list", "watch 10", "watch 10"]);
     assert.deepEqual(pauses, [200, 200, 200, 200, 200]);
   });
 });
 
-/** Every watch has these events and ends so; until there were enough pauses. */
+/** Every watch yields `events` and ends with `endOf()`. Stops after MAX_PAUSES pauses. */
 async function reflectWith(endOf: () => Error | undefined, events: readonly WatchEvent[] = []) {
-  const asked: string[] = [];
+  const calls: string[] = [];
   const pauses: number[] = [];
   const stopping = new AbortController();
   const note = (what: string): void => {
-    // One that never pauses ends, too.
-    if (asked.push(what) === MANY) stopping.abort();
+    // Also stops a reflector that never pauses.
+    if (calls.push(what) === MAX_CALLS) stopping.abort();
   };
   const client = {
     list: async () => {
@@ -65,9 +65,9 @@ async function reflectWith(endOf: () => Error | undefined, events: readonly Watc
     log: silentLog(),
     signal: stopping.signal,
     sleep: async (ms) => {
-      if (pauses.push(ms) === ENOUGH) stopping.abort();
+      if (pauses.push(ms) === MAX_PAUSES) stopping.abort();
     },
     onSynced: () => undefined,
   });
-  return { asked, pauses };
+  return { calls, pauses };
 }

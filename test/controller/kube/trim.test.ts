@@ -20,14 +20,14 @@ function trimmed(kind: CachedKind, annotations: StringMap) {
 
 describe("trim", () => {
   for (const { kind } of Object.values(CACHED_KINDS).filter(({ namespaced }) => namespaced)) {
-    it(`keeps the labels and named annotations of a ${kind}, and no large others`, () => {
+    it(`keeps the labels and known annotations of a ${kind}, and drops large unknown ones`, () => {
       const { omitsAnnotations, ...metadata } = trimmed(kind as CachedKind, { ...NAMED, ...LARGE });
       assert.deepEqual(metadata, { name: "a", labels, annotations: NAMED });
       assert.equal(omitsAnnotations === true, kind === "DataVolume" || kind === "PersistentVolumeClaim");
     });
   }
 
-  it("keeps small annotations of other programs only where they are copied or an administrator wrote them", () => {
+  it("keeps small third-party annotations on DataVolumes, PVCs, PVs and storage classes, but not on DataSources", () => {
     const annotations = { "px/secure": "true" };
     for (const kind of ["DataVolume", "PersistentVolumeClaim", "StorageClass", "PersistentVolume"] as const)
       assert.deepEqual(trimmed(kind, annotations), { name: "a", labels, annotations });

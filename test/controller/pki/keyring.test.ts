@@ -25,7 +25,7 @@ async function withKeyring(use) {
 }
 
 describe("Keyring", () => {
-  it("is shared by replicas, and writes nothing while it is good", async () => {
+  it("is shared by replicas, and is not rewritten while it is valid", async () => {
     await withKeyring(async ({ open, server }) => {
       const [first, second] = [open(), open()];
       for (const keyring of [first, second, first]) await keyring.refresh();
@@ -34,7 +34,7 @@ describe("Keyring", () => {
     });
   });
 
-  it("rotates for twelve years without a break, and keeps the token key", async () => {
+  it("rotates the CA for twelve years without a gap in trust, and keeps the token key", async () => {
     await withKeyring(async ({ open, clock }) => {
       const keyring = open();
       await keyring.refresh();
@@ -84,7 +84,7 @@ describe("a clone grant", () => {
       new Date("2036-01-01"),
     );
 
-  it("outlasts any wait, for its own DataVolume only", async () => {
+  it("does not expire, and is valid only for its own DataVolume", async () => {
     const token = await signGrant(grant, target, privateKey, created);
     assert.deepEqual(await verify(token), grant);
     for (const other of [{ name: "other" }, { namespace: "other" }, { creationTimestamp: "2026-09-01T11:06:00Z" }]) {
@@ -95,9 +95,9 @@ describe("a clone grant", () => {
   });
 
   it("cannot be forged, or replaced by an upload token", async () => {
-    const stranger = generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey;
+    const otherKey = generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey;
     const upload = await signUploadToken({ ...target, uid: "dv-uid" }, privateKey, new Date("2036-01-01"));
-    for (const token of [await signGrant(grant, target, stranger, created), upload, "", "a.b.c"])
+    for (const token of [await signGrant(grant, target, otherKey, created), upload, "", "a.b.c"])
       assert.equal(await verify(token), undefined);
   });
 });

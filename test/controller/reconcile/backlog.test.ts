@@ -9,7 +9,7 @@ import { NAMESPACE, pod } from "../../support/cluster/objects.ts";
 const START = Date.parse("2026-09-01T12:00:00Z");
 
 describe("Backlog", () => {
-  it("is full while many workers wait for a node, and not for ever", () => {
+  it("is full for a namespace with 64 unscheduled workers, for at most 30 s", () => {
     const cache = new ClusterCache();
     let now = START + 1000;
     const backlog = new Backlog(cache, () => now);
@@ -19,7 +19,7 @@ describe("Backlog", () => {
     now += 100;
     assert.deepEqual([backlog.isFull(NAMESPACE), backlog.isFull("other")], [true, false]);
     now = START + 30_001;
-    assert.equal(backlog.isFull(NAMESPACE), false, "workers that nobody places hold up nobody");
+    assert.equal(backlog.isFull(NAMESPACE), false, "long-unscheduled workers no longer count");
   });
 
   it("does not count workers that have a node or have ended", () => {

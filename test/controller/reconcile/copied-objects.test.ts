@@ -51,8 +51,8 @@ describe("a PVC that is labelled applyStorageProfile", () => {
   }
 });
 
-describe("our annotations on another PVC", () => {
-  it("do not have a disk overwritten when only CDI's were stripped", async () => {
+describe("decant's annotations on a copied or restored PVC", () => {
+  it("do not cause the disk to be overwritten when only CDI's annotations were stripped", async () => {
     const { cluster, claim } = await withDisk(fromClaim("base"), LOCAL_CLASS);
     const { metadata } = restoredClaim(claim, "restored", "any");
     const restored = await cluster.api.create(ADMIN, { ...claimIn(GOLDEN, "restored"), metadata });
@@ -94,7 +94,7 @@ describe("our annotations on another PVC", () => {
     assert.match(cluster.contentOf(cluster.find(PVC, GOLDEN, "second")), /base$/);
   });
 
-  it("do not let an unfinished in-place clone of a snapshot pass for a disk after a restore", async () => {
+  it("do not let an unfinished in-place clone of a snapshot serve as a clone source after a restore", async () => {
     const cluster = await goldenCluster();
     await cluster.api.create(ADMIN, snapshotOf({ namespace: GOLDEN, name: "snapshot" }, "base", undefined));
     const source = { snapshot: { namespace: GOLDEN, name: "snapshot" } };
@@ -106,7 +106,7 @@ describe("our annotations on another PVC", () => {
     assert.equal(stateOf(cluster.find("DataVolume", GOLDEN, "clone")), "ImportPVCNotReady");
   });
 
-  it("do not have a finished PVC deleted for a list of static volumes", async () => {
+  it("do not cause a finished PVC to be deleted for a stale list of static PVs", async () => {
     const { cluster, claim } = await withDisk(fromUrl("good"), LOCAL_CLASS);
     await cluster.annotate(cluster.find("PersistentVolume", undefined, claim.spec.volumeName), {
       "pv.kubernetes.io/provisioned-by": "any",
@@ -134,12 +134,12 @@ describe("an upload worker", () => {
   });
 });
 
-describe("a copy with retainAfterCompletion", () => {
+describe("a host-assisted clone with retainAfterCompletion", () => {
   for (const [namespace, kept] of [
     [GOLDEN, ["Succeeded"]],
     [TEAM, []],
   ] as const) {
-    it(`into ${namespace} ${kept.length > 0 ? "keeps its sender, which has exited" : "keeps no sender in the source's namespace"}`, async () => {
+    it(`into ${namespace} ${kept.length > 0 ? "keeps its exited source pod" : "keeps no pod in the source's namespace"}`, async () => {
       const cluster = await goldenCluster();
       await cluster.api.create(
         ADMIN,
@@ -159,8 +159,8 @@ describe("a copy with retainAfterCompletion", () => {
   }
 });
 
-describe("what CDI left", () => {
-  it("of a waiting clone is removed when that succeeds: its finalizer and its VolumeCloneSource", async () => {
+describe("leftovers from CDI", () => {
+  it("a waiting clone's finalizer and VolumeCloneSource are removed when it succeeds", async () => {
     const cluster = await goldenCluster();
     const { spec } = dataVolumeIn(GOLDEN, "disk", fromClaim("base"));
     const finalizers = ["cdi.kubevirt.io/dataVolumeFinalizer", "example.org/other"];
@@ -179,7 +179,7 @@ describe("what CDI left", () => {
     );
   });
 
-  it("on a DataImportCron is removed at once: its finalizer", async () => {
+  it("a DataImportCron's finalizer is removed at once", async () => {
     const cluster = await goldenCluster({}, [1]);
     await cluster.patch(cluster.find("DataImportCron", GOLDEN, "cron"), {
       metadata: { finalizers: ["cdi.kubevirt.io/dataImportCronFinalizer"] },

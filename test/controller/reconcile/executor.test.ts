@@ -49,7 +49,7 @@ describe("execute", () => {
   };
   const cache = new ClusterCache();
 
-  it("keeps a late status off a new object of the same name", async () => {
+  it("does not write a stale status to a new object of the same name", async () => {
     const old = server.create(dataVolume());
     cache.apply(old);
     server.delete(old);
@@ -72,7 +72,7 @@ describe("execute", () => {
     assert.deepEqual([end, made], ["rejected", []]);
   });
 
-  it("puts what the API server answers into the cache at once", async () => {
+  it("applies the results of create, patch and delete to the cache at once", async () => {
     const object = claim();
     assert.equal((await run([{ do: "create", object }])).end, "done");
     const created = cache.claims.get(NAMESPACE, object.metadata.name);
@@ -83,25 +83,22 @@ describe("execute", () => {
     assert.equal(cache.claims.get(NAMESPACE, object.metadata.name), undefined);
   });
 
-  it("takes for done what is done already", async () => {
+  it("treats a create of an existing object and a delete of a missing or replaced one as done", async () => {
     const there = server.create(claim());
     const gone = { ...claim(), metadata: { name: "gone", uid: "gone-uid" } };
     const remove: Action = { do: "delete", object: keyOf(gone), uid: "gone-uid" };
     const replaced: Action = { do: "delete", object: keyOf(there), uid: "another-uid" };
     const { end } = await run([{ do: "create", object: there }, remove, replaced]);
     assert.equal(end, "done");
-    assert.ok(
-      server.find("PersistentVolumeClaim", there.metadata.name, NAMESPACE),
-      "the one in its place is left alone",
-    );
+    assert.ok(server.find("PersistentVolumeClaim", there.metadata.name, NAMESPACE), "the replacement is not deleted");
   });
 
   for (const [what, given] of [
-    ["another object has the name", { uid: "another-uid" }],
-    ["it has changed since", { resourceVersion: "1" }],
+    ["its UID differs", { uid: "another-uid" }],
+    ["its resourceVersion has changed", { resourceVersion: "1" }],
     ["it is gone", { object: { apiVersion: "v1", kind: "PersistentVolumeClaim", namespace: NAMESPACE, name: "gone" } }],
   ] as const) {
-    it(`leaves an object alone and stops, if ${what}`, async () => {
+    it(`stops as outdated after patching an object if ${what}`, async () => {
       const object = server.create(claim());
       const execution = await run([annotate(object, given), { do: "create", object: claim() }]);
       assert.equal(execution.end, "outdated");
@@ -109,7 +106,7 @@ describe("execute", () => {
     });
   }
 
-  it("says what was refused, stops there, and does not ask again while it is told so", async () => {
+  it("stops at a rejected call and returns it, and does not repeat a known rejection", async () => {
     const object = claim();
     server.refuse = ({ verb }) => (verb === "create" ? REFUSAL : undefined);
     const actions: Action[] = [
@@ -129,7 +126,7 @@ describe("execute", () => {
     server.refuse = () => undefined;
   });
 
-  it("goes on though an event cannot be written", async () => {
+  it("continues after a rejected event, and requeues after the shortest delay", async () => {
     const object = server.create(claim());
     server.refuse = ({ kind }) => (kind === "Event" ? REFUSAL : undefined);
     const event: Action = { do: "event", on: object, type: "Normal", reason: "Told", message: "to nobody" };
@@ -140,7 +137,7 @@ describe("execute", () => {
     server.refuse = () => undefined;
   });
 
-  it("writes events that kubectl describe finds, of one plan under different names", async () => {
+  it("writes each event of a plan under its own name, with the object's UID and a truncated message", async () => {
     const object = server.create(claim());
     const event = (reason: string): Action => ({
       do: "event",

@@ -71,7 +71,7 @@ describe("a DataImportCron whose namespace is restored in Velero's order", () =>
 
 describe("a DataImportCron", () => {
   for (const version of [1, 2]) {
-    it(`deletes, imports and moves nothing while snapshot ${version} of 2 is not ready for a moment`, async () => {
+    it(`changes nothing while snapshot ${version} of 2 is temporarily not ready`, async () => {
       const cluster = await goldenCluster({}, [1, 2], "snapshot");
       const before = cluster.writes.length;
       const status = { readyToUse: false, error: { message: "timeout" } };
@@ -81,7 +81,7 @@ describe("a DataImportCron", () => {
     });
   }
 
-  it("deletes an import that has failed once another is wanted, but not one that is only slow", async () => {
+  it("deletes a failed import once the digest changes, but not a slow one", async () => {
     const cluster = await goldenCluster({}, ["bad"]);
     await publish(cluster, 1);
     while (cluster.find("DataVolume", GOLDEN, importOf(1)) === undefined) await cluster.step();
@@ -89,7 +89,7 @@ describe("a DataImportCron", () => {
     assert.deepEqual(names(cluster, PVC), [1, 2].map(importOf));
   });
 
-  it("takes a PVC without a DataVolume for a finished import, and collects it in its turn", async () => {
+  it("treats an orphaned PVC as a finished import, and garbage-collects it later", async () => {
     const cluster = await goldenCluster({ importsToKeep: 2 }, [1, 2]);
     for (const name of names(cluster, "DataVolume"))
       await deleteOrphaning(cluster, cluster.find("DataVolume", GOLDEN, name));
@@ -186,7 +186,7 @@ describe("an outdated import", () => {
       claimIn(GOLDEN, "native", claimSpec(WAITING_CSI_CLASS, { dataSourceRef: { kind: PVC, name: importOf(1) } })),
     ],
   ] as const) {
-    it(`is kept for ${holder}, which the cron names, and collected after it`, async () => {
+    it(`is kept for ${holder}, which the cron's status names, and collected once that is gone`, async () => {
       const cluster = await goldenCluster({ importsToKeep: 1 }, [1]);
       const created = await cluster.api.create(ADMIN, object);
       await publishAll(cluster, 2);

@@ -5,7 +5,7 @@ import { populatedClaim, primeOf } from "../../support/cluster/objects.ts";
 import { observeAmong } from "../../support/cluster/observe-objects.ts";
 import { workerOf } from "../../support/cluster/worker-plan.ts";
 
-/** Plans of whole imports in plan/crash.test.ts and on the fake cluster are made from what is observed; this is the rest. */
+/** Only orphaned workers. The rest of `observe` is covered by the crash tests and the fake cluster. */
 describe("observe", () => {
   const earlier = populatedClaim({ uid: "earlier-uid" });
   const target = populatedClaim();
@@ -14,19 +14,19 @@ describe("observe", () => {
   const deleted = { ...orphaned, metadata: { ...orphaned.metadata, ...leaving } };
   const worker = workerOf(deleted);
 
-  it("finds the workers of deleted primes of earlier claims", () => {
+  it("finds orphaned workers of an earlier target's terminating prime PVC", () => {
     assert.deepEqual(orphansAmong([deleted, worker]), [worker.metadata.name]);
     assert.deepEqual(orphansAmong([target, deleted, worker]), [worker.metadata.name]);
     assert.deepEqual(orphansAmong([earlier, deleted, worker]), [], "it is the worker of this import");
-    assert.deepEqual(orphansAmong([orphaned, workerOf(orphaned)]), [], "the garbage collector comes to it");
+    assert.deepEqual(orphansAmong([orphaned, workerOf(orphaned)]), [], "the prime PVC is not terminating yet");
   });
 
-  it("knows them by their owner, which controls none that imports an image stream", () => {
+  it("matches orphaned workers by any owner reference, not only a controlling one", () => {
     const ownerReferences = worker.metadata.ownerReferences?.map((one) => ({ ...one, controller: false })) ?? [];
     const ofStream = { ...worker, metadata: { ...worker.metadata, ownerReferences } };
     assert.equal(orphansAmong([deleted, ofStream]).length, 1);
-    const stranger = { ...worker, metadata: { ...worker.metadata, ownerReferences: [] } };
-    assert.equal(orphansAmong([deleted, stranger]).length, 0);
+    const unowned = { ...worker, metadata: { ...worker.metadata, ownerReferences: [] } };
+    assert.equal(orphansAmong([deleted, unowned]).length, 0);
   });
 });
 

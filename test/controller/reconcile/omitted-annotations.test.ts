@@ -35,7 +35,7 @@ describe("annotations that are too large for the cache", () => {
     ["", 0],
     [", also after a failed read", 1],
   ] as const) {
-    it(`reach the PVC, its prime and its worker${what}`, async () => {
+    it(`reach the PVC, its prime PVC and its worker${what}`, async () => {
       const { created } = await importWith(LARGE, failingReads);
       const [target, prime, worker] = created.map(({ metadata }) => metadata);
       assert.deepEqual([created.length, target.name], [3, NAME]);
@@ -45,7 +45,7 @@ describe("annotations that are too large for the cache", () => {
     });
   }
 
-  it("are the only ones that cost reads", async () => {
+  it("cause no reads from the API server when they are absent", async () => {
     assert.equal((await importWith(NETWORK)).reads, 0);
   });
 });

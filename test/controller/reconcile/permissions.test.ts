@@ -79,7 +79,7 @@ describe("a clone grant", () => {
     assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
   });
 
-  it("does not refill a finished PVC whose annotations are reset", async () => {
+  it("does not repopulate a finished PVC whose annotations are reset", async () => {
     const cluster = await admitted(fromClaim("base"), LOCAL_CLASS);
     await cluster.settle();
     cluster.model.write(target(cluster).spec.volumeName, "own data");
@@ -95,7 +95,7 @@ describe("a clone grant", () => {
     }
   });
 
-  it("for a missing DataSource covers what that names later", async () => {
+  it("for a missing DataSource covers the source that it names once it exists", async () => {
     const cluster = await admitted(fromDataSource("future"));
     assert.deepEqual(await outcome(cluster), ["CloneWithoutSource"]);
     await cluster.api.create(ADMIN, cdiObject("DataSource", GOLDEN, "future", fromClaim("base")));
@@ -115,7 +115,7 @@ describe("a clone grant", () => {
     assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
   });
 
-  it("is not narrowed to a source in a third namespace, whoever asks", async () => {
+  it("is not narrowed to a source in a third namespace, even by the controller", async () => {
     const cluster = await admitted(fromDataSource("future"));
     await cluster.api.create(ADMIN, cdiObject("DataSource", GOLDEN, "future", fromClaim("base", "third")));
     assert.deepEqual(await outcome(cluster), ["CloneUnauthorized"]);

@@ -30,13 +30,14 @@ describe("progressIn", () => {
     [`kubevirt_cdi_import_progress_total{ownerUID="uid",more="x"} 5`, undefined],
     ["", undefined],
   ] as const) {
-    it(`${JSON.stringify(page)} is ${expected}`, () => assert.equal(progressIn(page, "uid"), expected));
+    it(`parses ${JSON.stringify(page.slice(0, 80))} as ${expected}`, () =>
+      assert.equal(progressIn(page, "uid"), expected));
   }
 });
 
 describe("progressPageOf", () => {
   const container = { name: "importer", image: "i", env: [{ name: "OWNER_UID", value: "uid" }] };
-  it("is of a worker that runs and says whose it is", () => {
+  it("returns the metrics address only for a running pod with an IP and OWNER_UID", () => {
     const running = pod({ spec: { containers: [container] }, status: { phase: "Running", podIP: "10.0.0.1" } });
     assert.deepEqual(progressPageOf(running), { host: "10.0.0.1", port: 8443, ownerUid: "uid" });
     for (const other of [
@@ -51,7 +52,7 @@ describe("progressPageOf", () => {
 });
 
 describe("askProgress", () => {
-  it("believes any certificate, and reads no more than a page", async () => {
+  it("accepts any certificate, and returns undefined for an oversized page or a closed port", async () => {
     const certificate = await withTemporaryFolder(async (folder) => makeAuthority(folder).issue("DNS:elsewhere"));
     let body = `${LINE} 12.5\n`;
     const server = https.createServer(certificate, (_, response) => response.end(body));
@@ -65,14 +66,14 @@ describe("askProgress", () => {
       server.closeAllConnections();
       server.close();
     }
-    assert.equal(await askProgress(page), undefined, "nobody is there");
+    assert.equal(await askProgress(page), undefined, "the port is closed");
   });
 });
 
-describe("a metrics page of a stranger", () => {
+describe("askProgress against a misbehaving metrics server", () => {
   for (const [what, serve] of [
     [
-      "sends a gigabyte",
+      "streams data without end",
       (response: ServerResponse) => {
         const piece = Buffer.alloc(64 * 1024, "x");
         const send = (): void => {
@@ -84,16 +85,16 @@ describe("a metrics page of a stranger", () => {
       },
     ],
     [
-      "never ends",
+      "trickles data without end",
       (response: ServerResponse) => {
         const timer = setInterval(() => response.write("#\n"), 20);
         response.on("close", () => clearInterval(timer));
       },
     ],
-    ["never begins", () => undefined],
-    ["sends elsewhere", (response: ServerResponse) => response.writeHead(302, { location: "/" }).end(`${LINE} 1\n`)],
+    ["never responds", () => undefined],
+    ["redirects", (response: ServerResponse) => response.writeHead(302, { location: "/" }).end(`${LINE} 1\n`)],
   ] as const) {
-    it(`${what}: it is left, and its connection closed`, async () => {
+    it(`returns undefined and closes the connection when the server ${what}`, async () => {
       const certificate = await withTemporaryFolder(async (folder) => makeAuthority(folder).issue("DNS:elsewhere"));
       const server = https.createServer(certificate, (_, response) => void serve(response));
       await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
@@ -119,42 +120,47 @@ describe("a metrics page of a stranger", () => {
 });
 
 describe("Progress", () => {
-  it("tells what is new, and forgets who has ended", async () => {
-    const told: string[] = [];
+  it("reports only changed progress, and forgets a worker that has ended", async () => {
+    const reported: string[] = [];
     let pages = new Map([["a", { host: "h", port: 1, ownerUid: "uid" }]]);
     let text: string | undefined = "1.00%";
     const ask = async (): Promise<string | undefined> => text;
     let time = 0;
-    const progress = new Progress({ pages: () => pages, onProgress: (key) => told.push(key), ask, now: () => time });
+    const progress = new Progress({
+      pages: () => pages,
+      onProgress: (key) => reported.push(key),
+      ask,
+      now: () => time,
+    });
     for (; time <= 10_000; time += 2000) await progress.askAll();
     text = undefined;
     await progress.askAll();
-    assert.deepEqual([told, progress.of("a")], [["a"], "1.00%"]);
+    assert.deepEqual([reported, progress.of("a")], [["a"], "1.00%"]);
     pages = new Map();
     await progress.askAll();
     assert.equal(progress.of("a"), undefined);
   });
 
-  it("asks a worker that moves less and less often, and one that stands still as before", async () => {
+  it("backs off polling after each change of progress, but not while progress stalls", async () => {
     const pages = new Map([["a", { host: "h", port: 1, ownerUid: "uid" }]]);
-    const told: number[] = [];
+    const reported: number[] = [];
     let time = 0;
     let isMoving = true;
     const ask = async (): Promise<string | undefined> => (isMoving ? `${(time / 10_000).toFixed(2)}%` : "1.00%");
-    const onProgress = (): void => void told.push(time / 1000);
+    const onProgress = (): void => void reported.push(time / 1000);
     const progress = new Progress({ pages: () => pages, onProgress, ask, now: () => time });
     for (; time <= 130_000; time += 2000) await progress.askAll();
-    assert.deepEqual(told, [2, 6, 14, 30, 60, 90, 120]);
+    assert.deepEqual(reported, [2, 6, 14, 30, 60, 90, 120]);
     isMoving = false;
     for (; time <= 300_000; time += 2000) await progress.askAll();
-    assert.deepEqual(told.splice(0).slice(7), [150], "it says the same for a long time");
+    assert.deepEqual(reported.splice(0).slice(7), [150], "unchanged progress is not reported again");
     isMoving = true;
     await progress.askAll();
-    assert.deepEqual(told, [302], "it moves again");
+    assert.deepEqual(reported, [302], "it moves again");
     pages.clear();
     await progress.askAll();
     pages.set("a", { host: "h", port: 1, ownerUid: "uid" });
     for (time = 400_000; time <= 406_000; time += 2000) await progress.askAll();
-    assert.deepEqual(told, [302, 402, 406], "the next worker is a new one");
+    assert.deepEqual(reported, [302, 402, 406], "the backoff resets for a new worker");
   });
 });

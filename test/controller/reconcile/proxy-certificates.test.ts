@@ -1,5 +1,5 @@
 /**
- * The ConfigMap with the proxy's certificates: asked for as seldom as does, and by the whole controller brought to a worker.
+ * The ConfigMap with the proxy's CA: how it is cached, and that it reaches a worker.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -17,64 +17,64 @@ const CERTIFICATES = { "ca.pem": "one" };
 const FOUND = { data: CERTIFICATES, binaryData: {} };
 
 describe("ProxyCertificates", () => {
-  it("asks once for all who plan at a moment, and again after a minute", async () => {
-    const { certificates, asked, pass } = prepare(() => ({ data: CERTIFICATES }));
+  it("fetches once for concurrent refreshes, and again after a minute", async () => {
+    const { certificates, gets, advance } = prepare(() => ({ data: CERTIFICATES }));
     await Promise.all([1, 2, 3].map(async () => await certificates.refresh(configNaming("ca"))));
     assert.deepEqual(certificates.found, FOUND);
-    assert.deepEqual(asked, ["decant/ca"]);
-    pass(59_000);
+    assert.deepEqual(gets, ["decant/ca"]);
+    advance(59_000);
     await certificates.refresh(configNaming("ca"));
-    assert.equal(asked.length, 1);
-    pass(1000);
+    assert.equal(gets.length, 1);
+    advance(1000);
     await certificates.refresh(configNaming("ca"));
-    assert.equal(asked.length, 2);
+    assert.equal(gets.length, 2);
   });
 
-  it("asks nobody where CDIConfig names none, and forgets when it names another", async () => {
-    const { certificates, asked } = prepare((name) => ({ data: { name } }));
+  it("fetches nothing when CDIConfig names no ConfigMap, and follows a change of the name", async () => {
+    const { certificates, gets } = prepare((name) => ({ data: { name } }));
     for (const config of [undefined, cdiConfig(), configNaming("")]) await certificates.refresh(config);
-    assert.deepEqual([certificates.found, asked], [undefined, []]);
+    assert.deepEqual([certificates.found, gets], [undefined, []]);
     await certificates.refresh(configNaming("a"));
     await certificates.refresh(configNaming("b"));
     assert.deepEqual(certificates.found, { data: { name: "b" }, binaryData: {} });
     await certificates.refresh(configNaming(""));
     assert.equal(certificates.found, undefined);
-    assert.deepEqual(asked, ["decant/a", "decant/b"]);
+    assert.deepEqual(gets, ["decant/a", "decant/b"]);
   });
 
-  it("is the same object for as long as it says the same, and tells when it is due", async () => {
+  it("keeps the same object while the content is unchanged, and reports when a refresh is due", async () => {
     let data = { ...CERTIFICATES };
-    const { certificates, pass } = prepare(() => ({ data }));
+    const { certificates, advance } = prepare(() => ({ data }));
     assert.equal(certificates.dueInMs, undefined);
     await certificates.refresh(configNaming("ca"));
     const { found } = certificates;
     assert.equal(certificates.dueInMs, 60_000);
     data = { ...CERTIFICATES };
-    pass(60_000);
+    advance(60_000);
     await certificates.refresh(configNaming("ca"));
     assert.equal(certificates.found, found);
     data = { "ca.pem": "another" };
-    pass(60_000);
+    advance(60_000);
     await certificates.refresh(configNaming("ca"));
     assert.notEqual(certificates.found, found);
   });
 
-  it("says what is missing, and notices soon that it is there", async () => {
+  it("reports a missing ConfigMap, and finds it 5 s after it is created", async () => {
     let isThere = false;
-    const { certificates, pass } = prepare(() => (isThere ? { data: CERTIFICATES } : NOT_FOUND));
+    const { certificates, advance } = prepare(() => (isThere ? { data: CERTIFICATES } : NOT_FOUND));
     await certificates.refresh(configNaming("ca"));
     assert.match(JSON.stringify(certificates.found), /ConfigMap decant\/ca is missing, which CDIConfig names/);
     isThere = true;
-    pass(5000);
+    advance(5000);
     await certificates.refresh(configNaming("ca"));
     assert.deepEqual(certificates.found, FOUND);
   });
 
-  it("keeps what it has while the API server does not answer, not when it is gone", async () => {
+  it("keeps the cached value on a 503, but not on a 404", async () => {
     let answer: object = { data: CERTIFICATES };
-    const { certificates, pass } = prepare(() => answer);
+    const { certificates, advance } = prepare(() => answer);
     const ask = async (): Promise<void> => {
-      pass(60_000);
+      advance(60_000);
       await certificates.refresh(configNaming("ca"));
     };
     await ask();
@@ -86,7 +86,7 @@ describe("ProxyCertificates", () => {
     assert.match(JSON.stringify(certificates.found), /is missing/);
   });
 
-  it("takes nothing but texts", async () => {
+  it("drops values that are not strings", async () => {
     for (const [data, wanted] of [
       [undefined, {}],
       ["text", {}],
@@ -98,7 +98,7 @@ describe("ProxyCertificates", () => {
     }
   });
 
-  it("come to the worker in its own namespace", async () => {
+  it("are copied to the worker's namespace before its pod is created", async () => {
     await withFakeCluster(async ({ server }) => {
       const metadata = { namespace: "decant", name: "proxy-ca" };
       server.create({ apiVersion: "v1", kind: "ConfigMap", metadata, data: CERTIFICATES } as KubeObject);
@@ -121,15 +121,15 @@ describe("ProxyCertificates", () => {
 });
 
 function prepare(answer: (name: string) => object) {
-  const asked: string[] = [];
+  const gets: string[] = [];
   let time = 0;
   const get = async (_: unknown, name: string, namespace?: string): Promise<KubeObject> => {
-    asked.push(`${namespace}/${name}`);
+    gets.push(`${namespace}/${name}`);
     const given = answer(name);
     if (given instanceof Error) throw given;
     return given as KubeObject;
   };
   const log = silentLog();
   const certificates = new ProxyCertificates({ client: { get }, log, now: () => time, namespace: "decant" });
-  return { certificates, asked, pass: (ms: number) => (time += ms) };
+  return { certificates, gets, advance: (ms: number) => (time += ms) };
 }

@@ -1,6 +1,5 @@
 /**
- * The certificates of the proxy change while an import runs: its copy follows, with one patch and few questions, and once the
- * import is done nobody asks any more.
+ * The proxy's CA changes during an import: the copy follows with one patch and few reads, until the import ends.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -19,62 +18,62 @@ import { legacyTarget } from "../../support/cluster/worker-plan.ts";
 
 const COPY = `import-proxy-cm-${NAME}`;
 const MINUTE_MS = 60_000;
-const ASKED_FOR = "get ConfigMap proxy-ca";
+const GET_ORIGINAL = "get ConfigMap proxy-ca";
 
-describe("the copy of the proxy's certificates", () => {
-  it("follows the administrator's while the import runs", async () => {
-    await withImport(async ({ server, asked, plan, pass, see }) => {
-      let original = server.create(administrators({ "ca.pem": "old", "old.pem": "old" }));
+describe("the copy of the proxy's CA ConfigMap", () => {
+  it("follows the original within a minute until the import ends", async () => {
+    await withImport(async ({ server, takeCalls, plan, advance, see }) => {
+      let original = server.create(originalConfigMap({ "ca.pem": "old", "old.pem": "old" }));
       const copied = (): unknown => server.find("ConfigMap", COPY, NAMESPACE)?.["data"];
       await plan();
-      assert.deepEqual(asked(), [ASKED_FOR, `create ConfigMap ${COPY}`, `create Pod importer-${NAME}`]);
+      assert.deepEqual(takeCalls(), [GET_ORIGINAL, `create ConfigMap ${COPY}`, `create Pod importer-${NAME}`]);
       see("Pod", { status: { phase: "Running", containerStatuses: RUNNING } });
       assert.equal(await plan(), MINUTE_MS);
-      assert.deepEqual(asked(), [`get ConfigMap ${COPY}`, `patch PersistentVolumeClaim ${NAME}`]);
-      pass(MINUTE_MS);
+      assert.deepEqual(takeCalls(), [`get ConfigMap ${COPY}`, `patch PersistentVolumeClaim ${NAME}`]);
+      advance(MINUTE_MS);
       await plan();
-      assert.deepEqual(asked(), [ASKED_FOR], "nothing has changed");
+      assert.deepEqual(takeCalls(), [GET_ORIGINAL], "nothing has changed");
 
       original = server.update(original, { data: { "ca.pem": "new", "old.pem": null } });
-      pass(MINUTE_MS - 1);
+      advance(MINUTE_MS - 1);
       await plan();
-      assert.deepEqual(asked(), []);
-      pass(1);
+      assert.deepEqual(takeCalls(), []);
+      advance(1);
       await plan();
-      assert.deepEqual(asked(), [ASKED_FOR, `get ConfigMap ${COPY}`, `patch ConfigMap ${COPY}`]);
+      assert.deepEqual(takeCalls(), [GET_ORIGINAL, `get ConfigMap ${COPY}`, `patch ConfigMap ${COPY}`]);
       assert.deepEqual(copied(), { "ca.pem": "new" });
       await plan();
-      assert.deepEqual(asked(), [`get ConfigMap ${COPY}`], "it is seen to be new");
+      assert.deepEqual(takeCalls(), [`get ConfigMap ${COPY}`], "the patched copy is read back once");
       await plan();
-      assert.deepEqual(asked(), []);
+      assert.deepEqual(takeCalls(), []);
 
       server.delete(server.find("ConfigMap", COPY, NAMESPACE) ?? assert.fail());
       server.update(original, { data: { "ca.pem": "newer" } });
-      pass(MINUTE_MS);
+      advance(MINUTE_MS);
       await plan();
-      assert.deepEqual(asked(), [ASKED_FOR, `get ConfigMap ${COPY}`, `create ConfigMap ${COPY}`]);
+      assert.deepEqual(takeCalls(), [GET_ORIGINAL, `get ConfigMap ${COPY}`, `create ConfigMap ${COPY}`]);
       assert.deepEqual(copied(), { "ca.pem": "newer" });
 
       see("Pod", { status: { phase: "Succeeded", containerStatuses: ENDED } });
       await plan();
-      asked();
+      takeCalls();
       server.update(original, { data: { "ca.pem": "last" } });
-      pass(MINUTE_MS);
+      advance(MINUTE_MS);
       assert.equal(await plan(), undefined);
-      assert.ok(!asked().some((call) => call.includes(COPY)));
+      assert.ok(!takeCalls().some((call) => call.includes(COPY)));
       assert.deepEqual(copied(), { "ca.pem": "newer" });
     });
   });
 
-  it("holds the import up in nothing where it may not be read or changed", async () => {
+  it("does not block the import when reading or patching it is forbidden", async () => {
     const refusal = { status: 403, reason: "Forbidden", message: "configmaps is forbidden" };
     for (const verb of ["get", "patch"]) {
-      await withImport(async ({ server, plan, pass, see }) => {
-        const original = server.create(administrators({ "ca.pem": "old" }));
+      await withImport(async ({ server, plan, advance, see }) => {
+        const original = server.create(originalConfigMap({ "ca.pem": "old" }));
         await plan();
         server.refuse = (call) => (call.verb === verb && call.name === COPY ? refusal : undefined);
         server.update(original, { data: { "ca.pem": "new" } });
-        pass(MINUTE_MS);
+        advance(MINUTE_MS);
         see("Pod", { status: { phase: "Succeeded", containerStatuses: ENDED } });
         await plan();
         await plan();
@@ -84,25 +83,25 @@ describe("the copy of the proxy's certificates", () => {
     }
   });
 
-  it("is remembered no longer than its claim", async () => {
-    let questions = 0;
+  it("is read once per PVC until the PVC is forgotten", async () => {
+    let reads = 0;
     const find = async (): Promise<KubeObject> => {
-      questions += 1;
-      return { ...administrators({}), binaryData: {} } as KubeObject;
+      reads += 1;
+      return { ...originalConfigMap({}), binaryData: {} } as KubeObject;
     };
     const copies = new ProxyCopies({ client: { find }, log: silentLog() });
     const certificates = { data: {}, binaryData: {} };
     const look = async () => await copies.look(claim(), certificates);
     await look();
     assert.equal(await look(), undefined);
-    assert.equal(questions, 1);
+    assert.equal(reads, 1);
     copies.forget(claim().metadata.uid ?? "");
     await look();
-    assert.equal(questions, 2);
+    assert.equal(reads, 2);
     for (const none of [undefined, { missing: "it is missing" }]) {
       assert.equal(await copies.look(claim({ name: "another" }), none), undefined);
     }
-    assert.equal(questions, 2);
+    assert.equal(reads, 2);
   });
 });
 
@@ -111,11 +110,11 @@ const ENDED = [{ name: "importer", restartCount: 0, state: { terminated: { exitC
 
 interface Import {
   readonly server: FakeApiServer;
-  /** Plans it. @returns in how many milliseconds it is to be planned again */
+  /** Reconciles the import. @returns the requeue delay in milliseconds */
   readonly plan: () => Promise<number | undefined>;
-  /** What the API server was asked since this was asked. */
-  readonly asked: () => string[];
-  readonly pass: (ms: number) => void;
+  /** The API calls since the last call of this function. */
+  readonly takeCalls: () => string[];
+  readonly advance: (ms: number) => void;
   /** Somebody else changes the only object of the kind, and the controller sees it. */
   readonly see: (kind: string, change: Record<string, unknown>) => void;
 }
@@ -155,12 +154,12 @@ async function withImport(use: (made: Import) => Promise<void>): Promise<void> {
         assert.equal(result.result, "done");
         return "againAfterMs" in result ? result.againAfterMs : undefined;
       },
-      asked: () => {
+      takeCalls: () => {
         const calls = server.calls.slice(from).filter(({ kind }) => kind !== "Event");
         from = server.calls.length;
         return calls.map(shownCall);
       },
-      pass: (ms) => void (time += ms),
+      advance: (ms) => void (time += ms),
       see,
     });
   } finally {
@@ -169,6 +168,6 @@ async function withImport(use: (made: Import) => Promise<void>): Promise<void> {
   }
 }
 
-function administrators(data: Readonly<Record<string, string>>): Stored {
+function originalConfigMap(data: Readonly<Record<string, string>>): Stored {
   return { apiVersion: "v1", kind: "ConfigMap", metadata: { namespace: "decant", name: "proxy-ca" }, data };
 }

@@ -1,5 +1,5 @@
 /**
- * What the API server refuses is told, and asked for again until the cause is gone; nothing is done meanwhile that relies on it.
+ * A call that the API server rejects is reported and retried until it succeeds; nothing that depends on it runs meanwhile.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -22,46 +22,46 @@ const WEBHOOK = 'admission webhook "guard.example.org" denied the request: not t
 interface Row {
   readonly what: string;
   readonly message: string;
-  readonly isIt: (call: Call) => boolean;
+  readonly matches: (call: Call) => boolean;
   readonly workers?: FakeNodesOptions;
-  /** Once the import has succeeded, its status says nothing of it any more. */
+  /** The rejection comes after success, so the status does not show it. */
   readonly isAfterEnd?: true;
 }
 
 const ROWS: readonly Row[] = [
-  { what: "a worker", message: QUOTA, isIt: ({ verb, kind }) => verb === "create" && kind === "Pod" },
+  { what: "creating the worker pod", message: QUOTA, matches: ({ verb, kind }) => verb === "create" && kind === "Pod" },
   {
-    what: "a claim",
+    what: "creating a PVC",
     message: QUOTA,
-    isIt: ({ verb, kind }) => verb === "create" && kind === "PersistentVolumeClaim",
+    matches: ({ verb, kind }) => verb === "create" && kind === "PersistentVolumeClaim",
   },
   {
-    what: "scratch space",
+    what: "creating the scratch PVC",
     message: QUOTA,
-    isIt: ({ verb, name }) => verb === "create" && name.endsWith("-scratch"),
+    matches: ({ verb, name }) => verb === "create" && name.endsWith("-scratch"),
     workers: { endOf: wantsScratch },
   },
   {
-    what: "a change of a claim",
+    what: "patching a PVC",
     message: WEBHOOK,
-    isIt: ({ verb, kind }) => verb === "patch" && kind === "PersistentVolumeClaim",
+    matches: ({ verb, kind }) => verb === "patch" && kind === "PersistentVolumeClaim",
   },
   {
-    what: "the removal of what has done its work",
+    what: "deleting a pod or PVC",
     message: WEBHOOK,
-    isIt: ({ verb, kind }) => verb === "delete" && (kind === "Pod" || kind === "PersistentVolumeClaim"),
+    matches: ({ verb, kind }) => verb === "delete" && (kind === "Pod" || kind === "PersistentVolumeClaim"),
     isAfterEnd: true,
   },
 ];
 
-describe("an import that the API server refuses something", () => {
+describe("an import with a rejected API call", () => {
   for (const storageClass of [CSI_CLASS, LOCAL_CLASS]) {
-    for (const { what, message, isIt, workers, isAfterEnd } of ROWS) {
-      it(`says so, asks seldom, and heals by itself: ${what}, ${storageClass}`, async () => {
+    for (const { what, message, matches, workers, isAfterEnd } of ROWS) {
+      it(`retries slowly and recovers after the rejection of ${what}, on ${storageClass}`, async () => {
         const useCluster = async ({ server, nodes }: FakeCluster): Promise<void> => {
           let refused = 0;
           server.refuse = (call) => {
-            if (!isIt(call)) return undefined;
+            if (!matches(call)) return undefined;
             refused += 1;
             return { status: 403, reason: "Forbidden", message };
           };
@@ -73,12 +73,12 @@ describe("an import that the API server refuses something", () => {
             () => (isAfterEnd ? refused > 0 : conditions().some(({ message: said = "" }) => said.includes(message))),
             () => JSON.stringify(conditions()),
           );
-          assert.ok(refused <= 2, `it was asked for ${refused} times`);
+          assert.ok(refused <= 2, `it was tried ${refused} times`);
           assert.deepEqual(nodes.destroyed, []);
           server.refuse = () => undefined;
           await untilSucceeded(server);
           await controller.stop();
-          // What was on scratch space goes with it.
+          // Deleting the scratch PV counts as destroyed data.
           if (workers === undefined) assertFilled(server, nodes);
         };
         await withFakeCluster(useCluster, workers);

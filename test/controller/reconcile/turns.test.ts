@@ -26,7 +26,7 @@ describe("Turns", () => {
     ["a starting worker", pod({ labels, owner: claim() }), NOW, 1],
     ["a running worker", pod({ labels, owner: claim(), status: running }), NOW + 3_600_000, 1],
     ["a worker that does not start", pod({ labels, owner: claim() }), NOW + 120_000, 0],
-    ["a worker between two crashes", pod({ labels, owner: claim(), status: crashing }), NOW, 0],
+    ["a worker in a crash loop", pod({ labels, owner: claim(), status: crashing }), NOW, 0],
     ["a pod that only has the label", pod({ labels, status: running }), NOW, 0],
     ["a pod with another name", pod({ name: "mine", labels, owner: claim(), status: running }), NOW, 0],
   ] as const) {
@@ -41,7 +41,7 @@ describe("Turns", () => {
     );
   });
 
-  it("keeps the limit when many imports start at once", async () => {
+  it("keeps to maxImports when many imports start at once", async () => {
     await withFakeCluster(
       async ({ server }) => {
         const names = Array.from({ length: 20 }, (_, at) => `disk-${at}`);

@@ -36,23 +36,28 @@ describe("concernedUnits", () => {
 
   const cases: readonly (readonly [string, CachedKind, KubeObject, readonly string[]])[] = [
     ["a DataVolume", "DataVolume", dataVolume(), [THIS]],
-    ["the target", "PersistentVolumeClaim", target, [THIS]],
-    ["a prime", "PersistentVolumeClaim", prime, [THIS]],
-    ["the worker of a prime", "Pod", worker, [THIS]],
-    ["scratch space", "PersistentVolumeClaim", scratch, [THIS]],
-    ["scratch space that its worker mounts", "PersistentVolumeClaim", mountedScratch, [THIS]],
-    ["a worker that mounts its scratch space", "Pod", mounting, [THIS]],
-    ["one of several claims of a pod that mounts them all", "PersistentVolumeClaim", ownedClaims[0], []],
-    ["scratch space of a pod that is gone", "PersistentVolumeClaim", orphan, [THIS]],
+    ["the target PVC", "PersistentVolumeClaim", target, [THIS]],
+    ["a prime PVC", "PersistentVolumeClaim", prime, [THIS]],
+    ["the worker of a prime PVC", "Pod", worker, [THIS]],
+    ["a scratch PVC", "PersistentVolumeClaim", scratch, [THIS]],
+    ["a scratch PVC that its worker mounts", "PersistentVolumeClaim", mountedScratch, [THIS]],
+    ["a worker that mounts its scratch PVC", "Pod", mounting, [THIS]],
+    ["a PVC whose owner is a pod other than a worker", "PersistentVolumeClaim", ownedClaims[0], []],
+    ["a scratch PVC whose pod is gone", "PersistentVolumeClaim", orphan, [THIS]],
     ["a pod that mounts the target", "Pod", podOf(NAME), [THIS]],
-    ["a volume of the prime", "PersistentVolume", volumeOf(prime), [THIS]],
-    ["a volume of the target", "PersistentVolume", volumeOf(target), [THIS]],
-    ["a volume on its way", "PersistentVolume", promised(), [THIS, `import/${NAMESPACE}/other`]],
-    ["the source of the target", "VolumeImportSource", importSource({ name: "source" }), [THIS]],
+    ["the PV of the prime PVC", "PersistentVolume", volumeOf(prime), [THIS]],
+    ["the PV of the target", "PersistentVolume", volumeOf(target), [THIS]],
+    [
+      "a PV that is reserved for the target and bound to another PVC",
+      "PersistentVolume",
+      promised(),
+      [THIS, `import/${NAMESPACE}/other`],
+    ],
+    ["the target's VolumeImportSource", "VolumeImportSource", importSource({ name: "source" }), [THIS]],
     ["a storage class", "StorageClass", storageClass({ name: "csi" }), ["profile/csi", "config", THIS]],
   ];
   for (const [what, kind, object, expected] of cases) {
-    it(`of ${what}`, () => {
+    it(`enqueues ${expected.join(", ") || "nothing"} when ${what} is added or deleted`, () => {
       assert.deepEqual([...concernedUnits(kind, undefined, object, cache)].sort(), [...expected].sort());
       assert.deepEqual([...concernedUnits(kind, object, undefined, cache)].sort(), [...expected].sort());
     });
@@ -75,7 +80,7 @@ describe("concernedUnits", () => {
 });
 
 describe("isNewUnit", () => {
-  it("is so for a DataVolume without a claim alone: what is to be cleaned up waits for nobody", () => {
+  it("is true only for a DataVolume that has no PVC", () => {
     const cache = new ClusterCache();
     assert.equal(isNewUnit(THIS, cache), false);
     cache.apply(dataVolume());

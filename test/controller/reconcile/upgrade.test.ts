@@ -85,7 +85,7 @@ describe("an upgrade from 384050a", () => {
     assert.deepEqual([outcome(cluster, "waiting"), imports()], [["Succeeded", content], [3, 4].map(importOf)]);
   });
 
-  it("honours a grant for a missing DataSource, for what that names later and for nothing else", async () => {
+  it("honours a grant for a missing DataSource only for the source that it names later", async () => {
     const cluster = await upgraded();
     await cluster.api.create(ADMIN, cdiObject("DataSource", GOLDEN, "future", fromClaim("base")));
     await consume(cluster, "forged");
@@ -93,7 +93,7 @@ describe("an upgrade from 384050a", () => {
     assert.deepEqual(outcome(cluster, "forged"), ["CloneUnauthorized", undefined]);
   });
 
-  it("leaves a finished clone alone, and does not let its grant fill another PVC", async () => {
+  it("leaves a finished clone alone, and does not let its grant populate another PVC", async () => {
     const cluster = await upgraded();
     assert.deepEqual(
       cluster.writes.filter((line) => / PersistentVolumeClaim (finished|restored)$/.test(line)),

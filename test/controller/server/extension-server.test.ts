@@ -147,7 +147,7 @@ describe("ExtensionServer", () => {
     });
   });
 
-  it("refuses what is no AdmissionReview", async () => {
+  it("answers 400 to a body that is not an AdmissionReview", async () => {
     await withServer(async ({ post }) => {
       for (const body of ["", "null", "{", '{"request":{"object":{}}}'])
         assert.equal((await post("/admit", body)).status, 400, body);

@@ -1,5 +1,5 @@
 /**
- * Contract 1.8: each field of CDIConfig's status with and without something in its spec, and a CDI object that decides.
+ * CDIConfig's status for each field of its spec, and how a CDI object overrides that spec.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -32,7 +32,7 @@ function cdi(config: CdiConfigSpec | undefined, annotations: Record<string, stri
 }
 
 /** CDIConfig as it is after the plan. */
-function after(observed: Partial<ObservedConfig>): CdiConfig {
+function reconciled(observed: Partial<ObservedConfig>): CdiConfig {
   const seen: ObservedConfig = { config: cdiConfig(), cdi: undefined, storageClasses, ...observed };
   const [action, ...others] = planConfig(seen);
   assert.deepEqual(others, []);
@@ -42,16 +42,16 @@ function after(observed: Partial<ObservedConfig>): CdiConfig {
 }
 
 const STATUS: readonly [string, CdiConfigSpec, object][] = [
-  ["nothing", {}, {}],
+  ["has the defaults for an empty spec", {}, {}],
   [
-    "a proxy",
+    "copies importProxy",
     { importProxy: { HTTPSProxy: "http://proxy.test:3128", noProxy: "local" } },
     { importProxy: { ...DEFAULTS.importProxy, HTTPSProxy: "http://proxy.test:3128", noProxy: "local" } },
   ],
-  ["a class of scratch space", { scratchSpaceStorageClass: "fast" }, { scratchSpaceStorageClass: "fast" }],
-  ["one that is not there", { scratchSpaceStorageClass: "gone" }, {}],
+  ["copies scratchSpaceStorageClass", { scratchSpaceStorageClass: "fast" }, { scratchSpaceStorageClass: "fast" }],
+  ["ignores a scratchSpaceStorageClass that does not exist", { scratchSpaceStorageClass: "gone" }, {}],
   [
-    "some resources",
+    "merges podResourceRequirements with the defaults",
     { podResourceRequirements: { limits: { memory: "1G" }, requests: { cpu: "1" } } },
     {
       defaultPodResourceRequirements: {
@@ -61,39 +61,43 @@ const STATUS: readonly [string, CdiConfigSpec, object][] = [
     },
   ],
   [
-    "overheads",
+    "lists the filesystem overhead of every existing storage class",
     { filesystemOverhead: { global: "0.1", storageClass: { fast: "0.2", gone: "0.3" } } },
     { filesystemOverhead: { global: "0.1", storageClass: { fast: "0.2", slow: "0.1" } } },
   ],
   [
-    "overheads that are none",
+    "ignores filesystem overheads outside 0 to 1",
     { filesystemOverhead: { global: "2", storageClass: { fast: "-1" } } },
     { filesystemOverhead: DEFAULTS.filesystemOverhead },
   ],
-  ["preallocation", { preallocation: true }, { preallocation: true }],
-  ["pull secrets", { imagePullSecrets: [{ name: "pull" }] }, { imagePullSecrets: [{ name: "pull" }] }],
-  ["an upload proxy", { uploadProxyURLOverride: "https://upload.test" }, { uploadProxyURL: "https://upload.test" }],
+  ["copies preallocation", { preallocation: true }, { preallocation: true }],
+  ["copies imagePullSecrets", { imagePullSecrets: [{ name: "pull" }] }, { imagePullSecrets: [{ name: "pull" }] }],
+  [
+    "takes uploadProxyURL from uploadProxyURLOverride",
+    { uploadProxyURLOverride: "https://upload.test" },
+    { uploadProxyURL: "https://upload.test" },
+  ],
 ];
 
 describe("CDIConfig's status", () => {
   for (const [name, spec, differences] of STATUS) {
     it(name, () => {
-      assert.deepEqual(after({ config: cdiConfig(spec) }).status, { ...DEFAULTS, ...differences });
+      assert.deepEqual(reconciled({ config: cdiConfig(spec) }).status, { ...DEFAULTS, ...differences });
     });
   }
 
-  it("is not written again", () => {
-    const config = after({ config: cdiConfig({ preallocation: true }) });
+  it("is not patched when it is up to date", () => {
+    const config = reconciled({ config: cdiConfig({ preallocation: true }) });
     assert.deepEqual(planConfig({ config, cdi: undefined, storageClasses }), []);
   });
 
-  it("has no entry of a class that is gone, and keeps what others computed", () => {
-    const config = after({});
+  it("drops a deleted storage class and a stale proxy URL, and keeps uploadProxyCA", () => {
+    const config = reconciled({});
     const old = {
       ...config,
       status: { ...config.status, uploadProxyCA: "certificate", uploadProxyURL: "https://old.test" },
     };
-    assert.deepEqual(after({ config: old, storageClasses: [storageClass({ name: "fast" })] }).status, {
+    assert.deepEqual(reconciled({ config: old, storageClasses: [storageClass({ name: "fast" })] }).status, {
       ...DEFAULTS,
       filesystemOverhead: { global: "0.06", storageClass: { fast: "0.06" } },
       uploadProxyCA: "certificate",
@@ -102,8 +106,8 @@ describe("CDIConfig's status", () => {
 });
 
 describe("CDIConfig", () => {
-  it("is made where there is none, with the gate that CDI's releases have", () => {
-    const made = after({ config: undefined });
+  it("is created when missing, with the HonorWaitForFirstConsumer feature gate", () => {
+    const made = reconciled({ config: undefined });
     assert.equal(made.metadata.name, "config");
     assert.deepEqual(made.spec, { featureGates: ["HonorWaitForFirstConsumer"] });
     assert.deepEqual(made.status, DEFAULTS);
@@ -113,30 +117,34 @@ describe("CDIConfig", () => {
   const before = cdiConfig({ featureGates: ["HonorWaitForFirstConsumer"], insecureRegistries: ["a:5000"] });
 
   for (const [name, object, wanted] of [
-    ["a CDI object's settings replace all", cdi(asked), asked],
-    ["one that says nothing decides nothing", cdi(undefined), before.spec],
-    ["unless it has the authority", cdi(undefined, { "cdi.kubevirt.io/configAuthority": "" }), {}],
+    ["has its whole spec replaced by the config of the CDI object", cdi(asked), asked],
+    ["keeps its spec when the CDI object has no config", cdi(undefined), before.spec],
+    [
+      "has its spec emptied by a CDI object with configAuthority and no config",
+      cdi(undefined, { "cdi.kubevirt.io/configAuthority": "" }),
+      {},
+    ],
   ] as const) {
     it(name, () => {
-      assert.deepEqual(after({ config: before, cdi: object }).spec, wanted);
+      assert.deepEqual(reconciled({ config: before, cdi: object }).spec, wanted);
     });
   }
 
-  it("is made from a CDI object that is there", () => {
-    const made = after({ config: undefined, cdi: cdi(asked) });
+  it("is created from the config of an existing CDI object", () => {
+    const made = reconciled({ config: undefined, cdi: cdi(asked) });
     assert.deepEqual(made.spec, asked);
     assert.equal(made.status?.preallocation, true);
   });
 
-  it("is left alone by a CDI object that goes", () => {
+  it("keeps its spec when the CDI object is being deleted", () => {
     const going = cdi(asked);
     const metadata = { ...going.metadata, deletionTimestamp: "2026-09-01T12:00:00Z" };
-    assert.deepEqual(after({ config: before, cdi: { ...going, metadata } }).spec, before.spec);
+    assert.deepEqual(reconciled({ config: before, cdi: { ...going, metadata } }).spec, before.spec);
   });
 
-  it("mirrors a CDI object's empty map, once", () => {
+  it("copies an empty map from the CDI object and is not patched again", () => {
     const spec = { tlsSecurityProfile: { type: "Modern", modern: {} } };
-    const config = after({ cdi: cdi(spec) });
+    const config = reconciled({ cdi: cdi(spec) });
     assert.deepEqual(config.spec, spec);
     assert.deepEqual(planConfig({ config, cdi: cdi(spec), storageClasses }), []);
   });

@@ -6,7 +6,7 @@ import { saysTheSame } from "../../../../controller/plan/common/condition-times.
 const LONG_AGO = { lastTransitionTime: "2026-08-01T00:00:00Z", lastHeartbeatTime: "2026-08-02T00:00:00Z" };
 
 describe("saysTheSame", () => {
-  it("compares all but times", () => {
+  it("compares conditions by status, reason and message, ignoring timestamps", () => {
     const one: Condition = { type: "Ready", status: "True" };
     assert.equal(saysTheSame(one, { ...one, reason: "", ...LONG_AGO }), true);
     assert.equal(saysTheSame(one, { ...one, reason: "Bound" }), false);

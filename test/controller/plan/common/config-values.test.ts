@@ -1,5 +1,5 @@
 /**
- * Overhead and preallocation: what the claim says, what CDIConfig says, and what holds while there is none.
+ * Filesystem overhead and preallocation: the precedence of the PVC, CDIConfig and the defaults.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -14,26 +14,26 @@ const storageClasses = [
 ];
 
 const OVERHEADS: readonly [string, CdiConfig | undefined, Parameters<typeof overheadOf>[1], string][] = [
-  ["of the class", computed, { storageClassName: CSI_CLASS }, "0.1"],
-  ["global for another class", computed, { storageClassName: LOCAL_CLASS }, "0.05"],
-  ["of the default class for none", computed, {}, "0.1"],
-  ["of the default class for one that is not there", computed, { storageClassName: "gone" }, "0.1"],
-  ["none for an empty class", computed, { storageClassName: "" }, "0"],
-  ["none for a device", computed, { storageClassName: CSI_CLASS, volumeMode: "Block" }, "0"],
-  ["the default while there is no CDIConfig", undefined, { storageClassName: CSI_CLASS }, "0.06"],
+  ["returns the storage class's own overhead", computed, { storageClassName: CSI_CLASS }, "0.1"],
+  ["returns the global overhead for a class without its own", computed, { storageClassName: LOCAL_CLASS }, "0.05"],
+  ["uses the default class when the PVC names none", computed, {}, "0.1"],
+  ["uses the default class when the PVC's class does not exist", computed, { storageClassName: "gone" }, "0.1"],
+  ["returns 0 for an empty storageClassName", computed, { storageClassName: "" }, "0"],
+  ["returns 0 for a Block volume", computed, { storageClassName: CSI_CLASS, volumeMode: "Block" }, "0"],
+  ["returns 0.06 without a CDIConfig", undefined, { storageClassName: CSI_CLASS }, "0.06"],
   [
-    "what spec says while there is no status",
+    "uses CDIConfig's spec while it has no status",
     cdiConfig({ filesystemOverhead: { global: "0.2" } }),
     { storageClassName: CSI_CLASS },
     "0.2",
   ],
   [
-    "the default for what is no share",
+    "returns 0.06 for a value that is not a number",
     cdiConfig({}, { filesystemOverhead: { global: "much" } }),
     { storageClassName: CSI_CLASS },
     "0.06",
   ],
-  ["not of an object's own names", computed, { storageClassName: "constructor" }, "0.1"],
+  ['treats a class named "constructor" as unknown', computed, { storageClassName: "constructor" }, "0.1"],
 ];
 
 describe("overheadOf", () => {
@@ -46,10 +46,10 @@ describe("overheadOf", () => {
 
 describe("preallocationFor", () => {
   for (const [name, config, asked, wanted] of [
-    ["as asked", cdiConfig({}, { preallocation: true }), false, false],
-    ["as CDIConfig's status says", cdiConfig({}, { preallocation: true }), undefined, true],
-    ["as its spec says", cdiConfig({ preallocation: true }), undefined, true],
-    ["not otherwise", undefined, undefined, false],
+    ["prefers the requested value to CDIConfig's", cdiConfig({}, { preallocation: true }), false, false],
+    ["falls back to CDIConfig's status", cdiConfig({}, { preallocation: true }), undefined, true],
+    ["falls back to CDIConfig's spec while it has no status", cdiConfig({ preallocation: true }), undefined, true],
+    ["is false without a request or a CDIConfig", undefined, undefined, false],
   ] as const) {
     it(name, () => {
       assert.equal(preallocationFor(facts({ config }), asked), wanted);

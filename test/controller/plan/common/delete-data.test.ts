@@ -16,7 +16,7 @@ const made = (annotations = {}) =>
 
 describe("deleteData", () => {
   for (const [what, object, madeFor, cause, isDeleted] of [
-    ["deletes a retired prime", primeOf(claim()), "target", "retired", true],
+    ["deletes a prime PVC that is no longer needed", primeOf(claim()), "target", "retired", true],
     [
       "keeps a PVC that another PVC owns, but that lacks a prime's name",
       claim({ name: "mine", owner: claim() }),

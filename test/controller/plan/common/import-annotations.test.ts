@@ -1,5 +1,5 @@
 /**
- * One request of each kind of source, and the annotations that the maker of the worker pod reads.
+ * The annotations for each kind of source, from which the worker pod is built.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -8,7 +8,7 @@ import { importAnnotations } from "../../../../controller/plan/common/import-ann
 
 const PREFIX = "cdi.kubevirt.io/storage.";
 
-/** Names without their prefix, the two that every request has left out. */
+/** Strips the common prefix, and omits the two annotations that every request has. */
 function annotationsFor(source: ImportSource): Record<string, string> | undefined {
   const found = importAnnotations({ source, contentType: undefined, preallocation: false });
   if (found === undefined) return undefined;
@@ -19,7 +19,7 @@ function annotationsFor(source: ImportSource): Record<string, string> | undefine
 
 const KINDS: readonly [string, ImportSource, Record<string, string> | undefined][] = [
   [
-    "http with everything",
+    "maps every field of an http source",
     {
       http: {
         url: "https://images.test/a.qcow2",
@@ -45,12 +45,12 @@ const KINDS: readonly [string, ImportSource, Record<string, string> | undefined]
     },
   ],
   [
-    "http with nothing that says nothing",
+    "omits the empty fields of an http source",
     { http: { url: "http://images.test/a", secretRef: "", checksum: "", insecureSkipVerify: false, extraHeaders: [] } },
     { "import.source": "http", "import.endpoint": "http://images.test/a" },
   ],
   [
-    "s3",
+    "maps an s3 source",
     { s3: { url: "https://s3.test/b/k", secretRef: "keys", certConfigMap: "ca" } },
     {
       "import.source": "s3",
@@ -60,12 +60,12 @@ const KINDS: readonly [string, ImportSource, Record<string, string> | undefined]
     },
   ],
   [
-    "gcs",
+    "maps a gcs source",
     { gcs: { url: "gs://b/k", secretRef: "account" } },
     { "import.source": "gcs", "import.endpoint": "gs://b/k", "import.secretName": "account" },
   ],
   [
-    "registry by URL",
+    "maps a registry source with a URL",
     {
       registry: {
         url: "docker://registry.test/disk:1",
@@ -85,7 +85,7 @@ const KINDS: readonly [string, ImportSource, Record<string, string> | undefined]
     },
   ],
   [
-    "registry by image stream",
+    "maps a registry source with an image stream",
     { registry: { imageStream: "disk:1", pullMethod: "node" } },
     {
       "import.source": "registry",
@@ -94,9 +94,9 @@ const KINDS: readonly [string, ImportSource, Record<string, string> | undefined]
       "import.registryImportMethod": "node",
     },
   ],
-  ["blank", { blank: {} }, { "import.source": "none" }],
+  ['maps a blank source to "none"', { blank: {} }, { "import.source": "none" }],
   [
-    "imageio",
+    "maps an imageio source",
     { imageio: { url: "https://engine.test/api", diskId: "d1", secretRef: "login", insecureSkipVerify: true } },
     {
       "import.source": "imageio",
@@ -107,7 +107,7 @@ const KINDS: readonly [string, ImportSource, Record<string, string> | undefined]
     },
   ],
   [
-    "vddk",
+    "maps a vddk source",
     {
       vddk: {
         url: "https://vcenter.test",
@@ -130,7 +130,7 @@ const KINDS: readonly [string, ImportSource, Record<string, string> | undefined]
       "pod.vddk.extraargs": "arguments",
     },
   ],
-  ["no member", {}, undefined],
+  ["returns undefined for an empty source", {}, undefined],
 ];
 
 describe("importAnnotations", () => {
@@ -140,13 +140,13 @@ describe("importAnnotations", () => {
     });
   }
 
-  it("says the content type and the preallocation", () => {
+  it("sets the content type and preallocation", () => {
     const found = importAnnotations({ source: { blank: {} }, contentType: "archive", preallocation: true });
     assert.equal(found?.[`${PREFIX}contentType`], "archive");
     assert.equal(found[`${PREFIX}preallocation.requested`], "true");
   });
 
-  it("has nothing for a source that is not there", () => {
+  it("returns undefined without a source", () => {
     assert.equal(importAnnotations({ source: undefined, contentType: undefined, preallocation: false }), undefined);
   });
 
@@ -155,7 +155,7 @@ describe("importAnnotations", () => {
     { stages: 1, finalCheckpoint: false, final: "false" },
     { stages: 2, finalCheckpoint: true, final: "false" },
   ]) {
-    it(`the first of ${stages} stages, the last of them ${finalCheckpoint ? "" : "not "}final`, () => {
+    it(`starts at the first of ${stages} checkpoints, with final=${final} for finalCheckpoint=${finalCheckpoint}`, () => {
       const checkpoints = [
         { previous: "", current: "one" },
         { previous: "one", current: "two" },

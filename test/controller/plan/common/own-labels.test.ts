@@ -10,7 +10,7 @@ const OWN = {
 };
 
 describe("ownLabels", () => {
-  it("adds the installer's labels, but none in the place of its own", () => {
+  it("adds the installer's labels without overriding its own", () => {
     const recommendedLabels = { "app.kubernetes.io/part-of": "virtualization", app: "other" };
     assert.deepEqual(ownLabels(settings({ recommendedLabels })), {
       ...OWN,
@@ -20,7 +20,7 @@ describe("ownLabels", () => {
 });
 
 describe("passingLabels", () => {
-  it("keeps backups from what will be gone", () => {
+  it("adds Velero's exclude-from-backup label for temporary objects", () => {
     assert.deepEqual(passingLabels(settings()), { ...OWN, "velero.io/exclude-from-backup": "true" });
   });
 });

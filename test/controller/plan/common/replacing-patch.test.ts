@@ -1,5 +1,5 @@
 /**
- * The patch, applied, gives what was wanted, and there is none where there is nothing to do.
+ * Each case also checks that applying the patch yields the wanted object.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -7,17 +7,17 @@ import { applyPatch } from "../../../../controller/api/merge-patch.ts";
 import { replacingPatch } from "../../../../controller/plan/common/replacing-patch.ts";
 
 const CASES: readonly [string, object | undefined, object, object | undefined][] = [
-  ["from nothing", undefined, { a: 1 }, { a: 1 }],
-  ["equal", { a: { b: [1, 2] } }, { a: { b: [1, 2] } }, undefined],
-  ["a key that is not wanted", { a: 1, b: 2 }, { a: 1 }, { b: null }],
-  ["deep inside", { a: { b: 1, c: 2 } }, { a: { b: 1, d: 3 } }, { a: { c: null, d: 3 } }],
-  ["undefined is not there", { a: 1 }, { a: undefined }, { a: null }],
-  ["a list is replaced whole", { a: [1, 2] }, { a: [1] }, { a: [1] }],
-  ["a map where there was a text", { a: "x" }, { a: { b: 1 } }, { a: { b: 1 } }],
-  ["an empty map is added", { a: { old: {} } }, { a: { modern: {} } }, { a: { old: null, modern: {} } }],
-  ["an empty map is added inside a new one", {}, { a: { modern: {} } }, { a: { modern: {} } }],
-  ["an empty map is there already", { a: {} }, { a: {} }, undefined],
-  ["nothing is wanted", { a: 1 }, {}, { a: null }],
+  ["adds everything when there is no current value", undefined, { a: 1 }, { a: 1 }],
+  ["returns undefined for equal objects", { a: { b: [1, 2] } }, { a: { b: [1, 2] } }, undefined],
+  ["removes an extra key with null", { a: 1, b: 2 }, { a: 1 }, { b: null }],
+  ["adds and removes nested keys", { a: { b: 1, c: 2 } }, { a: { b: 1, d: 3 } }, { a: { c: null, d: 3 } }],
+  ["treats an undefined value as absent", { a: 1 }, { a: undefined }, { a: null }],
+  ["replaces a list as a whole", { a: [1, 2] }, { a: [1] }, { a: [1] }],
+  ["replaces a string with a map", { a: "x" }, { a: { b: 1 } }, { a: { b: 1 } }],
+  ["adds an empty map", { a: { old: {} } }, { a: { modern: {} } }, { a: { old: null, modern: {} } }],
+  ["adds an empty map inside a new map", {}, { a: { modern: {} } }, { a: { modern: {} } }],
+  ["returns undefined when the empty map exists", { a: {} }, { a: {} }, undefined],
+  ["removes every key when the wanted object is empty", { a: 1 }, {}, { a: null }],
 ];
 
 describe("replacingPatch", () => {

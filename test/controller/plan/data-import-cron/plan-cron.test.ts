@@ -45,7 +45,7 @@ function cronCluster(spec = {}, { crashes = false, objects = [] } = {}) {
       if (changes.length === 0) return;
       for (const change of changes.slice(0, crashes ? 1 : undefined)) model.do(change);
     }
-    assert.fail("it does not come to rest");
+    assert.fail("the cron does not converge");
   };
   const publish = (digit, status = { phase: "Succeeded" }) => {
     model.now = new Date(model.now.getTime() + 1000);
@@ -107,8 +107,8 @@ describe("planCron", () => {
     assert.deepEqual([names(), source().pvc.name], [[nameOf(1), nameOf(2)], nameOf(1)]);
   });
 
-  it("collects neither an import that is being cloned nor a stranger with its label", () => {
-    const stranger = dataVolume({
+  it("garbage-collects neither an import that is being cloned nor a user's DataVolume with the cron's label", () => {
+    const unowned = dataVolume({
       name: "mine",
       uid: "mine",
       labels: { [LABELS.dataImportCron]: "cron" },
@@ -120,7 +120,7 @@ describe("planCron", () => {
         [ANNOTATIONS.writtenOn]: "target-uid",
       },
     });
-    const { publish, patch, settle, names } = cronCluster({ importsToKeep: 1 }, { objects: [stranger, reader] });
+    const { publish, patch, settle, names } = cronCluster({ importsToKeep: 1 }, { objects: [unowned, reader] });
     for (const digit of [1, 2, 3]) publish(digit);
     assert.deepEqual(names(), ["mine", nameOf(1), nameOf(3)]);
     patch("PersistentVolumeClaim", NAME, { metadata: { annotations: { [ANNOTATIONS.podPhase]: "Succeeded" } } });
@@ -128,7 +128,7 @@ describe("planCron", () => {
     assert.deepEqual(names(), ["mine", nameOf(3)]);
   });
 
-  it("collects nothing where it is told not to", () => {
+  it("keeps every import when garbageCollect is Never", () => {
     const { publish, names } = cronCluster({ importsToKeep: 1, garbageCollect: "Never" });
     for (const digit of [1, 2]) publish(digit);
     assert.equal(names().length, 2);

@@ -41,8 +41,8 @@ function planned(source, ...objects) {
 
 describe("planDataSource", () => {
   for (const [name, source, objects, reason, resolved] of [
-    ["a PVC", PVC, [claim()], "Ready", PVC],
-    ["a PVC in the empty namespace", { pvc: place(NAME, "") }, [claim()], "Ready", PVC],
+    ["an existing PVC", PVC, [claim()], "Ready", PVC],
+    ["a PVC reference with an empty namespace", { pvc: place(NAME, "") }, [claim()], "Ready", PVC],
     ["a finished DataVolume", PVC, [claim(), dataVolume({ status: { phase: "Succeeded" } })], "Ready", PVC],
     [
       "an unfinished DataVolume",
@@ -51,15 +51,20 @@ describe("planDataSource", () => {
       "ImportInProgress",
     ],
     ["a missing PVC", PVC, [], "NotFound"],
-    ["a snapshot", { snapshot: place("snap") }, [snapshot(true)], "Ready", { snapshot: place("snap") }],
-    ["an unfinished snapshot", { snapshot: place("snap") }, [snapshot(false)], "SnapshotNotReady"],
-    ["nothing", {}, [], "NoSource"],
+    ["a ready snapshot", { snapshot: place("snap") }, [snapshot(true)], "Ready", { snapshot: place("snap") }],
+    ["a snapshot that is not ready", { snapshot: place("snap") }, [snapshot(false)], "SnapshotNotReady"],
+    ["an empty source", {}, [], "NoSource"],
     ["another DataSource", NEXT, [claim(), dataSource("next", PVC)], "Ready", PVC],
-    ["a longer chain", NEXT, [dataSource("next", { dataSource: place("os") })], "MaxReferenceDepthReached"],
+    [
+      "a chain of two DataSource references",
+      NEXT,
+      [dataSource("next", { dataSource: place("os") })],
+      "MaxReferenceDepthReached",
+    ],
     ["itself", { dataSource: place("os") }, [], "SelfReference"],
-    ["a DataSource elsewhere", { dataSource: place("next", "other") }, [], "CrossNamespaceReference"],
+    ["a DataSource in another namespace", { dataSource: place("next", "other") }, [], "CrossNamespaceReference"],
   ] as const) {
-    it(`${name}: ${reason}`, () => {
+    it(`reports ${reason} for ${name}`, () => {
       const { status } = planned(source, ...objects);
       assert.deepEqual([status.conditions[0].reason, status.source], [reason, resolved]);
     });

@@ -7,10 +7,10 @@ import { DataVolumeDraft } from "../../../../controller/plan/data-volume/draft.t
 import { claim, dataVolume, observed, outline } from "../../../support/cluster/objects.ts";
 
 describe("warnOnce", () => {
-  it("says a thing once, another thing anew, and takes it back", () => {
-    const said = ["one", "one", "two", undefined, undefined, "one"];
+  it("emits an event only when the message changes, and clears the annotation when the problem ends", () => {
+    const messages = ["one", "one", "two", undefined, undefined, "one"];
     let target = claim();
-    const counts = said.map((message) => {
+    const counts = messages.map((message) => {
       const draft = new DataVolumeDraft(observed({ target }));
       warnOnce(draft, target, "Trouble", message);
       target = draft.now.target ?? target;
@@ -19,7 +19,7 @@ describe("warnOnce", () => {
     assert.deepEqual(counts, [2, 0, 2, 1, 0, 2]);
   });
 
-  it("keeps a text of any length within an event's", () => {
+  it("truncates a long message to 1024 bytes and does not repeat its event", () => {
     const draft = new DataVolumeDraft(observed({ target: claim() }));
     warnOnce(draft, claim(), "Trouble", "ä".repeat(5000));
     const kept = draft.now.target?.metadata.annotations?.[ANNOTATIONS.warned] ?? "";
@@ -29,7 +29,7 @@ describe("warnOnce", () => {
     assert.deepEqual(again.actions, []);
   });
 
-  it("is a problem of the DataVolume where there is one", () => {
+  it("reports the problem to the DataVolume instead, if there is one", () => {
     const draft = new DataVolumeDraft(observed({ target: claim(), dataVolume: dataVolume() }));
     warnOnce(draft, claim(), "Trouble", "one");
     assert.deepEqual(draft.actions, []);
@@ -38,12 +38,12 @@ describe("warnOnce", () => {
 });
 
 describe("tell", () => {
-  it("speaks to the user of a claim that has no DataVolume", () => {
+  it("emits an event on the PVC only if it has no DataVolume", () => {
     const draft = new DataVolumeDraft(observed({ target: claim() }));
     tell(draft, claim(), "Normal", "Done", "it is done");
     assert.deepEqual(outline(draft.actions), ["event Done"]);
-    const spokenFor = new DataVolumeDraft(observed({ target: claim(), dataVolume: dataVolume() }));
-    tell(spokenFor, claim(), "Normal", "Done", "it is done");
-    assert.deepEqual(spokenFor.actions, []);
+    const withDataVolume = new DataVolumeDraft(observed({ target: claim(), dataVolume: dataVolume() }));
+    tell(withDataVolume, claim(), "Normal", "Done", "it is done");
+    assert.deepEqual(withDataVolume.actions, []);
   });
 });

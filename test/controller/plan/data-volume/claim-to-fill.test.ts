@@ -18,36 +18,48 @@ function referring(change: Partial<typeof REFERENCE & { readonly namespace: stri
 
 describe("fillPath", () => {
   const rows: readonly [string, Claim, ReturnType<typeof fillPath>][] = [
-    ["nothing of ours", claim(), "none"],
-    ["an endpoint", IN_PLACE, "legacy"],
-    ["a source", claim({ annotations: { [ANNOTATIONS.importSource]: "none" } }), "legacy"],
-    ["a reference to a source object", referring({}), "populator"],
-    ["a reference without a name", referring({ name: "" }), "none"],
-    ["a reference into another namespace", referring({ namespace: "other" }), "none"],
-    ["a reference to an upload", referring({ kind: "VolumeUploadSource" }), "populator"],
-    ["a reference to a clone", referring({ kind: "VolumeCloneSource" }), "populator"],
-    ["a reference to another kind", referring({ kind: "DataSource" }), "none"],
+    ["a PVC without CDI annotations", claim(), "none"],
+    ["an endpoint annotation", IN_PLACE, "legacy"],
+    ["a source annotation", claim({ annotations: { [ANNOTATIONS.importSource]: "none" } }), "legacy"],
+    ["a dataSourceRef to a VolumeImportSource", referring({}), "populator"],
+    ["a dataSourceRef without a name", referring({ name: "" }), "none"],
+    ["a dataSourceRef into another namespace", referring({ namespace: "other" }), "none"],
+    ["a dataSourceRef to a VolumeUploadSource", referring({ kind: "VolumeUploadSource" }), "populator"],
+    ["a dataSourceRef to a VolumeCloneSource", referring({ kind: "VolumeCloneSource" }), "populator"],
+    ["a dataSourceRef to another kind", referring({ kind: "DataSource" }), "none"],
     ["an upload annotation", claim({ annotations: { [ANNOTATIONS.uploadTarget]: "" } }), "legacy"],
     ["a clone annotation", claim({ annotations: { [ANNOTATIONS.cloneRequest]: "images/source" } }), "legacy"],
-    ["a reference to another group", referring({ apiGroup: "example.org" }), "none"],
-    ["others' to fill", claim({ ...IN_PLACE.metadata, annotations: EXTERNAL }), "none"],
-    ["others' to fill, who name a source object", populatedClaim({ annotations: EXTERNAL }), "populator"],
+    ["a dataSourceRef to another API group", referring({ apiGroup: "example.org" }), "none"],
+    ["an externally populated PVC", claim({ ...IN_PLACE.metadata, annotations: EXTERNAL }), "none"],
+    [
+      "an externally populated PVC with a dataSourceRef to a VolumeImportSource",
+      populatedClaim({ annotations: EXTERNAL }),
+      "populator",
+    ],
   ];
   for (const [name, target, expected] of rows)
-    it(`${name}: ${expected}`, () => assert.equal(fillPath(target), expected));
+    it(`is "${expected}" for ${name}`, () => assert.equal(fillPath(target), expected));
 });
 
 describe("claimToFill", () => {
   const target = populatedClaim();
   const prime = primeOf(target);
   const rows: readonly [string, Parameters<typeof observed>[0], Claim | undefined][] = [
-    ["no target", { prime }, undefined],
-    ["a target that nothing fills", { target: claim(), prime }, undefined],
-    ["a target in place", { target: IN_PLACE, prime }, IN_PLACE],
-    ["a target without its prime", { target }, undefined],
-    ["a target with its prime", { target, prime }, prime],
-    ["a prime of somebody else", { target, prime: claim({ name: prime.metadata.name }) }, undefined],
-    ["a prime of an earlier target", { target: populatedClaim({ uid: "next-uid" }), prime }, undefined],
+    ["is undefined without a target PVC", { prime }, undefined],
+    ["is undefined for a target without a source", { target: claim(), prime }, undefined],
+    ["is the target for an in-place import", { target: IN_PLACE, prime }, IN_PLACE],
+    ["is undefined while the prime PVC is missing", { target }, undefined],
+    ["is the prime PVC on the populator path", { target, prime }, prime],
+    [
+      "is undefined when the target does not own the prime PVC",
+      { target, prime: claim({ name: prime.metadata.name }) },
+      undefined,
+    ],
+    [
+      "is undefined when the prime PVC belongs to an earlier target",
+      { target: populatedClaim({ uid: "next-uid" }), prime },
+      undefined,
+    ],
   ];
   for (const [name, parts, expected] of rows) it(name, () => assert.equal(claimToFill(observed(parts)), expected));
 });
@@ -62,6 +74,7 @@ describe("isFilled", () => {
     [{ [podPhase]: "Succeeded", [checkpointCurrent]: "one", [checkpointDone]: "true" }, true],
   ];
   for (const [annotations, expected] of rows) {
-    it(`${JSON.stringify(annotations)}: ${expected}`, () => assert.equal(isFilled(claim({ annotations })), expected));
+    it(`is ${expected} for ${JSON.stringify(annotations)}`, () =>
+      assert.equal(isFilled(claim({ annotations })), expected));
   }
 });

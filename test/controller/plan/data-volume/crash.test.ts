@@ -1,7 +1,6 @@
 /**
- * Imports that are disturbed between every two changes that the controller makes: it is killed, or a user deletes something.
- * The cluster does all it can meanwhile, or nothing; in any case it comes to the same end, and on the way no claim is bound to
- * half a disk, none is written by two workers, and no disk is destroyed that a claim was to get.
+ * Between any two writes of the controller, it is killed or a user deletes an object. The import must reach the same
+ * final state. On the way no PVC is bound to a partial disk, none has two workers, and no reserved PV is destroyed.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -30,13 +29,13 @@ import { observeAmong } from "../../../support/cluster/observe-objects.ts";
 /** When the rest of the cluster acts: after each of the controller's changes, or when the controller waits. */
 type Pace = "eager" | "lazy";
 
-/** A disturbance alone, or with the controller killed by the way. Where the cluster is at rest after each change, it is one. */
+/** Whether the controller is also killed at the deletion. At the eager pace that makes no difference. */
 const KILLED: Readonly<Record<Pace, readonly boolean[]>> = { eager: [false], lazy: [false, true] };
 
 interface Scenario {
   readonly name: string;
   readonly objects: readonly KubeObject[];
-  /** Of the controller, where it sees its worker only when that has ended; events come on top. Not one more without a reason. */
+  /** The write budget: the controller's writes, without events, if it first sees its worker when that has exited. */
   readonly changes: number;
   readonly paces: readonly Pace[];
 }
@@ -44,13 +43,13 @@ interface Scenario {
 const BOTH: readonly Pace[] = ["eager", "lazy"];
 const LAZY: readonly Pace[] = ["lazy"];
 
-/** Called before each change; true: the controller is killed, and comes back when the cluster is at rest. */
+/** Called before each write. Returning true kills the controller, which restarts once the cluster is idle. */
 type Disturbance = (at: number, cluster: ClusterModel) => boolean;
 
 const NO_DISTURBANCE: Disturbance = () => false;
-/** More passes than any import needs: it does not come to rest. */
+/** An import that needs more passes does not converge. */
 const MAX_PASSES = 300;
-/** What is due later comes in this many rounds. */
+/** How many delayed requeues are followed. */
 const MAX_WAITS = 10;
 
 const { storageClasses, csiDrivers } = facts();
@@ -86,15 +85,15 @@ const SCENARIOS: readonly Scenario[] = [
     paces: LAZY,
   },
   {
-    name: "populator, its worker the first consumer",
+    name: "populator, with immediate binding",
     objects: [importInto(WAITING_CSI_CLASS, { [ANNOTATIONS.immediateBind]: "" })],
     changes: 15,
     paces: LAZY,
   },
-  { name: "claim made by hand", objects: [populatedClaim(), importSource()], changes: 9, paces: BOTH },
+  { name: "hand-made PVC", objects: [populatedClaim(), importSource()], changes: 9, paces: BOTH },
   { name: "blank device", objects: [blankDevice], changes: 15, paces: LAZY },
   {
-    name: "in place, its worker the first consumer",
+    name: "in place, with immediate binding",
     objects: [importInto(LOCAL_CLASS, { [ANNOTATIONS.immediateBind]: "" })],
     changes: 7,
     paces: LAZY,
@@ -104,19 +103,19 @@ const SCENARIOS: readonly Scenario[] = [
 for (const scenario of SCENARIOS) {
   describe(`an import, ${scenario.name}`, () => {
     const undisturbed = run(scenario, "lazy", NO_DISTURBANCE);
-    const end = endOf(undisturbed.cluster);
+    const end = finalState(undisturbed.cluster);
 
-    it("comes to its end", () => {
+    it("succeeds with the expected number of writes, in the same final state at either pace", () => {
       assertFilled(undisturbed.cluster);
       assert.equal(undisturbed.changes, scenario.changes);
-      assert.deepEqual(endOf(run(scenario, "eager", NO_DISTURBANCE).cluster), end);
+      assert.deepEqual(finalState(run(scenario, "eager", NO_DISTURBANCE).cluster), end);
     });
 
     for (const pace of scenario.paces) {
-      it(`comes to the same end, killed before any change (${pace})`, () => {
+      it(`reaches the same final state when the controller is killed before any one write (${pace})`, () => {
         for (let killedAt = 0; killedAt <= undisturbed.changes; killedAt++) {
           const { cluster } = run(scenario, pace, (at) => at === killedAt);
-          assert.deepEqual(endOf(cluster), end, `killed before change ${killedAt}`);
+          assert.deepEqual(finalState(cluster), end, `killed before change ${killedAt}`);
           const primes = cluster.created.filter((one) => one.startsWith("PersistentVolumeClaim prime-"));
           assert.ok(primes.length <= 1, `${primes.length} primes, killed before change ${killedAt}`);
           assert.deepEqual(cluster.destroyed, [], `killed before change ${killedAt}`);
@@ -132,19 +131,19 @@ for (const scenario of SCENARIOS) {
           });
         };
 
-        it(`comes to its end where somebody deletes the prime (${how})`, () => {
+        it(`succeeds when the prime PVC is deleted at any step (${how})`, () => {
           for (const { cluster, at } of disturb("PersistentVolumeClaim", isPrime)) {
             assertFilled(cluster, `deleted before change ${at}`);
-            assertNoPromise(cluster);
+            assertNoReservation(cluster);
           }
         });
 
-        it(`comes to its end where somebody deletes the worker (${how})`, () => {
+        it(`succeeds when the worker pod is deleted at any step (${how})`, () => {
           for (const { cluster, at } of disturb("Pod", isWorkerPod))
             assertFilled(cluster, `deleted before change ${at}`);
         });
 
-        it(`begins anew, or ends, where somebody deletes the target (${how})`, () => {
+        it(`succeeds, or cleans up if there is no DataVolume, when the target PVC is deleted at any step (${how})`, () => {
           for (const { cluster, at } of disturb("PersistentVolumeClaim", ({ metadata }) => metadata.name === NAME)) {
             if (
               cluster.find("DataVolume", NAME) === undefined &&
@@ -152,20 +151,19 @@ for (const scenario of SCENARIOS) {
             ) {
               assertNothingLeft(cluster, `deleted before change ${at}`);
             } else assertFilled(cluster, `deleted before change ${at}`);
-            assertNoPromise(cluster);
+            assertNoReservation(cluster);
           }
         });
 
-        it(`leaves nothing where somebody deletes the DataVolume (${how})`, () => {
+        // A hand-made PVC has no DataVolume, and nothing recreates its VolumeImportSource.
+        if (scenario.name === "hand-made PVC") continue;
+        it(`leaves no objects behind when the DataVolume is deleted at any step (${how})`, () => {
           for (const { cluster, at } of disturb("DataVolume", () => true)) {
-            if (cluster.find("DataVolume", NAME) === undefined && scenario.name !== "claim made by hand") {
-              assertNothingLeft(cluster, `deleted before change ${at}`);
-            }
+            assertNothingLeft(cluster, `deleted before change ${at}`);
           }
         });
 
-        it(`comes to its end where somebody deletes the source object (${how})`, () => {
-          if (scenario.name === "claim made by hand") return;
+        it(`succeeds when the VolumeImportSource is deleted at any step (${how})`, () => {
           for (const { cluster, at } of disturb("VolumeImportSource", () => true)) {
             assertFilled(cluster, `deleted before change ${at}`);
           }
@@ -183,11 +181,13 @@ function* forEachChange(
   disturb: (cluster: ClusterModel) => void,
 ): Generator<{ readonly cluster: ClusterModel; readonly at: number }> {
   for (let disturbedAt = 0; disturbedAt <= changes; disturbedAt++) {
-    const { cluster } = run(scenario, pace, (at, disturbed) => {
+    const { cluster, changes: made } = run(scenario, pace, (at, disturbed) => {
       if (at !== disturbedAt) return false;
       disturb(disturbed);
       return killed;
     });
+    // The import ended before this write, so nothing was disturbed.
+    if (made <= disturbedAt) continue;
     replaceConsumer(cluster, pace);
     yield { cluster, at: disturbedAt };
   }
@@ -195,14 +195,14 @@ function* forEachChange(
 
 function run({ objects }: Scenario, pace: Pace, disturbance: Disturbance) {
   const cluster = new ClusterModel([...BASE, ...objects]);
-  return { cluster, changes: bringToRest(cluster, pace, disturbance) };
+  return { cluster, changes: runUntilIdle(cluster, pace, disturbance) };
 }
 
 /**
- * Until neither the controller nor anybody else has anything to do.
+ * Runs until neither the controller nor the rest of the cluster has anything to do.
  * @returns how many changes the controller made
  */
-function bringToRest(cluster: ClusterModel, pace: Pace, disturbance: Disturbance = NO_DISTURBANCE): number {
+function runUntilIdle(cluster: ClusterModel, pace: Pace, disturbance: Disturbance = NO_DISTURBANCE): number {
   let changes = 0;
   let waits = 0;
   for (let pass = 0; pass < MAX_PASSES; pass++) {
@@ -214,7 +214,7 @@ function bringToRest(cluster: ClusterModel, pace: Pace, disturbance: Disturbance
         break;
       }
       if (!attempt(cluster, change)) break;
-      assertSound(cluster);
+      assertInvariants(cluster);
       if (pace === "eager") settle(cluster);
     }
     if (changes > before || settle(cluster)) continue;
@@ -231,9 +231,9 @@ function replaceConsumer(cluster: ClusterModel, pace: Pace): void {
   const using = cluster.find<Pod>("Pod", consumer.metadata.name);
   if (using === undefined || target?.metadata.deletionTimestamp === undefined) return;
   cluster.remove(using);
-  bringToRest(cluster, pace);
+  runUntilIdle(cluster, pace);
   cluster.do({ do: "create", object: consumer });
-  bringToRest(cluster, pace);
+  runUntilIdle(cluster, pace);
 }
 
 /** @returns whether the plan goes on */
@@ -255,13 +255,13 @@ function settle(cluster: ClusterModel): boolean {
   let hasChanged = false;
   while (cluster.step()) {
     hasChanged = true;
-    assertSound(cluster);
+    assertInvariants(cluster);
   }
   return hasChanged;
 }
 
 /** What must hold at every moment. */
-function assertSound(cluster: ClusterModel): void {
+function assertInvariants(cluster: ClusterModel): void {
   const target = cluster.find<Claim>("PersistentVolumeClaim", NAME);
   if (target?.spec.dataSourceRef !== undefined && target.status?.phase === "Bound") {
     assert.notEqual(cluster.contentOf(target.spec.volumeName), "half", "the target is bound to half a disk");
@@ -294,7 +294,7 @@ function assertNothingLeft(cluster: ClusterModel, when: string): void {
   assert.deepEqual(left, [], when);
 }
 
-function assertNoPromise(cluster: ClusterModel): void {
+function assertNoReservation(cluster: ClusterModel): void {
   for (const volume of cluster.all().filter((object): object is Volume => object.kind === "PersistentVolume")) {
     assert.equal(volume.metadata.annotations?.[ANNOTATIONS.meantFor], undefined);
     assert.equal(volume.spec.persistentVolumeReclaimPolicy, "Delete");
@@ -309,8 +309,8 @@ function isWorkerPod(object: KubeObject): boolean {
   return object.kind === "Pod" && isWorker(object as Pod);
 }
 
-/** What is there at the end, without what differs from run to run. */
-function endOf(cluster: ClusterModel): unknown {
+/** The final objects, without UIDs, resource versions and timestamps. */
+function finalState(cluster: ClusterModel): unknown {
   const text = JSON.stringify(cluster.all().filter(({ kind }) => !BASE.some((object) => object.kind === kind)));
   const uids = [...new Set(text.match(/uid-\d+/g))];
   const named = uids.reduce((rest, uid, at) => rest.replaceAll(uid, `uid ${at}`), text);

@@ -27,7 +27,7 @@ function patchesOf(draft: DataVolumeDraft): MergePatch[] {
 }
 
 describe("DataVolumeDraft", () => {
-  it("makes no patch of what is so already", () => {
+  it("emits no patch for values that are already set", () => {
     const draft = draftOf();
     draft.annotate(target, { kept: "1", absent: undefined });
     draft.label(target, { app: "a" });
@@ -36,13 +36,13 @@ describe("DataVolumeDraft", () => {
     assert.deepEqual(draft.actions, []);
   });
 
-  it("keeps of a patch only what changes something, and removes by null", () => {
+  it("drops unchanged fields from a patch, and removes keys with null", () => {
     const draft = draftOf();
     draft.annotate(target, { kept: "1", gone: undefined, fresh: "3" });
     assert.deepEqual(patchesOf(draft), [{ metadata: { annotations: { gone: null, fresh: "3" } } }]);
   });
 
-  it("merges patches of one object, whatever is done to others between", () => {
+  it("merges the patches of one object across actions on other objects", () => {
     const draft = draftOf();
     draft.annotate(target, { first: "1" });
     draft.annotate(prime, { other: "2" });
@@ -55,7 +55,7 @@ describe("DataVolumeDraft", () => {
     ]);
   });
 
-  it("keeps status and the rest of an object apart", () => {
+  it("does not merge status patches with patches of the main resource", () => {
     const draft = draftOf();
     draft.annotate(target, { first: "1" });
     draft.patch(target, { status: { phase: "Bound" } }, { status: true });
@@ -72,7 +72,7 @@ describe("DataVolumeDraft", () => {
     );
   });
 
-  it("never merges a checked patch, nor anything into it", () => {
+  it("never merges a patch that has a resourceVersion precondition", () => {
     const volume = volumeOf(prime);
     const draft = draftOf({ volume });
     draft.annotate(volume, { before: "1" });
@@ -84,7 +84,7 @@ describe("DataVolumeDraft", () => {
     );
   });
 
-  it("makes a patch after a delete one of its own", () => {
+  it("does not merge patches across a delete", () => {
     const draft = draftOf();
     draft.annotate(prime, { first: "1" });
     draft.deleteUnchecked(prime);
@@ -95,7 +95,7 @@ describe("DataVolumeDraft", () => {
     );
   });
 
-  it("shows later steps the objects as the earlier ones leave them", () => {
+  it("reflects earlier patches, creates and deletes in draft.now", () => {
     const draft = draftOf();
     draft.annotate(target, { first: "1" });
     // By a step that still holds the object as it was.
@@ -110,7 +110,7 @@ describe("DataVolumeDraft", () => {
     assert.equal(draft.now.prime, undefined);
   });
 
-  it("tells a target from a prime, and a claim from a pod of its name", () => {
+  it("applies a patch only to the object of that kind and name", () => {
     const draft = draftOf({ worker: pod({ name: prime.metadata.name }) });
     draft.annotate(prime, { mine: "1" });
     assert.equal(draft.now.target?.metadata.annotations?.["mine"], undefined);
@@ -118,14 +118,14 @@ describe("DataVolumeDraft", () => {
     assert.equal(draft.now.prime?.metadata.annotations?.["mine"], "1");
   });
 
-  it("refuses to change or delete what does not exist yet", () => {
+  it("throws on patching or deleting an object that is not created yet", () => {
     const draft = draftOf();
     const created = unborn(claim({ name: "new" }));
     assert.throws(() => draft.annotate(created, { any: "1" }), /does not exist yet/);
     assert.throws(() => draft.deleteUnchecked(created), /does not exist yet/);
   });
 
-  it("keeps the first problem", () => {
+  it("keeps only the first reported problem", () => {
     const draft = draftOf();
     draft.problem("First", "the cause");
     draft.problem("Second", "what follows", { phase: "Failed" });
@@ -136,20 +136,20 @@ describe("DataVolumeDraft", () => {
 describe("onlyChanges", () => {
   const current = { list: [1, { a: 1 }], map: { a: 1, b: { c: 2 } }, text: "x" };
   const rows: readonly [string, MergePatch, MergePatch | undefined][] = [
-    ["nothing", {}, undefined],
-    ["an equal list", { list: [1, { a: 1 }] }, undefined],
-    ["a list, whole", { list: [1, { a: 1 }, 2] }, { list: [1, { a: 1 }, 2] }],
-    ["a leaf deep inside", { map: { a: 1, b: { c: 3 } } }, { map: { b: { c: 3 } } }],
-    ["null for what is not there", { other: null, map: { z: null } }, undefined],
-    ["null for what is", { text: null }, { text: null }],
-    ["a map over a text", { text: { a: 1 } }, { text: { a: 1 } }],
-    ["a map over nothing", { other: { a: { b: 1 } } }, { other: { a: { b: 1 } } }],
+    ["returns undefined for an empty patch", {}, undefined],
+    ["drops an equal list", { list: [1, { a: 1 }] }, undefined],
+    ["keeps a changed list as a whole", { list: [1, { a: 1 }, 2] }, { list: [1, { a: 1 }, 2] }],
+    ["keeps only the changed leaf of a nested map", { map: { a: 1, b: { c: 3 } } }, { map: { b: { c: 3 } } }],
+    ["drops null for an absent key", { other: null, map: { z: null } }, undefined],
+    ["keeps null for an existing key", { text: null }, { text: null }],
+    ["keeps a map that replaces a string", { text: { a: 1 } }, { text: { a: 1 } }],
+    ["keeps a new map", { other: { a: { b: 1 } } }, { other: { a: { b: 1 } } }],
   ];
   for (const [name, patch, expected] of rows) {
     it(name, () => assert.deepEqual(onlyChanges(current, patch), expected));
   }
 
-  it("gives what applied is the same as the whole patch", () => {
+  it("returns a patch with the same effect as the full patch", () => {
     for (const [, patch] of rows) {
       assert.deepEqual(applyPatch(current, onlyChanges(current, patch) ?? {}), applyPatch(current, patch));
     }

@@ -41,7 +41,7 @@ describe("bind.immediate.requested on an existing DataVolume", () => {
     });
   }
 
-  it("changes no PVC that is foreign, bound or annotated already", () => {
+  it("patches only a PVC that it owns and that is neither bound nor annotated", () => {
     const owner = dataVolume({ annotations: { [ANNOTATIONS.immediateBind]: "true" } });
     const writes = [
       ownClaim(),

@@ -1,6 +1,5 @@
 /**
- * The whole capability table, one line for each key. It is contract 9.3 in another shape: a line that differs is a claim that
- * gets other access modes than elsewhere.
+ * The whole capability table, one line per key. A changed line gives PVCs other access modes than CDI gives them.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -31,12 +30,12 @@ function lineOf(key: string): string {
 }
 
 describe("capabilitiesOf", () => {
-  it("has every row of the table, and no other", () => {
+  it("matches the golden table", () => {
     const table = (): string => `${capabilityKeys().map(lineOf).sort().join("\n")}\n`;
     assert.equal(table(), golden("storage-capabilities.txt", table));
   });
 
-  it("knows nothing of another provisioner", () => {
+  it("returns undefined for an unknown provisioner", () => {
     assert.equal(capabilitiesOf("example.org/unknown"), undefined);
     assert.equal(capabilitiesOf("toString"), undefined);
   });

@@ -1,5 +1,5 @@
 /**
- * Contract 9.1, rule by rule: what a profile's status says of its class, and when there is nothing to do.
+ * How a StorageProfile's status is derived from its storage class.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -53,7 +53,7 @@ const CEPH = "rbd.csi.ceph.com";
 const LOCAL = "example.org/unknown";
 
 describe("planProfile", () => {
-  it("makes the profile of a class, with its labels and the class's smallest size", () => {
+  it("creates a class's StorageProfile with its labels and minimum PVC size", () => {
     const seen = observedProfile({ storageClass: ofProvisioner("hspc.csi.hitachi.com"), profile: undefined });
     const [action, ...others] = planProfile(seen);
     assert.deepEqual(others, []);
@@ -66,23 +66,23 @@ describe("planProfile", () => {
     });
   });
 
-  it("goes with its class", () => {
+  it("deletes the StorageProfile when its class is gone", () => {
     assert.deepEqual(outline(planProfile(observedProfile({ storageClass: undefined }))), [
       "delete StorageProfile fast",
     ]);
   });
 
-  it("leaves a profile that was written before there is a class", () => {
+  it("keeps a user's StorageProfile whose class does not exist yet", () => {
     assert.deepEqual(planProfile(observedProfile({ storageClass: undefined, profile: storageProfile(NAME) })), []);
     assert.deepEqual(planProfile(observedProfile({ storageClass: undefined, profile: undefined })), []);
   });
 
-  it("makes such a profile its own when the class comes", () => {
+  it("labels a user's StorageProfile once its class exists", () => {
     const actions = planProfile(observedProfile({ profile: storageProfile(NAME) }));
     assert.deepEqual(actions[0]?.do === "patch" && actions[0].patch, { metadata: { labels: LABELS } });
   });
 
-  it("does nothing the second time", () => {
+  it("does nothing in a second pass", () => {
     const seen = observedProfile({
       storageClass: ofProvisioner("pd.csi.storage.gke.io"),
       profile: storageProfile(NAME),
@@ -93,7 +93,7 @@ describe("planProfile", () => {
     assert.deepEqual(planProfile({ ...seen, profile, now: later }), []);
   });
 
-  it("leaves the smallest size that a person set", () => {
+  it("keeps a minimum PVC size that a user set", () => {
     const annotations = { "cdi.kubevirt.io/minimumSupportedPvcSize": "5Gi" };
     const metadata = { name: NAME, uid: "u", labels: LABELS, annotations };
     const profile = { ...storageProfile(NAME), metadata };
@@ -102,8 +102,8 @@ describe("planProfile", () => {
   });
 });
 
-describe("a profile's status", () => {
-  it("says what the table says", () => {
+describe("a StorageProfile's status", () => {
+  it("comes from the capability table for a known provisioner", () => {
     assert.deepEqual(statusFor({ storageClass: ofProvisioner(CEPH) }), {
       storageClass: NAME,
       provisioner: CEPH,
@@ -117,22 +117,22 @@ describe("a profile's status", () => {
     });
   });
 
-  it("is empty for a provisioner that is not known", () => {
+  it("has no claimPropertySets for an unknown provisioner", () => {
     assert.deepEqual(statusFor({ storageClass: ofProvisioner(LOCAL) })["claimPropertySets"], []);
   });
 
-  it("takes the sets that a person gave", () => {
+  it("prefers the spec's claimPropertySets", () => {
     const claimPropertySets = [{ accessModes: ["ReadWriteOncePod"], volumeMode: "Block" }] as const;
     const found = statusFor({ storageClass: ofProvisioner(CEPH), profile: profileWith({ claimPropertySets }) });
     assert.deepEqual(found["claimPropertySets"], claimPropertySets);
   });
 
-  it("drops what does not hold any more", () => {
+  it("drops a snapshot class that no longer exists", () => {
     const profile = storageProfile(NAME, { status: { snapshotClass: "gone", provisioner: "old" } });
     assert.equal("snapshotClass" in statusFor({ profile }), false);
   });
 
-  it("of volumes made by hand: each pair once, shared before single, Block before Filesystem", () => {
+  it("lists the modes of static PVs once each, RWX before RWO and Block before Filesystem", () => {
     const found = statusFor({
       storageClass: ofProvisioner("kubernetes.io/no-provisioner"),
       volumes: [
@@ -161,11 +161,11 @@ function volume(name: string, accessModes: AccessMode[], volumeMode?: "Block", s
 }
 
 const SNAPSHOT_CLASSES: readonly [string, StorageProfileSpec, readonly SnapshotClass[], string | undefined][] = [
-  ["none", {}, [], undefined],
-  ["none of the driver", {}, [snapshotClass("a", "another")], undefined],
-  ["the first by name", {}, [snapshotClass("b", CEPH), snapshotClass("a", CEPH)], "a"],
+  ["is unset without snapshot classes", {}, [], undefined],
+  ["is unset when no snapshot class has the driver", {}, [snapshotClass("a", "another")], undefined],
+  ["is the driver's first class by name", {}, [snapshotClass("b", CEPH), snapshotClass("a", CEPH)], "a"],
   [
-    "the default of the driver",
+    "is the driver's default snapshot class",
     {},
     [
       snapshotClass("a", CEPH),
@@ -175,11 +175,16 @@ const SNAPSHOT_CLASSES: readonly [string, StorageProfileSpec, readonly SnapshotC
     ],
     "b",
   ],
-  ["the one that was asked for", { snapshotClass: "b" }, [snapshotClass("a", CEPH), snapshotClass("b", CEPH)], "b"],
-  ["not one of another driver", { snapshotClass: "b" }, [snapshotClass("a", CEPH), snapshotClass("b", "another")], "a"],
+  ["is the one that the spec names", { snapshotClass: "b" }, [snapshotClass("a", CEPH), snapshotClass("b", CEPH)], "b"],
+  [
+    "ignores a named class of another driver",
+    { snapshotClass: "b" },
+    [snapshotClass("a", CEPH), snapshotClass("b", "another")],
+    "a",
+  ],
 ];
 
-describe("a profile's snapshot class", () => {
+describe("a StorageProfile's snapshot class", () => {
   for (const [name, spec, snapshotClasses, wanted] of SNAPSHOT_CLASSES) {
     it(name, () => {
       const found = statusFor({ storageClass: ofProvisioner(CEPH), profile: profileWith(spec), snapshotClasses });
@@ -189,24 +194,48 @@ describe("a profile's snapshot class", () => {
 });
 
 const STRATEGIES: readonly [string, StorageProfileSpec, StorageClass, boolean, string][] = [
-  ["a person's", { cloneStrategy: "copy" }, ofProvisioner(CEPH), true, "copy"],
-  ["a person's snapshot without a class", { cloneStrategy: "snapshot" }, ofProvisioner(CEPH), false, "snapshot"],
+  ["is the spec's strategy", { cloneStrategy: "copy" }, ofProvisioner(CEPH), true, "copy"],
   [
-    "the class's snapshot without a class",
+    'is the spec\'s "snapshot" even without a snapshot class',
+    { cloneStrategy: "snapshot" },
+    ofProvisioner(CEPH),
+    false,
+    "snapshot",
+  ],
+  [
+    'is the class annotation\'s "snapshot" even without a snapshot class',
     {},
     ofProvisioner(CEPH, { "cdi.kubevirt.io/clone-strategy": "snapshot" }),
     false,
     "snapshot",
   ],
-  ["the class's", {}, ofProvisioner(CEPH, { "cdi.kubevirt.io/clone-strategy": "copy" }), true, "copy"],
-  ["not a word", {}, ofProvisioner(CEPH, { "cdi.kubevirt.io/clone-strategy": "fast" }), true, "csi-clone"],
-  ["the table's", {}, ofProvisioner(CEPH), true, "csi-clone"],
-  ["snapshot, where there are any", {}, ofProvisioner(LOCAL), true, "snapshot"],
-  ["copy, where there are none", {}, ofProvisioner(LOCAL), false, "copy"],
-  ["the table's snapshot without a class", {}, ofProvisioner("pd.csi.storage.gke.io"), false, "copy"],
+  [
+    "is the class annotation's strategy before the capability table's",
+    {},
+    ofProvisioner(CEPH, { "cdi.kubevirt.io/clone-strategy": "copy" }),
+    true,
+    "copy",
+  ],
+  [
+    "ignores an invalid class annotation",
+    {},
+    ofProvisioner(CEPH, { "cdi.kubevirt.io/clone-strategy": "fast" }),
+    true,
+    "csi-clone",
+  ],
+  ["falls back to the capability table", {}, ofProvisioner(CEPH), true, "csi-clone"],
+  ["is snapshot for an unknown provisioner with a snapshot class", {}, ofProvisioner(LOCAL), true, "snapshot"],
+  ["is copy for an unknown provisioner without a snapshot class", {}, ofProvisioner(LOCAL), false, "copy"],
+  [
+    "is copy when the table says snapshot but there is no snapshot class",
+    {},
+    ofProvisioner("pd.csi.storage.gke.io"),
+    false,
+    "copy",
+  ],
 ];
 
-describe("a profile's clone strategy", () => {
+describe("a StorageProfile's clone strategy", () => {
   for (const [name, spec, forClass, hasSnapshots, wanted] of STRATEGIES) {
     it(name, () => {
       const snapshotClasses = hasSnapshots ? [snapshotClass("s", forClass.provisioner)] : [];
@@ -216,22 +245,22 @@ describe("a profile's clone strategy", () => {
   }
 });
 
-describe("a profile and DataImportCrons", () => {
+describe("a StorageProfile's DataImportCron settings", () => {
   const google = "pd.csi.storage.gke.io";
   const images = snapshotClass("images", google, { parameters: { "snapshot-type": "images" } });
 
   for (const [name, spec, snapshotClasses, wanted] of [
-    ["a person's", { dataImportCronSourceFormat: "pvc" }, [images], "pvc"],
-    ["the table's", {}, [images], "snapshot"],
-    ["claims, where there are no snapshots", {}, [], "pvc"],
+    ["is the spec's format", { dataImportCronSourceFormat: "pvc" }, [images], "pvc"],
+    ["falls back to the capability table", {}, [images], "snapshot"],
+    ["is pvc without a snapshot class", {}, [], "pvc"],
   ] as const) {
-    it(`format: ${name}`, () => {
+    it(`dataImportCronSourceFormat ${name}`, () => {
       const found = statusFor({ storageClass: ofProvisioner(google), profile: profileWith(spec), snapshotClasses });
       assert.equal(found["dataImportCronSourceFormat"], wanted);
     });
   }
 
-  it("annotations of Google's disks", () => {
+  it("include the RWO and snapshot class annotations for Google persistent disks", () => {
     const [action] = planProfile(
       observedProfile({
         storageClass: ofProvisioner(google),
@@ -246,7 +275,7 @@ describe("a profile and DataImportCrons", () => {
   });
 });
 
-describe("a profile's condition Recognized", () => {
+describe("a StorageProfile's Recognized condition", () => {
   for (const [provisioner, status, reason] of [
     [CEPH, "True", "RecognizedProvisioner"],
     ["infinibox-csi-driver", "False", "UnrecognizedStorageClassParameters"],
@@ -267,7 +296,7 @@ describe("a profile's condition Recognized", () => {
     });
   }
 
-  it("keeps the time of its last change", () => {
+  it("keeps lastTransitionTime when only the reason changes", () => {
     const before = {
       type: "Recognized",
       status: "False",

@@ -1,5 +1,5 @@
 /**
- * Contract 9.2, each rule with the parameters that lead to each of its keys.
+ * The capability table's key for each provisioner and its parameters.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -79,7 +79,7 @@ const RULES: readonly [string, Record<string, string>, string | undefined][] = [
 
 describe("provisionerKey", () => {
   for (const [provisioner, parameters, suffix] of RULES) {
-    it(`${provisioner} ${JSON.stringify(parameters)}`, () => {
+    it(`is ${suffix === undefined ? "UNKNOWN" : provisioner + suffix} for ${provisioner} with ${JSON.stringify(parameters)}`, () => {
       const key = provisionerKey(storageClass({ provisioner, parameters }));
       assert.equal(key, suffix === undefined ? "UNKNOWN" : `${provisioner}${suffix}`);
       // Every suffix is a row of the table.
@@ -87,7 +87,7 @@ describe("provisionerKey", () => {
     });
   }
 
-  it("a class without parameters", () => {
+  it("is the provisioner's name for a class without parameters", () => {
     assert.equal(provisionerKey(storageClass({ provisioner: "ebs.csi.aws.com" })), "ebs.csi.aws.com");
   });
 });

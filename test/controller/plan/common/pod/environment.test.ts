@@ -1,5 +1,5 @@
 /**
- * The contract between controller and worker: what goes into the environment here comes out of the worker's readConfig.
+ * Round trip: the environment that the controller builds is parsed by the worker's readConfig.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -20,7 +20,7 @@ import {
   settings,
 } from "../../../../support/cluster/objects.ts";
 
-/** The variables in the contract's section 13, which are there even when empty. */
+/** Variables that CDI always sets, even when empty. */
 const ALWAYS = `
   IMPORTER_SOURCE IMPORTER_ENDPOINT IMPORTER_CONTENTTYPE IMPORTER_IMAGE_SIZE OWNER_UID
   FILESYSTEM_OVERHEAD INSECURE_TLS IMPORTER_DISK_ID IMPORTER_UUID IMPORTER_BACKING_FILE
@@ -36,7 +36,10 @@ function environmentOf(of: Claim, cluster: ClusterFacts = facts()): readonly Env
 }
 
 /** As the kubelet hands it to the worker. */
-function asRun(variables: readonly EnvironmentVariable[], secret: Record<string, string> = {}): Record<string, string> {
+function resolveEnvironment(
+  variables: readonly EnvironmentVariable[],
+  secret: Record<string, string> = {},
+): Record<string, string> {
   const env: Record<string, string> = {};
   for (const { name, value, valueFrom } of variables) {
     env[name] = valueFrom === undefined ? expand(value ?? "", env) : (secret[valueFrom.secretKeyRef?.key ?? ""] ?? "");
@@ -52,11 +55,11 @@ function expand(value: string, env: Record<string, string>): string {
 }
 
 function configOf(of: Claim, cluster?: ClusterFacts, secret?: Record<string, string>): WorkerConfig {
-  return readConfig(asRun(environmentOf(of, cluster), secret));
+  return readConfig(resolveEnvironment(environmentOf(of, cluster), secret));
 }
 
 describe("the environment of a worker", () => {
-  it("has every variable of the contract, and ours", () => {
+  it("always has CDI's variables and DECANT_CONTROLLER", () => {
     const blank = claim({ annotations: { [ANNOTATIONS.importSource]: "none" } });
     assert.deepEqual(
       environmentOf(blank)
@@ -70,14 +73,14 @@ describe("the environment of a worker", () => {
     assert.equal(config.ownController, true);
   });
 
-  it("restarts after terminal errors where the controller is told to", () => {
+  it("turns off the reporting of terminal errors when restartsTerminalErrors is set", () => {
     const cluster = facts({ settings: settings({ restartsTerminalErrors: true }) });
     const reports = (given) =>
       reportsTerminalErrors(Object.fromEntries(environmentOf(claim(), given).map(({ name, value }) => [name, value])));
     assert.deepEqual([reports(facts()), reports(cluster)], [true, false]);
   });
 
-  it("arrives as it was asked for: http", () => {
+  it("carries every setting of an http import, with $(VAR) references escaped", () => {
     const config = configOf(
       claim({
         owner: dataVolume(),
@@ -132,7 +135,7 @@ describe("the environment of a worker", () => {
     );
   });
 
-  it("names the credentials of Google by file", () => {
+  it("passes GCS credentials as a file path", () => {
     const config = configOf(
       claim({
         annotations: {
@@ -146,7 +149,7 @@ describe("the environment of a worker", () => {
     assert.equal(config.accessKey, undefined);
   });
 
-  it("turns a node pull into a download from the container beside it", () => {
+  it("turns a node pull into an HTTP download from the sidecar container", () => {
     const config = configOf(
       claim({
         annotations: {
@@ -171,7 +174,7 @@ describe("the environment of a worker", () => {
     );
   });
 
-  it("passes on what imageio and vddk are told", () => {
+  it("carries the imageio, VDDK and checkpoint settings", () => {
     const config = configOf(
       claim({
         annotations: {
@@ -199,12 +202,12 @@ describe("the environment of a worker", () => {
     );
   });
 
-  it("has no overhead on a device", () => {
+  it("has no filesystem overhead for a Block volume", () => {
     assert.equal(configOf(claim()).filesystemOverhead, 0.06);
     assert.equal(configOf(claim({ spec: { volumeMode: "Block" } })).filesystemOverhead, 0);
   });
 
-  it("labels progress with whom the claim is for", () => {
+  it("sets OWNER_UID to the PVC's only owner, or else to the PVC itself", () => {
     const target = populatedClaim({ owner: dataVolume() });
     assert.equal(configOf(primeOf(target)).ownerUid, "target-uid");
     assert.equal(configOf(claim()).ownerUid, "target-uid");
@@ -226,7 +229,7 @@ describe("the environment of a worker", () => {
     ["http", "docker://listed.example:5000/a:1", "", false],
   ] as const;
   for (const [source, endpoint, skip, expected] of INSECURE) {
-    it(`${expected ? "skips" : "asks for"} certificates of ${source} ${endpoint} (${skip})`, () => {
+    it(`${expected ? "skips" : "keeps"} TLS verification for ${source} ${endpoint} with insecureSkipVerify="${skip}"`, () => {
       const of = claim({
         annotations: {
           [ANNOTATIONS.importSource]: source,

@@ -19,16 +19,16 @@ const cdi: Cdi = {
   },
 };
 
-describe("where a worker may run", () => {
-  it("is nowhere in particular without a CDI object and annotations", () => {
+describe("readPlacement", () => {
+  it("is empty without a CDI object or annotations", () => {
     assert.deepEqual(readPlacement(undefined, {}), { placement: {} });
   });
 
-  it("is as the CDI object says", () => {
+  it("uses the CDI object's workload placement", () => {
     assert.deepEqual(readPlacement(cdi, {}), { placement: cdi.spec.workload });
   });
 
-  it("is as the annotations add to it", () => {
+  it("merges the annotations' node selector and tolerations, and replaces the affinity", () => {
     const reading = readPlacement(cdi, {
       [placementNodeSelector]: `{"zone":"b","vm":"yes"}`,
       [placementTolerations]: `[{"key":"gpu","operator":"Exists","effect":"NoExecute","tolerationSeconds":60}]`,

@@ -22,68 +22,83 @@ function podWith(...statuses: readonly Partial<ContainerStatus>[]): Pod {
 
 const stopped = (reason: string, message: string): object => ({ running: false, message, reason });
 
-/** The rows of the contract's 5.8, and what lies between them. */
 const ROWS: readonly (readonly [string, Pod, object | undefined])[] = [
-  ["no statuses", pod(), undefined],
+  ["is undefined without container statuses", pod(), undefined],
   [
-    "all run",
+    "is running when all containers run",
     podWith({ state: RUNNING }, { state: RUNNING }),
     { running: true, message: "", reason: "Pod is running" },
   ],
   [
-    "an image is not pulled",
+    "is ImagePullFailed when the sidecar is in ImagePullBackOff",
     podWith({ state: RUNNING }, { state: waiting("ImagePullBackOff", "Back-off"), started: false }),
     stopped("ImagePullFailed", "failed to pull image: server-image"),
   ],
   [
-    "our own image is not pulled",
+    "is ImagePullFailed when the worker has ErrImagePull",
     podWith({ state: waiting("ErrImagePull") }),
     stopped("ImagePullFailed", "failed to pull image: importer-image"),
   ],
   [
-    "an image has no name",
+    "is ImagePullFailed for InvalidImageName",
     podWith({ state: waiting("PodInitializing") }, { state: waiting("InvalidImageName") }),
     stopped("ImagePullFailed", "failed to pull image: server-image"),
   ],
   [
-    "an image was pulled before",
+    "ignores ImagePullBackOff of a container that has started",
     podWith({ state: RUNNING }, { state: waiting("ImagePullBackOff"), started: true }),
     undefined,
   ],
-  ["is made", podWith({ state: waiting("ContainerCreating") }), stopped("ContainerCreating", "")],
+  ["passes on ContainerCreating", podWith({ state: waiting("ContainerCreating") }), stopped("ContainerCreating", "")],
   [
-    "a Secret is missing",
+    "passes on CreateContainerConfigError with its message",
     podWith({ state: waiting("CreateContainerConfigError", `secret "keys" not found`) }),
     stopped("CreateContainerConfigError", `secret "keys" not found`),
   ],
-  ["waits to be started again", podWith({ state: waiting("CrashLoopBackOff") }), undefined],
+  ["is undefined in CrashLoopBackOff without a last state", podWith({ state: waiting("CrashLoopBackOff") }), undefined],
   [
-    "waits to be started again after a failure",
+    "reports the last failure during CrashLoopBackOff",
     podWith({
       state: waiting("CrashLoopBackOff"),
       lastState: { terminated: { exitCode: 1, reason: "Error", message: "no route" } },
     }),
     stopped("Error", "no route"),
   ],
-  ["done", podWith(exitedWith({ message: "Import Complete" })), stopped("Completed", "Import Complete")],
-  ["done without a word", podWith(exitedWith("")), stopped("Completed", "Import Complete")],
-  ["done with a text", podWith(exitedWith("done")), stopped("Completed", "done")],
-  ["failed", podWith(exitedWith("no\nroute\n", 1)), stopped("Error", "no route")],
-  ["failed with JSON", podWith(exitedWith({ message: "no" }, 1)), stopped("Error", `{"message":"no"}`)],
   [
-    "failed without a word",
+    "is Completed with the message of a JSON termination message",
+    podWith(exitedWith({ message: "Import Complete" })),
+    stopped("Completed", "Import Complete"),
+  ],
+  [
+    'is Completed with "Import Complete" for an empty termination message',
+    podWith(exitedWith("")),
+    stopped("Completed", "Import Complete"),
+  ],
+  ["is Completed with a plain-text termination message", podWith(exitedWith("done")), stopped("Completed", "done")],
+  [
+    "is Error with the message on one line after exit code 1",
+    podWith(exitedWith("no\nroute\n", 1)),
+    stopped("Error", "no route"),
+  ],
+  [
+    "does not parse a JSON termination message after exit code 1",
+    podWith(exitedWith({ message: "no" }, 1)),
+    stopped("Error", `{"message":"no"}`),
+  ],
+  [
+    "names the exit code of a failure without a message",
     podWith({ state: { terminated: { exitCode: 137 } } }),
     stopped("Error", "the worker ended with exit status 137 and no message"),
   ],
   [
-    "could not pull the image itself",
+    "is ImagePullFailed when the worker could not pull from the registry",
     podWith(exitedWith("Unable to process data: failed to pull image: 401", 1)),
     stopped("ImagePullFailed", "Unable to process data: failed to pull image: 401"),
   ],
-  ["the disk serves on", podWith({ state: RUNNING }, exitedWith("")), undefined],
+  ["is undefined when only the sidecar has exited", podWith({ state: RUNNING }, exitedWith("")), undefined],
 ];
 
-/** What is too small says it in many ways, and its figures are kept. */
+/** Messages that mean that the PVC is too small. */
 const TOO_SMALL = [
   "virtual image size 2 is larger than the reported available storage 1. A larger PVC is required",
   "write: no space left on device",
@@ -91,25 +106,25 @@ const TOO_SMALL = [
   "disk quota exceeded",
 ];
 
-describe("what the containers of a worker pod are doing", () => {
+describe("runningState of a worker pod", () => {
   for (const [name, of, expected] of ROWS) {
     it(name, () => assert.deepEqual(runningState(of), expected));
   }
 
   for (const text of TOO_SMALL) {
-    it(`too small: ${text}`, () => {
+    it(`prefixes "DataVolume too small" to: ${text}`, () => {
       const expected = stopped("Error", `DataVolume too small to contain image: ${text}`);
       assert.deepEqual(runningState(podWith(exitedWith(text, 1))), expected);
     });
   }
 
-  it("is not told at length", () => {
+  it("truncates a long message to 4096 bytes at a character boundary", () => {
     const long = runningState(podWith(exitedWith("ä".repeat(10_000), 1)));
     assert.ok(Buffer.byteLength(long?.message ?? "") <= 4096);
     assert.match(long?.message ?? "", /ä…$/);
   });
 
-  it("keeps the figures of a JSON message", () => {
+  it("does not rewrite the too-small text of a JSON message", () => {
     const text = "size 2 is larger than the reported available storage 1. A claim of 2Mi would work";
     assert.equal(runningState(podWith(exitedWith({ message: text })))?.message, text);
   });

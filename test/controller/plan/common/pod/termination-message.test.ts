@@ -12,15 +12,15 @@ const NOTHING = {
   code: undefined,
 };
 
-describe("what a worker said", () => {
-  it("is read as the worker writes it", () => {
+describe("a worker's termination message", () => {
+  it("is parsed as the worker writes it, for success and for required scratch space", () => {
     const labels = { "instancetype.kubevirt.io/default-preference": "fedora", "kubevirt.io/test": "" };
     const done = parseTermination(successEnding({ preallocationApplied: true, labels }).message);
     assert.deepEqual(done, { ...NOTHING, preallocationApplied: true, labels, message: "Import Complete" });
     assert.equal(parseTermination(scratchEnding().message)?.scratchSpaceRequired, true);
   });
 
-  it("knows what our worker calls terminal", () => {
+  it("carries the error code and the terminal flag of a failure", () => {
     const options = { ownController: true, secrets: [] };
     const site = { stage: "Convert", source: "http", contentType: "kubevirt", endpoint: "http://a.example/b" } as const;
     const small = failureEnding(new TargetError("TARGET_TOO_SMALL", "too small"), site, options);
@@ -32,11 +32,11 @@ describe("what a worker said", () => {
     assert.equal(parseTermination(sum.message)?.code, "SOURCE_CHECKSUM");
   });
 
-  it("is cut off where the kubelet had room for half of it, wherever that is", () => {
+  it("is recognised as truncated wherever the kubelet cuts its JSON", () => {
     const whole = JSON.stringify({ message: "é too small", code: "TARGET_TOO_SMALL", terminal: true });
     for (let end = 1; end < whole.length; end++) assert.equal(isCutOff(whole.slice(0, end)), true, whole.slice(0, end));
     for (const text of [whole, "{}", "", undefined, "Import Complete", "[1", `"{`]) assert.equal(isCutOff(text), false);
-    assert.equal(isCutOff(JSON.stringify({ message: "x".repeat(4096) })), true, "longer than any worker says");
+    assert.equal(isCutOff(JSON.stringify({ message: "x".repeat(4096) })), true, "over the size limit");
   });
 
   for (const text of [
@@ -50,7 +50,7 @@ describe("what a worker said", () => {
     "{",
     `{"message":"${"x".repeat(4096)}"}`,
   ]) {
-    it(`is none: ${String(text).slice(0, 20)}`, () => {
+    it(`is not parsed when it is: ${JSON.stringify(text?.slice(0, 20))}`, () => {
       assert.equal(parseTermination(text), undefined);
     });
   }
@@ -64,7 +64,7 @@ describe("what a worker said", () => {
     `{"labels":{"kubevirt.io/a":"no label value!","kubevirt.io/":"x","kubevirt.io/${"n".repeat(64)}":"x","__proto__":"x"}}`,
     `{"labels":{"kubevirt.io/a":"${"v".repeat(64)}"}}`,
   ]) {
-    it(`leaves out what is not believed: ${text.slice(0, 50)}`, () => {
+    it(`has its invalid or disallowed fields dropped: ${text.slice(0, 50)}`, () => {
       assert.deepEqual(parseTermination(text), NOTHING);
     });
   }

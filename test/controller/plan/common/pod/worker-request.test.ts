@@ -4,8 +4,8 @@ import { ANNOTATIONS } from "../../../../../controller/api/names.ts";
 import { isBlankDevice, isStage, readRequest } from "../../../../../controller/plan/common/pod/worker-request.ts";
 import { claim } from "../../../../support/cluster/objects.ts";
 
-describe("what a worker is to do", () => {
-  it("is an http import of a disk where words are missing or unknown", () => {
+describe("the worker request read from a PVC", () => {
+  it("defaults to an http import of a disk when annotations are missing or unknown", () => {
     for (const annotations of [{}, { [ANNOTATIONS.importSource]: "ftp", [ANNOTATIONS.contentType]: "zip" }]) {
       const { source, contentType, preallocation, nodePull } = readRequest(claim({ annotations }));
       assert.deepEqual(
@@ -20,7 +20,7 @@ describe("what a worker is to do", () => {
     }
   });
 
-  it("takes headers in the order of their numbers", () => {
+  it("sorts extra headers by their numeric suffix", () => {
     const annotations = Object.fromEntries(
       [10, 2, 0, 1].map((number) => [`${ANNOTATIONS.importExtraHeaders}${number}`, `X-${number}: v`]),
     );
@@ -30,7 +30,7 @@ describe("what a worker is to do", () => {
     assert.deepEqual(extraHeaders, ["X-0: v", "X-1: v", "X-2: v", "X-10: v", "last"]);
   });
 
-  it("asks a blank disk for nothing but what it is to be", () => {
+  it("ignores the endpoint, credentials and headers for a blank disk", () => {
     const request = readRequest(
       claim({
         annotations: {
@@ -50,7 +50,7 @@ describe("what a worker is to do", () => {
     assert.equal(request.preallocation, true);
   });
 
-  it("pulls by the node where that is asked for, and for image streams", () => {
+  it("is a node pull for a registry source with pullMethod node or an image stream", () => {
     const by = (annotations: Record<string, string>): boolean =>
       readRequest(claim({ annotations: { [ANNOTATIONS.importSource]: "registry", ...annotations } })).nodePull;
     assert.equal(by({}), false);
@@ -60,7 +60,7 @@ describe("what a worker is to do", () => {
     assert.equal(by({ [ANNOTATIONS.importSource]: "http", [ANNOTATIONS.importRegistryMethod]: "node" }), false);
   });
 
-  it("knows a device that needs no worker", () => {
+  it("is a blank device only for a blank Block volume without preallocation", () => {
     const blank = { [ANNOTATIONS.importSource]: "none" };
     const block = { volumeMode: "Block" } as const;
     assert.equal(isBlankDevice(claim({ spec: block, annotations: blank })), true);
@@ -70,7 +70,7 @@ describe("what a worker is to do", () => {
     assert.equal(isBlankDevice(claim({ spec: block, annotations: { [ANNOTATIONS.importSource]: "http" } })), false);
   });
 
-  it("knows one stage of several", () => {
+  it("is a stage of a multi-stage import unless its only checkpoint is final", () => {
     const { checkpointCurrent: current, checkpointPrevious: previous, checkpointFinal: final } = ANNOTATIONS;
     const of = (annotations: Record<string, string>): boolean => isStage(readRequest(claim({ annotations })));
     assert.equal(of({}), false);

@@ -34,9 +34,9 @@ function withoutSize(volumeMode: "Block" | "Filesystem") {
 
 describe("a clone without a size", () => {
   for (const [what, volumeMode, diskSize, expected] of [
-    ["the source's request between filesystems", "Filesystem", 87 * MIB, 111_149_056],
-    ["the disk and its overhead if that is more", "Filesystem", 200 * MIB, 222_298_112],
-    ["only the disk's size for a device", "Block", 87 * MIB, 87 * MIB],
+    ["the size that the source requests, between filesystems", "Filesystem", 87 * MIB, 111_149_056],
+    ["the virtual size plus overhead if that exceeds the source's request", "Filesystem", 200 * MIB, 222_298_112],
+    ["only the virtual size for a Block target", "Block", 87 * MIB, 87 * MIB],
   ] as const) {
     it(`requests ${what}`, () => {
       const cluster = clusterWith("Filesystem", 111_149_056);
@@ -57,7 +57,7 @@ describe("a clone without a size", () => {
     });
   });
 
-  it("requests the new size of an expanded device whose status is behind", () => {
+  it("requests the new size of an expanded Block source whose status.capacity is stale", () => {
     const cluster = clusterWith("Block", 64 * MIB, 32 * MIB);
     runRecording(cluster, withoutSize("Block"));
     assert.equal(requestedBytes(cluster.find<Claim>("PersistentVolumeClaim", NAME).spec), 64 * MIB);
@@ -84,7 +84,7 @@ describe("the worker of a copy to a filesystem", () => {
     ["a device that leaves room for the overhead", "Block", 106 * MIB, true],
     ["a filesystem of the same size", "Filesystem", 100 * MIB, true],
   ] as const) {
-    it(`${isTrusted ? "may rely on the request" : "must check the free space"} for ${what}`, () => {
+    it(`${isTrusted ? "may rely on the request" : "must check the free space"} when the source is ${what}`, () => {
       const made = transferInto(STRATEGY_CLASSES.copy, SOURCE, requesting(request));
       const { env } = runRecording(clusterWith(volumeMode, 100 * MIB), made)(/^cdi-upload-/).spec.containers[0];
       const size = env.find(({ name }) => name === "IMPORTER_IMAGE_SIZE");

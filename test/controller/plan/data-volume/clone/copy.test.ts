@@ -16,7 +16,7 @@ import { NAME, NAMESPACE, pod } from "../../../../support/cluster/objects.ts";
 
 const SOURCE = { pvc: { namespace: NAMESPACE, name: "source" } };
 
-describe("a copy", () => {
+describe("a host-assisted clone", () => {
   for (const [volumeMode, accessMode, reader, readOnly] of [
     ["Block", "ReadWriteOnce", /-source-pod$/, false],
     ["Block", "ReadWriteMany", /^cdi-upload-/, false],
@@ -33,7 +33,7 @@ describe("a copy", () => {
     });
   }
 
-  it("is no longer reported as running once a writer has stopped it", () => {
+  it("sets Running to False while a pod writes the source, and succeeds afterwards", () => {
     const cluster = clusterWithSource(NAMESPACE);
     const volumes = [{ name: "disk", persistentVolumeClaim: { claimName: "source" } }];
     cluster.do({ do: "create", object: transferInto(STRATEGY_CLASSES.copy, SOURCE) });
@@ -51,7 +51,7 @@ describe("a copy", () => {
     assertSucceeded(cluster);
   });
 
-  it("reports a rejected sender under Running, in the words of a rejected worker", () => {
+  it("reports a quota rejection of the source pod in the Running condition", () => {
     const cluster = clusterWithSource(NAMESPACE);
     cluster.do({ do: "create", object: transferInto(STRATEGY_CLASSES.copy, SOURCE) });
     runPass(cluster);

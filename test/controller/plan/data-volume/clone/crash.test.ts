@@ -1,5 +1,5 @@
 /**
- * Clones and uploads end the same wherever the controller is killed, and whatever is deleted under it.
+ * Clones and uploads reach the same final state wherever the controller is killed or an object is deleted.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -22,24 +22,28 @@ const RESTORING = "CloneFromSnapshotSourceInProgress";
 
 const SCENARIOS = [
   {
-    name: "snapshot, growing",
+    name: "snapshot clone to a larger PVC",
     make: (ns) => transferInto(CSI_CLASS, pvc(ns), LARGER),
     phases: ["SnapshotForSmartCloneInProgress", RESTORING, "PrepClaimInProgress"],
   },
   {
-    name: "csi-clone",
+    name: "CSI clone",
     make: (ns) => transferInto(STRATEGY_CLASSES["csi-clone"], pvc(ns)),
     phases: ["CSICloneInProgress"],
   },
-  { name: "copy", make: (ns) => transferInto(STRATEGY_CLASSES.copy, pvc(ns)), phases: ["CloneInProgress"] },
   {
-    name: "copy in place",
+    name: "host-assisted clone",
+    make: (ns) => transferInto(STRATEGY_CLASSES.copy, pvc(ns)),
+    phases: ["CloneInProgress"],
+  },
+  {
+    name: "host-assisted clone in place",
     make: (ns) => transferInto(LOCAL_CLASS, pvc(ns)),
     phases: ["CloneScheduled", "CloneInProgress"],
   },
-  { name: "restore", make: (ns) => transferInto(CSI_CLASS, snapshot(ns)), phases: [RESTORING] },
+  { name: "restore of a snapshot", make: (ns) => transferInto(CSI_CLASS, snapshot(ns)), phases: [RESTORING] },
   {
-    name: "copy of a snapshot",
+    name: "host-assisted clone of a snapshot",
     make: (ns) => transferInto(CSI_CLASS, snapshot(ns), { volumeMode: "Block" }),
     phases: [RESTORING, "CloneInProgress"],
   },
@@ -63,7 +67,7 @@ for (const { name, namespace, make, phases } of [...SCENARIOS, ...UPLOADS]) {
 
   describe(`${name}, ${namespace === NAMESPACE ? "within a namespace" : "across namespaces"}`, () => {
     const undisturbed = run();
-    const everywhere = (disturb, check) => {
+    const atEveryStep = (disturb, check) => {
       for (let step = 0; step < undisturbed.changes; step++) {
         check(run((at, cluster) => at === step && disturb(cluster)).cluster, `before change ${step}`);
       }
@@ -74,7 +78,7 @@ for (const { name, namespace, make, phases } of [...SCENARIOS, ...UPLOADS]) {
         .filter(test)
         .forEach((object) => cluster.remove(object));
 
-    it("goes through its phases", () => {
+    it("goes through its phases in order and succeeds", () => {
       assertSucceeded(undisturbed.cluster);
       assert.deepEqual(
         undisturbed.phases.filter((phase) => phases.includes(phase)),
@@ -83,14 +87,14 @@ for (const { name, namespace, make, phases } of [...SCENARIOS, ...UPLOADS]) {
       assert.equal(undisturbed.cluster.emptyPatches, 0);
     });
 
-    it("survives the controller's death", () => everywhere(() => true, assertSucceeded));
+    it("succeeds when the controller is killed before any one write", () => atEveryStep(() => true, assertSucceeded));
 
     const temporary = [
       ...new Set(undisturbed.cluster.created.map((line) => line.replace(/-mt\w{6}$/, "").replace(/uid-\d+/, ""))),
     ].filter((line) => /^(Pod|Secret)| (tmp|prime)-/.test(line));
     for (const prefix of temporary) {
-      it(`survives the deletion of ${prefix}`, () => {
-        everywhere(
+      it(`succeeds when ${prefix} is deleted at any step`, () => {
+        atEveryStep(
           remove(({ kind, metadata }) =>
             `${kind} ${metadata.name}`.replace(/uid-\d+(?=-source-pod)/, "").startsWith(prefix),
           ),
@@ -99,15 +103,15 @@ for (const { name, namespace, make, phases } of [...SCENARIOS, ...UPLOADS]) {
       });
     }
 
-    it("starts again when the target is deleted", () => {
-      everywhere(
+    it("succeeds when the target PVC is deleted at any step", () => {
+      atEveryStep(
         remove(({ kind, metadata }) => kind === "PersistentVolumeClaim" && metadata.name === NAME),
         assertSucceeded,
       );
     });
 
-    it("leaves nothing when the DataVolume is deleted", () => {
-      everywhere(
+    it("leaves no objects or PVs behind when the DataVolume is deleted at any step", () => {
+      atEveryStep(
         remove(({ kind }) => kind === "DataVolume"),
         (cluster, what) => {
           assert.deepEqual(leftovers(cluster), [], what);
@@ -123,8 +127,8 @@ for (const { name, namespace, make, phases } of [...SCENARIOS, ...UPLOADS]) {
       );
     });
 
-    it("succeeds or says why when the source is deleted, and lets the source go", () => {
-      everywhere(
+    it("succeeds or reports CloneWithoutSource when the source is deleted, and does not block the deletion", () => {
+      atEveryStep(
         remove(({ metadata }) => ["source", "snapshot"].includes(metadata.name)),
         (cluster, what) => {
           assert.equal(cluster.find("PersistentVolumeClaim", "source"), undefined, what);

@@ -79,7 +79,7 @@ describe("a clone from another namespace", () => {
     assert.deepEqual(leftovers(cluster), ["PersistentVolumeClaim own"]);
   });
 
-  it("takes neither the tenant's service account nor its networks or labels there", () => {
+  it("does not give its pods the tenant's service account, networks or labels", () => {
     const cluster = clusterWithSource(SOURCE_NAMESPACE);
     const { metadata, spec, ...rest } = transferInto(STRATEGY_CLASSES.copy, FOREIGN);
     const chosen = { annotations: { "k8s.v1.cni.cncf.io/networks": "theirs" }, labels: { role: "theirs" } };
@@ -92,7 +92,7 @@ describe("a clone from another namespace", () => {
     assert.doesNotMatch(JSON.stringify([...seen.values()]), /theirs/);
   });
 
-  it("does not delete an object for its label alone", () => {
+  it("does not delete a PVC only because it has the owned-by label", () => {
     const cluster = clusterWithSource(SOURCE_NAMESPACE);
     const marks = {
       labels: { [LABELS.ownedByUid]: "gone" },
@@ -118,7 +118,7 @@ describe("a clone's source", () => {
   }
 
   for (const [what, namespace, message] of [
-    ["cannot be its own target", NAMESPACE, /^CloneWithoutSource: A DataVolume cannot clone itself/],
+    ["cannot be the target PVC itself", NAMESPACE, /^CloneWithoutSource: A DataVolume cannot clone itself/],
     [
       "may have the target's name in another namespace",
       SOURCE_NAMESPACE,
@@ -153,7 +153,7 @@ describe("a clone's source", () => {
     assertSucceeded(cluster);
   });
 
-  it("is waited for while it is being filled", () => {
+  it("is waited for while it is being populated", () => {
     const cluster = clusterWithSource(NAMESPACE);
     const annotate = (annotations) =>
       patch(cluster, cluster.find("PersistentVolumeClaim", "source"), { metadata: { annotations } });
@@ -166,7 +166,7 @@ describe("a clone's source", () => {
     assertSucceeded(cluster);
   });
 
-  it("is mounted by the worker itself where every node can mount it", () => {
+  it("is mounted by the worker, without a source pod, if it is ReadWriteMany", () => {
     const cluster = clusterWithSource(NAMESPACE);
     patch(cluster, cluster.find("PersistentVolumeClaim", "source"), { spec: { accessModes: ["ReadWriteMany"] } });
     create(cluster, transferInto(STRATEGY_CLASSES.copy, SOURCE));
@@ -181,7 +181,7 @@ describe("a clone's source", () => {
     ["29Gi", "32Gi", undefined],
     ["500Mi", "1Gi", undefined],
   ] as const) {
-    it(`of ${restoreSize} ${request ? "fits" : "does not fit"} a disk of ${size}, if it is a snapshot`, () => {
+    it(`${request ? "fits" : "does not fit"} a DataVolume of ${size} if it is a snapshot with restoreSize ${restoreSize}`, () => {
       const cluster = clusterWithSource(NAMESPACE);
       patch(cluster, cluster.find("VolumeSnapshot", "snapshot"), { status: { restoreSize } });
       const storage = { ...dataVolume().spec.pvc, resources: { requests: { storage: size } } };
@@ -203,7 +203,7 @@ describe("a clone's source", () => {
   });
 });
 
-describe("a clone that CDI left", () => {
+describe("a clone left over from CDI", () => {
   it("is not copied again once it has succeeded", () => {
     const cluster = clusterWithSource(NAMESPACE);
     const made = { ...transferInto(CSI_CLASS, SOURCE), status: { phase: "Succeeded" } };

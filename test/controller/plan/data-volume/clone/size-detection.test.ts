@@ -18,7 +18,7 @@ const probe = (more = {}) =>
   });
 const plan = (...objects) => planDataVolume(observeAmong(objects, new Date()));
 
-describe("the plan of a clone's source", () => {
+describe("size detection of a clone's source PVC", () => {
   it("stores the measured size, then removes the pod", () => {
     const containerStatuses = [{ name: POD_ROLES.sizeDetection, ...exitedWith({ message: "1048576" }) }];
     const actions = plan(source(), probe({ status: { containerStatuses } }));
@@ -43,13 +43,13 @@ describe("the plan of a clone's source", () => {
     assert.deepEqual(outline(plan(expanded, retained)), [removed]);
   });
 
-  it("removes a pod that would keep it from being deleted", () => {
+  it("deletes the pod when the source PVC is being deleted", () => {
     assert.deepEqual(plan(source(), probe()), []);
     const leaving = source({ metadata: { deletionTimestamp: "2026-09-01T12:00:00Z" } });
     assert.deepEqual(outline(plan(leaving, probe())), ["delete Pod size-detection-target-uid"]);
   });
 
-  it("forgets the size when a pod may write the disk", () => {
+  it("clears the stored size when a pod mounts the PVC read-write", () => {
     const user = (readOnly) =>
       pod({ name: "vm", spec: { volumes: [{ name: "disk", persistentVolumeClaim: { claimName: NAME, readOnly } }] } });
     assert.deepEqual(plan(source({ annotations: MEASURED }), user(true)), []);

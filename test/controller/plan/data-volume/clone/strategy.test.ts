@@ -57,10 +57,14 @@ const override = (cloneStrategyOverride) => ({ spec: { cloneStrategyOverride } }
 describe("chooseStrategy", () => {
   for (const [name, given, expected] of [
     ["by default, also between classes of one driver", {}, "snapshot"],
-    ["as the target's profile says", { profiles: cloning }, "csi-clone"],
-    ["whatever the source's profile says", { profiles: { from: { cloneStrategy: "copy" } } }, "snapshot"],
-    ["as the CDI object overrides", { profiles: cloning, cdi: override("copy") }, "copy"],
-    ["a chosen copy needs no reason", { profiles: { csi: { cloneStrategy: "copy" } }, driver: OTHER }, "copy"],
+    ["when the target's StorageProfile asks for it", { profiles: cloning }, "csi-clone"],
+    ["regardless of the source's StorageProfile", { profiles: { from: { cloneStrategy: "copy" } } }, "snapshot"],
+    ["when the CDI object overrides the StorageProfile", { profiles: cloning, cdi: override("copy") }, "copy"],
+    [
+      "without a fallback reason when the StorageProfile asks for it",
+      { profiles: { csi: { cloneStrategy: "copy" } }, driver: OTHER },
+      "copy",
+    ],
     ["without a populator", { target: { dataSourceRef: undefined } }, "copy NoPopulator"],
     ["without a snapshot class", { snapshotClasses: [] }, "copy NoVolumeSnapshotClass"],
     [
@@ -69,41 +73,53 @@ describe("chooseStrategy", () => {
       "copy NoVolumeSnapshotClass",
     ],
     [
-      "with profiles that disagree",
+      "when the StorageProfiles name different snapshot classes",
       { profiles: { csi: { snapshotClass: "snapshots" }, from: { snapshotClass: "spare" } } },
       "copy NoVolumeSnapshotClass",
     ],
     [
-      "with profiles that agree",
+      "when the StorageProfiles name the same snapshot class",
       { profiles: { csi: { snapshotClass: "spare" }, from: { snapshotClass: "spare" } } },
       "snapshot",
     ],
-    ["a snapshot between drivers", { driver: OTHER }, "copy NoVolumeSnapshotClass"],
-    ["a CSI clone between drivers", { profiles: cloning, driver: OTHER }, "copy IncompatibleProvisioners"],
+    ["for a snapshot clone between drivers", { driver: OTHER }, "copy NoVolumeSnapshotClass"],
+    ["for a CSI clone between drivers", { profiles: cloning, driver: OTHER }, "copy IncompatibleProvisioners"],
     ["between volume modes", { source: { volumeMode: "Block" } }, "copy IncompatibleVolumeModes"],
     ["to a larger volume that cannot expand", { target: larger }, "copy NoVolumeExpansion"],
-    ["to a larger volume that can", { target: larger, expands: true }, "snapshot"],
-    ["from a snapshot, whatever is preferred", { snapshot: {}, profiles: cloning, cdi: override("copy") }, "snapshot"],
+    ["to a larger volume that can expand", { target: larger, expands: true }, "snapshot"],
+    [
+      "from a snapshot, regardless of the StorageProfile and the override",
+      { snapshot: {}, profiles: cloning, cdi: override("copy") },
+      "snapshot",
+    ],
     ["from another driver's snapshot", { snapshot: {}, driver: OTHER }, "copy NoProvisionerMatch"],
     ["from a snapshot to a larger volume", { snapshot: {}, target: larger }, "copy NoVolumeExpansion"],
     ["from a snapshot to a larger volume that can expand", { snapshot: {}, target: larger, expands: true }, "snapshot"],
-    ["from a snapshot of a device", { snapshot: { sourceVolumeMode: "Block" } }, "copy IncompatibleVolumeModes"],
     [
-      "from a snapshot of unknown mode to a device",
+      "from a Block snapshot to a filesystem",
+      { snapshot: { sourceVolumeMode: "Block" } },
+      "copy IncompatibleVolumeModes",
+    ],
+    [
+      "from a snapshot of unknown mode to a Block volume",
       { snapshot: {}, target: { volumeMode: "Block" } },
       "copy IncompatibleVolumeModes",
     ],
   ] as const) {
-    it(`${name}: ${expected}`, () => assert.equal(choose(given), expected));
+    it(`picks "${expected}" ${name}`, () => assert.equal(choose(given), expected));
   }
 });
 
-describe("before a strategy is chosen", () => {
-  for (const [name, spec, said] of [
-    ["a class that is not set is waited for", { storageClassName: undefined }, undefined],
-    ["an empty class is an error", { storageClassName: "" }, /no storage class/],
-    ["an unknown class is an error", { storageClassName: "unknown" }, /does not exist/],
-    ["a smaller target is an error", { resources: { requests: { storage: "1Mi" } } }, /1048576 < 1073741824 bytes/],
+describe("validation of a clone's target PVC", () => {
+  for (const [name, spec, message] of [
+    ["waits without a warning while storageClassName is unset", { storageClassName: undefined }, undefined],
+    ["warns of an empty storageClassName", { storageClassName: "" }, /no storage class/],
+    ["warns of a storage class that does not exist", { storageClassName: "unknown" }, /does not exist/],
+    [
+      "warns of a target smaller than the source",
+      { resources: { requests: { storage: "1Mi" } } },
+      /1048576 < 1073741824 bytes/,
+    ],
   ] as const) {
     it(name, () => {
       const cluster = clusterWithSource(NAMESPACE);
@@ -120,8 +136,8 @@ describe("before a strategy is chosen", () => {
         [],
       );
       const warning = actions.find((action) => action.do === "event");
-      if (said === undefined) assert.equal(warning, undefined);
-      else assert.match(warning.message, said);
+      if (message === undefined) assert.equal(warning, undefined);
+      else assert.match(warning.message, message);
     });
   }
 });

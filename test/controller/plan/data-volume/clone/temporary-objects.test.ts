@@ -66,7 +66,7 @@ describe("a clone's temporary PVC", () => {
     ...Object.entries(STRATEGY_CLASSES).map(([strategy, one]) => [strategy, one, "pvc", /^tmp-pvc-/] as const),
     ["a snapshot that is restored to be copied", LOCAL_CLASS, "snapshot", /^tmp-source-pvc-/],
   ] as const) {
-    it(`has the target's foreign labels and annotations, but none of its state: ${what}`, () => {
+    it(`copies the target's third-party labels and annotations, but not its state: ${what}`, () => {
       const state = { "pv.kubernetes.io/bind-completed": "state", "decant.dev/warned": "state" };
       const labels = { tier: "gold", [LABELS.dataImportCron]: "state", "velero.io/restore-name": "state" };
       const { metadata } = run(
@@ -108,10 +108,10 @@ describe("a clone's pods", () => {
   }
 });
 
-describe("the warning of ignored settings", () => {
+describe("the CloneSettingsIgnored warning", () => {
   const { copy } = STRATEGY_CLASSES;
 
-  it("names what stays out of the source's namespace", () => {
+  it("lists the settings that do not apply in the source's namespace", () => {
     const made = cloneOf(SOURCE_NAMESPACE, copy, { ...FOR_PROVISIONER, ...PLACEMENT }, { tier: "gold" });
     const names =
       "priorityClassName, decant.dev/tolerations, the pod rules of decant.dev/affinity, px/secret-name, tier";

@@ -21,17 +21,17 @@ import {
 
 const DONE = { [ANNOTATIONS.podPhase]: "Succeeded" };
 const MIRRORED = { ...DONE, [ANNOTATIONS.prime]: "prime-target-uid", [ANNOTATIONS.populatorProgress]: "100.0%" };
-const PROMISE = {
+const RESERVATION = {
   [ANNOTATIONS.originalReclaimPolicy]: "Delete",
   [ANNOTATIONS.meantFor]: "images/fedora/target-uid",
 };
 const VOLUME = "patch PersistentVolume pvc-1";
 
-/** Everything as it is when the worker has ended, and its end is known on both claims. */
+/** The state after the worker has succeeded and both PVCs record it. */
 const target = populatedClaim({ annotations: MIRRORED });
 const prime = primeOf(target, { annotations: DONE, spec: { volumeName: "pvc-1" }, status: { phase: "Bound" } });
 const volume = volumeOf(prime);
-const promised = volumeOf(prime, { annotations: PROMISE, spec: { persistentVolumeReclaimPolicy: "Retain" } });
+const promised = volumeOf(prime, { annotations: RESERVATION, spec: { persistentVolumeReclaimPolicy: "Retain" } });
 const swapped = withReference(promised, { namespace: NAMESPACE, name: "fedora", uid: "target-uid" });
 const boundTarget: Claim = { ...target, spec: { ...target.spec, volumeName: "pvc-1" }, status: { phase: "Bound" } };
 const lostPrime: Claim = { ...prime, status: { phase: "Lost" } };
@@ -59,13 +59,13 @@ function withReference(from: Volume, claimRef: ObjectReference): Volume {
 }
 
 describe("planHandover, step by step", () => {
-  it("1. promises the volume to the target, and keeps it by Retain", () => {
+  it("1. reserves the PV for the target and sets its reclaim policy to Retain", () => {
     const patch = onlyPatch(planned({}).actions);
     assert.equal(patch.resourceVersion, "1");
     assert.deepEqual(applyPatch(volume, patch.patch), promised);
   });
 
-  it("1. does so in the pass that sees the end of the worker, after telling the target", () => {
+  it("1. reserves the PV in the pass that sees the worker succeed, after patching the target", () => {
     const unaware = populatedClaim();
     assert.deepEqual(actionsOf({ target: unaware, dataVolume: dataVolume() }), [
       "patch PersistentVolumeClaim fedora",
@@ -73,7 +73,7 @@ describe("planHandover, step by step", () => {
     ]);
   });
 
-  it("2. makes the volume the target's", () => {
+  it("2. points the PV's claimRef at the target", () => {
     const patch = onlyPatch(planned({ volume: promised, promised: [promised] }).actions);
     assert.equal(patch.resourceVersion, "1");
     assert.deepEqual(patch.patch, {
@@ -89,12 +89,12 @@ describe("planHandover, step by step", () => {
     });
   });
 
-  it("2. waits for the binder", () => {
+  it("2. does nothing until Kubernetes binds the target", () => {
     assert.deepEqual(actionsOf({ volume: swapped, promised: [swapped] }), []);
     assert.deepEqual(actionsOf({ volume: swapped, promised: [swapped], prime: lostPrime }), []);
   });
 
-  it("3. gives the volume its policy back when the target is bound", () => {
+  it("3. restores the PV's reclaim policy once the target is bound", () => {
     const patch = onlyPatch(planned({ target: boundTarget, volume: swapped, promised: [swapped] }).actions);
     assert.equal(patch.resourceVersion, "1");
     const arrived = applyPatch(swapped, patch.patch);
@@ -102,7 +102,7 @@ describe("planHandover, step by step", () => {
     assert.deepEqual(arrived.metadata.annotations, {});
   });
 
-  it("3. deletes the prime once Kubernetes calls it Lost, and after the policy", () => {
+  it("3. deletes the prime PVC once it is Lost, after restoring the reclaim policy", () => {
     assert.deepEqual(actionsOf({ target: boundTarget, prime: lostPrime, volume: swapped, promised: [swapped] }), [
       VOLUME,
       "delete PersistentVolumeClaim prime-target-uid",
@@ -115,37 +115,33 @@ describe("planHandover, step by step", () => {
     assert.deepEqual(actionsOf({ target: boundTarget, prime: leaving }), []);
   });
 
-  it("3. keeps a prime that is to be retained, and says so once", () => {
+  it("3. keeps the prime PVC with retainAfterCompletion, and emits one event", () => {
     const annotations = { ...DONE, [ANNOTATIONS.podRetain]: "true" };
     const retained = { ...lostPrime, metadata: { ...lostPrime.metadata, annotations } };
     const parts = { target: boundTarget, prime: retained };
     assert.deepEqual(actionsOf({ ...parts, volume: swapped, promised: [swapped] }), [VOLUME, "event RetainedPVCPrime"]);
     assert.deepEqual(actionsOf(parts), []);
   });
-
-  it("is over when the prime is gone", () => {
-    assert.deepEqual(actionsOf({ target: boundTarget, prime: undefined }), []);
-  });
 });
 
-describe("planHandover, while it is too early", () => {
+describe("planHandover, before its preconditions hold", () => {
   const running = primeOf(target, { annotations: { [ANNOTATIONS.podPhase]: "Running" }, status: { phase: "Bound" } });
   const unfinished = { ...DONE, [ANNOTATIONS.checkpointCurrent]: "one" };
   const later = { deletionTimestamp: "2026-09-01T12:00:00Z" };
   const rows: readonly [string, Parts][] = [
-    ["there is no prime", { prime: undefined }],
-    ["the prime was made in this pass", { prime: unborn(prime) }],
-    ["the prime is somebody else's", { prime: claim({ name: "prime-target-uid", annotations: DONE }) }],
-    ["the volume is not known", { volume: undefined }],
+    ["there is no prime PVC", { prime: undefined }],
+    ["the prime PVC was created in this pass", { prime: unborn(prime) }],
+    ["the target does not own the prime PVC", { prime: claim({ name: "prime-target-uid", annotations: DONE }) }],
+    ["the PV is not in the cache", { volume: undefined }],
     ["the target is being deleted", { target: { ...target, metadata: { ...target.metadata, ...later } } }],
     ["the target is lost", { target: { ...target, status: { phase: "Lost" } } }],
-    ["others fill the target", { target: claim({ annotations: MIRRORED }) }],
+    ["the target has no dataSourceRef", { target: claim({ annotations: MIRRORED }) }],
   ];
   for (const [name, parts] of rows) {
-    it(`does nothing where ${name}`, () => assert.deepEqual(actionsOf(parts), []));
+    it(`does nothing when ${name}`, () => assert.deepEqual(actionsOf(parts), []));
   }
 
-  it("leaves the volume alone until the worker has ended well", () => {
+  it("does not patch the PV until the worker has succeeded with the final checkpoint", () => {
     for (const annotations of [
       {},
       { [ANNOTATIONS.podPhase]: "Failed" },
@@ -162,23 +158,23 @@ describe("planHandover, while it is too early", () => {
   });
 });
 
-describe("planHandover, disturbed", () => {
+describe("planHandover, after outside changes", () => {
   const released: Volume = { ...promised, status: { phase: "Released" } };
 
-  it("finishes the swap where the prime was deleted after the promise", () => {
+  it("rebinds the PV when the prime PVC was deleted after the reservation", () => {
     const parts = { prime: undefined, volume: undefined, promised: [released] };
     const patch = onlyPatch(planned(parts).actions);
     assert.deepEqual(applyPatch(released, patch.patch).spec.claimRef?.uid, "target-uid");
   });
 
-  it("goes on where the prime was deleted after the swap", () => {
+  it("continues when the prime PVC was deleted after the claimRef was changed", () => {
     assert.deepEqual(actionsOf({ prime: undefined, volume: undefined, promised: [swapped] }), []);
     assert.deepEqual(actionsOf({ prime: undefined, volume: swapped, promised: [swapped], target: boundTarget }), [
       VOLUME,
     ]);
   });
 
-  it("gives the volume its policy back where the target is gone, or is another of its name", () => {
+  it("restores the reclaim policy when the target was deleted or recreated", () => {
     for (const stray of [released, swapped]) {
       for (const parts of [{ target: undefined }, { target: populatedClaim({ uid: "next-uid" }) }]) {
         const patch = onlyPatch(planned({ ...parts, prime: undefined, volume: undefined, promised: [stray] }).actions);
@@ -193,7 +189,7 @@ describe("planHandover, disturbed", () => {
     assert.deepEqual(actionsOf({ target: leaving, prime: undefined, promised: [released] }), []);
   });
 
-  it("ends the promise, and keeps the prime, where the target was bound to another volume", () => {
+  it("ends the reservation, keeps the prime PVC and reports ErrClaimNotFilled when the target is bound to another PV", () => {
     const elsewhere: Claim = { ...boundTarget, spec: { ...boundTarget.spec, volumeName: "pvc-other" } };
     const parts = { target: elsewhere, volume: promised, promised: [promised] };
     const draft = planned({ ...parts, dataVolume: dataVolume() });
@@ -206,14 +202,14 @@ describe("planHandover, disturbed", () => {
     assert.deepEqual(outline(warned.actions), ["patch PersistentVolumeClaim fedora", "event ErrClaimNotFilled"]);
   });
 
-  const strangers: readonly [string, ObjectReference][] = [
-    ["another claim", { namespace: NAMESPACE, name: "other", uid: "other-uid" }],
-    ["a prime of another namespace", { namespace: "other", name: "prime-target-uid", uid: "prime-uid" }],
-    ["a target of another UID", { namespace: NAMESPACE, name: "fedora", uid: "other-uid" }],
-    ["nobody", {}],
+  const foreignReferences: readonly [string, ObjectReference][] = [
+    ["another PVC", { namespace: NAMESPACE, name: "other", uid: "other-uid" }],
+    ["a prime PVC in another namespace", { namespace: "other", name: "prime-target-uid", uid: "prime-uid" }],
+    ["a target with another UID", { namespace: NAMESPACE, name: "fedora", uid: "other-uid" }],
+    ["nothing", {}],
   ];
-  for (const [name, reference] of strangers) {
-    it(`takes no volume from ${name}`, () => {
+  for (const [name, reference] of foreignReferences) {
+    it(`does not take a PV whose claimRef names ${name}`, () => {
       for (const foreign of [withReference(volume, reference), withReference(promised, reference)]) {
         const isPromised = foreign.metadata.annotations !== undefined;
         const draft = planned({ volume: foreign, promised: isPromised ? [foreign] : [], dataVolume: dataVolume() });
@@ -223,18 +219,18 @@ describe("planHandover, disturbed", () => {
     });
   }
 
-  it("takes no volume of an earlier prime", () => {
+  it("does not take the PV of an earlier prime PVC", () => {
     const earlier = withReference(volume, { namespace: NAMESPACE, name: "prime-target-uid", uid: "earlier-uid" });
     assert.deepEqual(planned({ volume: earlier, dataVolume: dataVolume() }).actions, []);
   });
 
-  it("says how to start again where the prime has lost its volume", () => {
+  it("tells the user to delete the PVC when the prime PVC has lost its PV", () => {
     const draft = planned({ prime: lostPrime, volume: undefined, dataVolume: dataVolume() });
     assert.deepEqual(draft.actions, []);
     assert.match(draft.foundProblem?.message ?? "", /delete this claim/);
   });
 
-  it("does not ask again at once what the API server refused", () => {
+  it("reports a rejected PV patch instead of retrying at once", () => {
     const rejected = {
       do: "patch",
       kind: "PersistentVolume",

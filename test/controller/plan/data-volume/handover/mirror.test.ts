@@ -43,20 +43,20 @@ function annotationsAfter(draft: DataVolumeDraft): Texts {
 }
 
 describe("mirrorPrime", () => {
-  it("copies what is known of the worker, and nothing else", () => {
+  it("copies only the worker's status annotations to the target", () => {
     const from = Object.fromEntries(MIRRORED.map((name, at) => [name, `${at}`]));
-    const private_ = {
+    const notMirrored = {
       [ANNOTATIONS.importSource]: "http",
       [ANNOTATIONS.importPodName]: "importer-prime",
       [ANNOTATIONS.importRequiresScratch]: "false",
       [ANNOTATIONS.bound]: "false",
     };
-    const draft = mirrored({ ...from, ...private_ }, {});
+    const draft = mirrored({ ...from, ...notMirrored }, {});
     assert.deepEqual(annotationsAfter(draft), { ...from, ...PRIME, [ANNOTATIONS.populatorProgress]: "N/A" });
     assert.deepEqual(outline(draft.actions), ["patch PersistentVolumeClaim fedora"]);
   });
 
-  it("waits for the first news of a worker, and names the prime with them", () => {
+  it("delays the prime annotation until there is worker status to write with it", () => {
     const worker = pod();
     const pending = { claim: "prime-target-uid", reason: "ProvisioningFailed", message: "no space" };
     assert.deepEqual(mirrored({}, {}, { worker }).actions, []);
@@ -74,7 +74,7 @@ describe("mirrorPrime", () => {
     assert.equal(annotationsAfter(mirrored({}, to, { worker }))[ANNOTATIONS.preallocation], undefined);
   });
 
-  it("removes what the prime has no more", () => {
+  it("removes annotations that the prime PVC no longer has", () => {
     const to = Object.fromEntries(MIRRORED.map((name) => [name, "old"]));
     assert.deepEqual(annotationsAfter(mirrored({}, { ...to, kept: "1" })), {
       kept: "1",
@@ -83,14 +83,14 @@ describe("mirrorPrime", () => {
     });
   });
 
-  it("changes nothing the second time", () => {
+  it("emits no patch when the target is up to date", () => {
     const from = { [ANNOTATIONS.podPhase]: "Running", [ANNOTATIONS.podRestarts]: "1" };
     const first = annotationsAfter(mirrored(from, {}, { progress: "10.00%" }));
     assert.deepEqual(mirrored(from, first, { progress: "10.00%" }).actions, []);
   });
 
   const progresses: readonly [string | undefined, string | undefined, string | undefined, string][] = [
-    // phase of the worker, what it says, what was there, what is to be there
+    // Pod phase, reported progress, previous annotation, expected annotation.
     [undefined, undefined, undefined, "N/A"],
     ["Pending", undefined, undefined, "N/A"],
     ["Running", undefined, undefined, "N/A"],
@@ -105,16 +105,16 @@ describe("mirrorPrime", () => {
     ["Running", undefined, "100.0%", "N/A"],
     [undefined, undefined, "100.0%", "N/A"],
   ];
-  for (const [phase, said, before, expected] of progresses) {
-    it(`${phase ?? "no worker"} says ${said ?? "nothing"}, before ${before ?? "nothing"}: ${expected}`, () => {
+  for (const [phase, reported, before, expected] of progresses) {
+    it(`sets progress ${expected} for pod phase ${phase ?? "none"}, reported ${reported ?? "none"}, previous ${before ?? "none"}`, () => {
       const from: Texts = phase === undefined ? {} : { [ANNOTATIONS.podPhase]: phase };
       const to: Texts = before === undefined ? {} : { [ANNOTATIONS.populatorProgress]: before };
-      const draft = mirrored(from, to, { progress: said });
+      const draft = mirrored(from, to, { progress: reported });
       assert.equal(annotationsAfter(draft)[ANNOTATIONS.populatorProgress], expected);
     });
   }
 
-  it("brings KubeVirt's labels along, in the same patch, and overwrites none", () => {
+  it("copies KubeVirt's labels in the same patch, without overwriting any", () => {
     const target = populatedClaim({ labels: { "instancetype.kubevirt.io/default-instancetype": "mine" } });
     const brought = {
       "instancetype.kubevirt.io/default-instancetype": "theirs",
@@ -134,7 +134,7 @@ describe("mirrorPrime", () => {
     assert.deepEqual(outline(draft.actions), ["patch PersistentVolumeClaim fedora", "event importSucceeded"]);
   });
 
-  it("tells of an end once", () => {
+  it("emits importFailed or importSucceeded once, and only without a DataVolume", () => {
     for (const [phase, event] of [
       ["Failed", "event importFailed"],
       ["Succeeded", "event importSucceeded"],
@@ -147,19 +147,19 @@ describe("mirrorPrime", () => {
     }
   });
 
-  it("says why the prime has no volume, to who has no DataVolume to look at", () => {
+  it("annotates a target without a DataVolume with the reason why its prime PVC is pending", () => {
     const pending = { claim: "prime-target-uid", reason: "ProvisioningFailed", message: "no space" };
-    const said = {
+    const reported = {
       [ANNOTATIONS.bound]: "false",
       [ANNOTATIONS.boundReason]: "ProvisioningFailed",
       [ANNOTATIONS.boundMessage]: "no space",
     };
     const rest = { ...PRIME, [ANNOTATIONS.populatorProgress]: "N/A" };
-    assert.deepEqual(annotationsAfter(mirrored({}, {}, { pending })), { ...rest, ...said });
+    assert.deepEqual(annotationsAfter(mirrored({}, {}, { pending })), { ...rest, ...reported });
     assert.deepEqual(annotationsAfter(mirrored({}, {}, { pending, dataVolume: dataVolume() })), rest);
     assert.deepEqual(annotationsAfter(mirrored({}, {}, { pending: { ...pending, claim: "another" } })), rest);
 
     const prime = primeOf(populatedClaim(), { status: { phase: "Bound" } });
-    assert.deepEqual(annotationsAfter(mirrored({}, { ...rest, ...said }, { prime, pending })), rest);
+    assert.deepEqual(annotationsAfter(mirrored({}, { ...rest, ...reported }, { prime, pending })), rest);
   });
 });

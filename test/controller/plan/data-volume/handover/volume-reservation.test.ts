@@ -14,43 +14,43 @@ import { populatedClaim, primeOf, unborn, volumeOf } from "../../../../support/c
 const target = populatedClaim();
 const prime = primeOf(target);
 
-describe("a promise", () => {
+describe("a PV reservation", () => {
   for (const policy of ["Delete", "Retain", "Recycle"] as const) {
-    it(`keeps a volume by Retain, and gives ${policy} back`, () => {
+    it(`sets the reclaim policy to Retain, and restores ${policy} when it ends`, () => {
       const volume = volumeOf(prime, { spec: { persistentVolumeReclaimPolicy: policy }, annotations: { other: "1" } });
-      const promised = applyPatch(volume, reserveVolume(volume, target.metadata));
-      assert.equal(promised.spec.persistentVolumeReclaimPolicy, "Retain");
-      assert.deepEqual(promised.metadata.annotations, {
+      const reserved = applyPatch(volume, reserveVolume(volume, target.metadata));
+      assert.equal(reserved.spec.persistentVolumeReclaimPolicy, "Retain");
+      assert.deepEqual(reserved.metadata.annotations, {
         other: "1",
         "decant.dev/original-reclaim-policy": policy,
         "decant.dev/meant-for": "images/fedora/target-uid",
       });
-      assert.deepEqual(applyPatch(promised, endReservation(promised)), volume);
+      assert.deepEqual(applyPatch(reserved, endReservation(reserved)), volume);
     });
   }
 
-  it("counts no policy as Retain, as the API server does", () => {
+  it("treats an unset reclaim policy as Retain, as the API server does", () => {
     const { persistentVolumeReclaimPolicy: _, ...spec } = volumeOf(prime).spec;
     const volume = { ...volumeOf(prime), spec };
-    const promised = applyPatch(volume, reserveVolume(volume, target.metadata));
-    assert.equal(promised.metadata.annotations?.[ANNOTATIONS.originalReclaimPolicy], "Retain");
+    const reserved = applyPatch(volume, reserveVolume(volume, target.metadata));
+    assert.equal(reserved.metadata.annotations?.[ANNOTATIONS.originalReclaimPolicy], "Retain");
   });
 
-  it("ends with the policy as it is where its annotation is none", () => {
+  it("leaves the reclaim policy unchanged when the saved one is invalid", () => {
     for (const original of ["", "delete", "Delete ", "x".repeat(10_000)]) {
       const volume = volumeOf(prime, { annotations: { [ANNOTATIONS.originalReclaimPolicy]: original } });
       assert.equal(endReservation(volume)["spec"], undefined);
     }
   });
 
-  it("is kept to one claim, not to the next of its name", () => {
+  it("matches the PVC by UID, not a later PVC of the same name", () => {
     const volume = volumeOf(prime);
-    const promised = applyPatch(volume, reserveVolume(volume, target.metadata));
+    const reserved = applyPatch(volume, reserveVolume(volume, target.metadata));
     const next = populatedClaim({ uid: "next-uid" });
-    assert.ok(isMeantFor(promised, target.metadata));
-    assert.ok(!isMeantFor(promised, next.metadata));
+    assert.ok(isMeantFor(reserved, target.metadata));
+    assert.ok(!isMeantFor(reserved, next.metadata));
     assert.ok(!isMeantFor(volume, target.metadata));
-    assert.equal(reservedVolume(target.metadata, [volume, promised]), promised);
-    assert.equal(reservedVolume(unborn(target).metadata, [promised]), undefined);
+    assert.equal(reservedVolume(target.metadata, [volume, reserved]), reserved);
+    assert.equal(reservedVolume(unborn(target).metadata, [reserved]), undefined);
   });
 });

@@ -14,7 +14,7 @@ import {
 } from "../../../../support/cluster/objects.ts";
 
 describe("primeClaim", () => {
-  it("is the target without its data source, owned by it", () => {
+  it("copies the target without its data source, and is owned by the target", () => {
     const target = populatedClaim({
       labels: { app: "mine", "instancetype.kubevirt.io/default-preference": "fedora", tier: "gold" },
       annotations: { mine: "1", "volume.kubernetes.io/storage-provisioner": "disks.example.org" },
@@ -65,7 +65,7 @@ describe("primeClaim", () => {
     });
   });
 
-  it("takes over what concerns the worker pod, and the node", () => {
+  it("copies the worker pod annotations and sets the selected node", () => {
     const annotations = {
       "k8s.v1.cni.cncf.io/networks": "storage-net",
       "v1.multus-cni.io/default-network": "other-net",
@@ -81,7 +81,7 @@ describe("primeClaim", () => {
     assert.deepEqual({ ...found, ...annotations, [ANNOTATIONS.selectedNode]: "node-2" }, found);
   });
 
-  it("does not take over the target's own node or binding", () => {
+  it("does not copy the target's selected-node or pod phase annotations", () => {
     const annotations = { [ANNOTATIONS.selectedNode]: "node-1", [ANNOTATIONS.podPhase]: "Succeeded" };
     const prime = primeClaim(populatedClaim({ annotations }), importSource(), facts(), undefined);
     assert.equal(prime?.metadata.annotations?.[ANNOTATIONS.selectedNode], undefined);
@@ -95,7 +95,7 @@ describe("primeClaim", () => {
     [true, false, "true"],
   ];
   for (const [asked, usual, expected] of preallocations) {
-    it(`preallocation: asked ${asked}, in CDIConfig ${usual}: ${expected}`, () => {
+    it(`sets preallocation ${expected} when the source has ${asked} and CDIConfig has ${usual}`, () => {
       const config = cdiConfig({}, usual === undefined ? {} : { preallocation: usual });
       const source = importSource({ spec: asked === undefined ? {} : { preallocation: asked } });
       const prime = primeClaim(populatedClaim(), source, facts({ config }), undefined);
@@ -103,7 +103,7 @@ describe("primeClaim", () => {
     });
   }
 
-  it("has the installer's labels, and its own above them", () => {
+  it("adds the installer's labels without overriding its own", () => {
     const recommendedLabels = { "app.kubernetes.io/part-of": "virtualization", app: "other" };
     const prime = primeClaim(
       populatedClaim(),
@@ -115,7 +115,7 @@ describe("primeClaim", () => {
     assert.equal(prime?.metadata.labels?.["app"], "containerized-data-importer");
   });
 
-  it("is none where the source says nothing", () => {
+  it("returns undefined for an empty source", () => {
     assert.equal(primeClaim(populatedClaim(), importSource({ spec: { source: {} } }), facts(), undefined), undefined);
   });
 });

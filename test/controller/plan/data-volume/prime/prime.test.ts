@@ -38,19 +38,19 @@ function actionsOf(parts: Parts): string[] {
 }
 
 describe("planPrime", () => {
-  it("creates the prime of a claim, and tells its user", () => {
+  it("creates the prime PVC and emits an event on the target", () => {
     assert.deepEqual(actionsOf({}), CREATED);
   });
 
-  it("leaves telling to a DataVolume", () => {
+  it("emits no event when there is a DataVolume", () => {
     assert.deepEqual(actionsOf({ dataVolume: dataVolume() }), CREATED.slice(0, 1));
   });
 
-  it("shows the prime to later steps", () => {
+  it("makes the new prime PVC visible to later steps of the pass", () => {
     assert.equal(planned({}).now.prime?.metadata.name, "prime-target-uid");
   });
 
-  it("fills several claims from one source", () => {
+  it("creates a prime PVC for each PVC that shares a source", () => {
     const reference = { apiGroup: "cdi.kubevirt.io", kind: "VolumeImportSource", name: "shared" };
     const shared = importSource({ name: "shared" });
     const names = ["first", "second"].map((name) => {
@@ -70,56 +70,62 @@ describe("planPrime", () => {
     ["another", false],
   ];
   for (const [targetClaim, expected] of pins) {
-    it(`source for ${targetClaim ?? "any claim"}: ${expected}`, () => {
+    it(`${expected ? "creates a" : "creates no"} prime PVC when the source's targetClaim is ${JSON.stringify(targetClaim)}`, () => {
       const pinned = importSource({ spec: targetClaim === undefined ? {} : { targetClaim } });
       assert.deepEqual(actionsOf({ source: pinned }), expected ? CREATED : []);
     });
   }
 
-  const promise = {
+  const reservation = {
     [ANNOTATIONS.originalReclaimPolicy]: "Delete",
     [ANNOTATIONS.meantFor]: "images/fedora/target-uid",
   };
   const ownDataSource = { apiGroup: "cdi.kubevirt.io", kind: "VolumeImportSource", name: "any" };
   const idle: readonly [string, Parts][] = [
     ["there is no target", { target: undefined }],
-    ["the target was made in this pass", { target: unborn(target) }],
+    ["the target was created in this pass", { target: unborn(target) }],
     [
       "the target is being deleted",
       { target: populatedClaim({ metadata: { deletionTimestamp: "2026-09-01T12:00:00Z" } }) },
     ],
     [
-      "its DataVolume is being deleted",
+      "the DataVolume is being deleted",
       { dataVolume: dataVolume({ metadata: { deletionTimestamp: "2026-09-01T12:00:00Z" } }) },
     ],
     [
-      "it was restored with its data",
+      "the target was restored with its data",
       { target: populatedClaim({ annotations: { [ANNOTATIONS.populatedFor]: "fedora" } }) },
     ],
     ["the target is bound", { target: populatedClaim({ status: { phase: "Bound" } }) }],
     ["the target is lost", { target: populatedClaim({ status: { phase: "Lost" } }) }],
-    ["the binder is about to bind it", { target: populatedClaim({ spec: { volumeName: "pvc-1" } }) }],
-    ["a source is missing", { source: undefined }],
-    ["the prime is there", { prime: primeOf(target) }],
+    ["the target has a volumeName but is not bound yet", { target: populatedClaim({ spec: { volumeName: "pvc-1" } }) }],
+    ["the VolumeImportSource is missing", { source: undefined }],
+    ["the prime PVC exists", { prime: primeOf(target) }],
     [
-      "the prime is being deleted",
+      "the prime PVC is being deleted",
       { prime: primeOf(target, { metadata: { deletionTimestamp: "2026-09-01T12:00:00Z" } }) },
     ],
-    ["a filled volume is promised to it", { promised: [volumeOf(primeOf(target), { annotations: promise })] }],
-    ["it waits for a consumer", { target: populatedClaim({ spec: { storageClassName: WAITING_CSI_CLASS } }) }],
-    ["it has no data source", { target: claim() }],
-    ["it is imported in place", { target: claim({ annotations: { [ANNOTATIONS.importSource]: "http" } }) }],
     [
-      "its data source is of another group",
+      "a populated PV is reserved for the target",
+      { promised: [volumeOf(primeOf(target), { annotations: reservation })] },
+    ],
+    [
+      "the target waits for its first consumer",
+      { target: populatedClaim({ spec: { storageClassName: WAITING_CSI_CLASS } }) },
+    ],
+    ["the target has no dataSourceRef", { target: claim() }],
+    ["the target is imported in place", { target: claim({ annotations: { [ANNOTATIONS.importSource]: "http" } }) }],
+    [
+      "the dataSourceRef is of another API group",
       { target: claim({ spec: { dataSourceRef: { ...ownDataSource, apiGroup: "example.org" } } }) },
     ],
     [
-      "its data source is of an unknown kind",
+      "the dataSourceRef is of an unknown kind",
       { target: claim({ spec: { dataSourceRef: { ...ownDataSource, kind: "DataSource" } } }) },
     ],
-    ["its data source has no name", { target: claim({ spec: { dataSourceRef: { ...ownDataSource, name: "" } } }) }],
+    ["the dataSourceRef has no name", { target: claim({ spec: { dataSourceRef: { ...ownDataSource, name: "" } } }) }],
     [
-      "its data source is in another namespace",
+      "the dataSourceRef is in another namespace",
       { target: claim({ spec: { dataSourceRef: { ...ownDataSource, namespace: "other" } } }) },
     ],
   ];
@@ -127,18 +133,20 @@ describe("planPrime", () => {
     it(`does nothing while ${name}`, () => assert.deepEqual(actionsOf(parts), []));
   }
 
-  it("makes a prime anew where a volume is promised to an earlier claim of the name", () => {
-    const earlier = volumeOf(claim(), { annotations: { ...promise, [ANNOTATIONS.meantFor]: "images/fedora/earlier" } });
+  it("creates a prime PVC when the reserved PV is for an earlier PVC of the same name", () => {
+    const earlier = volumeOf(claim(), {
+      annotations: { ...reservation, [ANNOTATIONS.meantFor]: "images/fedora/earlier" },
+    });
     assert.deepEqual(actionsOf({ promised: [earlier] }), CREATED);
   });
 });
 
-describe("planPrime, where the provisioner has taken the node back", () => {
+describe("planPrime, after the provisioner removes the prime PVC's selected-node annotation", () => {
   const node = { [ANNOTATIONS.selectedNode]: "node-1" };
   const waiting = { spec: { storageClassName: WAITING_CSI_CLASS } };
   const placed = populatedClaim({ ...waiting, annotations: node });
 
-  it("has another selected, and begins there", () => {
+  it("deletes the prime PVC and clears the target's selected node, so that it is rescheduled", () => {
     const draft = planned({ target: placed, prime: primeOf(placed) });
     const lines = ["delete PersistentVolumeClaim prime-target-uid", "patch PersistentVolumeClaim fedora"];
     assert.deepEqual(outline(draft.actions), [...lines, "event ErrCreatingPVCPrime"]);
@@ -148,7 +156,7 @@ describe("planPrime, where the provisioner has taken the node back", () => {
 
   const immediate = populatedClaim({ ...waiting, annotations: { ...node, [ANNOTATIONS.immediateBind]: "" } });
 
-  it("does so for a target that binds at once, if no scheduler sees its worker", () => {
+  it("deletes the prime PVC of an immediately bound target whose worker has a fixed nodeName", () => {
     const actions = actionsOf({
       target: immediate,
       prime: primeOf(immediate),
@@ -158,35 +166,35 @@ describe("planPrime, where the provisioner has taken the node back", () => {
   });
 
   const idle: readonly [string, Parts][] = [
-    ["it has not", { target: placed, prime: primeOf(placed, { annotations: node }) }],
-    ["the volume is there", { target: placed, prime: primeOf(placed, { status: { phase: "Bound" } }) }],
-    ["the volume is about to be bound", { target: placed, prime: primeOf(placed, { spec: { volumeName: "pvc-1" } }) }],
+    ["the annotation is still there", { target: placed, prime: primeOf(placed, { annotations: node }) }],
+    ["the prime PVC is bound", { target: placed, prime: primeOf(placed, { status: { phase: "Bound" } }) }],
+    ["the prime PVC has a volumeName", { target: placed, prime: primeOf(placed, { spec: { volumeName: "pvc-1" } }) }],
     ["the worker is the first consumer", { target: immediate, prime: primeOf(immediate), worker: pod() }],
-    ["the class does not wait", { target: populatedClaim({ annotations: node }), prime: primeOf(placed) }],
-    ["the target's is gone, too", { target: populatedClaim(waiting), prime: primeOf(placed) }],
+    ["the storage class binds immediately", { target: populatedClaim({ annotations: node }), prime: primeOf(placed) }],
+    ["the target has no selected node either", { target: populatedClaim(waiting), prime: primeOf(placed) }],
     [
-      "the prime is going",
+      "the prime PVC is being deleted",
       { target: placed, prime: primeOf(placed, { metadata: { deletionTimestamp: "2026-09-01T12:00:00Z" } }) },
     ],
     ["the target is bound", { target: { ...placed, status: { phase: "Bound" } }, prime: primeOf(placed) }],
   ];
   for (const [name, parts] of idle) {
-    it(`does not where ${name}`, () => assert.deepEqual(actionsOf(parts), []));
+    it(`does nothing when ${name}`, () => assert.deepEqual(actionsOf(parts), []));
   }
 });
 
-describe("planPrime, where it cannot", () => {
+describe("planPrime, when no prime PVC can be created", () => {
   const onLocal = populatedClaim({ spec: { storageClassName: LOCAL_CLASS } });
   const WARNING = ["patch PersistentVolumeClaim fedora", "event ErrCreatingPVCPrime"];
 
-  it("warns a claim of a class without CSIDriver once", () => {
+  it("warns once on a PVC whose class has no CSIDriver", () => {
     const draft = planned({ target: onLocal });
     assert.deepEqual(outline(draft.actions), WARNING);
     assert.match(draft.now.target?.metadata.annotations?.[ANNOTATIONS.warned] ?? "", /no CSIDriver/);
     assert.deepEqual(actionsOf({ target: draft.now.target }), []);
   });
 
-  it("warns again when the provisioner has bound it, and takes it back when it goes on", () => {
+  it("warns again when the PVC is bound empty, and clears the warning when it can proceed", () => {
     const warned = planned({ target: onLocal }).now.target;
     assert.ok(warned !== undefined);
     const bound: Claim = { ...warned, status: { phase: "Bound" }, spec: { ...warned.spec, volumeName: "pvc-9" } };
@@ -199,23 +207,23 @@ describe("planPrime, where it cannot", () => {
     assert.equal(planned({ target: moved }).now.target?.metadata.annotations?.[ANNOTATIONS.warned], undefined);
   });
 
-  it("says nothing of a bound claim that it has filled", () => {
+  it("does not warn on a bound PVC that it has populated", () => {
     const annotations = { [ANNOTATIONS.prime]: "prime-target-uid", [ANNOTATIONS.podPhase]: "Succeeded" };
     const filled = populatedClaim({ annotations, status: { phase: "Bound" }, spec: { storageClassName: LOCAL_CLASS } });
     assert.deepEqual(actionsOf({ target: filled }), []);
   });
 
-  it("reports to a DataVolume instead", () => {
+  it("reports the problem to the DataVolume instead, if there is one", () => {
     const draft = planned({ target: onLocal, dataVolume: dataVolume() });
     assert.deepEqual(draft.actions, []);
     assert.equal(draft.foundProblem?.reason, "ErrCreatingPVCPrime");
   });
 
-  it("names a source that says nothing", () => {
+  it("warns of an empty source", () => {
     assert.deepEqual(actionsOf({ source: importSource({ spec: { source: {} } }) }), WARNING);
   });
 
-  it("leaves a claim of the prime's name alone that another has made", () => {
+  it("warns of, and does not use, a foreign PVC with the prime's name", () => {
     const foreign = claim({ name: "prime-target-uid" });
     assert.deepEqual(actionsOf({ prime: foreign }), WARNING);
     assert.equal(claimToFill(observed({ target, prime: foreign })), undefined);
@@ -227,7 +235,7 @@ describe("planPrime, where it cannot", () => {
     ["admission webhook denied the request", "ErrCreatingPVCPrime"],
   ];
   for (const [message, reason] of refusals) {
-    it(`does not ask again at once what the API server refused: ${reason}`, () => {
+    it(`reports a rejected create as ${reason} instead of retrying at once`, () => {
       const rejected = {
         do: "create",
         kind: "PersistentVolumeClaim",

@@ -21,7 +21,7 @@ const READY: Readiness = { is: "ready" };
 const ON_NODE: Readiness = { is: "ready", selectedNode: "node-2" };
 const WAITING: Readiness = { is: "waiting" };
 
-describe("primeReadiness, as the table of contract 6.1 has it", () => {
+describe("primeReadiness by binding mode", () => {
   const rows: readonly [string, Readonly<Record<string, string>>, Readiness][] = [
     [CSI_CLASS, {}, READY],
     [CSI_CLASS, IMMEDIATE, READY],
@@ -36,25 +36,25 @@ describe("primeReadiness, as the table of contract 6.1 has it", () => {
     [WAITING_CSI_CLASS, { [ANNOTATIONS.selectedNode]: "" }, WAITING],
   ];
   for (const [storageClassName, annotations, expected] of rows) {
-    it(`${storageClassName}, ${JSON.stringify(annotations)}: ${expected.is}`, () => {
+    it(`is ${expected.is} for class ${storageClassName} with annotations ${JSON.stringify(annotations)}`, () => {
       assert.deepEqual(primeReadiness(populatedClaim({ annotations, spec: { storageClassName } }), facts()), expected);
     });
   }
 });
 
-describe("primeReadiness of classes", () => {
+describe("primeReadiness by provisioner", () => {
   const inTree = storageClass({ name: "old", provisioner: "kubernetes.io/gce-pd" });
   const cluster = facts({
     storageClasses: [...facts().storageClasses, inTree],
     csiDrivers: [csiDriver(CSI_PROVISIONER), csiDriver("pd.csi.storage.gke.io")],
   });
 
-  it("waits while the claim has none", () => {
+  it("waits while the PVC has no storage class", () => {
     const { storageClassName: _, ...spec } = populatedClaim().spec;
     assert.deepEqual(primeReadiness({ ...populatedClaim(), spec }, cluster), WAITING);
   });
 
-  it("counts a provisioner of Kubernetes that was moved to a driver as the driver", () => {
+  it("accepts an in-tree provisioner that was migrated to a CSI driver", () => {
     const annotations = { [ANNOTATIONS.migratedTo]: "pd.csi.storage.gke.io" };
     assert.deepEqual(
       primeReadiness(populatedClaim({ annotations, spec: { storageClassName: "old" } }), cluster),
@@ -71,7 +71,7 @@ describe("primeReadiness of classes", () => {
     [LOCAL_CLASS, NODE, /no CSIDriver/],
   ];
   for (const [storageClassName, annotations, expected] of refusals) {
-    it(`refuses ${JSON.stringify(storageClassName)} with ${JSON.stringify(annotations)}`, () => {
+    it(`refuses class ${JSON.stringify(storageClassName)} with annotations ${JSON.stringify(annotations)}`, () => {
       const readiness = primeReadiness(populatedClaim({ annotations, spec: { storageClassName } }), cluster);
       assert.match(readiness.is === "refused" ? readiness.why : readiness.is, expected);
     });

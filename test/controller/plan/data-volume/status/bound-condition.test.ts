@@ -1,5 +1,5 @@
 /**
- * The condition Bound: the rows of the contract's table, what a pending claim's events add, and what steps report.
+ * The Bound condition, from the PVC's phase, the events of a pending PVC and the problems that steps report.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -18,48 +18,48 @@ const HELD_BACK = {
 };
 
 const populated = ownPopulatedClaim();
-/** Claims of the tests are an hour old; this one is ten seconds old. */
+/** The other PVCs here are an hour old; this one is ten seconds old. */
 const young = primeOf(populated, { metadata: { creationTimestamp: "2026-09-01T11:59:50Z" } });
 const { [ANNOTATIONS.prime]: _, ...unnamed } = populated.metadata.annotations ?? {};
 const event = (name: string, reason: string, message = "what it says") => ({ claim: name, reason, message });
 
 const ROWS: readonly [name: string, seen: Seen, status: "True" | "False", reason: string, message: string][] = [
-  ["no claim", {}, "False", "NotFound", "No PVC found"],
-  ["a foreign claim", { target: claim({ status: BOUND }) }, "False", "NotFound", "No PVC found"],
-  ["bound", { target: ownClaim({ status: BOUND }) }, "True", "Bound", "PVC fedora Bound"],
+  ["a missing PVC", {}, "False", "NotFound", "No PVC found"],
+  ["a PVC that the DataVolume does not own", { target: claim({ status: BOUND }) }, "False", "NotFound", "No PVC found"],
+  ["a bound PVC", { target: ownClaim({ status: BOUND }) }, "True", "Bound", "PVC fedora Bound"],
   [
-    "bound, and said so",
+    "a bound PVC with a true bound annotation",
     { target: ownClaim({ status: BOUND, annotations: { [ANNOTATIONS.bound]: "true" } }) },
     "True",
     "Bound",
     "PVC fedora Bound",
   ],
   [
-    "bound, with the annotations that CDI left while it waited",
+    "a bound PVC with CDI's stale bound annotations",
     { target: ownClaim({ status: BOUND, annotations: HELD_BACK }) },
     "True",
     "Bound",
     "PVC fedora Bound",
   ],
-  ["pending", { target: ownClaim() }, "False", "Pending", "PVC fedora Pending"],
-  ["just made", { target: ownClaim({ status: {} }) }, "False", "Pending", "PVC fedora Pending"],
-  ["pending on the populator path", { target: populated }, "False", "Pending", "PVC fedora Pending"],
+  ["a pending PVC", { target: ownClaim() }, "False", "Pending", "PVC fedora Pending"],
+  ["a new PVC without a phase", { target: ownClaim({ status: {} }) }, "False", "Pending", "PVC fedora Pending"],
+  ["a pending PVC on the populator path", { target: populated }, "False", "Pending", "PVC fedora Pending"],
   [
-    "pending, held back",
+    "a pending PVC with bound annotations",
     { target: ownClaim({ annotations: HELD_BACK }) },
     "False",
     "CreatingScratchSpace",
     "Creating scratch space",
   ],
   [
-    "pending with a prime, held back",
+    "a pending PVC with bound annotations, naming its prime PVC",
     { target: ownPopulatedClaim({ annotations: HELD_BACK }) },
     "False",
     "CreatingScratchSpace",
     "target PVC fedora Pending and [prime-target-uid] : Creating scratch space",
   ],
   [
-    "held back by a text that names the prime already",
+    "a bound message that already names the prime PVC, without repeating the name",
     {
       target: ownPopulatedClaim({
         annotations: { ...HELD_BACK, [ANNOTATIONS.boundMessage]: "[prime-target-uid] : no" },
@@ -69,24 +69,24 @@ const ROWS: readonly [name: string, seen: Seen, status: "True" | "False", reason
     "CreatingScratchSpace",
     "target PVC fedora Pending and [prime-target-uid] : no",
   ],
-  ["lost", { target: ownClaim({ status: { phase: "Lost" } }) }, "False", "ClaimLost", "Claim Lost"],
+  ["a lost PVC", { target: ownClaim({ status: { phase: "Lost" } }) }, "False", "ClaimLost", "Claim Lost"],
 
   [
-    "its provisioner failed",
+    "a provisioner's failure on the target",
     { target: ownClaim(), pending: event("fedora", "ProvisioningFailed", "no space in pool a") },
     "False",
     "ProvisioningFailed",
     "no space in pool a",
   ],
   [
-    "its prime's provisioner failed",
+    "a provisioner's failure on the prime PVC",
     { target: populated, prime: primeOf(populated), pending: event("prime-target-uid", "ProvisioningFailed") },
     "False",
     "ProvisioningFailed",
     "target PVC fedora Pending and [prime-target-uid] : what it says",
   ],
   [
-    "the same, before the target names it",
+    "a provisioner's failure on a prime PVC that the target does not name yet",
     {
       target: { ...populated, metadata: { ...populated.metadata, annotations: unnamed } },
       prime: primeOf(populated),
@@ -97,7 +97,7 @@ const ROWS: readonly [name: string, seen: Seen, status: "True" | "False", reason
     "target PVC fedora Pending and [prime-target-uid] : what it says",
   ],
   [
-    "the prime is bound by now",
+    "a stale failure event on a prime PVC that is now bound",
     {
       target: populated,
       prime: primeOf(populated, { status: BOUND }),
@@ -108,42 +108,42 @@ const ROWS: readonly [name: string, seen: Seen, status: "True" | "False", reason
     "PVC fedora Pending",
   ],
   [
-    "the claim is bound by now",
+    "a stale failure event on a PVC that is now bound",
     { target: ownClaim({ status: BOUND }), pending: event("fedora", "ProvisioningFailed") },
     "True",
     "Bound",
     "PVC fedora Bound",
   ],
   [
-    "the event is about another claim",
+    "a failure event on another PVC",
     { target: ownClaim(), pending: event("debian", "ProvisioningFailed") },
     "False",
     "Pending",
     "PVC fedora Pending",
   ],
   [
-    "what every claim waits for",
+    "a routine provisioning event on a prime PVC that is ten seconds old",
     { target: populated, prime: young, pending: event("prime-target-uid", "ExternalProvisioning") },
     "False",
     "Pending",
     "PVC fedora Pending",
   ],
   [
-    "what every claim waits for, for long",
+    "a routine provisioning event on a prime PVC that is an hour old",
     { target: populated, prime: primeOf(populated), pending: event("prime-target-uid", "ExternalProvisioning") },
     "False",
     "ExternalProvisioning",
     "target PVC fedora Pending and [prime-target-uid] : what it says",
   ],
   [
-    "a target that is to be populated",
+    "a Provisioning event on a target that waits for its populator",
     { target: populated, pending: event("fedora", "Provisioning") },
     "False",
     "Pending",
     "PVC fedora Pending",
   ],
   [
-    "a consumer has to come",
+    "a WaitForFirstConsumer event",
     { target: ownClaim(), pending: event("fedora", "WaitForFirstConsumer") },
     "False",
     "Pending",
@@ -153,23 +153,23 @@ const ROWS: readonly [name: string, seen: Seen, status: "True" | "False", reason
 
 describe("boundFinding", () => {
   for (const [name, seen, status, reason, message] of ROWS) {
-    it(name, () => {
+    it(`reports ${reason} for ${name}`, () => {
       assert.deepEqual(boundFinding(viewOf(seen), "Pending"), { type: "Bound", status, reason, message });
     });
   }
 
-  it("has nothing to say of a claim in no known phase", () => {
+  it("is False without a reason for an unknown PVC phase", () => {
     const target = ownClaim({ status: { phase: "Odd" as "Lost" } });
     assert.deepEqual(boundFinding(viewOf({ target }), "Unknown"), { type: "Bound", status: "False" });
   });
 
-  it("says that a claim is to be restored", () => {
+  it("explains a missing PVC by the prePopulated annotation", () => {
     const restored = dataVolume({ annotations: { [ANNOTATIONS.prePopulated]: "fedora" } });
     const { message } = boundFinding(viewStatus(observed({ dataVolume: restored }), restored, undefined), "Pending");
     assert.match(message ?? "", /^No PVC found: annotation \S+prePopulated says that PVC fedora is restored/);
   });
 
-  it("says what stops the import before there is a bound claim", () => {
+  it("reports a step's problem until the DataVolume's own PVC is bound", () => {
     const problem = { reason: "ErrExceededQuota", message: "exceeded quota: disks" };
     for (const seen of [{}, { target: ownClaim() }, { target: claim({ status: BOUND }) }]) {
       const found = boundFinding(viewOf(seen, { problem }), "Pending");
@@ -181,12 +181,24 @@ describe("boundFinding", () => {
 
 describe("newsDueInMs", () => {
   for (const [name, seen, wanted] of [
-    ["nothing waits", { target: ownClaim() }, undefined],
-    ["a failure is news at once", { target: ownClaim(), pending: event("fedora", "ProvisioningFailed") }, undefined],
-    ["soon", { target: populated, prime: young, pending: event("prime-target-uid", "Provisioning") }, 20_000],
-    ["it was told", { target: ownClaim(), pending: event("fedora", "Provisioning") }, undefined],
+    ["is undefined when the PVC has no event", { target: ownClaim() }, undefined],
     [
-      "of no known age: new",
+      "is undefined for a failure event, which is reported at once",
+      { target: ownClaim(), pending: event("fedora", "ProvisioningFailed") },
+      undefined,
+    ],
+    [
+      "is the time until a PVC with a routine event is 30 s old",
+      { target: populated, prime: young, pending: event("prime-target-uid", "Provisioning") },
+      20_000,
+    ],
+    [
+      "is undefined when the PVC is older than 30 s",
+      { target: ownClaim(), pending: event("fedora", "Provisioning") },
+      undefined,
+    ],
+    [
+      "is 30 s when the PVC's creationTimestamp is invalid",
       { target: ownClaim({ metadata: { creationTimestamp: "yesterday" } }), pending: event("fedora", "Provisioning") },
       30_000,
     ],

@@ -1,5 +1,5 @@
 /**
- * The list of conditions: Ready, and when each of them changed.
+ * The Ready condition, and the timestamps of all conditions.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -18,16 +18,21 @@ const IS_RUNNING = { [ANNOTATIONS.running]: "true", [ANNOTATIONS.runningReason]:
 const claimed: Seen = { target: ownClaim({ status: { phase: "Bound" } }) };
 const running: Seen = { target: ownClaim({ status: { phase: "Bound" }, annotations: IS_RUNNING }) };
 
-describe("Ready", () => {
+describe("the Ready condition", () => {
   const ROWS: readonly [name: string, seen: Seen, phase: DataVolumePhase, wanted: readonly string[]][] = [
-    ["no claim", {}, "Pending", ["False", "NotFound", "No PVC found"]],
-    ["done, but the claim is gone", {}, "Succeeded", ["False", "NotFound", "No PVC found"]],
-    ["waiting", claimed, "PVCBound", ["False"]],
-    ["importing", running, "ImportInProgress", ["False", "TransferRunning"]],
-    ["done", claimed, "Succeeded", ["True"]],
-    ["done, whatever the annotations were left at", running, "Succeeded", ["True"]],
-    ["failed", claimed, "Failed", ["False"]],
-    ["unknown", claimed, "Unknown", ["Unknown"]],
+    ["is False with NotFound without a PVC", {}, "Pending", ["False", "NotFound", "No PVC found"]],
+    [
+      "is False with NotFound when the PVC of a succeeded DataVolume is gone",
+      {},
+      "Succeeded",
+      ["False", "NotFound", "No PVC found"],
+    ],
+    ["is False before the import starts", claimed, "PVCBound", ["False"]],
+    ["is False with TransferRunning during the import", running, "ImportInProgress", ["False", "TransferRunning"]],
+    ["is True in phase Succeeded", claimed, "Succeeded", ["True"]],
+    ["is True in phase Succeeded despite a stale running annotation", running, "Succeeded", ["True"]],
+    ["is False in phase Failed", claimed, "Failed", ["False"]],
+    ["is Unknown in phase Unknown", claimed, "Unknown", ["Unknown"]],
   ];
   for (const [name, seen, phase, wanted] of ROWS) {
     it(name, () => {
@@ -39,7 +44,7 @@ describe("Ready", () => {
     });
   }
 
-  it("says what a step reported, while there is no claim", () => {
+  it("reports a step's problem while there is no PVC", () => {
     const problem = { reason: "ErrClaimNotValid", message: "no access mode" };
     const ready = findCondition(conditionsOf(viewOf({}, { problem }), ""), "Ready");
     assert.deepEqual([ready?.reason, ready?.message], [problem.reason, problem.message]);
@@ -47,7 +52,7 @@ describe("Ready", () => {
 });
 
 describe("conditionsOf", () => {
-  it("are three, and new ones changed now", () => {
+  it("returns Bound, Ready and Running, stamped with the current time when new", () => {
     const conditions = conditionsOf(viewOf(claimed), "PVCBound");
     assert.deepEqual(
       conditions.map(({ type }) => type),
@@ -58,7 +63,7 @@ describe("conditionsOf", () => {
     }
   });
 
-  it("keep their times while they say the same, with texts that are empty or absent", () => {
+  it("keeps the timestamps of unchanged conditions, treating empty and absent texts alike", () => {
     const before: Condition[] = [
       { type: "Bound", status: "True", reason: "Bound", message: "PVC fedora Bound", ...LONG_AGO },
       { type: "Ready", status: "False", reason: "", message: "", ...LONG_AGO },
@@ -67,7 +72,7 @@ describe("conditionsOf", () => {
     assert.deepEqual(conditionsOf(viewOf(claimed, { before: { conditions: before } }), "PVCBound"), before);
   });
 
-  it("changed when their status did, and were heard of when anything did", () => {
+  it("updates lastTransitionTime when the status changes, and lastHeartbeatTime on any change", () => {
     const before: Condition[] = [
       { type: "Bound", status: "True", reason: "Bound", message: "another text", ...LONG_AGO },
       { type: "Running", status: "True", reason: "Pod is running", ...LONG_AGO },
@@ -79,7 +84,7 @@ describe("conditionsOf", () => {
     assert.deepEqual([run?.lastTransitionTime, run?.lastHeartbeatTime], [NOW, NOW]);
   });
 
-  it("of other types stay", () => {
+  it("keeps conditions of other types", () => {
     const other: Condition = { type: "Audited", status: "True", ...LONG_AGO };
     const conditions = conditionsOf(viewOf(claimed, { before: { conditions: [other] } }), "PVCBound");
     assert.deepEqual(findCondition(conditions, "Audited"), other);

@@ -1,5 +1,5 @@
 /**
- * Events of a DataVolume: one row for each difference that is told, and for each that is not.
+ * The events of a DataVolume for each status transition. Every case also checks that the next pass emits none.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -18,168 +18,183 @@ function bound(annotations: Readonly<Record<string, string>> = {}): Seen {
 const failing = (reason: string, message: string, more: Readonly<Record<string, string>> = {}): Seen =>
   bound({ [running]: "false", [runningReason]: reason, [runningMessage]: message, ...more });
 
-/** What a pass over this says: where the next one starts. */
-function after(seen: Seen): DataVolumeStatus {
+/** The status after one pass, from which the next pass starts. */
+function statusAfter(seen: Seen): DataVolumeStatus {
   return statusPass(seen).status;
 }
 
-const PENDING = after({ target: ownClaim() });
-const IN_PROGRESS = after(bound({ [podPhase]: "Running", [running]: "true", [runningReason]: "Pod is running" }));
+const PENDING = statusAfter({ target: ownClaim() });
+const IN_PROGRESS = statusAfter(bound({ [podPhase]: "Running", [running]: "true", [runningReason]: "Pod is running" }));
 
 type Row = readonly [name: string, before: DataVolumeStatus, seen: Seen, events: readonly string[], problem?: Problem];
 
 const ROWS: readonly Row[] = [
-  ["nothing yet", {}, {}, []],
-  ["a pending claim", {}, { target: ownClaim() }, ["Normal Pending: PVC fedora Pending"]],
-  ["a bound claim", PENDING, bound(), ["Normal Bound: PVC fedora Bound"]],
+  ["emits nothing before there is a PVC", {}, {}, []],
+  ["emits Pending for a new pending PVC", {}, { target: ownClaim() }, ["Normal Pending: PVC fedora Pending"]],
+  ["emits Bound when the PVC is bound", PENDING, bound(), ["Normal Bound: PVC fedora Bound"]],
   [
-    "a bound claim whose pod is on its way",
+    "emits only ImportScheduled when the PVC is bound and the pod is pending",
     PENDING,
     bound({ [podPhase]: "Pending" }),
     ["Normal ImportScheduled: Import into fedora scheduled"],
   ],
   [
-    "the pod runs",
-    after(bound({ [podPhase]: "Pending" })),
+    "emits ImportInProgress when the pod starts running",
+    statusAfter(bound({ [podPhase]: "Pending" })),
     bound({ [podPhase]: "Running" }),
     ["Normal ImportInProgress: Import into fedora in progress"],
   ],
   [
-    "the pod runs, seen at once",
+    "emits only ImportInProgress when the first pass sees a running pod",
     {},
     bound({ [podPhase]: "Running" }),
     ["Normal ImportInProgress: Import into fedora in progress"],
   ],
   [
-    "done",
+    "emits ImportSucceeded when the pod succeeds",
     IN_PROGRESS,
     failing("Completed", "Import Complete", { [podPhase]: "Succeeded" }),
     ["Normal ImportSucceeded: Successfully imported into PVC fedora"],
   ],
-  ["filled, on its way to the target", after(filled("Pending", "Running")), filled("Pending", "Succeeded"), []],
   [
-    "arrived",
-    after(filled("Pending", "Succeeded")),
+    "emits nothing when the prime PVC is populated but the target is not bound",
+    statusAfter(filled("Pending", "Running")),
+    filled("Pending", "Succeeded"),
+    [],
+  ],
+  [
+    "emits ImportSucceeded when the target is bound to the populated PV",
+    statusAfter(filled("Pending", "Succeeded")),
     filled("Bound", "Succeeded"),
     ["Normal ImportSucceeded: Successfully imported into PVC fedora"],
   ],
   [
-    "done, all seen at once",
+    "emits only ImportSucceeded when the first pass sees a succeeded pod",
     {},
     bound({ [podPhase]: "Succeeded" }),
     ["Normal ImportSucceeded: Successfully imported into PVC fedora"],
   ],
   [
-    "stages are left",
+    "emits ImportPaused when checkpoints remain",
     IN_PROGRESS,
     bound({ [podPhase]: "Succeeded", [ANNOTATIONS.checkpointCurrent]: "2" }),
     ["Normal ImportPaused: Multistage import into PVC fedora is paused"],
   ],
   [
-    "the pod was evicted",
+    "emits ImportFailed and Evicted when the pod is evicted",
     IN_PROGRESS,
     failing("Evicted", "the node was low on memory", { [podPhase]: "Failed" }),
     ["Warning ImportFailed: Failed to import into PVC fedora", "Warning Evicted: the node was low on memory"],
   ],
   [
-    "the worker failed, and is started again",
+    "emits the error of a worker that will be restarted",
     IN_PROGRESS,
     failing("Error", "status 404", { [podPhase]: "Running" }),
     ["Warning Error: status 404"],
   ],
   [
-    "it waits to be started again",
-    after(failing("Error", "status 404", { [podPhase]: "Running" })),
+    "does not repeat the error when the restart count rises",
+    statusAfter(failing("Error", "status 404", { [podPhase]: "Running" })),
     failing("Error", "status 404", { [podPhase]: "Running", [ANNOTATIONS.podRestarts]: "2" }),
     [],
   ],
   [
-    "it runs again",
-    after(failing("Error", "status 404", { [podPhase]: "Running" })),
+    "emits nothing when the worker runs again",
+    statusAfter(failing("Error", "status 404", { [podPhase]: "Running" })),
     bound({ [podPhase]: "Running", [running]: "true", [runningReason]: "Pod is running" }),
     [],
   ],
   [
-    "no retry helps",
-    after(bound({ [podPhase]: "Pending" })),
+    "emits a terminal error",
+    statusAfter(bound({ [podPhase]: "Pending" })),
     failing("Error", "the image is damaged", { [terminal]: "FORMAT_CORRUPT", [podPhase]: "Running" }),
     ["Warning Error: the image is damaged"],
   ],
   [
-    "wrong checksum",
+    "emits ImportFailed and ChecksumError for a checksum mismatch",
     IN_PROGRESS,
     failing("ChecksumError", "checksum mismatch", { [podPhase]: "Failed", [importFatalError]: "true" }),
     ["Warning ImportFailed: Failed to import into PVC fedora", "Warning ChecksumError: checksum mismatch"],
   ],
   [
-    "scratch space is needed",
+    "emits nothing when scratch space is required",
     IN_PROGRESS,
     failing("Scratch space required", "none found", { [podPhase]: "Running" }),
     [],
   ],
-  ["the pod is made", PENDING, failing("ContainerCreating", ""), ["Normal Bound: PVC fedora Bound"]],
   [
-    "no node",
-    after(bound({ [podPhase]: "Pending" })),
+    "emits no warning for ContainerCreating",
+    PENDING,
+    failing("ContainerCreating", ""),
+    ["Normal Bound: PVC fedora Bound"],
+  ],
+  [
+    "emits Unschedulable when no node fits the pod",
+    statusAfter(bound({ [podPhase]: "Pending" })),
     bound({ [podPhase]: "Pending", [ANNOTATIONS.podSchedulable]: "false" }),
     ["Warning Unschedulable: Importer pod cannot be scheduled"],
   ],
-  ["lost", IN_PROGRESS, { target: ownClaim({ status: { phase: "Lost" } }) }, ["Warning ErrClaimLost: PVC fedora lost"]],
   [
-    "lost, with its volume's name",
+    "emits ErrClaimLost for a lost PVC",
+    IN_PROGRESS,
+    { target: ownClaim({ status: { phase: "Lost" } }) },
+    ["Warning ErrClaimLost: PVC fedora lost"],
+  ],
+  [
+    "names the PV of a lost PVC",
     IN_PROGRESS,
     { target: ownClaim({ status: { phase: "Lost" }, spec: { volumeName: "pv-1" } }) },
     ["Warning ErrClaimLost: PVC fedora lost: volume pv-1 is gone, or another claim has it"],
   ],
   [
-    "the claim waits for a reason",
+    "passes on the ProvisioningFailed event of a pending PVC",
     PENDING,
     { target: ownClaim(), pending: { claim: "fedora", reason: "ProvisioningFailed", message: "pool a is full" } },
     ["Normal ProvisioningFailed: pool a is full"],
   ],
   [
-    "a step cannot go on",
+    "emits a step's problem as a warning",
     {},
     {},
     ["Warning ErrClaimNotValid: no access mode"],
     { reason: "ErrClaimNotValid", message: "no access mode", phase: "" },
   ],
   [
-    "a step still cannot go on",
+    "does not repeat a step's unchanged problem",
     statusPass({}, { problem: { reason: "ErrClaimNotValid", message: "no access mode", phase: "" } }).status,
     {},
     [],
     { reason: "ErrClaimNotValid", message: "no access mode", phase: "" },
   ],
   [
-    "the claim is somebody else's",
+    "emits ErrResourceExists for a foreign PVC",
     {},
     { target: claim() },
     ["Warning ErrResourceExists: it is"],
     { reason: "ErrResourceExists", message: "it is" },
   ],
   [
-    "the import waits for its turn",
+    "emits no warning for WaitingForTurn",
     PENDING,
     bound(),
     ["Normal Bound: PVC fedora Bound"],
     { reason: "WaitingForTurn", message: "at most 2 run at a time", condition: "Running" },
   ],
   [
-    "the worker cannot be placed",
+    "emits ErrPlacement for an invalid placement",
     PENDING,
     bound(),
     ["Normal Bound: PVC fedora Bound", "Warning ErrPlacement: no such key"],
     { reason: "ErrPlacement", message: "no such key", condition: "Running" },
   ],
   [
-    "it came with its data",
+    "emits only Bound for a pre-populated PVC",
     PENDING,
     bound({ [ANNOTATIONS.populatedFor]: "fedora" }),
     ["Normal Bound: PVC fedora Bound"],
   ],
   [
-    "another populator filled it",
+    "emits ExternalPopulationSucceeded when another populator has finished",
     PENDING,
     bound({ [ANNOTATIONS.externalPopulation]: "true" }),
     ["Normal ExternalPopulationSucceeded: PVC fedora populated"],
@@ -192,11 +207,11 @@ describe("eventsOf", () => {
       const more = { before, ...(problem && { problem }) };
       const pass = statusPass(seen, more);
       assert.deepEqual(pass.events, events);
-      assert.deepEqual(statusPass(seen, { ...more, before: pass.status }).events, [], "said once");
+      assert.deepEqual(statusPass(seen, { ...more, before: pass.status }).events, [], "the next pass repeats an event");
     });
   }
 
-  it("come after the patch that makes the difference, on the DataVolume", () => {
+  it("emits events on the DataVolume, after the status patch", () => {
     const [patch, event] = statusPass(bound({ [podPhase]: "Succeeded" })).actions;
     assert.equal(patch?.do, "patch");
     assert.equal(event?.do === "event" && event.on.metadata.uid, dataVolume().metadata.uid);

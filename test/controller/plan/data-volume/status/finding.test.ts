@@ -1,5 +1,5 @@
 /**
- * A condition's texts, and where the problem of a pass shows.
+ * A condition's reason and message, and which condition shows a step's problem.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -10,12 +10,12 @@ import { ownClaim, viewOf } from "../../../../support/cluster/status-pass.ts";
 const BOUND = { phase: "Bound" } as const;
 
 describe("finding", () => {
-  it("leaves out what is empty", () => {
+  it("omits an empty reason or message", () => {
     assert.deepEqual(finding("Ready", "True"), { type: "Ready", status: "True" });
     assert.deepEqual(finding("Ready", "False", "", "why"), { type: "Ready", status: "False", message: "why" });
   });
 
-  it("cuts what Kubernetes' conditions have no room for", () => {
+  it("truncates the reason to 1024 bytes and the message to 32768", () => {
     const { reason = "", message = "" } = finding("Running", "False", "r".repeat(2000), "m".repeat(40_000));
     assert.deepEqual([Buffer.byteLength(reason), Buffer.byteLength(message)], [1024, 32_768]);
   });
@@ -24,15 +24,15 @@ describe("finding", () => {
 describe("problemIn", () => {
   const problem = { reason: "ErrResourceExists", message: "somebody else's" };
   for (const [name, claimPhase, condition, phase, wanted] of [
-    ["no claim", undefined, undefined, "Pending", "Bound"],
-    ["a pending claim", "Pending", undefined, "Pending", "Bound"],
-    ["a pending claim, of the worker", "Pending", "Running", "Pending", "Running"],
-    ["a bound claim", "Bound", undefined, "PVCBound", "Running"],
-    ["a bound claim, of the worker", "Bound", "Running", "ImportScheduled", "Running"],
-    ["over", "Bound", "Running", "Succeeded", undefined],
-    ["failed", "Pending", undefined, "Failed", undefined],
+    ["there is no PVC", undefined, undefined, "Pending", "Bound"],
+    ["the PVC is pending", "Pending", undefined, "Pending", "Bound"],
+    ["the PVC is pending and the problem is the worker's", "Pending", "Running", "Pending", "Running"],
+    ["the PVC is bound", "Bound", undefined, "PVCBound", "Running"],
+    ["the PVC is bound and the problem is the worker's", "Bound", "Running", "ImportScheduled", "Running"],
+    ["the DataVolume has succeeded", "Bound", "Running", "Succeeded", undefined],
+    ["the DataVolume has failed", "Pending", undefined, "Failed", undefined],
   ] as const) {
-    it(`${name}: ${wanted ?? "nowhere"}`, () => {
+    it(`shows a problem in ${wanted ?? "no condition"} when ${name}`, () => {
       const target = claimPhase === undefined ? undefined : ownClaim({ status: claimPhase === "Bound" ? BOUND : {} });
       const view = viewOf({ target }, { problem: { ...problem, ...(condition && { condition }) } });
       const shown = (["Bound", "Running"] as const).filter((type) => problemIn(type, view, phase) !== undefined);
@@ -40,7 +40,7 @@ describe("problemIn", () => {
     });
   }
 
-  it("nothing without one", () => {
+  it("returns undefined without a problem", () => {
     assert.equal(problemIn("Bound", viewOf(), "Pending"), undefined);
   });
 });

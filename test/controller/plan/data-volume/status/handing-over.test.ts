@@ -11,7 +11,7 @@ const ENDED = { [ANNOTATIONS.podPhase]: "Succeeded" };
 const BEFORE = { phase: "ImportInProgress", progress: "45.31%" };
 const NOW = Date.parse("2026-09-01T12:00:00Z");
 
-/** Ended so long ago; undefined: nobody says when. */
+/** A worker that exited `ageMs` ago, or without `finishedAt`. */
 function worker(ageMs: number | undefined): NonNullable<Seen["worker"]> {
   const finishedAt = ageMs === undefined ? {} : { finishedAt: new Date(NOW - ageMs).toISOString() };
   const state = { terminated: { exitCode: 0, ...finishedAt } };
@@ -22,10 +22,10 @@ function handingOver(target: Claim, ageMs: number | undefined, more: Seen = {}):
   return { target, prime: primeOf(target, { annotations: ENDED }), worker: worker(ageMs), ...more };
 }
 
-describe("a DataVolume whose volume is handed over", () => {
+describe("the status of a DataVolume during the PV handover", () => {
   const target = ownPopulatedClaim({ annotations: ENDED });
 
-  it("says nothing new for a moment", () => {
+  it("is not written for 5 s after the worker exits", () => {
     for (const [ageMs, restMs] of [
       [0, 5000],
       [4999, 1],
@@ -38,7 +38,7 @@ describe("a DataVolume whose volume is handed over", () => {
     assert.deepEqual(outline(actions), ["again"]);
   });
 
-  it("does where the moment gets long, or something is wrong, or it is over", () => {
+  it("is written at once after 5 s, on a problem, or when no handover is in progress", () => {
     const running = { prime: primeOf(target, { annotations: { [ANNOTATIONS.podPhase]: "Running" } }) };
     const bound = ownPopulatedClaim({ annotations: ENDED, status: { phase: "Bound" } });
     const rows: readonly [string, Seen][] = [

@@ -1,5 +1,5 @@
 /**
- * Phases: the rows of the contract's table 2.2, and the phase columns of both tables on WaitForFirstConsumer (6.1, 6.2).
+ * The DataVolume's phase for each state of its PVC and worker, including WaitForFirstConsumer.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -28,7 +28,7 @@ const HONORED = { config: cdiConfig({ featureGates: [GATE_HONOR_WAIT_FOR_FIRST_C
 const bound = (annotations: Readonly<Record<string, string>> = {}): Seen => ({
   target: ownClaim({ annotations, status: BOUND, spec: VOLUME }),
 });
-/** The target waits while its prime is filled. */
+/** A pending target whose prime PVC is bound. */
 function filling(annotations: Readonly<Record<string, string>>, more: Seen = {}): Seen {
   const target = ownPopulatedClaim({ annotations });
   const primeAnnotations = annotations[podPhase] === undefined ? {} : { [podPhase]: annotations[podPhase] };
@@ -38,83 +38,99 @@ function filling(annotations: Readonly<Record<string, string>>, more: Seen = {})
 type Row = readonly [name: string, seen: Seen, before: string | undefined, wanted: string, problem?: Problem];
 
 const ROWS: readonly Row[] = [
-  ["nothing yet", {}, undefined, "Pending"],
-  ["no claim can be rendered", {}, undefined, "", { reason: "ErrClaimNotValid", message: "no class", phase: "" }],
-  ["a quota refuses the claim", {}, undefined, "Pending", { reason: "ErrExceededQuota", message: "too much" }],
-  ["the claim is gone: as it was", {}, "ImportInProgress", "ImportInProgress"],
-  ["the claim is gone: never Succeeded", {}, "Succeeded", "Pending"],
-  ["the claim is foreign", { target: claim({ status: BOUND }) }, undefined, "Pending"],
-  ["the claim was just made", { target: ownClaim({ status: {} }) }, undefined, "Pending"],
+  ["no PVC yet", {}, undefined, "Pending"],
   [
-    "the claim waits for a volume by name",
+    "the PVC spec cannot be rendered",
+    {},
+    undefined,
+    "",
+    { reason: "ErrClaimNotValid", message: "no class", phase: "" },
+  ],
+  ["a quota rejects the PVC", {}, undefined, "Pending", { reason: "ErrExceededQuota", message: "too much" }],
+  ["the PVC was deleted during the import", {}, "ImportInProgress", "ImportInProgress"],
+  ["the PVC was deleted after the import", {}, "Succeeded", "Pending"],
+  ["the DataVolume does not own the PVC", { target: claim({ status: BOUND }) }, undefined, "Pending"],
+  ["the PVC has no phase yet", { target: ownClaim({ status: {} }) }, undefined, "Pending"],
+  [
+    "the PVC waits for a static PV",
     { target: ownClaim({ annotations: { [ANNOTATIONS.volumeList]: "[]" } }) },
     "",
     "Pending",
   ],
-  ["the claim is bound, nothing else is known", bound(), "Pending", "PVCBound"],
-  ["the claim is bound after its consumer came", bound(), "WaitForFirstConsumer", "PVCBound"],
-  ["the claim is lost", { target: ownClaim({ status: { phase: "Lost" } }) }, "ImportInProgress", "Failed"],
-  [
-    "the claim is in no known phase",
-    { target: ownClaim({ status: { phase: "Odd" as "Lost" } }) },
-    "Pending",
-    "Unknown",
-  ],
+  ["the PVC is bound and has no worker", bound(), "Pending", "PVCBound"],
+  ["the PVC was bound by its first consumer", bound(), "WaitForFirstConsumer", "PVCBound"],
+  ["the PVC is lost", { target: ownClaim({ status: { phase: "Lost" } }) }, "ImportInProgress", "Failed"],
+  ["the PVC has an unknown phase", { target: ownClaim({ status: { phase: "Odd" as "Lost" } }) }, "Pending", "Unknown"],
 
-  ["legacy: the pod has a name", bound({ [importPodName]: "importer-fedora" }), "PVCBound", "ImportScheduled"],
-  ["legacy: the pod was made in this pass", { ...bound(), worker: unborn(pod()) }, "Pending", "ImportScheduled"],
-  ["legacy: the pod waits", bound({ [podPhase]: "Pending" }), "PVCBound", "ImportScheduled"],
-  ["legacy: the pod runs", bound({ [podPhase]: "Running" }), "ImportScheduled", "ImportInProgress"],
-  ["legacy: done", bound({ [podPhase]: "Succeeded" }), "ImportInProgress", "Succeeded"],
-  ["legacy: the pod was lost from sight", bound({ [podPhase]: "Unknown" }), "ImportInProgress", "ImportInProgress"],
-  ["legacy: never seen but lost", bound({ [podPhase]: "Unknown" }), "PVCBound", "ImportScheduled"],
-  ["legacy: the pod failed and is replaced", bound({ [podPhase]: "Failed" }), "ImportInProgress", "ImportScheduled"],
-  ["legacy: wrong checksum", bound({ [podPhase]: "Failed", [importFatalError]: "true" }), "ImportInProgress", "Failed"],
-  ["legacy: no retry will help", bound({ [ANNOTATIONS.terminal]: "1" }), "ImportInProgress", "ImportInProgress"],
+  ["in place, the PVC names its pod", bound({ [importPodName]: "importer-fedora" }), "PVCBound", "ImportScheduled"],
+  ["in place, the pod was created in this pass", { ...bound(), worker: unborn(pod()) }, "Pending", "ImportScheduled"],
+  ["in place, the pod is pending", bound({ [podPhase]: "Pending" }), "PVCBound", "ImportScheduled"],
+  ["in place, the pod is running", bound({ [podPhase]: "Running" }), "ImportScheduled", "ImportInProgress"],
+  ["in place, the pod has succeeded", bound({ [podPhase]: "Succeeded" }), "ImportInProgress", "Succeeded"],
   [
-    "legacy: no retry will help, whatever the pod ended as",
+    "in place, the running pod's phase becomes Unknown",
+    bound({ [podPhase]: "Unknown" }),
+    "ImportInProgress",
+    "ImportInProgress",
+  ],
+  ["in place, the pod's first phase is Unknown", bound({ [podPhase]: "Unknown" }), "PVCBound", "ImportScheduled"],
+  [
+    "in place, the pod has failed and is replaced",
+    bound({ [podPhase]: "Failed" }),
+    "ImportInProgress",
+    "ImportScheduled",
+  ],
+  [
+    "in place, checksum mismatch",
+    bound({ [podPhase]: "Failed", [importFatalError]: "true" }),
+    "ImportInProgress",
+    "Failed",
+  ],
+  ["in place, a terminal error", bound({ [ANNOTATIONS.terminal]: "1" }), "ImportInProgress", "ImportInProgress"],
+  [
+    "in place, a terminal error in a pod that exited with 0",
     bound({ [ANNOTATIONS.terminal]: "1", [podPhase]: "Succeeded" }),
     "ImportScheduled",
     "ImportInProgress",
   ],
   [
-    "legacy: stages are left",
+    "in place, checkpoints remain",
     bound({ [podPhase]: "Succeeded", [ANNOTATIONS.checkpointCurrent]: "2" }),
     "ImportInProgress",
     "Paused",
   ],
   [
-    "legacy: the last stage is done",
+    "in place, the last checkpoint is done",
     bound({ [podPhase]: "Succeeded", [ANNOTATIONS.checkpointDone]: "true" }),
     "ImportInProgress",
     "Succeeded",
   ],
 
-  ["populator: the prime is bound, its pod not seen", filling({}), "Pending", "Pending"],
-  ["populator: the pod is seen", filling({}, { worker: pod() }), "Pending", "ImportScheduled"],
-  ["populator: the pod waits", filling({ [podPhase]: "Pending" }), "Pending", "ImportScheduled"],
-  ["populator: the pod runs", filling({ [podPhase]: "Running" }), "ImportScheduled", "ImportInProgress"],
+  ["populator, the prime PVC is bound and has no pod", filling({}), "Pending", "Pending"],
+  ["populator, the pod exists", filling({}, { worker: pod() }), "Pending", "ImportScheduled"],
+  ["populator, the pod is pending", filling({ [podPhase]: "Pending" }), "Pending", "ImportScheduled"],
+  ["populator, the pod is running", filling({ [podPhase]: "Running" }), "ImportScheduled", "ImportInProgress"],
   [
-    "populator: filled, not yet handed over",
+    "populator, the pod has succeeded but the PV is not handed over",
     filling({ [podPhase]: "Succeeded" }),
     "ImportInProgress",
     "ImportInProgress",
   ],
-  ["populator: handed over", handedOver({ ...VOLUME }), "ImportInProgress", "Succeeded"],
+  ["populator, the PV is handed over", handedOver({ ...VOLUME }), "ImportInProgress", "Succeeded"],
   [
-    "populator: bound to a volume that nobody filled",
+    "populator, the target is bound to another PV than the populated one",
     handedOver({ volumeName: "empty" }),
     "ImportInProgress",
     "ImportInProgress",
   ],
   [
-    "populator: the prime is gone again",
+    "populator, the prime PVC was removed after the handover",
     { target: ownPopulatedClaim({ annotations: { [podPhase]: "Succeeded" }, status: BOUND }) },
     "ImportInProgress",
     "Succeeded",
   ],
   [
-    "populator: the prime is gone, and somebody made another claim of its name",
+    "populator, a foreign PVC has taken the removed prime PVC's name",
     {
       target: ownPopulatedClaim({ annotations: { [podPhase]: "Succeeded" }, spec: VOLUME, status: BOUND }),
       prime: claim({ name: "prime-target-uid" }),
@@ -123,34 +139,39 @@ const ROWS: readonly Row[] = [
     "Succeeded",
   ],
   [
-    "populator: the prime was deleted, all starts again",
+    "populator, the prime PVC was deleted during the import",
     { target: ownPopulatedClaim() },
     "ImportInProgress",
     "Pending",
   ],
-  ["populator: bound behind its back", { target: ownPopulatedClaim({ status: BOUND }) }, "Pending", "PVCBound"],
+  [
+    "populator, the target was bound without an import",
+    { target: ownPopulatedClaim({ status: BOUND }) },
+    "Pending",
+    "PVCBound",
+  ],
 
   [
-    "it came with its data",
+    "a pre-populated PVC is bound",
     { target: ownClaim({ annotations: { [ANNOTATIONS.populatedFor]: "fedora" }, status: BOUND }) },
     "Pending",
     "Succeeded",
   ],
   [
-    "it came with its data, but is not bound",
+    "a pre-populated PVC is not bound",
     { target: ownClaim({ annotations: { [ANNOTATIONS.populatedFor]: "fedora" } }) },
     "Pending",
     "Pending",
   ],
-  ["an adopted claim", { target: adopted({ status: BOUND }) }, "Pending", "Succeeded"],
+  ["an adopted PVC is bound", { target: adopted({ status: BOUND }) }, "Pending", "Succeeded"],
   [
-    "an adopted claim that waits for a consumer",
+    "an adopted PVC waits for a consumer",
     { target: adopted({ spec: { storageClassName: LOCAL_CLASS } }) },
     "",
     "WaitForFirstConsumer",
   ],
   [
-    "a restored CSI claim that asks to bind at once",
+    "a restored CSI PVC requests immediate binding",
     {
       target: adopted({
         spec: { storageClassName: WAITING_CSI_CLASS },
@@ -161,7 +182,7 @@ const ROWS: readonly Row[] = [
     "WaitForFirstConsumer",
   ],
   [
-    "an adopted CSI claim that waits for a consumer",
+    "an adopted CSI PVC waits for a consumer",
     {
       target: adopted({
         spec: { storageClassName: WAITING_CSI_CLASS },
@@ -171,12 +192,17 @@ const ROWS: readonly Row[] = [
     "",
     "PendingPopulation",
   ],
-  ["another populator fills it", { target: external({}) }, "", "Pending"],
-  ["another populator filled it", { target: external({ status: BOUND }) }, "Pending", "Succeeded"],
-  ["another controller finished it in its own way", { target: own({ status: BOUND }) }, "Succeeded", "Succeeded"],
-  ["nobody knows how to fill it", { target: own({ status: BOUND }) }, "Pending", "PVCBound"],
+  ["an external populator is at work", { target: external({}) }, "", "Pending"],
+  ["an external populator has finished", { target: external({ status: BOUND }) }, "Pending", "Succeeded"],
   [
-    "a problem decides, while nothing is imported",
+    "another controller left a succeeded DataVolume without pod annotations",
+    { target: own({ status: BOUND }) },
+    "Succeeded",
+    "Succeeded",
+  ],
+  ["the PVC is bound and names no source", { target: own({ status: BOUND }) }, "Pending", "PVCBound"],
+  [
+    "a step's problem sets the phase before the import starts",
     { target: ownClaim() },
     "",
     "Pending",
@@ -184,7 +210,7 @@ const ROWS: readonly Row[] = [
   ],
 ];
 
-/** Contract 6.1: class, immediate, selected node → phase until the prime is bound and the worker is known. */
+/** The phase until the prime PVC is bound and the worker exists. */
 const POPULATOR: readonly [
   storageClassName: string,
   immediate: boolean,
@@ -202,7 +228,7 @@ const POPULATOR: readonly [
   [WAITING_CSI_CLASS, true, true, "Pending", "Pending"],
 ];
 
-/** Contract 6.2: class, gate, immediate → phase while the claim is pending. */
+/** The phase of an in-place import while its PVC is pending. */
 const LEGACY: readonly [storageClassName: string, gate: boolean, immediate: boolean, wanted: string][] = [
   [CSI_CLASS, true, false, "Pending"],
   [CSI_CLASS, true, true, "Pending"],
@@ -224,7 +250,7 @@ describe("phaseOf", () => {
   }
 
   for (const [storageClassName, immediate, node, before, wanted] of POPULATOR) {
-    it(`populator, ${storageClassName}, immediate ${immediate}, node ${node}: ${before} → ${wanted}`, () => {
+    it(`populator, ${storageClassName}, immediate binding ${immediate}, selected node ${node}: ${before} → ${wanted}`, () => {
       const annotations = { ...(immediate && { [immediateBind]: "" }), ...(node && { [selectedNode]: "node2" }) };
       const target = ownPopulatedClaim({ annotations, spec: { storageClassName } });
       for (const cluster of [{}, HONORED]) {
@@ -242,7 +268,7 @@ describe("phaseOf", () => {
   }
 
   for (const [storageClassName, gate, immediate, wanted] of LEGACY) {
-    it(`legacy, ${storageClassName}, gate ${gate}, immediate ${immediate}: ${wanted}`, () => {
+    it(`in place, ${storageClassName}, HonorWaitForFirstConsumer ${gate}, immediate binding ${immediate}: ${wanted}`, () => {
       const annotations: Readonly<Record<string, string>> = immediate ? { [immediateBind]: "false" } : {};
       const target = ownClaim({ annotations, spec: { storageClassName } });
       const cluster = gate ? HONORED : { config: cdiConfig() };

@@ -1,5 +1,5 @@
 /**
- * Progress on both paths, and restarts; and what is neither.
+ * The progress and restart count in a DataVolume's status.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -15,27 +15,63 @@ const populated = (progress: string): Seen => ({
 });
 
 const ROWS: readonly [name: string, Seen, DataVolumePhase, before: string | undefined, wanted: string | undefined][] = [
-  ["no claim", {}, "Pending", undefined, undefined],
-  ["the claim is gone", {}, "ImportInProgress", "45.31%", "45.31%"],
-  ["legacy: a claim", { target: ownClaim() }, "Pending", undefined, "N/A"],
-  ["legacy: the worker said", { target: ownClaim(), progress: "45.31%" }, "ImportInProgress", "N/A", "45.31%"],
-  ["legacy: the worker was silent", { target: ownClaim() }, "ImportInProgress", "45.31%", "45.31%"],
-  ["legacy: done", { target: ownClaim(), progress: "99.9%" }, "Succeeded", "45.31%", "100.0%"],
-  ["legacy: no figure", { target: ownClaim(), progress: "1e2%" }, "ImportInProgress", "half", "N/A"],
-  ["populator: a claim", { target: ownPopulatedClaim() }, "Pending", undefined, "N/A"],
-  ["populator: the claim says", populated("45.31%"), "ImportInProgress", "N/A", "45.31%"],
-  ["populator: filled", populated("100.0%"), "ImportInProgress", "45.31%", "100.0%"],
-  ["populator: no figure", populated("<b>"), "ImportInProgress", "45.31%", "N/A"],
-  ["populator: done", { target: ownPopulatedClaim() }, "Succeeded", "45.31%", "100.0%"],
+  ["is unset without a PVC", {}, "Pending", undefined, undefined],
+  ["keeps the last value when the PVC is gone", {}, "ImportInProgress", "45.31%", "45.31%"],
+  ["in place, is N/A before the worker reports", { target: ownClaim() }, "Pending", undefined, "N/A"],
   [
-    "it came with its data",
+    "in place, is what the worker reports",
+    { target: ownClaim(), progress: "45.31%" },
+    "ImportInProgress",
+    "N/A",
+    "45.31%",
+  ],
+  [
+    "in place, keeps the last value when the worker reports nothing",
+    { target: ownClaim() },
+    "ImportInProgress",
+    "45.31%",
+    "45.31%",
+  ],
+  ["in place, is 100.0% after success", { target: ownClaim(), progress: "99.9%" }, "Succeeded", "45.31%", "100.0%"],
+  [
+    "in place, is N/A when neither the report nor the last value is a percentage",
+    { target: ownClaim(), progress: "1e2%" },
+    "ImportInProgress",
+    "half",
+    "N/A",
+  ],
+  [
+    "with a populator, is N/A without the progress annotation",
+    { target: ownPopulatedClaim() },
+    "Pending",
+    undefined,
+    "N/A",
+  ],
+  ["with a populator, is the PVC's progress annotation", populated("45.31%"), "ImportInProgress", "N/A", "45.31%"],
+  [
+    "with a populator, is 100.0% from the annotation before the handover",
+    populated("100.0%"),
+    "ImportInProgress",
+    "45.31%",
+    "100.0%",
+  ],
+  [
+    "with a populator, is N/A for an annotation that is not a percentage",
+    populated("<b>"),
+    "ImportInProgress",
+    "45.31%",
+    "N/A",
+  ],
+  ["with a populator, is 100.0% after success", { target: ownPopulatedClaim() }, "Succeeded", "45.31%", "100.0%"],
+  [
+    "is N/A for a pre-populated PVC",
     { target: ownClaim({ annotations: { [ANNOTATIONS.populatedFor]: "fedora" } }) },
     "Succeeded",
     "N/A",
     "N/A",
   ],
   [
-    "filled by another controller in its own way",
+    "is N/A for a PVC that another controller populated",
     { target: claim({ owner: dataVolume(), annotations: { [ANNOTATIONS.createdForDataVolume]: "dv-uid" } }) },
     "Succeeded",
     undefined,
@@ -61,13 +97,13 @@ describe("restartsOf", () => {
     ["99999999999999999999", undefined],
     ["three", undefined],
   ] as const) {
-    it(`${text}: ${wanted ?? "none"}`, () => {
+    it(`is ${wanted ?? "unset"} for the annotation "${text}"`, () => {
       const target = ownClaim({ annotations: { [ANNOTATIONS.podRestarts]: text } });
       assert.equal(restartsOf(viewOf({ target })), wanted);
     });
   }
 
-  it("stays while there is no claim", () => {
+  it("keeps the last count while there is no PVC", () => {
     assert.equal(restartsOf(viewOf({}, { before: { restartCount: 2 } })), 2);
   });
 });

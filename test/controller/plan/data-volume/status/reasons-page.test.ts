@@ -1,5 +1,5 @@
 /**
- * docs/data-volume-status.md: each reason that a plan gives is explained, and each that is explained can be given.
+ * docs/data-volume-status.md lists exactly the reasons and phases that the planner can report.
  */
 import assert from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
@@ -14,7 +14,7 @@ const sources = globSync("controller/plan/**/*.ts", { cwd: ROOT }).filter(
 );
 const code = sources.map((file) => readFileSync(path.join(ROOT, file), "utf8")).join("\n");
 
-/** Where steps say a reason. */
+/** The calls with which steps report a reason. */
 const GIVEN = [
   /\.problem\(\s*"([^"]+)"/g,
   /warnOnce\(\s*draft,\s*\w+,\s*"([^"]+)"/g,
@@ -26,15 +26,15 @@ const GIVEN = [
   /(?:normal|warning)\(\s*"([^"]+)"/g,
 ];
 
-describe("the page on what a DataVolume says", () => {
-  it("explains each reason that a plan gives", () => {
+describe("docs/data-volume-status.md", () => {
+  it("documents every reason that the planner reports", () => {
     const given = GIVEN.flatMap((pattern) => [...code.matchAll(pattern)].map((found) => found[1] ?? ""));
     assert.ok(new Set(given).size > 20, "the patterns find them");
     const missing = [...new Set(given)].filter((reason) => !page.includes(`\`${reason}\``));
     assert.deepEqual(missing, []);
   });
 
-  it("explains no reason that no plan gives", () => {
+  it("documents no reason that the planner never reports", () => {
     const [, running = "", bound = ""] = page.split(/^## /m).slice(1);
     const rows = [...`${running}${bound}`.matchAll(/^\| `([^`]+)`/gm)].map((found) => found[1] ?? "");
     assert.ok(rows.length > 25);
@@ -46,7 +46,7 @@ describe("the page on what a DataVolume says", () => {
     );
   });
 
-  it("explains each phase, and none that there is not", () => {
+  it("documents exactly the phases that exist", () => {
     const [phases = ""] = page.split(/^## /m).slice(1);
     const rows = [...phases.matchAll(/^\| `([^`]+)`/gm)].map((found) => found[1] ?? "");
     assert.deepEqual(rows, PHASES.slice(1));

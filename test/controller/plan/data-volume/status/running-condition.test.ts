@@ -1,5 +1,5 @@
 /**
- * The condition Running: the rows of the contract's table, and what a step reports of the worker.
+ * The Running condition, from the PVC's annotations and the problems that steps report.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -13,31 +13,35 @@ const BOUND = { phase: "Bound" } as const;
 const NODES = "0/2 nodes are available: 2 node(s) had untolerated taint(s)";
 
 const ROWS: readonly [name: string, annotations: Readonly<Record<string, string>>, wanted: readonly string[]][] = [
-  ["nothing is known", {}, ["False"]],
-  ["it runs", { [running]: "true", [runningReason]: "Pod is running" }, ["True", "Pod is running"]],
-  ["it is made", { [running]: "false", [runningReason]: "ContainerCreating" }, ["False", "ContainerCreating"]],
+  ["is False without annotations", {}, ["False"]],
+  ["is True while the pod runs", { [running]: "true", [runningReason]: "Pod is running" }, ["True", "Pod is running"]],
   [
-    "it is done",
+    "is False with ContainerCreating while the pod starts",
+    { [running]: "false", [runningReason]: "ContainerCreating" },
+    ["False", "ContainerCreating"],
+  ],
+  [
+    "is False with Completed after success",
     { [running]: "false", [runningReason]: "Completed", [runningMessage]: "Import Complete" },
     ["False", "Completed", "Import Complete"],
   ],
   [
-    "it failed",
+    "is False with the error after a failure",
     { [running]: "false", [runningReason]: "Error", [runningMessage]: "status 404" },
     ["False", "Error", "status 404"],
   ],
   [
-    "a value that is none",
+    "is Unknown when the running annotation is not a boolean",
     { [running]: "perhaps", [runningReason]: "Error", [runningMessage]: "status 404" },
     ["Unknown", "Error", "status 404"],
   ],
-  ["only a reason", { [runningReason]: "ErrStartingPod" }, ["False", "ErrStartingPod"]],
+  ["is False when only a reason is annotated", { [runningReason]: "ErrStartingPod" }, ["False", "ErrStartingPod"]],
   [
-    "no node",
+    "is False with Unschedulable when no node fits the pod",
     { [podSchedulable]: "false", [running]: "true" },
     ["False", "Unschedulable", "Importer pod cannot be scheduled"],
   ],
-  ["a node", { [podSchedulable]: "true", [running]: "true" }, ["True"]],
+  ["is True for a schedulable, running pod", { [podSchedulable]: "true", [running]: "true" }, ["True"]],
 ];
 
 describe("runningFinding", () => {
@@ -54,11 +58,11 @@ describe("runningFinding", () => {
     });
   }
 
-  it("without a claim nothing runs", () => {
+  it("is False without a PVC", () => {
     assert.deepEqual(runningFinding(viewOf(), "Pending"), { type: "Running", status: "False" });
   });
 
-  it("says why no node takes the pod, in the scheduler's words", () => {
+  it("includes the scheduler's message for an unschedulable pod", () => {
     const conditions = [{ type: "PodScheduled", status: "False", reason: "Unschedulable", message: NODES }];
     const worker = pod({ status: { phase: "Pending", conditions } });
     const target = ownClaim({ annotations: { [podSchedulable]: "false" } });
@@ -66,7 +70,7 @@ describe("runningFinding", () => {
     assert.equal(found.message, `Importer pod cannot be scheduled: ${NODES}`);
   });
 
-  it("says what stops the worker, or an import whose claim is bound", () => {
+  it("reports a problem of the worker, or of any step once the PVC is bound, until success", () => {
     const problem = { reason: "ImportLimitReached", message: "2 imports run already", condition: "Running" } as const;
     const wanted = { type: "Running", status: "False", reason: problem.reason, message: problem.message };
     const pending = viewOf({ target: ownClaim() }, { problem });
@@ -74,6 +78,6 @@ describe("runningFinding", () => {
     const { condition: _, ...ofAnyStep } = problem;
     const bound = viewOf({ target: ownClaim({ status: BOUND }) }, { problem: ofAnyStep });
     assert.deepEqual(runningFinding(bound, "PVCBound"), wanted);
-    assert.equal(runningFinding(bound, "Succeeded").reason, undefined, "what is over has no problems");
+    assert.equal(runningFinding(bound, "Succeeded").reason, undefined, "no problem is shown after success");
   });
 });

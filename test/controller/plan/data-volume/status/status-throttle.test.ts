@@ -15,14 +15,14 @@ function statusOf(ageMs: number, phase = "Pending") {
   return { phase, conditions: [{ type: "Bound", status: "False", lastHeartbeatTime } as const] };
 }
 
-describe("a status in a crowd", () => {
+describe("status throttling while the work queue is backlogged", () => {
   const cluster = facts({ isCrowded: true });
   const running = ownClaim({ annotations: { [ANNOTATIONS.podPhase]: "Running" }, status: { phase: "Bound" } });
   const seen: Seen = { target: running, cluster };
   const restOf = (before: ReturnType<typeof statusOf>, phase: DataVolumePhase, more: Seen = {}) =>
     restOfCrowdMs(viewOf({ ...seen, ...more }, { before }), phase);
 
-  it("stays for a while as it was written", () => {
+  it("defers a status write until 30 s after the last one", () => {
     assert.equal(restOf(statusOf(0), "ImportInProgress"), 30_000);
     assert.equal(restOf(statusOf(29_999, "ImportScheduled"), "ImportInProgress"), 1);
     const { status, actions } = statusPass(seen, { before: statusOf(1000) });
@@ -30,7 +30,7 @@ describe("a status in a crowd", () => {
     assert.deepEqual(outline(actions), ["again"]);
   });
 
-  it("has not to be there at first, while its claim is new", () => {
+  it("defers the first status write until the PVC is 30 s old", () => {
     const first = (target: Claim | undefined): number | undefined => {
       return restOfCrowdMs(viewOf({ target, cluster }), "Pending");
     };
@@ -41,17 +41,17 @@ describe("a status in a crowd", () => {
     assert.equal(first(age(5000)), 25_000);
     assert.equal(first(age(30_000)), undefined);
     assert.equal(first(unborn(running)), 30_000);
-    assert.equal(first(undefined), undefined, "a claim that cannot be made is told at once");
+    assert.equal(first(undefined), undefined, "a missing PVC is reported at once");
   });
 
-  it("is written where nothing is crowded, or after a while", () => {
+  it("does not defer without a backlog, after 30 s, or without a usable timestamp", () => {
     assert.equal(restOf(statusOf(0), "ImportInProgress", { cluster: facts() }), undefined);
     assert.equal(restOf(statusOf(30_000), "ImportInProgress"), undefined);
-    assert.equal(restOf(statusOf(-1), "ImportInProgress"), undefined, "by somebody whose clock is ahead");
-    assert.equal(restOf({ phase: "Pending", conditions: [] }, "ImportInProgress"), undefined, "nobody says when");
+    assert.equal(restOf(statusOf(-1), "ImportInProgress"), undefined, "a timestamp in the future");
+    assert.equal(restOf({ phase: "Pending", conditions: [] }, "ImportInProgress"), undefined, "no timestamp");
   });
 
-  it("is written at once where somebody acts on it", () => {
+  it("does not defer errors, or phases that other controllers act on", () => {
     for (const phase of ["Succeeded", "Failed", "WaitForFirstConsumer", "PendingPopulation", "Paused"] as const) {
       assert.equal(restOf(statusOf(0), phase), undefined, phase);
     }

@@ -1,5 +1,5 @@
 /**
- * What the status step sees of an import: whose the claim is, and what of a worker counts.
+ * What the status step observes: who owns the PVC, and whether a worker is scheduled.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -12,7 +12,7 @@ const BOUND = { phase: "Bound" } as const;
 const named = { [ANNOTATIONS.importPodName]: "importer-fedora" };
 
 describe("viewStatus", () => {
-  it("knows the claim by its owner, not by its name", () => {
+  it("ignores a PVC of the same name that the DataVolume does not own", () => {
     const annotations = { [ANNOTATIONS.podPhase]: "Succeeded", [ANNOTATIONS.createdForDataVolume]: "dv-uid" };
     for (const owner of [undefined, dataVolume({ uid: "another-uid" })]) {
       const target = claim({ annotations, status: BOUND, ...(owner && { owner }) });
@@ -23,30 +23,30 @@ describe("viewStatus", () => {
   });
 
   const SCHEDULED: readonly [name: string, seen: Seen, wanted: boolean][] = [
-    ["legacy: bound", { target: ownClaim({ status: BOUND }) }, false],
-    ["legacy: a pod, not bound", { target: ownClaim(), worker: pod() }, false],
-    ["legacy: a pod", { target: ownClaim({ status: BOUND }), worker: pod() }, true],
-    ["legacy: a pod of this pass", { target: ownClaim({ status: BOUND }), worker: unborn(pod()) }, true],
-    ["legacy: a pod's name", { target: ownClaim({ status: BOUND, annotations: named }) }, true],
-    ["populator: no prime", { target: ownPopulatedClaim(), worker: pod() }, false],
-    ["populator: a prime", populated({ status: BOUND }), false],
-    ["populator: a pod, the prime is not bound", { ...populated({}), worker: pod() }, false],
-    ["populator: a pod of this pass", { ...populated({ status: BOUND }), worker: unborn(pod()) }, false],
-    ["populator: a pod's name", populated({ status: BOUND, annotations: named }), false],
-    ["populator: a pod", { ...populated({ status: BOUND }), worker: pod() }, true],
+    ["in place, a bound PVC without a pod", { target: ownClaim({ status: BOUND }) }, false],
+    ["in place, a pod and an unbound PVC", { target: ownClaim(), worker: pod() }, false],
+    ["in place, a pod and a bound PVC", { target: ownClaim({ status: BOUND }), worker: pod() }, true],
+    ["in place, a pod created in this pass", { target: ownClaim({ status: BOUND }), worker: unborn(pod()) }, true],
+    ["in place, only a pod name annotation", { target: ownClaim({ status: BOUND, annotations: named }) }, true],
+    ["a populator, a pod and no prime PVC", { target: ownPopulatedClaim(), worker: pod() }, false],
+    ["a populator, a bound prime PVC without a pod", populated({ status: BOUND }), false],
+    ["a populator, a pod and an unbound prime PVC", { ...populated({}), worker: pod() }, false],
+    ["a populator, a pod created in this pass", { ...populated({ status: BOUND }), worker: unborn(pod()) }, false],
+    ["a populator, only a pod name annotation", populated({ status: BOUND, annotations: named }), false],
+    ["a populator, a pod and a bound prime PVC", { ...populated({ status: BOUND }), worker: pod() }, true],
     [
-      "populator: a pod's phase",
+      "a populator, a pod phase annotation",
       populated({ status: BOUND, annotations: { [ANNOTATIONS.podPhase]: "Pending" } }),
       true,
     ],
   ];
   for (const [name, seen, wanted] of SCHEDULED) {
-    it(`${name} is ${wanted ? "" : "not "}scheduled`, () => {
+    it(`isScheduled is ${wanted} for: ${name}`, () => {
       assert.equal(viewOf(seen).isScheduled, wanted);
     });
   }
 
-  it("is terminal by the annotation of the claim to fill, or of the target when it has gone over", () => {
+  it("isTerminal follows the terminal annotation of the prime PVC or the target", () => {
     const annotations = { [ANNOTATIONS.terminal]: "FORMAT_CORRUPT" };
     assert.equal(viewOf(populated({ annotations })).isTerminal, true);
     assert.equal(viewOf({ target: ownClaim({ annotations }) }).isTerminal, true);
@@ -55,18 +55,18 @@ describe("viewStatus", () => {
   });
 
   const PRE_POPULATED: readonly [name: string, annotations: Readonly<Record<string, string>>, wanted: boolean][] = [
-    ["made to be filled", {}, false],
-    ["said to hold this disk", { [ANNOTATIONS.populatedFor]: "fedora" }, true],
-    ["said to hold another disk", { [ANNOTATIONS.populatedFor]: "debian" }, false],
-    ["adopted, whatever is allowed by now", { [ANNOTATIONS.createdForDataVolume]: "old-uid" }, true],
+    ["created for this DataVolume", {}, false],
+    ["populatedFor this DataVolume", { [ANNOTATIONS.populatedFor]: "fedora" }, true],
+    ["populatedFor another DataVolume", { [ANNOTATIONS.populatedFor]: "debian" }, false],
+    ["adopted from an earlier DataVolume", { [ANNOTATIONS.createdForDataVolume]: "old-uid" }, true],
   ];
   for (const [name, annotations, wanted] of PRE_POPULATED) {
-    it(`${name}: ${wanted ? "nothing" : "much"} is to be done`, () => {
+    it(`isPrePopulated is ${wanted} for a PVC ${name}`, () => {
       assert.equal(viewOf({ target: ownClaim({ annotations }) }).isPrePopulated, wanted);
     });
   }
 
-  it("a claim that says nothing of whom it was made for is adopted only where that is allowed", () => {
+  it("isPrePopulated for a PVC without createdForDataVolume requires the claim adoption gate", () => {
     const target = claim({ owner: dataVolume() });
     assert.equal(viewOf({ target }).isPrePopulated, false);
     const config = cdiConfig({ featureGates: [GATE_CLAIM_ADOPTION] });

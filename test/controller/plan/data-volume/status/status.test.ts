@@ -1,6 +1,5 @@
 /**
- * The status step as a whole: the sequences that users see (contract 2.2), the objects that are left at the end (13), and what
- * holds whatever the cluster says.
+ * The status step as a whole: the sequences of phases and events, the final status, and invariants for any input.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -27,8 +26,8 @@ const BOUND = { phase: "Bound" } as const;
 const VOLUME = { volumeName: "pv-1" };
 const HONORED = { config: cdiConfig({ featureGates: [GATE_HONOR_WAIT_FOR_FIRST_CONSUMER] }) };
 
-const WAITS: StringMap = { [podPhase]: "Pending", [running]: "false", [runningReason]: "ContainerCreating" };
-const RUNS: StringMap = { [podPhase]: "Running", [running]: "true", [runningReason]: "Pod is running" };
+const STARTING: StringMap = { [podPhase]: "Pending", [running]: "false", [runningReason]: "ContainerCreating" };
+const RUNNING: StringMap = { [podPhase]: "Running", [running]: "true", [runningReason]: "Pod is running" };
 const ENDED: StringMap = {
   [podPhase]: "Succeeded",
   [running]: "false",
@@ -38,7 +37,7 @@ const ENDED: StringMap = {
 
 const unborn = { ...pod(), metadata: { name: "importer-fedora", namespace: "images" } };
 
-/** What a target on the legacy path goes through; the class says whether it waits for a consumer. */
+/** The states of an in-place import, in order. */
 function legacy(storageClassName: string): Seen[] {
   const claim = (annotations: StringMap, status?: Claim["status"]): Claim =>
     ownClaim({ annotations, spec: { storageClassName, ...VOLUME }, ...(status && { status }) });
@@ -47,13 +46,13 @@ function legacy(storageClassName: string): Seen[] {
     { target: claim({}) },
     { target: claim({}, BOUND) },
     { target: claim({}, BOUND), worker: unborn },
-    { target: claim(WAITS, BOUND), worker: pod() },
-    { target: claim(RUNS, BOUND), worker: pod(), progress: "45.31%" },
+    { target: claim(STARTING, BOUND), worker: pod() },
+    { target: claim(RUNNING, BOUND), worker: pod(), progress: "45.31%" },
     { target: claim(ENDED, BOUND) },
   ];
 }
 
-/** The same on the populator path, with a consumer where the class waits for one. */
+/** The same for the populator path. */
 function populator(storageClassName: string): Seen[] {
   const node: StringMap = storageClassName === WAITING_CSI_CLASS ? { [selectedNode]: "node2" } : {};
   const targetOf = (annotations: StringMap, status?: Claim["status"]): Claim =>
@@ -70,23 +69,23 @@ function populator(storageClassName: string): Seen[] {
     both({}, { status: BOUND }),
     { ...both({}, { status: BOUND }), worker: unborn },
     { ...both({}, { status: BOUND }), worker: pod() },
-    { ...both({ ...WAITS }, { status: BOUND }), worker: pod() },
-    { ...both({ ...RUNS, [populatorProgress]: "45.31%" }, { status: BOUND }), worker: pod() },
+    { ...both({ ...STARTING }, { status: BOUND }), worker: pod() },
+    { ...both({ ...RUNNING, [populatorProgress]: "45.31%" }, { status: BOUND }), worker: pod() },
     both({ ...ENDED, [populatorProgress]: "100.0%" }, { status: BOUND }),
     { target: arrived, prime: primeOf(arrived, { status: { phase: "Lost" } }) },
     { target: arrived },
   ];
 }
 
-interface Story {
+interface History {
   readonly phases: readonly string[];
   readonly events: readonly string[];
   readonly patches: number;
   readonly last: DataVolumeStatus;
 }
 
-/** One pass over each, from the status that the one before left. */
-function tell(steps: readonly Seen[], cluster: Seen["cluster"] = {}): Story {
+/** Runs one pass per state, each starting from the previous status. */
+function replay(steps: readonly Seen[], cluster: Seen["cluster"] = {}): History {
   let last: DataVolumeStatus = {};
   let patches = 0;
   const phases: string[] = [];
@@ -104,46 +103,52 @@ function tell(steps: readonly Seen[], cluster: Seen["cluster"] = {}): Story {
 
 const IMPORTED = ["Normal ImportScheduled", "Normal ImportInProgress", "Normal ImportSucceeded"];
 
-describe("sequences", () => {
+describe("the sequence of phases and events", () => {
   const ROWS: readonly [name: string, steps: Seen[], cluster: Seen["cluster"], phases: string[], events: string[]][] = [
     [
-      "populator, binds at once",
+      "populator, Immediate binding",
       populator(CSI_CLASS),
       {},
       ["Pending", "ImportScheduled", "ImportInProgress", "Succeeded"],
       ["Normal Pending", ...IMPORTED],
     ],
     [
-      "populator, waits for a consumer",
+      "populator, WaitForFirstConsumer",
       populator(WAITING_CSI_CLASS),
       HONORED,
       ["PendingPopulation", "ImportScheduled", "ImportInProgress", "Succeeded"],
       ["Normal Pending", ...IMPORTED],
     ],
     [
-      "legacy, binds at once",
+      "in place, Immediate binding",
       legacy(CSI_CLASS),
       HONORED,
       ["Pending", "PVCBound", "ImportScheduled", "ImportInProgress", "Succeeded"],
       ["Normal Pending", "Normal Bound", ...IMPORTED],
     ],
     [
-      "legacy, waits for a consumer",
+      "in place, WaitForFirstConsumer",
       legacy(LOCAL_CLASS),
       HONORED,
       ["WaitForFirstConsumer", "PVCBound", "ImportScheduled", "ImportInProgress", "Succeeded"],
       ["Normal Pending", "Normal Bound", ...IMPORTED],
     ],
     [
-      "legacy, waits for a consumer, and nobody honours it",
+      "in place, WaitForFirstConsumer without the HonorWaitForFirstConsumer gate",
       legacy(LOCAL_CLASS),
       { config: cdiConfig() },
       ["Pending", "PVCBound", "ImportScheduled", "ImportInProgress", "Succeeded"],
       ["Normal Pending", "Normal Bound", ...IMPORTED],
     ],
-    ["no claim, then one", [{}, { target: ownClaim({ status: {} }) }], {}, ["Pending"], ["Normal Pending"]],
     [
-      "the claim is deleted when all is done, and made again",
+      "a PVC that is created after the first pass",
+      [{}, { target: ownClaim({ status: {} }) }],
+      {},
+      ["Pending"],
+      ["Normal Pending"],
+    ],
+    [
+      "a PVC that is deleted after success and recreated",
       [{ target: ownClaim({ annotations: ENDED, status: BOUND }) }, {}, { target: ownClaim() }],
       {},
       ["Succeeded", "Pending"],
@@ -151,17 +156,17 @@ describe("sequences", () => {
     ],
   ];
   for (const [name, steps, cluster, phases, events] of ROWS) {
-    it(name, () => {
-      const story = tell(steps, cluster);
-      assert.deepEqual(story.phases, phases);
-      assert.deepEqual(story.events, events);
+    it(`is ${phases.join(" → ")} for: ${name}`, () => {
+      const history = replay(steps, cluster);
+      assert.deepEqual(history.phases, phases);
+      assert.deepEqual(history.events, events);
     });
   }
 
-  it("take few patches, and fewer where the worker is quick", () => {
-    assert.equal(tell(populator(CSI_CLASS)).patches, 6);
-    assert.equal(tell(legacy(CSI_CLASS)).patches, 6);
-    const quick = tell(populator(CSI_CLASS).filter((_, at) => [0, 1, 2, 3, 4, 8, 9, 10].includes(at)));
+  it("takes 6 status patches, and 3 when the worker finishes between passes", () => {
+    assert.equal(replay(populator(CSI_CLASS)).patches, 6);
+    assert.equal(replay(legacy(CSI_CLASS)).patches, 6);
+    const quick = replay(populator(CSI_CLASS).filter((_, at) => [0, 1, 2, 3, 4, 8, 9, 10].includes(at)));
     assert.deepEqual([quick.patches, quick.events], [3, ["Normal Pending", "Normal ImportSucceeded"]]);
   });
 });
@@ -169,7 +174,7 @@ describe("sequences", () => {
 describe("planStatus", () => {
   const TIMES = { lastTransitionTime: "2026-09-01T12:00:00Z", lastHeartbeatTime: "2026-09-01T12:00:00Z" };
 
-  it("names the claim and says that it waits in the first pass", () => {
+  it("sets claimName and phase Pending in the first pass", () => {
     assert.deepEqual(statusPass({ target: ownClaim({ status: {} }) }).status, {
       claimName: "fedora",
       phase: "Pending",
@@ -182,7 +187,7 @@ describe("planStatus", () => {
     });
   });
 
-  it("leaves what KubeVirt CDI leaves at the end", () => {
+  it("writes the same final status as CDI", () => {
     const annotations = { ...ENDED, [ANNOTATIONS.podRestarts]: "0" };
     assert.deepEqual(statusPass({ target: ownClaim({ annotations, status: BOUND }) }).status, {
       claimName: "fedora",
@@ -196,7 +201,7 @@ describe("planStatus", () => {
     });
   });
 
-  it("is one patch of the status, and of nothing else", () => {
+  it("patches only the status subresource, once", () => {
     const [patch, ...rest] = statusPass({ target: ownClaim() }).actions;
     assert.ok(patch?.do === "patch");
     assert.equal(patch.subresource, "status");
@@ -204,14 +209,14 @@ describe("planStatus", () => {
     assert.deepEqual(outline(rest), ["event Pending"]);
   });
 
-  it("patches what is different, and the conditions only if one of them is", () => {
-    const before = statusPass({ target: ownClaim({ annotations: RUNS, status: BOUND }), progress: "1.00%" }).status;
-    const target = ownClaim({ annotations: { ...RUNS, [ANNOTATIONS.podRestarts]: "2" }, status: BOUND });
+  it("patches only changed fields, omitting unchanged conditions", () => {
+    const before = statusPass({ target: ownClaim({ annotations: RUNNING, status: BOUND }), progress: "1.00%" }).status;
+    const target = ownClaim({ annotations: { ...RUNNING, [ANNOTATIONS.podRestarts]: "2" }, status: BOUND });
     const [patch] = statusPass({ target, progress: "45.31%", now: new Date(0) }, { before }).actions;
     assert.deepEqual(patch?.do === "patch" && patch.patch, { status: { progress: "45.31%", restartCount: 2 } });
   });
 
-  it("takes back what is no longer so", () => {
+  it("removes a phase or restart count that no longer applies", () => {
     const invalid = { reason: "ErrClaimNotValid", message: "no class", phase: "" };
     const before = { phase: "Pending", restartCount: 3, progress: "N/A" };
     const { status } = statusPass({}, { problem: invalid, before });
@@ -220,7 +225,7 @@ describe("planStatus", () => {
     assert.deepEqual([again.phase, again.restartCount], ["Pending", undefined]);
   });
 
-  it("looks again when a claim will have waited for long", () => {
+  it("requeues to report a routine PVC event once the PVC is 30 s old", () => {
     const pending = { claim: "fedora", reason: "ExternalProvisioning", message: "waiting for a volume" };
     const target = ownClaim({ metadata: { creationTimestamp: "2026-09-01T11:59:55Z" } });
     const { actions, status } = statusPass({ target, pending });
@@ -230,14 +235,14 @@ describe("planStatus", () => {
     assert.deepEqual(told.events, ["Normal ExternalProvisioning: waiting for a volume"]);
   });
 
-  it("leaves claims without a DataVolume, and DataVolumes that are being deleted", () => {
+  it("does nothing without a DataVolume, or for one that is being deleted", () => {
     assert.deepEqual(planStatusOf({ target: ownClaim() }).actions, []);
     const leaving = dataVolume({ metadata: { deletionTimestamp: "2026-09-01T12:00:00Z" } });
     assert.deepEqual(planStatusOf({ target: ownClaim(), dataVolume: leaving }).actions, []);
   });
 });
 
-describe("whatever the cluster says", () => {
+describe("planStatus on random cluster states", () => {
   const TEXTS = [
     "",
     "true",
@@ -312,7 +317,7 @@ describe("whatever the cluster says", () => {
       return { ...more, target: populated, ...(prime && { prime: primeOf(populated, prime) }) };
     });
 
-  it("the phase is a known one, and Succeeded means a bound claim that is ready", () => {
+  it("yields a known phase, and Succeeded only with a bound PVC and Ready=True", () => {
     fc.assert(
       fc.property(seen, fc.option(problem, { nil: undefined }), before, (cluster, found, old) => {
         const { status: after } = statusPass(cluster, { before: old, ...(found && { problem: found }) });
@@ -330,7 +335,7 @@ describe("whatever the cluster says", () => {
     );
   });
 
-  it("there is nothing to do when it is done", () => {
+  it("writes nothing in a second pass", () => {
     fc.assert(
       fc.property(seen, fc.option(problem, { nil: undefined }), before, (cluster, found, old) => {
         const more = found === undefined ? {} : { problem: found };

@@ -1,5 +1,5 @@
 /**
- * Which claims fulfil a DataVolume as they are (contract 2.1).
+ * Which existing PVCs satisfy a DataVolume without an import.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -11,22 +11,28 @@ const CREATED_FOR = "cdi.kubevirt.io/createdForDataVolume";
 const ALLOW = "cdi.kubevirt.io/allowClaimAdoption";
 
 const ROWS: readonly [string, Record<string, string>, string | undefined, boolean, boolean][] = [
-  ["a claim that nobody spoke for", {}, undefined, false, true],
-  ["populated for it", { [POPULATED_FOR]: "fedora" }, undefined, false, false],
-  ["populated for another", { [POPULATED_FOR]: "debian" }, undefined, false, true],
-  ["adoption allowed", {}, "true", false, false],
-  ["in another of Go's words", {}, "1", false, false],
-  ["forbidden though the gate is on", {}, "false", true, true],
-  ["not a truth value", {}, "please", true, true],
-  ["the gate", {}, undefined, true, false],
-  ["made for this very DataVolume", { [CREATED_FOR]: "dv-uid" }, "true", true, true],
-  ["made for it, and filled", { [CREATED_FOR]: "dv-uid", [POPULATED_FOR]: "fedora" }, undefined, false, false],
-  ["made for an earlier one", { [CREATED_FOR]: "old-uid" }, "true", false, false],
+  ["a PVC without annotations", {}, undefined, false, true],
+  ["a PVC populatedFor this DataVolume", { [POPULATED_FOR]: "fedora" }, undefined, false, false],
+  ["a PVC populatedFor another DataVolume", { [POPULATED_FOR]: "debian" }, undefined, false, true],
+  ['allowClaimAdoption "true"', {}, "true", false, false],
+  ['allowClaimAdoption "1"', {}, "1", false, false],
+  ['allowClaimAdoption "false" despite the feature gate', {}, "false", true, true],
+  ["an allowClaimAdoption that is not a boolean", {}, "please", true, true],
+  ["the DataVolumeClaimAdoption feature gate", {}, undefined, true, false],
+  ["a PVC created for this DataVolume, although adoption is allowed", { [CREATED_FOR]: "dv-uid" }, "true", true, true],
+  [
+    "a PVC created and populated for this DataVolume",
+    { [CREATED_FOR]: "dv-uid", [POPULATED_FOR]: "fedora" },
+    undefined,
+    false,
+    false,
+  ],
+  ["an adoptable PVC created for an earlier DataVolume", { [CREATED_FOR]: "old-uid" }, "true", false, false],
 ];
 
 describe("requiresWork", () => {
   for (const [name, annotations, allowed, gate, wanted] of ROWS) {
-    it(name, () => {
+    it(`is ${wanted} for ${name}`, () => {
       const featureGates = gate ? ["DataVolumeClaimAdoption"] : [];
       const asked = dataVolume({ annotations: allowed === undefined ? {} : { [ALLOW]: allowed } });
       const cluster = facts({ config: cdiConfig({ featureGates }) });
@@ -34,7 +40,7 @@ describe("requiresWork", () => {
     });
   }
 
-  it("without CDIConfig there is no gate", () => {
+  it("is true without a CDIConfig, where the feature gate is off", () => {
     assert.equal(requiresWork(claim(), dataVolume(), facts()), true);
   });
 });

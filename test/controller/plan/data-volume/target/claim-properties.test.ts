@@ -1,5 +1,5 @@
 /**
- * Contract 3.3, each row of the table, and what is said where a row has no answer.
+ * Access modes and volume mode from the spec and the StorageProfile's claimPropertySets.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -24,29 +24,120 @@ type Row = [
 ];
 
 const ROWS: readonly Row[] = [
-  ["nothing given: the first set", [], undefined, "kubevirt", SETS, ["ReadWriteMany", "Block"]],
-  ["nothing given, nothing there", [], undefined, "kubevirt", [], /no accessMode specified in StorageProfile fast/],
   [
-    "nothing given, a set without modes",
+    "takes the first property set when the spec gives neither mode",
+    [],
+    undefined,
+    "kubevirt",
+    SETS,
+    ["ReadWriteMany", "Block"],
+  ],
+  [
+    "refuses a spec without modes when the profile has no property sets",
+    [],
+    undefined,
+    "kubevirt",
+    [],
+    /no accessMode specified in StorageProfile fast/,
+  ],
+  [
+    "refuses a spec without modes when the property set has no access modes",
     [],
     undefined,
     "kubevirt",
     [{ volumeMode: "Block" }],
     /no accessMode specified/,
   ],
-  ["nothing given, no profile", [], undefined, "kubevirt", undefined, /no StorageProfile for storage class fast yet/],
-  ["a volume mode: its first set", [], "Filesystem", "kubevirt", SETS, ["ReadWriteOnce", "Filesystem"]],
-  ["a volume mode that no set has", [], "Filesystem", "kubevirt", BLOCK_ONLY, /fast with volumeMode Filesystem/],
-  ["an access mode: its first set", ["ReadWriteOnce"], undefined, "kubevirt", SETS, ["ReadWriteOnce", "Block"]],
-  ["an access mode that no set has", ["ReadOnlyMany"], undefined, "kubevirt", SETS, ["ReadOnlyMany", undefined]],
-  ["an access mode, no sets", ["ReadWriteOnce"], undefined, "kubevirt", [], ["ReadWriteOnce", undefined]],
-  ["an access mode, no profile", ["ReadWriteOnce"], undefined, "kubevirt", undefined, /no StorageProfile/],
-  ["both", ["ReadOnlyMany"], "Block", "kubevirt", SETS, ["ReadOnlyMany", "Block"]],
-  ["both, no profile", ["ReadOnlyMany"], "Block", "kubevirt", undefined, ["ReadOnlyMany", "Block"]],
-  ["an archive: a filesystem", [], undefined, "archive", SETS, ["ReadWriteOnce", "Filesystem"]],
-  ["an archive with an access mode", ["ReadWriteMany"], undefined, "archive", SETS, ["ReadWriteMany", "Filesystem"]],
-  ["an archive without any filesystem", [], undefined, "archive", BLOCK_ONLY, /fast with volumeMode Filesystem/],
-  ["an archive on a device", ["ReadWriteOnce"], "Block", "archive", SETS, /archive needs volumeMode Filesystem/],
+  [
+    "refuses a spec without modes when there is no StorageProfile",
+    [],
+    undefined,
+    "kubevirt",
+    undefined,
+    /no StorageProfile for storage class fast yet/,
+  ],
+  [
+    "takes the first property set with the given volume mode",
+    [],
+    "Filesystem",
+    "kubevirt",
+    SETS,
+    ["ReadWriteOnce", "Filesystem"],
+  ],
+  [
+    "refuses a volume mode that no property set has",
+    [],
+    "Filesystem",
+    "kubevirt",
+    BLOCK_ONLY,
+    /fast with volumeMode Filesystem/,
+  ],
+  [
+    "takes the first property set with the given access mode",
+    ["ReadWriteOnce"],
+    undefined,
+    "kubevirt",
+    SETS,
+    ["ReadWriteOnce", "Block"],
+  ],
+  [
+    "leaves the volume mode unset for an access mode that no property set has",
+    ["ReadOnlyMany"],
+    undefined,
+    "kubevirt",
+    SETS,
+    ["ReadOnlyMany", undefined],
+  ],
+  [
+    "leaves the volume mode unset when the profile has no property sets",
+    ["ReadWriteOnce"],
+    undefined,
+    "kubevirt",
+    [],
+    ["ReadWriteOnce", undefined],
+  ],
+  [
+    "refuses an access mode alone when there is no StorageProfile",
+    ["ReadWriteOnce"],
+    undefined,
+    "kubevirt",
+    undefined,
+    /no StorageProfile/,
+  ],
+  ["keeps both modes when the spec gives both", ["ReadOnlyMany"], "Block", "kubevirt", SETS, ["ReadOnlyMany", "Block"]],
+  [
+    "needs no StorageProfile when the spec gives both modes",
+    ["ReadOnlyMany"],
+    "Block",
+    "kubevirt",
+    undefined,
+    ["ReadOnlyMany", "Block"],
+  ],
+  ["takes a Filesystem property set for an archive", [], undefined, "archive", SETS, ["ReadWriteOnce", "Filesystem"]],
+  [
+    "sets Filesystem for an archive with a given access mode",
+    ["ReadWriteMany"],
+    undefined,
+    "archive",
+    SETS,
+    ["ReadWriteMany", "Filesystem"],
+  ],
+  [
+    "refuses an archive when no property set is Filesystem",
+    [],
+    undefined,
+    "archive",
+    BLOCK_ONLY,
+    /fast with volumeMode Filesystem/,
+  ],
+  [
+    "refuses an archive with volume mode Block",
+    ["ReadWriteOnce"],
+    "Block",
+    "archive",
+    SETS,
+    /archive needs volumeMode Filesystem/,
+  ],
 ];
 
 describe("chooseProperties", () => {
@@ -62,7 +153,7 @@ describe("chooseProperties", () => {
     });
   }
 
-  it("access modes that are not there are none", () => {
+  it("treats undefined access modes as an empty list", () => {
     const found = forContent({ accessModes: undefined, volumeMode: "Block", contentType: "kubevirt" });
     assert.deepEqual(found, { accessModes: [], volumeMode: "Block" });
   });

@@ -1,5 +1,5 @@
 /**
- * Contract 3.4 to the byte: what a claim asks for, and what the worker then finds usable.
+ * The exact size that a PVC requests, and the space that the worker then finds usable.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -10,7 +10,7 @@ import { quantityInBytes } from "../../../../../importer/contract/quantity.ts";
 import { usableSpace } from "../../../../../importer/contract/target-size.ts";
 import { cdiConfig, CSI_CLASS, facts } from "../../../../support/cluster/objects.ts";
 
-/** Asked, overhead, request, usable on the request, usable if a `pvc` had asked for the first. */
+/** Size, overhead, request, usable space in that request, usable space without inflation. */
 const GOLDEN: readonly [string, string, number, number, number][] = [
   ["1Gi", "0.06", 1138166334, 1073741824, 1012924416],
   ["10Gi", "0.06", 11381663335, 10737418240, 10129244160],
@@ -41,7 +41,7 @@ function requestOf(spec: ClaimSpec, overhead = "0.06", minimum?: string): string
 
 describe("claimSize", () => {
   for (const [asked, overhead, request, usable, usableAsked] of GOLDEN) {
-    it(`${asked} at ${overhead}`, () => {
+    it(`requests ${request} bytes for ${asked} with overhead ${overhead}, of which ${usable} are usable`, () => {
       assert.equal(requestOf(specOf(asked), overhead), String(request));
       // As the worker reads it from its environment.
       const share = Number(overheadOf(withOverhead(overhead), specOf(asked)));
@@ -51,18 +51,23 @@ describe("claimSize", () => {
   }
 
   for (const [name, spec, minimum, wanted] of [
-    ["a device is not inflated", specOf("1Gi", { volumeMode: "Block" }), undefined, "1Gi"],
-    ["nor is its odd size", specOf("100M", { volumeMode: "Block" }), undefined, "100M"],
-    ["a device has the class's minimum", specOf("1Gi", { volumeMode: "Block" }), "4Gi", "4294967296"],
-    ["a filesystem that is inflated past the minimum", specOf("4Gi"), "4Gi", "4552665334"],
-    ["a filesystem below the minimum", specOf("1Gi"), "4Gi", "4294967296"],
-    ["a minimum that is none", specOf("1Gi"), "large", "1138166334"],
-    ["nothing for an empty class, but whole MiB", specOf("100M", { storageClassName: "" }), undefined, "100663296"],
-    ["a plain number", specOf(1073741824), undefined, "1138166334"],
-    ["a fraction", specOf("0.5Gi"), undefined, "569083167"],
-    ["an exponent", specOf("1e9"), undefined, "1060361995"],
-    ["thousandths", specOf("1073741824000m"), undefined, "1138166334"],
-    ["the smallest", specOf("1Mi", { volumeMode: "Block" }), undefined, "1Mi"],
+    ["adds no overhead to a Block volume", specOf("1Gi", { volumeMode: "Block" }), undefined, "1Gi"],
+    ["does not round the size of a Block volume", specOf("100M", { volumeMode: "Block" }), undefined, "100M"],
+    ["raises a Block volume to the class's minimum size", specOf("1Gi", { volumeMode: "Block" }), "4Gi", "4294967296"],
+    ["keeps an inflated size that exceeds the class's minimum", specOf("4Gi"), "4Gi", "4552665334"],
+    ["raises a filesystem to the class's minimum size", specOf("1Gi"), "4Gi", "4294967296"],
+    ["ignores a minimum size that is not a quantity", specOf("1Gi"), "large", "1138166334"],
+    [
+      "rounds up to whole MiB without overhead for an empty storage class",
+      specOf("100M", { storageClassName: "" }),
+      undefined,
+      "100663296",
+    ],
+    ["accepts a size that is a JSON number", specOf(1073741824), undefined, "1138166334"],
+    ["accepts a fractional size", specOf("0.5Gi"), undefined, "569083167"],
+    ["accepts a size with an exponent", specOf("1e9"), undefined, "1060361995"],
+    ["accepts a size with the milli suffix", specOf("1073741824000m"), undefined, "1138166334"],
+    ["accepts the smallest size, 1Mi", specOf("1Mi", { volumeMode: "Block" }), undefined, "1Mi"],
   ] as const) {
     it(name, () => {
       assert.equal(requestOf(spec, "0.06", minimum), wanted);
@@ -70,14 +75,14 @@ describe("claimSize", () => {
   }
 
   for (const [name, storage, reason] of [
-    ["none", undefined, /is missing/],
-    ["empty", "", /is missing/],
-    ["not a text", { a: 1 }, /is missing/],
-    ["no quantity", "much", /much is not a quantity/],
-    ["negative", "-1Gi", /not a quantity/],
-    ["zero", "0", /less than 1Mi/],
-    ["a forgotten suffix", "10", /less than 1Mi/],
-    ["no volume is so large", "8Ei", /larger than any volume/],
+    ["a missing size", undefined, /is missing/],
+    ["an empty size", "", /is missing/],
+    ["a size that is an object", { a: 1 }, /is missing/],
+    ["a size that is not a quantity", "much", /much is not a quantity/],
+    ["a negative size", "-1Gi", /not a quantity/],
+    ["a size of zero", "0", /less than 1Mi/],
+    ["a size below 1Mi", "10", /less than 1Mi/],
+    ["a size of 8Ei", "8Ei", /larger than any volume/],
   ] as const) {
     it(`refuses ${name}`, () => {
       const found = claimSize(withOverhead("0.06"), specOf(storage), undefined);
@@ -86,7 +91,7 @@ describe("claimSize", () => {
     });
   }
 
-  it("a claim without resources asks for nothing", () => {
+  it("finds no size in resources without a storage request", () => {
     assert.equal(askedStorage(undefined), undefined);
     assert.equal(askedStorage({ requests: {} }), undefined);
   });

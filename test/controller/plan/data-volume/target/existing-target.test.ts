@@ -1,5 +1,5 @@
 /**
- * A DataVolume whose claim is there: adoption (contract 2.1), volumes that were there (2.7), and what is left to do.
+ * A DataVolume whose PVC exists: adoption, static PVs, and the work that remains.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -38,10 +38,10 @@ function draftFor(
 const made = dataVolume();
 const bound = { phase: "Bound" } as const;
 
-describe("a claim of another", () => {
+describe("a PVC that the DataVolume does not own", () => {
   const adoptable = dataVolume({ annotations: { [`${PREFIX}allowClaimAdoption`]: "true" } });
 
-  it("is left, and that is said", () => {
+  it("is left alone and reported as ErrResourceExists", () => {
     const draft = draftFor(made, claim());
     assert.deepEqual(draft.actions, []);
     assert.deepEqual(draft.foundProblem, {
@@ -51,15 +51,15 @@ describe("a claim of another", () => {
   });
 
   for (const [name, one, target] of [
-    ["allowed", adoptable, claim()],
-    ["populated for it", made, claim({ annotations: { [POPULATED_FOR]: "fedora" } })],
+    ["allowClaimAdoption is set", adoptable, claim()],
+    ["it is populatedFor the DataVolume", made, claim({ annotations: { [POPULATED_FOR]: "fedora" } })],
     [
-      "with an owner that is no controller",
+      "its other owner is not a controller",
       adoptable,
       claim({ metadata: { ownerReferences: [{ apiVersion: "v1", kind: "ConfigMap", name: "c", uid: "c" }] } }),
     ],
   ] as const) {
-    it(`is adopted where that is ${name}`, () => {
+    it(`is adopted when ${name}`, () => {
       const draft = draftFor(one, target);
       assert.deepEqual(outline(draft.actions), ["patch PersistentVolumeClaim fedora"]);
       const [action] = draft.actions;
@@ -71,17 +71,17 @@ describe("a claim of another", () => {
     });
   }
 
-  it("is not taken away from its controller", () => {
+  it("is not adopted when it has another controller", () => {
     const draft = draftFor(adoptable, claim({ owner: pod() }));
     assert.deepEqual(draft.actions, []);
     assert.match(draft.foundProblem?.message ?? "", /managed by Pod importer-fedora/);
   });
 
-  it("is not adopted if it was made for this DataVolume and lost its owner", () => {
+  it("is not adopted if it was created for this DataVolume and lost its owner reference", () => {
     assert.equal(draftFor(adoptable, claim({ annotations: CREATED_FOR })).foundProblem?.reason, "ErrResourceExists");
   });
 
-  it("that goes is waited for", () => {
+  it("is reported as ErrResourceMarkedForDeletion while it is being deleted", () => {
     const going = { deletionTimestamp: "2026-09-01T12:00:00Z" };
     for (const target of [claim({ metadata: going }), claim({ owner: made, metadata: going })]) {
       const draft = draftFor(made, target);
@@ -90,21 +90,21 @@ describe("a claim of another", () => {
     }
   });
 
-  it("adopted once, needs nothing more", () => {
+  it("is not patched again once adopted", () => {
     assert.deepEqual(draftFor(adoptable, claim({ owner: adoptable })).actions, []);
   });
 });
 
-describe("a claim for volumes that are there", () => {
+describe("a PVC that waits for a static PV", () => {
   const waiting = { owner: made, annotations: { ...CREATED_FOR, [LIST]: '["pv-1","pv-2"]' } };
 
-  it("waits", () => {
+  it("is left alone while it is pending", () => {
     const draft = draftFor(made, claim(waiting));
     assert.deepEqual(draft.actions, []);
     assert.equal(draft.foundProblem, undefined);
   });
 
-  it("bound to one of them, holds the disk", () => {
+  it("is marked as populated when it binds to a listed PV", () => {
     const draft = draftFor(made, claim({ ...waiting, spec: { volumeName: "pv-2" }, status: bound }));
     assert.deepEqual(outline(draft.actions), ["patch PersistentVolumeClaim fedora", "patch DataVolume fedora"]);
     const { [LIST]: list, [POPULATED_FOR]: populatedFor } = draft.now.target?.metadata.annotations ?? {};
@@ -115,13 +115,13 @@ describe("a claim for volumes that are there", () => {
   const wrong = claim({ ...waiting, spec: { volumeName: "pvc-9" }, status: bound });
   const annotations = { "pv.kubernetes.io/provisioned-by": "disks.example.org" };
 
-  it("bound to a new one instead, is made again", () => {
+  it("is deleted when it binds to a newly provisioned PV instead", () => {
     const volume = volumeOf(wrong, { annotations });
     const draft = draftFor(made, wrong, { volume });
     assert.deepEqual(outline(draft.actions), ["delete PersistentVolumeClaim fedora"]);
   });
 
-  it("bound to one that may hold something, is left", () => {
+  it("is kept and reported as UnexpectedVolume when it binds to a PV that may hold data", () => {
     for (const volume of [undefined, volumeOf(wrong)]) {
       const draft = draftFor(made, wrong, { volume });
       assert.deepEqual(draft.actions, []);
@@ -138,7 +138,7 @@ describe("the VolumeImportSource", () => {
 
   for (const [name, one, target, there, wanted] of [
     [
-      "is made again while it is needed",
+      "is recreated while the import needs it",
       made,
       populatedClaim({ owner: made, annotations: CREATED_FOR }),
       undefined,
@@ -151,37 +151,43 @@ describe("the VolumeImportSource", () => {
       source,
       undefined,
     ],
-    ["goes then", done, populatedClaim({ owner: made, annotations: podPhase("Succeeded") }), source, "delete"],
     [
-      "does not come back",
+      "is deleted once the DataVolume has succeeded",
+      done,
+      populatedClaim({ owner: made, annotations: podPhase("Succeeded") }),
+      source,
+      "delete",
+    ],
+    [
+      "is not recreated after success",
       done,
       populatedClaim({ owner: made, annotations: podPhase("Succeeded") }),
       undefined,
       undefined,
     ],
     [
-      "is not for a claim that came with its disk",
+      "is not created for a pre-populated PVC",
       made,
       populatedClaim({ owner: made, annotations: { [POPULATED_FOR]: "fedora" } }),
       undefined,
       undefined,
     ],
     [
-      "goes where the claim came with its disk",
+      "is deleted when the PVC is pre-populated",
       made,
       populatedClaim({ owner: made, annotations: { [POPULATED_FOR]: "fedora" } }),
       source,
       "delete",
     ],
     [
-      "is not for a claim filled in place",
+      "is not created for an in-place import",
       made,
       claim({ owner: made, annotations: CREATED_FOR }),
       undefined,
       undefined,
     ],
     [
-      "of somebody else is left",
+      "is not deleted when the DataVolume does not own it",
       done,
       populatedClaim({ owner: made, annotations: podPhase("Succeeded") }),
       importSource(),
@@ -197,7 +203,7 @@ describe("the VolumeImportSource", () => {
     });
   }
 
-  it("learns of a new stage", () => {
+  it("is patched with a new checkpoint", () => {
     const checkpoints = [
       { previous: "", current: "one" },
       { previous: "one", current: "two" },
@@ -216,8 +222,8 @@ function ownersOf(one: DataVolume) {
   return claim({ owner: one }).metadata.ownerReferences ?? [];
 }
 
-describe("what is written when the claim is filled", () => {
-  it("populatedFor comes to the claim after Succeeded", () => {
+describe("metadata of a populated PVC and its DataVolume", () => {
+  it("copies populatedFor to the PVC only after Succeeded", () => {
     const annotations = { [POPULATED_FOR]: "fedora" };
     const target = claim({ owner: made, annotations: CREATED_FOR });
     assert.deepEqual(draftFor(dataVolume({ annotations }), target).actions, []);
@@ -225,7 +231,7 @@ describe("what is written when the claim is filled", () => {
     assert.equal(draft.now.target?.metadata.annotations?.[POPULATED_FOR], "fedora");
   });
 
-  it("prePopulated comes to the DataVolume when such a claim is bound", () => {
+  it("sets prePopulated on the DataVolume once a pre-populated PVC is bound", () => {
     const target = claim({ owner: made, annotations: { [POPULATED_FOR]: "fedora" } });
     assert.deepEqual(draftFor(made, target).actions, []);
     const draft = draftFor(made, { ...target, status: bound });
@@ -238,17 +244,27 @@ describe("what is written when the claim is filled", () => {
   const labels = { [INSTANCETYPE]: "u1.small", other: "x" };
 
   for (const [name, one, target, wanted] of [
-    ["from a container image", image, claim({ owner: image, annotations, labels }), { [INSTANCETYPE]: "u1.small" }],
-    ["not before the end", image, claim({ owner: image, annotations: CREATED_FOR, labels }), undefined],
-    ["not from elsewhere", made, claim({ owner: made, annotations, labels }), undefined],
     [
-      "not over a person's",
+      "are copied to the DataVolume after a registry import",
+      image,
+      claim({ owner: image, annotations, labels }),
+      { [INSTANCETYPE]: "u1.small" },
+    ],
+    [
+      "are not copied before the import ends",
+      image,
+      claim({ owner: image, annotations: CREATED_FOR, labels }),
+      undefined,
+    ],
+    ["are not copied after an HTTP import", made, claim({ owner: made, annotations, labels }), undefined],
+    [
+      "are not copied when the user has set one",
       { ...image, metadata: { ...image.metadata, labels: { "instancetype.kubevirt.io/default-preference": "p" } } },
       claim({ owner: image, annotations, labels }),
       { "instancetype.kubevirt.io/default-preference": "p" },
     ],
   ] as const) {
-    it(`instance type: ${name}`, () => {
+    it(`instance type labels ${name}`, () => {
       assert.deepEqual(draftFor(one, target).now.dataVolume?.metadata.labels, wanted);
     });
   }

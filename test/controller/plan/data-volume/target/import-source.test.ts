@@ -1,5 +1,5 @@
 /**
- * What is in the VolumeImportSource of a DataVolume (contract 4.2).
+ * The VolumeImportSource of a DataVolume.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -9,7 +9,7 @@ import { cdiConfig, dataVolume, facts } from "../../../../support/cluster/object
 const source = { http: { url: "http://images.example.org/fedora.qcow2" } };
 
 describe("importSourceOf", () => {
-  it("has the source, how it is to be read, and its owner", () => {
+  it("has the source, content type, preallocation and an owner reference", () => {
     const cluster = facts({ config: cdiConfig({}, { preallocation: true }) });
     assert.deepEqual(importSourceOf(dataVolume(), source, cluster), {
       apiVersion: "cdi.kubevirt.io/v1beta1",
@@ -32,7 +32,7 @@ describe("importSourceOf", () => {
     });
   });
 
-  it("of several stages, is for its own claim alone", () => {
+  it("sets targetClaim and the checkpoints for a multi-stage import", () => {
     const checkpoints = [{ previous: "", current: "one" }];
     const spec = { source, checkpoints, finalCheckpoint: true, preallocation: false, contentType: "archive" } as const;
     const { spec: made } = importSourceOf(dataVolume({ spec }), source, facts());

@@ -1,5 +1,5 @@
 /**
- * Contract 4.1: the DataVolume's annotation, else whether there is a CSIDriver of the provisioner's name.
+ * The usePopulator annotation decides; without it, whether the provisioner has a CSIDriver.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -11,19 +11,25 @@ const withDefault = facts({
 });
 
 const ROWS: readonly [string, string | undefined, string | undefined, typeof withDefault, boolean | RegExp][] = [
-  ["a CSI class", undefined, CSI_CLASS, facts(), true],
-  ["another class", undefined, LOCAL_CLASS, facts(), false],
-  ["the default class", undefined, undefined, withDefault, true],
-  ["no class", undefined, undefined, facts(), false],
-  ["an empty class", undefined, "", withDefault, false],
-  ["a class that is not there", undefined, "gone", withDefault, false],
-  ["asked not to", "false", CSI_CLASS, facts(), false],
-  ["asked to, in Go's words", "T", CSI_CLASS, facts(), true],
-  ["asked to, without a CSIDriver", "true", LOCAL_CLASS, facts(), /local-path has no CSIDriver rancher.io.local-path/],
-  ["asked to, without a class", "true", undefined, facts(), /no default storage class/],
-  ["asked to, with a class that is not there", "1", "gone", facts(), /there is no storage class gone/],
-  ["asked to, with an empty class", "1", "", facts(), /the PVC has no storage class/],
-  ["a word that is none", "yes", CSI_CLASS, facts(), /must be true or false, not yes/],
+  ["uses a populator for a CSI class", undefined, CSI_CLASS, facts(), true],
+  ["imports in place for a class without a CSIDriver", undefined, LOCAL_CLASS, facts(), false],
+  ["uses a populator for a default class that is CSI", undefined, undefined, withDefault, true],
+  ["imports in place without a class or a default class", undefined, undefined, facts(), false],
+  ["imports in place for an empty storageClassName", undefined, "", withDefault, false],
+  ["imports in place for a class that does not exist", undefined, "gone", withDefault, false],
+  ['imports in place with usePopulator "false"', "false", CSI_CLASS, facts(), false],
+  ['accepts "T" as true for usePopulator', "T", CSI_CLASS, facts(), true],
+  [
+    "refuses usePopulator for a class without a CSIDriver",
+    "true",
+    LOCAL_CLASS,
+    facts(),
+    /local-path has no CSIDriver rancher.io.local-path/,
+  ],
+  ["refuses usePopulator without a class or a default class", "true", undefined, facts(), /no default storage class/],
+  ["refuses usePopulator for a class that does not exist", "1", "gone", facts(), /there is no storage class gone/],
+  ["refuses usePopulator for an empty storageClassName", "1", "", facts(), /the PVC has no storage class/],
+  ["refuses a usePopulator value that is not a boolean", "yes", CSI_CLASS, facts(), /must be true or false, not yes/],
 ];
 
 describe("choosePopulator", () => {

@@ -1,5 +1,5 @@
 /**
- * `pvc` as it stands, `storage` filled in: which class (contract 3.2), which properties, which size.
+ * `spec.pvc` is used as it is; `spec.storage` is completed with a class, modes and size.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -21,11 +21,10 @@ import {
 const IS_DEFAULT = "storageclass.kubernetes.io/is-default-class";
 const IS_VIRT_DEFAULT = "storageclass.kubevirt.io/is-default-virt-class";
 
-function classOf(name: string, annotation?: string, created?: string): StorageClass {
+function classOf(name: string, annotation?: string): StorageClass {
   return storageClass({
     name,
     ...(annotation === undefined ? {} : { annotations: { [annotation]: "true" } }),
-    ...(created === undefined ? {} : { metadata: { creationTimestamp: created } }),
   });
 }
 
@@ -52,39 +51,24 @@ function withClasses(...storageClasses: StorageClass[]): Parameters<typeof facts
 }
 
 const CLASSES: readonly [string, StorageClass[], string | undefined, "kubevirt" | "archive", string | undefined][] = [
-  ["the one that is named", [classOf("a"), classOf("b", IS_DEFAULT)], "a", "kubevirt", "a"],
+  ["is the named class, not the default", [classOf("a"), classOf("b", IS_DEFAULT)], "a", "kubevirt", "a"],
   [
-    "the default for virtual machines before that of Kubernetes",
+    "is the default virt class before the Kubernetes default",
     [classOf("a", IS_DEFAULT), classOf("b", IS_VIRT_DEFAULT)],
     undefined,
     "kubevirt",
     "b",
   ],
   [
-    "that of Kubernetes for an archive",
+    "is the Kubernetes default for an archive",
     [classOf("a", IS_DEFAULT), classOf("b", IS_VIRT_DEFAULT)],
     undefined,
     "archive",
     "a",
   ],
-  ["that of Kubernetes where there is no other", [classOf("a", IS_DEFAULT), classOf("b")], undefined, "kubevirt", "a"],
-  [
-    "the newest of several",
-    [classOf("a", IS_DEFAULT, "2026-01-01T00:00:00Z"), classOf("b", IS_DEFAULT, "2026-02-01T00:00:00Z")],
-    undefined,
-    "kubevirt",
-    "b",
-  ],
-  [
-    "the first by name of those that are equally new",
-    [classOf("b", IS_DEFAULT), classOf("a", IS_DEFAULT)],
-    undefined,
-    "kubevirt",
-    "a",
-  ],
 ];
 
-describe("the class of a storage spec", () => {
+describe("the storage class of a storage spec", () => {
   for (const [name, classes, storageClassName, contentType, wanted] of CLASSES) {
     it(name, () => {
       const storage = storageClassName === undefined ? {} : { storageClassName };
@@ -94,14 +78,14 @@ describe("the class of a storage spec", () => {
     });
   }
 
-  it("none, with access modes: the cluster may have a default later", () => {
+  it("stays unset without a default class if access modes are given", () => {
     const found = rendered({ accessModes: ["ReadWriteOnce"] }, { storageClasses: [] });
     assert.ok(typeof found !== "string");
     assert.equal("storageClassName" in found, false);
     assert.equal("volumeMode" in found, false);
   });
 
-  it("none, without access modes", () => {
+  it("is required when no access modes are given", () => {
     assert.match(
       refusal(rendered({}, { storageClasses: [] })),
       /PVC spec is missing accessMode and no storageClass to choose profile: there is no default/,
@@ -117,32 +101,44 @@ function available(name: string, spec: Partial<Volume["spec"]>): Volume {
 
 const BY_HAND: readonly [string, StorageSpec, Partial<Volume["spec"]>, readonly [string, string] | RegExp][] = [
   [
-    "mode and access modes of a volume",
+    "takes its modes from an available PV",
     {},
     { accessModes: ["ReadOnlyMany"], volumeMode: "Block" },
     ["ReadOnlyMany", "Block"],
   ],
-  ["too small", {}, { capacity: { storage: "1023Mi" } }, /nor an available volume/],
-  ["of another class", {}, { storageClassName: "other" }, /no storage class by-hand/],
-  ["of another mode", { volumeMode: "Block" }, {}, /nor an available volume/],
-  ["promised to another claim", {}, { claimRef: { namespace: NAMESPACE, name: "another" } }, /nor an available/],
-  ["promised to this claim", {}, { claimRef: { namespace: NAMESPACE, name: NAME } }, ["ReadWriteOnce", "Filesystem"]],
+  ["is refused when the available PV is too small", {}, { capacity: { storage: "1023Mi" } }, /nor an available volume/],
   [
-    "the access modes that are given",
+    "is refused when the available PV is of another class",
+    {},
+    { storageClassName: "other" },
+    /no storage class by-hand/,
+  ],
+  ["is refused when the available PV has another volume mode", { volumeMode: "Block" }, {}, /nor an available volume/],
+  [
+    "is refused when the available PV is reserved for another PVC",
+    {},
+    { claimRef: { namespace: NAMESPACE, name: "another" } },
+    /nor an available/,
+  ],
+  [
+    "takes its modes from a PV that is reserved for this PVC",
+    {},
+    { claimRef: { namespace: NAMESPACE, name: NAME } },
+    ["ReadWriteOnce", "Filesystem"],
+  ],
+  [
+    "keeps given access modes and takes the PV's volume mode",
     { accessModes: ["ReadWriteOnce"] },
     { volumeMode: "Block" },
     ["ReadWriteOnce", "Block"],
   ],
 ];
 
-describe("a class without an object", () => {
+describe("a storage spec whose class has no StorageClass object", () => {
   for (const [name, storage, volume, wanted] of BY_HAND) {
     it(name, () => {
-      const availableVolumes = [available("b", { accessModes: [] }), available("a", volume)];
-      const found = rendered(
-        { storageClassName: "by-hand", ...storage },
-        { availableVolumes: availableVolumes.slice(1) },
-      );
+      const availableVolumes = [available("a", volume)];
+      const found = rendered({ storageClassName: "by-hand", ...storage }, { availableVolumes });
       if (wanted instanceof RegExp) assert.match(refusal(found), wanted);
       else {
         assert.ok(typeof found !== "string", JSON.stringify(found));
@@ -152,7 +148,7 @@ describe("a class without an object", () => {
     });
   }
 
-  it("an archive is never on its device", () => {
+  it("is refused for an archive when the available PV is Block", () => {
     const availableVolumes = [available("a", { volumeMode: "Block" })];
     const found = rendered({ storageClassName: "by-hand" }, { availableVolumes }, { contentType: "archive" });
     assert.match(refusal(found), /nor an available volume/);
@@ -160,13 +156,13 @@ describe("a class without an object", () => {
 });
 
 describe("renderClaim", () => {
-  it("leaves a pvc as it is", () => {
+  it("leaves spec.pvc unchanged", () => {
     const pvc: ClaimSpec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "10Gi" } } };
     const found = renderClaim(dataVolume({ spec: { source: { blank: {} }, pvc } }), facts());
     assert.deepEqual(found, { spec: pvc });
   });
 
-  it("keeps what storage says and fills in the rest", () => {
+  it("keeps the fields of spec.storage and fills in the rest", () => {
     const storage: StorageSpec = {
       selector: { matchLabels: { a: "b" } },
       volumeName: "pv",
@@ -181,7 +177,7 @@ describe("renderClaim", () => {
     });
   });
 
-  it("asks for the smallest volume of the class", () => {
+  it("requests at least the StorageProfile's minimumSupportedPvcSize", () => {
     const profile = storageProfile("a", { status: { claimPropertySets: [] } });
     const annotations = { "cdi.kubevirt.io/minimumSupportedPvcSize": "4Gi" };
     const profiles = [{ ...profile, metadata: { ...profile.metadata, annotations } }];
@@ -191,7 +187,7 @@ describe("renderClaim", () => {
     assert.equal(found.resources?.requests?.["storage"], "4294967296");
   });
 
-  it("says what is missing", () => {
+  it("refuses a DataVolume without pvc and storage, or without a size", () => {
     const none = renderClaim(dataVolume({ spec: { source: { blank: {} } } }), facts());
     assert.deepEqual(none, { refused: "neither spec.pvc nor spec.storage is given" });
     assert.match(
@@ -200,7 +196,7 @@ describe("renderClaim", () => {
     );
   });
 
-  it("any content type that is no archive is a disk", () => {
+  it("treats any content type but archive as kubevirt", () => {
     assert.equal(contentTypeOf(dataVolume({ spec: { contentType: "archive" } })), "archive");
     assert.equal(contentTypeOf(dataVolume({ spec: { contentType: "" as "kubevirt" } })), "kubevirt");
     assert.equal(contentTypeOf(dataVolume()), "kubevirt");

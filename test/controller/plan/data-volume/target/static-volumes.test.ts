@@ -1,5 +1,5 @@
 /**
- * Volumes that wait for a claim (contract 2.7), and lists of them that came back from the cluster.
+ * Static PVs that are reserved for a PVC, and the annotation that lists them.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -28,35 +28,35 @@ function reserved(name: string, spec: Partial<Volume["spec"]> = {}): Volume {
 const asked: ClaimSpec = claim().spec;
 
 const FITS: readonly [string, Partial<Volume["spec"]>, ClaimSpec, boolean][] = [
-  ["as asked", {}, asked, true],
-  ["larger", { capacity: { storage: "2Gi" } }, asked, true],
-  ["smaller", { capacity: { storage: "1023Mi" } }, asked, false],
-  ["a size that cannot be read", { capacity: { storage: "big" } }, asked, false],
-  ["of another class", { storageClassName: "another" }, asked, false],
-  ["a device", { volumeMode: "Block" }, asked, false],
-  ["a device where nobody asked", { volumeMode: "Block" }, { storageClassName: CSI_CLASS }, true],
-  ["more access modes", { accessModes: ["ReadWriteOnce", "ReadWriteMany"] }, asked, true],
-  ["other access modes", { accessModes: ["ReadOnlyMany"] }, asked, false],
-  ["for a claim of another name", { claimRef: { namespace: NAMESPACE, name: "another" } }, asked, false],
-  ["for a claim elsewhere", { claimRef: { namespace: "elsewhere", name: NAME } }, asked, false],
+  ["a PV that matches the request", {}, asked, true],
+  ["a larger PV", { capacity: { storage: "2Gi" } }, asked, true],
+  ["a smaller PV", { capacity: { storage: "1023Mi" } }, asked, false],
+  ["a PV with an invalid capacity", { capacity: { storage: "big" } }, asked, false],
+  ["a PV of another class", { storageClassName: "another" }, asked, false],
+  ["a Block PV for a Filesystem PVC", { volumeMode: "Block" }, asked, false],
+  ["a Block PV when the PVC has no volume mode", { volumeMode: "Block" }, { storageClassName: CSI_CLASS }, true],
+  ["a PV with additional access modes", { accessModes: ["ReadWriteOnce", "ReadWriteMany"] }, asked, true],
+  ["a PV with other access modes", { accessModes: ["ReadOnlyMany"] }, asked, false],
+  ["a PV reserved for another PVC name", { claimRef: { namespace: NAMESPACE, name: "another" } }, asked, false],
+  ["a PV reserved for a PVC in another namespace", { claimRef: { namespace: "elsewhere", name: NAME } }, asked, false],
 ];
 
 describe("reservedVolumes", () => {
   for (const [name, spec, wanted, fits] of FITS) {
-    it(name, () => {
+    it(`${fits ? "includes" : "excludes"} ${name}`, () => {
       const cluster = facts({ availableVolumes: [reserved("pv", spec)] });
       assert.deepEqual(reservedVolumes(cluster, NAMESPACE, NAME, wanted), fits ? ["pv"] : []);
     });
   }
 
-  it("a claim without a class is of the default one", () => {
+  it("uses the default class for a PVC without one", () => {
     const annotations = { "storageclass.kubernetes.io/is-default-class": "true" };
     const cluster = facts({ availableVolumes: [reserved("pv")], storageClasses: [storageClass({ annotations })] });
     assert.deepEqual(reservedVolumes(cluster, NAMESPACE, NAME, {}), ["pv"]);
     assert.deepEqual(reservedVolumes({ ...cluster, storageClasses: [] }, NAMESPACE, NAME, {}), []);
   });
 
-  it("all of them, sorted", () => {
+  it("returns all matching PVs, sorted by name", () => {
     const cluster = facts({ availableVolumes: [reserved("b"), reserved("a")] });
     assert.deepEqual(reservedVolumes(cluster, NAMESPACE, NAME, asked), ["a", "b"]);
   });
@@ -64,12 +64,12 @@ describe("reservedVolumes", () => {
 
 describe("listedVolumes", () => {
   for (const [name, text, wanted] of [
-    ["none", undefined, undefined],
-    ["two", '["a","b"]', ["a", "b"]],
-    ["not JSON", "[", []],
-    ["not a list", "null", []],
-    ["other things in it", '["a",1,null,{}]', ["a"]],
-    ["far too long", `["${"a".repeat(300_000)}"]`, []],
+    ["is undefined without the annotation", undefined, undefined],
+    ["parses a JSON list of names", '["a","b"]', ["a", "b"]],
+    ["is empty for invalid JSON", "[", []],
+    ["is empty for JSON that is not a list", "null", []],
+    ["drops items that are not strings", '["a",1,null,{}]', ["a"]],
+    ["is empty for an oversized annotation", `["${"a".repeat(300_000)}"]`, []],
   ] as const) {
     it(name, () => {
       const annotations = text === undefined ? {} : { [LIST]: text };
@@ -86,13 +86,13 @@ describe("wasProvisionedFor", () => {
   };
 
   for (const [name, volume, wanted] of [
-    ["made after the claim", made("2026-09-01T11:00:05Z"), true],
-    ["there before it", made("2026-09-01T10:59:59Z"), false],
-    ["made by hand", made("2026-09-01T11:00:05Z", {}), false],
-    ["another volume", made("2026-09-01T11:00:05Z", annotations, "other"), false],
-    ["not known", undefined, false],
+    ["a PV provisioned after the PVC was created", made("2026-09-01T11:00:05Z"), true],
+    ["a PV older than the PVC", made("2026-09-01T10:59:59Z"), false],
+    ["a PV without provisioned-by", made("2026-09-01T11:00:05Z", {}), false],
+    ["a PV that the PVC is not bound to", made("2026-09-01T11:00:05Z", annotations, "other"), false],
+    ["a PV that is not in the cache", undefined, false],
   ] as const) {
-    it(name, () => {
+    it(`is ${wanted} for ${name}`, () => {
       assert.equal(wasProvisionedFor(bound, volume), wanted);
     });
   }

@@ -1,5 +1,5 @@
 /**
- * Labels and annotations of the target claim: each row of contract 3.5, for each way in which a claim is filled.
+ * Labels and annotations of the target PVC, for each way of populating it.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -28,12 +28,12 @@ function annotationsOf(made: DataVolume, filling: Filling, cluster = honoring): 
 const POPULATOR: Filling = { by: "populator" };
 const IMPORT: Filling = { by: "import" };
 
-describe("the target's annotations", () => {
-  it("through a populator", () => {
+describe("the target PVC's annotations", () => {
+  it("have usePopulator=true on the populator path", () => {
     assert.deepEqual(annotationsOf(dataVolume(), POPULATOR), { ...USUAL, [`${PREFIX}storage.usePopulator`]: "true" });
   });
 
-  it("in place: what to import", () => {
+  it("name the source and endpoint for an in-place import", () => {
     assert.deepEqual(annotationsOf(dataVolume(), IMPORT), {
       ...USUAL,
       [`${PREFIX}storage.usePopulator`]: "false",
@@ -42,7 +42,7 @@ describe("the target's annotations", () => {
     });
   });
 
-  it("by others", () => {
+  it("have externalPopulation for an external populator", () => {
     assert.deepEqual(annotationsOf(dataVolume(), { by: "others", usePopulator: true }), {
       ...USUAL,
       [`${PREFIX}storage.usePopulator`]: "true",
@@ -50,7 +50,7 @@ describe("the target's annotations", () => {
     });
   });
 
-  it("on a volume that is there", () => {
+  it("list the candidate static PVs", () => {
     assert.deepEqual(annotationsOf(dataVolume(), { by: "volume", volumes: ["a", "b"] }), {
       ...USUAL,
       [`${PREFIX}storage.usePopulator`]: "false",
@@ -58,7 +58,7 @@ describe("the target's annotations", () => {
     });
   });
 
-  it("what the spec says of the worker", () => {
+  it("carry the spec's content type, preallocation, priority class and service account", () => {
     const made = dataVolume({
       spec: {
         source: { blank: {} },
@@ -79,26 +79,38 @@ describe("the target's annotations", () => {
   });
 
   for (const [name, filling, cluster, own, wanted] of [
-    ["the gate on", POPULATOR, honoring, undefined, undefined],
-    ["the gate on, asked for", POPULATOR, honoring, "true", "true"],
-    ["the gate off", POPULATOR, facts({ config: cdiConfig() }), undefined, ""],
-    ["the gate off, asked for", POPULATOR, facts({ config: cdiConfig() }), "false", "false"],
-    ["the gate off, in place", IMPORT, facts({ config: cdiConfig() }), undefined, undefined],
+    ["is absent with HonorWaitForFirstConsumer", POPULATOR, honoring, undefined, undefined],
+    ["is copied from the DataVolume with HonorWaitForFirstConsumer", POPULATOR, honoring, "true", "true"],
+    ["is added without HonorWaitForFirstConsumer", POPULATOR, facts({ config: cdiConfig() }), undefined, ""],
+    [
+      "keeps the DataVolume's value without HonorWaitForFirstConsumer",
+      POPULATOR,
+      facts({ config: cdiConfig() }),
+      "false",
+      "false",
+    ],
+    [
+      "is not added to an in-place import without HonorWaitForFirstConsumer",
+      IMPORT,
+      facts({ config: cdiConfig() }),
+      undefined,
+      undefined,
+    ],
   ] as const) {
-    it(`binding at once: ${name}`, () => {
+    it(`bind.immediate.requested ${name}`, () => {
       const immediate = `${PREFIX}storage.bind.immediate.requested`;
       const made = dataVolume({ annotations: own === undefined ? {} : { [immediate]: own } });
       assert.equal(annotationsOf(made, filling, cluster)?.[immediate], wanted);
     });
   }
 
-  it("the DataVolume's own are copied", () => {
+  it("include the DataVolume's annotations", () => {
     const own = { mine: "1", [`${PREFIX}storage.pod.retainAfterCompletion`]: "true", "decant.dev/node-selector": "{}" };
     const found = annotationsOf(dataVolume({ annotations: own }), POPULATOR);
     assert.deepEqual(found, { ...own, ...USUAL, [`${PREFIX}storage.usePopulator`]: "true" });
   });
 
-  it("what only a controller writes is not", () => {
+  it("exclude DataVolume annotations that only a controller may write", () => {
     const annotations = {
       [`${PREFIX}storage.pod.phase`]: "Succeeded",
       [`${PREFIX}storage.populatedFor`]: "fedora",
@@ -114,7 +126,7 @@ describe("the target's annotations", () => {
   });
 });
 
-describe("the target's labels", () => {
+describe("the target PVC's labels", () => {
   const usual = {
     app: "containerized-data-importer",
     "alerts.k8s.io/KubePersistentVolumeFillingUp": "disabled",
@@ -125,29 +137,29 @@ describe("the target's labels", () => {
     return targetClaim(dataVolume({ labels }), { ...spec, ...more }, POPULATOR, cluster).metadata.labels;
   };
 
-  it("on a filesystem", () => {
+  it("disable the KubePersistentVolumeFillingUp alert on a filesystem", () => {
     assert.deepEqual(labelsFor({}), usual);
   });
 
-  it("on a device there is nothing that fills up", () => {
+  it("omit the alert label on a Block volume", () => {
     const { "alerts.k8s.io/KubePersistentVolumeFillingUp": _, ...rest } = usual;
     assert.deepEqual(labelsFor({}, { volumeMode: "Block" }), rest);
   });
 
-  it("the DataVolume's own win", () => {
+  it("are overridden by the DataVolume's labels", () => {
     const own = { app: "mine", "app.kubernetes.io/component": "mine", vm: "a" };
     assert.deepEqual(labelsFor(own), { ...usual, ...own });
   });
 
-  it("what an installer gave", () => {
+  it("include the installer's labels", () => {
     const recommendedLabels = { "app.kubernetes.io/part-of": "virt", "app.kubernetes.io/version": "1" };
     const cluster = { ...honoring, settings: settings({ recommendedLabels }) };
     assert.deepEqual(labelsFor({}, {}, cluster), { ...usual, ...recommendedLabels });
   });
 });
 
-describe("the target claim", () => {
-  it("through a populator names its source", () => {
+describe("the target PVC", () => {
+  it("has a dataSourceRef and an owner reference on the populator path", () => {
     const made = targetClaim(dataVolume(), spec, POPULATOR, honoring);
     const dataSourceRef = {
       apiGroup: "cdi.kubevirt.io",
@@ -159,7 +171,7 @@ describe("the target claim", () => {
     assert.equal(made.metadata.ownerReferences?.[0]?.uid, "dv-uid");
   });
 
-  it("in place is what was rendered", () => {
+  it("has the rendered spec unchanged for an in-place import", () => {
     assert.deepEqual(targetClaim(dataVolume(), spec, IMPORT, honoring).spec, spec);
   });
 });

@@ -1,5 +1,5 @@
 /**
- * A DataVolume without a claim: what is made, in which order, and what is said where nothing can be.
+ * A DataVolume without a PVC: what is created, in which order, and what is reported when nothing can be.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -46,7 +46,7 @@ function onClass(storageClassName: string, more: Partial<DataVolume["spec"]> = {
 }
 
 describe("planTarget", () => {
-  it("on a CSI class: the choice, the source, the claim", () => {
+  it("on a CSI class, sets usePopulator, then creates the VolumeImportSource and the PVC", () => {
     const draft = draftFor(dataVolume());
     assert.deepEqual(outline(draft.actions), [
       "patch DataVolume fedora",
@@ -60,18 +60,18 @@ describe("planTarget", () => {
     assert.equal(draft.foundProblem, undefined);
   });
 
-  it("on another class: the choice, and the claim with what to import", () => {
+  it("on a non-CSI class, sets usePopulator, then creates a PVC with import annotations", () => {
     const draft = draftFor(dataVolume({ spec: onClass(LOCAL_CLASS) }));
     assert.deepEqual(outline(draft.actions), ["patch DataVolume fedora", "create PersistentVolumeClaim fedora"]);
     assert.equal(draft.now.target?.metadata.annotations?.["cdi.kubevirt.io/storage.import.source"], "none");
   });
 
-  it("a choice that was made is not written again, nor is a source that is there", () => {
+  it("creates only the PVC when usePopulator is set and the VolumeImportSource exists", () => {
     const draft = draftFor(dataVolume({ annotations: { [USE_POPULATOR]: "true" } }), { source: importSource() });
     assert.deepEqual(outline(draft.actions), ["create PersistentVolumeClaim fedora"]);
   });
 
-  it("a storage spec is rendered", () => {
+  it("renders spec.storage with the StorageProfile and the filesystem overhead", () => {
     const profiles = [
       storageProfile(CSI_CLASS, {
         status: { claimPropertySets: [{ accessModes: ["ReadWriteMany"], volumeMode: "Filesystem" }] },
@@ -85,10 +85,13 @@ describe("planTarget", () => {
 
   for (const [name, made] of [
     ["without a DataVolume", undefined],
-    ["of a DataVolume that goes", dataVolume({ metadata: { deletionTimestamp: "2026-09-01T12:00:00Z" } })],
-    ["whose claim comes from a backup", dataVolume({ annotations: { "cdi.kubevirt.io/storage.prePopulated": NAME } })],
+    ["for a DataVolume that is being deleted", dataVolume({ metadata: { deletionTimestamp: "2026-09-01T12:00:00Z" } })],
+    [
+      "for a prePopulated DataVolume, whose PVC comes from a backup",
+      dataVolume({ annotations: { "cdi.kubevirt.io/storage.prePopulated": NAME } }),
+    ],
   ] as const) {
-    it(`makes nothing ${name}`, () => {
+    it(`creates nothing ${name}`, () => {
       const draft = new DataVolumeDraft(observed({ dataVolume: made, cluster: { config: cdiConfig() } }));
       planTarget(draft);
       assert.deepEqual(draft.actions, []);
@@ -96,7 +99,7 @@ describe("planTarget", () => {
     });
   }
 
-  it("waits for CDIConfig, which decides for good", () => {
+  it("requeues until there is a CDIConfig", () => {
     const draft = new DataVolumeDraft(observed({ dataVolume: dataVolume() }));
     planTarget(draft);
     assert.deepEqual(outline(draft.actions), ["again"]);
@@ -112,39 +115,45 @@ function external(storageClassName: string, dataSourceRef: typeof reference): Da
 
 const PROBLEMS: readonly [string, DataVolume, string, RegExp, string | undefined][] = [
   [
-    "no profile",
+    "a missing StorageProfile",
     dataVolume({ spec: { source: { blank: {} }, storage: { storageClassName: CSI_CLASS } } }),
     "ErrClaimNotValid",
     /no StorageProfile/,
     "",
   ],
   [
-    "a source without a member",
+    "an empty source",
     dataVolume({ spec: onClass(CSI_CLASS, { source: {} }) }),
     "ErrClaimNotValid",
     /names no source/,
     "",
   ],
   [
-    "a populator that nobody would use",
+    "usePopulator on a class without a CSIDriver",
     dataVolume({ spec: onClass(LOCAL_CLASS), annotations: { [USE_POPULATOR]: "true" } }),
     "NoCSIDriverForPopulator",
     /empty volume/,
     "",
   ],
   [
-    "a word that is no truth value",
+    "a usePopulator value that is not a boolean",
     dataVolume({ annotations: { [USE_POPULATOR]: "maybe" } }),
     "ErrClaimNotValid",
     /maybe/,
     "",
   ],
-  ["others' population without CSI", external(LOCAL_CLASS, reference), "NoCSIDriverForExternalPopulation", /Hello/, ""],
+  [
+    "an external populator on a class without a CSIDriver",
+    external(LOCAL_CLASS, reference),
+    "NoCSIDriverForExternalPopulation",
+    /Hello/,
+    "",
+  ],
 ];
 
-describe("planTarget says why there is no claim", () => {
+describe("planTarget, when it cannot create the PVC", () => {
   for (const [name, made, reason, message, phase] of PROBLEMS) {
-    it(name, () => {
+    it(`reports ${reason} for ${name}`, () => {
       const draft = draftFor(made);
       assert.deepEqual(draft.actions, []);
       assert.equal(draft.foundProblem?.reason, reason);
@@ -162,11 +171,15 @@ describe("planTarget says why there is no claim", () => {
   };
 
   for (const [name, rejected, reason] of [
-    ["the claim is over quota", { ...refusal, message: "is forbidden: exceeded quota: q" }, "ErrExceededQuota"],
-    ["the claim is invalid", { ...refusal, message: "spec.resources: Required value" }, "ErrClaimNotValid"],
-    ["the source is refused", { ...refusal, kind: "VolumeImportSource", name: "x", message: "no" }, "ErrClaimNotValid"],
+    ["a PVC over quota", { ...refusal, message: "is forbidden: exceeded quota: q" }, "ErrExceededQuota"],
+    ["an invalid PVC", { ...refusal, message: "spec.resources: Required value" }, "ErrClaimNotValid"],
+    [
+      "a rejected VolumeImportSource",
+      { ...refusal, kind: "VolumeImportSource", name: "x", message: "no" },
+      "ErrClaimNotValid",
+    ],
   ] as const) {
-    it(`${name}, and does not ask again`, () => {
+    it(`reports ${reason} for ${name} instead of retrying at once`, () => {
       const draft = draftFor(dataVolume(), { rejected });
       assert.deepEqual(draft.actions, []);
       assert.equal(draft.foundProblem?.reason, reason);
@@ -174,18 +187,22 @@ describe("planTarget says why there is no claim", () => {
     });
   }
 
-  it("what was refused of another object does not matter here", () => {
+  it("ignores the rejection of another object", () => {
     const draft = draftFor(dataVolume(), { rejected: { ...refusal, name: "prime-x" } });
     assert.equal(draft.actions.length, 3);
   });
 });
 
-describe("population by others", () => {
+describe("a DataVolume with an external populator", () => {
   const EXTERNAL = "cdi.kubevirt.io/externalPopulation";
 
   for (const [name, made, usePopulator] of [
-    ["a CSI class", external(CSI_CLASS, reference), "true"],
-    ["a snapshot, on any class", external(LOCAL_CLASS, snapshot), "false"],
+    ["gets a PVC marked externalPopulation on a CSI class", external(CSI_CLASS, reference), "true"],
+    [
+      "gets a PVC marked externalPopulation for a VolumeSnapshot on a non-CSI class",
+      external(LOCAL_CLASS, snapshot),
+      "false",
+    ],
   ] as const) {
     it(name, () => {
       const draft = draftFor(made);
@@ -196,7 +213,7 @@ describe("population by others", () => {
     });
   }
 
-  it("the reference was dropped", () => {
+  it("reports NoAnyVolumeDataSource when the API server dropped the dataSourceRef", () => {
     const made = external(CSI_CLASS, reference);
     const target = claim({ owner: made, annotations: { [EXTERNAL]: "true" } });
     assert.equal(draftFor(made, { target }).foundProblem?.reason, "NoAnyVolumeDataSource");
@@ -210,12 +227,12 @@ describe("population by others", () => {
   });
 });
 
-describe("a volume that is there", () => {
+describe("checkStaticVolume", () => {
   const made = dataVolume({ annotations: { "cdi.kubevirt.io/storage.checkStaticVolume": "" } });
   const claimRef = { namespace: NAMESPACE, name: NAME };
   const availableVolumes = [volumeOf(claim(), { name: "pv-1", spec: { claimRef } })];
 
-  it("gets a claim without a source", () => {
+  it("creates a PVC without a data source when a static PV matches", () => {
     const draft = draftFor(made, { cluster: { availableVolumes } });
     assert.deepEqual(outline(draft.actions), ["create PersistentVolumeClaim fedora"]);
     const { target } = draft.now;
@@ -223,16 +240,16 @@ describe("a volume that is there", () => {
     assert.equal(target.spec.dataSourceRef, undefined);
   });
 
-  it("is for an upload, too", () => {
+  it("also applies to an upload", () => {
     const upload = { ...made, spec: { ...made.spec, source: { upload: {} } } };
     assert.equal(draftFor(upload, { cluster: { availableVolumes } }).actions.length, 1);
   });
 
-  it("is looked for only where that is asked for", () => {
+  it("is off without the annotation", () => {
     assert.equal(draftFor(dataVolume(), { cluster: { availableVolumes } }).actions.length, 3);
   });
 
-  it("is not there: an import as any other", () => {
+  it("imports as usual when no static PV matches", () => {
     assert.equal(draftFor(made).actions.length, 3);
   });
 });

@@ -15,22 +15,26 @@ const second = { previous: "one", current: "two" };
 const vddk: VddkSource = { url: "https://vcenter.example.org" };
 
 describe("unsupportedSource", () => {
-  for (const [what, spec, says] of [
-    ["http", { source: HTTP }, undefined],
-    ["nothing", {}, undefined],
-    ["an upload", { source: { upload: {} } }, undefined],
-    ["a DataSource", { sourceRef: { kind: "DataSource", name: "fedora" } }, undefined],
-    ["VMware", { source: { vddk } }, /OVA/],
-    ["no stage", { source: HTTP, checkpoints: [] }, undefined],
-    ["one stage that is the whole", { source: HTTP, checkpoints: [first], finalCheckpoint: true }, undefined],
-    ["one stage of several", { source: HTTP, checkpoints: [first] }, /Multi-stage/],
-    ["the last stage alone", { source: HTTP, checkpoints: [second], finalCheckpoint: true }, /Multi-stage/],
-    ["all stages", { source: HTTP, checkpoints: [first, second], finalCheckpoint: true }, /Multi-stage/],
+  for (const [what, spec, expected] of [
+    ["accepts an http source", { source: HTTP }, undefined],
+    ["accepts a spec without a source", {}, undefined],
+    ["accepts an upload", { source: { upload: {} } }, undefined],
+    ["accepts a sourceRef", { sourceRef: { kind: "DataSource", name: "fedora" } }, undefined],
+    ["refuses a VDDK source and suggests an OVA", { source: { vddk } }, /OVA/],
+    ["accepts an empty list of checkpoints", { source: HTTP, checkpoints: [] }, undefined],
+    ["accepts a single, final checkpoint", { source: HTTP, checkpoints: [first], finalCheckpoint: true }, undefined],
+    ["refuses a checkpoint that is not final", { source: HTTP, checkpoints: [first] }, /Multi-stage/],
+    [
+      "refuses a final checkpoint that has a predecessor",
+      { source: HTTP, checkpoints: [second], finalCheckpoint: true },
+      /Multi-stage/,
+    ],
+    ["refuses two checkpoints", { source: HTTP, checkpoints: [first, second], finalCheckpoint: true }, /Multi-stage/],
   ] as const) {
     it(what, () => {
-      const said = unsupportedSource(spec);
-      if (says === undefined) assert.equal(said, undefined);
-      else assert.match(said ?? "", says);
+      const message = unsupportedSource(spec);
+      if (expected === undefined) assert.equal(message, undefined);
+      else assert.match(message ?? "", expected);
     });
   }
 });
@@ -39,28 +43,28 @@ describe("tellUnsupportedClaim", () => {
   const unknown = { spec: { dataSourceRef: { apiGroup: "cdi.kubevirt.io", kind: "DataSource", name: "fedora" } } };
 
   for (const [what, target] of [
-    ["asks for nothing", claim()],
+    ["has no data source", claim()],
     ["is bound", claim({ ...unknown, status: { phase: "Bound" } })],
-    ["is going", claim({ ...unknown, metadata: { deletionTimestamp: "2026-09-01T12:00:00Z" } })],
-    ["is imported into", populatedClaim()],
+    ["is being deleted", claim({ ...unknown, metadata: { deletionTimestamp: "2026-09-01T12:00:00Z" } })],
+    ["refers to a VolumeImportSource", populatedClaim()],
     ["is for another populator", claim({ spec: { dataSourceRef: { apiGroup: "a.test", kind: "Upload", name: "x" } } })],
   ] as const) {
-    it(`says nothing of a claim that ${what}`, () => assert.deepEqual(tellOf(target), []));
+    it(`does not warn on a PVC that ${what}`, () => assert.deepEqual(actionsFor(target), []));
   }
 
-  it("says it once, and not where a DataVolume speaks for the claim", () => {
+  it("emits SourceNotSupported once, and only on a PVC without a DataVolume", () => {
     const target = claim(unknown);
     const draft = new DataVolumeDraft(observed({ target }));
     tellUnsupportedClaim(draft, target);
     assert.deepEqual(outline(draft.actions), ["patch PersistentVolumeClaim fedora", "event SourceNotSupported"]);
-    assert.deepEqual(tellOf(draft.now.target ?? assert.fail()), []);
-    const spoken = new DataVolumeDraft(observed({ target, dataVolume: dataVolume() }));
-    tellUnsupportedClaim(spoken, target);
-    assert.deepEqual(spoken.actions, []);
+    assert.deepEqual(actionsFor(draft.now.target ?? assert.fail()), []);
+    const withDataVolume = new DataVolumeDraft(observed({ target, dataVolume: dataVolume() }));
+    tellUnsupportedClaim(withDataVolume, target);
+    assert.deepEqual(withDataVolume.actions, []);
   });
 });
 
-function tellOf(target: Claim): string[] {
+function actionsFor(target: Claim): string[] {
   const draft = new DataVolumeDraft(observed({ target }));
   tellUnsupportedClaim(draft, target);
   return outline(draft.actions);

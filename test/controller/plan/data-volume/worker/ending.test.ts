@@ -15,28 +15,28 @@ const SCRATCH = { spec: { containers: [], volumes: [{ name: "cdi-scratch-vol" }]
 const MISMATCH = "Unable to process data: checksum mismatch: expected md5:1";
 
 const ROWS: readonly (readonly [string, Pod, Ending | undefined])[] = [
-  ["new", pod(), undefined],
-  ["runs", workerIn(target, "Running", { state: { running: {} } }), undefined],
-  ["failed, and is started again", workerIn(target, "Running", exitedWith("no route", 1)), undefined],
-  ["succeeded", workerIn(target, "Succeeded", exitedWith({ message: "Import Complete" })), { how: "complete" }],
-  ["succeeded without a word", workerIn(target, "Succeeded", exitedWith("")), { how: "complete" }],
+  ["a new pod", pod(), undefined],
+  ["a running pod", workerIn(target, "Running", { state: { running: {} } }), undefined],
+  ["a failed container that the kubelet restarts", workerIn(target, "Running", exitedWith("no route", 1)), undefined],
+  ["a succeeded pod", workerIn(target, "Succeeded", exitedWith({ message: "Import Complete" })), { how: "complete" }],
+  ["a succeeded pod without a termination message", workerIn(target, "Succeeded", exitedWith("")), { how: "complete" }],
   [
-    "is done before its pod is",
+    "a completed container in a pod that is still Running",
     workerIn(target, "Running", exitedWith({ message: "Import Complete" })),
     { how: "complete" },
   ],
   [
-    "is done, but a node that gave its pod up says that all of it failed",
+    "a completed container in a pod whose phase is Failed",
     workerIn(target, "Failed", exitedWith({ message: "Import Complete" })),
     { how: "failed", reason: "Completed", message: '{"message":"Import Complete"}' },
   ],
   [
-    "asks for scratch space",
+    "a request for scratch space",
     workerIn(target, "Succeeded", exitedWith({ scratchSpaceRequired: true })),
     { how: "scratch" },
   ],
   [
-    "asks for scratch space that it has",
+    "a request for scratch space from a pod that has it",
     workerIn(target, "Succeeded", exitedWith({ scratchSpaceRequired: true }), SCRATCH),
     {
       how: "terminal",
@@ -46,22 +46,22 @@ const ROWS: readonly (readonly [string, Pod, Ending | undefined])[] = [
     },
   ],
   [
-    "says that the checksum differs",
+    "a checksum mismatch",
     workerIn(target, "Succeeded", exitedWith({ message: MISMATCH })),
     { how: "terminal", code: "INTERNAL", message: MISMATCH, isChecksum: true },
   ],
   [
-    "quotes the words of a checksum failure in another error",
+    'another error that quotes "checksum mismatch"',
     workerIn(target, "Succeeded", exitedWith({ message: MISMATCH, code: "FORMAT_CORRUPT", terminal: true })),
     { how: "terminal", code: "FORMAT_CORRUPT", message: MISMATCH, isChecksum: false },
   ],
   [
-    "succeeded with a text, as others' workers do",
+    "a plain-text success message, as CDI's importer writes it",
     workerIn(target, "Succeeded", exitedWith("Import Complete")),
     { how: "complete" },
   ],
   [
-    "had more to say than the kubelet keeps",
+    "a truncated termination message",
     workerIn(target, "Succeeded", exitedWith('{"message":"the image is too la')),
     {
       how: "terminal",
@@ -71,42 +71,43 @@ const ROWS: readonly (readonly [string, Pod, Ending | undefined])[] = [
     },
   ],
   [
-    "says that no restart helps",
+    "an error marked terminal",
     workerIn(target, "Running", exitedWith({ message: "too small", code: "TARGET_TOO_SMALL", terminal: true })),
     { how: "terminal", code: "TARGET_TOO_SMALL", message: "too small", isChecksum: false },
   ],
   [
-    "says so and failed all the same",
+    "an error marked terminal with exit code 1",
     workerIn(target, "Running", exitedWith({ message: "too small", terminal: true }, 1)),
     undefined,
   ],
   [
-    "ran out of memory",
+    "an OOMKilled container",
     workerIn(target, "Running", { state: { terminated: KILLED } }),
     { how: "out of memory", terminated: KILLED },
   ],
   [
-    "ran out of memory before",
+    "a restarted container that was OOMKilled",
     workerIn(target, "Running", { state: { running: {} }, lastState: { terminated: KILLED } }),
     { how: "out of memory", terminated: KILLED },
   ],
   [
-    "ran out of memory past the cache",
+    "an OOMKilled container that already uses direct I/O",
     workerIn(target, "Running", { state: { terminated: KILLED } }, PAST_CACHE),
     undefined,
   ],
   [
-    "was evicted",
+    "an evicted pod",
     workerOf(target, { status: { phase: "Failed", reason: "Evicted", message: "The node was low on memory." } }),
     { how: "failed", reason: "Evicted", message: "The node was low on memory." },
   ],
   [
-    "failed without a word",
+    "a failed pod without a reason",
     workerOf(target, { status: { phase: "Failed" } }),
     { how: "failed", reason: "Error", message: "pod importer-fedora failed" },
   ],
 ];
 
-describe("how a worker pod ended", () => {
-  for (const [name, of, expected] of ROWS) it(name, () => assert.deepEqual(endingOf(of), expected));
+describe("endingOf", () => {
+  for (const [name, of, expected] of ROWS)
+    it(`is ${expected?.how ?? "undefined"} for ${name}`, () => assert.deepEqual(endingOf(of), expected));
 });

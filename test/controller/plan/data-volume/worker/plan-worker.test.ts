@@ -17,32 +17,32 @@ const LEAVING = { metadata: { deletionTimestamp: "2026-09-01T12:00:00Z" } };
 const REMOVED = ["delete Pod importer-fedora"];
 const CREATED = ["create Pod importer-fedora"];
 
-describe("the worker of an import", () => {
-  it("is none where nothing is to be imported", () => {
+describe("an import's worker pod", () => {
+  it("is not created without a PVC to import into", () => {
     assert.deepEqual(planWith({}).actions, []);
     assert.deepEqual(planWith({ target: claim() }).actions, []);
   });
 
-  it("goes when its claim does", () => {
+  it("is deleted when its PVC is being deleted", () => {
     const target = legacyTarget(LEAVING);
     assert.deepEqual(planWith({ target, worker: workerIn(target, "Running", RUNNING) }).outline, REMOVED);
     assert.deepEqual(planWith({ target, worker: workerIn(target, "Running", RUNNING, LEAVING) }).actions, []);
     assert.deepEqual(planWith({ target }).actions, []);
   });
 
-  it("goes when its claim is not to be filled any more", () => {
+  it("is deleted when its PVC no longer has a source", () => {
     const target = claim();
     assert.deepEqual(planWith({ target, worker: workerIn(target, "Running", RUNNING) }).outline, REMOVED);
   });
 
-  it("is not whoever has a worker's name, whatever becomes of the claim", () => {
-    const stranger = workerOf(claim({ name: "other" }), { name: "importer-fedora" });
+  it("is not confused with a foreign pod of the same name, in any state of the PVC", () => {
+    const foreignPod = workerOf(claim({ name: "other" }), { name: "importer-fedora" });
     for (const target of [undefined, claim(), claim(LEAVING), legacyTarget(LEAVING), populatedClaim()]) {
-      assert.deepEqual(planWith({ target, worker: stranger }).actions, []);
+      assert.deepEqual(planWith({ target, worker: foreignPod }).actions, []);
     }
   });
 
-  it("goes when the target of its prime does", () => {
+  it("is deleted when the target or the prime PVC is being deleted", () => {
     const { target, prime } = populatorPair();
     const worker = workerIn(prime, "Running", RUNNING);
     const leaving = { ...target, metadata: { ...target.metadata, ...LEAVING.metadata } };
@@ -52,7 +52,7 @@ describe("the worker of an import", () => {
     assert.deepEqual(planWith({ target, prime: gone, worker }).outline, REMOVED_PRIME);
   });
 
-  it("goes with a prime that another target had, which cannot go before it", () => {
+  it("is deleted when it uses the prime PVC of an earlier target", () => {
     const { target, prime } = populatorPair();
     const orphan = workerIn({ ...prime, metadata: { ...prime.metadata, name: "prime-earlier" } }, "Running", RUNNING);
     const REMOVED_ORPHAN = "delete Pod importer-prime-earlier";
@@ -65,12 +65,12 @@ describe("the worker of an import", () => {
     assert.deepEqual(planWith({ orphans: [leaving] }).actions, []);
   });
 
-  it("waits until the pod of an earlier claim of the name is gone", () => {
+  it("waits until the pod of an earlier PVC of the same name is gone", () => {
     const earlier = workerIn(legacyTarget({ uid: "earlier" }), "Succeeded", exitedWith({ message: "Import Complete" }));
     assert.deepEqual(planWith({ target: legacyTarget(), worker: earlier }).outline, ["again"]);
   });
 
-  it("does not take somebody else's pod for its own, and says so once", () => {
+  it("reports ErrStartingPod once when a foreign pod has its name", () => {
     const foreign = workerOf(claim({ name: "other" }), { name: "importer-fedora" });
     const { outline, annotations } = planWith({ target: legacyTarget(), worker: foreign });
     assert.deepEqual(outline, ["again", "patch PersistentVolumeClaim fedora", "event ErrStartingPod"]);
@@ -81,31 +81,31 @@ describe("the worker of an import", () => {
     assert.deepEqual(planWith({ target: legacyTarget({ annotations }), worker: foreign }).outline, ["again"]);
   });
 
-  it("comes again where its pod vanished", () => {
+  it("is recreated when it has disappeared", () => {
     const target = legacyTarget({
       annotations: { [ANNOTATIONS.podPhase]: "Running", [ANNOTATIONS.importPodName]: "importer-fedora" },
     });
     assert.deepEqual(planWith({ target }).outline, CREATED);
   });
 
-  it("is removed after its end where that was not done", () => {
+  it("is deleted when its PVC already records success", () => {
     const target = legacyTarget({ annotations: { [ANNOTATIONS.podPhase]: "Succeeded" } });
     assert.deepEqual(planWith({ target, worker: workerOf(target) }).outline, REMOVED);
     assert.deepEqual(planWith({ target }).actions, []);
   });
 
-  describe("of a filled prime", () => {
+  describe("of a populated prime PVC", () => {
     const { target, prime } = populatorPair({ annotations: { [ANNOTATIONS.podPhase]: "Succeeded" } });
     const ended = workerIn(prime, "Succeeded", exitedWith({ message: "Import Complete" }));
     const REMOVED_PRIME = ["delete Pod importer-prime-target-uid"];
 
-    it("stays until the target is bound", () => {
+    it("is kept until the target is bound", () => {
       assert.deepEqual(planWith({ target, prime, worker: ended }).actions, []);
       const bound = { ...target, status: { phase: "Bound" as const } };
       assert.deepEqual(planWith({ target: bound, prime, worker: ended }).outline, REMOVED_PRIME);
     });
 
-    it("does not, where the prime goes, or more stages are to come", () => {
+    it("is deleted at once when the prime PVC is being deleted or checkpoints remain", () => {
       const leaving = { ...prime, metadata: { ...prime.metadata, ...LEAVING.metadata } };
       assert.deepEqual(planWith({ target, prime: leaving, worker: ended }).outline, REMOVED_PRIME);
       const stages = { ...prime.metadata.annotations, [ANNOTATIONS.checkpointCurrent]: "one" };
@@ -124,7 +124,7 @@ describe("the worker of an import", () => {
     };
     const scratchOf = (more: Parameters<typeof claim>[0]): Claim => claim({ name: "fedora-scratch", ...more });
 
-    it("mounts it, and gets it when it is there itself", () => {
+    it("mounts the scratch PVC, which is created after the pod and owned by it", () => {
       assert.equal(worker.spec.volumes?.[1]?.persistentVolumeClaim?.claimName, "fedora-scratch");
       const { outline, after } = planWith({
         target,
@@ -134,7 +134,7 @@ describe("the worker of an import", () => {
       assert.equal(after.scratch?.metadata.ownerReferences?.[0]?.uid, "pod-uid");
     });
 
-    it("gets it once", () => {
+    it("does not create the scratch PVC twice", () => {
       const { outline } = planWith({
         target,
         worker: { ...made, status: { phase: "Pending" } },
@@ -143,7 +143,7 @@ describe("the worker of an import", () => {
       assert.deepEqual(outline, ["patch PersistentVolumeClaim fedora"]);
     });
 
-    it("is started again where that of another pod is in the way", () => {
+    it("is deleted when the scratch PVC is not its own or is being deleted", () => {
       for (const scratch of [
         scratchOf({ owner: { ...made, metadata: { ...made.metadata, uid: "earlier" } } }),
         scratchOf({ owner: made, ...LEAVING }),
@@ -153,12 +153,12 @@ describe("the worker of an import", () => {
       }
     });
 
-    it("is not started while that of an earlier pod is there", () => {
+    it("is not created while an earlier pod's scratch PVC exists", () => {
       const scratch = scratchOf({ owner: { ...made, metadata: { ...made.metadata, uid: "earlier" } } });
       assert.deepEqual(planWith({ target, scratch }).outline, ["again"]);
     });
 
-    it("is never given what somebody else made", () => {
+    it("reports ErrStartingPod when a foreign PVC has the scratch name", () => {
       const { outline, annotations } = planWith({ target, scratch: scratchOf({}) });
       assert.deepEqual(outline, ["again", "patch PersistentVolumeClaim fedora", "event ErrStartingPod"]);
       assert.equal(
@@ -167,7 +167,7 @@ describe("the worker of an import", () => {
       );
     });
 
-    it("needs none any more at the end", () => {
+    it("clears requiresScratch on success", () => {
       const ended = {
         ...made,
         status: workerIn(target, "Succeeded", exitedWith({ message: "Import Complete" })).status,
@@ -182,7 +182,7 @@ describe("the worker of an import", () => {
     });
   });
 
-  it("writes past the page cache after it ran out of memory", () => {
+  it("gets CACHE_MODE=TRYNONE from requiresDirectIo, which is cleared on success", () => {
     const target = legacyTarget({ annotations: { [ANNOTATIONS.importRequiresDirectIo]: "true" } });
     const { after } = planWith({ target });
     const cacheMode = after.worker?.spec.containers[0]?.env?.find(({ name }) => name === "CACHE_MODE");
@@ -191,7 +191,7 @@ describe("the worker of an import", () => {
     assert.equal(planWith({ target, worker: ended }).annotations[ANNOTATIONS.importRequiresDirectIo], "false");
   });
 
-  describe("that ended for good", () => {
+  describe("after a terminal failure", () => {
     const ENDINGS = [
       { [ANNOTATIONS.terminal]: "TARGET_TOO_SMALL", [ANNOTATIONS.podPhase]: "Running" },
       { [ANNOTATIONS.importFatalError]: "true", [ANNOTATIONS.podPhase]: "Failed" },
@@ -208,14 +208,14 @@ describe("the worker of an import", () => {
       const ended = (annotations: Record<string, string> = {}): Claim =>
         legacyTarget({ annotations: { ...STATE, ...ending, ...annotations } });
 
-      it(`is not started again: ${name}`, () => {
+      it(`is not restarted: ${name}`, () => {
         assert.deepEqual(planWith({ target: ended() }).actions, []);
         assert.deepEqual(planWith({ target: ended(), worker: workerOf(ended()) }).outline, REMOVED);
         const kept = ended({ [ANNOTATIONS.podRetain]: "true" });
         assert.deepEqual(planWith({ target: kept, worker: workerOf(kept) }).actions, []);
       });
 
-      it(`is started again for a new value of retry: ${name}`, () => {
+      it(`is restarted when the retry annotation changes: ${name}`, () => {
         const owner = dataVolume({ annotations: { [ANNOTATIONS.retry]: "2" } });
         const tried = ended({ [ANNOTATIONS.retried]: "1", [ANNOTATIONS.retry]: "1" });
         const { outline, changed, annotations } = planWith({ dataVolume: owner, target: tried });
@@ -231,7 +231,7 @@ describe("the worker of an import", () => {
         assert.deepEqual(planWith({ target: tried }).actions, []);
       });
 
-      it(`is started again when the pod that was kept is gone: ${name}`, () => {
+      it(`is deleted before a retry if it was retained: ${name}`, () => {
         const kept = ended({ [ANNOTATIONS.podRetain]: "true", [ANNOTATIONS.retry]: "now" });
         const { outline, changed } = planWith({ target: kept, worker: workerOf(kept) });
         assert.deepEqual(outline, REMOVED);
@@ -239,7 +239,7 @@ describe("the worker of an import", () => {
       });
     }
 
-    it("remembers which retry the first try answered", () => {
+    it("records the retry annotation's value at the first attempt", () => {
       const target = legacyTarget({ annotations: { [ANNOTATIONS.retry]: "1" } });
       const { outline, changed } = planWith({ target });
       assert.deepEqual(outline, ["patch PersistentVolumeClaim fedora", ...CREATED]);
@@ -247,7 +247,7 @@ describe("the worker of an import", () => {
     });
   });
 
-  it("makes one patch of a whole import that ends at once", () => {
+  it("causes one patch when it is first seen as succeeded", () => {
     const { target, prime } = populatorPair();
     const ended = workerIn(prime, "Succeeded", exitedWith({ message: "Import Complete" }));
     const { actions } = planWith({ target, prime, worker: ended });
@@ -255,18 +255,18 @@ describe("the worker of an import", () => {
   });
 });
 
-describe("a worker whose node is decided by its volume", () => {
+describe("a worker pod whose volume decides its node", () => {
   const target = legacyTarget({ spec: { volumeName: "pvc-1" } });
   const onHost = { matchExpressions: [{ key: "kubernetes.io/hostname", operator: "In", values: ["tainted"] }] };
   const volume = volumeOf(target, { spec: { nodeAffinity: { required: { nodeSelectorTerms: [onHost] } } } });
   const status = { phase: "Pending", conditions: [{ type: "PodScheduled", status: "False", reason: "Unschedulable" }] };
 
-  it("tolerates that node's taints, and other workers do not", () => {
+  it("tolerates all taints only when its PV is tied to a node", () => {
     assert.deepEqual(planWith({ target, volume }).after.worker.spec.tolerations, [{ operator: "Exists" }]);
     assert.equal(planWith({ target, volume: volumeOf(target) }).after.worker.spec.tolerations, undefined);
   });
 
-  it("replaces an unschedulable one that was placed otherwise, once", () => {
+  it("is replaced once when it is unschedulable with an outdated placement", () => {
     assert.deepEqual(planWith({ target, volume, worker: workerOf(target, { status }) }).outline, [
       "delete Pod importer-fedora",
     ]);
@@ -274,7 +274,7 @@ describe("a worker whose node is decided by its volume", () => {
     assert.ok(planWith({ target, volume, worker: workerOf(target, { status, annotations }) }).after.worker);
   });
 
-  it("is created once its prime is bound", () => {
+  it("is created on the selected node only after its prime PVC is bound", () => {
     const annotations = { [ANNOTATIONS.selectedNode]: "node-1" };
     assert.deepEqual(planWith(populatorPair({ annotations, status: { phase: "Pending" } })).outline, []);
     assert.equal(planWith(populatorPair({ annotations })).after.worker.spec.nodeName, "node-1");

@@ -1,5 +1,5 @@
 /**
- * The proxy's certificates beside a worker: made before its pod, mounted into it, and told of where there are none.
+ * The copy of the proxy's CA ConfigMap in the worker's namespace.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -17,8 +17,8 @@ const data = { "ca.pem": "-----BEGIN CERTIFICATE-----" };
 const CLUSTER = { proxyCertificates: { data, binaryData: {} } };
 const VOLUMES = [{ name: "cdi-proxy-cert-vol", configMap: { name: proxyConfigMapName("fedora") } }];
 
-describe("a worker behind a proxy with certificates of its own", () => {
-  it("has a copy of them that goes with its claim", () => {
+describe("a worker behind a proxy with a custom CA", () => {
+  it("mounts a copy of the CA ConfigMap that its PVC owns", () => {
     for (const [objects, filled] of [
       [{ target: legacyTarget() }, "fedora"],
       [populatorPair(), "prime-target-uid"],
@@ -38,7 +38,7 @@ describe("a worker behind a proxy with certificates of its own", () => {
     }
   });
 
-  it("has none where CDIConfig names none, or it asks nobody", () => {
+  it("gets no copy when CDIConfig names no CA, or for a blank disk", () => {
     const blank = legacyTarget({ annotations: { [ANNOTATIONS.importSource]: "none" } });
     for (const plan of [planWith({ target: legacyTarget() }), planWith({ target: blank, cluster: CLUSTER })]) {
       assert.deepEqual(plan.outline, ["create Pod importer-fedora"]);
@@ -46,7 +46,7 @@ describe("a worker behind a proxy with certificates of its own", () => {
     }
   });
 
-  it("waits while they are missing, and says so once", () => {
+  it("waits while the CA ConfigMap is missing, and warns once", () => {
     const missing = "ConfigMap decant/ca is missing";
     const cluster = { proxyCertificates: { missing } };
     const plan = planWith({ target: legacyTarget(), cluster });
@@ -56,7 +56,7 @@ describe("a worker behind a proxy with certificates of its own", () => {
     assert.deepEqual(planWith({ target: told, cluster }).outline, ["again"]);
   });
 
-  it("says why its copy could not be made", () => {
+  it("reports ErrStartingPod when the copy is rejected", () => {
     const name = proxyConfigMapName("fedora");
     const rejected = { do: "create", kind: "ConfigMap", name, reason: "Forbidden", message: "not allowed" } as const;
     const { outline, annotations } = planWith({ target: legacyTarget(), cluster: CLUSTER, rejected });
@@ -65,7 +65,7 @@ describe("a worker behind a proxy with certificates of its own", () => {
   });
 });
 
-describe("the copy beside an import that is not done", () => {
+describe("the proxy CA copy of an unfinished import", () => {
   const target = legacyTarget();
   const worker = workerIn(target, "Pending", {}, { spec: { containers: [], volumes: VOLUMES } });
   const OLD = { "ca.pem": "old", "old.pem": "old" };
@@ -80,16 +80,16 @@ describe("the copy beside an import that is not done", () => {
   } as const;
 
   for (const [what, proxyCopy, more, expected] of [
-    ["is brought up to date", copyOf(target, { data: OLD }), {}, PATCH],
-    ["loses what the administrator's has no more", copyOf(target, { data, binaryData: OLD }), {}, GONE],
-    ["stays if it is the same", copyOf(target, { data }), {}, undefined],
-    ["is made again if it is gone", "none", {}, "create"],
-    ["is left alone if it is a stranger's", copyOf(claim({ uid: "another" }), { data: OLD }), {}, undefined],
-    ["is not looked at in every pass", undefined, {}, undefined],
-    ["is not patched while the API server refuses that", copyOf(target, { data: OLD }), { rejected }, undefined],
-    ["is not made while the API server refuses that", "none", { rejected }, undefined],
+    ["is patched when it differs from the original", copyOf(target, { data: OLD }), {}, PATCH],
+    ["loses keys that the original no longer has", copyOf(target, { data, binaryData: OLD }), {}, GONE],
+    ["is not patched when it equals the original", copyOf(target, { data }), {}, undefined],
+    ["is recreated when it was deleted", "none", {}, "create"],
+    ["is left alone when another PVC owns it", copyOf(claim({ uid: "another" }), { data: OLD }), {}, undefined],
+    ["is left alone in a pass that has not fetched it", undefined, {}, undefined],
+    ["is not patched again right after a rejection", copyOf(target, { data: OLD }), { rejected }, undefined],
+    ["is not created again right after a rejection", "none", { rejected }, undefined],
     [
-      "stays while the administrator's is missing",
+      "is kept while the original is missing",
       copyOf(target, { data: OLD }),
       { cluster: { proxyCertificates: { missing: "it is missing" } } },
       undefined,
@@ -105,24 +105,24 @@ describe("the copy beside an import that is not done", () => {
     });
   }
 
-  it("is brought up to date before another worker starts", () => {
+  it("is updated before a new worker starts", () => {
     const plan = planWith({ target, proxyCopy: copyOf(target, { data: OLD }), cluster: CLUSTER });
     assert.deepEqual(plan.outline, ["patch ConfigMap import-proxy-cm-fedora", "create Pod importer-fedora"]);
     const same = planWith({ target, proxyCopy: copyOf(target, { data }), cluster: CLUSTER });
     assert.deepEqual(same.outline, ["create Pod importer-fedora"]);
   });
 
-  for (const [what, objects, isLookedAt] of [
+  for (const [what, objects, isFetched] of [
     ["a worker that mounts it", { target, worker }, true],
-    ["one that does not", { target, worker: workerOf(target) }, false],
-    ["no worker yet", { target }, false],
-    ["a worker that was there before", { target: legacyTarget({ annotations: workedOn() }) }, true],
-    ["an import that is done", { target: legacyTarget({ annotations: workedOn("Succeeded") }), worker }, false],
-    ["one that has ended for good", { target: legacyTarget({ annotations: terminal() }), worker }, false],
-    ["one that is to start again", { target: legacyTarget({ annotations: terminal("again") }) }, true],
+    ["a worker that does not mount it", { target, worker: workerOf(target) }, false],
+    ["an import that has not had a worker", { target }, false],
+    ["an import whose worker has disappeared", { target: legacyTarget({ annotations: workedOn() }) }, true],
+    ["a succeeded import", { target: legacyTarget({ annotations: workedOn("Succeeded") }), worker }, false],
+    ["an import with a terminal error", { target: legacyTarget({ annotations: terminal() }), worker }, false],
+    ["a failed import that is being retried", { target: legacyTarget({ annotations: terminal("again") }) }, true],
   ] as const) {
-    it(`is ${isLookedAt ? "" : "not "}looked at: ${what}`, () => {
-      assert.equal(claimWithProxyCopy(observed(objects)) !== undefined, isLookedAt);
+    it(`is ${isFetched ? "" : "not "}fetched for ${what}`, () => {
+      assert.equal(claimWithProxyCopy(observed(objects)) !== undefined, isFetched);
     });
   }
 });

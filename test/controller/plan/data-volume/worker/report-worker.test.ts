@@ -1,5 +1,5 @@
 /**
- * The rows of the contract's 5.7: what is seen of a worker pod, and what its claim says then.
+ * The annotations that a PVC gets for each state of its worker pod.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -19,7 +19,7 @@ const RUNNING = { state: { running: {} } };
 const CREATING = { state: { waiting: { reason: "ContainerCreating" } } };
 const DONE = exitedWith({ scratchSpaceRequired: false, preallocationApplied: false, message: "Import Complete" });
 
-/** What a pod that runs has said by then. */
+/** Annotations that every reported pod has. */
 const SEEN = {
   [ANNOTATIONS.importPodName]: "importer-fedora",
   [ANNOTATIONS.podSchedulable]: "true",
@@ -41,15 +41,15 @@ const YOUNG = { metadata: { creationTimestamp: "2026-09-01T11:59:57Z" } };
 const target = legacyTarget();
 const started = legacyTarget({ annotations: RUNS });
 
-describe("what a claim says of its worker", () => {
-  it("is nothing while the pod starts as all do", () => {
+describe("the worker status on a PVC", () => {
+  it("is not written in the first 10 s of a normal pod start", () => {
     for (const young of [workerOf(target, YOUNG), workerIn(target, "Pending", CREATING, YOUNG)]) {
       const { actions } = planWith({ target, worker: young });
       assert.deepEqual(actions, [{ do: "again", afterMs: 7000 }]);
     }
   });
 
-  it("is nothing before its claim has a volume, and for as long again after that", () => {
+  it("is not written until 10 s after the prime PVC is bound", () => {
     const { target: wanted, prime } = populatorPair({ status: { phase: "Pending" } });
     assert.deepEqual(planWith({ target: wanted, prime, worker: workerOf(prime) }).actions, []);
     const { prime: bound } = populatorPair({ spec: { volumeName: "pvc-1" } });
@@ -66,7 +66,7 @@ describe("what a claim says of its worker", () => {
     }
   });
 
-  it("is that the import is done as soon as the worker is, before its pod says so", () => {
+  it("is Succeeded when the container has completed, before the pod's phase changes", () => {
     const terminated = { exitCode: 0, reason: "Completed", message: '{"message":"Import Complete"}' };
     const { changed, outline } = planWith({
       target: started,
@@ -77,7 +77,7 @@ describe("what a claim says of its worker", () => {
     assert.ok(outline.includes("delete Pod importer-fedora"), outline.join());
   });
 
-  it("is that it failed, and will be started again, as soon as it has", () => {
+  it("is Error as soon as the container fails", () => {
     const failed = { exitCode: 1, reason: "Error", finishedAt: "2026-09-01T11:59:58Z" };
     const { changed } = planWith({
       target: started,
@@ -86,7 +86,7 @@ describe("what a claim says of its worker", () => {
     assert.equal(changed[ANNOTATIONS.runningReason], "Error");
   });
 
-  it("is that it starts where that takes long", () => {
+  it("is ContainerCreating when the start takes longer than 10 s", () => {
     const { changed } = planWith({ target, worker: workerIn(target, "Pending", CREATING) });
     assert.deepEqual(changed, {
       ...SEEN,
@@ -95,7 +95,7 @@ describe("what a claim says of its worker", () => {
     });
   });
 
-  it("is what the kubelet waits for", () => {
+  it("includes the kubelet's FailedMount message", () => {
     const message = `MountVolume.SetUp failed for volume "cdi-cert-vol" : configmap "ca" not found`;
     const workerWarning = { reason: "FailedMount", message };
     const { changed } = planWith({ target, worker: workerIn(target, "Pending", CREATING, YOUNG), workerWarning });
@@ -106,7 +106,7 @@ describe("what a claim says of its worker", () => {
     });
   });
 
-  it("is that no node takes it", () => {
+  it("is schedulable=false when no node fits the pod", () => {
     const status = {
       phase: "Pending",
       conditions: [{ type: "PodScheduled", status: "False", reason: "Unschedulable", message: "0/2 nodes" }],
@@ -115,27 +115,27 @@ describe("what a claim says of its worker", () => {
     assert.deepEqual(changed, { ...SEEN, [ANNOTATIONS.podSchedulable]: "false", [ANNOTATIONS.podPhase]: "Pending" });
   });
 
-  it("is nothing while its claim has no volume yet, which no node could mend", () => {
+  it("ignores Unschedulable caused by an unbound PVC", () => {
     const message = "0/2 nodes are available: pod has unbound immediate PersistentVolumeClaims. not found";
     const conditions = [{ type: "PodScheduled", status: "False", reason: "Unschedulable", message }];
     const worker = workerOf(target, { ...YOUNG, status: { phase: "Pending", conditions } });
     assert.deepEqual(planWith({ target, worker }).changed, {});
   });
 
-  it("is not what the scheduler said before it found a node", () => {
+  it("ignores a FailedScheduling event once the pod is scheduled", () => {
     const worker = workerIn(target, "Pending", { state: { waiting: { reason: "ContainerCreating" } } }, YOUNG);
     const workerWarning = { reason: "FailedScheduling", message: "0/2 nodes are available" };
     assert.deepEqual(planWith({ target, worker, workerWarning }).changed, {});
   });
 
-  it("is not that its claim is bound in this moment", () => {
+  it('ignores a transient "PVC is not bound" mount failure', () => {
     const worker = workerIn(target, "Pending", { state: { waiting: { reason: "ContainerCreating" } } }, YOUNG);
     const message = "failed to process volumes=[cdi-data-vol]: error processing PVC ns/fedora: PVC is not bound";
     const workerWarning = { reason: "FailedMount", message };
     assert.deepEqual(planWith({ target, worker, workerWarning }).changed, {});
   });
 
-  it("is that an image cannot be pulled, at once and once", () => {
+  it("is ImagePullFailed at once, and not rewritten during the back-off", () => {
     const worker = workerIn(target, "Pending", { state: { waiting: { reason: "ErrImagePull" } } }, YOUNG);
     const { changed, annotations } = planWith({ target, worker });
     assert.equal(changed[ANNOTATIONS.runningReason], "ImagePullFailed");
@@ -143,14 +143,14 @@ describe("what a claim says of its worker", () => {
     assert.deepEqual(planWith({ target: legacyTarget({ annotations }), worker: again }).actions, []);
   });
 
-  it("is that it runs, once", () => {
+  it("is written once when the pod runs", () => {
     const { outline, changed } = planWith({ target, worker: workerIn(target, "Running", RUNNING) });
     assert.deepEqual(outline, ["patch PersistentVolumeClaim fedora"]);
     assert.deepEqual(changed, RUNS);
     assert.deepEqual(planWith({ target: started, worker: workerIn(started, "Running", RUNNING) }).actions, []);
   });
 
-  it("is a failure, with an event, and that it runs again", () => {
+  it("follows a failure, with one event, and the restart", () => {
     const failed = planWith({ target: started, worker: workerIn(started, "Running", exitedWith("no route", 1)) });
     assert.deepEqual(failed.outline, ["patch PersistentVolumeClaim fedora", "event ErrImportFailed"]);
     assert.deepEqual(failed.changed, running("false", "no route", "Error"));
@@ -167,7 +167,7 @@ describe("what a claim says of its worker", () => {
     assert.deepEqual(again.changed, { ...running("true", "", "Pod is running"), [ANNOTATIONS.podRestarts]: "1" });
   });
 
-  it("is a failure that was over when it was seen", () => {
+  it("takes a failure from lastState when the first pass sees CrashLoopBackOff", () => {
     const waits = workerIn(started, "Running", {
       restartCount: 1,
       state: { waiting: { reason: "CrashLoopBackOff" } },
@@ -178,7 +178,7 @@ describe("what a claim says of its worker", () => {
     assert.deepEqual(changed, { ...running("false", "no route", "Error"), [ANNOTATIONS.podRestarts]: "1" });
   });
 
-  it("leaves events to the DataVolume where there is one", () => {
+  it("comes without an event when there is a DataVolume", () => {
     const worker = workerIn(started, "Running", exitedWith("no route", 1));
     const { outline } = planWith({ dataVolume: dataVolume(), target: started, worker });
     assert.deepEqual(outline, ["patch PersistentVolumeClaim fedora"]);
@@ -190,14 +190,14 @@ describe("what a claim says of its worker", () => {
     ["many", 1, "1"],
     ["-3", 0, "0"],
   ] as const) {
-    it(`counts ${seen} restarts after ${before}`, () => {
+    it(`has ${expected} restarts when the pod has ${seen} and the annotation was "${before}"`, () => {
       const counted = legacyTarget({ annotations: { [ANNOTATIONS.podRestarts]: before } });
       const worker = workerIn(counted, "Running", { ...RUNNING, restartCount: seen });
       assert.equal(planWith({ target: counted, worker }).annotations[ANNOTATIONS.podRestarts], expected);
     });
   }
 
-  it("is everything that the contract has of a good end", () => {
+  it("has all of CDI's annotations after success, and the pod is deleted", () => {
     const { outline, annotations } = planWith({ target: started, worker: workerIn(started, "Succeeded", DONE) });
     assert.deepEqual(outline, [
       "patch PersistentVolumeClaim fedora",
@@ -218,19 +218,19 @@ describe("what a claim says of its worker", () => {
     });
   });
 
-  it("is the same where nothing was seen before the end", () => {
+  it("is the same when the first pass sees the pod succeeded", () => {
     const { annotations } = planWith({ target, worker: workerIn(target, "Succeeded", DONE, YOUNG) });
     const slow = planWith({ target: started, worker: workerIn(started, "Succeeded", DONE) });
     assert.deepEqual(annotations, slow.annotations);
   });
 
-  it("of a prime tells nothing: its target has the news when it has the volume, and the pod goes with the prime", () => {
+  it("is the only action on a prime PVC after success: no event, and the pod is kept", () => {
     const { target: wanted, prime } = populatorPair();
     const { outline } = planWith({ target: wanted, prime, worker: workerIn(prime, "Succeeded", DONE) });
     assert.deepEqual(outline, ["patch PersistentVolumeClaim prime-target-uid"]);
   });
 
-  it("has what the worker did and found", () => {
+  it("records preallocation and KubeVirt labels from the termination message", () => {
     const labelled = legacyTarget({ labels: { "kubevirt.io/mine": "old" } });
     const worker = workerIn(
       labelled,
@@ -250,12 +250,12 @@ describe("what a claim says of its worker", () => {
     });
   });
 
-  it("knows preallocation from a text, too", () => {
+  it("records preallocation from a plain-text termination message", () => {
     const worker = workerIn(target, "Succeeded", exitedWith("Preallocation applied"));
     assert.equal(planWith({ target, worker }).annotations[ANNOTATIONS.preallocation], "true");
   });
 
-  it("keeps a pod that is to be looked at", () => {
+  it("records success and keeps the pod with retainAfterCompletion", () => {
     const kept = legacyTarget({ annotations: { [ANNOTATIONS.podRetain]: "true" } });
     const { outline, annotations } = planWith({ target: kept, worker: workerIn(kept, "Succeeded", DONE) });
     assert.deepEqual(outline, ["patch PersistentVolumeClaim fedora", "event ImportSucceeded"]);
@@ -263,7 +263,7 @@ describe("what a claim says of its worker", () => {
     assert.deepEqual(planWith({ target: later, worker: workerIn(later, "Succeeded", DONE) }).actions, []);
   });
 
-  it("ends the only stage that there is", () => {
+  it("marks a single, final checkpoint as done", () => {
     const staged = legacyTarget({
       annotations: { [ANNOTATIONS.checkpointCurrent]: "one", [ANNOTATIONS.checkpointFinal]: "true" },
     });
@@ -272,7 +272,7 @@ describe("what a claim says of its worker", () => {
     assert.equal(annotations[ANNOTATIONS.checkpointCurrent], undefined);
   });
 
-  it("is that scratch space is needed", () => {
+  it("sets requiresScratch and deletes the pod when scratch space is needed", () => {
     const worker = workerIn(
       started,
       "Succeeded",
@@ -286,7 +286,7 @@ describe("what a claim says of its worker", () => {
     });
   });
 
-  it("is that memory ran out", () => {
+  it("sets requiresDirectIo and deletes the pod after OOMKilled", () => {
     const worker = workerIn(started, "Running", { state: { terminated: { exitCode: 137, reason: "OOMKilled" } } });
     const { outline, changed } = planWith({ target: started, worker });
     assert.deepEqual(outline, [
@@ -299,7 +299,7 @@ describe("what a claim says of its worker", () => {
     assert.equal(changed[ANNOTATIONS.podPhase], undefined);
   });
 
-  it("is a wrong checksum, for good", () => {
+  it("is a fatal ChecksumError after a checksum mismatch", () => {
     const message = "Unable to process data: checksum mismatch: expected md5:1, calculated md5:2 [SOURCE_CHECKSUM]";
     const ended = exitedWith({ message, code: "SOURCE_CHECKSUM", terminal: true });
     const { outline, changed } = planWith({ target: started, worker: workerIn(started, "Succeeded", ended) });
@@ -315,7 +315,7 @@ describe("what a claim says of its worker", () => {
     });
   });
 
-  it("is what no restart can mend, with the worker's sentence", () => {
+  it("records the code and message of a terminal error", () => {
     const message = "Unable to process data: the image is encrypted [FORMAT_UNSUPPORTED]";
     const ended = exitedWith({ message, code: "FORMAT_UNSUPPORTED", terminal: true });
     const { outline, changed } = planWith({ target: started, worker: workerIn(started, "Succeeded", ended) });
@@ -330,7 +330,7 @@ describe("what a claim says of its worker", () => {
     });
   });
 
-  it("is an eviction, and the pod is replaced", () => {
+  it("is Evicted after an eviction, and the pod is deleted", () => {
     const status = { phase: "Failed", reason: "Evicted", message: "The node was low on memory." } as const;
     const { outline, changed } = planWith({ target: started, worker: workerOf(started, { status }) });
     assert.deepEqual(outline, [
@@ -344,7 +344,7 @@ describe("what a claim says of its worker", () => {
     });
   });
 
-  it("does not replace a pod at once that its node refused at once", () => {
+  it("is written at once for a pod that the kubelet rejects, which is deleted only after 10 s", () => {
     const status = { phase: "Failed", reason: "OutOfcpu", message: "no" } as const;
     const worker = workerOf(started, { ...YOUNG, status });
     const { actions, outline, annotations } = planWith({ target: started, worker });
@@ -356,25 +356,25 @@ describe("what a claim says of its worker", () => {
     ]);
   });
 
-  describe("of a pod that is on its way out", () => {
+  describe("for a terminating pod", () => {
     const LEAVING = { metadata: { deletionTimestamp: "2026-09-01T12:00:00Z" } };
     const silent: readonly (readonly [string, Pod])[] = [
-      ["runs", workerIn(target, "Running", RUNNING, LEAVING)],
-      ["failed", workerOf(target, { ...LEAVING, status: { phase: "Failed" } })],
-      ["wants scratch space", workerIn(target, "Succeeded", exitedWith({ scratchSpaceRequired: true }), LEAVING)],
+      ["is running", workerIn(target, "Running", RUNNING, LEAVING)],
+      ["has failed", workerOf(target, { ...LEAVING, status: { phase: "Failed" } })],
+      ["needs scratch space", workerIn(target, "Succeeded", exitedWith({ scratchSpaceRequired: true }), LEAVING)],
     ];
     for (const [name, worker] of silent) {
-      it(`is nothing: ${name}`, () => assert.deepEqual(planWith({ target, worker }).actions, []));
+      it(`is not written when the pod ${name}`, () => assert.deepEqual(planWith({ target, worker }).actions, []));
     }
 
-    it("is what it achieved", () => {
+    it("is written when the pod has succeeded", () => {
       const { outline, annotations } = planWith({ target, worker: workerIn(target, "Succeeded", DONE, LEAVING) });
       assert.deepEqual(outline, ["patch PersistentVolumeClaim fedora", "event ImportSucceeded"]);
       assert.equal(annotations[ANNOTATIONS.podPhase], "Succeeded");
     });
   });
 
-  it("labels a claim that nobody labelled", () => {
+  it("comes with the app label if the PVC lacks it", () => {
     const { metadata, ...rest } = target;
     const bare = { ...rest, metadata: { ...metadata, labels: { tier: "vm" } } };
     const { after, outline } = planWith({ target: bare, worker: workerIn(bare, "Running", RUNNING) });
@@ -384,7 +384,7 @@ describe("what a claim says of its worker", () => {
 });
 
 describe("a disk that is smaller than requested", () => {
-  it("is announced with a request that is enough", () => {
+  it("emits an event that suggests a sufficient request", () => {
     const filled = legacyTarget({ annotations: RUNS, spec: { resources: { requests: { storage: "11381663335" } } } });
     const owner = dataVolume({ spec: { storage: { resources: { requests: { storage: "10Gi" } } } } });
     const worker = workerIn(filled, "Running", exitedWith({ message: "Import Complete", diskSize: 9943 * 1024 ** 2 }));
@@ -395,9 +395,9 @@ describe("a disk that is smaller than requested", () => {
   });
 });
 
-describe("a kubelet's warning", () => {
-  it("about a worker's own certificate is not passed on", () => {
-    const said = (volume) => {
+describe("a FailedMount warning", () => {
+  it("is hidden for the worker's TLS volume, and reported for a user's ConfigMap", () => {
+    const messageFor = (volume) => {
       const workerWarning = {
         reason: "FailedMount",
         message: `MountVolume.SetUp failed for volume "${volume}" : not found`,
@@ -406,7 +406,7 @@ describe("a kubelet's warning", () => {
         ANNOTATIONS.runningMessage
       ];
     };
-    assert.equal(said("tls-config"), "");
-    assert.match(said("cdi-cert-vol"), /not found/);
+    assert.equal(messageFor("tls-config"), "");
+    assert.match(messageFor("cdi-cert-vol"), /not found/);
   });
 });

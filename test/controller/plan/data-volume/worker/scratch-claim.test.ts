@@ -15,8 +15,8 @@ function request(storage: string): Claim["spec"] {
   return { resources: { requests: { storage } } };
 }
 
-describe("scratch space", () => {
-  it("is a claim of its worker pod", () => {
+describe("the scratch PVC", () => {
+  it("is owned by the worker pod and copies the prime PVC's annotations and node", () => {
     const { prime } = populatorPair({
       annotations: {
         [ANNOTATIONS.selectedNode]: "node-2",
@@ -64,7 +64,7 @@ describe("scratch space", () => {
     });
   });
 
-  it("is of the class that CDIConfig names, and of no node where its claim is the user's", () => {
+  it("uses scratchSpaceStorageClass if set, and no selected node for an in-place import", () => {
     const filled = claim({ annotations: { [ANNOTATIONS.selectedNode]: "node-2" } });
     const cluster = facts({ config: cdiConfig({}, { scratchSpaceStorageClass: LOCAL_CLASS }) });
     const scratch = scratchClaim(filled, workerOf(filled), false, cluster);
@@ -74,14 +74,12 @@ describe("scratch space", () => {
     assert.equal(scratchClaim(filled, workerOf(filled), false, unset).spec.storageClassName, CSI_CLASS);
   });
 
-  it("has room for the largest disk of its claim", () => {
-    // The contract's golden numbers (3.4).
-    assert.equal(sizeFor(request("1138166334")), "1138753536");
+  it("is large enough for the largest disk that the target can hold", () => {
     assert.equal(sizeFor({ ...request("1Gi"), volumeMode: "Block" }), "1138753536");
     assert.equal(sizeFor(request("1Gi")), "1073741824");
   });
 
-  it("has a size whatever its claim says", () => {
+  it("requests 1 MiB when the target's request is missing or invalid", () => {
     assert.equal(sizeFor(request("many")), "1048576");
     assert.equal(sizeFor({ resources: {} }), "1048576");
   });

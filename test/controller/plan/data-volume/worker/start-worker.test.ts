@@ -21,7 +21,7 @@ const NO_GATE = { config: cdiConfig() };
 
 type Phase = NonNullable<NonNullable<Claim["status"]>["phase"]>;
 
-/** Contract 6.2, column "worker pod created?". */
+/** Class, HonorWaitForFirstConsumer gate, immediate binding annotation, PVC phase, whether a pod is created. */
 const LEGACY_ROWS: readonly (readonly [string, "on" | "off", string | undefined, Phase, boolean])[] = [
   [CSI_CLASS, "on", undefined, "Pending", false],
   [CSI_CLASS, "on", "", "Pending", true],
@@ -42,9 +42,9 @@ const LEGACY_ROWS: readonly (readonly [string, "on" | "off", string | undefined,
 
 const CREATED = ["create Pod importer-fedora"];
 
-describe("when a worker is started", () => {
+describe("starting a worker pod", () => {
   for (const [storageClassName, gate, immediate, phase, isStarted] of LEGACY_ROWS) {
-    it(`${storageClassName}, gate ${gate}, immediate ${immediate ?? "no"}, ${phase}: ${isStarted ? "yes" : "no"}`, () => {
+    it(`${isStarted ? "starts" : "does not start"} for a ${phase} PVC of ${storageClassName}, gate ${gate}, immediate binding ${JSON.stringify(immediate)}`, () => {
       const annotations: Record<string, string> =
         immediate === undefined ? {} : { [ANNOTATIONS.immediateBind]: immediate };
       const target = legacyTarget({ spec: { storageClassName }, status: { phase }, annotations });
@@ -54,29 +54,29 @@ describe("when a worker is started", () => {
   }
 
   for (const storageClassName of [CSI_CLASS, WAITING_CSI_CLASS]) {
-    it(`a prime of ${storageClassName} does not wait to be bound`, () => {
+    it(`does not wait for a prime PVC of ${storageClassName} to be bound`, () => {
       const pair = populatorPair({ spec: { storageClassName }, status: { phase: "Pending" } });
       assert.deepEqual(planWith({ ...pair, cluster: GATE }).outline, ["create Pod importer-prime-target-uid"]);
     });
   }
 
-  it("not for a claim that this pass makes", () => {
+  it("waits for the next pass when the PVC is created in this one", () => {
     const { target, prime } = populatorPair();
     assert.deepEqual(planWith({ target, prime: unborn(prime) }).actions, []);
   });
 
   for (const [name, annotations] of [
-    ["another population", { [ANNOTATIONS.externalPopulation]: "true" }],
+    ["an external populator", { [ANNOTATIONS.externalPopulation]: "true" }],
     ["restored data", { [ANNOTATIONS.populatedFor]: "fedora" }],
-    ["volumes of its own", { [ANNOTATIONS.volumeList]: `["pv"]` }],
+    ["a list of static PVs", { [ANNOTATIONS.volumeList]: `["pv"]` }],
     ["a finished import", { [ANNOTATIONS.podPhase]: "Succeeded" }],
   ] as const) {
-    it(`not for a claim with ${name}`, () => {
+    it(`does not start for a PVC with ${name}`, () => {
       assert.deepEqual(planWith({ target: legacyTarget({ annotations }) }).actions, []);
     });
   }
 
-  it("not for a claim that a DataVolume adopted", () => {
+  it("does not start for an adopted PVC", () => {
     const owner = dataVolume();
     const adopted = legacyTarget({ owner });
     assert.deepEqual(planWith({ dataVolume: owner, target: adopted }).actions, []);
@@ -84,13 +84,13 @@ describe("when a worker is started", () => {
     assert.deepEqual(planWith({ dataVolume: owner, target: made }).outline, CREATED);
   });
 
-  it("not for a DataVolume that is being deleted", () => {
+  it("does not start for a DataVolume that is being deleted", () => {
     const owner = dataVolume({ metadata: { deletionTimestamp: "2026-09-01T12:00:00Z" } });
     const target = legacyTarget({ owner, annotations: { [ANNOTATIONS.createdForDataVolume]: "dv-uid" } });
     assert.deepEqual(planWith({ dataVolume: owner, target }).actions, []);
   });
 
-  it("not while another pod uses the claim, which is told once", () => {
+  it("waits while another pod uses the PVC, and reports ImportTargetInUse once", () => {
     const users = [pod({ name: "consumer" }), pod({ name: "another" })];
     const { outline, annotations } = planWith({ target: legacyTarget(), users });
     assert.deepEqual(outline, ["again", "patch PersistentVolumeClaim fedora", "event ImportTargetInUse"]);
@@ -105,7 +105,7 @@ describe("when a worker is started", () => {
     assert.deepEqual(planWith({ target: told }).outline, CREATED);
   });
 
-  describe("where the number of imports is limited", () => {
+  describe("with a limit on concurrent imports", () => {
     const limited = (maxImports: number, maxImportsPerNode: number): Partial<ClusterFacts> => ({
       settings: settings({ maxImports, maxImportsPerNode }),
       workers: { total: 10, byNode: new Map([["node-1", 3]]) },
@@ -113,15 +113,15 @@ describe("when a worker is started", () => {
     const onNode = (node: string): Claim => legacyTarget({ annotations: { [ANNOTATIONS.selectedNode]: node } });
 
     for (const [name, target, cluster, message] of [
-      ["all", legacyTarget(), limited(10, 0), "waiting for another import to end: at most 10 run at a time"],
+      ["cluster", legacyTarget(), limited(10, 0), "waiting for another import to end: at most 10 run at a time"],
       [
-        "those of a node",
+        "node",
         onNode("node-1"),
         limited(0, 3),
         "waiting for another import on node node-1 to end: at most 3 run there at a time",
       ],
     ] as const) {
-      it(`waits for its turn among ${name}, and says so without a write`, () => {
+      it(`reports WaitingForTurn without a write at the ${name} limit`, () => {
         const { actions, problem } = planWith({ target, cluster });
         assert.deepEqual(actions, [{ do: "again", afterMs: 5000 }]);
         assert.deepEqual(problem, { reason: "WaitingForTurn", message, condition: "Running" });
@@ -129,17 +129,17 @@ describe("when a worker is started", () => {
     }
 
     for (const [name, target, cluster] of [
-      ["there is room", legacyTarget(), limited(11, 0)],
-      ["there is room on the node", onNode("node-1"), limited(0, 4)],
-      ["no other runs on the node", onNode("node-2"), limited(0, 1)],
+      ["the cluster is below its limit", legacyTarget(), limited(11, 0)],
+      ["the node is below its limit", onNode("node-1"), limited(0, 4)],
+      ["no other import runs on the node", onNode("node-2"), limited(0, 1)],
       ["the node is not known", legacyTarget(), limited(0, 1)],
       ["there is no limit", onNode("node-1"), limited(0, 0)],
     ] as const) {
-      it(`starts where ${name}`, () => assert.deepEqual(planWith({ target, cluster }).outline, CREATED));
+      it(`starts when ${name}`, () => assert.deepEqual(planWith({ target, cluster }).outline, CREATED));
     }
   });
 
-  it("not where its placement cannot be read, which is told once", () => {
+  it("reports ErrPlacement once for an invalid placement annotation", () => {
     const owner = dataVolume({ annotations: { [ANNOTATIONS.placementTolerations]: "gpu" } });
     const target = legacyTarget({ owner, annotations: { [ANNOTATIONS.createdForDataVolume]: "dv-uid" } });
     const { outline, annotations } = planWith({ dataVolume: owner, target });
@@ -150,7 +150,7 @@ describe("when a worker is started", () => {
     assert.deepEqual(planWith({ dataVolume: dataVolume(), target: told }).outline, CREATED);
   });
 
-  it("where the DataVolume, or a claim without one, says", () => {
+  it("applies the node selector annotation of the DataVolume or of a hand-made PVC", () => {
     const selector = { [ANNOTATIONS.placementNodeSelector]: `{"disk":"ssd"}` };
     const owner = dataVolume({ annotations: selector });
     const annotations = { [ANNOTATIONS.createdForDataVolume]: "dv-uid" };
@@ -160,7 +160,7 @@ describe("when a worker is started", () => {
     assert.deepEqual(byHand.after.worker?.spec.nodeSelector, { disk: "ssd" });
   });
 
-  it("with the format and the archive member that the annotations name", () => {
+  it("passes on the format and archive member annotations", () => {
     const choice = { "decant.dev/format": "raw", "decant.dev/member": "disks/b.img" };
     const owner = dataVolume({ annotations: choice });
     const annotations = { [ANNOTATIONS.createdForDataVolume]: "dv-uid" };
@@ -173,7 +173,7 @@ describe("when a worker is started", () => {
     }
   });
 
-  it("not for one stage of several", () => {
+  it("refuses a stage of a multi-stage import", () => {
     const target = legacyTarget({ annotations: { [ANNOTATIONS.checkpointCurrent]: "one" } });
     const { outline, annotations } = planWith({ target });
     assert.deepEqual(outline, ["patch PersistentVolumeClaim fedora", "event ErrStartingPod"]);
@@ -184,7 +184,7 @@ describe("when a worker is started", () => {
     ["ErrExceededQuota", `pods "importer-fedora" is forbidden: exceeded quota: pods, requested: pods=1`],
     ["ErrStartingPod", `pods "importer-fedora" is forbidden: no PriorityClass with name high was found`],
   ] as const) {
-    it(`not while the API server refuses the pod, which is told once: ${reason}`, () => {
+    it(`reports a rejected pod once as ${reason}`, () => {
       const rejected = { do: "create", kind: "Pod", name: "importer-fedora", reason: "Forbidden", message } as const;
       const { outline, changed, annotations } = planWith({ target: legacyTarget(), rejected });
       assert.deepEqual(outline, ["patch PersistentVolumeClaim fedora", `event ${reason}`]);
@@ -200,12 +200,12 @@ describe("when a worker is started", () => {
     });
   }
 
-  it("also while the API server refuses something else", () => {
+  it("ignores the rejection of another pod", () => {
     const rejected = { do: "create", kind: "Pod", name: "importer-other", reason: "Forbidden", message: "no" } as const;
     assert.deepEqual(planWith({ target: legacyTarget(), rejected }).outline, CREATED);
   });
 
-  describe("for a blank device", () => {
+  describe("for a blank Block volume", () => {
     const BLANK = { [ANNOTATIONS.importSource]: "none" };
     const device = (phase: Phase, storageClassName: string, more: Record<string, string> = {}): Claim =>
       legacyTarget({
@@ -224,19 +224,19 @@ describe("when a worker is started", () => {
       [ANNOTATIONS.runningMessage]: "Import Complete",
     };
 
-    it("never: it is done when it is bound", () => {
+    it("is skipped, and the PVC succeeds once it is bound", () => {
       assert.deepEqual(planWith({ target: device("Pending", CSI_CLASS), cluster: NO_GATE }).actions, []);
       const { outline, changed } = planWith({ target: device("Bound", CSI_CLASS) });
       assert.deepEqual(outline, ["patch PersistentVolumeClaim fedora", "event ImportSucceeded"]);
       assert.deepEqual(changed, FINAL);
     });
 
-    it("also where a pod uses it already", () => {
+    it("is skipped, and the PVC succeeds, even while a pod uses it", () => {
       const { changed } = planWith({ target: device("Bound", LOCAL_CLASS), users: [pod({ name: "consumer" })] });
       assert.deepEqual(changed, FINAL);
     });
 
-    it("only to be the consumer that somebody must be", () => {
+    it("happens only when the worker must be the first consumer", () => {
       const immediate = { [ANNOTATIONS.immediateBind]: "" };
       assert.deepEqual(planWith({ target: device("Pending", LOCAL_CLASS, immediate), cluster: GATE }).outline, CREATED);
       assert.deepEqual(planWith({ target: device("Pending", LOCAL_CLASS), cluster: GATE }).outline, []);
@@ -244,7 +244,7 @@ describe("when a worker is started", () => {
       assert.deepEqual(planWith({ target: device("Pending", LOCAL_CLASS, placed), cluster: GATE }).outline, []);
     });
 
-    it("that is to be filled with zeros, or for a file", () => {
+    it("happens with preallocation, and for a blank filesystem disk", () => {
       const filled = device("Bound", CSI_CLASS, { [ANNOTATIONS.preallocationRequested]: "true" });
       assert.deepEqual(planWith({ target: filled }).outline, CREATED);
       assert.deepEqual(planWith({ target: legacyTarget({ annotations: BLANK }) }).outline, CREATED);

@@ -38,7 +38,7 @@ function configured(status: CdiConfig["status"]): ClusterFacts {
 }
 
 describe("the worker pod", () => {
-  it("is the contract's, field by field", () => {
+  it("has the expected metadata, container, volumes and security context", () => {
     const filled = legacyTarget({ owner: dataVolume(), labels: { app: "containerized-data-importer", tier: "vm" } });
     const { spec, ...rest } = podFor(filled);
     assert.deepEqual(rest, {
@@ -87,7 +87,7 @@ describe("the worker pod", () => {
     });
   });
 
-  it("writes a device, and has a directory for its resume checkpoint", () => {
+  it("gets a volume device and a resume checkpoint directory for a Block PVC", () => {
     const { spec } = podFor(legacyTarget({ spec: { volumeMode: "Block" } }));
     assert.deepEqual(spec.containers[0]?.volumeDevices, [
       { name: "cdi-data-vol", devicePath: "/dev/cdi-block-volume" },
@@ -96,7 +96,7 @@ describe("the worker pod", () => {
     assert.ok(spec.containers[0]?.env.some(({ name, value }) => name === "DECANT_STATE_DIR" && value === "/state"));
   });
 
-  it("mounts what its source needs", () => {
+  it("mounts scratch space, certificates, credentials and secret headers", () => {
     const filled = legacyTarget({
       spec: { volumeMode: "Block" },
       annotations: {
@@ -125,7 +125,7 @@ describe("the worker pod", () => {
     assert.equal(spec.securityContext?.["fsGroup"], 107);
   });
 
-  it("takes user name and password of other sources from the Secret", () => {
+  it("takes the access key and secret key from the Secret", () => {
     const { spec } = podFor(legacyTarget({ annotations: { [ANNOTATIONS.importSecret]: "keys" } }));
     assert.deepEqual(
       spec.containers[0]?.env?.filter(({ valueFrom }) => valueFrom !== undefined),
@@ -137,7 +137,7 @@ describe("the worker pod", () => {
     assert.equal(spec.volumes?.length, 1);
   });
 
-  it("of a prime is the target's to look at, and runs on the target's node", () => {
+  it("of a prime PVC has the target's labels and runs on the selected node", () => {
     const { target, prime } = populatorPair({ annotations: { [ANNOTATIONS.selectedNode]: "node-2" } });
     const labelled = { ...target, metadata: { ...target.metadata, labels: { tier: "vm", app: "shop" } } };
     const { metadata, spec } = podFor(prime, { target: labelled });
@@ -148,12 +148,12 @@ describe("the worker pod", () => {
     assert.equal(spec.nodeName, "node-2");
   });
 
-  it("of a target is left to the scheduler", () => {
+  it("of an in-place import has no nodeName", () => {
     const filled = legacyTarget({ annotations: { [ANNOTATIONS.selectedNode]: "node-2" } });
     assert.equal(podFor(filled).spec.nodeName, undefined);
   });
 
-  it("keeps its own labels, whatever the claim says", () => {
+  it("keeps its own labels over the PVC's", () => {
     const labels = {
       "cdi.kubevirt.io": "mine",
       "prometheus.cdi.kubevirt.io": "false",
@@ -174,7 +174,7 @@ describe("the worker pod", () => {
     });
   });
 
-  it("takes over networks, meshes, priority and account", () => {
+  it("copies the network and service mesh annotations, priority class and service account", () => {
     const annotations = {
       "k8s.v1.cni.cncf.io/networks": "storage-net",
       "v1.multus-cni.io/default-network": "net",
@@ -203,13 +203,13 @@ describe("the worker pod", () => {
     assert.deepEqual(spec.imagePullSecrets, [{ name: "pull" }]);
   });
 
-  it("runs where it is told to", () => {
+  it("has the given node selector, tolerations and affinity", () => {
     const placement = { nodeSelector: { disk: "ssd" }, tolerations: [{ key: "virt" }], affinity: { podAffinity: {} } };
     const { nodeSelector, tolerations, affinity } = podFor(legacyTarget(), { placement }).spec;
     assert.deepEqual({ nodeSelector, tolerations, affinity }, placement);
   });
 
-  it("of a node pull has the user's image beside it", () => {
+  it("of a node pull runs the user's image as a sidecar", () => {
     const filled = claim({
       spec: { volumeMode: "Block" },
       annotations: {

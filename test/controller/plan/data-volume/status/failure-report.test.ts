@@ -1,6 +1,6 @@
 /**
- * From the error in a worker to what `kubectl describe datavolume` shows: the worker's own ending goes through the steps that
- * read it, and its sentence has to arrive whole, on one line, in the condition and in a warning.
+ * From an error in the worker to `kubectl describe datavolume`: the message must arrive whole and on one line,
+ * in the Running condition and in a warning event.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -27,55 +27,63 @@ const REMEDY = "A claim of 11Gi would do";
 const SITE: FailureSite = { stage: "Transfer", source: "http", contentType: "kubevirt", endpoint: "http://host/disk" };
 const BOUND = { phase: "Bound" } as const;
 
-/** Those that the worker writes no message for, or that stand for a bug. */
-const UNTOLD: readonly ErrorCode[] = ["INTERRUPTED", "INTERNAL", "USAGE"];
-const CODES = (Object.keys(consequences) as ErrorCode[]).filter((code) => !UNTOLD.includes(code));
+/** Codes for which the worker writes no message, or that indicate a bug. */
+const UNREPORTED: readonly ErrorCode[] = ["INTERRUPTED", "INTERNAL", "USAGE"];
+const CODES = (Object.keys(consequences) as ErrorCode[]).filter((code) => !UNREPORTED.includes(code));
 
-interface Story {
+interface Report {
   readonly phase: string | undefined;
   readonly running: Condition | undefined;
   readonly warnings: readonly string[];
 }
 
-describe("an error of a worker", () => {
+describe("a worker's error", () => {
   for (const code of CODES) {
-    it(`${code} arrives whole`, () => {
+    it(`${code} appears whole and on one line in the Running condition and a warning event`, () => {
       const { message = "", state } = endingOf(errorOf(code));
-      const said = sentenceIn(message);
-      for (const { phase, running, warnings } of [tellLegacy(state), tellPopulator(state)]) {
+      const sentence = sentenceIn(message);
+      for (const { phase, running, warnings } of [reportInPlace(state), reportViaPopulator(state)]) {
         const isChecksum = code === "SOURCE_CHECKSUM";
         assert.equal(phase, isChecksum ? "Failed" : "ImportInProgress");
         assert.equal(running?.status, "False");
         const reasons = isChecksum ? ["ChecksumError"] : ["Error", "ImagePullFailed"];
         assert.ok(reasons.includes(running?.reason ?? ""), `KubeVirt knows no ${running?.reason}`);
-        assert.ok(running?.message?.includes(said), `${running?.message} lacks ${said}`);
+        assert.ok(running?.message?.includes(sentence), `${running?.message} lacks ${sentence}`);
         assert.ok(!/[\r\n]/.test(running?.message ?? ""));
         assert.equal(warnings.at(-1), running?.message);
       }
     });
   }
 
-  it("says what would help, and its code", () => {
+  it("includes the remedy and the error code when the PVC is too small", () => {
     const { state } = endingOf(errorOf("TARGET_TOO_SMALL"));
-    const text = tellLegacy(state).running?.message ?? "";
+    const text = reportInPlace(state).running?.message ?? "";
     assert.ok(text.startsWith("DataVolume too small to contain image: "), "scripts wait for these words");
     for (const part of [SENTENCE, REMEDY, "[TARGET_TOO_SMALL]"])
       assert.ok(text.includes(part), `${text} lacks ${part}`);
   });
 
-  it("is told once, however long the pod is there", () => {
+  it("emits one warning over several passes", () => {
     const { state } = endingOf(errorOf("FORMAT_CORRUPT"));
-    assert.equal(tellLegacy(state, 3).warnings.length, 1);
+    assert.equal(reportInPlace(state, 3).warnings.length, 1);
   });
 });
 
-describe("what no worker could say", () => {
+describe("a failure without a termination message", () => {
   for (const [name, states, words] of [
-    ["killed for its memory, twice", [{ terminated: { exitCode: 137, reason: "OOMKilled" } }], ["OOMKilled", "137"]],
-    ["no image", [{ waiting: { reason: "ErrImagePull", message: "not found" } }], ["failed to pull image"]],
+    [
+      "shows OOMKilled and exit code 137 in the Running condition",
+      [{ terminated: { exitCode: 137, reason: "OOMKilled" } }],
+      ["OOMKilled", "137"],
+    ],
+    [
+      "shows an image pull failure in the Running condition",
+      [{ waiting: { reason: "ErrImagePull", message: "not found" } }],
+      ["failed to pull image"],
+    ],
   ] as const) {
     it(name, () => {
-      const { running } = tellLegacy(states[0]);
+      const { running } = reportInPlace(states[0]);
       for (const word of words) assert.ok(`${running?.reason} ${running?.message}`.includes(word), running?.message);
     });
   }
@@ -94,27 +102,27 @@ function endingOf(error: Error): { readonly message: string | undefined; readonl
   return { message, state: { terminated: { exitCode: exit, reason, ...(message !== undefined && { message }) } } };
 }
 
-/** Of either form. */
+/** The message of a JSON or a plain-text termination message. */
 function sentenceIn(message: string): string {
   return message.startsWith("{") ? (JSON.parse(message) as { message: string }).message : message;
 }
 
-function tellLegacy(state: ContainerState, passes = 1): Story {
+function reportInPlace(state: ContainerState, passes = 1): Report {
   const target = ownClaim({ status: BOUND });
-  return tell({ target, prime: undefined }, workerOf(target, state), passes);
+  return report({ target, prime: undefined }, workerOf(target, state), passes);
 }
 
-function tellPopulator(state: ContainerState): Story {
+function reportViaPopulator(state: ContainerState): Report {
   const target = ownPopulatedClaim();
   const prime = primeOf(target, { status: BOUND, annotations: { "cdi.kubevirt.io/storage.import.source": "http" } });
-  return tell({ target, prime }, workerOf(prime, state), 1);
+  return report({ target, prime }, workerOf(prime, state), 1);
 }
 
-function tell(
+function report(
   claims: { readonly target: Claim; readonly prime: Claim | undefined },
   worker: Pod,
   passes: number,
-): Story {
+): Report {
   let seen = observed({ ...claims, worker, dataVolume: dataVolume() });
   const warnings: string[] = [];
   for (let pass = 0; pass < passes; pass++) {
@@ -129,7 +137,7 @@ function tell(
   return { phase, running: findCondition(conditions, "Running"), warnings };
 }
 
-/** A failure is started again by the kubelet, so the pod runs; what ended with 0 is over. */
+/** The kubelet restarts a failed container, so its pod stays Running. */
 function workerOf(claim: Claim, state: ContainerState): Pod {
   const phase = state.waiting !== undefined ? "Pending" : state.terminated?.exitCode === 0 ? "Succeeded" : "Running";
   return pod({

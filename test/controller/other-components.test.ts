@@ -47,7 +47,7 @@ describe("the controller", () => {
     });
   });
 
-  it("fills a generic ephemeral volume, which a pod owns", async () => {
+  it("populates a generic ephemeral volume, which a pod owns", async () => {
     await withController(async (server, eventually) => {
       const owner = server.create(VM);
       server.create(importSource());
@@ -100,7 +100,7 @@ describe("the controller", () => {
     });
   });
 
-  it("shows a prime's newest warning on the DataVolume, and copies its events to the target", async () => {
+  it("shows a prime PVC's newest warning on the DataVolume, and copies its events to the target", async () => {
     const clock = { ...systemClock, now: () => Date.now() + 10_000 };
     await withController(
       async (server, eventually) => {
@@ -131,9 +131,9 @@ describe("the controller", () => {
           }
         };
         server.create(storageDataVolume(WAITING_CSI_CLASS, IMMEDIATE));
-        const told = () =>
+        const events = () =>
           server.all("Event").map(({ involvedObject, type, reason }) => `${involvedObject.kind} ${type} ${reason}`);
-        await eventually(() => told().includes("DataVolume Warning ProvisioningFailed"), "Event");
+        await eventually(() => events().includes("DataVolume Warning ProvisioningFailed"), "Event");
         const copy = server
           .all("Event")
           .find(
@@ -146,7 +146,7 @@ describe("the controller", () => {
     );
   });
 
-  it("says why a DataVolume with a volumeName is not filled", async () => {
+  it("reports ErrClaimNotFilled for a PVC that was bound without being populated", async () => {
     await withController(async (server, eventually) => {
       server.create(storageDataVolume(CSI_CLASS));
       await untilSucceeded(server);

@@ -1,5 +1,5 @@
 /**
- * A worker that does not start: why, in the kubelet's words, is told on its DataVolume, and forgotten when it starts.
+ * The DataVolume shows the kubelet's reason why a worker does not start, until it starts.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -12,12 +12,12 @@ import { handClock } from "../support/fakes/manual-clock.ts";
 
 const MESSAGE = 'MountVolume.SetUp failed for volume "cdi-cert-vol" : configmap "ca" not found';
 
-/** Of a pod that waits as all do. */
-const PATIENCE_MS = 5_000;
+/** How long a pod may be pending before its events are listed. */
+const GRACE_MS = 5_000;
 
 describe("a worker whose ConfigMap is missing", () => {
   for (const storageClass of [CSI_CLASS, LOCAL_CLASS]) {
-    it(`is told of, without a question before it takes long: ${storageClass}`, async () => {
+    it(`has its FailedMount event listed only after a grace period, and shown on the DataVolume: ${storageClass}`, async () => {
       let isThere = false;
       const useCluster = async ({ server }: { readonly server: FakeApiServer }): Promise<void> => {
         const clock = handClock();
@@ -34,10 +34,10 @@ describe("a worker whose ConfigMap is missing", () => {
           () => "no worker waits",
         );
         server.create(warningOf(worker() ?? assert.fail()));
-        assert.deepEqual(questions(server), []);
+        assert.deepEqual(eventLists(server), []);
         await until(
           () => {
-            clock.advance(PATIENCE_MS / 10);
+            clock.advance(GRACE_MS / 10);
             return running()?.message === MESSAGE;
           },
           () => JSON.stringify(running()),
@@ -54,7 +54,7 @@ describe("a worker whose ConfigMap is missing", () => {
   }
 });
 
-function questions(server: FakeApiServer): string[] {
+function eventLists(server: FakeApiServer): string[] {
   return server.calls.flatMap(({ verb, kind }) => (verb === "list" && kind === "Event" ? [verb] : []));
 }
 

@@ -1,6 +1,6 @@
 /**
- * Annotations and labels are texts that anybody may have written: whatever one of them says, on whichever object of an import, in
- * whichever state of it, a plan is made, it asks for nothing that the API has no room for, and it says the same the second time.
+ * Anybody can write annotations and labels. Whatever value one has, on any object and in any state of an import,
+ * planning must not throw, and must stay within the API's size limits.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -23,21 +23,21 @@ import { exitedWith, legacyTarget, workerIn } from "../../../support/cluster/wor
 
 const KIB = 1024;
 /** Of all annotations of an object together: the API's limit. */
-const MOST_ANNOTATIONS = 256 * KIB;
-const MOST_MESSAGE = 32 * KIB;
+const MAX_ANNOTATION_BYTES = 256 * KIB;
+const MAX_MESSAGE_BYTES = 32 * KIB;
 
 const TEXTS: readonly (readonly [string, string])[] = [
-  ["nothing", ""],
-  ["garbage of 250 KiB", `{"a":[${"x".repeat(250 * KIB)}`],
-  ["brackets, 100,000 deep", "[".repeat(100_000)],
-  ["a list of 20,000", `[${Array.from({ length: 20_000 }, () => "{}").join(",")}]`],
-  ["JSON of another type", '{"__proto__":{"terminal":true},"constructor":1,"length":-1}'],
+  ["empty", ""],
+  ["250 KiB of invalid JSON", `{"a":[${"x".repeat(250 * KIB)}`],
+  ["100,000 nested brackets", "[".repeat(100_000)],
+  ["a JSON list of 20,000 items", `[${Array.from({ length: 20_000 }, () => "{}").join(",")}]`],
+  ["JSON with __proto__ and constructor keys", '{"__proto__":{"terminal":true},"constructor":1,"length":-1}'],
   ["null", "null"],
   ["a huge number", "1e308"],
   ["a negative number", "-1"],
-  ["no number", "NaN"],
-  ["lines, quotes and half a character", 'a\r\n"b"\u0000\ud800'],
-  ["slashes", "///../../"],
+  ["NaN", "NaN"],
+  ["line breaks, quotes, NUL and a lone surrogate", 'a\r\n"b"\u0000\ud800'],
+  ["a path with ../", "///../../"],
 ];
 
 const NAMES = {
@@ -60,32 +60,32 @@ const filled = primeOf(target, {
 /** States of an import, in which each object is given each text. */
 const STATES: Readonly<Record<string, Partial<Omit<ObservedDataVolume, "cluster">>>> = {
   "a new DataVolume": { dataVolume: made },
-  "a target without its prime": { dataVolume: made, target, source: importSource() },
+  "a target without its prime PVC": { dataVolume: made, target, source: importSource() },
   "a running worker": { dataVolume: made, target, source: importSource(), prime, worker },
-  "a worker that has ended": {
+  "a worker that has exited": {
     dataVolume: made,
     target,
     source: importSource(),
     prime,
     worker: workerIn(prime, "Succeeded", exitedWith({ message: "Import Complete" })),
   },
-  "a filled volume": { dataVolume: made, target, source: importSource(), prime: filled, volume: volumeOf(filled) },
-  "a claim in place": { dataVolume: made, target: inPlace },
-  "a claim in place and its worker": {
+  "a populated PV": { dataVolume: made, target, source: importSource(), prime: filled, volume: volumeOf(filled) },
+  "an in-place PVC": { dataVolume: made, target: inPlace },
+  "an in-place PVC with a failed worker": {
     dataVolume: made,
     target: inPlace,
     worker: workerIn(inPlace, "Running", exitedWith("no route", 1)),
   },
-  "a claim made by hand": { target: populatedClaim(), source: importSource() },
-  "anybody's claim": { target: claim() },
+  "a hand-made PVC": { target: populatedClaim(), source: importSource() },
+  "an unrelated PVC": { target: claim() },
 };
 
 const PARTS = ["dataVolume", "target", "source", "prime", "worker", "volume"] as const;
 
 for (const [state, objects] of Object.entries(STATES)) {
-  describe(`${state}, with a text of a stranger`, () => {
+  describe(`planDataVolume for ${state}`, () => {
     for (const [what, text] of TEXTS) {
-      it(what, () => {
+      it(`stays within the API's size limits when any annotation or label is ${what}`, () => {
         for (const part of PARTS) {
           const object: KubeObject | undefined = objects[part];
           if (object === undefined) continue;
@@ -106,15 +106,15 @@ function check(objects: Partial<Omit<ObservedDataVolume, "cluster">>, where: str
   const actions = planDataVolume(seen);
   assert.ok(actions.length < 20, where);
   for (const action of actions) {
-    if (action.do === "event") assert.ok(Buffer.byteLength(action.message) <= MOST_MESSAGE, where);
+    if (action.do === "event") assert.ok(Buffer.byteLength(action.message) <= MAX_MESSAGE_BYTES, where);
     if (action.do !== "patch" || action.object.kind === "PersistentVolume") continue;
     const before = PARTS.map((part): KubeObject | undefined => seen[part]).find(
       (one) => one?.kind === action.object.kind && one.metadata.name === action.object.name,
     );
     const written = Object.entries((action.patch["metadata"] as KubeObject["metadata"] | undefined)?.annotations ?? {});
-    // What was there already, the API server had room for.
+    // Existing annotations already fitted.
     const copied = written.filter(([name]) => before?.metadata.annotations?.[name] === undefined);
     const length = copied.reduce((sum, [name, value]) => sum + name.length + Buffer.byteLength(value ?? ""), 0);
-    assert.ok(length < MOST_ANNOTATIONS / 4, `${where}: ${length} bytes of annotations on ${action.object.name}`);
+    assert.ok(length < MAX_ANNOTATION_BYTES / 4, `${where}: ${length} bytes of annotations on ${action.object.name}`);
   }
 }

@@ -1,6 +1,5 @@
 /**
- * An import whose first worker does not do: what the second one is told, when there is one, and that the import then comes to its
- * end, in the whole controller.
+ * Imports whose first worker fails: when a second one starts, with which settings, and that the import then succeeds.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -21,7 +20,7 @@ const KILLED = { exitCode: 137, reason: "OOMKilled" };
 
 for (const storageClass of [CSI_CLASS, LOCAL_CLASS]) {
   describe(`a second worker, ${storageClass}`, () => {
-    it("comes when somebody asks for it, where the first one has ended for good", async () => {
+    it("starts after a terminal error when the retry annotation is set", async () => {
       let ends = 0;
       const endOf = () => (++ends === 1 ? { exitCode: 0, message: JSON.stringify(TOO_SMALL) } : GOOD);
       await withFakeCluster(
@@ -44,7 +43,7 @@ for (const storageClass of [CSI_CLASS, LOCAL_CLASS]) {
       );
     });
 
-    it("writes past the page cache, where the first one was killed for its memory", async () => {
+    it("uses direct I/O after the first one was OOMKilled", async () => {
       let isKilled = false;
       await withFakeCluster(
         async ({ server, nodes }) => {

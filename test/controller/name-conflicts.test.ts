@@ -1,6 +1,6 @@
 /**
- * Somebody else's objects under the names that the controller gives: it tells, leaves them alone, and goes on when they are gone.
- * A pod without claims is not even kept in memory.
+ * Foreign objects with the names that the controller uses: it reports them, leaves them alone, and continues once
+ * they are gone. A pod without PVCs is not in the cache, so only the failed create reveals it.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -17,13 +17,17 @@ import { startController, until } from "../support/cluster/run-controller.ts";
 
 const WORKER = `importer-${NAME}`;
 
-const stranger = { apiVersion: "v1", kind: "Pod", metadata: { namespace: NAMESPACE, name: WORKER }, spec: {} };
+const foreignPod = { apiVersion: "v1", kind: "Pod", metadata: { namespace: NAMESPACE, name: WORKER }, spec: {} };
 
-describe("an object that exists already", () => {
+describe("a create that fails with AlreadyExists", () => {
   for (const [what, found, reason] of [
-    ["is ours if it has our owner", pod({ owner: claim() }), undefined],
-    ["is a stranger's if it has none", stranger, "AlreadyExists"],
-    ["is a stranger's if it has another", pod({ owner: claim({ uid: "another-uid" }) }), "AlreadyExists"],
+    ["counts as done if the existing pod has the same owner", pod({ owner: claim() }), undefined],
+    ["is a rejection if the existing pod has no owner", foreignPod, "AlreadyExists"],
+    [
+      "is a rejection if the existing pod has another owner",
+      pod({ owner: claim({ uid: "another-uid" }) }),
+      "AlreadyExists",
+    ],
   ] as const) {
     it(what, async () => {
       const execution = await createPod(pod({ owner: claim() }), (server) => server.create(found));
@@ -35,7 +39,7 @@ describe("an object that exists already", () => {
     });
   }
 
-  it("is planned for again if it is gone when it is looked at", async () => {
+  it("makes the plan outdated if the pod is gone when it is fetched", async () => {
     const refusal = { status: 409, reason: "AlreadyExists", message: "it exists" };
     const execution = await createPod(pod({ owner: claim() }), (server) => {
       server.refuse = ({ verb }) => (verb === "create" ? refusal : undefined);
@@ -44,10 +48,10 @@ describe("an object that exists already", () => {
   });
 });
 
-describe("a pod of the worker's name", () => {
-  it("holds up an import, which says so and goes on when it is gone", async () => {
+describe("a foreign pod with the worker's name", () => {
+  it("blocks the import with ErrStartingPod until it is deleted", async () => {
     await withFakeCluster(async ({ server }) => {
-      const found = server.create(stranger);
+      const found = server.create(foreignPod);
       const controller = startController(server.connect());
       server.create(storageDataVolume(LOCAL_CLASS, IMMEDIATE));
       const running = (): Stored["condition"] => {
