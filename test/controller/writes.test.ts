@@ -108,7 +108,7 @@ async function costsOf(objects: readonly KubeObject[]): Promise<Costs> {
         writes.findIndex(saysSucceeded) + 1 || writes.findLastIndex(({ verb }) => verb !== "delete") + 1;
       result.resolve({ writes, untilEnd, untilSuccess, reads: calls().filter((call) => !isWrite(call)) });
     },
-    { isPatient: true, endOf },
+    { oneStepAtATime: true, endOf },
   );
   return await result.promise;
 }

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { controllerOf, controllerReference, isControlledBy } from "../../../controller/api/ownership.ts";
-import { claim, dataVolume, unborn } from "../../support/cluster/objects.ts";
+import { claim, dataVolume, notYetCreated } from "../../support/cluster/objects.ts";
 
 describe("ownership", () => {
   it("controllerReference names the owner and sets controller and blockOwnerDeletion", () => {
@@ -19,8 +19,8 @@ describe("ownership", () => {
   });
 
   it("an object without a UID cannot be an owner", () => {
-    assert.throws(() => controllerReference(unborn(dataVolume())), /does not exist yet/);
-    assert.equal(isControlledBy(claim({ owner: dataVolume() }), unborn(dataVolume())), false);
+    assert.throws(() => controllerReference(notYetCreated(dataVolume())), /does not exist yet/);
+    assert.equal(isControlledBy(claim({ owner: dataVolume() }), notYetCreated(dataVolume())), false);
   });
 
   it("isControlledBy compares UIDs, not names", () => {

@@ -67,7 +67,7 @@ describe("ApiClient", () => {
   });
 
   it("fails a watch from an expired resourceVersion with isExpired", async () => {
-    server.forgetThePast();
+    server.expireWatches();
     const watch = new ApiClient(connection).watch(CLAIM, "1", new AbortController().signal);
     await assert.rejects(watch.next(), (error) => error instanceof ApiError && error.isExpired);
   });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { KubeObject } from "../../../controller/api/kube.ts";
 import { populatedClaim, primeOf } from "../../support/cluster/objects.ts";
-import { observeAmong } from "../../support/cluster/observe-objects.ts";
+import { observeObjects } from "../../support/cluster/observe-objects.ts";
 import { workerOf } from "../../support/cluster/worker-plan.ts";
 
 /** Only orphaned workers. The rest of `observe` is covered by the crash tests and the fake cluster. */
@@ -31,5 +31,5 @@ describe("observe", () => {
 });
 
 function orphansAmong(objects: readonly KubeObject[]): readonly string[] {
-  return observeAmong(objects, new Date()).orphans.map(({ metadata }) => metadata.name);
+  return observeObjects(objects, new Date()).orphans.map(({ metadata }) => metadata.name);
 }

@@ -6,10 +6,10 @@ import type { KubeObject } from "../../../controller/api/kube.ts";
 import type { MergePatch } from "../../../controller/api/merge-patch.ts";
 import { planDataVolume } from "../../../controller/plan/data-volume/plan-data-volume.ts";
 import type { Asides } from "../../../controller/reconcile/observe.ts";
-import { runToRest } from "./clone-run.ts";
+import { runUntilIdle } from "./clone-run.ts";
 import type { RunOptions } from "./clone-run.ts";
 import type { ClusterModel } from "./cluster-model.ts";
-import { observeAmong } from "./observe-objects.ts";
+import { observeObjects } from "./observe-objects.ts";
 
 export function patchSource(cluster: ClusterModel, patch: MergePatch): void {
   const source = cluster.find("PersistentVolumeClaim", "source");
@@ -18,7 +18,7 @@ export function patchSource(cluster: ClusterModel, patch: MergePatch): void {
 
 /** One pass of the controller, while the cluster stands still. @returns `<reason>: <message>` of its warnings */
 export function runPass(cluster: ClusterModel, asides: Partial<Asides> = {}): string[] {
-  return planDataVolume(observeAmong(cluster.all(), cluster.now, asides)).flatMap((action) => {
+  return planDataVolume(observeObjects(cluster.all(), cluster.now, asides)).flatMap((action) => {
     if (action.do === "event") return action.type === "Warning" ? `${action.reason}: ${action.message}` : [];
     if (action.do !== "again") cluster.do(action);
     return [];
@@ -32,7 +32,7 @@ export function runRecording(cluster: ClusterModel, object: KubeObject, options:
     for (const one of cluster.all()) if (!seen.has(one.metadata.uid)) seen.set(one.metadata.uid, one);
   };
   cluster.do({ do: "create", object });
-  runToRest(cluster, { ...options, disturb });
+  runUntilIdle(cluster, { ...options, disturb });
   return (name: RegExp): KubeObject => {
     const found = [...seen.values()].find(({ kind, metadata }) => kind !== "Secret" && name.test(metadata.name));
     if (found === undefined) throw new Error(`no object was named ${name}`);

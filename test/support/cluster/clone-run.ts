@@ -22,7 +22,7 @@ import {
   storageClass,
   storageProfile,
 } from "./objects.ts";
-import { observeAmong } from "./observe-objects.ts";
+import { observeObjects } from "./observe-objects.ts";
 
 export const SOURCE_NAMESPACE = "golden";
 export const STRATEGY_CLASSES = { snapshot: CSI_CLASS, "csi-clone": "csi-cloning", copy: "csi-copying" };
@@ -65,7 +65,7 @@ export interface RunOptions {
 }
 
 /** Until nothing happens any more. @returns the number of changes, and the DataVolume's phases */
-export function runToRest(cluster: ClusterModel, options: RunOptions = {}) {
+export function runUntilIdle(cluster: ClusterModel, options: RunOptions = {}) {
   const { disturb = () => false } = options;
   const asked = cluster.find<DataVolume>("DataVolume", NAME);
   const grant = options.grant && { source: asked && directSource(asked), ...options.grant };
@@ -75,7 +75,7 @@ export function runToRest(cluster: ClusterModel, options: RunOptions = {}) {
   for (let passes = 0, quiet = 0; quiet < 2; passes++) {
     assert.ok(passes < 300, "it does not come to rest");
     const before = changes;
-    for (const action of planDataVolume(observeAmong(cluster.all(), cluster.now, { grant }))) {
+    for (const action of planDataVolume(observeObjects(cluster.all(), cluster.now, { grant }))) {
       if (action.do === "event" || action.do === "again") continue;
       if (
         action.do === "issue" &&
@@ -123,7 +123,7 @@ export function assertSucceeded(cluster: ClusterModel, what = ""): void {
 }
 
 /** `<reason>: <message>` of the conditions that are False for a reason. */
-export function complaints(cluster: ClusterModel): string {
+export function falseConditions(cluster: ClusterModel): string {
   const conditions = cluster.find<DataVolume>("DataVolume", NAME)?.status?.conditions ?? [];
   return conditions
     .flatMap(({ status, reason, message }) => (status === "False" && reason ? `${reason}: ${message}` : []))

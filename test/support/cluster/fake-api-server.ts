@@ -84,7 +84,7 @@ export class FakeApiServer {
   }
 
   /** Every connection breaks, and what changed before now is forgotten. */
-  forgetThePast(): void {
+  expireWatches(): void {
     this.#oldest = this.#version;
     this.#server.closeAllConnections();
   }

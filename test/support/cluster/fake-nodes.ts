@@ -17,7 +17,7 @@ export interface FakeNodesOptions {
   /** The termination message and exit code of the next run of a worker; undefined: it goes on running. */
   readonly endOf?: (pod: Stored) => { readonly exitCode: number; readonly message: string } | undefined;
   /** One thing at a time, each when the controller has nothing more to say to the one before. */
-  readonly isPatient?: boolean;
+  readonly oneStepAtATime?: boolean;
 }
 
 const GOOD_END = { exitCode: 0, message: JSON.stringify({ preallocationApplied: false, message: "Import Complete" }) };
@@ -34,16 +34,16 @@ export class FakeNodes {
   readonly #server: FakeApiServer;
   readonly #endOf: NonNullable<FakeNodesOptions["endOf"]>;
   readonly #startsPods: () => boolean;
-  readonly #isPatient: boolean;
+  readonly #oneStepAtATime: boolean;
   #isDue = false;
   #changes = 0;
 
   constructor(server: FakeApiServer, options: FakeNodesOptions = {}) {
-    const { startsPods = () => true, endOf = () => GOOD_END, isPatient = false } = options;
+    const { startsPods = () => true, endOf = () => GOOD_END, oneStepAtATime = false } = options;
     this.#server = server;
     this.#startsPods = startsPods;
     this.#endOf = endOf;
-    this.#isPatient = isPatient;
+    this.#oneStepAtATime = oneStepAtATime;
     server.finalizersOf = (kind) => (kind === "PersistentVolumeClaim" ? [PROTECTION] : undefined);
     server.onChange = () => {
       this.#changes++;
@@ -53,12 +53,12 @@ export class FakeNodes {
 
   async #act(): Promise<void> {
     this.#isDue = true;
-    await (this.#isPatient ? this.#untilQuiet() : nextTurn());
+    await (this.#oneStepAtATime ? this.#untilQuiet() : nextTurn());
     this.#isDue = false;
     for (const part of this.#parts()) {
       const before = this.#changes;
       part();
-      if (this.#isPatient && this.#changes > before) return;
+      if (this.#oneStepAtATime && this.#changes > before) return;
     }
   }
 

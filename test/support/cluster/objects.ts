@@ -247,7 +247,7 @@ export function cdiConfig(spec: CdiConfig["spec"] = {}, status: CdiConfig["statu
 }
 
 /** As a plan makes it, before the API server has given it a UID and a time. */
-export function unborn<T extends KubeObject>(object: T): T {
+export function notYetCreated<T extends KubeObject>(object: T): T {
   const { uid: _, creationTimestamp: __, ...metadata } = object.metadata;
   return { ...object, metadata };
 }

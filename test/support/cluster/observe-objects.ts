@@ -10,7 +10,7 @@ import { NAME, NAMESPACE, settings } from "./objects.ts";
 
 export const NO_ASIDES: Asides = { pending: undefined, rejected: undefined, progress: undefined };
 
-export function observeAmong(
+export function observeObjects(
   objects: readonly KubeObject[],
   now: Date,
   asides: Partial<Asides> = {},

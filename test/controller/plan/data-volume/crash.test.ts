@@ -24,7 +24,7 @@ import {
   populatedClaim,
   WAITING_CSI_CLASS,
 } from "../../../support/cluster/objects.ts";
-import { observeAmong } from "../../../support/cluster/observe-objects.ts";
+import { observeObjects } from "../../../support/cluster/observe-objects.ts";
 
 /** When the rest of the cluster acts: after each of the controller's changes, or when the controller waits. */
 type Pace = "eager" | "lazy";
@@ -206,7 +206,7 @@ function runUntilIdle(cluster: ClusterModel, pace: Pace, disturbance: Disturbanc
   let changes = 0;
   let waits = 0;
   for (let pass = 0; pass < MAX_PASSES; pass++) {
-    const actions = planDataVolume(observeAmong(cluster.all(), cluster.now));
+    const actions = planDataVolume(observeObjects(cluster.all(), cluster.now));
     const before = changes;
     for (const change of actions.filter(isChange)) {
       if (disturbance(changes++, cluster)) {

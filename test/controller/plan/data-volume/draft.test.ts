@@ -11,7 +11,7 @@ import {
   pod,
   populatedClaim,
   primeOf,
-  unborn,
+  notYetCreated,
   volumeOf,
 } from "../../../support/cluster/objects.ts";
 
@@ -120,7 +120,7 @@ describe("DataVolumeDraft", () => {
 
   it("throws on patching or deleting an object that is not created yet", () => {
     const draft = draftOf();
-    const created = unborn(claim({ name: "new" }));
+    const created = notYetCreated(claim({ name: "new" }));
     assert.throws(() => draft.annotate(created, { any: "1" }), /does not exist yet/);
     assert.throws(() => draft.deleteUnchecked(created), /does not exist yet/);
   });

@@ -7,8 +7,8 @@ import {
   STRATEGY_CLASSES,
   assertSucceeded,
   clusterWithSource,
-  complaints,
-  runToRest,
+  falseConditions,
+  runUntilIdle,
   transferInto,
 } from "../../../../support/cluster/clone-run.ts";
 import type { ClusterModel } from "../../../../support/cluster/cluster-model.ts";
@@ -43,11 +43,11 @@ describe("a host-assisted clone", () => {
       runPass(cluster);
     }
     cluster.do({ do: "create", object: pod({ name: "vm", spec: { volumes } }) });
-    runToRest(cluster);
-    assert.match(complaints(cluster), /^CloneSourceInUse/);
+    runUntilIdle(cluster);
+    assert.match(falseConditions(cluster), /^CloneSourceInUse/);
     assert.partialDeepStrictEqual(runningOf(cluster), { status: "False", reason: "CloneStopped" });
     cluster.remove(cluster.find("Pod", "vm"));
-    runToRest(cluster);
+    runUntilIdle(cluster);
     assertSucceeded(cluster);
   });
 

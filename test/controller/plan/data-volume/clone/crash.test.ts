@@ -8,9 +8,9 @@ import {
   STRATEGY_CLASSES,
   assertSucceeded,
   clusterWithSource,
-  complaints,
+  falseConditions,
   leftovers,
-  runToRest,
+  runUntilIdle,
   transferInto,
 } from "../../../../support/cluster/clone-run.ts";
 import { CSI_CLASS, LOCAL_CLASS, NAME, NAMESPACE } from "../../../../support/cluster/objects.ts";
@@ -60,7 +60,7 @@ for (const { name, namespace, make, phases } of [...SCENARIOS, ...UPLOADS]) {
   const run = (disturb = (_at, _cluster) => false) => {
     const cluster = clusterWithSource(namespace);
     cluster.do({ do: "create", object: make(namespace) });
-    const result = runToRest(cluster, { grant: { namespace }, disturb: (at) => disturb(at, cluster) });
+    const result = runUntilIdle(cluster, { grant: { namespace }, disturb: (at) => disturb(at, cluster) });
     assert.equal(cluster.contentOf("pvc-source-uid") ?? "image", "image", "the source was written to");
     return { cluster, ...result };
   };
@@ -132,7 +132,7 @@ for (const { name, namespace, make, phases } of [...SCENARIOS, ...UPLOADS]) {
         remove(({ metadata }) => ["source", "snapshot"].includes(metadata.name)),
         (cluster, what) => {
           assert.equal(cluster.find("PersistentVolumeClaim", "source"), undefined, what);
-          if (!complaints(cluster).includes("CloneWithoutSource")) assertSucceeded(cluster, what);
+          if (!falseConditions(cluster).includes("CloneWithoutSource")) assertSucceeded(cluster, what);
         },
       );
     });

@@ -8,9 +8,9 @@ import {
   STRATEGY_CLASSES,
   assertSucceeded,
   clusterWithSource,
-  complaints,
+  falseConditions,
   leftovers,
-  runToRest,
+  runUntilIdle,
   transferInto,
 } from "../../../../support/cluster/clone-run.ts";
 import {
@@ -23,7 +23,7 @@ import {
   pod,
   WAITING_CSI_CLASS,
 } from "../../../../support/cluster/objects.ts";
-import { observeAmong } from "../../../../support/cluster/observe-objects.ts";
+import { observeObjects } from "../../../../support/cluster/observe-objects.ts";
 
 const SOURCE = { pvc: { namespace: NAMESPACE, name: "source" } };
 const FOREIGN = { pvc: { namespace: SOURCE_NAMESPACE, name: "source" } };
@@ -58,8 +58,8 @@ describe("a clone from another namespace", () => {
       const cluster = clusterWithSource(SOURCE_NAMESPACE);
       create(cluster, transferInto(CSI_CLASS, FOREIGN));
       const before = cluster.created.length;
-      runToRest(cluster, { grant });
-      assert.match(complaints(cluster), /^CloneUnauthorized/);
+      runUntilIdle(cluster, { grant });
+      assert.match(falseConditions(cluster), /^CloneUnauthorized/);
       assert.deepEqual(cluster.created.slice(before), []);
     });
   }
@@ -68,14 +68,14 @@ describe("a clone from another namespace", () => {
     const cluster = clusterWithSource(SOURCE_NAMESPACE);
     create(cluster, claim({ name: "own" }));
     create(cluster, transferInto(WAITING_CSI_CLASS, { pvc: { namespace: NAMESPACE, name: "own" } }));
-    runToRest(cluster);
+    runUntilIdle(cluster);
     const annotations = {
       [ANNOTATIONS.cloneSource]: `pvc/${SOURCE_NAMESPACE}/source`,
       [ANNOTATIONS.selectedNode]: "node-1",
     };
     patch(cluster, cluster.find("PersistentVolumeClaim", NAME), { metadata: { annotations } });
-    runToRest(cluster);
-    assert.match(complaints(cluster), /^CloneUnauthorized/);
+    runUntilIdle(cluster);
+    assert.match(falseConditions(cluster), /^CloneUnauthorized/);
     assert.deepEqual(leftovers(cluster), ["PersistentVolumeClaim own"]);
   });
 
@@ -87,7 +87,7 @@ describe("a clone from another namespace", () => {
     const seen = new Map();
     const disturb = () =>
       cluster.all().forEach((object) => object.kind === "Pod" && seen.set(object.metadata.name, object));
-    runToRest(cluster, { grant: { namespace: SOURCE_NAMESPACE }, disturb });
+    runUntilIdle(cluster, { grant: { namespace: SOURCE_NAMESPACE }, disturb });
     assert.equal(seen.size, 2);
     assert.doesNotMatch(JSON.stringify([...seen.values()]), /theirs/);
   });
@@ -99,7 +99,7 @@ describe("a clone from another namespace", () => {
       annotations: { [ANNOTATIONS.cloneTarget]: `${NAMESPACE}/${NAME}` },
     };
     patch(cluster, cluster.find("PersistentVolumeClaim", "source"), { metadata: marks });
-    assert.equal(runToRest(cluster).changes, 0);
+    assert.equal(runUntilIdle(cluster).changes, 0);
   });
 });
 
@@ -109,10 +109,10 @@ describe("a clone's source", () => {
       const cluster = clusterWithSource(NAMESPACE);
       create(cluster, writer());
       create(cluster, transferInto(className, SOURCE));
-      runToRest(cluster);
-      assert.match(complaints(cluster), /^CloneSourceInUse: pod images\/vm /);
+      runUntilIdle(cluster);
+      assert.match(falseConditions(cluster), /^CloneSourceInUse: pod images\/vm /);
       cluster.remove(cluster.find("Pod", "vm"));
-      runToRest(cluster);
+      runUntilIdle(cluster);
       assertSucceeded(cluster);
     });
   }
@@ -128,8 +128,8 @@ describe("a clone's source", () => {
     it(what, () => {
       const cluster = clusterWithSource(namespace);
       create(cluster, transferInto(CSI_CLASS, { pvc: { namespace, name: NAME } }));
-      runToRest(cluster, { grant: { namespace } });
-      assert.match(complaints(cluster), message);
+      runUntilIdle(cluster, { grant: { namespace } });
+      assert.match(falseConditions(cluster), message);
     });
   }
 
@@ -145,11 +145,11 @@ describe("a clone's source", () => {
       cluster.write("pvc-source-uid", "half");
       return true;
     };
-    runToRest(cluster, { disturb });
-    assert.match(complaints(cluster), /^CloneSourceInUse/);
+    runUntilIdle(cluster, { disturb });
+    assert.match(falseConditions(cluster), /^CloneSourceInUse/);
     cluster.write("pvc-source-uid", "image");
     cluster.remove(cluster.find("Pod", "vm"));
-    runToRest(cluster);
+    runUntilIdle(cluster);
     assertSucceeded(cluster);
   });
 
@@ -159,10 +159,10 @@ describe("a clone's source", () => {
       patch(cluster, cluster.find("PersistentVolumeClaim", "source"), { metadata: { annotations } });
     annotate({ [ANNOTATIONS.uploadTarget]: "" });
     create(cluster, transferInto(CSI_CLASS, SOURCE));
-    runToRest(cluster);
-    assert.match(complaints(cluster), /^ImportPVCNotReady: .* not populated yet/);
+    runUntilIdle(cluster);
+    assert.match(falseConditions(cluster), /^ImportPVCNotReady: .* not populated yet/);
     annotate({ [ANNOTATIONS.podPhase]: "Succeeded" });
-    runToRest(cluster);
+    runUntilIdle(cluster);
     assertSucceeded(cluster);
   });
 
@@ -170,7 +170,7 @@ describe("a clone's source", () => {
     const cluster = clusterWithSource(NAMESPACE);
     patch(cluster, cluster.find("PersistentVolumeClaim", "source"), { spec: { accessModes: ["ReadWriteMany"] } });
     create(cluster, transferInto(STRATEGY_CLASSES.copy, SOURCE));
-    runToRest(cluster);
+    runUntilIdle(cluster);
     assertSucceeded(cluster);
     assert.equal(cluster.created.filter((line) => /^(Pod|Secret)/.test(line)).length, 1);
   });
@@ -189,7 +189,7 @@ describe("a clone's source", () => {
         cluster,
         dataVolume({ spec: { source: { snapshot: { namespace: NAMESPACE, name: "snapshot" } }, storage } }),
       );
-      runToRest(cluster);
+      runUntilIdle(cluster);
       assert.equal(cluster.find("PersistentVolumeClaim", NAME)?.spec.resources.requests.storage, request);
     });
   }
@@ -198,8 +198,8 @@ describe("a clone's source", () => {
     const cluster = clusterWithSource(NAMESPACE);
     const made = transferInto(CSI_CLASS, SOURCE);
     create(cluster, { ...made, spec: { ...made.spec, contentType: "archive" } });
-    runToRest(cluster);
-    assert.match(complaints(cluster), /^CloneValidationFailed: source contentType \(kubevirt\)/);
+    runUntilIdle(cluster);
+    assert.match(falseConditions(cluster), /^CloneValidationFailed: source contentType \(kubevirt\)/);
   });
 });
 
@@ -214,7 +214,7 @@ describe("a clone left over from CDI", () => {
     create(cluster, made);
     create(cluster, claim({ owner: made, annotations }));
     while (cluster.step());
-    assert.deepEqual(runToRest(cluster).phases, ["Succeeded"]);
+    assert.deepEqual(runUntilIdle(cluster).phases, ["Succeeded"]);
     assert.deepEqual(
       cluster.created.filter((line) => line.startsWith("Pod")),
       [],
@@ -233,7 +233,7 @@ describe("a clone left over from CDI", () => {
         metadata: { namespace: SOURCE_NAMESPACE },
       }),
     );
-    const [removal, release] = planDataVolume(observeAmong(cluster.all(), cluster.now));
+    const [removal, release] = planDataVolume(observeObjects(cluster.all(), cluster.now));
     assert.deepEqual(outline([removal]), ["delete PersistentVolumeClaim tmp-pvc-target-uid"]);
     assert.deepEqual(release.patch, { metadata: { finalizers: ["example.org/other"] } });
   });

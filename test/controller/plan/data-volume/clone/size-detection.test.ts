@@ -4,7 +4,7 @@ import { ANNOTATIONS, LABELS } from "../../../../../controller/api/names.ts";
 import { POD_ROLES } from "../../../../../controller/api/pods.ts";
 import { planDataVolume } from "../../../../../controller/plan/data-volume/plan-data-volume.ts";
 import { NAME, claim, outline, pod } from "../../../../support/cluster/objects.ts";
-import { observeAmong } from "../../../../support/cluster/observe-objects.ts";
+import { observeObjects } from "../../../../support/cluster/observe-objects.ts";
 import { exitedWith } from "../../../../support/cluster/worker-plan.ts";
 
 const MEASURED = { [ANNOTATIONS.virtualSize]: "1048576", [ANNOTATIONS.sourceCapacity]: "1073741824" };
@@ -16,7 +16,7 @@ const probe = (more = {}) =>
     labels: { [LABELS.workerRole]: POD_ROLES.sizeDetection },
     ...more,
   });
-const plan = (...objects) => planDataVolume(observeAmong(objects, new Date()));
+const plan = (...objects) => planDataVolume(observeObjects(objects, new Date()));
 
 describe("size detection of a clone's source PVC", () => {
   it("stores the measured size, then removes the pod", () => {

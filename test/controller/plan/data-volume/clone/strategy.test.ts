@@ -13,7 +13,7 @@ import {
   storageProfile,
   volumeOf,
 } from "../../../../support/cluster/objects.ts";
-import { observeAmong } from "../../../../support/cluster/observe-objects.ts";
+import { observeObjects } from "../../../../support/cluster/observe-objects.ts";
 
 const OTHER = "other.example.org";
 const GIB = 1024 ** 3;
@@ -129,7 +129,7 @@ describe("validation of a clone's target PVC", () => {
       };
       const dataSourceRef = { apiGroup: GROUP, kind: "VolumeCloneSource", name: "x" };
       const actions = planDataVolume(
-        observeAmong([...cluster.all(), claim({ annotations, spec: { dataSourceRef, ...spec } })], cluster.now),
+        observeObjects([...cluster.all(), claim({ annotations, spec: { dataSourceRef, ...spec } })], cluster.now),
       );
       assert.deepEqual(
         actions.filter((action) => action.do === "create"),

@@ -15,7 +15,7 @@ import {
   outline,
   populatedClaim,
   primeOf,
-  unborn,
+  notYetCreated,
   volumeOf,
 } from "../../../../support/cluster/objects.ts";
 
@@ -130,7 +130,7 @@ describe("planHandover, before its preconditions hold", () => {
   const later = { deletionTimestamp: "2026-09-01T12:00:00Z" };
   const rows: readonly [string, Parts][] = [
     ["there is no prime PVC", { prime: undefined }],
-    ["the prime PVC was created in this pass", { prime: unborn(prime) }],
+    ["the prime PVC was created in this pass", { prime: notYetCreated(prime) }],
     ["the target does not own the prime PVC", { prime: claim({ name: "prime-target-uid", annotations: DONE }) }],
     ["the PV is not in the cache", { volume: undefined }],
     ["the target is being deleted", { target: { ...target, metadata: { ...target.metadata, ...later } } }],

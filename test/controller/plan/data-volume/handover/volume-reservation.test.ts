@@ -9,7 +9,7 @@ import {
   reserveVolume,
   reservedVolume,
 } from "../../../../../controller/plan/data-volume/handover/volume-reservation.ts";
-import { populatedClaim, primeOf, unborn, volumeOf } from "../../../../support/cluster/objects.ts";
+import { populatedClaim, primeOf, notYetCreated, volumeOf } from "../../../../support/cluster/objects.ts";
 
 const target = populatedClaim();
 const prime = primeOf(target);
@@ -51,6 +51,6 @@ describe("a PV reservation", () => {
     assert.ok(!isMeantFor(reserved, next.metadata));
     assert.ok(!isMeantFor(volume, target.metadata));
     assert.equal(reservedVolume(target.metadata, [volume, reserved]), reserved);
-    assert.equal(reservedVolume(unborn(target).metadata, [reserved]), undefined);
+    assert.equal(reservedVolume(notYetCreated(target).metadata, [reserved]), undefined);
   });
 });

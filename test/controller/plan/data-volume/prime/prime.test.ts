@@ -16,7 +16,7 @@ import {
   pod,
   populatedClaim,
   primeOf,
-  unborn,
+  notYetCreated,
   volumeOf,
   WAITING_CSI_CLASS,
 } from "../../../../support/cluster/objects.ts";
@@ -83,7 +83,7 @@ describe("planPrime", () => {
   const ownDataSource = { apiGroup: "cdi.kubevirt.io", kind: "VolumeImportSource", name: "any" };
   const idle: readonly [string, Parts][] = [
     ["there is no target", { target: undefined }],
-    ["the target was created in this pass", { target: unborn(target) }],
+    ["the target was created in this pass", { target: notYetCreated(target) }],
     [
       "the target is being deleted",
       { target: populatedClaim({ metadata: { deletionTimestamp: "2026-09-01T12:00:00Z" } }) },

@@ -14,7 +14,7 @@ import {
   LOCAL_CLASS,
   pod,
   primeOf,
-  unborn,
+  notYetCreated,
   WAITING_CSI_CLASS,
 } from "../../../../support/cluster/objects.ts";
 import { ownClaim, ownPopulatedClaim, viewOf } from "../../../../support/cluster/status-pass.ts";
@@ -63,7 +63,12 @@ const ROWS: readonly Row[] = [
   ["the PVC has an unknown phase", { target: ownClaim({ status: { phase: "Odd" as "Lost" } }) }, "Pending", "Unknown"],
 
   ["in place, the PVC names its pod", bound({ [importPodName]: "importer-fedora" }), "PVCBound", "ImportScheduled"],
-  ["in place, the pod was created in this pass", { ...bound(), worker: unborn(pod()) }, "Pending", "ImportScheduled"],
+  [
+    "in place, the pod was created in this pass",
+    { ...bound(), worker: notYetCreated(pod()) },
+    "Pending",
+    "ImportScheduled",
+  ],
   ["in place, the pod is pending", bound({ [podPhase]: "Pending" }), "PVCBound", "ImportScheduled"],
   ["in place, the pod is running", bound({ [podPhase]: "Running" }), "ImportScheduled", "ImportInProgress"],
   ["in place, the pod has succeeded", bound({ [podPhase]: "Succeeded" }), "ImportInProgress", "Succeeded"],

@@ -4,7 +4,7 @@ import type { Claim } from "../../../../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../../../../controller/api/names.ts";
 import type { DataVolumePhase } from "../../../../../controller/plan/data-volume/status/phase.ts";
 import { restOfCrowdMs } from "../../../../../controller/plan/data-volume/status/status-throttle.ts";
-import { facts, outline, unborn } from "../../../../support/cluster/objects.ts";
+import { facts, outline, notYetCreated } from "../../../../support/cluster/objects.ts";
 import { ownClaim, statusPass, viewOf } from "../../../../support/cluster/status-pass.ts";
 import type { Seen } from "../../../../support/cluster/status-pass.ts";
 
@@ -40,7 +40,7 @@ describe("status throttling while the work queue is backlogged", () => {
     };
     assert.equal(first(age(5000)), 25_000);
     assert.equal(first(age(30_000)), undefined);
-    assert.equal(first(unborn(running)), 30_000);
+    assert.equal(first(notYetCreated(running)), 30_000);
     assert.equal(first(undefined), undefined, "a missing PVC is reported at once");
   });
 

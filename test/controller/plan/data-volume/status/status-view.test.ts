@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ANNOTATIONS, GATE_CLAIM_ADOPTION } from "../../../../../controller/api/names.ts";
-import { cdiConfig, claim, dataVolume, pod, primeOf, unborn } from "../../../../support/cluster/objects.ts";
+import { cdiConfig, claim, dataVolume, pod, primeOf, notYetCreated } from "../../../../support/cluster/objects.ts";
 import { ownClaim, ownPopulatedClaim, viewOf } from "../../../../support/cluster/status-pass.ts";
 import type { Seen } from "../../../../support/cluster/status-pass.ts";
 
@@ -26,12 +26,20 @@ describe("viewStatus", () => {
     ["in place, a bound PVC without a pod", { target: ownClaim({ status: BOUND }) }, false],
     ["in place, a pod and an unbound PVC", { target: ownClaim(), worker: pod() }, false],
     ["in place, a pod and a bound PVC", { target: ownClaim({ status: BOUND }), worker: pod() }, true],
-    ["in place, a pod created in this pass", { target: ownClaim({ status: BOUND }), worker: unborn(pod()) }, true],
+    [
+      "in place, a pod created in this pass",
+      { target: ownClaim({ status: BOUND }), worker: notYetCreated(pod()) },
+      true,
+    ],
     ["in place, only a pod name annotation", { target: ownClaim({ status: BOUND, annotations: named }) }, true],
     ["a populator, a pod and no prime PVC", { target: ownPopulatedClaim(), worker: pod() }, false],
     ["a populator, a bound prime PVC without a pod", populated({ status: BOUND }), false],
     ["a populator, a pod and an unbound prime PVC", { ...populated({}), worker: pod() }, false],
-    ["a populator, a pod created in this pass", { ...populated({ status: BOUND }), worker: unborn(pod()) }, false],
+    [
+      "a populator, a pod created in this pass",
+      { ...populated({ status: BOUND }), worker: notYetCreated(pod()) },
+      false,
+    ],
     ["a populator, only a pod name annotation", populated({ status: BOUND, annotations: named }), false],
     ["a populator, a pod and a bound prime PVC", { ...populated({ status: BOUND }), worker: pod() }, true],
     [

@@ -35,7 +35,7 @@ const ENDED: StringMap = {
   [runningMessage]: "Import Complete",
 };
 
-const unborn = { ...pod(), metadata: { name: "importer-fedora", namespace: "images" } };
+const notYetCreated = { ...pod(), metadata: { name: "importer-fedora", namespace: "images" } };
 
 /** The states of an in-place import, in order. */
 function legacy(storageClassName: string): Seen[] {
@@ -45,7 +45,7 @@ function legacy(storageClassName: string): Seen[] {
     { target: claim({}, {}) },
     { target: claim({}) },
     { target: claim({}, BOUND) },
-    { target: claim({}, BOUND), worker: unborn },
+    { target: claim({}, BOUND), worker: notYetCreated },
     { target: claim(STARTING, BOUND), worker: pod() },
     { target: claim(RUNNING, BOUND), worker: pod(), progress: "45.31%" },
     { target: claim(ENDED, BOUND) },
@@ -67,7 +67,7 @@ function populator(storageClassName: string): Seen[] {
     { target: targetOf({}) },
     both({}, {}),
     both({}, { status: BOUND }),
-    { ...both({}, { status: BOUND }), worker: unborn },
+    { ...both({}, { status: BOUND }), worker: notYetCreated },
     { ...both({}, { status: BOUND }), worker: pod() },
     { ...both({ ...STARTING }, { status: BOUND }), worker: pod() },
     { ...both({ ...RUNNING, [populatorProgress]: "45.31%" }, { status: BOUND }), worker: pod() },
@@ -302,7 +302,7 @@ describe("planStatus on random cluster states", () => {
       by: fc.constantFrom("nobody", "legacy", "populator"),
       target: parts,
       prime: fc.option(parts, { nil: undefined }),
-      worker: fc.constantFrom(undefined, unborn, pod(), pod({ status: { phase: "Running" } })),
+      worker: fc.constantFrom(undefined, notYetCreated, pod(), pod({ status: { phase: "Running" } })),
       pending: fc.option(
         fc.record({ claim: fc.constantFrom("fedora", "prime-target-uid", "other"), reason: text, message: text }),
         { nil: undefined },

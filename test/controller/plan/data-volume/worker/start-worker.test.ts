@@ -11,7 +11,7 @@ import {
   NAMESPACE,
   pod,
   settings,
-  unborn,
+  notYetCreated,
   WAITING_CSI_CLASS,
 } from "../../../../support/cluster/objects.ts";
 import { legacyTarget, planWith, populatorPair } from "../../../../support/cluster/worker-plan.ts";
@@ -62,7 +62,7 @@ describe("starting a worker pod", () => {
 
   it("waits for the next pass when the PVC is created in this one", () => {
     const { target, prime } = populatorPair();
-    assert.deepEqual(planWith({ target, prime: unborn(prime) }).actions, []);
+    assert.deepEqual(planWith({ target, prime: notYetCreated(prime) }).actions, []);
   });
 
   for (const [name, annotations] of [
