@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { ask } from "../../formats/ask.ts";
 
-it("yields one Need and returns the answer", () => {
+it("ask yields one Need, returns its bytes, and throws if none are supplied", () => {
   const need = { offset: 3, length: 2 };
   const asking = ask(need);
   assert.deepEqual(asking.next(), { done: false, value: need });

@@ -20,7 +20,7 @@ describe("readFully", () => {
     }
   });
 
-  it("propagates a failure in the middle", async () => {
+  it("rejects with the stream's error", async () => {
     const failure = new Error("cut");
     await assert.rejects(readFully(failingStream(bytes, 100, failure), Buffer.alloc(200)), failure);
   });

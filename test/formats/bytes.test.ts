@@ -17,7 +17,7 @@ import {
 import { FormatError } from "../../formats/errors.ts";
 
 describe("64-bit fields", () => {
-  it("are read exactly up to 2^53 - 1, in both orders", () => {
+  it("are read exactly up to 2^53 - 1, little- and big-endian", () => {
     const value = fc.oneof(fc.maxSafeNat(), fc.constantFrom(0, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1));
     fc.assert(
       fc.property(value, fc.nat(7), (number, at) => {
@@ -30,7 +30,7 @@ describe("64-bit fields", () => {
     );
   });
 
-  it("are rejected above it instead of rounded, with the field's name and value", () => {
+  it("are rejected above 2^53 - 1, with the field's name and value", () => {
     for (const value of [2n ** 53n, 2n ** 63n, 2n ** 64n - 1n]) {
       const bytes = Buffer.alloc(8);
       const isRefused = (error: unknown): boolean =>
@@ -46,7 +46,7 @@ describe("64-bit fields", () => {
 });
 
 describe("alignment", () => {
-  it("finds the multiples around a value, beyond 32 bits too", () => {
+  it("rounds down and up to a multiple, also above 2^32", () => {
     const unit = fc.constantFrom(1, 512, 4096, 65_536, 2 ** 21, 1000);
     fc.assert(
       fc.property(fc.nat(2 ** 45), unit, (value, size) => {
@@ -65,30 +65,30 @@ describe("alignment", () => {
   });
 });
 
-describe("text in bytes", () => {
+describe("byte string helpers", () => {
   const bytes = Buffer.from("..KDMV\xff", "latin1");
 
-  it("is compared at its offset, and not past the end", () => {
+  it("hasMagic compares at an offset and is false past the end", () => {
     assert.ok(hasMagic(bytes, "KDMV", 2));
     assert.ok(!hasMagic(bytes, "KDMV"));
     assert.ok(!hasMagic(bytes, "V\xff.", 5));
     assert.ok(!hasMagic(new Uint8Array(0), "K"));
   });
 
-  it("is decoded as one character per byte", () => {
+  it("ascii decodes one character per byte, and hex formats 40-bit numbers", () => {
     assert.equal(ascii(bytes, 2, 6), "KDMV");
     assert.equal(ascii(bytes).length, 7);
     assert.equal(hex(2 ** 40 + 10), "0x1000000000a");
   });
 
-  it("may lie inside a larger buffer", () => {
+  it("viewOf respects the offset and length of a subarray", () => {
     const view = viewOf(new Uint8Array(Uint8Array.of(9, 9, 1, 2, 9).buffer, 2, 2));
     assert.deepEqual([view.byteLength, view.getUint16(0)], [2, 0x0102]);
   });
 });
 
 describe("copyBytes", () => {
-  it("does what set does, at any alignment and length", () => {
+  it("matches Uint8Array.set at any alignment and length", () => {
     const bytes = Uint8Array.from({ length: 5003 }, (_, at) => at % 251);
     for (const length of [0, 1, 1023, 1024, 5000]) {
       const [into, expected] = [new Uint8Array(new SharedArrayBuffer(6001)).subarray(1), new Uint8Array(6000)];

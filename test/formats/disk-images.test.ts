@@ -1,6 +1,4 @@
-/**
- * Checks every sample image against the DiskImage contract.
- */
+/** Runs the shared disk image tests on every sample image. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { raw } from "../../formats/raw.ts";
@@ -11,7 +9,7 @@ import { readDisk } from "../support/drivers/parse.ts";
 
 const KIB = 1024;
 
-/** Where a disk is cut, where that is not at 64 KiB. */
+/** Cluster or block size of the samples that do not use 64 KiB. */
 const UNITS: Readonly<Record<string, number>> = {
   "qcow2/cluster-512.qcow2": 512,
   "qcow2/cluster-2m.qcow2": 2048 * KIB,
@@ -40,7 +38,7 @@ for (const sample of samples()) {
     file,
     disk,
     unit: UNITS[sample.name] ?? 64 * KIB,
-    // Without its end a fixed VHD cannot be told from raw.
+    // A stream does not show the footer in time, so a fixed VHD is read as raw.
     ...(fixedVhd ? { streamed: raw } : {}),
   });
 }

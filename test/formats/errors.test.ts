@@ -20,7 +20,7 @@ describe("FormatError", () => {
     assert.equal(error.cause, cause);
   });
 
-  it("needs no details", () => {
+  it("defaults to no remedy, no cause and an empty context", () => {
     const error = new FormatError("FORMAT_INVALID", "no");
     assert.deepEqual([error.remedy, error.context, "cause" in error], [undefined, {}, false]);
   });

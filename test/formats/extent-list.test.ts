@@ -15,7 +15,7 @@ function listOf(options: ExtentListOptions, ...added: Parameters<ExtentList["add
   });
 }
 
-describe("a list of extents", () => {
+describe("ExtentList", () => {
   it("merges neighbours that are adjacent in the file or have no host offset", () => {
     assert.deepEqual(listOf({}, ["data", 0, 10, 50], ["data", 10, 10, 60]), [["data", 0, 20, 50]]);
     assert.equal(listOf({}, ["data", 0, 10, 50], ["data", 10, 10, 61]).length, 2);
@@ -34,7 +34,7 @@ describe("a list of extents", () => {
     assert.deepEqual(listOf({ start: 5, end: 6 }, ["zero", 0, 10, 50]), [["zero", 5, 1, 55]]);
   });
 
-  it("clips an encoded extent through its skip, and never merges it", () => {
+  it("clips an encoded extent by adjusting its skip, and never merges it", () => {
     const list = new ExtentList({ start: 5, end: 25 });
     for (const offset of [0, 10, 20, 30]) list.addEncoded(offset, 10, encoded);
     assert.deepEqual(list.finish(), [
@@ -44,7 +44,7 @@ describe("a list of extents", () => {
     ]);
   });
 
-  it("keeps the order of what is merged and what is not", () => {
+  it("keeps plain, encoded and inline extents in insertion order", () => {
     const list = new ExtentList();
     list.add("data", 0, 10, 0);
     list.addEncoded(10, 10, encoded);
@@ -80,7 +80,7 @@ describe("a list of extents", () => {
     });
   }
 
-  it("has no room after a MiB of copied bytes", () => {
+  it("is full after 1 MiB of inline bytes", () => {
     const list = new ExtentList();
     for (let i = 0; i < 256; i++) {
       assert.ok(list.hasRoom());

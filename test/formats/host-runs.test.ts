@@ -8,14 +8,14 @@ function listed(runs: HostRuns): number[][] {
   return [...runs.inHostOrder()].map(({ block, host, count }) => [block, host, count]);
 }
 
-describe("runs in host order", () => {
-  it("merge blocks that are consecutive on the disk and in the file", () => {
+describe("HostRuns", () => {
+  it("merges blocks that are consecutive on the disk and in the file", () => {
     const runs = new HostRuns(4);
     for (let i = 0; i < 100_000; i++) runs.add(i, 100 + i * 4);
     assert.deepEqual(listed(runs), [[0, 100, 100_000]]);
   });
 
-  it("are sorted by host offset, up to the largest", () => {
+  it("sorts runs by host offset, up to 2^32 - 1", () => {
     const runs = new HostRuns(1);
     const hosts = Array.from({ length: 5000 }, (_, i) => ((i * 2654435761) % 2 ** 32) >>> 0);
     hosts.forEach((host, block) => runs.add(block * 2, host));
@@ -29,7 +29,7 @@ describe("runs in host order", () => {
     for (const [block = 0, host] of sorted.slice(0, -1)) assert.equal(host, hosts[block / 2]);
   });
 
-  it("keep both blocks if a host block is referenced twice", () => {
+  it("keeps both runs if a host block is referenced twice", () => {
     const runs = new HostRuns(1);
     runs.add(0, 7);
     runs.add(1, 7);
@@ -41,7 +41,7 @@ describe("runs in host order", () => {
     ]);
   });
 
-  it("fail at their limit with a remedy", () => {
+  it("fails with a remedy above MAX_RUNS", () => {
     const runs = new HostRuns(1);
     for (let i = 0; i < MAX_RUNS; i++) runs.add(i, i * 2);
     assert.equal(runs.size, MAX_RUNS);
@@ -49,8 +49,8 @@ describe("runs in host order", () => {
   });
 });
 
-describe("announcing", () => {
-  it("is in bounded batches, and waits for the pass after eight of them", () => {
+describe("announce", () => {
+  it("yields bounded batches of extents, and waits for the stream after eight batches", () => {
     const count = 9 * MAX_ANNOUNCED + 5;
     const extents = Array.from({ length: count }, (_, i) => plainExtent(i * 10, 5, i * 20));
     let announced = 0;

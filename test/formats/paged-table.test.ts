@@ -13,9 +13,9 @@ function tableFile(entryCount: number, littleEndian: boolean): Uint8Array {
   return file;
 }
 
-describe("a paged table", () => {
+describe("PagedTable", () => {
   for (const littleEndian of [true, false]) {
-    it(`is read a page at a time (${littleEndian ? "little" : "big"}-endian)`, () => {
+    it(`reads one page at a time (${littleEndian ? "little" : "big"}-endian)`, () => {
       const entryCount = PAGE + 10;
       const file = tableFile(entryCount, littleEndian);
       const table = new PagedTable({ hostOffset: 100, entryCount, littleEndian });
@@ -28,7 +28,7 @@ describe("a paged table", () => {
     });
   }
 
-  it("keeps the last four pages", () => {
+  it("caches the last four pages", () => {
     const file = tableFile(6 * PAGE, true);
     const table = new PagedTable({ hostOffset: 100, entryCount: 6 * PAGE, littleEndian: true });
     const needs: Need[] = [];

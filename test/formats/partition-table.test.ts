@@ -11,7 +11,7 @@ describe("readPartitionTable", { skip: requireTools("fdisk") }, () => {
   for (const sectorSize of [512, 4096]) {
     const partitions = [{ startInSectors: MIB / sectorSize, sizeInSectors: (4 * MIB) / sectorSize }];
 
-    it(`reads fdisk's GPT for sectors of ${sectorSize}, and its backup header`, async () => {
+    it(`reads fdisk's GPT and its backup header with ${sectorSize}-byte sectors`, async () => {
       const disk = await partitionedDisk("gpt", sectorSize);
       const { gpt, ...table } = readPartitionTable(disk.subarray(0, HEAD_LENGTH)) ?? assert.fail();
       assert.deepEqual(table, { scheme: "gpt", sectorSize, partitions, end: 5 * MIB });
@@ -19,7 +19,7 @@ describe("readPartitionTable", { skip: requireTools("fdisk") }, () => {
       assert.equal(readGptHeader(disk.subarray(-sectorSize))?.ownSector, gpt?.otherSector);
     });
 
-    it(`reads fdisk's MBR for sectors of ${sectorSize}, and infers that size`, async () => {
+    it(`reads fdisk's MBR and infers its ${sectorSize}-byte sectors`, async () => {
       const disk = await partitionedDisk("mbr", sectorSize);
       const table = readPartitionTable(disk) ?? assert.fail();
       assert.deepEqual([table.scheme, table.partitions], ["mbr", partitions]);
@@ -27,7 +27,7 @@ describe("readPartitionTable", { skip: requireTools("fdisk") }, () => {
     });
   }
 
-  it("prefers an ordinary MBR to a GPT that was left behind it", async () => {
+  it("prefers a non-protective MBR to a stale GPT", async () => {
     const disk = await partitionedDisk("gpt", 512);
     (await partitionedDisk("mbr", 512)).copy(disk, 0, 0, 512);
     assert.equal(readPartitionTable(disk)?.scheme, "mbr");

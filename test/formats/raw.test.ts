@@ -21,7 +21,7 @@ describe("raw", () => {
     });
   }
 
-  it("shows the padding as zeros", () => {
+  it("maps the padding to a sector as a zero extent", () => {
     const file = patterned(700);
     assert.deepEqual(
       allExtents(openImage(raw, file), file).map((e) => [e.kind, e.offset, e.length]),
@@ -42,15 +42,15 @@ describe("raw", () => {
     });
   }
 
-  it("keeps a tail that only resembles a footer, and rejects a footer with the wrong size as for a file", () => {
+  it("keeps a stream's tail that is not a valid fixed VHD footer, and rejects a footer with the wrong size", () => {
     const length = 2 * MIB;
-    for (const spoil of ["size", "checksum", "type"]) {
-      const footer = fixedFooter(spoil === "size" ? length + 512 : length);
-      if (spoil === "checksum") footer[100] = 1;
-      if (spoil === "type") footer[63] = 3;
+    for (const fault of ["size", "checksum", "type"]) {
+      const footer = fixedFooter(fault === "size" ? length + 512 : length);
+      if (fault === "checksum") footer[100] = 1;
+      if (fault === "type") footer[63] = 3;
       const file = patterned(length + FOOTER_LENGTH);
       file.set(footer, length);
-      if (spoil === "size") assert.throws(() => scanDisk(raw, file, undefined), { code: "FORMAT_INVALID" });
+      if (fault === "size") assert.throws(() => scanDisk(raw, file, undefined), { code: "FORMAT_INVALID" });
       else assert.deepEqual(scanDisk(raw, file, undefined).disk, file);
     }
   });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { sizeText } from "../../formats/size-text.ts";
 
-it("uses the largest unit that divides the size exactly", () => {
+it("sizeText uses the largest unit that divides the size exactly", () => {
   const MIB = 1024 * 1024;
   for (const [bytes, text] of [
     [0, "0 bytes"],

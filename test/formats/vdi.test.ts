@@ -35,7 +35,7 @@ describe("vdi from qemu-img", { skip }, () => {
     ["static", ["-o", "static=on"]],
   ] as const) {
     for (const length of [8 * MIB, 5 * MIB + 512]) {
-      it(`H12: reads a ${name} image of ${length} bytes with random access and in a single pass`, () => {
+      it(`reads a ${name} image of ${length} bytes with random access and in a single pass`, () => {
         const disk = baseDisk(length);
         const image = imageOf(disk, "vdi", options);
         assert.ok(vdi.probe(image.subarray(0, 65536), undefined));
@@ -122,7 +122,7 @@ describe("vdi", () => {
     assert.ok(Buffer.from(readDisk(vdi, image)).equals(scanDisk(vdi, image).disk));
   });
 
-  it("lets two map entries name the same block", () => {
+  it("accepts two map entries that point to the same block", () => {
     const image = buildVdi({ blockSize: 4096, virtualSize: 8192, map: [0, 0], blocks: [block(9, 4096)] });
     assert.ok(readDisk(vdi, image).every((byte) => byte === 9));
   });
@@ -146,7 +146,7 @@ describe("vdi", () => {
     ["a parent's UUID", field(0x1b8, 1), "FORMAT_UNSUPPORTED", /parent/],
     ["a linked image's UUID", field(0x1a8, 1), "FORMAT_UNSUPPORTED", /parent/],
     ["version 0.1", field(0x44, 1), "FORMAT_UNSUPPORTED", /version 0\.1/],
-    ["sectors of 4096", field(0x168, 4096), "FORMAT_UNSUPPORTED", /sector size 4096/],
+    ["4096-byte sectors", field(0x168, 4096), "FORMAT_UNSUPPORTED", /sector size 4096/],
     ["extra bytes per block", field(0x17c, 512), "FORMAT_UNSUPPORTED", /512 extra bytes/],
     ["a block size of 3 KiB", field(0x178, 3072), "FORMAT_OUT_OF_BOUNDS", /block size 3072/],
     ["a block size of 2 GiB", field(0x178, 0x80000000), "FORMAT_OUT_OF_BOUNDS", /block size/],
@@ -157,7 +157,7 @@ describe("vdi", () => {
     ["blocks inside the block map", field(0x158, 512), "FORMAT_INVALID", /data offset/],
     ["a block map beyond the end of the file", field(0x154, 0x40000000), "FORMAT_INVALID", /./],
     ["a block beyond the end of the file", field(0x200, 77), "FORMAT_CORRUPT", /block 77/],
-    ["a block beyond any file", field(0x200, 0xfffffffd), "FORMAT_CORRUPT", /block 4294967293/],
+    ["block index 2^32 - 3", field(0x200, 0xfffffffd), "FORMAT_CORRUPT", /block 4294967293/],
   ] as const) {
     it(`rejects ${name}`, () => {
       const image = mixedImage(4096);
@@ -169,17 +169,17 @@ describe("vdi", () => {
     });
   }
 
-  it("names a remedy where a parent is needed", () => {
+  it("suggests VBoxManage clonemedium for a differencing image", () => {
     const image = mixedImage(4096);
     image.writeUInt32LE(4, 0x4c);
     assert.throws(() => openImage(vdi, image), { remedy: /VBoxManage clonemedium/ });
   });
 
-  it("gives an error or a disk for every prefix", () => {
+  it("returns a disk or a FormatError for a truncated file", () => {
     survivePrefixes(vdi, mixedImage(4096), 600, 97);
   });
 
-  it("gives an error or a disk for corrupt headers and maps", () => {
+  it("returns a disk or a FormatError for a mutated header or block map", () => {
     const image = mixedImage(4096);
     const codes = new Set<string | undefined>();
     for (const damaged of mutations(image, [[0x40, 0x220]], 300, 11)) codes.add(survive(vdi, damaged));

@@ -1,8 +1,4 @@
-/**
- * What every codec promises, asked of both ways to decode: the system's libraries, and the portable decoders.
- *
- * The caller brings compressed samples made by the real tools; the suite brings the ways to feed, read and damage them.
- */
+/** Tests shared by all codecs, run with the system libraries and with the portable decoders. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ByteStream } from "../../formats/byte-stream.ts";
@@ -13,17 +9,17 @@ import { randomBytes } from "../support/builders/base-disk.ts";
 
 export interface CodecCases {
   readonly codec: Codec;
-  /** Compressed by the tool. */
+  /** Compresses with the reference tool. */
   readonly compress: (plain: Uint8Array) => Uint8Array;
   /** Bytes that may follow the data and decode to nothing. */
   readonly padding: Uint8Array;
-  /** How many damaged files are tried. */
+  /** Number of mutated files to try. */
   readonly mutations: number;
 }
 
 export const CHOICES: readonly DecoderChoice[] = ["auto", "portable"];
 
-/** Compressible, with parts that are not, in the way of a disk. */
+/** Disk-like data: a mix of random, compressible and zero blocks. */
 export function samplePlain(length: number, seed = 5): Uint8Array {
   const next = randomBytes(seed);
   const plain = new Uint8Array(length);
@@ -36,7 +32,7 @@ export function samplePlain(length: number, seed = 5): Uint8Array {
   return plain;
 }
 
-/** Serves bytes from memory and counts what is asked of it. */
+/** An in-memory stream that counts its reads and closes. */
 export class CountedInput implements ByteStream {
   reads = 0;
   closes = 0;
@@ -64,7 +60,7 @@ export class CountedInput implements ByteStream {
   }
 }
 
-/** Reads a stream to its end into pieces of `length` bytes that lie on shared memory, and closes it. */
+/** Reads a stream to EOF through a shared buffer of `length` bytes, and closes it. */
 export async function readAll(stream: ByteStream, length = 64 * 1024, limit = 64 * 1024 * 1024): Promise<Buffer> {
   const into = new Uint8Array(new SharedArrayBuffer(length + 8), 4, length);
   const pieces: Buffer[] = [];
@@ -79,7 +75,7 @@ export async function readAll(stream: ByteStream, length = 64 * 1024, limit = 64
       assert.ok(total <= limit, "more output than the test allows");
       pieces.push(Buffer.from(into.slice(0, count)));
     }
-    assert.equal(await stream.read(into), 0, "the end is for ever");
+    assert.equal(await stream.read(into), 0, "a read after EOF returns 0");
   } finally {
     await stream.close();
     await stream.close();
@@ -111,7 +107,7 @@ function describeChoice(cases: CodecCases, decoders: DecoderChoice): void {
   const packed = compress(plain);
   const small = compress(samplePlain(300));
 
-  it("knows its own first bytes", () => {
+  it("detects its own magic and nothing else", () => {
     assert.ok(codec.probe(packed));
     assert.ok(!codec.probe(new Uint8Array(0)));
     assert.ok(!codec.probe(packed.subarray(0, 2)));
@@ -125,7 +121,7 @@ function describeChoice(cases: CodecCases, decoders: DecoderChoice): void {
     [4093, false],
     [4093, true],
   ] as const) {
-    it(`reads input in pieces of ${step}, ${later ? "later" : "at once"}`, async () => {
+    it(`decodes ${later ? "asynchronous" : "synchronous"} input in chunks of ${step} bytes`, async () => {
       for (const length of [64 * 1024, 1024 * 1024, 1001]) {
         const got = await readAll(codec.decode(new CountedInput(packed, step, later), options), length);
         assert.ok(got.equals(plain));
@@ -144,19 +140,19 @@ function describeChoice(cases: CodecCases, decoders: DecoderChoice): void {
     assert.ok((await decodeAll(codec, compress(some), decoders, 1)).equals(some));
   });
 
-  it("reads a file without content, and one of four bytes (C13)", async () => {
+  it("decodes an empty file and one of four bytes", async () => {
     assert.equal((await decodeAll(codec, compress(new Uint8Array(0)), decoders)).length, 0);
     const four = Uint8Array.of(1, 2, 3, 4);
     assert.ok((await decodeAll(codec, compress(four), decoders)).equals(four));
   });
 
-  it("reads members one after the other, and what may stand behind them", async () => {
+  it("decodes concatenated members followed by padding", async () => {
     const file = Buffer.concat([packed, small, cases.padding]);
     const got = await decodeAll(codec, file, decoders);
     assert.ok(got.equals(Buffer.concat([plain, samplePlain(300)])));
   });
 
-  it("refuses a file that is cut short, wherever", async () => {
+  it("rejects a file truncated at any offset", async () => {
     for (let length = 0; length < small.length; length++) {
       await assertCode(decodeAll(codec, small.subarray(0, length), decoders), "FORMAT_CORRUPT");
     }
@@ -166,20 +162,20 @@ function describeChoice(cases: CodecCases, decoders: DecoderChoice): void {
     }
   });
 
-  it("refuses a second member that is cut short", async () => {
+  it("rejects a truncated second member", async () => {
     for (let length = 1; length < small.length; length += 3) {
       const file = Buffer.concat([small, small.subarray(0, length)]);
       await assertCode(decodeAll(codec, file, decoders), "FORMAT_CORRUPT");
     }
   });
 
-  it("refuses junk behind the end", async () => {
+  it("rejects trailing garbage", async () => {
     for (const junk of ["x", "junk", "a longer piece of junk, of more than a header"]) {
       await assertCode(decodeAll(codec, Buffer.concat([small, Buffer.from(junk)]), decoders), "FORMAT_CORRUPT");
     }
   });
 
-  it("stays failed", async () => {
+  it("keeps failing after an error", async () => {
     const stream = codec.decode(new CountedInput(small.subarray(0, 20)), options);
     const into = new Uint8Array(1000);
     const drain = async (): Promise<void> => {
@@ -203,7 +199,7 @@ function describeChoice(cases: CodecCases, decoders: DecoderChoice): void {
     }
   });
 
-  it("fails a read that waits while it is closed", async () => {
+  it("rejects a pending read on close", async () => {
     let answer: ((count: number) => void) | undefined;
     const input: ByteStream = {
       read: () =>
@@ -219,15 +215,16 @@ function describeChoice(cases: CodecCases, decoders: DecoderChoice): void {
     await assert.rejects(waiting, /closed/);
   });
 
-  it("passes on the failure of its input as it is", async () => {
+  it("rethrows an error of its input unchanged", async () => {
     const failure = new Error("the cable was cut");
     const input: ByteStream = { read: () => Promise.reject(failure), close: () => undefined };
     await assert.rejects(readAll(codec.decode(input, options)), failure);
   });
 
-  it("expands a bomb without keeping it", async () => {
-    const length = 48 * 1024 * 1024;
-    const stream = codec.decode(new CountedInput(compress(new Uint8Array(length))), options);
+  it("streams 192 MiB of zeros in less than 120 MiB of memory", async () => {
+    const length = 192 * 1024 * 1024;
+    const members = Array<Uint8Array>(24).fill(compress(new Uint8Array(length / 24)));
+    const stream = codec.decode(new CountedInput(Buffer.concat(members)), options);
     const into = new Uint8Array(256 * 1024);
     const before = process.memoryUsage.rss();
     let total = 0;
@@ -241,7 +238,7 @@ function describeChoice(cases: CodecCases, decoders: DecoderChoice): void {
     assert.equal(total, length);
   });
 
-  it("gives a FormatError or the same bytes for damaged files", async () => {
+  it("gives a FormatError or the original bytes for mutated files", async () => {
     const next = randomBytes(77);
     const some = samplePlain(20_000);
     const whole = Buffer.from(compress(some));

@@ -1,8 +1,4 @@
-/**
- * The contract of a disk image, run for each format: `describeDiskImage(format, cases)`.
- *
- * That ranges lie inside the disk is the caller's part of it, so none past the end is asked for.
- */
+/** Tests shared by all disk formats. Ranges past the end of the disk are the caller's error and are not tested. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
@@ -10,17 +6,17 @@ import type { DiskFormat, DiskImage, Extent, Need } from "../../formats/disk-for
 import { answer, extentBytes, openImage, parse, scanDisk } from "../support/drivers/parse.ts";
 
 export interface DiskImageCases {
-  /** Of the image, for the test's name. */
+  /** The image's name in test titles. */
   readonly name: string;
   /** The image file. */
   readonly file: Uint8Array;
-  /** What the guest sees, from another program. */
+  /** The guest-visible content, from another program. */
   readonly disk: Buffer;
-  /** Where the format cuts a disk: clusters, grains or blocks of so many bytes. */
+  /** Cluster, grain or block size in bytes. */
   readonly unit: number;
-  /** What a stream of the file is, where that is not the same format. */
+  /** The format that a stream of the file is read as, if it differs. */
   readonly streamed?: DiskFormat;
-  /** Cases that this image cannot have. */
+  /** Tests that do not apply to this image. */
   readonly skip?: readonly { readonly case: string; readonly reason: string }[];
 }
 
@@ -32,16 +28,16 @@ export function describeDiskImage(format: DiskFormat, cases: DiskImageCases): vo
   };
 
   describe(`${format.name} image: ${name}`, () => {
-    test("virtual size", (image) => {
+    test("reports its format and virtual size", (image) => {
       assert.equal(image.format, format.name);
       assert.equal(image.virtualSize, disk.length);
     });
 
-    test("read whole", (image) => {
+    test("reads the whole disk", (image) => {
       assertRead(image, 0, disk.length);
     });
 
-    test("read unaligned", (image) => {
+    test("reads unaligned ranges", (image) => {
       for (const [offset, length] of [
         [1, 511],
         [513, unit],
@@ -52,17 +48,17 @@ export function describeDiskImage(format: DiskFormat, cases: DiskImageCases): vo
       }
     });
 
-    test("read one byte", (image) => {
+    test("reads single bytes", (image) => {
       for (const offset of [0, 1, 511, unit - 1, unit, disk.length - 1]) assertRead(image, offset, 1);
     });
 
-    test("read across every border", (image) => {
+    test("reads across extent and cluster boundaries", (image) => {
       const borders = extentsOf(image, 0, disk.length).map((extent) => extent.offset);
       for (let at = unit; at < disk.length; at += Math.max(unit, disk.length >> 8)) borders.push(at);
       for (const at of borders.filter((border) => border >= 3)) assertRead(image, at - 3, 6);
     });
 
-    test("extents of any range", (image) => {
+    test("reads random ranges", (image) => {
       const range = fc.tuple(fc.nat(disk.length - 1), fc.integer({ min: 1, max: disk.length }));
       fc.assert(
         fc.property(range, ([offset, length]) => {
@@ -72,7 +68,7 @@ export function describeDiskImage(format: DiskFormat, cases: DiskImageCases): vo
       );
     });
 
-    test("extents are merged", (image) => {
+    test("merges contiguous extents", (image) => {
       for (const [offset, length] of [
         [0, disk.length],
         [777, disk.length - 1000],
@@ -85,7 +81,7 @@ export function describeDiskImage(format: DiskFormat, cases: DiskImageCases): vo
       }
     });
 
-    test("two readers at once agree", (image) => {
+    test("serves interleaved readers", (image) => {
       const middle = Math.floor(disk.length / 2);
       const ranges = [
         [0, disk.length],
@@ -141,7 +137,7 @@ function checkExtents(extents: readonly Extent[], at: number, end: number): numb
   return next;
 }
 
-/** True if the two should have been one. */
+/** Whether the two extents should have been merged. */
 function isContinued(a: Extent, b: Extent): boolean {
   if (a.kind === "data" || b.kind === "data") {
     if (a.kind !== "data" || b.kind !== "data") return false;
@@ -153,7 +149,7 @@ function isContinued(a: Extent, b: Extent): boolean {
   return a.hostOffset === undefined ? b.hostOffset === undefined : a.hostOffset + a.length === b.hostOffset;
 }
 
-/** Reads a range one need at a time, so that several can take turns. */
+/** Reads a range one Need at a time, so that readers can be interleaved. */
 function reading(
   image: DiskImage,
   file: Uint8Array,

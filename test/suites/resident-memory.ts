@@ -1,11 +1,7 @@
 /**
- * The bound on memory, whatever the image: the peak of the resident set (VmHWM), asked of the kernel from outside while
- * decant runs as its users start it.
- *
- * 150 MB with up to two threads and 12 MB for each further one, plus what a zstd or xz file declares as its window or
- * dictionary. The portable decoders allocate each cluster's output anew and leave it to the garbage collector, which
- * waits until a few tens of megabytes have come together: measured 187 MB with two threads. So do the pieces that
- * Node.js's own client gives, which reads through proxies, with a limited rate, and from servers without ranges: 146 to 200 MB.
+ * Bounds decant's peak RSS (VmHWM), measured from outside. The bound is 150 MB for up to two threads, 12 MB for each further one, plus the
+ * zstd window or xz dictionary. Portable decoders (187 MB measured with two threads) and Node.js's HTTP client (146 to 200 MB; used with
+ * proxies, rate limits and servers without ranges) get more, since they leave their buffers to the garbage collector.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -22,7 +18,7 @@ import { requireTools } from "../support/tools.ts";
 
 const MB = 1e6;
 
-/** How each image is made of disk.raw, and what it declares as its window or dictionary, bytes. */
+/** How each image is made from disk.raw, and its window or dictionary size in bytes. */
 const IMAGES = {
   "plain.qcow2": { recipe: "qemu-img convert -f raw -O qcow2 disk.raw plain.qcow2", declared: 0 },
   "zlib.qcow2": { recipe: "qemu-img convert -f raw -O qcow2 -c disk.raw zlib.qcow2", declared: 0 },
@@ -41,7 +37,7 @@ interface Run {
   readonly decoders: "auto" | "portable";
 }
 
-/** Calls for images of `size`; `threads` are the counts that are tried with the system's decoders. */
+/** Defines the tests for images of `size`; `threads` are the counts tried with the system decoders. */
 export function describeResidentMemory(size: SparseDiskSize, threads: readonly number[]): void {
   const skip = requireTools("qemu-img", "gzip", "xz", "nginx");
   describe(
@@ -64,10 +60,10 @@ export function describeResidentMemory(size: SparseDiskSize, threads: readonly n
       after(() => fs.rmSync(folder, { recursive: true, force: true }));
 
       for (const run of runs(threads)) {
-        it(`${run.image}, ${run.input}, ${run.threads} threads, ${run.decoders} decoders`, async (test) => {
+        it(`stays within its bound for ${run.image} (${run.input}, ${run.threads} threads, ${run.decoders} decoders)`, async (test) => {
           const peak = await peakOf(folder, run);
           test.diagnostic(`${(peak / MB).toFixed(0)} MB`);
-          // Node.js alone takes more than 30 MB: a smaller figure means that another process was looked at.
+          // Node.js alone takes more than 30 MB, so a smaller figure is from the wrong process.
           assert.ok(peak > 30 * MB, `a peak of ${peak} bytes is not decant's`);
           assert.ok(peak <= bound(run), `a peak of ${peak} bytes, more than ${bound(run)}`);
         });
@@ -102,7 +98,7 @@ async function peakOf(folder: string, run: Run): Promise<number> {
 
 async function peakFrom(source: string, folder: string, run: Run): Promise<number> {
   const target = path.join(folder, "target.raw");
-  // A limit that nothing reaches.
+  // High enough not to slow the download.
   const limit = run.input === "URL with a limited rate" ? "--limit-rate 100G" : "";
   const decant = `sh bin/decant convert --progress none --threads ${run.threads} ${limit}`;
   const line = run.input === "standard input" ? `${decant} - "$TARGET" < "$SOURCE"` : `${decant} "$SOURCE" "$TARGET"`;

@@ -1,7 +1,4 @@
-/**
- * What a container with little memory does on a slow disk: it takes as long as the disk takes, and is not killed for the pages
- * that the disk has not taken yet.
- */
+/** A worker with little memory and a slow disk must not be OOM-killed for its dirty pages. */
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
@@ -14,18 +11,18 @@ import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
 const MIB = 1024 * 1024;
 
-/** Two windows of write-behind are on their way; with the filesystem's own pages it is never three. */
+/** Two write-behind windows are in flight; the filesystem's own pages add less than a third. */
 const MAX_DIRTY = 3 * 64 * MIB;
 
-/** Of the worker's processes together with the network: the bound of the resident set. */
+/** Bound on the worker's RSS. */
 const MAX_RESIDENT = 150e6;
 
 const SAMPLE_MS = 50;
 
 export interface SlowTarget {
-  /** Of the container, bytes. */
+  /** The container's memory limit in bytes. */
   readonly memory: number;
-  /** Of the disk, bytes a second. */
+  /** The disk's write rate in bytes per second. */
   readonly rate: number;
   /** Bytes of data, all of them written. */
   readonly data: number;
@@ -35,10 +32,10 @@ export interface SlowTarget {
 export function describeSlowTarget({ memory, rate, data, maxMs }: SlowTarget): void {
   const skip = requireSlowDisks() || requireMemoryCgroups();
   const what = `${memory / 1e6} MB of memory, ${data / 1e6} MB to a disk of ${rate / 1e6} MB/s`;
-  describe(`the worker with ${what} (T09)`, { skip }, () => {
+  describe(`the worker with ${what}`, { skip }, () => {
     before(warmUp);
 
-    it("is not killed, and stays within its bounds", { timeout: maxMs }, async () => {
+    it("is not OOM-killed, and bounds its dirty pages and RSS", { timeout: maxMs }, async () => {
       await withTemporaryFolder(async (folder) => {
         await withSlowDisk(folder, { size: Math.ceil(data * 1.2), rate }, async (volume) => {
           await withMemoryCgroup(memory, async (group) => {
@@ -85,7 +82,7 @@ function highWaterMark(pid: number | undefined): number {
   }
 }
 
-/** A piece of each 64: reading all again would take as long as writing it. */
+/** Samples 1 MiB in 64, since reading everything would take as long as writing it. */
 function checkNoise(file: string, size: number): void {
   const fd = fs.openSync(file, "r");
   const piece = Buffer.alloc(MIB);

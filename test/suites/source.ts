@@ -1,6 +1,4 @@
-/**
- * The contract of a source, run for each kind of it: `describeSource(kind, cases)`.
- */
+/** Tests shared by all source kinds. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { describe, it } from "node:test";
@@ -11,9 +9,9 @@ export interface SourceCases {
   readonly skip?: false | string;
   /** Reads a source of this kind that serves `bytes`. */
   readonly facts: (bytes: Buffer) => Promise<SourceFacts>;
-  /** Whether it knows its length, and can be read at any offset. */
+  /** True for a source without a known size or random access. */
   readonly passesOnce: boolean;
-  /** Every length it can have is a multiple of this. */
+  /** The source's size is always a multiple of this. */
   readonly unit?: number;
 }
 
@@ -22,14 +20,14 @@ export function describeSource(kind: string, cases: SourceCases): void {
     const unit = cases.unit ?? 1;
     for (const length of [0, 1, 4096, 65_536, 1_000_003].map((bytes) => Math.ceil(bytes / unit) * unit)) {
       if (unit > 1 && length === 0) continue;
-      it(`gives ${length} bytes from the first to the last`, async () => {
+      it(`reads all ${length} bytes, then returns EOF`, async () => {
         const bytes = length < 4096 ? Buffer.alloc(length, 7) : baseDisk(length);
         const facts = await cases.facts(bytes);
         const digest = createHash("sha256").update(bytes).digest("hex");
         assert.deepEqual([facts.length, facts.streamed, facts.afterEnd], [length, digest, 0]);
         assert.equal(facts.size, cases.passesOnce ? null : length);
         assert.equal(facts.atRandom, cases.passesOnce ? null : digest);
-        // What lies on this machine can be compared with the target.
+        // A local source needs its path, so that it can be compared with the target's.
         assert.ok(facts.path !== null || cases.passesOnce);
         assert.ok(facts.name.length > 0);
       });

@@ -1,6 +1,4 @@
-/**
- * The contract of a target, run for each kind of it: `describeTarget(kind, place)`.
- */
+/** Tests shared by all target kinds. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { describe, it } from "node:test";
@@ -11,12 +9,12 @@ import type { WriteWork } from "../support/process/write-worker.ts";
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** The disk that the suite pours. */
+/** Size of the disk that the suite writes. */
 export const DISK_SIZE = 8 * MIB;
 
 export interface OpenedPlace {
   readonly target: Target;
-  /** What is there once the target is closed: DISK_SIZE bytes, or undefined where there is nothing. */
+  /** The content after the target is closed: DISK_SIZE bytes, or undefined if there is no file. */
   readonly read: () => Buffer | undefined;
 }
 
@@ -25,22 +23,22 @@ export interface PlaceOptions {
   readonly kernelCalls?: boolean;
 }
 
-/** Makes a place that holds at least DISK_SIZE bytes, opens it as a target, runs `body`, takes the place away. */
+/** Creates a file or device for at least DISK_SIZE bytes, opens it as a target, runs `body` and cleans up. */
 export type WithPlace = (options: PlaceOptions, body: (place: OpenedPlace) => void | Promise<void>) => Promise<void>;
 
 export function describeTarget(kind: string, skip: false | string, withPlace: WithPlace): void {
   describe(`target: ${kind}`, { skip }, () => {
     for (const options of [{}, { kernelCalls: false }, { direct: true }] as readonly PlaceOptions[]) {
-      const with_ = `with ${JSON.stringify(options)}`;
+      const variant = `with ${JSON.stringify(options)}`;
 
-      it(`holds what was written at any offset, and zeros elsewhere, ${with_}`, async () => {
+      it(`holds the written data and zeros elsewhere, ${variant}`, async () => {
         await withPlace(options, ({ target, read }) => {
           const disk = pour(target);
           assertSame(read(), disk);
         });
       });
 
-      it(`reads before commit what commit leaves, ${with_}`, async () => {
+      it(`reads back the final content before commit, ${variant}`, async () => {
         await withPlace(options, ({ target, read }) => {
           const disk = pour(target, false);
           const seen = Buffer.alloc(DISK_SIZE);
@@ -54,7 +52,7 @@ export function describeTarget(kind: string, skip: false | string, withPlace: Wi
         });
       });
 
-      it(`leaves nothing that boots after abort, ${with_}`, async () => {
+      it(`leaves no bootable disk after abort, ${variant}`, async () => {
         await withPlace(options, ({ target, read }) => {
           pour(target, false);
           target.abort();
@@ -63,11 +61,11 @@ export function describeTarget(kind: string, skip: false | string, withPlace: Wi
         });
       });
 
-      if (options.kernelCalls === false) continue; // threads write with no other calls
-      it(`takes pieces of one sector from two threads, ${with_}`, async () => {
+      if (options.kernelCalls === false) continue; // writer threads make no kernel calls
+      it(`accepts interleaved sub-sector writes from two threads, ${variant}`, async () => {
         await withPlace(options, async ({ target, read }) => {
           target.begin(DISK_SIZE);
-          const offset = MIB - 4 * KIB; // across the end of the held head
+          const offset = MIB - 4 * KIB; // straddles the first MiB, which is held back until commit
           const toCome = new SharedArrayBuffer(4);
           new Int32Array(toCome)[0] = 2;
           const work = { spec: must(target.writer), offset, pieces: 8192, pieceLength: 128, step: 2, toCome };
@@ -82,25 +80,30 @@ export function describeTarget(kind: string, skip: false | string, withPlace: Wi
       });
     }
 
-    it("needs no size to begin with", async () => {
+    it("accepts a disk whose size is unknown at begin", async () => {
       await withPlace({}, ({ target, read }) => {
         target.begin(undefined);
         target.writeAt(Buffer.alloc(DISK_SIZE, 7), 0);
         target.resize(DISK_SIZE);
         target.flush();
         target.commit();
-        target.abort(); // does nothing any more
+        target.abort(); // a no-op after commit
         assertSame(read(), Buffer.alloc(DISK_SIZE, 7));
       });
     });
 
-    it("leaves what was there alone if it never began", async () => {
-      await withPlace({}, ({ target }) => target.abort());
+    it("changes nothing if aborted before begin", async () => {
+      await withPlace({}, ({ target, read }) => {
+        const before = read();
+        target.abort();
+        if (before === undefined) assert.equal(read(), undefined);
+        else assertSame(read(), before);
+      });
     });
   });
 }
 
-/** Writes a disk with pieces at awkward places; everything else is zeroed, or written as zeros where that is declined. */
+/** Writes a disk with data at unaligned offsets, and zeroes the rest. */
 export function pour(target: Target, commit = true): Buffer {
   const disk = Buffer.alloc(DISK_SIZE);
   const pieces = [

@@ -39,7 +39,7 @@ for (const decoders of CHOICES) {
         );
         assert.ok(
           around.subarray(32 + length).every((byte) => byte === 0),
-          "wrote behind the output",
+          "wrote past the output",
         );
       }
       return Buffer.from(output);
@@ -62,7 +62,7 @@ for (const decoders of CHOICES) {
         assert.ok(decode(encoding, shared).equals(plain));
       });
 
-      it(`reads ${encoding} of clusters from 512 bytes to 2 MiB`, () => {
+      it(`decodes ${encoding} clusters of 512 bytes to 2 MiB`, () => {
         for (const length of [512, 4096, 2 * 1024 * 1024]) {
           const some = Buffer.from(samplePlain(length));
           assert.ok(decode(encoding, ENCODERS[encoding](some), length).equals(some));
@@ -76,7 +76,7 @@ for (const decoders of CHOICES) {
         }
       });
 
-      it(`gives a FormatError or a cluster for corrupt ${encoding}`, () => {
+      it(`throws nothing but FormatError for mutated ${encoding}`, () => {
         const next = randomBytes(31);
         for (let i = 0; i < 150; i++) {
           const damaged = Buffer.from(encoded);
@@ -106,11 +106,11 @@ for (const decoders of CHOICES) {
       for (const encoding of ["zstd", "vmdk-grain"] as const) assertCorrupt(encoding, ENCODERS[encoding](twice));
     });
 
-    it("limits the excess output", () => {
+    it("rejects a deflate cluster that expands to 24 MiB", () => {
       assertCorrupt("deflate", zlib.deflateRawSync(new Uint8Array(24 * 1024 * 1024)));
     });
 
-    it("accepts deflate that fills the cluster without a last block", () => {
+    it("accepts deflate data that fills the cluster but has no final block", () => {
       const options = { finishFlush: zlib.constants.Z_SYNC_FLUSH };
       assert.ok(decode("deflate", zlib.deflateRawSync(plain, options)).equals(plain));
     });
@@ -157,7 +157,7 @@ for (const decoders of CHOICES) {
       }
     });
 
-    it("does not work once it is closed", () => {
+    it("throws after close", () => {
       const decoder = createBlockDecoder(decoders);
       decoder.close();
       assert.throws(() => decoder.decode("deflate", ENCODERS.deflate(plain), new Uint8Array(CLUSTER)), /closed/);

@@ -31,7 +31,7 @@ class Copy implements Decoder {
 describe("DecodingStream", () => {
   for (const inputLater of [false, true]) {
     for (const decoderLater of [false, true]) {
-      it(`reads from ${inputLater ? "a slow" : "an"} input with ${decoderLater ? "a slow" : "a"} decoder`, async () => {
+      it(`copies ${inputLater ? "an asynchronous" : "a synchronous"} input through ${decoderLater ? "an asynchronous" : "a synchronous"} decoder`, async () => {
         const plain = samplePlain(300_000);
         const stream = new DecodingStream(new CountedInput(plain, 7000, inputLater), new Copy(decoderLater));
         assert.ok((await readAll(stream, 1000)).equals(plain));
@@ -69,7 +69,7 @@ describe("DecodingStream", () => {
     assert.deepEqual(reads, { true: 3, false: 1 });
   });
 
-  it("frees the decoder at the end, at a failure and when it is closed", async () => {
+  it("frees the decoder at EOF, on an error and on close", async () => {
     const decoder = new Copy(false);
     await readAll(new DecodingStream(new CountedInput(samplePlain(10)), decoder));
     assert.ok(decoder.closes > 0);

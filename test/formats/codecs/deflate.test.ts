@@ -10,7 +10,7 @@ import { assertCode, readAll } from "../../suites/codec.ts";
 const open = (bytes: Uint8Array) => decodeDeflate(bytesStream(bytes), DEFAULT_DECODING);
 
 describe("decodeDeflate", () => {
-  it("decodes input and output on both sides of the limits for one call", async () => {
+  it("decodes data on both sides of the size limits of the one-shot path", async () => {
     const inputs = [0, 2042, 2043, 2044, 100_000].map((length) => randomBytes(length));
     for (const plain of [...inputs, ...[65_536, 65_537, 1_000_000].map((length) => Buffer.alloc(length, 7))])
       assert.ok((await readAll(open(deflateRawSync(plain)))).equals(plain), `${plain.length} bytes`);

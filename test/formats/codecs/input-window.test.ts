@@ -5,7 +5,7 @@ import { CountedInput, samplePlain } from "../../suites/codec.ts";
 
 describe("InputWindow", () => {
   for (const step of [1000, 70_000, Number.MAX_SAFE_INTEGER]) {
-    it(`passes on everything in order, in pieces of ${step}, and can give back a word`, async () => {
+    it(`delivers all bytes in order from ${step}-byte reads, and lets a decoder give bytes back`, async () => {
       const bytes = samplePlain(900_001);
       const window = new InputWindow(new CountedInput(bytes, step, true));
       const got: Buffer[] = [];
@@ -33,7 +33,7 @@ describe("InputWindow", () => {
     assert.equal(window.length, 5000);
   });
 
-  it("throws if a decoder misuses it", () => {
+  it("throws if a decoder consumes too much, gives back too much or never consumes", () => {
     const window = new InputWindow(new CountedInput(samplePlain(WINDOW_LENGTH * 2)));
     assert.equal(window.refill(), WINDOW_LENGTH);
     assert.throws(() => window.consume(WINDOW_LENGTH + 1), /consumed/);

@@ -6,7 +6,7 @@ import { compressWith } from "../../support/builders/compress.ts";
 import { requireTools } from "../../support/tools.ts";
 
 describe("lzma", { skip: requireTools("xz") }, () => {
-  it("is recognised at every preset and decoded", async () => {
+  it("is detected and decoded at every preset, and unsupported with the portable decoders", async () => {
     for (const preset of ["-0", "-1", "-6", "-9"]) {
       const file = compressWith("xz", "--format=lzma", preset)(samplePlain(5000));
       assert.ok(lzma.probe(file), preset);

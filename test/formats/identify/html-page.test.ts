@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { isHtmlPage } from "../../../formats/identify/html-page.ts";
 
 describe("isHtmlPage", () => {
-  it("recognises the start of a page", () => {
+  it("recognises HTML after a doctype, BOM, whitespace, XML declaration or comments", () => {
     for (const page of [
       "<!DOCTYPE html>",
       "<!doctype HTML PUBLIC",
@@ -17,7 +17,7 @@ describe("isHtmlPage", () => {
     }
   });
 
-  it("matches nothing else", () => {
+  it("does not match other text, other XML or a disk that contains HTML", () => {
     const descriptor = "# Disk DescriptorFile\nversion=1\n";
     for (const other of [
       "",
@@ -38,7 +38,7 @@ describe("isHtmlPage", () => {
     );
   });
 
-  it("does not backtrack on a hostile prelude", () => {
+  it("does not backtrack on megabytes of comments or whitespace", () => {
     // A backtracking expression would hang here until the test times out.
     for (const part of ["<!--", "<!---->", " ", "<?xml ", "<!-- -->"]) {
       assert.equal(isHtmlPage(Buffer.from(part.repeat(1_000_000))), false);

@@ -17,7 +17,7 @@ function decode(clusterBits: number, host: bigint, sectors: bigint, hostSize?: n
 
 describe("qcow2 compressed cluster", () => {
   for (const clusterBits of [9, 10, 12, 16, 20, 21]) {
-    it(`Q04: counts sectors with ${clusterBits - 8} bits where clusters are of 2^${clusterBits}`, () => {
+    it(`has a ${clusterBits - 8}-bit sector count with cluster_bits ${clusterBits}`, () => {
       const most = 2n ** BigInt(clusterBits - 8) - 1n;
       for (const sectors of [0n, 1n, most]) {
         for (const host of [0x30000n, 0x30001n, 0x301ffn, 2n ** 45n + 5n]) {
@@ -39,7 +39,7 @@ describe("qcow2 compressed cluster", () => {
     });
   }
 
-  it("starts in the file, and may end beyond it", () => {
+  it("must start inside the file but may end past EOF", () => {
     const end = 2 ** 21 + 8192;
     assert.ok(decode(16, BigInt(end - 1), 7n, end) !== undefined);
     assert.throws(() => decode(16, BigInt(end), 0n, end), { code: "FORMAT_CORRUPT" });

@@ -4,7 +4,7 @@ import { entriesOfTable } from "../../../formats/qcow2/geometry.ts";
 import { someGeometry } from "./geometries.ts";
 
 describe("qcow2 geometry", () => {
-  it("follows from the header", () => {
+  it("derives the L2 coverage and L1 length from the header", () => {
     const geometry = someGeometry({ size: 2 ** 30 + 511 });
     assert.equal(geometry.tableCoverage, 512 * 2 ** 20);
     assert.equal(geometry.virtualSize, 2 ** 30);
@@ -21,7 +21,7 @@ describe("qcow2 geometry", () => {
     assert.equal(entriesOfTable(geometry, 1), 4);
   });
 
-  it("needs an L1 table that is long enough, in the file", () => {
+  it("rejects an L1 table that is too short or ends past EOF", () => {
     assert.throws(() => someGeometry({ size: 101 * 2 ** 29 }), { code: "FORMAT_INVALID" });
     assert.equal(someGeometry({}, 65536 + 16).hostEnd, 65552);
     assert.throws(() => someGeometry({}, 65536 + 15), { code: "FORMAT_CORRUPT" });

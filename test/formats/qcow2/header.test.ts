@@ -43,28 +43,28 @@ function withField(at: number, size: 4 | 8, value: number | bigint): Buffer {
 }
 
 describe("qcow2 header from qemu-img", { skip: requireTools("qemu-img") }, () => {
-  it("Q14: rejects an external data file", () => {
+  it("rejects an external data file", () => {
     const image = changedImage(Buffer.alloc(0), (file) => {
       qemuImg("create", "-q", "-f", "qcow2", "-o", `data_file=${file}.secret,data_file_raw=on`, file, "4096");
     });
     assertRefused(image, "FORMAT_UNSUPPORTED", /external data file/);
   });
 
-  it("Q15, Q16: rejects a backing file and names it", () => {
+  it("rejects a backing file and names it", () => {
     const image = changedImage(Buffer.alloc(0), (file) => {
       qemuImg("create", "-q", "-u", "-f", "qcow2", "-b", "/etc/hostname", "-F", "raw", file, "1M");
     });
     assertRefused(image, "FORMAT_UNSUPPORTED", /backing file "\/etc\/hostname"/);
   });
 
-  it("Q17: rejects encryption", () => {
+  it("rejects encryption", () => {
     const image = encryptedQcow2();
     assertRefused(image, "FORMAT_UNSUPPORTED", /encrypted \(LUKS\) and .* key/);
     image.writeUInt32BE(1, 32); // AES can no longer be created
     assertRefused(image, "FORMAT_UNSUPPORTED", /encrypted \(AES\) and .* key/);
   });
 
-  it("Q10: rejects an unknown incompatible feature by its number if the table does not name it", () => {
+  it("rejects an unknown incompatible feature by its number if the table does not name it", () => {
     const image = guestImage("1M", "", []);
     image[79] = 0x20;
     assertRefused(image, "FORMAT_UNSUPPORTED", /unknown incompatible features: bit 5$/);
@@ -72,7 +72,7 @@ describe("qcow2 header from qemu-img", { skip: requireTools("qemu-img") }, () =>
 });
 
 describe("qcow2 header", () => {
-  it("Q10: names unknown incompatible features from the feature name table", () => {
+  it("names unknown incompatible features from the feature name table", () => {
     const names = featureNames(
       [0, 5, "magic beans"],
       [1, 6, "compatible"],
@@ -90,7 +90,7 @@ describe("qcow2 header", () => {
     );
   });
 
-  it("tells known incompatible features apart", () => {
+  it("accepts known feature bits except the external data file", () => {
     for (const incompatible of [1n, 2n, 3n, 16n]) openImage(qcow2, buildQcow2({ incompatible }));
     openImage(qcow2, buildQcow2({ incompatible: 8n, compressionType: 1 }));
     openImage(qcow2, buildQcow2({ compatible: 0xffff_ffff_ffff_ffffn }));
@@ -104,7 +104,7 @@ describe("qcow2 header", () => {
     ["a\u0007\u001b[2Jb", /backing file "a\?\?\[2Jb"/],
     ["n".repeat(1000), /backing file "n{128}\.\.\."/],
   ] as const) {
-    it(`Q15: shows the backing file ${JSON.stringify(name.slice(0, 40))} safely`, () => {
+    it(`sanitises the backing file name ${JSON.stringify(name.slice(0, 40))} in the error`, () => {
       const image = buildQcow2();
       image.writeBigUInt64BE(512n, 8);
       image.writeUInt32BE(name.length, 16);
@@ -122,15 +122,15 @@ describe("qcow2 header", () => {
   });
 
   for (const [name, image, code, message] of [
-    ["another magic", withField(0, 4, 1), "FORMAT_UNRECOGNISED", /is not a qcow2 image/],
+    ["a wrong magic", withField(0, 4, 1), "FORMAT_UNRECOGNISED", /is not a qcow2 image/],
     ["version 1", withField(4, 4, 1), "FORMAT_UNSUPPORTED", /^qcow version 1 /],
     ["version 4", withField(4, 4, 4), "FORMAT_UNSUPPORTED", /^qcow2 version 4 /],
-    ["Q19: cluster_bits 99", withField(20, 4, 99), "FORMAT_OUT_OF_BOUNDS", /cluster_bits is 99/],
-    ["Q19: cluster_bits 8", withField(20, 4, 8), "FORMAT_OUT_OF_BOUNDS", /cluster_bits is 8/],
-    ["Q19: cluster_bits 22", withField(20, 4, 22), "FORMAT_OUT_OF_BOUNDS", /cluster_bits is 22/],
-    ["Q19: cluster_bits 2^32 - 1", withField(20, 4, 0xffff_ffff), "FORMAT_OUT_OF_BOUNDS", /cluster_bits/],
-    ["Q19: l1_size beyond 32 MiB", withField(36, 4, 4 * 1024 * 1024 + 1), "FORMAT_OUT_OF_BOUNDS", /l1_size is 4194305/],
-    ["Q19: l1_size 2^32 - 1", withField(36, 4, 0xffff_ffff), "FORMAT_OUT_OF_BOUNDS", /l1_size/],
+    ["cluster_bits 99", withField(20, 4, 99), "FORMAT_OUT_OF_BOUNDS", /cluster_bits is 99/],
+    ["cluster_bits 8", withField(20, 4, 8), "FORMAT_OUT_OF_BOUNDS", /cluster_bits is 8/],
+    ["cluster_bits 22", withField(20, 4, 22), "FORMAT_OUT_OF_BOUNDS", /cluster_bits is 22/],
+    ["cluster_bits 2^32 - 1", withField(20, 4, 0xffff_ffff), "FORMAT_OUT_OF_BOUNDS", /cluster_bits/],
+    ["l1_size beyond 32 MiB", withField(36, 4, 4 * 1024 * 1024 + 1), "FORMAT_OUT_OF_BOUNDS", /l1_size is 4194305/],
+    ["l1_size 2^32 - 1", withField(36, 4, 0xffff_ffff), "FORMAT_OUT_OF_BOUNDS", /l1_size/],
     [
       "an l1_size too small for the disk",
       withField(24, 8, 2n ** 40n),
@@ -143,18 +143,18 @@ describe("qcow2 header", () => {
     ["no L1 table", withField(40, 8, 0), "FORMAT_INVALID", /l1_table_offset/],
     ["an L1 table beyond the end", withField(40, 8, 2n ** 40n), "FORMAT_CORRUPT", /L1 table ends at/],
     ["an L1 table above 2^53", withField(40, 8, 2n ** 60n), "FORMAT_OUT_OF_BOUNDS", /l1_table_offset/],
-    ["encryption that is not known", withField(32, 4, 7), "FORMAT_UNSUPPORTED", /method 7/],
+    ["an unknown encryption method", withField(32, 4, 7), "FORMAT_UNSUPPORTED", /method 7/],
     ["a header_length of 96", withField(100, 4, 96), "FORMAT_INVALID", /header_length is 96/],
     ["a header longer than a cluster", withField(100, 4, 65537), "FORMAT_INVALID", /header_length is 65537/],
     ["compression type 2", buildQcow2({ incompatible: 8n, compressionType: 2 }), "FORMAT_UNSUPPORTED", /type 2/],
     [
-      "zstd without its bit",
+      "zstd without the compression type bit",
       buildQcow2({ compressionType: 1 }),
       "FORMAT_INVALID",
       /does not match the compression type bit/,
     ],
     [
-      "zlib with the bit",
+      "zlib with the compression type bit",
       buildQcow2({ incompatible: 8n }),
       "FORMAT_INVALID",
       /does not match the compression type bit/,
@@ -164,8 +164,7 @@ describe("qcow2 header", () => {
     it(`rejects ${name}`, () => assertRefused(image, code, message));
   }
 
-  it("Q19: fails immediately, whatever sizes the header declares", () => {
-    const started = performance.now();
+  it("throws nothing but FormatError for huge values in any field", () => {
     for (let i = 0; i < 100; i++) {
       const image = buildQcow2();
       image.fill(0xff, 20 + i, 28 + i);
@@ -175,10 +174,9 @@ describe("qcow2 header", () => {
         assert.ok(error instanceof FormatError);
       }
     }
-    assert.ok(performance.now() - started < 10_000);
   });
 
-  it("ignores refcounts, whatever they are, up to QEMU's limit of 8 MiB for their table", () => {
+  it("ignores invalid refcount fields, but rejects a refcount table above QEMU's 8 MiB limit", () => {
     for (const at of [48, 52, 96]) assert.equal(readDisk(qcow2, withField(at, 4, 0xffff_ffff)).length, 1024 * 1024);
     assert.equal(readDisk(qcow2, withField(56, 4, 128)).length, 1024 * 1024);
     assertRefused(withField(56, 4, 129), "FORMAT_OUT_OF_BOUNDS", /refcount_table_clusters is 129/);

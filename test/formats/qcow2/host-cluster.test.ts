@@ -5,7 +5,7 @@ import { checkInFile, hostOffsetOf } from "../../../formats/qcow2/host-cluster.t
 import { someGeometry } from "./geometries.ts";
 
 describe("qcow2 host cluster", () => {
-  it("is at bits 9 to 55 of an entry", () => {
+  it("offset is taken from bits 9 to 55 of an entry and must be cluster-aligned", () => {
     const geometry = someGeometry();
     assert.equal(hostOffsetOf(0, 0, 0, geometry), NOWHERE);
     assert.equal(hostOffsetOf(0xff00_0000, 0x1ff, 0, geometry), NOWHERE);

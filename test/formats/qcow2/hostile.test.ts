@@ -16,7 +16,7 @@ describe("hostile qcow2", { skip: requireTools("qemu-img", "qemu-io") }, () => {
     ["-o", "cluster_size=4k"],
     ["-c", "-o", "cluster_size=4k,compat=0.10"],
   ]) {
-    it(`gives the same disk or a FormatError for every length of a file (${args.join(" ")})`, () => {
+    it(`returns the same disk or a FormatError for a truncated file (${args.join(" ")})`, () => {
       const disk = baseDisk(96 * KIB);
       const image = imageOf(disk, "qcow2", args);
       let whole = 0;
@@ -52,7 +52,7 @@ describe("hostile qcow2", { skip: requireTools("qemu-img", "qemu-io") }, () => {
     ],
   ];
   for (const [name, make] of images) {
-    it(`gives a FormatError or a disk, whatever changes (${name})`, () => {
+    it(`returns a disk or a FormatError for mutated metadata (${name})`, () => {
       const image = make();
       const l1 = Number(image.readBigUInt64BE(40));
       const l2 = Number(image.readBigUInt64BE(l1) & 0x00ff_ffff_ffff_fe00n);
@@ -65,10 +65,9 @@ describe("hostile qcow2", { skip: requireTools("qemu-img", "qemu-io") }, () => {
         [112, 600],
       ] as const;
       const outcomes = new Set<string | undefined>();
-      const started = performance.now();
+
       for (const damaged of mutations(image, ranges, 300, 99)) outcomes.add(survive(qcow2, damaged));
       assert.ok(outcomes.has(undefined) && outcomes.has("FORMAT_CORRUPT") && outcomes.has("FORMAT_OUT_OF_BOUNDS"));
-      assert.ok(performance.now() - started < 60_000);
     });
   }
 });

@@ -11,7 +11,7 @@ function offsetOf(entry: bigint, hostSize?: number): number {
 }
 
 describe("qcow2 L1 table", () => {
-  it("holds offsets between reserved bits", () => {
+  it("ignores the reserved bits of an entry", () => {
     assert.equal(offsetOf(0n), 0);
     assert.equal(offsetOf(1n << 63n), 0);
     assert.equal(offsetOf(0xff00_0000_0000_01ffn), 0);
@@ -19,14 +19,14 @@ describe("qcow2 L1 table", () => {
     assert.equal(offsetOf(0x8010_0000_0000_0000n), 2 ** 52);
   });
 
-  it("points to whole clusters in the file", () => {
+  it("rejects an L2 offset that is unaligned, past EOF or above 2^53", () => {
     assert.throws(() => offsetOf(0x20200n), { code: "FORMAT_CORRUPT", message: /not cluster-aligned/ });
     assert.equal(offsetOf(0x20000n, 0x30000), 0x20000);
     assert.throws(() => offsetOf(0x20000n, 0x2ffff), { code: "FORMAT_CORRUPT", message: /beyond the end/ });
     assert.throws(() => offsetOf(1n << 53n), { code: "FORMAT_OUT_OF_BOUNDS" });
   });
 
-  it("is read in pieces, only as far as the disk needs", () => {
+  it("is read in chunks, only as far as the virtual size requires", () => {
     const geometry = someGeometry({ l1Size: 4 * 2 ** 20, size: (L1_PIECE_ENTRIES + 10) * 2 ** 29 });
     const first = l1Piece(geometry, 0);
     assert.ok(first.length <= MAX_NEED_LENGTH);

@@ -25,7 +25,7 @@ function decode(entries: readonly bigint[], geometry: Geometry): readonly Extent
 }
 
 describe("qcow2 L2 table", () => {
-  it("tells holes, zeros with and without space, and data apart", () => {
+  it("distinguishes holes, plain and preallocated zero clusters, and data", () => {
     const copied = 1n << 63n;
     const entries = [
       0n,

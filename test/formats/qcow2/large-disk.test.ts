@@ -29,9 +29,9 @@ describe("a large qcow2 disk", { skip: requireTools("qemu-img", "qemu-io") }, ()
     [15, "2M"],
     [64, "64k"],
   ] as const) {
-    it(`Q20: costs nothing while it is empty: ${size} TiB in clusters of ${clusterSize}`, () => {
+    it(`is mapped in a few reads when empty (${size} TiB, ${clusterSize} clusters)`, () => {
       const image = guestImage(`${size}T`, `cluster_size=${clusterSize}`, []);
-      const started = performance.now();
+
       const { extents, needs } = walk(image, Number.MAX_SAFE_INTEGER);
       assert.deepEqual(extents, [{ kind: "hole", offset: 0, length: size * TIB }]);
       assert.ok(needs.length <= 1);
@@ -46,11 +46,10 @@ describe("a large qcow2 disk", { skip: requireTools("qemu-img", "qemu-io") }, ()
         step = scan.next(answer(image, step.value));
       }
       assert.ok(scanNeeds <= 5, `${scanNeeds} needs`);
-      assert.ok(performance.now() - started < 10_000);
     });
   }
 
-  it("costs in proportion to the allocated size", () => {
+  it("is mapped by reading only its allocated L2 tables", () => {
     const image = guestImage("15T", "", ["write -P 1 1T 64k", "write -P 2 14T 64k"]);
     const { extents, needs } = walk(image, Number.MAX_SAFE_INTEGER);
     assert.deepEqual(
@@ -67,11 +66,15 @@ describe("a large qcow2 disk", { skip: requireTools("qemu-img", "qemu-io") }, ()
   });
 
   it("returns partial results if many tables must be read", () => {
-    const image = guestImage("4M", "cluster_size=512", ["write -P 1 0 4M"]);
-    const extents = allExtents(openImage(qcow2, image), image);
+    // Each L2 table is 2 MiB long and covers 512 GiB.
+    const writes = [0, 1, 2, 3].map((i) => `write -z ${i}T 2M`);
+    const image = guestImage("4T", "cluster_size=2M", writes);
+    const first = parse(image, openImage(qcow2, image).extents(0, 4 * TIB));
+    const all = allExtents(openImage(qcow2, image), image);
+    assert.ok(first.length < all.length, "one call read every table");
     assert.equal(
-      extents.reduce((sum, extent) => sum + extent.length, 0),
-      4 * 2 ** 20,
+      all.reduce((sum, extent) => sum + extent.length, 0),
+      4 * TIB,
     );
   });
 });

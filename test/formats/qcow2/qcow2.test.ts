@@ -17,16 +17,16 @@ const skip = requireTools("qemu-img", "qemu-io");
 describe("qcow2 from qemu-img convert", { skip }, () => {
   const disk = baseDisk(4 * MIB);
   const cases: readonly (readonly [name: string, args: readonly string[]])[] = [
-    ["Q21: version 2", ["-o", "compat=0.10"]],
+    ["version 2", ["-o", "compat=0.10"]],
     ["version 2, compressed", ["-c", "-o", "compat=0.10"]],
-    ["Q02: version 3, compressed", ["-c"]],
-    ["Q01: zstd", ["-c", "-o", "compression_type=zstd"]],
+    ["version 3, compressed", ["-c"]],
+    ["zstd", ["-c", "-o", "compression_type=zstd"]],
     ["clusters of 512 bytes", ["-o", "cluster_size=512"]],
     ["clusters of 4 KiB", ["-o", "cluster_size=4k"]],
     ["clusters of 2 MiB", ["-o", "cluster_size=2M"]],
-    ["Q04: compressed clusters of 512 bytes", ["-c", "-o", "cluster_size=512"]],
-    ["Q04: compressed clusters of 4 KiB", ["-c", "-o", "cluster_size=4k"]],
-    ["Q04: compressed clusters of 2 MiB", ["-c", "-o", "cluster_size=2M"]],
+    ["compressed clusters of 512 bytes", ["-c", "-o", "cluster_size=512"]],
+    ["compressed clusters of 4 KiB", ["-c", "-o", "cluster_size=4k"]],
+    ["compressed clusters of 2 MiB", ["-c", "-o", "cluster_size=2M"]],
     ["zstd, clusters of 512 bytes", ["-c", "-o", "cluster_size=512,compression_type=zstd"]],
     ["zstd, clusters of 2 MiB", ["-c", "-o", "cluster_size=2M,compression_type=zstd"]],
     ["extended L2", ["-o", "extended_l2=on,cluster_size=128k"]],
@@ -56,7 +56,7 @@ describe("qcow2 from qemu-img convert", { skip }, () => {
 
   for (const type of ["zlib", "zstd"]) {
     for (const clusterSize of ["512", "4k", "64k", "2M"]) {
-      it(`Q03: reads ${type} clusters of ${clusterSize} that straddle host clusters`, () => {
+      it(`reads ${type} clusters of ${clusterSize} that straddle host clusters`, () => {
         const straddling = Buffer.alloc(4 * MIB);
         const next = randomBytes(3);
         for (let at = 0; at < straddling.length; at += 64 * KIB)
@@ -89,13 +89,13 @@ describe("qcow2 from qemu-img convert", { skip }, () => {
     assert.ok(cut > 0);
   });
 
-  it("Q06: reads an empty image whose length is no multiple of 512", () => {
+  it("reads an empty image whose length is no multiple of 512", () => {
     const image = guestImage("8M", "", []);
     assert.notEqual(image.length % 512, 0);
     assertReads(image, Buffer.alloc(8 * MIB));
   });
 
-  it("Q24: shows preallocated metadata as data that the file holds", () => {
+  it("maps preallocated metadata as data", () => {
     const image = guestImage("8M", "preallocation=metadata", []);
     const extents = allExtents(openImage(qcow2, image), image);
     assert.deepEqual(
@@ -105,8 +105,8 @@ describe("qcow2 from qemu-img convert", { skip }, () => {
   });
 });
 
-describe("qcow2 that a guest wrote", { skip }, () => {
-  it("Q09: resolves subclusters", () => {
+describe("qcow2 written by qemu-io", { skip }, () => {
+  it("resolves subclusters", () => {
     const image = guestImage("4M", "extended_l2=on,cluster_size=128k", [
       "write -P 1 0 4k",
       "write -P 2 20k 4k",
@@ -174,7 +174,7 @@ describe("qcow2 that a guest wrote", { skip }, () => {
     });
   }
 
-  it("Q11: reads an image that was not closed, with a warning", () => {
+  it("reads an image with the dirty bit set, with a warning", () => {
     const image = guestImage("8M", "lazy_refcounts=on", ["write -P 1 1M 128k", "flush", "abort"]);
     const opened = openImage(qcow2, image);
     assert.deepEqual(
@@ -187,7 +187,7 @@ describe("qcow2 that a guest wrote", { skip }, () => {
     assert.ok(expected.equals(scanDisk(qcow2, image).disk));
   });
 
-  it("Q12: reads an image that is marked corrupt, with a warning", () => {
+  it("reads an image that is marked corrupt, with a warning", () => {
     const disk = baseDisk(MIB);
     const image = imageOf(disk, "qcow2");
     image[79] = 2;
@@ -198,7 +198,7 @@ describe("qcow2 that a guest wrote", { skip }, () => {
     assert.ok(disk.equals(readDisk(qcow2, image)));
   });
 
-  it("drops part of a sector at the end as qemu-img does, with a warning", () => {
+  it("rounds the virtual size down to a sector as qemu-img does, with a warning", () => {
     const image = imageOf(baseDisk(MIB), "qcow2");
     image.writeBigUInt64BE(700_001n, 24);
     const opened = openImage(qcow2, image);
@@ -211,8 +211,8 @@ describe("qcow2 that a guest wrote", { skip }, () => {
   });
 });
 
-describe("qcow2 features", () => {
-  it("name what inspect shows", () => {
+describe("qcow2", () => {
+  it("lists version, cluster size, compression, snapshots and bitmaps as features", () => {
     const bitmaps = extension(0x2385_2875, Buffer.from([0, 0, 0, 1, 0, 0, 0, 0]));
     const image = buildQcow2({
       incompatible: 24n,
@@ -238,13 +238,13 @@ describe("qcow2 features", () => {
     ]);
   });
 
-  it("are probed by the magic alone", () => {
+  it("is detected by its magic alone", () => {
     assert.ok(qcow2.probe(buildQcow2().subarray(0, 65536), undefined));
     assert.ok(!qcow2.probe(new Uint8Array(65536), undefined));
     assert.ok(!qcow2.probe(Buffer.from("QF"), undefined));
   });
 
-  it("Q08: an empty disk has no extents", () => {
+  it("reads a disk of size 0", () => {
     const image = buildQcow2({ size: 0 });
     assert.equal(readDisk(qcow2, image).length, 0);
     assert.equal(scanDisk(qcow2, image, undefined).disk.length, 0);
@@ -255,7 +255,7 @@ describe("qcow2 extents", { skip }, () => {
   const disk = baseDisk(4 * MIB);
   const image = imageOf(disk, "qcow2", ["-o", "cluster_size=4k"]);
 
-  it("cover any range, clipped to it", () => {
+  it("cover exactly the requested range", () => {
     const next = randomBytes(11);
     const opened = openImage(qcow2, image);
     for (let i = 0; i < 200; i++) {
@@ -274,14 +274,14 @@ describe("qcow2 extents", { skip }, () => {
     }
   });
 
-  it("read each table once in a walk of small steps", () => {
+  it("read each table once when requested in small steps", () => {
     const opened = openImage(qcow2, image);
     const asked: number[] = [];
     for (let at = 0; at < disk.length; at += 5000) run(opened.extents(at, Math.min(5000, disk.length - at)), asked);
     assert.equal(new Set(asked).size, asked.length);
   });
 
-  it("are re-entrant", () => {
+  it("are the same for interleaved requests", () => {
     const opened = openImage(qcow2, image);
     const alone = [0, 1, 2, 3].map((i) => run(openImage(qcow2, image).extents(i * MIB, MIB)));
     const walks = [0, 1, 2, 3].map((i) => opened.extents(i * MIB, MIB));
@@ -403,7 +403,7 @@ function randomCommands(count: number, size: number, clusterSize: number, seed: 
   });
 }
 
-it("an overlay keeps only its last few tables, since a chain has many", () => {
+it("a qcow2 overlay caches only its most recent L2 tables", () => {
   const tables = [0, 1, 2, 3, 4, 5, 6, 7];
   const file = buildQcow2({ size: 4096 * MIB, entries: () => new Map(tables.map((table) => [table * 8192, 1n])) });
   // The backing file's name.

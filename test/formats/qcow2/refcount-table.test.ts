@@ -6,8 +6,8 @@ import { someGeometry } from "./geometries.ts";
 
 const CLUSTER = 65536;
 
-/** The clusters that are asked for up to each limit, where the refcount table lists `blocks`. */
-function passed(
+/** The clusters requested up to each limit, for a refcount table that lists `blocks`. */
+function requestedClusters(
   table: RefcountTable,
   blocks: readonly bigint[],
   limits: readonly number[],
@@ -34,11 +34,11 @@ describe("qcow2 refcount table", () => {
   const table = { offset: CLUSTER, length: CLUSTER };
 
   it("is requested with its blocks in host order", () => {
-    assert.deepEqual(passed(table, [2n, 20n, 9n], [3, 5, 10, 30]), [[1, 2], [], [9], [20]]);
+    assert.deepEqual(requestedClusters(table, [2n, 20n, 9n], [3, 5, 10, 30]), [[1, 2], [], [9], [20]]);
   });
 
   it("is requested after the rest of the header cluster", () => {
-    assert.deepEqual(passed(table, [], [3], 512), [[512 / CLUSTER, 1]]);
+    assert.deepEqual(requestedClusters(table, [], [3], 512), [[512 / CLUSTER, 1]]);
   });
 
   it("is ignored if it is invalid", () => {
@@ -49,11 +49,11 @@ describe("qcow2 refcount table", () => {
       { offset: CLUSTER, length: 9 * 2 ** 20 },
       { offset: 2 * CLUSTER, length: 2 * CLUSTER },
     ]) {
-      assert.deepEqual(passed(wrong, [5n], [100]), [[]]);
+      assert.deepEqual(requestedClusters(wrong, [5n], [100]), [[]]);
     }
   });
 
   it("ignores blocks that are invalid, already passed, or duplicates", () => {
-    assert.deepEqual(passed(table, [0n, 1n, 5n, 5n, 2n ** 40n], [3, 9]), [[1], [5]]);
+    assert.deepEqual(requestedClusters(table, [0n, 1n, 5n, 5n, 2n ** 40n], [3, 9]), [[1], [5]]);
   });
 });

@@ -8,8 +8,8 @@ import {
   refuseVersion,
 } from "../../../formats/qcow2/refusals.ts";
 
-describe("qcow2 refusals", () => {
-  it("each have a name and a remedy", () => {
+describe("errors for unsupported qcow2 features", () => {
+  it("name the feature and give a remedy", () => {
     for (const [error, name] of [
       [refuseVersion(1), "qcow version 1"],
       [refuseBackingFile(Buffer.from("base.raw")), '"base.raw"'],
@@ -24,7 +24,7 @@ describe("qcow2 refusals", () => {
     }
   });
 
-  it("print bytes of an image safely", () => {
+  it("mask unprintable bytes and truncate long names", () => {
     assert.equal(printable(Buffer.from("a\nb\x7f\x00\xff", "latin1"), 10), "a?b???");
     assert.equal(printable(Buffer.from("abcdef"), 3), "abc...");
     assert.equal(printable(Buffer.from("abc"), 3), "abc");

@@ -12,7 +12,7 @@ import { requireTools } from "../../support/tools.ts";
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** Two thirds full; what is there compresses by half or not at all. */
+/** Two thirds allocated, with clusters that compress by half or not at all. */
 function fullDisk(length: number): Buffer {
   const disk = Buffer.alloc(length);
   const next = randomBytes(21);
@@ -75,7 +75,7 @@ describe("qcow2 in one pass", { skip: requireTools("qemu-img", "qemu-io") }, () 
   });
 });
 
-describe("qcow2 in one pass, by hand", () => {
+describe("qcow2 in one pass, with crafted tables", () => {
   const plain = (host: number): bigint => (1n << 63n) | BigInt(host);
 
   it("rejects an L2 table that two L1 entries share", () => {
@@ -94,7 +94,7 @@ describe("qcow2 in one pass, by hand", () => {
     assert.throws(() => scanDisk(qcow2, image, undefined), { code: "FORMAT_CORRUPT", message: /same host offset/ });
   });
 
-  it("announces no more extents at once than allowed", () => {
+  it("yields at most MAX_ANNOUNCED extents per batch", () => {
     const clusters = 65536;
     const image = buildQcow2({
       clusterBits: 21,

@@ -24,7 +24,7 @@ function decode(
 }
 
 describe("qcow2 subclusters", () => {
-  it("are data, zeros or holes, each at its place in the cluster", () => {
+  it("map to data, zero or hole extents at their offset in the cluster", () => {
     assert.deepEqual(decode(0, 0xffff_ffff), [["data", 0, 32, 0]]);
     assert.deepEqual(decode(0xffff_ffff, 0), [["zero", 0, 32, 0]]);
     assert.deepEqual(decode(0, 0), [["hole", 0, 32, 0]]);
@@ -39,7 +39,7 @@ describe("qcow2 subclusters", () => {
     ]);
   });
 
-  it("must have a consistent bitmap", () => {
+  it("are rejected if both zero and allocated, or allocated without a host cluster", () => {
     assert.throws(() => decode(1, 1), { code: "FORMAT_CORRUPT" });
     assert.throws(() => decode(0x8000_0000, 0x8000_0000), { code: "FORMAT_CORRUPT" });
     assert.throws(() => decode(0, 4, NOWHERE), { code: "FORMAT_CORRUPT" });

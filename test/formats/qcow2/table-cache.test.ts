@@ -20,7 +20,7 @@ function read(cache: TableCache, offset: number, length: number): boolean {
 }
 
 describe("qcow2 table cache", () => {
-  it("keeps the tables that were read last, within its limit", () => {
+  it("evicts the least recently used table at its limit", () => {
     const cache = new TableCache(30);
     assert.deepEqual(
       [1, 2, 3, 1].map((offset) => read(cache, offset, 10)),
@@ -50,7 +50,7 @@ describe("qcow2 table cache", () => {
     );
   });
 
-  it("is shared by walks that ask for the same table at once", () => {
+  it("serves concurrent requests for the same table", () => {
     const cache = new TableCache(10);
     const walks = [cache.read(1, 8), cache.read(1, 8)];
     for (const walk of walks) assert.equal(walk.next().done, false);

@@ -12,7 +12,7 @@ const MIB = 1024 * 1024;
 const TIB = 1024 * 1024 * MIB;
 const region = { name: "BAT", offset: 2 * MIB, length: 600 * MIB };
 
-/** Answers every Need with bytes that `fill` made, and keeps the needs. */
+/** Answers every Need with bytes written by `fill`, and records the Needs. */
 function drive<T>(
   parsing: Parsing<T>,
   needs: Need[],
@@ -64,7 +64,7 @@ describe("vhdx BAT", () => {
     assert.equal(needs.length, 6);
   });
 
-  it("visits each block once, from page to page", () => {
+  it("covers every block and reads each page once", () => {
     for (const [blockSize, sectorSize] of [
       [MIB, 512],
       [256 * MIB, 512],
@@ -100,7 +100,7 @@ describe("vhdx BAT", () => {
   });
 
   for (const state of [4, 7]) {
-    it(`rejects state ${state} of a disk without a parent`, () => {
+    it(`rejects block state ${state} in a disk without a parent`, () => {
       const file = build.buildVhdx({ disk: new Uint8Array(2 * MIB), stateOf: (block) => (block === 1 ? state : 0) });
       assert.throws(
         () => readDisk(vhdx, file),

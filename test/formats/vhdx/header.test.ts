@@ -21,7 +21,7 @@ function fails(code: string, message: RegExp): (error: unknown) => boolean {
 }
 
 describe("vhdx header", () => {
-  it("takes the valid header with the greater sequence number, beyond 2^53 too", () => {
+  it("uses the valid header with the greater sequence number, also above 2^53", () => {
     for (const [first, second, expected] of [
       [1n, 2n, 20],
       [3n, 2n, 10],
@@ -42,7 +42,7 @@ describe("vhdx header", () => {
     ["first", build.HEADER_1, build.HEADER_2],
     ["second", build.HEADER_2, build.HEADER_1],
   ] as const) {
-    it(`uses the other if the ${name} is corrupt, with a warning`, () => {
+    it(`falls back to the other header if the ${name} is corrupt, with a warning`, () => {
       for (const at of [0, 4, 100, 4095]) {
         const { logLength, codes } = read((file) => {
           file.writeUInt32LE(7 * MIB, other + 68);
@@ -70,7 +70,7 @@ describe("vhdx header", () => {
     assert.throws(() => read(differing), fails("FORMAT_CORRUPT", /differ but have the same sequence number 1/));
   });
 
-  it("names an unsupported file or log version", () => {
+  it("rejects an unsupported file or log version", () => {
     const version = (file: Buffer) => file.writeUInt16LE(2, build.HEADER_2 + 66);
     assert.throws(() => read(version), fails("FORMAT_UNSUPPORTED", /VHDX version 2 is not supported/));
     const logVersion = (file: Buffer) => file.writeUInt16LE(1, build.HEADER_2 + 64);

@@ -19,7 +19,7 @@ describe("vhdx host file", () => {
     );
   });
 
-  it("rejects to read past the end", () => {
+  it("rejects a read past EOF", () => {
     const file = new HostFile(100, undefined);
     assert.throws(
       () => parse(new Uint8Array(100), file.read(90, 11)),
@@ -28,7 +28,7 @@ describe("vhdx host file", () => {
   });
 
   for (const storedSize of [6000, undefined]) {
-    it(`reads what a log appends after a stored length of ${storedSize}`, () => {
+    it(`reads sectors that the log appends to the file (file size: ${storedSize})`, () => {
       const stored = new Uint8Array(6000).fill(1);
       const overlay = new LogOverlay();
       overlay.addOlderSector(8192, new Uint8Array(4096).fill(2));

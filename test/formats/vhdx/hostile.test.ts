@@ -33,8 +33,8 @@ const USED = [
   [build.METADATA_ITEMS, build.METADATA_ITEMS + 40],
 ] as const;
 
-describe("vhdx, damaged", () => {
-  it("survives every prefix that ends in a structure, and others", () => {
+describe("corrupt vhdx", () => {
+  it("fails with a FormatError when truncated", () => {
     const file = small();
     assert.equal(survive(vhdx, file), undefined);
     const lengths = new Set<number>();
@@ -46,7 +46,7 @@ describe("vhdx, damaged", () => {
     }
   });
 
-  it("survives 300 changes of its structures, with right checksums half of the time", () => {
+  it("returns a disk or a FormatError for 300 mutations, half with valid checksums", () => {
     const codes = new Map<string, number>();
     let i = 0;
     for (const damaged of mutations(small(), USED, 300, 20_261)) {

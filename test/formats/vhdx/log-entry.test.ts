@@ -26,7 +26,7 @@ function ringWith(entry: Buffer, position: number): LogRing {
 
 describe("vhdx log entry", () => {
   for (const position of [0, 12_288, RING - 4096]) {
-    it(`is read at ${position} of a ring of ${RING}`, () => {
+    it(`is parsed at offset ${position} of a ${RING}-byte circular log`, () => {
       const ring = ringWith(build.logEntry(plan, 1 << 20), position);
       const entry = ring.entryAt(position);
       assert.deepEqual(entry, {
@@ -47,24 +47,24 @@ describe("vhdx log entry", () => {
   }
 
   for (const [name, at, value] of [
-    ["signature", 0, 0],
-    ["entry length of 0", 9, 0],
-    ["entry length that is not aligned", 8, 1],
-    ["entry length above the log's", 10, 2],
-    ["tail that is not aligned", 12, 1],
-    ["tail outside the log", 14, 1],
-    ["descriptor count", 27, 0xff],
-    ["GUID", 32, 0xaa],
-    ["descriptor's signature", 64, 0],
-    ["descriptor's place", 64 + 16, 1],
-    ["descriptor's sequence number", 64 + 24, 9],
-    ["descriptor's sequence number above 2^32", 64 + 28, 9],
-    ["length of zeros", 96 + 8, 1],
-    ["data sector's signature", 4096, 0],
-    ["data sector's high sequence number", 4096 + 4, 9],
-    ["data sector's low sequence number", 8188, 9],
+    ["a wrong signature", 0, 0],
+    ["an entry length of 0", 9, 0],
+    ["an unaligned entry length", 8, 1],
+    ["an entry longer than the log", 10, 2],
+    ["an unaligned tail", 12, 1],
+    ["a tail outside the log", 14, 1],
+    ["a wrong descriptor count", 27, 0xff],
+    ["a wrong GUID", 32, 0xaa],
+    ["a wrong descriptor signature", 64, 0],
+    ["an unaligned descriptor offset", 64 + 16, 1],
+    ["a wrong descriptor sequence number", 64 + 24, 9],
+    ["a wrong high half of the descriptor sequence number", 64 + 28, 9],
+    ["an unaligned zero length", 96 + 8, 1],
+    ["a wrong data sector signature", 4096, 0],
+    ["a wrong high sequence number in a data sector", 4096 + 4, 9],
+    ["a wrong low sequence number in a data sector", 8188, 9],
   ] as const) {
-    it(`is invalid with a wrong ${name}, even if its checksum is right`, () => {
+    it(`is invalid with ${name}, despite a valid checksum`, () => {
       const entry = build.logEntry(plan, 1 << 20);
       entry[at] = value;
       entry.writeUInt32LE(0, 4);

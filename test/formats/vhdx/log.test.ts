@@ -25,7 +25,7 @@ function withoutBat(): { file: Buffer; page: Buffer } {
   return { file, page };
 }
 
-/** Reads `file` at random, in one pass and as a stream of unknown length; all must agree. */
+/** Asserts that random access, a single pass and a stream of unknown length agree, and returns the disk. */
 function replayed(file: Buffer): Uint8Array {
   const before = Buffer.from(file);
   const read = readDisk(vhdx, file);
@@ -62,7 +62,7 @@ function fails(code: string, message: RegExp): (error: unknown) => boolean {
 }
 
 describe("vhdx log", () => {
-  it("holds the only copy of the BAT (H07)", () => {
+  it("restores a BAT that exists only in the log", () => {
     const { file, page } = withoutBat();
     assert.equal(
       readDisk(vhdx, file).some((b) => b !== 0),
@@ -72,7 +72,7 @@ describe("vhdx log", () => {
     assertReplaysLikeQemu(file, disk);
   });
 
-  it("holds the only copy of the BAT of an image made by qemu-img (H07)", { skip }, () => {
+  it("restores the BAT of a qemu-img image from the log", { skip }, () => {
     const file = imageOf(disk, "vhdx");
     const page = Buffer.from(file.subarray(build.BAT, build.BAT + 4096));
     file.fill(0, build.BAT, build.BAT + 4096);
@@ -80,7 +80,7 @@ describe("vhdx log", () => {
     assertReplaysLikeQemu(file, disk);
   });
 
-  it("replays updates in order: the later one wins, whether bytes or zeros", () => {
+  it("replays data and zero updates in order", () => {
     const { file, page } = withoutBat();
     const junk = Buffer.alloc(4096, 0xff);
     const next = build.writeLog(file, [
@@ -100,7 +100,7 @@ describe("vhdx log", () => {
     assertReplaysLikeQemu(file, new Uint8Array(disk.length));
   });
 
-  it("ends before an entry that is torn", () => {
+  it("stops replaying before a torn entry", () => {
     const { file, page } = withoutBat();
     const next = build.writeLog(file, [
       { position: 0, sequenceNumber: 3n, changes: [{ offset: build.BAT, bytes: page }] },
@@ -109,7 +109,7 @@ describe("vhdx log", () => {
     build.writeLog(file, [
       { position: next, sequenceNumber: 4n, tail: 0, changes: [{ offset: build.BAT, bytes: zeros }] },
     ]);
-    file[build.LOG + next + 5000] = 1; // in the data sector: only the checksum tells
+    file[build.LOG + next + 5000] = 1; // in the data sector, so only the checksum detects it
     assertReplaysLikeQemu(file, disk);
   });
 
@@ -127,7 +127,7 @@ describe("vhdx log", () => {
     assertReplaysLikeQemu(file, disk);
   });
 
-  it("uses the sequence with the greatest number, wherever it is", () => {
+  it("replays the sequence with the greatest sequence number, wherever it is", () => {
     const { file, page } = withoutBat();
     build.writeLog(file, [
       { position: 0, sequenceNumber: 10n, changes: [{ offset: build.BAT, bytes: Buffer.alloc(4096, 0xff) }] },
@@ -158,7 +158,7 @@ describe("vhdx log", () => {
     assert.equal(Buffer.compare(replayed(file), disk), 0);
   });
 
-  it("starts at the tail that the newest entry names: what is older was flushed", () => {
+  it("replays only from the tail that the newest entry names", () => {
     const { file, page } = withoutBat();
     const flushed = [{ offset: build.PAYLOAD, bytes: Buffer.alloc(4096, 0xee) }];
     const next = build.writeLog(file, [{ position: 0, sequenceNumber: 1n, changes: flushed }]);
@@ -187,7 +187,7 @@ describe("vhdx log", () => {
     assert.equal(Buffer.compare(replayed(file), disk), 0);
   });
 
-  it("stores inline what it changes in payload blocks", () => {
+  it("maps updates of payload blocks as inline extents", () => {
     const file = build.buildVhdx({ disk: new Uint8Array(2 * MIB).fill(1) });
     const expected = new Uint8Array(2 * MIB).fill(1);
     expected.fill(2, 8192, 12288).fill(0, MIB - 4096, MIB + 4096);
@@ -253,7 +253,7 @@ describe("vhdx log", () => {
     assert.throws(() => openImage(vhdx, file), fails("FORMAT_CORRUPT", /has no valid sequence of entries/));
   });
 
-  it("ignores entries while the header names no log", () => {
+  it("ignores entries if the header has no log GUID", () => {
     const file = build.buildVhdx({ disk });
     build.writeLog(file, [{ position: 0, sequenceNumber: 1n, changes: [{ offset: build.BAT, zeros: 4096 }] }]);
     for (const header of [build.HEADER_1, build.HEADER_2]) file.fill(0, header + 48, header + 64);
@@ -270,7 +270,7 @@ describe("vhdx log", () => {
     assert.throws(() => openImage(vhdx, file), fails("FORMAT_OUT_OF_BOUNDS", /exceeds the limit of 33554432/));
   });
 
-  it("limits the checksum work", () => {
+  it("rejects overlapping entries to limit the checksum work", () => {
     const file = build.buildVhdx({ disk });
     build.writeLog(file, []);
     const header = build.logEntry({ position: 0, sequenceNumber: 1n, changes: [] }, file.length);

@@ -26,7 +26,7 @@ function changed(change: (file: Buffer) => void): Buffer {
 }
 
 describe("vhdx metadata", () => {
-  it("rejects a differencing disk with the reason and a remedy (H10)", () => {
+  it("rejects a differencing disk with the reason and a remedy", () => {
     const file = build.buildVhdx({
       disk,
       hasParent: true,

@@ -4,7 +4,7 @@ import { LOG_SECTOR, LogOverlay } from "../../../formats/vhdx/overlay.ts";
 import { randomBytes } from "../../support/builders/base-disk.ts";
 
 describe("vhdx log overlay", () => {
-  it("equals writing the updates in order, for many random updates", () => {
+  it("gives the same bytes as applying random updates in order", () => {
     const next = randomBytes(11);
     for (let round = 0; round < 60; round++) {
       const updates = Array.from({ length: 1 + (next() % 40) }, (_, i) => ({

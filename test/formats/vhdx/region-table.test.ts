@@ -54,7 +54,7 @@ describe("vhdx region table", () => {
     assert.equal(Buffer.compare(readDisk(vhdx, optional), disk), 0);
   });
 
-  it("keeps payload out of unknown regions", () => {
+  it("rejects a payload block inside an unknown region", () => {
     const extraRegions = [{ guid: UNKNOWN, required: false, offset: build.PAYLOAD, length: MIB }];
     const file = build.buildVhdx({ disk, extraRegions });
     assert.throws(() => readDisk(vhdx, file), /block 0 at host offset 0x400000 overlaps the 12345678-/);
@@ -107,7 +107,7 @@ describe("vhdx region table", () => {
     assertRefused(full, "FORMAT_OUT_OF_BOUNDS", /2048 entries, which exceeds the limit of 2047/);
   });
 
-  it("finds what overlaps a range", () => {
+  it("regionAt returns the region that overlaps a range", () => {
     const occupied = [10, 30, 50].map((offset) => ({ name: `at ${offset}`, offset, length: 10 }));
     for (const [offset, length, expected] of [
       [0, 10, undefined],

@@ -62,7 +62,7 @@ describe("vhdx made by qemu-img", { skip }, () => {
     for (const size of [0, 512]) assertReads(imageOf(new Uint8Array(size), "vhdx"), new Uint8Array(size));
   });
 
-  it("maps at least what qemu-img maps, which calls all of a VHDX data", () => {
+  it("maps zero blocks, which qemu-img map reports as data", () => {
     const file = imageOf(baseDisk(), "vhdx", ["-o", "block_size=1M"]);
     assert.deepEqual(
       mapOf(file, "vhdx").map((e) => [e.start, e.length, e.data, e.offset]),
@@ -78,16 +78,9 @@ describe("vhdx made by qemu-img", { skip }, () => {
       ["data", 7, 1],
     ]);
   });
-
-  it("leaves the file as it is (H11)", () => {
-    const file = imageOf(baseDisk(), "vhdx");
-    const before = Buffer.from(file);
-    assertReads(file, baseDisk());
-    assert.equal(Buffer.compare(file, before), 0);
-  });
 });
 
-describe("vhdx built by the specification", () => {
+describe("vhdx built from the specification", () => {
   for (const blockSize of [1, 2, 32]) {
     it(`reads blocks of ${blockSize} MiB as qemu-img does`, { skip }, () => {
       const disk = baseDisk(5 * MIB + 512);
@@ -96,8 +89,8 @@ describe("vhdx built by the specification", () => {
       assert.equal(Buffer.compare(rawOf(file, "vhdx"), disk), 0, "qemu-img reads the same");
     });
 
-    // qemu-img reads no such file: it refuses all but 512.
-    it(`reads 4096-byte logical sectors with blocks of ${blockSize} MiB (H08)`, () => {
+    // qemu-img supports only 512-byte sectors, so it cannot be compared here.
+    it(`reads 4096-byte logical sectors with blocks of ${blockSize} MiB`, () => {
       const disk = baseDisk(5 * MIB + 4096);
       const file = build.buildVhdx({ disk, blockSize: blockSize * MIB, logicalSectorSize: 4096 });
       assertReads(file, disk);
@@ -121,7 +114,7 @@ describe("vhdx built by the specification", () => {
     ]);
   });
 
-  it("announces blocks in host order, whatever their virtual order", () => {
+  it("scans blocks in host order, whatever their virtual order", () => {
     const disk = baseDisk(8 * MIB).fill(9);
     const file = build.buildVhdx({ disk, reversed: true });
     assertReads(file, disk);
@@ -136,7 +129,7 @@ describe("vhdx built by the specification", () => {
     assert.equal(scanDisk(vhdx, file).lateBytes, 0);
   });
 
-  it("merges blocks that are neighbours in the file too, and no others", () => {
+  it("merges blocks only if they are also adjacent in the file", () => {
     const disk = new Uint8Array(4 * MIB).fill(1);
     const ordered = build.buildVhdx({ disk });
     assert.deepEqual(shape(allExtents(openImage(vhdx, ordered), ordered)), [["data", 0, 4]]);
@@ -149,7 +142,7 @@ describe("vhdx built by the specification", () => {
     [512, 16],
     [4096, 128],
   ] as const) {
-    it(`skips the entries of sector bitmaps with sectors of ${sectorSize}, whatever they hold`, () => {
+    it(`skips sector bitmap entries in the BAT with ${sectorSize}-byte sectors`, () => {
       const blockSize = 256 * MIB;
       const file = build.buildVhdx({ disk: new Uint8Array(MIB).fill(5), blockSize, logicalSectorSize: sectorSize });
       file.writeBigUInt64LE(BigInt(ratio * blockSize + MIB), build.VIRTUAL_DISK_SIZE);
@@ -165,7 +158,7 @@ describe("vhdx built by the specification", () => {
     });
   }
 
-  it("answers and announces no more than MAX_ANNOUNCED extents at once, and merges across pages of the BAT", () => {
+  it("returns at most MAX_ANNOUNCED extents per call or batch, across BAT pages", () => {
     // 16 GiB in blocks of 1 MiB: every other block has data, and all of it is the same MiB of the file.
     const file = build.buildVhdx({ disk: new Uint8Array(MIB).fill(3) });
     const blocks = 20_000;

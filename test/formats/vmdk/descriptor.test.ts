@@ -18,7 +18,7 @@ function refusal(text: string): FormatError {
 }
 
 describe("a VMDK descriptor", () => {
-  it("is parsed in the forms that tools write", () => {
+  it("is parsed despite CRLF, spacing, key case and trailing bytes after a NUL", () => {
     const text =
       '# Disk DescriptorFile\r\nversion=1\r\nParentCID = FFFFFFFF\r\ncreateType = "custom"\r\n  RDONLY 20 FLAT "a b.vmdk" 7\r\nRW 5 ZERO\r\n\0RW 1 SPARSE "hidden"';
     assert.deepEqual(parsed(text), {
@@ -32,7 +32,7 @@ describe("a VMDK descriptor", () => {
     });
   });
 
-  it("embedded in a whole disk is accepted", () => {
+  it("is accepted when embedded in a single-file disk", () => {
     for (const type of ["monolithicSparse", "streamOptimized"]) {
       checkEmbeddedDescriptor(parsed(buildDescriptor(8, type)));
     }
@@ -40,7 +40,7 @@ describe("a VMDK descriptor", () => {
     checkEmbeddedDescriptor(parsed('createType="monolithicSparse"\n'));
   });
 
-  it("that is empty is not a descriptor", () => {
+  it("is rejected as a split disk's extent if it is empty", () => {
     for (const text of ["", "\0\0", "# nothing\n", "garbage = \x01"]) {
       assert.throws(() => checkEmbeddedDescriptor(parsed(text)), { code: "FORMAT_UNSUPPORTED", message: /split/ });
     }
@@ -66,13 +66,13 @@ describe("a VMDK descriptor", () => {
     assert.deepEqual((error.context["extents"] as string[]).length, 8);
   });
 
-  it("is displayed without control characters and with a limited length", () => {
+  it("is quoted in errors without control characters and truncated", () => {
     const error = refusal(buildDescriptor(8, "\x1b[2Jx", [`RW 1 FLAT "\x1b]0;\x07${"n".repeat(5000)}"`]));
     assert.match(error.message, /^[\x20-\x7e]+$/);
     assert.ok(error.message.length < 400);
   });
 
-  it("without extents is also rejected", () => {
+  it("is rejected if it names no extent file", () => {
     assert.match(refusal("# Disk DescriptorFile\n").message, /does not name/);
     assert.match(refusal("# Disk DescriptorFile\nRW 8 ZERO\n").message, /ZERO/);
   });

@@ -17,7 +17,7 @@ const file = buildExtent({ capacity: TABLES * 4 * 8, grainSize: 8, entriesPerTab
 const header = decodeSparseHeader(file.subarray(0, 512));
 
 describe("grain tables", () => {
-  it("are read with their neighbours, once", () => {
+  it("are read once, adjacent ones in a single request", () => {
     const tables = new GrainTables(header, 4 * 512, file.length);
     const needs: Need[] = [];
     for (let i = 0; i < TABLES; i++) {
@@ -43,7 +43,7 @@ describe("grain tables", () => {
     assert.throws(() => parse(short, tables.table(2)), { code: "FORMAT_CORRUPT", message: /sector 12/ });
   });
 
-  it("need a directory that is in the file", () => {
+  it("are rejected if their directory ends past EOF", () => {
     assert.throws(() => new GrainTables(header, file.length - 159, file.length), { code: "FORMAT_INVALID" });
   });
 });

@@ -27,16 +27,16 @@ function scanned(file: Uint8Array): Buffer {
   return Buffer.from(scanDisk(asStream(vmdk), file).disk);
 }
 
-describe("a stream-optimized VMDK as VMware writes it", () => {
+describe("a stream-optimized VMDK in VMware's layout", () => {
   for (const [name, options] of [
     ["with a footer", {}],
     ["with tables of 2 MiB", { entriesPerTable: 32 }],
     ["with its directory at the end, named in the header", { directory: "header" }],
-    ["with zeros behind its end", { padding: 3000 }],
+    ["with zero padding after its end", { padding: 3000 }],
     ["with grains out of order", { reversed: true }],
     ["with small grains and tables", { grainSize: 8, entriesPerTable: 16 }],
   ] as const) {
-    it(`${name}: with random access, and in a single pass without buffering`, () => {
+    it(`is read ${name}, with random access and in a single pass without buffering`, () => {
       const disk = baseDisk(5 * MIB + 512);
       const image = buildStreamOptimized(disk, options);
       assert.ok(disk.equals(readDisk(vmdk, image)));
@@ -48,7 +48,7 @@ describe("a stream-optimized VMDK as VMware writes it", () => {
     });
   }
 
-  it("announces each grain as soon as its marker is read", () => {
+  it("yields each grain as soon as its marker is read", () => {
     const scan = openStream(smallStream).scan();
     let delivered = 0;
     let grains = 0;
@@ -69,7 +69,7 @@ describe("a stream-optimized VMDK as VMware writes it", () => {
     assert.equal(grains, 4);
   });
 
-  it("is described in its features", () => {
+  it("lists its version, grain size and layout as features", () => {
     assert.deepEqual(openImage(vmdk, smallStream).features, [
       "version 3",
       "grain size 4 KiB",
@@ -90,7 +90,7 @@ describe("a stream-optimized VMDK as VMware writes it", () => {
     }
   });
 
-  it("reads a part of a grain", () => {
+  it("maps a range inside a grain", () => {
     const parts = parse(smallStream, openImage(vmdk, smallStream).extents(4096 * 2 + 512, 1024));
     assert.equal(parts.length, 1);
     const [part] = parts;
@@ -100,14 +100,14 @@ describe("a stream-optimized VMDK as VMware writes it", () => {
 });
 
 describe("a stream-optimized VMDK, against other readers", () => {
-  it("with a footer is what qemu-img reads", { skip: requireTools("qemu-img") }, () => {
+  it("with a footer is read and mapped as by qemu-img", { skip: requireTools("qemu-img") }, () => {
     const disk = baseDisk(36 * MIB);
     const image = buildStreamOptimized(disk);
     assert.ok(rawOf(image, "vmdk").equals(disk));
     assertSameMap(allExtents(openImage(vmdk, image), image), mapOf(image, "vmdk"), true);
   });
 
-  it("with a footer is what 7zz reads", { skip: requireTools("7zz") }, () => {
+  it("with a footer, built for these tests, is readable by 7zz", { skip: requireTools("7zz") }, () => {
     const disk = baseDisk(5 * MIB);
     const content = inTemporaryFolder((folder) => {
       // 7zz takes tables of 512 entries only.
@@ -121,22 +121,18 @@ describe("a stream-optimized VMDK, against other readers", () => {
     assert.ok(disk.equals(content));
   });
 
-  it(
-    "of qemu-img, cut at the border of a grain, is not taken for a whole one",
-    { skip: requireTools("qemu-img") },
-    () => {
-      const image = imageOf(baseDisk(MIB), "vmdk", ["-o", "subformat=streamOptimized"]);
-      const last = allExtents(openImage(vmdk, image), image).findLast((extent) => extent.kind === "data");
-      assert.ok(last?.kind === "data" && last.stored.encoding === "vmdk-grain");
-      const cut = image.subarray(0, last.stored.offset);
-      assert.throws(() => readDisk(vmdk, cut), { code: "FORMAT_CORRUPT" });
-      assert.throws(() => scanDisk(vmdk, cut), { code: "FORMAT_CORRUPT" });
-    },
-  );
+  it("from qemu-img is rejected if truncated at a grain boundary", { skip: requireTools("qemu-img") }, () => {
+    const image = imageOf(baseDisk(MIB), "vmdk", ["-o", "subformat=streamOptimized"]);
+    const last = allExtents(openImage(vmdk, image), image).findLast((extent) => extent.kind === "data");
+    assert.ok(last?.kind === "data" && last.stored.encoding === "vmdk-grain");
+    const cut = image.subarray(0, last.stored.offset);
+    assert.throws(() => readDisk(vmdk, cut), { code: "FORMAT_CORRUPT" });
+    assert.throws(() => scanDisk(vmdk, cut), { code: "FORMAT_CORRUPT" });
+  });
 });
 
-describe("markers", () => {
-  /** The place of the first marker that has `type`, by walking as the specification says. */
+describe("a VMDK marker stream", () => {
+  /** Offset of the first marker of `type`. */
   function markerAt(type: number): number {
     for (let at = 8 * 512; at < smallStream.length;) {
       const size = smallStream.readUInt32LE(at + 8);
@@ -147,7 +143,7 @@ describe("markers", () => {
     throw new Error(`no marker of type ${type}`);
   }
 
-  it("must end in end-of-stream where the tables do not come first", () => {
+  it("is rejected without an end-of-stream marker if its tables come last", () => {
     for (const directory of ["footer", "header"] as const) {
       const image = buildStreamOptimized(smallDisk(1, 2), { ...SMALL, directory, endOfStream: false });
       assert.throws(() => scanned(image), {
@@ -160,12 +156,12 @@ describe("markers", () => {
 
   for (const [name, change, code, message] of [
     ["a grain that is stored twice", (f: Buffer) => f.writeUInt32LE(0, 9 * 512), "FORMAT_CORRUPT", /twice/],
-    ["a grain between grains", (f: Buffer) => f.writeUInt32LE(4, 8 * 512), "FORMAT_CORRUPT", /sector 4/],
-    ["a grain behind the disk", (f: Buffer) => f.writeUInt32LE(80, 8 * 512), "FORMAT_CORRUPT", /sector 80/],
-    ["a grain far behind it", (f: Buffer) => f.writeUInt32LE(1, 8 * 512 + 4), "FORMAT_CORRUPT", /sector 4294967296/],
+    ["an unaligned grain", (f: Buffer) => f.writeUInt32LE(4, 8 * 512), "FORMAT_CORRUPT", /sector 4/],
+    ["a grain past the end of the disk", (f: Buffer) => f.writeUInt32LE(80, 8 * 512), "FORMAT_CORRUPT", /sector 80/],
+    ["a grain at sector 2^32", (f: Buffer) => f.writeUInt32LE(1, 8 * 512 + 4), "FORMAT_CORRUPT", /sector 4294967296/],
     ["a sector above 2^53", (f: Buffer) => f.writeUInt32LE(0xffffffff, 8 * 512 + 4), "FORMAT_OUT_OF_BOUNDS", /marker/],
-    ["a grain too large", (f: Buffer) => f.writeUInt32LE(9000, 8 * 512 + 8), "FORMAT_OUT_OF_BOUNDS", /9000/],
-    ["an unknown type", (f: Buffer) => f.writeUInt32LE(9, markerAt(1) + 12), "FORMAT_CORRUPT", /type 9/],
+    ["an oversized grain", (f: Buffer) => f.writeUInt32LE(9000, 8 * 512 + 8), "FORMAT_OUT_OF_BOUNDS", /9000/],
+    ["an unknown marker type", (f: Buffer) => f.writeUInt32LE(9, markerAt(1) + 12), "FORMAT_CORRUPT", /type 9/],
     ["a huge table", (f: Buffer) => f.writeUInt32LE(0x10000, markerAt(1)), "FORMAT_OUT_OF_BOUNDS", /65536 sectors/],
     [
       "a footer without magic",
@@ -173,16 +169,21 @@ describe("markers", () => {
       "FORMAT_CORRUPT",
       /footer/,
     ],
-    ["a footer of another disk", (f: Buffer) => f.writeUInt32LE(88, markerAt(3) + 524), "FORMAT_CORRUPT", /differ/],
+    [
+      "a footer that differs from the header",
+      (f: Buffer) => f.writeUInt32LE(88, markerAt(3) + 524),
+      "FORMAT_CORRUPT",
+      /differ/,
+    ],
   ] as const) {
-    it(`with ${name} are rejected in a single pass`, () => {
+    it(`is rejected in a single pass with ${name}`, () => {
       const image = Buffer.from(smallStream);
       change(image);
       assert.throws(() => scanned(image), { code, message });
     });
   }
 
-  it("of an unusable footer are also rejected with random access", () => {
+  it("is rejected with random access if its footer is invalid", () => {
     const withoutMagic = Buffer.from(smallStream);
     withoutMagic.fill(0, markerAt(3) + 512, markerAt(3) + 516);
     assert.throws(() => openImage(vmdk, withoutMagic), { code: "FORMAT_INVALID" });
@@ -197,17 +198,17 @@ describe("markers", () => {
     });
   });
 
-  it("give an error or a disk for every prefix", () => {
+  it("gives a disk or a FormatError when truncated", () => {
     survivePrefixes(vmdk, smallStream, 600, 61);
   });
 
-  it("that are truncated never give a complete disk", () => {
+  it("always fails when truncated before its last sector", () => {
     for (let length = 1; length < smallStream.length - 512; length += 37) {
       assert.notEqual(survive(vmdk, smallStream.subarray(0, length)), undefined, `${length} bytes`);
     }
   });
 
-  it("give an error or a disk when they are corrupt", () => {
+  it("gives a disk or a FormatError when mutated", () => {
     const codes = new Set<string | undefined>();
     for (const damaged of mutations(smallStream, [[8 * 512, smallStream.length]], 250, 21))
       codes.add(survive(vmdk, damaged));

@@ -7,8 +7,8 @@ import type { HeaderFields } from "../../support/builders/vmdk.ts";
 
 const usual: HeaderFields = { capacity: 16384, directory: 21, overhead: 128 };
 
-describe("the header of a sparse extent", () => {
-  it("is decoded to bytes", () => {
+describe("the VMDK sparse extent header", () => {
+  it("is decoded with sectors converted to bytes", () => {
     const header = decodeSparseHeader(buildHeader({ ...usual, version: 2, flags: 7, unclean: true }));
     assert.deepEqual(header, {
       version: 2,
@@ -29,7 +29,7 @@ describe("the header of a sparse extent", () => {
     assert.equal(longestStoredGrain(header), 65536);
   });
 
-  it("counts the tables of a disk that does not fill its last one", () => {
+  it("rounds the number of grain tables up", () => {
     assert.equal(decodeSparseHeader(buildHeader({ ...usual, capacity: 65536 })).directoryEntries, 1);
     assert.equal(decodeSparseHeader(buildHeader({ ...usual, capacity: 65537 })).directoryEntries, 2);
   });
@@ -40,7 +40,7 @@ describe("the header of a sparse extent", () => {
     assert.throws(() => decodeSparseHeader(buildHeader({ ...usual, directory: "at end" })), { code: "FORMAT_INVALID" });
   });
 
-  it("detects a transfer in text mode", () => {
+  it("detects newline corruption by a text-mode transfer", () => {
     for (const newlines of ["\n \n\n", "\r\n \r", "\n \r\r"]) {
       const bytes = buildHeader(usual);
       bytes.write(newlines, 73, "latin1");

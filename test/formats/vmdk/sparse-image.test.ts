@@ -48,7 +48,7 @@ describe("a sparse VMDK", () => {
     assert.equal(scanned.lateBytes, 0);
   });
 
-  it("is what qemu-img reads", { skip: requireTools("qemu-img") }, () => {
+  it("is read and mapped as by qemu-img", { skip: requireTools("qemu-img") }, () => {
     for (const flags of [ZEROED_GRAINS, 1]) {
       const file = image({ flags });
       assert.ok(rawOf(file, "vmdk").equals(readDisk(vmdk, file)));
@@ -72,7 +72,7 @@ describe("a sparse VMDK", () => {
     assert.deepEqual(openImage(vmdk, file).features, ["version 1", "grain size 4 KiB", "zeroed grains"]);
   });
 
-  it("does not use the redundant directory", () => {
+  it("ignores the redundant grain directory", () => {
     assert.ok(expected.equals(readDisk(vmdk, image({ flags: ZEROED_GRAINS | 2, redundantDirectory: 99_999 }))));
   });
 
@@ -127,11 +127,11 @@ describe("a sparse VMDK", () => {
     assert.equal(scanned.lateBytes, 0);
   });
 
-  it("gives an error or a disk for every prefix", () => {
+  it("gives a disk or a FormatError when truncated", () => {
     survivePrefixes(vmdk, image(), 600, 97);
   });
 
-  it("gives an error or a disk for a corrupt header, descriptor or table", () => {
+  it("gives a disk or a FormatError for a mutated header, descriptor or table", () => {
     const codes = new Set<string | undefined>();
     for (const damaged of mutations(image(), [[0, 80]], 150, 31)) codes.add(survive(vmdk, damaged));
     for (const damaged of mutations(image(), [[512, 700]], 50, 32)) codes.add(survive(vmdk, damaged));

@@ -14,7 +14,7 @@ import { requireTools } from "../../support/tools.ts";
 const MIB = 1024 * 1024;
 const skip = requireTools("qemu-img");
 
-/** The files that qemu-img writes for a disk of several. */
+/** The named files of a multi-file disk written by qemu-img. */
 function filesOf(subformat: string, names: readonly string[]): Buffer[] {
   return inTemporaryFolder((folder) => {
     writeFileSync(path.join(folder, "base.raw"), baseDisk(MIB));
@@ -28,11 +28,11 @@ describe("vmdk from qemu-img", { skip }, () => {
   for (const [name, options] of [
     ["monolithicSparse", []],
     ["monolithicSparse with zeroed grains, version 2", ["-o", "zeroed_grain=on"]],
-    ["V02: streamOptimized, version 3", ["-o", "subformat=streamOptimized"]],
+    ["streamOptimized, version 3", ["-o", "subformat=streamOptimized"]],
     ["streamOptimized, written out of order", ["-W", "-m", "8", "-o", "subformat=streamOptimized"]],
     ["monolithicSparse, written out of order", ["-W", "-m", "8"]],
   ] as const) {
-    // More than one grain table for the two that every tool writes.
+    // 36 MiB needs more than one grain table.
     for (const length of options.length === 2 || options.length === 0 ? [36 * MIB, 5 * MIB + 512] : [5 * MIB + 512]) {
       it(`reads ${name}, ${length} bytes, with random access and in a single pass`, () => {
         const disk = baseDisk(length);
@@ -51,7 +51,7 @@ describe("vmdk from qemu-img", { skip }, () => {
   }
 
   for (const subformat of ["monolithicFlat", "twoGbMaxExtentFlat", "twoGbMaxExtentSparse"]) {
-    it(`V04 V05: rejects the descriptor of ${subformat} with the files it needs`, () => {
+    it(`rejects the descriptor of ${subformat} with the files it needs`, () => {
       const [descriptor = Buffer.alloc(0)] = filesOf(subformat, ["disk.vmdk"]);
       assert.ok(vmdk.probe(descriptor, undefined));
       for (const hostSize of [descriptor.length, undefined]) {
@@ -64,7 +64,7 @@ describe("vmdk from qemu-img", { skip }, () => {
     });
   }
 
-  it("V05: rejects an extent of twoGbMaxExtentSparse on its own", () => {
+  it("rejects an extent of twoGbMaxExtentSparse on its own", () => {
     const [extent = Buffer.alloc(0)] = filesOf("twoGbMaxExtentSparse", ["disk-s001.vmdk"]);
     assert.ok(vmdk.probe(extent, undefined));
     assert.throws(() => openImage(vmdk, extent), { code: "FORMAT_UNSUPPORTED", message: /one extent of a split disk/ });
@@ -83,11 +83,11 @@ describe("vmdk", () => {
       ],
     );
 
-  it("reads the smallest of them", () => {
+  it("reads a disk of a single grain", () => {
     assert.ok(Buffer.alloc(4096, 7).equals(readDisk(vmdk, sparse())));
   });
 
-  it("V12: recognises seSparse and COWD, and names them in the error", () => {
+  it("recognises seSparse and COWD, and names them in the error", () => {
     const seSparse = Buffer.alloc(4096);
     seSparse.writeBigUInt64LE(0xcafebaben);
     const cowd = Buffer.alloc(4096);
@@ -101,7 +101,7 @@ describe("vmdk", () => {
     }
   });
 
-  it("V07: never follows a descriptor that names a file of this host", () => {
+  it("rejects a descriptor that names a file on the host", () => {
     const text = buildDescriptor(8, "monolithicFlat", ['RW 8 FLAT "/etc/hostname" 0']);
     const needs: { offset: number }[] = [];
     const file = Buffer.from(text);

@@ -13,7 +13,7 @@ function header(change?: (header: Buffer) => void): Buffer {
 }
 
 describe("the dynamic header of a VHD", () => {
-  it("gives the table offset and the block size", () => {
+  it("is decoded to the table offset and the block size", () => {
     assert.deepEqual(decodeDynamicHeader(header()), { tableOffset: 1536, maxTableEntries: 2, blockSize: 4096 });
   });
 
@@ -24,7 +24,7 @@ describe("the dynamic header of a VHD", () => {
   });
 
   for (const [name, at, value, code, text] of [
-    ["another cookie", 0, 0x63787370, "FORMAT_INVALID", /cxsparse/],
+    ["a wrong cookie", 0, 0x63787370, "FORMAT_INVALID", /cxsparse/],
     ["version 2", 24, 0x00020000, "FORMAT_UNSUPPORTED", /version 2/],
     ["a table in the footer", 20, 100, "FORMAT_INVALID", /table offset 0x64/],
     ["a table offset above 2^53", 16, 0x7fffffff, "FORMAT_OUT_OF_BOUNDS", /table offset/],

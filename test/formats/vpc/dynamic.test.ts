@@ -38,7 +38,7 @@ function mixedDisk(blockSize: number): Buffer {
 
 describe("a dynamic VHD from qemu-img", { skip }, () => {
   for (const [options, size] of [
-    [[], 8_390_656], // H03: rounded up to a geometry
+    [[], 8_390_656], // rounded up to a geometry
     [["-o", "force_size=on"], 8_388_608],
   ] as const) {
     it(`reads ${size} bytes with random access and in a single pass`, () => {
@@ -64,7 +64,7 @@ describe("a dynamic VHD from qemu-img", { skip }, () => {
     assertSameMap(allExtents(openImage(vpc, image), image), mapOf(image, "vpc"), false);
   });
 
-  it("reads a block whole, whatever its bitmap says, as qemu-img does", () => {
+  it("ignores the sector bitmap, as qemu-img does", () => {
     for (const bitmap of [0, 0x0f]) {
       const image = mixed(2 * MIB, { bitmap });
       assert.ok(rawOf(image, "vpc").equals(readDisk(vpc, image)));
@@ -72,7 +72,7 @@ describe("a dynamic VHD from qemu-img", { skip }, () => {
     }
   });
 
-  it("cuts an odd size to whole sectors as qemu-img does", () => {
+  it("rounds the size down to a sector as qemu-img does", () => {
     const image = mixed(2 * MIB, { currentSize: 7 * MIB - 100 });
     assert.ok(rawOf(image, "vpc").equals(readDisk(vpc, image)));
   });
@@ -98,7 +98,7 @@ describe("a dynamic VHD", () => {
     assert.throws(() => scanDisk(vpc, image.subarray(0, end - 3073)), { code: "FORMAT_CORRUPT" });
   });
 
-  it("is rejected with a block beyond the file or in its own table", () => {
+  it("is rejected if a block lies past EOF or overlaps the BAT", () => {
     for (const [sector, text] of [
       [0x1000, /sector 4096 ends at/],
       [0xfffffffe, /outside the file/],
@@ -127,14 +127,14 @@ describe("a dynamic VHD", () => {
     assert.deepEqual(opened.features, ["dynamic", "block size 4 KiB", "creator vpc"]);
   });
 
-  it("gives an error or a disk for every prefix", () => {
+  it("gives a disk or a FormatError when truncated", () => {
     survivePrefixes(vpc, mixed(4096), 1700, 97);
   });
 
-  it("gives an error or a disk for a corrupt header or table", () => {
+  it("gives a disk or a FormatError for a mutated header or table", () => {
     const image = mixed(4096);
     const codes = new Set<string | undefined>();
-    // The header's checksum hides most damage of it; dynamic-header.test.ts changes its fields one by one.
+    // The checksum catches most header mutations; dynamic-header.test.ts covers the fields.
     for (const damaged of mutations(image, [[TABLE_AT, TABLE_AT + 32]], 200, 5)) codes.add(survive(vpc, damaged));
     for (const damaged of mutations(image, [[0, 1600]], 150, 6)) codes.add(survive(vpc, damaged));
     assert.deepEqual(codes, new Set(["FORMAT_CORRUPT", "FORMAT_INVALID", undefined]));

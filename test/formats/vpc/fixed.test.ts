@@ -11,7 +11,7 @@ import { requireTools } from "../../support/tools.ts";
 const MIB = 1024 * 1024;
 
 describe("a fixed VHD from qemu-img", { skip: requireTools("qemu-img") }, () => {
-  it("H01: is recognised by its footer, which is not guest data", () => {
+  it("is recognised by its footer, which is not guest data", () => {
     const disk = baseDisk();
     const image = imageOf(disk, "vpc", ["-o", "subformat=fixed,force_size=on"]);
     assert.equal(image.length, 8_389_120);
@@ -25,7 +25,7 @@ describe("a fixed VHD from qemu-img", { skip: requireTools("qemu-img") }, () => 
     assertSameMap(allExtents(openImage(vpc, image), image), mapOf(image, "vpc"), false);
   });
 
-  it("H03: has the size that its footer says, rounded up by qemu-img without force_size", () => {
+  it("has the footer's size, which qemu-img rounds up without force_size", () => {
     const disk = baseDisk();
     const image = imageOf(disk, "vpc", ["-o", "subformat=fixed"]);
     const read = readDisk(vpc, image);

@@ -15,7 +15,7 @@ const LARGER = [241, 4, 17] as const; // 8,390,656 bytes
 const LARGEST = [65535, 16, 255] as const; // the geometry of any larger disk
 
 describe("the footer of a VHD", () => {
-  it("is intact only with cookie and checksum", () => {
+  it("is valid only with the right cookie and checksum", () => {
     const footer = buildFooter({ type: 2, currentSize: SIZE });
     assert.ok(isIntactFooter(footer));
     assert.ok(!isIntactFooter(footer.subarray(1)));
@@ -26,7 +26,7 @@ describe("the footer of a VHD", () => {
     }
   });
 
-  it("is that of a fixed disk only with type and size", () => {
+  it("describes a fixed disk only if its type and size match", () => {
     assert.equal(
       new FixedImage(decodeFooter(buildFooter({ type: 2, currentSize: SIZE })), SIZE + 512).virtualSize,
       SIZE,
@@ -50,7 +50,7 @@ describe("the size of a dynamic VHD", () => {
     diskSize(decodeFooter(buildFooter({ type: 3, currentSize: SIZE, creator, geometry })), covered);
 
   for (const creator of ["vpc ", "vs  ", "qemu"]) {
-    it(`is the geometry's for ${creator}`, () => {
+    it(`comes from the CHS geometry for creator ${creator}`, () => {
       assert.equal(sizeOf(creator, SMALLER), 5_120_000);
       assert.equal(sizeOf(creator, LARGER), 8_390_656);
       assert.equal(sizeOf(creator, LARGER, SIZE), SIZE, "a geometry beyond the table is passed over");
@@ -59,12 +59,12 @@ describe("the size of a dynamic VHD", () => {
     });
   }
   for (const creator of ["win ", "d2v ", "qem2", "tap\0", "wa\0\0"]) {
-    it(`is the field's for ${JSON.stringify(creator)}`, () => {
+    it(`comes from the current size field for creator ${JSON.stringify(creator)}`, () => {
       assert.equal(sizeOf(creator, SMALLER), SIZE);
       assert.equal(sizeOf(creator, LARGER), SIZE);
     });
   }
-  it("is the larger of the two for others", () => {
+  it("is the larger of geometry and current size for an unknown creator", () => {
     assert.equal(sizeOf("vbox", SMALLER), SIZE);
     assert.equal(sizeOf("vbox", LARGER), 8_390_656);
   });
@@ -72,7 +72,7 @@ describe("the size of a dynamic VHD", () => {
 
 describe("the size of a dynamic VHD, against qemu-img", { skip: requireTools("qemu-img") }, () => {
   for (const creator of ["vpc ", "vs  ", "qemu", "win ", "d2v ", "qem2", "tap\0"]) {
-    it(`is the same for ${JSON.stringify(creator)}`, () => {
+    it(`matches for creator ${JSON.stringify(creator)}`, () => {
       for (const geometry of [SMALLER, LARGER, LARGEST]) {
         const parts = { currentSize: SIZE, creator, geometry, blockSize: 2 * MIB, table: Array(5).fill(undefined) };
         const image = buildDynamicVhd({ ...parts, blocks: [] });

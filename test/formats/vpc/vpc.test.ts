@@ -9,7 +9,7 @@ const parts = { currentSize: 8192, blockSize: 4096, table: [0, undefined], block
 const intact = buildDynamicVhd(parts);
 
 describe("vpc", () => {
-  it("H06: treats a file without a footer as raw, whatever its name", () => {
+  it("does not recognise a file without a footer", () => {
     const disk = baseDisk(1024 * 1024);
     assert.ok(!vpc.probe(disk.subarray(0, 65536), disk.subarray(-512)));
     assert.throws(() => openImage(vpc, disk), { code: "FORMAT_UNRECOGNISED" });
@@ -41,7 +41,7 @@ describe("vpc", () => {
     assert.throws(() => openImage(vpc, image.subarray(0, -1)), { code: "FORMAT_CORRUPT" });
   });
 
-  it("does not need the footer at the end", () => {
+  it("reads a dynamic disk whose trailing footer is missing", () => {
     const image = intact.subarray(0, -512);
     assert.ok(Buffer.from(readDisk(vpc, intact)).equals(readDisk(vpc, image)));
   });
@@ -64,7 +64,7 @@ describe("vpc", () => {
     assert.throws(() => openImage(vpc, image), { code: "FORMAT_INVALID", message: /4294967295/ });
   });
 
-  it("rejects a fixed disk in a stream that only starts like one", () => {
+  it("rejects a stream that starts with a fixed disk's footer", () => {
     const image = Buffer.concat([buildFooter({ type: 2, currentSize: 0 }), Buffer.alloc(4096)]);
     assert.throws(() => parse(image, vpc.open(undefined)), { code: "FORMAT_INVALID" });
   });

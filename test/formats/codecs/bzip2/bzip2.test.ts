@@ -28,7 +28,10 @@ function dataWithMarker(marker, length) {
 describe("bzip2", { skip: requireTools("bzip2") }, () => {
   describeCodec("as a codec", { codec: bzip2, compress, padding: new Uint8Array(3 * MIB), mutations: 300 }, ["auto"]);
 
-  it("is recognised and decompressed, even if empty", async () => {
+  const manyBlocks = samplePlain(5 * MIB);
+  const manyBlocksCompressed = compress(manyBlocks);
+
+  it("is detected and decoded with libbz2, and unsupported with the portable decoders", async () => {
     for (const length of [0, 1, 10_000]) {
       const file = compress(samplePlain(length));
       assert.ok(bzip2.probe(file));
@@ -37,7 +40,7 @@ describe("bzip2", { skip: requireTools("bzip2") }, () => {
     }
   });
 
-  it("decodes 300 streams at once", async () => {
+  it("decodes 300 streams concurrently", async () => {
     const plain = samplePlain(10_000);
     const file = compress(plain);
     const decoded = await Promise.all(Array.from({ length: 300 }, () => decodeAll(bzip2, file, "auto")));
@@ -51,8 +54,7 @@ describe("bzip2", { skip: requireTools("bzip2") }, () => {
   });
 
   it("decodes blocks at every bit alignment, with any number of threads", async () => {
-    const plain = samplePlain(5 * MIB);
-    const file = compress(plain);
+    const [plain, file] = [manyBlocks, manyBlocksCompressed];
     assert.equal(new Set((await blocksOf(file)).map(({ start }) => start)).size, 8);
     for (const threads of [1, 2, 16]) {
       assert.ok((await readAll(bzip2.decode(new CountedInput(file), { ...DEFAULT_DECODING, threads }))).equals(plain));
@@ -66,7 +68,7 @@ describe("bzip2", { skip: requireTools("bzip2") }, () => {
     }
   });
 
-  it("decodes blocks that contain a marker", async () => {
+  it("decodes blocks whose data contains the block or end-of-stream magic", async () => {
     for (const marker of [0x3141_5926_5359, 0x1772_4538_5090]) {
       const plain = dataWithMarker(marker, 450_000);
       const file = compress(plain);
@@ -80,7 +82,7 @@ describe("bzip2", { skip: requireTools("bzip2") }, () => {
   });
 
   it("refuses a stream with a block missing or repeated", async () => {
-    const file = Buffer.from(compress(samplePlain(5 * MIB)));
+    const file = Buffer.from(manyBlocksCompressed);
     const [from, to] = (await blocksOf(file))
       .filter(({ start }) => start === 0)
       .map(({ bytes }) => file.indexOf(bytes));
@@ -94,11 +96,11 @@ describe("bzip2", { skip: requireTools("bzip2") }, () => {
     }
   });
 
-  it("refuses data behind padding, however long that is", async () => {
+  it("rejects data after zero padding of any length", async () => {
     const file = compress(samplePlain(300));
     for (const zeros of [1, 3 * MIB]) {
-      for (const behind of [file, Buffer.from("x")]) {
-        const padded = Buffer.concat([file, Buffer.alloc(zeros), behind]);
+      for (const trailing of [file, Buffer.from("x")]) {
+        const padded = Buffer.concat([file, Buffer.alloc(zeros), trailing]);
         await assertCode(decodeAll(bzip2, padded, "auto"), "FORMAT_CORRUPT", /trailing data/);
       }
     }

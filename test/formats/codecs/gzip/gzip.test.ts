@@ -35,7 +35,7 @@ describe("gzip", { skip }, () => {
         assert.ok(got.subarray(299_000).equals(plain.subarray(0, 1000)));
       });
 
-      it("reads every optional field of a header", async () => {
+      it("parses every optional header field and verifies the header CRC", async () => {
         const body = packed.subarray(10 + (packed.indexOf(0, 10) - 10 + 1) * ((packed[3] ?? 0) & 8 ? 1 : 0));
         const fields = Buffer.concat([
           Buffer.from([0x1f, 0x8b, 8, 0x1e, 0, 0, 0, 0, 0, 3]),

@@ -12,7 +12,7 @@ function header(flags: number, ...rest: (Uint8Array | string)[]): Buffer {
 }
 
 describe("gzip header", () => {
-  it("ends where its fields end, and not before", () => {
+  it("has a length that includes its optional fields, and none while incomplete", () => {
     const extra = Buffer.from([5, 0, 1, 2, 3, 4, 5]);
     for (const whole of [
       header(0),
@@ -30,7 +30,7 @@ describe("gzip header", () => {
     }
   });
 
-  it("is checked against its own checksum", () => {
+  it("is verified against its CRC-16", () => {
     const fields = header(2 | 8, "name\0");
     const sum = Buffer.alloc(2);
     sum.writeUInt16LE(crc32(fields) & 0xffff);
@@ -39,7 +39,7 @@ describe("gzip header", () => {
     assert.throws(() => gzipHeaderLength(Buffer.concat([fields, sum])), { code: "FORMAT_CORRUPT" });
   });
 
-  it("rejects reserved flags and an unterminated name", () => {
+  it("is rejected with reserved flags or an unterminated name", () => {
     for (const flag of [0x20, 0x40, 0x80])
       assert.throws(() => gzipHeaderLength(header(flag)), { code: "FORMAT_UNSUPPORTED" });
     const endless = header(8, Buffer.alloc(128 * 1024, "n"));
@@ -54,7 +54,7 @@ describe("gzip header", () => {
 });
 
 describe("gzip trailer", () => {
-  it("holds the length modulo 2^32", () => {
+  it("is compared with the CRC-32 and the length modulo 2^32", () => {
     const trailer = Buffer.from([1, 2, 3, 0x84, 5, 0, 0, 0]);
     checkGzipTrailer(trailer, 0x84030201, 5);
     checkGzipTrailer(trailer, 0x84030201, 2 ** 33 + 5);

@@ -10,7 +10,7 @@ import { openLiblzma } from "../../../../formats/codecs/system/liblzma.ts";
 import { openLibzstd } from "../../../../formats/codecs/system/libzstd.ts";
 
 describe("system decoders", () => {
-  it("are listed, and in use exactly if they load", () => {
+  it("are all listed, with a version only if the library loads", () => {
     const opened: Readonly<Record<string, unknown>> = {
       libisal2: openIsalInflater(),
       libdeflate0: openLibdeflate(),
@@ -27,7 +27,7 @@ describe("system decoders", () => {
     }
   });
 
-  it("report their version if they have one", () => {
+  it("report a dotted version for libzstd and liblzma", () => {
     for (const version of [openLibzstd()?.version, openLiblzma()?.version]) {
       if (version !== undefined) assert.match(version, /^\d+\.\d+\.\d+/);
     }

@@ -5,7 +5,7 @@ import { bindOr, openLibrary } from "../../../../formats/codecs/system/koffi.ts"
 const libc = openLibrary(["libnothing.so.1", "libc.so.6"]);
 
 it(
-  "the first library that opens is used, and the address of a buffer is that of its bytes",
+  "openLibrary uses the first library that loads, and address() points at a view's bytes",
   { skip: libc === undefined && "needs koffi and glibc" },
   () => {
     assert.equal(libc?.soname, "libc.so.6");
@@ -20,7 +20,7 @@ it(
 );
 
 it(
-  "a function that the library does not have is undefined",
+  "bindOr returns undefined for a function that the library lacks",
   { skip: libc === undefined && "needs koffi and glibc" },
   () => {
     assert.equal(

@@ -10,7 +10,7 @@ import { requireTools } from "../../../support/tools.ts";
 const liblzma = openLiblzma();
 const skip = liblzma === undefined ? "needs liblzma5 and koffi" : requireTools("xz");
 
-it("liblzma names a filter and a check that it does not know", { skip }, async () => {
+it("liblzma rejects an unknown filter or integrity check as unsupported", { skip }, async () => {
   assert.ok(liblzma !== undefined);
   const file = compressWith("xz", "-0", "--check=crc32")(samplePlain(1000));
   const decode = (bytes: Uint8Array): Promise<Buffer> =>
@@ -25,7 +25,7 @@ it("liblzma names a filter and a check that it does not know", { skip }, async (
   await assertCode(decode(filter), "FORMAT_UNSUPPORTED", /filter/);
 });
 
-it("liblzma's state may be freed at any time", { skip }, async () => {
+it("a liblzma stream can be closed before, during or after reading", { skip }, async () => {
   assert.ok(liblzma !== undefined);
   const file = compressWith("xz", "-0", "-T2", "--block-size=100KiB")(samplePlain(900_000));
   for (const bytes of [0, 1, 500_000]) {

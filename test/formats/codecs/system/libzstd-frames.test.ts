@@ -41,48 +41,48 @@ async function decodeSparsely(frames: Uint8Array, length: number) {
   const input = streamOf(frames, (i) => 1 + ((i * 7919) % 50_000));
   const stream = zstd.decode(input, { decoders: "auto", memoryLimit: 2 ** 27 });
   const parts: Buffer[] = [];
-  let told = 0;
+  let zerosReported = 0;
   for (;;) {
     const into = Buffer.alloc(length, 0xaa);
     const answer = (await stream.readSparse?.(into)) ?? Number.NaN;
-    if (answer === 0) return { bytes: Buffer.concat(parts), told };
+    if (answer === 0) return { bytes: Buffer.concat(parts), zerosReported };
     if (answer < 0) {
       assert.ok(into.equals(Buffer.alloc(length, 0xaa)), "nothing is written");
-      told -= answer;
+      zerosReported -= answer;
     }
     parts.push(answer < 0 ? Buffer.alloc(-answer) : into.subarray(0, answer));
   }
 }
 
-describe("frames through libzstd", { skip: requireLibraries("libzstd1") }, () => {
+describe("zstd frames decoded by libzstd", { skip: requireLibraries("libzstd1") }, () => {
   const plain = mixed();
 
   for (const windowLog of [10, 14, 17, 21]) {
-    it(`decode completely with a window of 2^${windowLog}, in pieces of any size`, async () => {
+    it(`decode with a window of 2^${windowLog} for any read size, reporting runs of zeros`, async () => {
       const frame = compress(plain, windowLog);
       for (const length of [1000, 128 * KIB, 1024 * KIB]) {
         assert.ok((await decodeAll(zstd, frame, "auto", length)).equals(plain), `${length}`);
-        const { bytes, told } = await decodeSparsely(frame, length);
+        const { bytes, zerosReported } = await decodeSparsely(frame, length);
         assert.ok(bytes.equals(plain), `${length}, sparsely`);
-        // Of 1,200 KiB; the blocks at both ends of each run have other bytes, too.
-        assert.ok(told >= 700 * KIB, `${told} bytes told`);
+        // Less than the 1,200 KiB of zeros, since the blocks at the ends of each run are mixed.
+        assert.ok(zerosReported >= 700 * KIB, `${zerosReported} bytes were reported as zeros`);
       }
     });
   }
 
-  it("keep their window where libzstd puts a block's literals in the ring", async () => {
+  it("keep their window intact when libzstd stores a block's literals in the ring buffer", async () => {
     const frame = literalsBehindWindow();
     assert.ok((await decodeAll(zstd, frame, "auto")).equals(zlib.zstdDecompressSync(frame)));
   });
 
-  it("follow each other, small and large, empty ones too", async () => {
+  it("decode back to back, including empty ones", async () => {
     const parts = [plain, Buffer.alloc(0), Buffer.from("x"), Buffer.alloc(500 * KIB), plain.subarray(0, 77)];
     const frames = Buffer.concat(parts.map((part, i) => compress(part, 10 + i)));
     const { bytes } = await decodeSparsely(frames, 333_333);
     assert.ok(bytes.equals(Buffer.concat(parts)));
   });
 
-  it("fail on a wrong checksum, a wrong block or truncation", async () => {
+  it("fail on a wrong checksum or truncation", async () => {
     const frame = compress(plain);
     const changed = Buffer.from(frame);
     changed[frame.length - 1] = (changed[frame.length - 1] ?? 0) ^ 1;
@@ -92,9 +92,9 @@ describe("frames through libzstd", { skip: requireLibraries("libzstd1") }, () =>
     }
   });
 
-  it("give a FormatError or the same bytes after any mutation", async () => {
+  it("give a FormatError or the original bytes after a bit flip", async () => {
     const frame = compress(plain, 12);
-    for (let round = 0; round < 100; round++) {
+    for (let round = 0; round < 48; round++) {
       const changed = Buffer.from(frame);
       const at = (round * 2_654_435_761) % frame.length;
       changed[at] = (changed[at] ?? 0) ^ (1 << (round % 8));

@@ -24,7 +24,7 @@ function lzma2Of(parts: readonly Uint8Array[]): Buffer {
 const reframe = (bytes: Uint8Array) => readAll(lzma2AsXz(bytesStream(bytes), DICTIONARY_OF_256_KIB));
 
 describe("lzma2AsXz", { skip: requireTools("xz") }, () => {
-  it("cuts blocks at dictionary resets, joins short parts and passes long ones on", async () => {
+  it("starts xz blocks at dictionary resets and merges short parts", async () => {
     const parts = [
       Buffer.alloc(MIB, "a"),
       Buffer.from("short"),

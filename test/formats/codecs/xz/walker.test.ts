@@ -47,7 +47,7 @@ describe("XzWalker", { skip: requireTools("xz") }, () => {
     });
   }
 
-  it("goes on behind padding, and over a stream without blocks", () => {
+  it("continues after stream padding and an empty stream", () => {
     const stream = compressWith("xz", "-0")(plain);
     const empty = compressWith("xz")(new Uint8Array(0));
     const file = Buffer.concat([stream, new Uint8Array(12), empty, stream, new Uint8Array(4)]);
@@ -55,7 +55,7 @@ describe("XzWalker", { skip: requireTools("xz") }, () => {
     assert.equal(walk(Buffer.concat([stream, new Uint8Array(2)])).mayEnd, true, "the decoder refuses it");
   });
 
-  it("refuses a damaged block header before it is believed", () => {
+  it("rejects a block header with a wrong CRC", () => {
     const file = compressWith("xz", "-0")(plain);
     for (let at = 13; at < 24; at++) {
       const damaged = Buffer.from(file);
@@ -64,7 +64,7 @@ describe("XzWalker", { skip: requireTools("xz") }, () => {
     }
   });
 
-  it("stops where the caller refuses a block", () => {
+  it("propagates an error from the block callback", () => {
     const walker = new XzWalker(() => {
       throw new RangeError("too much");
     });

@@ -16,7 +16,7 @@ import { requireLibraries, requireTools } from "../../../support/tools.ts";
 
 const skip = requireTools("xz");
 
-/** With CI=true a machine without it is no excuse. */
+/** With CI=true a missing liblzma fails the test. */
 const withoutLiblzma = requireLibraries("liblzma5");
 
 describe("xz", { skip }, () => {
@@ -59,7 +59,7 @@ describe("xz", { skip }, () => {
       }
 
       for (const [message, args] of liblzmaOnly) {
-        it(`${decoders === "auto" ? "reads" : "refuses by name"} xz ${args.join(" ")}`, async (context) => {
+        it(`${decoders === "auto" ? "reads" : "asks for liblzma to read"} xz ${args.join(" ")}`, async (context) => {
           const file = xzOf(...args);
           if (decoders === "portable") await assertCode(decode(file), "FORMAT_UNSUPPORTED", message);
           else if (withoutLiblzma !== false) context.skip(withoutLiblzma);
@@ -67,7 +67,7 @@ describe("xz", { skip }, () => {
         });
       }
 
-      it("reads streams back to back with padding between (C02)", async () => {
+      it("reads concatenated streams, and rejects padding that is not a multiple of 4 bytes", async () => {
         const stream = xzOf("-0");
         const blocks = xzOf("-0", "-T2", "--block-size=64KiB");
         const empty = compressWith("xz")(new Uint8Array(0));
@@ -87,7 +87,7 @@ describe("xz", { skip }, () => {
         }
       });
 
-      it("refuses damage to content, index and footer", async () => {
+      it("rejects a flipped bit in the data, index or footer", async () => {
         const file = compressWith("xz", "-0", "--block-size=16KiB")(plain.subarray(0, 50_000));
         for (const from of ["middle", "end"]) {
           for (let i = 1; i <= 40; i++) {
@@ -99,7 +99,7 @@ describe("xz", { skip }, () => {
         }
       });
 
-      it("compares the memory that is asked for with the limit, and says both (C01, C03)", async () => {
+      it("rejects a dictionary above the memory limit and reports both sizes", async () => {
         const file = xzOf("--lzma2=preset=0,dict=512MiB");
         await assertCode(decode(file), "FORMAT_OUT_OF_BOUNDS", /needs 53\d{7} bytes.*exceeds the limit of 536870912/);
         const small = xzOf("-T1", "--lzma2=preset=0,dict=1MiB");
@@ -109,13 +109,13 @@ describe("xz", { skip }, () => {
         await assertCode(limited(MIB), "FORMAT_OUT_OF_BOUNDS", /needs 1\d{6} bytes.*exceeds the limit of 1048576/);
       });
 
-      it("compares the memory of a later block too", async () => {
+      it("applies the memory limit to a later stream too", async () => {
         const file = Buffer.concat([xzOf("--lzma2=preset=0,dict=64KiB"), xzOf("--lzma2=preset=0,dict=48MiB")]);
         const stream = xz.decode(new CountedInput(file), { decoders, memoryLimit: 32 * MIB });
         await assertCode(readAll(stream), "FORMAT_OUT_OF_BOUNDS", /needs 50\d{6} bytes/);
       });
 
-      it("reads an xz inside an xz, both at once", async () => {
+      it("decodes xz nested in xz", async () => {
         const inner = xzOf("-0");
         const outer = xz.decode(new CountedInput(compressWith("xz", "-0")(inner)), { decoders, memoryLimit: 64 * MIB });
         assert.ok((await readAll(xz.decode(outer, { decoders, memoryLimit: 64 * MIB }))).equals(plain));

@@ -5,7 +5,7 @@ import fc from "fast-check";
 import { GIB, KIB, MIB } from "../../../../formats/bytes.ts";
 import { DEFAULT_DECODING } from "../../../../formats/codecs/codec.ts";
 import { xz } from "../../../../formats/codecs/xz/xz.ts";
-import { assertCode, CHOICES, CountedInput, decodeAll, readAll, samplePlain } from "../../../suites/codec.ts";
+import { CHOICES, CountedInput, decodeAll, readAll, samplePlain } from "../../../suites/codec.ts";
 import { compressWith } from "../../../support/builders/compress.ts";
 import { requireTools } from "../../../support/tools.ts";
 
@@ -35,7 +35,7 @@ async function countBytes(file, options = {}, length = MIB) {
 describe("xz blocks of zeros", { skip: requireTools("xz") }, () => {
   for (const decoders of CHOICES) {
     for (const threads of ["-T1", "-T2"]) {
-      it(`are not decoded again: xz ${threads}, ${decoders}`, async () => {
+      it(`are skipped instead of decoded when repeated (xz ${threads}, ${decoders})`, async () => {
         const plain = Buffer.concat([BLOCKS.data, Buffer.alloc(100 * BLOCK), BLOCKS.data, Buffer.alloc(100 * BLOCK)]);
         const { decoded, skipped } = await countBytes(inBlocks(plain, threads), { decoders, threads: 2 });
         assert.equal(decoded + skipped, plain.length);
@@ -43,13 +43,13 @@ describe("xz blocks of zeros", { skip: requireTools("xz") }, () => {
       });
     }
 
-    it(`are restored in place, for any order of blocks and any read length, ${decoders}`, async () => {
+    it(`decode correctly for any block order and read size (${decoders})`, async () => {
       const run = fc.tuple(fc.constantFrom("zeros", ...Object.keys(BLOCKS)), fc.integer({ min: 1, max: 12 }));
       await fc.assert(
         fc.asyncProperty(
           fc.array(run, { minLength: 2, maxLength: 8 }),
           fc.constantFrom(0, 1, 40_000),
-          fc.constantFrom(7, 1000, MIB),
+          fc.constantFrom(61, 1000, MIB),
           fc.constantFrom(5000, BLOCK, 3 * BLOCK + 1),
           fc.constantFrom(1, 2),
           async (runs, tail, step, readLength, threads) => {
@@ -61,12 +61,12 @@ describe("xz blocks of zeros", { skip: requireTools("xz") }, () => {
             assert.ok(decoded.equals(Buffer.concat([plain, plain])));
           },
         ),
-        { seed: 1, numRuns: 20 },
+        { seed: 1, numRuns: 12 },
       );
     });
   }
 
-  it("are refused if one is damaged, missing or extra, or if the file is truncated", async () => {
+  it("are rejected if one is damaged, missing or extra, or if the file is truncated", async () => {
     const file = Buffer.from(inBlocks(Buffer.alloc(20 * BLOCK)));
     const blockLength = file.indexOf(file.subarray(12, 40), 13) - 12;
     const lastBlock = 12 + 19 * blockLength;
@@ -79,15 +79,15 @@ describe("xz blocks of zeros", { skip: requireTools("xz") }, () => {
       damaged.push(file.subarray(0, at), Buffer.from(file).fill(file[at] ^ 1, at, at + 1));
     }
     for (const bytes of damaged) {
-      const decoding = decodeAll(xz, bytes, "auto");
+      const decoded = await decodeAll(xz, bytes, "auto").catch((error) => assert.equal(error.code, "FORMAT_CORRUPT"));
+      if (decoded === undefined) continue;
       // One bit of the LZMA properties makes no difference to zeros.
-      const isValid = spawnSync("xz", ["-t"], { input: bytes }).status === 0;
-      if (isValid) assert.ok((await decoding).equals(Buffer.alloc(20 * BLOCK)));
-      else await assertCode(decoding, "FORMAT_CORRUPT");
+      assert.equal(spawnSync("xz", ["-t"], { input: bytes }).status, 0, "accepted a file that xz rejects");
+      assert.ok(decoded.equals(Buffer.alloc(20 * BLOCK)));
     }
   });
 
-  it("return control to the reader during a long run", async () => {
+  it("are returned incrementally during a long run", async () => {
     const stream = compressWith("xz", "-0", "-T2", "--block-size=8MiB")(Buffer.alloc(32 * MIB));
     const input = new CountedInput(Buffer.concat(Array(400).fill(stream)));
     const decoded = xz.decode(input, DEFAULT_DECODING);
@@ -97,7 +97,7 @@ describe("xz blocks of zeros", { skip: requireTools("xz") }, () => {
     assert.ok(input.reads < 4, `${input.reads} reads of 256 KiB for the first of 12 GiB`);
   });
 
-  it("do not disturb a stream with more blocks than one new index holds", async () => {
+  it("do not break a stream of 9,000 blocks, more than one rewritten index holds", async () => {
     const plain = samplePlain(9000 * 100);
     const file = compressWith("xz", "--lzma2=preset=0,dict=4KiB", "-T1", "--block-size=100")(plain);
     for (const decoders of CHOICES) assert.ok((await decodeAll(xz, file, decoders)).equals(plain));

@@ -15,24 +15,28 @@ const hex = (text: string): Buffer => Buffer.from(text.replaceAll(" ", ""), "hex
 describe("zstd frame header", () => {
   // RFC 8878, 3.1.1.1: descriptor, window, dictionary id, content size.
   for (const [what, bytes, expected] of [
-    ["window of 1 KiB", "28b52ffd 00 00", { headerLength: 6, windowLength: 1024, contentSize: undefined }],
+    ["a window of 1 KiB", "28b52ffd 00 00", { headerLength: 6, windowLength: 1024, contentSize: undefined }],
+    ["a window mantissa", "28b52ffd 00 5b", { headerLength: 6, windowLength: 2 ** 21 * 1.375, contentSize: undefined }],
     [
-      "window with mantissa",
-      "28b52ffd 00 5b",
-      { headerLength: 6, windowLength: 2 ** 21 * 1.375, contentSize: undefined },
+      "the largest window",
+      "28b52ffd 00 ff",
+      { headerLength: 6, windowLength: 2 ** 41 * 1.875, contentSize: undefined },
     ],
-    ["largest window", "28b52ffd 00 ff", { headerLength: 6, windowLength: 2 ** 41 * 1.875, contentSize: undefined }],
-    ["one byte of size", "28b52ffd 20 07", { headerLength: 6, windowLength: 7, contentSize: 7 }],
-    ["two bytes of size", "28b52ffd 60 0001", { headerLength: 7, windowLength: 512, contentSize: 512 }],
+    ["a 1-byte content size", "28b52ffd 20 07", { headerLength: 6, windowLength: 7, contentSize: 7 }],
+    ["a 2-byte content size", "28b52ffd 60 0001", { headerLength: 7, windowLength: 512, contentSize: 512 }],
     [
-      "four bytes of size",
+      "a 4-byte content size",
       "28b52ffd 80 00 04030201",
       { headerLength: 10, windowLength: 1024, contentSize: 0x01020304 },
     ],
-    ["eight bytes", "28b52ffd e0 0000000001000000", { headerLength: 13, windowLength: 2 ** 32, contentSize: 2 ** 32 }],
+    [
+      "an 8-byte content size",
+      "28b52ffd e0 0000000001000000",
+      { headerLength: 13, windowLength: 2 ** 32, contentSize: 2 ** 32 },
+    ],
     ["a dictionary id of zero", "28b52ffd 23 00000000 09", { headerLength: 10, windowLength: 9, contentSize: 9 }],
   ] as const) {
-    it(`is read: ${what}`, () => {
+    it(`is parsed with ${what}`, () => {
       const header = hex(bytes);
       assert.deepEqual(readFrameHeader(header), { kind: "frame", hasChecksum: false, ...expected });
       for (let length = 0; length < header.length; length++) {
@@ -72,7 +76,7 @@ describe("FrameWalker", () => {
     ),
   );
 
-  it("finds the end of a frame, in pieces of any size", () => {
+  it("finds the end of a frame for any chunk size", () => {
     for (const frame of frames) {
       const header = readFrameHeader(frame) as ZstdFrame;
       for (const step of [1, 2, 3, 1000, frame.length + 5]) {
@@ -91,7 +95,7 @@ describe("FrameWalker", () => {
     }
   });
 
-  it("is not done before the end", () => {
+  it("is not done on a truncated frame", () => {
     const frame = frames[5] as Buffer;
     const header = readFrameHeader(frame) as ZstdFrame;
     for (let length = 0; length < Math.min(frame.length, 500); length++) {
@@ -103,11 +107,9 @@ describe("FrameWalker", () => {
 
   it("rejects blocks of the reserved type and blocks that are too long", () => {
     const header = readFrameHeader(hex("28b52ffd 00 58")) as ZstdFrame;
-    for (const block of ["07 00 00", "01 00 20"]) {
-      const bytes = hex(`28b52ffd 00 58 ${block}`);
-      const at = Number.parseInt(block.slice(0, 2), 16);
-      bytes[6] = at;
-      if (block === "01 00 20") bytes.writeUIntLE((128 * 1024 + 1) * 8, 6, 3);
+    for (const blockHeader of [0b111, (128 * 1024 + 1) << 3]) {
+      const bytes = hex("28b52ffd 00 58 000000");
+      bytes.writeUIntLE(blockHeader, 6, 3);
       assert.throws(() => new FrameWalker(header).walk(bytes), { code: "FORMAT_CORRUPT" });
     }
   });

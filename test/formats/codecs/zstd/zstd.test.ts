@@ -51,11 +51,11 @@ describe("zstd", { skip }, () => {
         }
       });
 
-      it("continues after a skippable frame between two frames (C07)", async () => {
+      it("continues after a skippable frame between two frames", async () => {
         assert.ok((await decode(Buffer.concat([packed, SKIPPABLE, packed]))).equals(Buffer.concat([plain, plain])));
       });
 
-      it("begins with a skippable frame, also a long one (C08)", async () => {
+      it("reads a file that starts with a short or long skippable frame", async () => {
         const long = Buffer.alloc(8 + 300_000, 7);
         long.writeUInt32LE(0x184d2a50);
         long.writeUInt32LE(300_000, 4);
@@ -67,14 +67,14 @@ describe("zstd", { skip }, () => {
         }
       });
 
-      it("reads a first block of 100 bytes, raw blocks and no content size (C06)", async () => {
+      it("reads raw blocks in a frame without a content size", async () => {
         const file = Buffer.concat([Buffer.from("28b52ffd0058", "hex"), ...rawBlocks(plain)]);
         assert.ok((await decode(file)).equals(plain));
         const input = new CountedInput(file, 1000, true);
         assert.ok((await readAll(zstd.decode(input, { decoders, memoryLimit: MIB * 8 }), 7777)).equals(plain));
       });
 
-      it("rejects a file truncated by 50 bytes (C10)", async () => {
+      it("rejects a file truncated by 50 bytes", async () => {
         for (const check of ["--check", "--no-check"]) {
           const file = compressWith("zstd", "-q", check)(plain);
           await assertCode(decode(file.subarray(0, -50)), "FORMAT_CORRUPT", /zstd data is truncated/);
@@ -114,7 +114,7 @@ describe("zstd", { skip }, () => {
         await assertCode(decode(file), "FORMAT_UNSUPPORTED", /dictionary with id 12345.*-D/);
       });
 
-      it("names LZ4, which has skippable frames too", async () => {
+      it("reports LZ4 after a skippable frame as unsupported", async () => {
         await assertCode(
           decode(Buffer.concat([SKIPPABLE, Buffer.from("04224d186440a7", "hex")])),
           "FORMAT_UNSUPPORTED",
