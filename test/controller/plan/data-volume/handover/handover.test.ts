@@ -122,6 +122,10 @@ describe("planHandover, step by step", () => {
     assert.deepEqual(actionsOf({ ...parts, volume: swapped, promised: [swapped] }), [VOLUME, "event RetainedPVCPrime"]);
     assert.deepEqual(actionsOf(parts), []);
   });
+
+  it("does nothing once the target is bound and the prime PVC is gone", () => {
+    assert.deepEqual(actionsOf({ target: boundTarget, prime: undefined }), []);
+  });
 });
 
 describe("planHandover, before its preconditions hold", () => {

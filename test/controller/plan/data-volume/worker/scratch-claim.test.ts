@@ -75,6 +75,7 @@ describe("the scratch PVC", () => {
   });
 
   it("is large enough for the largest disk that the target can hold", () => {
+    assert.equal(sizeFor(request("1138166334")), "1138753536");
     assert.equal(sizeFor({ ...request("1Gi"), volumeMode: "Block" }), "1138753536");
     assert.equal(sizeFor(request("1Gi")), "1073741824");
   });
