@@ -1,5 +1,5 @@
 /**
- * docs/controller.md says what there is: flags, settings, log messages and metrics are compared with the program's.
+ * The flags, settings, log messages and metrics in docs/controller.md match the program's.
  */
 import assert from "node:assert/strict";
 import { existsSync, globSync, readFileSync } from "node:fs";
@@ -15,19 +15,19 @@ const ROOT = path.join(import.meta.dirname, "..");
 const page = readFileSync(path.join(ROOT, "docs/controller.md"), "utf8");
 
 describe("docs/controller.md", () => {
-  it("has every flag, and none that is not there", async () => {
+  it("lists exactly the controller's flags", async () => {
     const { stdout } = await runCommand(controller, ["--help"]);
     const flags = [...stdout.matchAll(/^ {2}(?:-\w, )?(--[a-z-]+)/gm)].map((found) => found[1] ?? "");
     assert.deepEqual(firstCells("Flag"), flags.filter((flag) => flag !== "--help").sort());
   });
 
-  it("has every setting of CDIConfig", () => {
+  it("lists exactly the settings of CDIConfig", () => {
     const [version] = cdiConfigDefinition.spec.versions;
     const settings = version?.schema.openAPIV3Schema.properties?.["spec"]?.properties ?? {};
     assert.deepEqual(firstCells("In `spec` of CDIConfig"), Object.keys(settings).sort());
   });
 
-  it("has every message of the log, with its level", () => {
+  it("lists exactly the log messages, with their levels", () => {
     const files = [
       ...globSync("controller/**/*.ts", { cwd: ROOT, exclude: ["controller/server/upload-proxy/**"] }),
       "cmd/controller.ts",
@@ -43,7 +43,7 @@ describe("docs/controller.md", () => {
     assert.deepEqual(rows.sort(), [...new Set(logged)].sort());
   });
 
-  it("has every metric of its own", async () => {
+  it("lists exactly decant's metrics", async () => {
     const { text } = await createMetrics({ queue: () => undefined, cache: new ClusterCache() }).page();
     const names = [...text.matchAll(/^# TYPE (decant_\w+)/gm)].map((found) => found[1] ?? "");
     assert.deepEqual(firstCells("Metric"), names.sort());

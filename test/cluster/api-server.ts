@@ -1,5 +1,5 @@
 /**
- * An API server for all tests of a `describe`, and kubectl as they ask it.
+ * One API server for all tests of a `describe`, and a kubectl for it.
  */
 import { execFileSync } from "node:child_process";
 import { after, before } from "node:test";
@@ -14,7 +14,7 @@ export interface ApiServer {
   readonly api: Api;
 }
 
-/** For a `describe`: one of its own, which is handed over before the first test and stopped after the last one. */
+/** Starts an API server before the first test of a `describe`, and stops it after the last. */
 export function provideApiServer(prepare: (server: ApiServer) => Promise<void>): void {
   let controlPlane: ControlPlane | undefined;
   let api: Api | undefined;
@@ -29,8 +29,8 @@ export function provideApiServer(prepare: (server: ApiServer) => Promise<void>):
   });
 }
 
-/** @returns what it wrote to its standard output, without the end of its last line */
-export function askKubectl({ kubectl, kubeconfig }: ControlPlane, args: readonly string[], input = ""): string {
+/** @returns the trimmed standard output */
+export function runKubectl({ kubectl, kubeconfig }: ControlPlane, args: readonly string[], input = ""): string {
   const all = ["--kubeconfig", kubeconfig, ...args];
   return execFileSync(kubectl, all, { input, encoding: "utf8", stdio: "pipe" }).trim();
 }

@@ -1,5 +1,5 @@
 /**
- * The Kubernetes API as a test asks it: requests by path, and waiting until an object is as it should be.
+ * A small Kubernetes API client for tests: requests by path, and polling until an object reaches a state.
  */
 import fs from "node:fs";
 import https from "node:https";
@@ -13,13 +13,13 @@ export interface Api {
   /** The object, or undefined where there is none. */
   find<T>(path: string): Promise<T | undefined>;
   /**
-   * The object once it is as `isReached` wants it; `undefined` is handed in while there is none.
-   * @throws Error with what it is instead, after `timeoutMs`
+   * Polls until `isReached` accepts the object, which is `undefined` while it does not exist.
+   * @throws Error that shows the last state, after `timeoutMs`
    */
   until<T>(path: string, isReached: (object: T | undefined) => boolean, timeoutMs?: number): Promise<T>;
   /** Until there is no such object. */
   untilGone(path: string, timeoutMs?: number): Promise<void>;
-  /** Hands over each state of the objects of a list, from how they are about now. @returns what ends it */
+  /** Calls `onChange` for the current objects of a list and each later change. @returns a function that stops it */
   watch<T>(path: string, onChange: (change: WatchChange<T>) => void): Promise<() => void>;
   close(): void;
 }
@@ -91,7 +91,7 @@ export function openApi(kubeconfig: string): Api {
       await poll(path, (object) => object === undefined, timeoutMs);
     },
     watch: async (path, onChange) => {
-      // Without a version the API server waits for news of etcd 3.4 that never come.
+      // Without a resourceVersion the API server waits for progress notifications that etcd 3.4 never sends.
       return await watch(
         `${server}${path}?watch=true&resourceVersion=0`,
         { ca, headers: { authorization } },
@@ -117,12 +117,12 @@ async function send(url: string, options: https.RequestOptions, body: unknown) {
   });
 }
 
-/** An object a line, for as long as nobody ends it. */
+/** Streams lines until the returned function is called. */
 async function watch(url: string, options: https.RequestOptions, onLine: (line: string) => void): Promise<() => void> {
   return await new Promise((resolve, reject) => {
     const request = https.get(url, options, (answer) => {
       const lines = readline.createInterface({ input: answer }).on("line", onLine);
-      // It is ended in the middle.
+      // Stopping the watch aborts the response.
       for (const one of [answer, lines]) one.on("error", () => undefined);
       if (answer.statusCode === 200) resolve(() => request.destroy());
       else reject(new ApiError(answer.statusCode ?? 0, `GET ${url}: ${answer.statusCode}`));
@@ -139,7 +139,7 @@ function messageOf(text: string): string {
   }
 }
 
-/** What it has become first; what was asked for is known to the test. */
+/** Status first, because the test knows the spec. */
 function show(object: unknown): string {
   if (object === undefined) return "not there";
   const { metadata, status, spec } = object as Readonly<Record<string, Readonly<Record<string, unknown>> | undefined>>;

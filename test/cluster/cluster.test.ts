@@ -1,6 +1,6 @@
 /**
- * That the test cluster is a Kubernetes in all that decant's controller relies on: what binds a claim, where, and when not,
- * and what a restricted pod can write to.
+ * The test cluster provides the Kubernetes behaviour that the controller relies on: PVC binding, topology and
+ * restricted pods.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -40,9 +40,9 @@ describe("test cluster", { skip }, () => {
     return await cluster.api.get<VolumeObject>(`/api/v1/persistentvolumes/${spec.volumeName}`);
   };
 
-  it("gives a restricted pod a filesystem and a block device of the size that it claims", async () => {
+  it("gives a restricted pod a filesystem and a block device of the requested size", async () => {
     await cluster.withNamespace(async (namespace) => {
-      // Two that are bound at once may come to be on two nodes.
+      // Two PVCs that bind immediately could land on different nodes.
       await createClaim(namespace, "folder", { storageClass: CSI_WAIT });
       await createClaim(namespace, "device", { storageClass: CSI_WAIT, volumeMode: "Block", size: "32Mi" });
       const script = `
@@ -67,12 +67,15 @@ describe("test cluster", { skip }, () => {
       assert.equal(ofFolder, ofDevice, message);
       assert.equal(Number(size), 32 * MiB);
       const [, blocks] = (table ?? "").split(/\s+/);
-      assert.ok(Number(blocks) > 40 * 1024 && Number(blocks) < 64 * 1024, "the filesystem takes nothing for itself");
+      assert.ok(
+        Number(blocks) > 40 * 1024 && Number(blocks) < 64 * 1024,
+        "the filesystem is not between 40 and 64 MiB",
+      );
       assert.match(message, /No space left on device/);
     });
   });
 
-  it("removes the volume of a claim that is deleted", async () => {
+  it("deletes the PV and its file when the PVC is deleted", async () => {
     await cluster.withNamespace(async (namespace) => {
       await createClaim(namespace, "short", { storageClass: CSI_IMMEDIATE });
       const volume = await volumeOf(await untilPhase(namespace, "short", "Bound"));
@@ -84,7 +87,7 @@ describe("test cluster", { skip }, () => {
   });
 
   for (const storageClass of [CSI_WAIT, LOCAL_PATH]) {
-    it(`binds a claim of ${storageClass} on the node of its first consumer`, async () => {
+    it(`binds a PVC of ${storageClass} on the node of its first consumer`, async () => {
       await cluster.withNamespace(async (namespace) => {
         await createClaim(namespace, "late", { storageClass });
         const script = "echo here > /data/file; cat /data/file > /dev/termination-log";
@@ -98,7 +101,7 @@ describe("test cluster", { skip }, () => {
     });
   }
 
-  it("leaves a claim alone that somebody else is to fill, and binds it to a volume that is handed over", async () => {
+  it("does not provision a PVC with an unknown dataSourceRef, and binds it when a PV's claimRef names it", async () => {
     await cluster.withNamespace(async (namespace) => {
       await createClaim(namespace, "target", { storageClass: CSI_IMMEDIATE, dataSourceRef: OTHER_KIND });
       await createClaim(namespace, "prime", { storageClass: CSI_IMMEDIATE });
@@ -116,7 +119,7 @@ describe("test cluster", { skip }, () => {
     });
   });
 
-  it("lets pods reach servers of this machine, and the API with the rights of their service account", async () => {
+  it("lets pods reach the host and the API server, and gives the default service account no access", async () => {
     const server = createServer((_, response) => response.end("hello"));
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     try {
@@ -138,7 +141,7 @@ describe("test cluster", { skip }, () => {
     }
   });
 
-  it("pulls images from a registry of this machine", async () => {
+  it("pulls images from a registry on the host", async () => {
     await withTemporaryFolder(async (folder) => {
       await withDockerRegistry(folder, {}, async ({ host }) => {
         await pushImage(host, "guests/tools", "v1", buildBusyboxImage());

@@ -25,7 +25,7 @@ export interface Cluster {
   /** @returns what it wrote to its standard output */
   kubectl(args: readonly string[], options?: KubectlOptions): Promise<string>;
   /**
-   * Builds decant's image unless these sources' is there already, and gives it to both nodes as `decant:test`.
+   * @returns an identifier of the source tree that was built
    * @returns a name of these sources
    */
   loadDecantImage(): Promise<string>;
@@ -33,9 +33,9 @@ export interface Cluster {
   trustRegistry(port: number): void;
   /** Makes a server on a port of 127.0.0.1 reachable for pods and nodes, also as `hostName:port`, while `use` runs. */
   expose<T>(port: number, use: (origin: string) => Promise<T>): Promise<T>;
-  /** A file for somebody who has the rights of a service account, for an hour. */
+  /** A kubeconfig file with a one-hour token of the service account. */
   kubeconfigFor(namespace: string, serviceAccount: string): Promise<string>;
-  /** Runs `use` with a new namespace, which then goes with all that is in it, volumes included. */
+  /** Runs `use` in a new namespace, and deletes that afterwards. */
   withNamespace<T>(use: (namespace: string) => Promise<T>): Promise<T>;
   close(): void;
 }
@@ -78,7 +78,7 @@ export function openCluster(): Cluster {
     loadDecantImage: async () => {
       const tarball = await decantTarball();
       const name = path.basename(tarball, ".tar");
-      // One image at a time has its name on the nodes: whoever comes back to earlier sources loads theirs again.
+      // The tag names one image at a time, so an earlier source tree has to be loaded again.
       const mark = path.join(state.folder, "decant-image");
       if (fs.existsSync(mark) && fs.readFileSync(mark, "utf8") === name) return name;
       await importImage(nodes, tarball);

@@ -1,20 +1,20 @@
 /**
- * The API server alone, which other tests ask about CRDs and rights.
+ * The standalone API server that the CRD and RBAC tests use.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { askKubectl } from "./api-server.ts";
+import { runKubectl } from "./api-server.ts";
 import { requireControlPlane, startControlPlane, withControlPlane } from "./control-plane.ts";
 import { isRunning } from "./processes.ts";
 
 const skip = await requireControlPlane();
 
 describe("control plane", { skip }, () => {
-  it("is a Kubernetes of kubectl's version, with CEL rules in CRDs", async () => {
+  it("has the same version as kubectl, and enforces CEL rules in CRDs", async () => {
     await withControlPlane(async (controlPlane) => {
-      const run = (args: readonly string[], input = ""): string => askKubectl(controlPlane, args, input);
+      const run = (args: readonly string[], input = ""): string => runKubectl(controlPlane, args, input);
       const { clientVersion, serverVersion } = JSON.parse(run(["version", "-o", "json"]));
       assert.equal(serverVersion.gitVersion, clientVersion.gitVersion);
       run(["apply", "-f", "-"], JSON.stringify(definition()));
@@ -28,7 +28,7 @@ describe("control plane", { skip }, () => {
     });
   });
 
-  it("leaves nothing behind", async () => {
+  it("stops its processes and removes its directory on stop()", async () => {
     const controlPlane = await startControlPlane();
     const { kubeconfig, processes } = controlPlane;
     assert.deepEqual(processes.map(isRunning), [true, true]);

@@ -121,7 +121,7 @@ function etcdArgs(folder: string, client: string, peerPort: number): string[] {
   return [
     "--name=test",
     `--data-dir=${path.join(folder, "etcd")}`,
-    // What is in it is worth nothing after a crash.
+    // The data need not survive a crash.
     "--unsafe-no-fsync",
     "--log-level=warn",
     `--listen-client-urls=${client}`,

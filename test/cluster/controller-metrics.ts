@@ -1,5 +1,5 @@
 /**
- * The controller's metrics, as a scraper reads them: how many calls it has made, and how many objects it keeps.
+ * Reads the controller's metrics: its API calls and its cached objects.
  */
 
 export interface Calls {
@@ -12,7 +12,7 @@ export interface Calls {
 const WRITES: ReadonlySet<string> = new Set(["create", "patch", "delete"]);
 const CALLS = /^decant_controller_api_calls_total\{verb="(\w+)",kind="(\w+)"\} (\d+)$/gm;
 
-/** Without Leases, and without watches, each of which is one call for all imports. */
+/** Excludes Leases and watches, which do not grow with the number of imports. */
 export async function countCalls(port: number): Promise<Calls> {
   const page = await metrics(port);
   const found = [...page.matchAll(CALLS)].map(([, verb = "", kind = "", count]) => ({
@@ -38,7 +38,7 @@ export function sumOf(page: string, start: RegExp): number {
   return lines.reduce((sum, line) => sum + Number(line.slice(line.lastIndexOf(" ") + 1)), 0);
 }
 
-/** Of this kind, that the controller keeps. */
+/** The number of cached objects of this kind. */
 export function objectsOn(page: string, kind: string): number | undefined {
   return valueOf(page, `decant_controller_objects{kind="${kind}"}`);
 }

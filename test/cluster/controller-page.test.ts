@@ -1,6 +1,6 @@
 /**
- * The commands of docs/controller.md as an administrator types them, on a real API server with a real garbage collector: who
- * uninstalls keeps the claims, and CDI's CRDs are handed over with what is in them.
+ * The commands of docs/controller.md on a real API server with a garbage collector: CDI's CRDs are adopted, and
+ * uninstalling keeps the PVCs.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -17,7 +17,7 @@ import { openApi } from "./api.ts";
 import type { Api } from "./api.ts";
 import { requireControlPlane, withControlPlane } from "./control-plane.ts";
 import type { ControlPlane } from "./control-plane.ts";
-import { changed, createCrds, folderOf, goodObject } from "./crds/good-objects.ts";
+import { changed, createCrds, apiPathOf, goodObject } from "./crds/good-objects.ts";
 import { stopPrograms } from "./processes.ts";
 import { clusterProgram } from "./programs.ts";
 import { startBinder } from "./stub-nodes.ts";
@@ -36,8 +36,8 @@ interface Found {
   readonly metadata: { readonly uid: string; readonly ownerReferences?: readonly object[] };
 }
 
-describe("the commands for installing, switching and uninstalling", { skip }, () => {
-  it("hand CDI's CRDs over, and uninstall without the loss of a claim", async () => {
+describe("the documented commands for installing, switching and uninstalling", { skip }, () => {
+  it("adopt CDI's CRDs, and uninstall without deleting a PVC", async () => {
     await withCluster(async (run, api) => {
       for (const { metadata } of allCrds()) {
         await api.request("PATCH", `${CRDS}/${metadata.name}`, { metadata: { labels: { [OWNER_LABEL]: null } } });
@@ -51,11 +51,11 @@ describe("the commands for installing, switching and uninstalling", { skip }, ()
         isReady: true,
       });
 
-      const dataVolume = await api.request<Found>("POST", folderOf("DataVolume"), goodObject("DataVolume"));
+      const dataVolume = await api.request<Found>("POST", apiPathOf("DataVolume"), goodObject("DataVolume"));
       await api.request("POST", CLAIMS, claimOf(dataVolume));
-      await api.request("POST", folderOf("VolumeImportSource"), owned("VolumeImportSource", dataVolume));
+      await api.request("POST", apiPathOf("VolumeImportSource"), owned("VolumeImportSource", dataVolume));
 
-      // Whoever deletes namespaces is not here.
+      // There is no namespace controller here.
       run(commandsUnder("Uninstalling").map((line) => line.replace("delete -k deploy/", "$& --wait=false")));
       await api.untilGone(DEPLOYMENT);
       assert.deepEqual(await observedCrds(api), []);
@@ -72,7 +72,7 @@ async function withCluster(use: (run: Shell, api: Api) => Promise<void>): Promis
     await withControlPlane(async (controlPlane) => {
       const api = openApi(controlPlane.kubeconfig);
       await createCrds(api);
-      // It looks for new kinds only now and then.
+      // Started after the CRDs, because the garbage collector discovers new kinds only periodically.
       const collector = await startBinder(controlPlane, folder);
       try {
         await use(shellIn(folder, controlPlane), api);
@@ -93,7 +93,7 @@ function shellIn(folder: string, { kubectl, kubeconfig }: ControlPlane): Shell {
   };
 }
 
-/** Lines of the blocks of shell in this chapter. */
+/** The lines of the shell blocks under this heading. */
 function commandsUnder(heading: string): string[] {
   const [, chapter = ""] = page.split(`\n## ${heading}\n`);
   const [text = ""] = chapter.split("\n## ");

@@ -1,6 +1,5 @@
 /**
- * deploy/ on a real API server: one `kubectl apply -k`, what its ServiceAccount may then do and what it may not, the CRDs as files,
- * and the examples.
+ * deploy/ on a real API server: `kubectl apply -k`, the RBAC of its service accounts, the CRD files and the examples.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -14,7 +13,7 @@ import { proxyConfigMapName } from "../../controller/plan/common/pod/proxy-certi
 import { isolatedEnv } from "../support/isolation.ts";
 import { runCommand } from "../support/process/command-io.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
-import { askKubectl, provideApiServer } from "./api-server.ts";
+import { runKubectl, provideApiServer } from "./api-server.ts";
 import { ApiError, openApi } from "./api.ts";
 import type { Api } from "./api.ts";
 import { requireControlPlane } from "./control-plane.ts";
@@ -95,12 +94,12 @@ describe("deploy/", { skip }, () => {
   provideApiServer(async (server) => {
     ({ controlPlane, api } = server);
     kubectl("apply", "-k", DEPLOY);
-    // The controller manager, which is not there, makes one in each namespace.
+    // There is no controller manager to create the default service account.
     const account = { metadata: { name: "default" } };
     await api.request("POST", "/api/v1/namespaces/default/serviceaccounts", account);
   });
 
-  it("two replicas run as restricted pods, and workers from the same image", async () => {
+  it("runs two controller replicas that pass the restricted Pod Security level, which the namespace enforces", async () => {
     const deployment = await api.get<Workload>("/apis/apps/v1/namespaces/decant/deployments/decant-controller");
     const { replicas, template } = deployment.spec;
     assert.equal(replicas, 2);
@@ -123,7 +122,7 @@ describe("deploy/", { skip }, () => {
     );
   });
 
-  it("an overlay's namespace and image reach all of it", async () => {
+  it("takes an overlay's namespace and image in every manifest", async () => {
     await withTemporaryFolder(async (folder) => {
       const images = [{ name: "decant", newName: "mirror.example.org/decant", newTag: "2" }];
       const overlay = { namespace: "elsewhere", resources: [path.relative(folder, DEPLOY)], images };
@@ -137,7 +136,7 @@ describe("deploy/", { skip }, () => {
     });
   });
 
-  it("its account makes the CRDs and nothing else of the kind", async () => {
+  it("lets the controller create and patch its own CRDs, but not delete them or patch others", async () => {
     const own = openApi(
       controlPlane.writeKubeconfig("controller", kubectl("create", "token", "decant-controller", "-n", "decant")),
     );
@@ -145,31 +144,31 @@ describe("deploy/", { skip }, () => {
       await createCrds(api, own);
       const name = allCrds()[0]?.metadata.name ?? "";
       await own.request("PATCH", `${CRDS}/${name}`, { metadata: { annotations: { "example.org/note": "seen" } } });
-      await isForbidden(own.request("DELETE", `${CRDS}/${name}`));
-      await isForbidden(own.request("PATCH", `${CRDS}/others.example.org`, {}));
+      await assertForbidden(own.request("DELETE", `${CRDS}/${name}`));
+      await assertForbidden(own.request("PATCH", `${CRDS}/others.example.org`, {}));
     } finally {
       own.close();
     }
   });
 
-  it("its account finds the Leases of other controllers anywhere, and has its own", async () => {
+  it("lets the controller list other controllers' Leases by name and write its own, but not read the rest", async () => {
     const token = kubectl("create", "token", "decant-controller", "-n", "decant");
     const own = openApi(controlPlane.writeKubeconfig("leases", token));
     try {
       for (const name of ["cdi-controller-leader-election-helper", "decant-controller"]) {
         await own.get(`${LEASES}?fieldSelector=metadata.name%3D${name}`);
       }
-      await isForbidden(own.get(LEASES));
+      await assertForbidden(own.get(LEASES));
       const folder = "/apis/coordination.k8s.io/v1/namespaces/decant/leases";
       await own.request("POST", folder, { metadata: { name: "decant-controller" }, spec: { holderIdentity: "one" } });
       await own.request("PATCH", `${folder}/decant-controller`, { spec: { holderIdentity: "another" } });
-      await isForbidden(own.get(`${folder}/others`));
+      await assertForbidden(own.get(`${folder}/others`));
     } finally {
       own.close();
     }
   });
 
-  it("its account may do what the controller does, and no more", async () => {
+  it("grants the controller the verbs that it needs, and denies dangerous ones", async () => {
     for (const { apiVersion, plural } of Object.values(CACHED_KINDS)) {
       const group = apiVersion.includes("/") ? apiVersion.split("/", 1)[0] : "";
       for (const verb of ["list", "watch"]) {
@@ -180,15 +179,15 @@ describe("deploy/", { skip }, () => {
     for (const what of DENIED) assert.equal(await isAllowed(ACCOUNT, what), false, what);
   });
 
-  it("its account writes no ConfigMap but the copies of the proxy's CA, and needs no other without that role", async () => {
+  it("lets the controller write only the proxy CA copies among ConfigMaps, and read no others without proxy-ca-role.yaml", async () => {
     const token = kubectl("create", "token", "decant-controller", "-n", "decant");
     const own = openApi(controlPlane.writeKubeconfig("config-maps", token));
     const [folder, change] = ["/api/v1/namespaces/kube-system/configmaps", { data: { key: "value" } }];
     try {
       await api.request("POST", folder, { metadata: { name: "coredns" } });
       // The API server loads a new policy within a second.
-      await eventually(async () => await isForbidden(own.request("PATCH", `${folder}/coredns?dryRun=All`, change)));
-      await isForbidden(own.request("POST", folder, { metadata: { name: "aws-auth" } }));
+      await eventually(async () => await assertForbidden(own.request("PATCH", `${folder}/coredns?dryRun=All`, change)));
+      await assertForbidden(own.request("POST", folder, { metadata: { name: "aws-auth" } }));
       for (const name of ["disk", "d".repeat(253)].map(proxyConfigMapName)) {
         await own.request("POST", folder, { metadata: { name } });
         await own.request("PATCH", `${folder}/${name}`, change);
@@ -196,7 +195,7 @@ describe("deploy/", { skip }, () => {
       }
 
       kubectl("delete", "-f", path.join(DEPLOY, "proxy-ca-role.yaml"));
-      await eventually(async () => await isForbidden(own.get(`${folder}/coredns`)));
+      await eventually(async () => await assertForbidden(own.get(`${folder}/coredns`)));
       // Not 403: this API server has no front proxy.
       await assert.rejects(own.get(`${folder}/extension-apiserver-authentication`), { status: 404 });
     } finally {
@@ -205,7 +204,7 @@ describe("deploy/", { skip }, () => {
     }
   });
 
-  it("the upload proxy's account may get PVCs and write events, and no more", async () => {
+  it("lets the upload proxy only get PVCs and write events", async () => {
     const proxy = { user: "system:serviceaccount:decant:decant-upload-proxy" };
     const own = ["get persistentvolumeclaims", "create events", "patch events"];
     for (const what of new Set([...own, ...ALLOWED, ...DENIED])) {
@@ -213,7 +212,7 @@ describe("deploy/", { skip }, () => {
     }
   });
 
-  it("whoever is known reads settings and profiles; roles of users have the rest", async () => {
+  it("lets any authenticated user read CDIConfig and StorageProfiles, and grants the rest by the edit and view roles", async () => {
     assert.equal(await isAllowed(ANYBODY, "get cdiconfigs cdi.kubevirt.io"), true);
     assert.equal(await isAllowed(ANYBODY, "list storageprofiles cdi.kubevirt.io"), true);
     assert.equal(await isAllowed(ANYBODY, "get datavolumes cdi.kubevirt.io"), false);
@@ -231,20 +230,20 @@ describe("deploy/", { skip }, () => {
     assert.equal(await isAllowed({ user: "viewer" }, "create datavolumes/source cdi.kubevirt.io"), false);
   });
 
-  it("the files of deploy/crds say what the controller makes", () => {
+  it("has CRD files that kubectl parses to the controller's own CRDs", () => {
     for (const crd of allCrds()) {
       const file = path.join(DEPLOY, "crds", `${crd.spec.names.plural}.yaml`);
       assert.deepEqual(JSON.parse(kubectl("create", "--dry-run=client", "-o", "json", "-f", file)), crd);
     }
   });
 
-  it("only what needs the webhook is refused while it is down", () => {
+  it("refuses only objects that need the webhook while it is down", () => {
     const create = (file: string) => kubectl("create", "--dry-run=server", "-f", path.join(DEPLOY, "examples", file));
     for (const file of ["http.yaml", "clone.yaml", "data-source-ref.yaml"]) assert.match(create(file), /created/);
     assert.throws(() => create("golden-image.yaml"), /failed calling webhook/);
   });
 
-  it("the API server takes every example", async () => {
+  it("has only examples that the API server accepts", async () => {
     kubectl("delete", "mutatingwebhookconfiguration", "decant");
     await eventually(
       async () => void kubectl("create", "--dry-run=server", "-f", path.join(DEPLOY, "examples/golden-image.yaml")),
@@ -255,7 +254,7 @@ describe("deploy/", { skip }, () => {
     assert.equal(said.match(/^persistentvolumeclaim\/\S+ created/gm)?.length, 2);
   });
 
-  it("the doctor reports a rollout whose old pods are still ready", async () => {
+  it("is reported by decant doctor as unfinished while a rollout's old pods are still ready", async () => {
     const report = async (status: object): Promise<string> => {
       await api.request("PATCH", "/apis/apps/v1/namespaces/decant/deployments/decant-controller/status", { status });
       return await doctorReport();
@@ -270,7 +269,7 @@ describe("deploy/", { skip }, () => {
     );
   });
 
-  it("the doctor names a CRD that CDI's finalizer holds, and the documented uninstall removes it", async () => {
+  it("can be uninstalled as documented when CDI's finalizer holds a CRD, which decant doctor reports", async () => {
     const metadata = { name: "cdi", finalizers: ["operator.cdi.kubevirt.io"] };
     const cdi = { apiVersion: "cdi.kubevirt.io/v1beta1", kind: "CDI", metadata, spec: {} };
     await api.request("POST", "/apis/cdi.kubevirt.io/v1beta1/cdis", cdi);
@@ -305,10 +304,10 @@ describe("deploy/", { skip }, () => {
   }
 
   function kubectl(...args: readonly string[]): string {
-    return askKubectl(controlPlane, args);
+    return runKubectl(controlPlane, args);
   }
 });
 
-async function isForbidden(answer: Promise<unknown>): Promise<void> {
+async function assertForbidden(answer: Promise<unknown>): Promise<void> {
   await assert.rejects(answer, (error) => error instanceof ApiError && error.status === 403);
 }

@@ -80,7 +80,7 @@ export function planState(folder: string, nodes: readonly NodePlan[], startedBy:
 }
 
 /** Takes it, but for the bridges, which the CNI plugin makes. */
-export function takeOfMachine(state: ClusterState, nodes: readonly NodePlan[]): void {
+export function prepareHost(state: ClusterState, nodes: readonly NodePlan[]): void {
   const ip = (...args: string[]): Buffer => execFileSync("ip", args, { stdio: ["ignore", "pipe", "pipe"] });
   // Not every kernel has interfaces of the type "dummy", but a cluster needs bridges anyway.
   ip("link", "add", INTERFACE, "type", "bridge");

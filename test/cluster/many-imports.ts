@@ -1,6 +1,6 @@
 /**
- * Many DataVolumes at once on a real API server: how long until the last one has Succeeded, how many calls each takes, and how
- * much memory the controller has. Half of them are of a class with a CSI driver (by a prime), half of one without (in place).
+ * Many DataVolumes at once on a real API server: the time until the last has succeeded, the API calls for each, and
+ * the controller's memory. Half use a prime PVC, half are imported in place.
  *
  * The controller is a process of its own, as it is in a pod.
  */

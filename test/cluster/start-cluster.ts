@@ -15,10 +15,10 @@ import { openApi } from "./api.ts";
 import type { Api } from "./api.ts";
 import { startControlPlane } from "./control-plane.ts";
 import type { ControlPlane } from "./control-plane.ts";
-import { giveBack } from "./give-back.ts";
+import { tearDown } from "./tear-down.ts";
 import { importImage, writeBusyboxImage } from "./images.ts";
 import { startKubeProxy } from "./kube-proxy.ts";
-import { planNodes, planState, requireCluster, takeOfMachine } from "./machine.ts";
+import { planNodes, planState, requireCluster, prepareHost } from "./machine.ts";
 import { CSI_DRIVER, startContainerd, startKubelet } from "./node.ts";
 import type { NodePlan } from "./node.ts";
 import { expectRunning, isRunning, processFacts, startProgram } from "./processes.ts";
@@ -58,7 +58,7 @@ export async function startCluster(): Promise<boolean> {
   if (before !== undefined && before.running === undefined && isRunning(before.startedBy)) {
     throw new Error("another process is starting the cluster");
   }
-  if (before !== undefined) await giveBack(before);
+  if (before !== undefined) await tearDown(before);
   installTools(["cluster"]);
   const reason = await requireCluster();
   if (reason !== false) throw new Error(`a cluster ${reason}`);
@@ -73,14 +73,14 @@ export async function startCluster(): Promise<boolean> {
     writeState(state);
   };
   try {
-    takeOfMachine(state, nodes);
+    prepareHost(state, nodes);
     const running = await startAll(folder, nodes, onStart);
     expectRunning(state.processes);
     state = { ...state, running };
     writeState(state);
     return true;
   } catch (error) {
-    await giveBack(state);
+    await tearDown(state);
     throw error;
   }
 }
@@ -88,7 +88,7 @@ export async function startCluster(): Promise<boolean> {
 /** @returns false if there is none */
 export async function stopCluster(): Promise<boolean> {
   const state = readState();
-  if (state !== undefined) await giveBack(state);
+  if (state !== undefined) await tearDown(state);
   return state !== undefined;
 }
 

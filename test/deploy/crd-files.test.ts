@@ -1,6 +1,5 @@
 /**
- * The files of deploy/crds are those that the controller's own data makes. That they say the same as the data, a real kubectl
- * is asked in test/cluster/deploy.test.ts.
+ * The files of deploy/crds match the controller's definitions. test/cluster/deploy.test.ts parses them with kubectl.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -11,7 +10,7 @@ import { crdFiles } from "../../deploy/crd-files.ts";
 const FOLDER = path.join(import.meta.dirname, "../../deploy/crds");
 
 describe("deploy/crds", () => {
-  it("is up to date; if it is not: npm run crds", () => {
+  it("matches the output of npm run crds", () => {
     const files = fs.readdirSync(FOLDER).sort();
     assert.deepEqual(files, [...crdFiles().keys()].sort());
     for (const [name, text] of crdFiles()) {

@@ -59,11 +59,11 @@ describe("virtctl image-upload", { skip }, () => {
     "a DataVolume": ["dv", "disk", ...storage(CSI_IMMEDIATE)],
     "a PVC": ["pvc", "disk", ...storage(CSI_IMMEDIATE)],
     "a block volume": ["dv", "disk", ...storage(CSI_IMMEDIATE, "block")],
-    "WaitForFirstConsumer with --force-bind": ["dv", "disk", ...storage(CSI_WAIT), "--force-bind"],
+    "WaitForFirstConsumer storage with --force-bind": ["dv", "disk", ...storage(CSI_WAIT), "--force-bind"],
     "storage without CSI, with --force-bind": ["dv", "disk", ...storage(LOCAL_PATH), "--force-bind"],
   };
   for (const [name, args] of Object.entries(rows)) {
-    it(name, async () => {
+    it(`uploads an image to ${name}`, async () => {
       await withUploader(cluster, async (user) => {
         assertSucceeds(await virtctl(user, ...args, "--image-path", user.file(image)));
         await user.assertHolds("disk", patterned);
@@ -85,7 +85,7 @@ describe("virtctl image-upload", { skip }, () => {
     });
   });
 
-  it("--no-create, to a plain PVC", async () => {
+  it("uploads to an existing PVC with --no-create", async () => {
     await withUploader(cluster, async (user) => {
       const spec = {
         storageClassName: CSI_IMMEDIATE,
@@ -98,7 +98,7 @@ describe("virtctl image-upload", { skip }, () => {
     });
   });
 
-  it("--archive-path", async () => {
+  it("extracts a tar archive with --archive-path", async () => {
     await withUploader(cluster, async (user) => {
       const tar = user.file(buildTar([{ name: "file", content: image }]));
       assertSucceeds(await virtctl(user, "dv", "files", ...storage(CSI_IMMEDIATE), "--archive-path", tar));

@@ -1,11 +1,11 @@
 /**
- * Which changes the API server lets happen to an object that is there: none to a spec, as its clients mean it.
+ * Which updates the API server accepts: a spec is immutable, apart from equivalent encodings and new checkpoints.
  */
 import { describe, it } from "node:test";
 import type { Api } from "../api.ts";
 import { provideApiServer } from "../api-server.ts";
 import { requireControlPlane } from "../control-plane.ts";
-import { changed, createCrds, folderOf, goodObject, isInvalid, VDDK } from "./good-objects.ts";
+import { changed, createCrds, apiPathOf, goodObject, assertInvalid, VDDK } from "./good-objects.ts";
 import type { Sample } from "./good-objects.ts";
 
 const skip = await requireControlPlane();
@@ -13,7 +13,7 @@ const skip = await requireControlPlane();
 interface Case {
   readonly title: string;
   readonly kind: string;
-  /** On the good object of the kind: what is there first. */
+  /** A patch on the kind's valid sample that gives the initial object. */
   readonly before?: object;
   readonly allowed?: readonly object[];
   readonly refused?: readonly object[];
@@ -26,12 +26,12 @@ const SIZE = (storage: unknown): object => ({ spec: { storage: { resources: { re
 
 const CASES: readonly Case[] = [
   {
-    title: "metadata and status change",
+    title: "accepts changes of metadata and status",
     kind: "DataVolume",
     allowed: [{ metadata: { annotations: { "example.org/note": "kept" }, labels: { os: "fedora" } } }, { status: {} }],
   },
   {
-    title: "what a client in Go makes of the same spec is no change",
+    title: "accepts a Go client's re-encoding of the same spec",
     kind: "DataVolume",
     before: {
       spec: {
@@ -53,7 +53,7 @@ const CASES: readonly Case[] = [
     ],
   },
   {
-    title: "an empty resources is none",
+    title: "treats empty resources as absent, and refuses a new size or source PVC",
     kind: "DataVolume",
     before: {
       spec: { source: { http: null, pvc: { namespace: "golden", name: "fedora" } }, storage: { resources: null } },
@@ -66,7 +66,7 @@ const CASES: readonly Case[] = [
     ],
   },
   {
-    title: "the spec does not change",
+    title: "refuses changes of the spec",
     kind: "DataVolume",
     refused: [
       SIZE("2Gi"),
@@ -92,7 +92,7 @@ const CASES: readonly Case[] = [
     ],
   },
   {
-    title: "a platform and a pull method do not change",
+    title: "refuses a change of the platform or pull method",
     kind: "DataVolume",
     before: { spec: { source: { http: null, registry: { url: "docker://registry.example.org/fedora" } } } },
     refused: [
@@ -101,7 +101,7 @@ const CASES: readonly Case[] = [
     ],
   },
   {
-    title: "a reference does not change",
+    title: "refuses a change of sourceRef",
     kind: "DataVolume",
     before: { spec: { source: null, sourceRef: { kind: "DataSource", name: "fedora" } } },
     refused: [
@@ -111,7 +111,7 @@ const CASES: readonly Case[] = [
     ],
   },
   {
-    title: "an import in stages goes on",
+    title: "accepts only new checkpoints in a multi-stage import",
     kind: "DataVolume",
     before: { spec: { source: { http: null, vddk: VDDK }, checkpoints: STAGES, finalCheckpoint: false } },
     allowed: [
@@ -127,14 +127,14 @@ const CASES: readonly Case[] = [
     ],
   },
   {
-    title: "an import in stages goes on",
+    title: "accepts only new checkpoints in a multi-stage import",
     kind: "VolumeImportSource",
     before: { spec: { source: { http: null, vddk: VDDK }, checkpoints: STAGES, targetClaim: "fedora" } },
     allowed: [{ spec: { checkpoints: MORE_STAGES, finalCheckpoint: true } }],
     refused: [{ spec: { checkpoints: null } }, { spec: { targetClaim: "debian", checkpoints: MORE_STAGES } }],
   },
   {
-    title: "the spec does not change",
+    title: "refuses changes of the spec",
     kind: "VolumeImportSource",
     allowed: [{ metadata: { labels: { os: "fedora" } } }],
     refused: [
@@ -146,12 +146,12 @@ const CASES: readonly Case[] = [
     ],
   },
   {
-    title: "the spec does not change",
+    title: "refuses changes of the spec",
     kind: "VolumeUploadSource",
     refused: [{ spec: { contentType: "archive" } }, { spec: { preallocation: true } }],
   },
   {
-    title: "the spec does not change",
+    title: "refuses changes of the spec",
     kind: "DataImportCron",
     allowed: [{ status: { lastImportTimestamp: "2026-08-01T00:00:00Z" } }],
     refused: [
@@ -165,7 +165,7 @@ const CASES: readonly Case[] = [
     ],
   },
   {
-    title: "the spec does not change",
+    title: "refuses changes of the spec",
     kind: "ObjectTransfer",
     refused: [
       { spec: { target: { name: "debian" } } },
@@ -174,18 +174,18 @@ const CASES: readonly Case[] = [
     ],
   },
   {
-    title: "everything changes",
+    title: "accepts changes of the spec",
     kind: "DataSource",
     allowed: [{ spec: { source: { pvc: { name: "fedora-42" } } } }, { spec: { source: { pvc: null } } }],
   },
   {
-    title: "everything changes",
+    title: "accepts changes of the spec",
     kind: "CDIConfig",
     allowed: [{ spec: { featureGates: ["HonorWaitForFirstConsumer"], preallocation: true } }],
   },
 ];
 
-describe("changes of objects", { skip }, () => {
+describe("an update of a custom resource", { skip }, () => {
   let api: Api;
   provideApiServer(async (server) => {
     ({ api } = server);
@@ -195,10 +195,10 @@ describe("changes of objects", { skip }, () => {
   CASES.forEach(({ title, kind, before: first = {}, allowed = [], refused = [] }, index) => {
     it(`${kind}: ${title}`, async () => {
       const named = changed(goodObject(kind), { metadata: { name: `case-${index}` } });
-      const object = await api.request<Sample>("POST", folderOf(kind), changed(named, first));
+      const object = await api.request<Sample>("POST", apiPathOf(kind), changed(named, first));
       for (const patch of allowed) await replace(object, patch);
       for (const patch of refused) {
-        await isInvalid(replace(object, patch), patch, UNCHANGEABLE);
+        await assertInvalid(replace(object, patch), patch, UNCHANGEABLE);
       }
     });
   });
@@ -206,6 +206,6 @@ describe("changes of objects", { skip }, () => {
   /** Writes the whole object back, as a client does that has read it. */
   async function replace(object: Sample, patch: object): Promise<void> {
     const { kind, metadata } = object;
-    await api.request("PUT", `${folderOf(kind)}/${String(metadata["name"])}?dryRun=All`, changed(object, patch));
+    await api.request("PUT", `${apiPathOf(kind)}/${String(metadata["name"])}?dryRun=All`, changed(object, patch));
   }
 });

@@ -1,6 +1,6 @@
 /**
- * What clients see and send: kubectl's columns and short names, objects as programs in Go write them, status by itself, two
- * versions of CDI; and what the controller does to CRDs that are older, newer or somebody else's.
+ * The CRDs as clients see them: kubectl's columns and short names, objects from Go clients, the status subresource
+ * and CDI's two versions. Also ensureCrds on outdated and foreign CRDs.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -9,17 +9,17 @@ import { OWNER_LABEL, SCHEMA_ANNOTATION } from "../../../controller/crds/definit
 import { ensureCrds } from "../../../controller/crds/ensure-crds.ts";
 import type { ObservedCrd } from "../../../controller/crds/ensure-crds.ts";
 import type { Api } from "../api.ts";
-import { askKubectl, provideApiServer } from "../api-server.ts";
+import { runKubectl, provideApiServer } from "../api-server.ts";
 import { requireControlPlane } from "../control-plane.ts";
 import type { ControlPlane } from "../control-plane.ts";
-import { changed, createCrds, folderOf, goodObject } from "./good-objects.ts";
+import { changed, createCrds, apiPathOf, goodObject } from "./good-objects.ts";
 import type { Sample } from "./good-objects.ts";
 
 const skip = await requireControlPlane();
 
 const CRDS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 const FIRST = `${CRDS}/datavolumes.cdi.kubevirt.io`;
-const NEVER = "1-000000000000";
+const OLD_SCHEMA = "1-000000000000";
 
 describe("clients of the CRDs", { skip }, () => {
   let controlPlane: ControlPlane;
@@ -29,8 +29,8 @@ describe("clients of the CRDs", { skip }, () => {
     await createCrds(api);
   });
 
-  it("kubectl shows phase, progress, restarts and age of a DataVolume, by its short names and among all", async () => {
-    const path = folderOf("DataVolume");
+  it('kubectl get shows a DataVolume\'s phase, progress, restarts and age, by every name and in "all"', async () => {
+    const path = apiPathOf("DataVolume");
     const object = await api.request<Sample>("POST", path, named("DataVolume", "fedora"));
     assert.equal(object.status, undefined);
     const condition = { type: "Running", status: "True", reason: "Pod is running", lastTransitionTime: null };
@@ -51,10 +51,10 @@ describe("clients of the CRDs", { skip }, () => {
     }
   });
 
-  it("the status of a DataVolume is written by itself, and with the rest where a kind has none of its own", async () => {
+  it("a DataVolume's status is written only through its subresource, and CDIConfig's with the object", async () => {
     const status = { phase: "Succeeded" };
-    const path = `${folderOf("DataVolume")}/alone`;
-    await api.request("POST", folderOf("DataVolume"), changed(named("DataVolume", "alone"), { status }));
+    const path = `${apiPathOf("DataVolume")}/alone`;
+    await api.request("POST", apiPathOf("DataVolume"), changed(named("DataVolume", "alone"), { status }));
     assert.equal((await api.get<Sample>(path)).status, undefined);
     await api.request("PATCH", path, { status });
     assert.equal((await api.get<Sample>(path)).status, undefined);
@@ -62,11 +62,11 @@ describe("clients of the CRDs", { skip }, () => {
     assert.deepEqual((await api.get<Sample>(path)).status, status);
 
     const config = { status: { filesystemOverhead: { global: "0.06", storageClass: { csi: "0.06" } } } };
-    await api.request("POST", folderOf("CDIConfig"), changed(named("CDIConfig", "config"), config));
-    assert.deepEqual((await api.get<Sample>(`${folderOf("CDIConfig")}/config`)).status, config.status);
+    await api.request("POST", apiPathOf("CDIConfig"), changed(named("CDIConfig", "config"), config));
+    assert.deepEqual((await api.get<Sample>(`${apiPathOf("CDIConfig")}/config`)).status, config.status);
   });
 
-  it("objects pass as programs in Go write them, and what nobody knows is left out", async () => {
+  it("objects with Go's null fields are accepted, and unknown fields are pruned", async () => {
     const object = {
       ...named("DataVolume", "from-go"),
       metadata: { name: "from-go", creationTimestamp: null, annotations: {}, labels: {} },
@@ -78,7 +78,7 @@ describe("clients of the CRDs", { skip }, () => {
       },
       status: { conditions: null },
     };
-    const made = await api.request<Sample>("POST", folderOf("DataVolume"), object);
+    const made = await api.request<Sample>("POST", apiPathOf("DataVolume"), object);
     const spec = { source: { blank: {} }, storage: { resources: { requests: { storage: "1Gi" } } } };
     assert.deepEqual(made.spec, spec);
     const cron = goodObject("DataImportCron");
@@ -89,13 +89,13 @@ describe("clients of the CRDs", { skip }, () => {
       status: {},
     };
     const metadata = { name: "from-go", creationTimestamp: null };
-    await api.request("POST", folderOf("DataImportCron"), { ...cron, metadata, spec: { ...cron.spec, template } });
+    await api.request("POST", apiPathOf("DataImportCron"), { ...cron, metadata, spec: { ...cron.spec, template } });
   });
 
-  it("every kind can be made, and read back by its columns", async () => {
+  it("every kind can be created, and listed by its plural and short names", async () => {
     for (const { spec } of allCrds()) {
       const { kind, plural, shortNames = [] } = spec.names;
-      await api.request("POST", `${folderOf(kind)}?fieldValidation=Strict`, named(kind, "every-kind"));
+      await api.request("POST", `${apiPathOf(kind)}?fieldValidation=Strict`, named(kind, "every-kind"));
       const names = [plural, ...shortNames].map((name) => (name === "cdi" ? "cdi.v1beta1.cdi.kubevirt.io" : name));
       for (const name of names)
         assert.ok(
@@ -108,17 +108,20 @@ describe("clients of the CRDs", { skip }, () => {
     assert.match(kubectl("explain", "dv.spec.source.http.url").join("\n"), /The image's URL/);
   });
 
-  it("a CDI of the older version is one of the newer, too", async () => {
+  it("a v1alpha1 CDI object is also served as v1beta1", async () => {
     const cdi = { ...named("CDI", "older"), apiVersion: "cdi.kubevirt.io/v1alpha1" };
     const spec = { config: { featureGates: ["HonorWaitForFirstConsumer"] }, infra: { nodeSelector: { a: "b" } } };
-    await api.request("POST", folderOf("CDI", "v1alpha1"), changed(cdi, { spec }));
-    assert.deepEqual((await api.get<Sample>(`${folderOf("CDI")}/older`)).spec, spec);
+    await api.request("POST", apiPathOf("CDI", "v1alpha1"), changed(cdi, { spec }));
+    assert.deepEqual((await api.get<Sample>(`${apiPathOf("CDI")}/older`)).spec, spec);
   });
 
-  it("a cluster as it was made is ready, and an older schema is brought up to date", async () => {
+  it("ensureCrds accepts current CRDs, and its patch updates an older schema", async () => {
     assert.deepEqual(ensureCrds(allCrds(), await observed()), { kind: "accepted", actions: [], isReady: true });
     const columns = { versions: [{ ...allCrds()[0]?.spec.versions[0], additionalPrinterColumns: [] }] };
-    await api.request("PATCH", FIRST, { metadata: { annotations: { [SCHEMA_ANNOTATION]: NEVER } }, spec: columns });
+    await api.request("PATCH", FIRST, {
+      metadata: { annotations: { [SCHEMA_ANNOTATION]: OLD_SCHEMA } },
+      spec: columns,
+    });
     const decision = ensureCrds(allCrds(), await observed());
     assert.ok(decision.kind === "accepted" && decision.actions.length === 1);
     const [action] = decision.actions;
@@ -130,7 +133,7 @@ describe("clients of the CRDs", { skip }, () => {
     assert.equal(spec.versions[0]?.additionalPrinterColumns?.length, 4);
   });
 
-  it("those of another installation are refused, until they are handed over as the sentence says", async () => {
+  it("ensureCrds refuses a foreign CRD until the kubectl command in its message is run", async () => {
     await api.request("PATCH", FIRST, {
       metadata: { labels: { [OWNER_LABEL]: null }, annotations: { [SCHEMA_ANNOTATION]: null } },
     });
@@ -148,7 +151,7 @@ describe("clients of the CRDs", { skip }, () => {
 
   /** @returns lines */
   function kubectl(...args: readonly string[]): string[] {
-    return askKubectl(controlPlane, args).split("\n");
+    return runKubectl(controlPlane, args).split("\n");
   }
 });
 

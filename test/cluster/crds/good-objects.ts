@@ -1,5 +1,5 @@
 /**
- * One good object of each kind, and the API server that takes them.
+ * One valid object of each kind, and helpers to send it to the API server.
  */
 import assert from "node:assert/strict";
 import { allCrds } from "../../../controller/crds/all-crds.ts";
@@ -65,8 +65,8 @@ export function changed<T>(object: T, patch: unknown): T {
   return result as T;
 }
 
-/** Where objects of a kind are; in the namespace `default` if they are in one. */
-export function folderOf(kind: string, version = "v1beta1"): string {
+/** The API path of a kind, in the namespace `default` if it is namespaced. */
+export function apiPathOf(kind: string, version = "v1beta1"): string {
   const crd = allCrds().find(({ spec }) => spec.names.kind === kind);
   if (crd === undefined) throw new Error(`there is no CRD of ${kind}`);
   const namespace = crd.spec.scope === "Namespaced" ? "/namespaces/default" : "";
@@ -74,8 +74,8 @@ export function folderOf(kind: string, version = "v1beta1"): string {
 }
 
 /**
- * Makes them, as the controller would, and waits until they are served.
- * @param by who makes them; default: who waits
+ * Creates the CRDs as the controller does, and waits until they are served.
+ * @param by the client that creates them; default: `api`
  */
 export async function createCrds(api: Api, by = api): Promise<void> {
   const path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
@@ -84,14 +84,14 @@ export async function createCrds(api: Api, by = api): Promise<void> {
     await api.until<Served>(`${path}/${metadata.name}`, (crd) => {
       return crd?.status?.conditions?.some(({ type, status }) => type === "Established" && status === "True") === true;
     });
-    // Established is said a moment before it is so.
-    const folder = folderOf(spec.names.kind);
+    // A CRD is Established shortly before it is served.
+    const folder = apiPathOf(spec.names.kind);
     await api.until(folder, (list) => list !== undefined);
   }
 }
 
-/** Asserts that the API server finds what a patch made of an object invalid, and says so in these words. */
-export async function isInvalid(answer: Promise<unknown>, patch: object, says: string): Promise<void> {
+/** Asserts that the request fails with 422 and a message that contains `says`. */
+export async function assertInvalid(answer: Promise<unknown>, patch: object, says: string): Promise<void> {
   const shown = JSON.stringify(patch);
   const isRefusal = (error: unknown): boolean => {
     assert.ok(error instanceof ApiError, String(error));
@@ -99,7 +99,7 @@ export async function isInvalid(answer: Promise<unknown>, patch: object, says: s
     assert.ok(error.message.includes(says), `${shown} is refused with ${error.message}`);
     return true;
   };
-  await assert.rejects(answer, isRefusal, `${shown} is taken`);
+  await assert.rejects(answer, isRefusal, `${shown} is accepted`);
 }
 
 interface Served {

@@ -1,5 +1,5 @@
 /**
- * For every rule in the CRDs, what it lets pass and what it refuses. Each case is a merge patch on an object that is good.
+ * Accepted and refused examples for every CRD validation rule. Each is a merge patch on a valid object.
  */
 import { VDDK } from "./good-objects.ts";
 

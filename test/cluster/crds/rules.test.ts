@@ -1,5 +1,5 @@
 /**
- * Every rule of the CRDs against a real API server: what passes, and what is refused with the rule's own sentence.
+ * Every CRD validation rule on a real API server: what it accepts, and its message for what it refuses.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -8,12 +8,12 @@ import type { Rule, Schema } from "../../../controller/crds/schema.ts";
 import type { Api } from "../api.ts";
 import { provideApiServer } from "../api-server.ts";
 import { requireControlPlane } from "../control-plane.ts";
-import { changed, createCrds, folderOf, goodObject, isInvalid } from "./good-objects.ts";
+import { changed, createCrds, apiPathOf, goodObject, assertInvalid } from "./good-objects.ts";
 import { RULE_CASES } from "./rule-cases.ts";
 
 const skip = await requireControlPlane();
 
-describe("rules of the CRDs", { skip }, () => {
+describe("CRD validation", { skip }, () => {
   let api: Api;
   provideApiServer(async (server) => {
     ({ api } = server);
@@ -21,24 +21,24 @@ describe("rules of the CRDs", { skip }, () => {
   });
 
   for (const { kind, says, good, bad } of RULE_CASES) {
-    it(`${kind}: ${says}`, async () => {
+    it(`accepts valid ${kind} objects, and refuses invalid ones with "${says}"`, async () => {
       for (const patch of good) await create(kind, patch);
       for (const patch of bad) {
-        await isInvalid(create(kind, patch), patch, says);
+        await assertInvalid(create(kind, patch), patch, says);
       }
     });
   }
 
   async function create(kind: string, patch: object): Promise<unknown> {
     const object = changed(goodObject(kind), patch);
-    return await api.request("POST", `${folderOf(kind)}?dryRun=All&fieldValidation=Strict`, object);
+    return await api.request("POST", `${apiPathOf(kind)}?dryRun=All&fieldValidation=Strict`, object);
   }
 });
 
-describe("examples of the rules", () => {
+describe("the CRD validation examples", () => {
   for (const { spec } of allCrds()) {
     const { kind } = spec.names;
-    it(`${kind}: every rule is there`, () => {
+    it(`cover every rule of ${kind}`, () => {
       const schema = spec.versions[0]?.schema.openAPIV3Schema ?? {};
       const says = RULE_CASES.filter((one) => one.kind === kind).map((one) => one.says);
       const missing = rulesOf(schema)

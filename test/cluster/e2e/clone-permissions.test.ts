@@ -26,7 +26,7 @@ const STORAGE = { storageClassName: CSI_IMMEDIATE, accessModes: ["ReadWriteOnce"
 describe("the webhook", { skip, concurrency: true }, () => {
   const cluster = clusterWithController();
 
-  it("gives a tenant no byte of another namespace, until it is allowed to clone", async () => {
+  it("denies a tenant every way to clone from another namespace until it has the permission", async () => {
     await withServedImages(cluster, async (served) => {
       const source = await startSource(served, "source", { volumeMode: "Block" });
       const { namespace: theirs } = served.imports;
@@ -43,7 +43,8 @@ describe("the webhook", { skip, concurrency: true }, () => {
             metadata,
             spec: { storage: STORAGE, ...spec },
           });
-        const untilRefused = async (name) => await own.untilSays(name, "Bound", "CloneUnauthorized", /no permission/);
+        const untilRefused = async (name) =>
+          await own.untilConditionFalse(name, "Bound", "CloneUnauthorized", /no permission/);
         const dataSource = (name, named) => ({
           apiVersion: API_VERSION,
           kind: "DataSource",

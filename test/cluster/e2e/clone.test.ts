@@ -36,7 +36,7 @@ describe("a clone", { skip, concurrency: 3 }, () => {
   const cluster = clusterHonoringConsumers();
   withStrategyClasses(cluster);
 
-  it("by each strategy, within and across namespaces, equals its source and leaves nothing behind", async () => {
+  it("succeeds with each strategy, within and across namespaces, and leaves no temporary objects", async () => {
     await withServedImages(cluster, async (served) => {
       await cluster.withNamespace(async (namespace) => {
         const [near, far] = [served.imports, new Imports(cluster, namespace)];
@@ -48,7 +48,7 @@ describe("a clone", { skip, concurrency: 3 }, () => {
         );
         for (const { imports, strategy, storageClass } of cases)
           await imports.start(strategy, source, { ...BLOCK, storageClass });
-        await far.untilSays(
+        await far.untilConditionFalse(
           "copy",
           "Bound",
           "CloneWithoutSource",
@@ -64,7 +64,7 @@ describe("a clone", { skip, concurrency: 3 }, () => {
     });
   });
 
-  it("is copied between filesystems and devices, keeps its holes, and finds its size", async () => {
+  it("is copied between Filesystem and Block volumes, stays sparse, and detects its size", async () => {
     await withServedImages(cluster, async (served) => {
       const { imports } = served;
       const [file, device] = [await startSource(served, "file"), await startSource(served, "device", BLOCK)];
@@ -155,7 +155,12 @@ describe("a clone", { skip, concurrency: 3 }, () => {
 
       await createConsumer(cluster, "consumer", { namespace, claims: ["populated"], node });
       await createConsumer(cluster, "binder", { namespace, claims: ["in-place"], node, use: "ends" });
-      await imports.untilSays("populated", "Bound", "CloneSourceInUse", /writer using PersistentVolumeClaim source/);
+      await imports.untilConditionFalse(
+        "populated",
+        "Bound",
+        "CloneSourceInUse",
+        /writer using PersistentVolumeClaim source/,
+      );
       await imports.untilStopped("in-place", "CloneSourceInUse", /writer/);
       await imports.remove("pods", "writer");
       await assertCloned(cluster, imports, "populated", "snapshot");
@@ -165,7 +170,7 @@ describe("a clone", { skip, concurrency: 3 }, () => {
     });
   });
 
-  it("of an archive into a PVC made by hand has the same files; one that is too small stops with both sizes", async () => {
+  it("of an archive into a hand-made PVC has the same files, and a too small target reports both sizes", async () => {
     await withServedImages(cluster, async (served) => {
       const { imports, write, urlOf } = served;
       const { namespace } = imports;
@@ -188,7 +193,7 @@ describe("a clone", { skip, concurrency: 3 }, () => {
       const source = await startSource(served, "source");
       await imports.start("small", source, { size: "8Mi" });
       await imports.start("small-device", source, { ...BLOCK, size: "8Mi" });
-      await imports.untilSays("small", "Bound", "CloneValidationFailed", /8891925 < 35567698 bytes/);
+      await imports.untilConditionFalse("small", "Bound", "CloneValidationFailed", /8891925 < 35567698 bytes/);
       await imports.untilStopped(
         "small-device",
         "Error",
@@ -205,7 +210,7 @@ describe("a clone", { skip, concurrency: 3 }, () => {
     });
   });
 
-  it("leaves nothing in the source's namespace when its own is deleted in the middle of the copy", async () => {
+  it("leaves nothing in the source's namespace when the target's namespace is deleted during the copy", async () => {
     await withServedImages(cluster, async (served) => {
       const { imports } = served;
       const source = await startSource(served, "source", BLOCK);

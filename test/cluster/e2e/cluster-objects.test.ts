@@ -1,6 +1,5 @@
 /**
- * What clients of KubeVirt CDI look for before there is any import (contract 1 and 12): kinds, settings, profiles of storage
- * classes; and what they ask of a claim that is there already.
+ * What CDI's clients expect before any import: the kinds, CDIConfig and StorageProfiles. Also PVC adoption.
  */
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
@@ -16,7 +15,7 @@ import { CSI_IMMEDIATE, LOCAL_PATH } from "../storage.ts";
 import { clusterWithController } from "./controller.ts";
 import { eventually } from "./eventually.ts";
 import { conditionOf, Imports } from "./imports.ts";
-import { isControlledBy } from "./known-objects.ts";
+import { assertControlledBy } from "./known-objects.ts";
 
 const skip = requireRunningCluster();
 const PLACE = `/apis/${API_VERSION}`;
@@ -27,10 +26,10 @@ interface Discovered {
   readonly resources: readonly { readonly name: string; readonly shortNames?: readonly string[] }[];
 }
 
-describe("what clients look for", { skip }, () => {
+describe("a cluster with the controller installed", { skip }, () => {
   const cluster = clusterWithController();
 
-  it("every kind is served, and DataVolumes have a status of their own", async () => {
+  it("serves every CDI kind, and the DataVolume status subresource", async () => {
     const { resources } = await cluster.api.get<Discovered>(PLACE);
     const names = resources.map(({ name }) => name);
     // Without one of these, KubeVirt's controllers do not start, or leave machines without a phase.
@@ -44,7 +43,7 @@ describe("what clients look for", { skip }, () => {
     assert.deepEqual(dataVolumes?.shortNames, ["dv", "dvs"]);
   });
 
-  it("CDIConfig has a value for every setting", async () => {
+  it("has a default for every setting in CDIConfig's status", async () => {
     const { items } = await cluster.api.get<{ readonly items: readonly KubeObject[] }>(
       "/apis/storage.k8s.io/v1/storageclasses",
     );
@@ -64,7 +63,7 @@ describe("what clients look for", { skip }, () => {
     });
   });
 
-  it("a known provisioner without CSI has a profile with defaults", async () => {
+  it("has a StorageProfile with defaults for a known non-CSI provisioner", async () => {
     const { spec, status } = await cluster.api.get<StorageProfile>(`${PLACE}/storageprofiles/${LOCAL_PATH}`);
     assert.deepEqual(spec, {});
     const { conditions, ...known } = status ?? {};
@@ -81,7 +80,7 @@ describe("what clients look for", { skip }, () => {
     );
   });
 
-  it("settings of a CDI object are those of CDIConfig within seconds", async () => {
+  it("copies a CDI object's config to CDIConfig", async () => {
     const config = { filesystemOverhead: { global: "0.08" }, insecureRegistries: ["registry.test:5000"] };
     await cluster.api.request("POST", CDIS, {
       apiVersion: API_VERSION,
@@ -98,11 +97,11 @@ describe("what clients look for", { skip }, () => {
       assert.equal(status?.filesystemOverhead?.storageClass?.[LOCAL_PATH], "0.08");
     } finally {
       await cluster.api.request("DELETE", `${CDIS}/cdi`);
-      await untilUsual(cluster);
+      await restoreDefaults(cluster);
     }
   });
 
-  it("a claim that is there is adopted where that is allowed, as KubeVirt always does", async () => {
+  it("adopts an existing PVC with allowClaimAdoption, which KubeVirt always sets", async () => {
     await cluster.withNamespace(async (namespace) => {
       const imports = new Imports(cluster, namespace);
       await imports.create("persistentvolumeclaims", claim(namespace, "disk", { storageClass: CSI_IMMEDIATE }));
@@ -112,14 +111,14 @@ describe("what clients look for", { skip }, () => {
       const dataVolume = await imports.untilSucceeded("disk");
       assert.equal(dataVolume.status?.claimName, "disk");
       assert.equal(conditionOf(dataVolume, "Ready")?.status, "True");
-      isControlledBy(await imports.claim("disk"), dataVolume);
+      assertControlledBy(await imports.claim("disk"), dataVolume);
       assert.deepEqual(await imports.all("pods"), []);
     });
   });
 });
 
 /** A controller that has not seen yet that the CDI object is gone writes its settings again. */
-async function untilUsual({ api }: Cluster): Promise<void> {
+async function restoreDefaults({ api }: Cluster): Promise<void> {
   await eventually(async () => {
     await api.request("PATCH", CONFIG, { spec: { filesystemOverhead: null, insecureRegistries: null } });
     await sleep(200);

@@ -1,6 +1,5 @@
 /**
- * What an administrator sets in CDIConfig for the workers of all imports, and where it leads: through a proxy, to a registry that
- * asks nodes for a password, to scratch space of another class.
+ * CDIConfig settings that apply to all workers: the proxy, image pull secrets and the scratch space class.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -29,10 +28,10 @@ const SECRET = "hunter2";
 /** Only the proxy knows it. */
 const FAR = "images.elsewhere.test";
 
-describe("what CDIConfig says for all imports", { skip }, () => {
+describe("CDIConfig", { skip }, () => {
   const cluster = clusterWithController();
 
-  it("a proxy over TLS, with a password and an authority of its own, but for some names", async () => {
+  it("sends imports through an HTTPS proxy with a password and a private CA, except for noProxy hosts", async () => {
     await withTemporaryFolder(async (folder) => {
       const authority = makeAuthority(folder);
       const tls = authority.issue(`DNS:${cluster.hostName}`);
@@ -55,7 +54,7 @@ describe("what CDIConfig says for all imports", { skip }, () => {
                   await imports.holds(name, DISK);
                 }
                 assert.doesNotMatch(JSON.stringify(await imports.all("events")), /hunter2/);
-                // It goes with the claim that was filled in the target's place.
+                // The copy is owned by the prime PVC.
                 for (const name of ["near", "far"]) {
                   await imports.untilGone("configmaps", proxyConfigMapName(await imports.primeName(name)));
                 }
@@ -73,7 +72,7 @@ describe("what CDIConfig says for all imports", { skip }, () => {
     });
   });
 
-  it("Secrets that nodes pull an image's disk with", async () => {
+  it("gives imagePullSecrets to a node pull from a registry that requires a password", async () => {
     await withTemporaryFolder(async (folder) => {
       const image = buildImage([buildLayer([file("disk/disk.img", DISK)])]);
       await withDockerRegistry(folder, {}, async ({ host }) => await pushImage(host, "guests/disk", "v1", image));
@@ -103,8 +102,8 @@ describe("what CDIConfig says for all imports", { skip }, () => {
     });
   });
 
-  it("the class of scratch space, for the rare image that needs some", async () => {
-    // 31 MiB, and memory holds 24: a device has no room beside the disk, and this server cannot be asked for parts.
+  it("sets the storage class of the scratch PVC for an image that needs one", async () => {
+    // 31 MiB exceeds the 24 held in memory, a Block volume has no spare room, and the server refuses ranges.
     const clusters = 500;
     const image = dataFirst(clusters);
     const content = image.subarray(65_536, (1 + clusters) * 65_536);

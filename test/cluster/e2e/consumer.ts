@@ -1,6 +1,6 @@
 /**
- * Pods that use claims until their namespace goes, and what is on the claims, as the machine sees it: the nodes' mounts are its
- * own, so no pod has to read ten gibibytes of zeros.
+ * Pods that use PVCs, and access to their disks from the host, which shares the nodes' mounts. That saves a pod from
+ * reading 10 GiB of zeros.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -65,7 +65,7 @@ export interface DiskSize {
 }
 
 /** Asserts that a raw disk has such a size, and that its content is that of a qcow2, and zeros after it. */
-export function isDiskOf(file: string, qcow2: string, size: number | DiskSize): void {
+export function assertDiskMatches(file: string, qcow2: string, size: number | DiskSize): void {
   const { least, most } = typeof size === "number" ? { least: size, most: size } : size;
   const found = fs.statSync(file).size;
   assert.ok(found >= least && found <= most, `the disk has ${found} bytes, not ${least} to ${most}`);

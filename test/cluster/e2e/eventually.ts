@@ -1,10 +1,10 @@
-/** For what comes true by itself, as soon as the cluster gets to it. */
+/** Polls an assertion until the cluster satisfies it. */
 import { setTimeout as sleep } from "node:timers/promises";
 
 const PATIENCE_MS = 150_000;
 const POLL_MS = 250;
 
-/** Until it throws no more. @throws what it throws when that has been the same for two minutes and a half */
+/** Retries until `check` passes. @throws its error once that has not changed for 150 s */
 export async function eventually(check: () => Promise<void>): Promise<void> {
   let said = "";
   let since = Date.now();

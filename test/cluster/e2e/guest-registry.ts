@@ -1,6 +1,5 @@
 /**
- * A registry of the machine that nodes and pods reach: nodes over plain HTTP, pods over TLS with a certificate that an
- * authority of the test's own vouches for.
+ * A registry on the host. Nodes reach it over HTTP, pods over TLS with a certificate from a test CA.
  */
 import type { BuiltImage } from "../../support/builders/container-image.ts";
 import { makeAuthority } from "../../support/servers/certificates.ts";

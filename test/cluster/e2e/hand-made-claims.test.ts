@@ -1,6 +1,5 @@
 /**
- * Claims that a user made without a DataVolume, with a `dataSourceRef` to a VolumeImportSource: the populator fills them, by their
- * own annotations alone.
+ * PVCs without a DataVolume, with a `dataSourceRef` to a VolumeImportSource. Only their own annotations apply.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -23,10 +22,10 @@ const DISK = baseDisk(4 * 1024 * 1024);
 const NODE = "node-2";
 const IMMEDIATE = { [ANNOTATIONS.immediateBind]: "" };
 
-describe("claims by hand", { skip }, () => {
+describe("hand-made PVCs with a dataSourceRef", { skip }, () => {
   const cluster = clusterWithController();
 
-  it("two that name one source each get the disk", async () => {
+  it("each get the disk when two share one VolumeImportSource, which is kept", async () => {
     await withServedImages(cluster, async ({ imports, urlOf, write }) => {
       write("disk", DISK);
       await createSource(imports, "image", { http: { url: urlOf("disk") } });
@@ -41,8 +40,8 @@ describe("claims by hand", { skip }, () => {
     });
   });
 
-  // Contract 6.1, where the gate is off and would have a DataVolume's claim annotated.
-  it("that wait for a consumer: for a selected node, for none with the annotation, and with both on the node", async () => {
+  // With the gate off, a DataVolume's PVC would get the immediate binding annotation. A hand-made one does not.
+  it("wait for a selected node on WaitForFirstConsumer storage unless they request immediate binding", async () => {
     await withFeatureGates(cluster, [], async () => {
       await cluster.withNamespace(async (namespace) => {
         const imports = new Imports(cluster, namespace);

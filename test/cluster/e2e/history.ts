@@ -1,5 +1,5 @@
 /**
- * What became of the objects of a namespace, in order: phases, conditions and events are gone as soon as the next ones come.
+ * Records the states of a namespace's objects, because phases and conditions are overwritten by the next ones.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { DataVolume, VolumeImportSource } from "../../../controller/api/cdi.ts";

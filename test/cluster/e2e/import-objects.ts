@@ -1,6 +1,6 @@
 /**
- * The objects of imports of which a user deletes one each, and how such imports end: whole, or without a trace. The imports of one
- * namespace stand side by side, named after what is deleted of them, with disks of their own; so none may touch another's.
+ * Helpers for tests that delete one object of each import. The imports share a namespace, are named after the deleted
+ * object and have distinct disks, so that a mix-up is noticed.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -100,7 +100,7 @@ function partOf({ dataVolume, ...rest }: ImportObjects, what: Part): KubeObject 
  * Waits until each DataVolume that is left has its disk, and nothing else is there.
  * @param keepVolume imports of these names end with the volume that was being filled, or was full, when the object was deleted
  */
-export async function assertEnds(
+export async function assertFinalState(
   cluster: Cluster,
   imports: Imports,
   before: ReadonlyMap<Deleted, ImportObjects>,
@@ -121,7 +121,7 @@ export async function assertEnds(
     assert.deepEqual(namesOf(await imports.all("volumeimportsources")), []);
     const volumes = await volumesIn(cluster, imports.namespace);
     assert.deepEqual(namesOf(volumes), claims.map(({ spec }) => spec.volumeName ?? "").sort());
-    for (const volume of volumes) assertOrdinary(volume);
+    for (const volume of volumes) assertNotReserved(volume);
   });
   for (const [what, { target, prime }] of left) {
     const claim = await imports.claim(what);
@@ -145,8 +145,8 @@ export function assertDisk(file: string, disk: Uint8Array, name: string): void {
   assert.ok(found.equals(disk), `${name} holds something else`);
 }
 
-/** As its provisioner made it, without a trace of its way. */
-export function assertOrdinary({ metadata, spec }: Volume): void {
+/** Asserts that the PV has its own reclaim policy and no handover annotations. */
+export function assertNotReserved({ metadata, spec }: Volume): void {
   assert.equal(spec.persistentVolumeReclaimPolicy, "Delete", metadata.name);
   assert.equal(metadata.annotations?.[ANNOTATIONS.originalReclaimPolicy], undefined, metadata.name);
   assert.equal(metadata.annotations?.[ANNOTATIONS.meantFor], undefined, metadata.name);

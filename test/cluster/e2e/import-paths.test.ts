@@ -1,6 +1,5 @@
 /**
- * A disk on its way from a web server to a claim, as an administrator's controller and a real cluster bring it there: sizes to the
- * byte, phases, annotations and events as clients of KubeVirt CDI know them, and nothing left over.
+ * HTTP imports on a real cluster: exact sizes, CDI's phases, annotations and events, and no leftovers.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -18,7 +17,7 @@ import { requireTools } from "../../support/tools.ts";
 import { requireRunningCluster } from "../cluster.ts";
 import { volumeFile } from "../objects.ts";
 import { CSI_IMMEDIATE, LOCAL_PATH } from "../storage.ts";
-import { createConsumer, diskFile, isDiskOf, untilRunning } from "./consumer.ts";
+import { createConsumer, diskFile, assertDiskMatches, untilRunning } from "./consumer.ts";
 import { clusterWithController } from "./controller.ts";
 import { withHistory } from "./history.ts";
 import { slowly, withServedImages } from "./served-images.ts";
@@ -29,10 +28,10 @@ const TEN_GIB = 10 * 1024 * MIB;
 const CLAIM_OF_TEN_GIB = "11381663335";
 const DISK_IN_TEN_GIB = 10129244160;
 
-describe("imports from a web server", { skip }, () => {
+describe("an HTTP import", { skip }, () => {
   const cluster = clusterWithController();
 
-  it("a storage spec on CSI: the disk has all that was asked for, by way of a prime claim that goes", async () => {
+  it("with spec.storage on CSI gets the full requested size through a prime PVC, which is removed", async () => {
     await withServedImages(
       cluster,
       async ({ imports, urlOf, write }) => {
@@ -64,7 +63,7 @@ describe("imports from a web server", { skip }, () => {
 
           await createConsumer(cluster, "consumer", { namespace, claims: ["disk"] });
           const pod = await untilRunning(cluster, namespace, "consumer");
-          isDiskOf(await diskFile(cluster, pod, "disk"), file, TEN_GIB);
+          assertDiskMatches(await diskFile(cluster, pod, "disk"), file, TEN_GIB);
 
           const phases = history.phases("disk").filter((phase) => phase !== "" && phase !== "Pending");
           assert.deepEqual(phases, ["ImportScheduled", "ImportInProgress", "Succeeded"]);
@@ -73,20 +72,20 @@ describe("imports from a web server", { skip }, () => {
           assert.equal(history.conditions("disk", "Bound").at(-1), "True Bound");
           assert.equal(history.conditions("disk", "Running").at(-1), "False Completed");
           const events = history.events("DataVolume", "disk");
-          const told = [
+          const expectedEvents = [
             "Normal Pending: PVC disk Pending",
             "Normal ImportScheduled: Import into disk scheduled",
             "Normal ImportInProgress: Import into disk in progress",
             "Normal ImportSucceeded: Successfully imported into PVC disk",
           ];
-          assert.deepEqual(events, told, "as phases are");
+          assert.deepEqual(events, expectedEvents, "one event for each phase");
         });
       },
       slowly(),
     );
   });
 
-  it("a pvc spec, filled in place: the claim is as it stands, and the disk what fits beside the overhead", async () => {
+  it("with spec.pvc in place keeps the requested PVC size, and sizes the disk to fit beside the overhead", async () => {
     await withServedImages(cluster, async ({ imports, urlOf, write }) => {
       const { namespace } = imports;
       const file = write("disk.qcow2", imageOfSize("64M"));
@@ -105,15 +104,15 @@ describe("imports from a web server", { skip }, () => {
       assert.equal(claim.metadata.annotations?.[ANNOTATIONS.usePopulator], "false");
       await createConsumer(cluster, "consumer", { namespace, claims: ["disk"] });
       const pod = await untilRunning(cluster, namespace, "consumer");
-      isDiskOf(await diskFile(cluster, pod, "disk"), file, DISK_IN_TEN_GIB);
+      assertDiskMatches(await diskFile(cluster, pod, "disk"), file, DISK_IN_TEN_GIB);
     });
   });
 
-  it("a block device: as large as it was asked for, and what follows the image is not touched", async () => {
+  it("to a Block volume requests the exact size, and leaves the bytes after the image untouched", async () => {
     await withTemporaryFolder(async (folder) => {
       await withServedImages(cluster, async ({ imports, urlOf, write }) => {
         const file = write("disk.qcow2", imageOfSize("64M"));
-        // The worker waits for it, with its claim bound.
+        // The missing ConfigMap holds the worker back while its PVC is bound.
         const http = { url: urlOf("disk.qcow2"), certConfigMap: "authority" };
         await imports.start("disk", { http }, { storageClass: CSI_IMMEDIATE, size: "1Gi", volumeMode: "Block" });
         const target = await imports.untilClaim("disk");
@@ -136,7 +135,7 @@ describe("imports from a web server", { skip }, () => {
         for (const place of places) assert.deepEqual(readAt(device, mark.length, place), mark, `at ${place}`);
         const head = path.join(folder, "head.raw");
         execFileSync("dd", [`if=${device}`, `of=${head}`, "bs=1M", "count=64", "status=none"]);
-        isDiskOf(head, file, 64 * MIB);
+        assertDiskMatches(head, file, 64 * MIB);
       });
     });
   });

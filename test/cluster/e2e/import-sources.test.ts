@@ -1,6 +1,6 @@
 /**
- * Where disks come from, each with its own way to be trusted and paid for: a registry pulled by the pod and by the node, a
- * bucket, a server that wants secret headers or a password, an archive, nothing at all. What is seen of an import meanwhile.
+ * Each kind of source with its credentials: a registry (pod and node pull), S3, HTTP with secret headers, an archive
+ * and a blank disk.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -30,10 +30,10 @@ const PREFERENCE = "INSTANCETYPE_KUBEVIRT_IO_DEFAULT_PREFERENCE=fedora";
 const IMAGE = buildImage([buildLayer([file("disk/disk.img", DISK)])], { environment: [PREFERENCE] });
 const SECRET = "hunter2";
 
-describe("a disk from", { skip, concurrency: 4 }, () => {
+describe("an import", { skip, concurrency: 4 }, () => {
   const cluster = clusterWithController();
 
-  it("a registry, pulled by the pod with a private authority, and by the node", async () => {
+  it("from a registry succeeds by pod pull with a private CA, and by node pull", async () => {
     await withGuestRegistry(cluster, async ({ forPod, forNode, authority, push }) => {
       await push("guests/disk", "v1", IMAGE);
       await cluster.withNamespace(async (namespace) => {
@@ -48,12 +48,12 @@ describe("a disk from", { skip, concurrency: 4 }, () => {
         }
         const { metadata } = await imports.get("by-pod");
         assert.equal(metadata.labels?.["instancetype.kubevirt.io/default-preference"], "fedora");
-        await neededOneWorkerEach(imports, 2);
+        await assertOneWorkerEach(imports, 2);
       });
     });
   });
 
-  it("a bucket, with its keys in a Secret", { skip: versitygw.skip }, async () => {
+  it("from S3 succeeds with the keys in a Secret, and is denied without", { skip: versitygw.skip }, async () => {
     await withVersitygw(versitygw.path, "images", async ({ endpoint, credentials, put }) => {
       await put("images/disk.qcow2", sampleBytes("qcow2/zlib.qcow2"));
       const { port } = new URL(endpoint);
@@ -74,7 +74,7 @@ describe("a disk from", { skip, concurrency: 4 }, () => {
     });
   });
 
-  it("a server that wants a password and a secret header, which nothing shows", async () => {
+  it("from HTTP sends a password and a secret header, and shows neither in objects or logs", async () => {
     const directives = `
       location / { if ($http_x_token != "${SECRET}") { return 403; } if ($http_x_plain != "$a {b}") { return 403; }
         if ($http_authorization != "Basic ${Buffer.from(`me:${SECRET}`).toString("base64")}") { return 401; } }`;
@@ -109,7 +109,7 @@ describe("a disk from", { skip, concurrency: 4 }, () => {
     );
   });
 
-  it("an archive, whose files the claim then has", async () => {
+  it("of a tar archive extracts its files into the PVC", async () => {
     await withServedImages(cluster, async ({ imports, urlOf, write }) => {
       write("files.tar", buildTar([file("readme", "hello"), file("folder/disk", DISK)]));
       await imports.start("files", { http: { url: urlOf("files.tar") } }, { spec: { contentType: "archive" } });
@@ -119,7 +119,7 @@ describe("a disk from", { skip, concurrency: 4 }, () => {
     });
   });
 
-  it("nowhere: a blank disk, and a blank device without a worker", async () => {
+  it("of a blank disk succeeds, and needs no worker for a Block volume", async () => {
     await cluster.withNamespace(async (namespace) => {
       const imports = new Imports(cluster, namespace);
       await imports.start("disk", { blank: {} });
@@ -127,12 +127,11 @@ describe("a disk from", { skip, concurrency: 4 }, () => {
       await imports.untilSucceeded("device");
       await imports.untilSucceeded("disk");
       await imports.holds("disk", Buffer.alloc(16 * MIB));
-      await neededOneWorkerEach(imports, 1);
+      await assertOneWorkerEach(imports, 1);
     });
   });
 
-  // Cases K09 and K10: its page answers while bytes come slowly, and no mesh holds the pod open.
-  it("a registry that is slow, with progress meanwhile", async () => {
+  it("from a slow registry reports progress, in a pod without service mesh sidecars", async () => {
     const layer = buildLayer([file("disk/disk.img", baseDisk(16 * MIB))], "none");
     await withGuestRegistry(
       cluster,
@@ -156,16 +155,15 @@ describe("a disk from", { skip, concurrency: 4 }, () => {
     );
   });
 
-  // Case K13.
-  it("a class whose driver cannot follow a rebind: nothing is made that would be bound empty", async () => {
+  it("with usePopulator on a class without a CSIDriver creates no PVC until the annotation is removed", async () => {
     await cluster.withNamespace(async (namespace) => {
       const imports = new Imports(cluster, namespace);
       const options = { storageClass: LOCAL_PATH, annotations: { [ANNOTATIONS.usePopulator]: "true" } };
       await imports.start("disk", { blank: {} }, options);
       const message = /storage class local-path has no CSIDriver rancher\.io\/local-path/;
-      await imports.untilSays("disk", "Bound", "NoCSIDriverForPopulator", message);
+      await imports.untilConditionFalse("disk", "Bound", "NoCSIDriverForPopulator", message);
       assert.deepEqual(await imports.all("persistentvolumeclaims"), []);
-      // Without the annotation it is filled in its place, when it has one.
+      // Without the annotation it is imported in place.
       await imports.patch("datavolumes", "disk", { metadata: { annotations: { [ANNOTATIONS.usePopulator]: null } } });
       await imports.until("disk", (found) => conditionOf(found, "Bound")?.reason !== "NoCSIDriverForPopulator");
       assert.equal((await imports.all("persistentvolumeclaims")).length, 1);
@@ -173,8 +171,8 @@ describe("a disk from", { skip, concurrency: 4 }, () => {
   });
 });
 
-/** Cases K01 and K08: one volume for each disk, and no pod before the one that does the work. */
-async function neededOneWorkerEach(imports: Imports, workers: number): Promise<void> {
+/** Asserts one worker per disk, no scratch PVC and no restart. */
+async function assertOneWorkerEach(imports: Imports, workers: number): Promise<void> {
   const events = await imports.all<EventObject>("events");
   const names = events.map(({ involvedObject }) => involvedObject.name);
   assert.equal(new Set(names.filter((name) => name.startsWith("importer-"))).size, workers, names.join(" "));

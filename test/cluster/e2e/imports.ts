@@ -1,5 +1,5 @@
 /**
- * DataVolumes of one namespace of the test cluster: how a test makes them, what it waits for, and what it finds on the disk.
+ * The DataVolumes of one test namespace: creating them, waiting for their states, and checking their disks.
  */
 import assert from "node:assert/strict";
 import { createHash, randomUUID } from "node:crypto";
@@ -97,17 +97,17 @@ export class Imports {
     return await this.until(name, ({ status }) => status?.phase === "Succeeded");
   }
 
-  /** Until the condition says so. @returns the DataVolume as it is then */
-  async untilSays(name: string, type: string, reason: string, message: RegExp): Promise<DataVolume> {
+  /** Waits until the condition is False with this reason and message. @returns the DataVolume at that point */
+  async untilConditionFalse(name: string, type: string, reason: string, message: RegExp): Promise<DataVolume> {
     const isSaid = (condition: Condition | undefined): boolean => {
       return condition?.status === "False" && condition.reason === reason && message.test(condition.message ?? "");
     };
     return await this.until(name, (found) => isSaid(conditionOf(found, type)));
   }
 
-  /** The same of Running. */
+  /** The same for the Running condition. */
   async untilStopped(name: string, reason: string, message: RegExp): Promise<DataVolume> {
-    return await this.untilSays(name, "Running", reason, message);
+    return await this.untilConditionFalse(name, "Running", reason, message);
   }
 
   /** Until any kind of object exists and is as it should be. */
@@ -137,12 +137,12 @@ export class Imports {
     return await this.#cluster.api.get(`/api/v1/persistentvolumes/${spec.volumeName}`);
   }
 
-  /** Of the claim that is filled in its place, once there is the one that it is for. */
+  /** The name of the prime PVC, once the target exists. */
   async primeName(name: string): Promise<string> {
     return primeName((await this.untilClaim(name)).metadata.uid ?? "");
   }
 
-  /** The same of the pod that fills the one or the other. */
+  /** The name of the worker pod, once the target exists. */
   async workerName(name: string): Promise<string> {
     return workerName(await this.untilClaim(name));
   }
@@ -173,7 +173,7 @@ export class Imports {
     return sorted.map(({ type, reason, message }) => `${type} ${reason}: ${message}`);
   }
 
-  /** Until one begins with `start`, and the rest is as it should be. It is written after the status that it tells of. */
+  /** Waits for an event that starts with `start` and continues with `rest`. Events follow their status write. */
   async untilEvent(name: string, start: string, rest: RegExp = /(?:)/): Promise<void> {
     const deadline = Date.now() + EVENT_PATIENCE_MS;
     for (;;) {

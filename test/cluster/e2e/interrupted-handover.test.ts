@@ -1,6 +1,6 @@
 /**
- * A filled volume between its prime and its target: the controller is killed, and a user deletes an object of the import before the
- * next one comes. Nothing is lost, and nothing stays.
+ * The controller is killed during the PV handover, and a user deletes an object of the import before it restarts.
+ * No disk is lost and nothing is left behind.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -9,41 +9,40 @@ import { ANNOTATIONS } from "../../../controller/api/names.ts";
 import { requireRunningCluster } from "../cluster.ts";
 import { eventually } from "./eventually.ts";
 import { withHeldImages } from "./held-images.ts";
-import { assertEnds, DELETED, deleteObject, DISKS, objectsOf } from "./import-objects.ts";
+import { assertFinalState, DELETED, deleteObject, DISKS, objectsOf } from "./import-objects.ts";
 import type { Deleted, ImportObjects } from "./import-objects.ts";
 import type { Imports } from "./imports.ts";
-import { clusterWithoutController, killBefore, patches, whileControlled } from "./killed-controller.ts";
+import { clusterWithoutController, killBefore, patches, withController } from "./killed-controller.ts";
 import type { CallTest } from "./killed-controller.ts";
 
 const skip = requireRunningCluster();
 const POLICY = ["spec", "persistentVolumeReclaimPolicy"];
 
 interface Moment {
-  /** Case K03: the prime is deleted, and takes no volume along. */
   readonly title: string;
   readonly isNext: CallTest;
-  /** Whose the volume is. */
+  /** The UID in the PV's claimRef. */
   readonly holder: (objects: ImportObjects) => string | undefined;
-  /** The volume's, when the prime is gone. */
+  /** The PV's phase once the prime PVC is deleted. */
   readonly phaseWithoutPrime: string;
 }
 
 const MOMENTS: readonly Moment[] = [
   {
-    title: "K03: between Retain and the swap",
+    title: "after the PV is set to Retain, before its claimRef is changed",
     isNext: patches("PersistentVolume", ["spec", "claimRef"]),
     holder: ({ prime }) => prime?.metadata.uid,
     phaseWithoutPrime: "Released",
   },
   {
-    title: "K03: between the swap and the volume's own policy",
+    title: "after the claimRef is changed, before the reclaim policy is restored",
     isNext: patches("PersistentVolume", POLICY, "Delete"),
     holder: ({ target }) => target.metadata.uid,
     phaseWithoutPrime: "Bound",
   },
 ];
 
-describe("an object that a user deletes while nobody hands the volume over", { skip }, () => {
+describe("a PV handover survives a killed controller and a deleted object", { skip }, () => {
   const cluster = clusterWithoutController();
 
   for (const { title, isNext, holder, phaseWithoutPrime } of MOMENTS) {
@@ -63,7 +62,7 @@ describe("an object that a user deletes while nobody hands the volume over", { s
         }
         await Promise.all(
           [...before].map(async ([what, objects]) => {
-            // It would keep the prime, which is to go before anybody looks.
+            // The worker would keep the prime PVC, which must be gone before the controller restarts.
             if (what === "prime" && objects.worker !== undefined) await deleteObject(imports, "worker", objects);
             await deleteObject(imports, what, objects);
           }),
@@ -72,8 +71,8 @@ describe("an object that a user deletes while nobody hands the volume over", { s
         await eventually(async () => {
           assert.equal((await volumeOf(imports, primeless)).status?.phase, phaseWithoutPrime);
         });
-        await whileControlled(cluster, async () => {
-          await assertEnds(cluster, imports, before, ["source", "prime", "worker", "nothing"]);
+        await withController(cluster, async () => {
+          await assertFinalState(cluster, imports, before, ["source", "prime", "worker", "nothing"]);
         });
       });
     });

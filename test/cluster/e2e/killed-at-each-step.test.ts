@@ -1,6 +1,6 @@
 /**
- * The controller is killed before each step of an import, and another one takes it to the same end: the disk is whole, there was one
- * prime and one worker, no volume was lost, and nothing of the way is left.
+ * The controller is killed before each step of an import, and its successor finishes it: the disk is complete, there
+ * was one prime PVC and one worker, no PV was lost, and no temporary object is left.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -15,7 +15,15 @@ import { localPathDisk, volumeFile } from "../objects.ts";
 import { LOCAL_PATH } from "../storage.ts";
 import { eventually } from "./eventually.ts";
 import { withHeldImages } from "./held-images.ts";
-import { assertDisk, assertEnds, assertOrdinary, DISKS, namesOf, objectsOf, volumesIn } from "./import-objects.ts";
+import {
+  assertDisk,
+  assertFinalState,
+  assertNotReserved,
+  DISKS,
+  namesOf,
+  objectsOf,
+  volumesIn,
+} from "./import-objects.ts";
 import type { Deleted, ImportObjects } from "./import-objects.ts";
 import type { ImportOptions, Imports } from "./imports.ts";
 import {
@@ -24,7 +32,7 @@ import {
   deletes,
   killBefore,
   patches,
-  whileControlled,
+  withController,
 } from "./killed-controller.ts";
 import type { Call, CallTest } from "./killed-controller.ts";
 import { withServedImages } from "./served-images.ts";
@@ -43,16 +51,16 @@ const TARGET = /^before-/;
 interface Path {
   readonly name: string;
   readonly options: ImportOptions;
-  /** By what is about to be done when the controller is killed. */
+  /** The call before which the controller is killed, by name. */
   readonly steps: Readonly<Record<string, CallTest>>;
-  /** Of the claim that is filled for this target. */
+  /** The name of the PVC that the worker writes for this target. */
   readonly filledName: (target: Claim) => string;
   readonly diskOf: (cluster: Cluster, target: Claim, volume: Volume) => string;
 }
 
 const PATHS: readonly Path[] = [
   {
-    name: "by a prime",
+    name: "through a prime PVC",
     options: { volumeMode: "Block" },
     steps: {
       "its source object is made": creates("VolumeImportSource"),
@@ -93,19 +101,19 @@ const PATHS: readonly Path[] = [
   },
 ];
 
-describe("a controller that is killed", { skip }, () => {
+describe("a killed controller's successor", { skip }, () => {
   const cluster = clusterWithoutController();
 
   for (const { name: way, options, steps, filledName, diskOf } of PATHS) {
-    it(`before each step of an import ${way}`, async () => {
+    it(`finishes an import ${way} that was interrupted before any one step`, async () => {
       await withServedImages(cluster, async ({ imports, urlOf, write }) => {
         write("disk", DISK);
-        await withWitness(cluster, imports, async (witness) => {
+        await withRecorder(cluster, imports, async (recorder) => {
           const stepOf = new Map(Object.entries(steps).map(([step, isStep]) => [nameFor(step), isStep]));
           const names = [...stepOf.keys()].sort();
           for (const name of names) await imports.start(name, { http: { url: urlOf("disk") } }, options);
           await killBefore(cluster, stopEachAt(stepOf), names.length);
-          await whileControlled(cluster, async () => {
+          await withController(cluster, async () => {
             await Promise.all(names.map(async (name) => await imports.untilSucceeded(name)));
             await untilTidy(cluster, imports, names);
           });
@@ -117,29 +125,29 @@ describe("a controller that is killed", { skip }, () => {
           }
           // One object each, by its UID.
           const filled = claims.map(filledName);
-          assert.deepEqual(witness.claims(), [...new Set([...names, ...filled])].sort());
-          assert.deepEqual(witness.workers(), filled.map((name) => `importer-${name}`).sort());
-          assert.deepEqual(witness.volumes(), claims.map(({ spec }) => spec.volumeName ?? "").sort());
+          assert.deepEqual(recorder.claims(), [...new Set([...names, ...filled])].sort());
+          assert.deepEqual(recorder.workers(), filled.map((name) => `importer-${name}`).sort());
+          assert.deepEqual(recorder.volumes(), claims.map(({ spec }) => spec.volumeName ?? "").sort());
         });
       });
     });
   }
 
-  it("and does not see that a claim is deleted: the worker of its prime is ended", async () => {
+  it("deletes the orphaned worker and prime PVC of a target that was deleted meanwhile", async () => {
     await withHeldImages(cluster, DISKS, async ({ imports, urlOf, release }) => {
       await imports.start("claim", { http: { url: urlOf("claim") } }, { volumeMode: "Block" });
-      await whileControlled(cluster, async () => {
+      await withController(cluster, async () => {
         await imports.until("claim", ({ status }) => status?.phase === "ImportInProgress");
       });
       const objects = await objectsOf(imports, "claim");
       await imports.remove("persistentvolumeclaims", "claim");
       await imports.untilGone("persistentvolumeclaims", "claim");
-      await whileControlled(cluster, async () => {
+      await withController(cluster, async () => {
         const { worker, prime } = objects;
         await imports.untilGone("pods", worker?.metadata.name ?? "");
         await imports.untilGone("persistentvolumeclaims", prime?.metadata.name ?? "");
         release();
-        await assertEnds(cluster, imports, new Map<Deleted, ImportObjects>([["claim", objects]]), []);
+        await assertFinalState(cluster, imports, new Map<Deleted, ImportObjects>([["claim", objects]]), []);
       });
     });
   });
@@ -151,8 +159,8 @@ function nameFor(step: string): string {
 }
 
 /**
- * For each import the controller is dead from its step on: none of its calls is made any more. Which import a call is for shows in
- * what it sends, then or earlier.
+ * Fails every call for an import from its step on. A call is attributed to an import by its name, owner reference
+ * or reservation, or by an earlier call.
  */
 function stopEachAt(stepOf: ReadonlyMap<string, CallTest>): (call: Call) => string | undefined {
   const importOf = new Map([...stepOf.keys()].map((name) => [name, name]));
@@ -181,21 +189,21 @@ async function untilTidy(cluster: Cluster, imports: Imports, names: readonly str
     assert.deepEqual(namesOf(await imports.all("volumeimportsources")), []);
     const volumes = await volumesIn(cluster, imports.namespace);
     assert.equal(volumes.length, names.length);
-    for (const volume of volumes) assertOrdinary(volume);
+    for (const volume of volumes) assertNotReserved(volume);
   });
 }
 
-/** All that there ever was. A name stands as often as there were objects of it. */
-interface Witness {
+/** The names of all objects that ever existed, once per UID. */
+interface Recorder {
   claims(): readonly string[];
   workers(): readonly string[];
   volumes(): readonly string[];
 }
 
-async function withWitness(
+async function withRecorder(
   cluster: Cluster,
   { namespace }: Imports,
-  use: (witness: Witness) => Promise<void>,
+  use: (recorder: Recorder) => Promise<void>,
 ): Promise<void> {
   const ends: (() => void)[] = [];
   const watch = async (place: string, isOurs: (object: KubeObject) => boolean = () => true) => {

@@ -1,9 +1,6 @@
 /**
- * The controller with its own account's rights, in this process, killed between two calls of the API; the one that an administrator
- * installed is sent away meanwhile.
- *
- * All of them have one identity: the next one takes the Lease of a dead one at once, as a replica that is started again would after
- * fifteen seconds.
+ * Runs the controller in this process with its service account, so that it can be killed between two API calls. The
+ * deployed one is scaled to zero. All runs share one identity, so each takes over the Lease at once.
  */
 import { before } from "node:test";
 import { isMap } from "../../../controller/api/merge-patch.ts";
@@ -49,8 +46,8 @@ export function clusterWithoutController(): Cluster {
 }
 
 /**
- * Runs a controller, and kills it when so many have come to their last call, which is not made; the others go on until then.
- * @param stops whom the call is for, where it is not to be made
+ * Runs a controller, and kills it once `count` imports have reached the call at which they stop.
+ * @param stops returns the import's name for a call that must not be made
  */
 export async function killBefore(
   cluster: Cluster,
@@ -93,7 +90,7 @@ export async function killBefore(
 }
 
 /** Runs `use` while a controller works, which ends in order. */
-export async function whileControlled<T>(cluster: Cluster, use: () => Promise<T>): Promise<T> {
+export async function withController<T>(cluster: Cluster, use: () => Promise<T>): Promise<T> {
   const controller = await startInProcess(cluster, () => undefined);
   try {
     return await use();

@@ -1,6 +1,5 @@
 /**
- * Workers that somebody else ends: the kernel when they need more memory than they may have, the kubelet when the node has no
- * room for them. What the DataVolume says then, and that another worker does what is left.
+ * Workers that are OOMKilled or evicted: what the DataVolume reports, and that another worker finishes the import.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -16,14 +15,14 @@ const MIB = 1024 * 1024;
 /** A container starts with it, and Node.js does not. */
 const TOO_LITTLE = "24M";
 
-describe("a worker that is killed", { skip, concurrency: true }, () => {
+describe("a killed worker", { skip, concurrency: true }, () => {
   const cluster = clusterWithController();
 
-  it("for its memory: the next one writes past the page cache", async () => {
+  it("is replaced by one that uses direct I/O after OOMKilled", async () => {
     const disk = baseDisk(4 * MIB);
     await withServedImages(cluster, async ({ imports, urlOf, write }) => {
       write("disk", disk);
-      // Of all workers in the cluster, so for as short a time as can be.
+      // The limit applies to all workers in the cluster, so it is set only briefly.
       const podResourceRequirements = { limits: { memory: TOO_LITTLE }, requests: { memory: "1M" } };
       const worker = await withSettings(cluster, { podResourceRequirements }, async () => {
         await imports.start("disk", { http: { url: urlOf("disk") } });
@@ -39,7 +38,7 @@ describe("a worker that is killed", { skip, concurrency: true }, () => {
     });
   });
 
-  it("by its node, which has no room for its log: replaced until there is", async () => {
+  it("is replaced after an eviction for ephemeral storage, and the import succeeds once the limit is gone", async () => {
     const disk = baseDisk(MIB);
     // Half a minute on one connection: the kubelet checks log sizes every ten seconds.
     const slow = slowly(32 * 1024);

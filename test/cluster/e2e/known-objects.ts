@@ -1,6 +1,5 @@
 /**
- * The objects of an import as clients of KubeVirt CDI know them: what is the same for all, and the fields of one in a form that a
- * test compares as a whole.
+ * The labels, annotations and environment that CDI's clients expect, and helpers to compare objects with them.
  */
 import assert from "node:assert/strict";
 import type { DataVolume } from "../../../controller/api/cdi.ts";
@@ -22,7 +21,7 @@ export const LABELS_OF_WORKER = {
   "istio.io/dataplane-mode": "none",
   "velero.io/exclude-from-backup": "true",
 };
-/** Annotations that the contract has where nobody asks for others. */
+/** The worker's default service mesh annotations. */
 export const NO_MESH = { "sidecar.istio.io/inject": "false", "linkerd.io/inject": "disabled" };
 /** Annotations of a claim that is filled. */
 export const COMPLETE = {
@@ -33,7 +32,7 @@ export const COMPLETE = {
   [ANNOTATIONS.podRestarts]: "0",
   [ANNOTATIONS.podSchedulable]: "true",
 };
-/** All that are there even when they are empty, of an import from a web server; the last is of our own. */
+/** The variables of an HTTP import that are set even when empty. The last is decant's own. */
 export const USUAL_ENVIRONMENT = {
   IMPORTER_SOURCE: "http",
   IMPORTER_CONTENTTYPE: "kubevirt",
@@ -59,7 +58,7 @@ export const USUAL_ENVIRONMENT = {
 };
 
 /** As CDI leaves it; `restartCount` is absent. */
-export function hasSucceeded(dataVolume: DataVolume): void {
+export function assertSucceededStatus(dataVolume: DataVolume): void {
   const { name } = dataVolume.metadata;
   const { conditions: _, ...status } = dataVolume.status ?? {};
   assert.deepEqual(status, { claimName: name, phase: "Succeeded", progress: "100.0%" });
@@ -76,7 +75,7 @@ export function hasSucceeded(dataVolume: DataVolume): void {
 }
 
 /** One container, without privileges, as user 107. */
-export function isRestricted({ spec }: Pod): void {
+export function assertRestricted({ spec }: Pod): void {
   const { containers, restartPolicy, enableServiceLinks, securityContext } = spec;
   const seccompProfile = { type: "RuntimeDefault" };
   assert.deepEqual([restartPolicy, enableServiceLinks], ["OnFailure", false]);
@@ -118,14 +117,14 @@ export function environmentOf({ spec: { containers } }: Pod): Readonly<Record<st
   return Object.fromEntries(entries);
 }
 
-export function isControlledBy({ metadata }: KubeObject, { apiVersion, kind, metadata: owner }: KubeObject): void {
+export function assertControlledBy({ metadata }: KubeObject, { apiVersion, kind, metadata: owner }: KubeObject): void {
   const { name, uid } = owner;
   const reference = { apiVersion, kind, name, uid, controller: true, blockOwnerDeletion: true };
   assert.deepEqual(metadata.ownerReferences, [reference]);
 }
 
-/** Kubernetes has its own. */
-export function ofOurs({ metadata }: Claim): StringMap {
+/** A PVC's annotations without those of Kubernetes. */
+export function ownAnnotations({ metadata }: Claim): StringMap {
   const all = Object.entries(metadata.annotations ?? {});
   return Object.fromEntries(all.filter(([name]) => !/^(?:pv|volume)(?:\.beta)?\.kubernetes\.io\//.test(name)));
 }

@@ -13,14 +13,14 @@ import { clusterWithController } from "./controller.ts";
 import { slowly, withServedImages } from "./served-images.ts";
 
 const MIB = 1024 * 1024;
-const MOST_LINES = 12;
+const MAX_LINES = 12;
 
 const skip = requireRunningCluster() || requireTools("nginx");
 
 describe("kubectl", { skip }, () => {
   const cluster = clusterWithController();
 
-  it("get dv -w tells an import from its beginning to its end, in lines that differ", async () => {
+  it("get dv -w shows an import's progress through to Succeeded, without repeated lines", async () => {
     await withServedImages(
       cluster,
       async ({ imports, urlOf, write }) => {
@@ -41,13 +41,13 @@ describe("kubectl", { skip }, () => {
         const repeated = said.filter((row, index) => row === said[index - 1]);
         // A worker that starts slowly has its reason in a condition, which these columns do not show.
         assert.ok(repeated.length <= 1 && repeated.every((row) => row === "ImportScheduled N/A"), lines.join("\n"));
-        assert.ok(said.length >= 3 && said.length <= MOST_LINES, lines.join("\n"));
+        assert.ok(said.length >= 3 && said.length <= MAX_LINES, lines.join("\n"));
       },
       slowly(MIB / 8),
     );
   });
 
-  it("describe dv says in one line why an import fails, and how often it was tried", async () => {
+  it("describe dv shows a failure's cause in one line, and get dv its restart count", async () => {
     await withServedImages(cluster, async ({ imports, urlOf }) => {
       await imports.start("gone", { http: { url: urlOf("nothing-here") } });
       await imports.until("gone", ({ status }) => (status?.restartCount ?? 0) > 0);

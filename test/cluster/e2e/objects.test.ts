@@ -1,5 +1,5 @@
 /**
- * The objects of an import, field by field as clients of KubeVirt CDI know them (contract 4, 5.4 to 5.6, 13), on both paths.
+ * The objects of an import, field by field as CDI's clients expect them, in place and through a prime PVC.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -26,13 +26,13 @@ import type { Imports } from "./imports.ts";
 import {
   COMPLETE,
   environmentOf,
-  hasSucceeded,
-  isControlledBy,
-  isRestricted,
+  assertSucceededStatus,
+  assertControlledBy,
+  assertRestricted,
   LABELS_OF_CLAIM,
   LABELS_OF_WORKER,
   NO_MESH,
-  ofOurs,
+  ownAnnotations,
   OWN_LABELS,
   USUAL_ENVIRONMENT,
   volumesOf,
@@ -44,7 +44,7 @@ const skip = requireRunningCluster() || requireTools("nginx", "qemu-img");
 const KEPT = { [ANNOTATIONS.podRetain]: "true" };
 const DISK = baseDisk(4 * 1024 * 1024);
 const PRIORITY = "system-cluster-critical";
-/** The first is the target's, as of a user's wish, and not the worker's, whose own label selects it. */
+/** The user's `app` label wins on the target PVC, but not on the worker, which is selected by it. */
 const LABELS_OF_USER = { app: "mine", "kubevirt.io/created-by": "machine" };
 
 interface Given {
@@ -55,10 +55,10 @@ interface Given {
   readonly dataVolume: DataVolume;
 }
 
-describe("objects of an import that has succeeded", { skip }, () => {
+describe("a succeeded import", { skip }, () => {
   const cluster = clusterWithController();
 
-  it("filled in place: DataVolume, claim and pod", async () => {
+  it("in place has CDI's fields on the DataVolume, PVC and pod", async () => {
     await withServedImages(cluster, async ({ imports, urlOf, write }) => {
       write("disk.qcow2", imageOf(baseDisk(), "qcow2", ["-c"]));
       const url = urlOf("disk.qcow2");
@@ -67,14 +67,14 @@ describe("objects of an import that has succeeded", { skip }, () => {
       const dataVolume = await imports.untilSucceeded("dv1");
       const { uid = "" } = dataVolume.metadata;
       assert.deepEqual(dataVolume.metadata.annotations, { ...annotations, [ANNOTATIONS.usePopulator]: "false" });
-      hasSucceeded(dataVolume);
+      assertSucceededStatus(dataVolume);
 
       const claim = await imports.claim("dv1");
-      isControlledBy(claim, dataVolume);
+      assertControlledBy(claim, dataVolume);
       assert.equal(claim.spec.resources?.requests?.["storage"], "11381663335");
       assert.equal(claim.spec.volumeMode, "Filesystem");
       assert.deepEqual(claim.metadata.labels, LABELS_OF_CLAIM);
-      assert.deepEqual(ofOurs(claim), {
+      assert.deepEqual(ownAnnotations(claim), {
         ...annotations,
         ...COMPLETE,
         [ANNOTATIONS.createdForDataVolume]: uid,
@@ -88,10 +88,10 @@ describe("objects of an import that has succeeded", { skip }, () => {
       });
 
       const pod = await cluster.api.get<Pod>(`/api/v1/namespaces/${imports.namespace}/pods/importer-dv1`);
-      isControlledBy(pod, claim);
+      assertControlledBy(pod, claim);
       assert.deepEqual(pod.metadata.labels, { ...LABELS_OF_CLAIM, ...LABELS_OF_WORKER });
       assert.deepEqual(pod.metadata.annotations, { ...NO_MESH, [ANNOTATIONS.podCreatedByController]: "yes" });
-      isRestricted(pod);
+      assertRestricted(pod);
       assert.deepEqual(volumesOf(pod), {
         "cdi-data-vol at /data": { persistentVolumeClaim: { claimName: "dv1" } },
       });
@@ -105,18 +105,18 @@ describe("objects of an import that has succeeded", { skip }, () => {
     });
   });
 
-  it("filled by way of a prime: source object, prime, worker and what is left", async () => {
+  it("through a prime PVC has CDI's fields on every object, and removes the temporary ones", async () => {
     await withPrime(async ({ imports, history, http, annotations, dataVolume }) => {
       const { uid = "" } = dataVolume.metadata;
       assert.deepEqual(dataVolume.metadata.annotations, { ...annotations, [ANNOTATIONS.usePopulator]: "true" });
-      hasSucceeded(dataVolume);
+      assertSucceededStatus(dataVolume);
       const first = history.states("datavolumes", "dv1").find(({ status }) => status !== undefined);
       assert.equal(first?.status?.claimName, "dv1", "KubeVirt looks for it from the first status on");
 
       const target = await imports.claim("dv1");
-      isControlledBy(target, dataVolume);
+      assertControlledBy(target, dataVolume);
       const source = await history.untilMade("volumeimportsources", importSourceName(uid));
-      isControlledBy(source, dataVolume);
+      assertControlledBy(source, dataVolume);
       assert.deepEqual(source.spec, { source: { http }, contentType: "kubevirt", preallocation: true });
       assert.deepEqual(target.spec.dataSourceRef, {
         apiGroup: GROUP,
@@ -132,7 +132,7 @@ describe("objects of an import that has succeeded", { skip }, () => {
       };
       const shared = { [ANNOTATIONS.contentType]: "kubevirt", [ANNOTATIONS.preallocationRequested]: "true" };
       const prime = await history.untilMade("persistentvolumeclaims", primeName(target.metadata.uid ?? ""));
-      assert.deepEqual(ofOurs(target), {
+      assert.deepEqual(ownAnnotations(target), {
         ...ofPod,
         ...shared,
         ...COMPLETE,
@@ -143,7 +143,7 @@ describe("objects of an import that has succeeded", { skip }, () => {
         [ANNOTATIONS.usePopulator]: "true",
       });
 
-      isControlledBy(prime, target);
+      assertControlledBy(prime, target);
       assert.deepEqual(prime.metadata.labels, { ...OWN_LABELS, "velero.io/exclude-from-backup": "true" });
       assert.deepEqual(prime.metadata.annotations, {
         ...ofPod,
@@ -163,7 +163,7 @@ describe("objects of an import that has succeeded", { skip }, () => {
       assert.deepEqual(prime.spec, wishes);
 
       const worker = await history.untilMade("pods", `importer-${prime.metadata.name}`);
-      isControlledBy(worker, prime);
+      assertControlledBy(worker, prime);
       assert.deepEqual(worker.metadata.labels, { ...targetLabels, ...OWN_LABELS, ...LABELS_OF_WORKER });
       assert.deepEqual(worker.metadata.annotations, {
         ...ofPod,
@@ -182,7 +182,7 @@ describe("objects of an import that has succeeded", { skip }, () => {
           secret: { secretName: "headers", defaultMode: 420 },
         },
       });
-      isRestricted(worker);
+      assertRestricted(worker);
       assert.deepEqual(environmentOf(worker), {
         ...USUAL_ENVIRONMENT,
         IMPORTER_ENDPOINT: http.url,
@@ -203,7 +203,7 @@ describe("objects of an import that has succeeded", { skip }, () => {
     });
   });
 
-  /** With an import that has succeeded, and asked for all that a claim says to a worker. */
+  /** Runs `use` after an import that sets every option that reaches the worker. */
   async function withPrime(use: (given: Given) => Promise<void>): Promise<void> {
     await withFeatureGates(cluster, [GATE_HONOR_WAIT_FOR_FIRST_CONSUMER], async () => {
       await withServedImages(cluster, async ({ imports, urlOf, write }) => {

@@ -1,6 +1,5 @@
 /**
- * The controller beside KubeVirt CDI's own, or where CRDs are somebody else's: it says in one sentence why it does not work, and
- * changes nothing. When the other one is gone, it works.
+ * Beside CDI's controller or foreign CRDs, the controller exits with one error and changes nothing.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -14,7 +13,7 @@ import { requireRunningCluster } from "../cluster.ts";
 import type { Cluster } from "../cluster.ts";
 import { CONTROLLER_NAME, CONTROLLER_NAMESPACE } from "./controller.ts";
 import { Imports } from "./imports.ts";
-import { clusterWithoutController, startInProcess, whileControlled } from "./killed-controller.ts";
+import { clusterWithoutController, startInProcess, withController } from "./killed-controller.ts";
 
 const skip = requireRunningCluster();
 const CDI_LEASE = "cdi-controller-leader-election-helper";
@@ -32,7 +31,7 @@ const OF_IMPORTS = [
 describe("a controller beside another one", { skip }, () => {
   const cluster = clusterWithoutController();
 
-  it("does not work while KubeVirt CDI's Lease is held, and does when that has expired or is gone", async (t) => {
+  it("refuses to start while CDI's Lease is held, and runs once that has expired or is deleted", async (t) => {
     await cluster.kubectl(["create", "namespace", CDI_NAMESPACE]);
     t.after(async () => await cluster.kubectl(["delete", "namespace", CDI_NAMESPACE]));
     await cluster.withNamespace(async (namespace) => {
@@ -58,15 +57,15 @@ describe("a controller beside another one", { skip }, () => {
 
       const expired = { spec: { renewTime: time(-2 * LEASE_SECONDS) } };
       await cluster.api.request("PATCH", `${leases}/${CDI_LEASE}`, expired);
-      await whileControlled(cluster, async () => await imports.untilSucceeded("waits"));
+      await withController(cluster, async () => await imports.untilSucceeded("waits"));
 
       await cluster.api.request("DELETE", `${leases}/${CDI_LEASE}`);
       await startBlank(imports, "comes-later");
-      await whileControlled(cluster, async () => await imports.untilSucceeded("comes-later"));
+      await withController(cluster, async () => await imports.untilSucceeded("comes-later"));
     });
   });
 
-  it("does not work where a CRD belongs to another installation", async () => {
+  it("refuses to start when a CRD belongs to another installation", async () => {
     const label = async (owner: string | null): Promise<void> => {
       await cluster.api.request("PATCH", `${CRDS}/${FOREIGN_CRD}`, { metadata: { labels: { [OWNER_LABEL]: owner } } });
     };

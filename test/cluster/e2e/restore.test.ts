@@ -62,7 +62,7 @@ describe("a restore", { skip, concurrency: true }, () => {
     });
   });
 
-  it("of a VM's disk as KubeVirt does it binds, and holds no import", async () => {
+  it("of a VM's disk, as KubeVirt does it, binds and does not keep an outdated import from being collected", async () => {
     await withServedImages(cluster, async ({ imports, write, urlOf }) => {
       write("latest.img", disk(1));
       await createCron(imports, "os", { http: { url: urlOf("latest.img") } });

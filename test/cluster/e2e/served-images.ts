@@ -7,8 +7,8 @@ import type { Cluster } from "../cluster.ts";
 import { Imports } from "./imports.ts";
 
 /**
- * For those who want to see that a worker runs: of one that has ended a second later a kubelet tells the end only. An image of
- * some hundred KiB takes seconds this way.
+ * Slows the download so that the pod is seen Running: the kubelet reports only the end of a worker that exits within
+ * a second.
  */
 export function slowly(bytesPerSecond = 64 * 1024): { readonly directives: string } {
   return { directives: `limit_rate ${bytesPerSecond};` };

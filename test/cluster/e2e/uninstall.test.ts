@@ -27,7 +27,7 @@ describe("kubectl delete -k deploy/", { skip }, () => {
       const source = await startSource(served, "source", { volumeMode: "Block" });
       const annotations = { [ANNOTATIONS.placementNodeSelector]: '{"no": "node"}', [ANNOTATIONS.immediateBind]: "" };
       await imports.start("unfinished", source, { storageClass: LOCAL_PATH, annotations });
-      await imports.untilSays("unfinished", "Running", "Unschedulable", /node/);
+      await imports.untilConditionFalse("unfinished", "Running", "Unschedulable", /node/);
       const healthy = await report();
       assert.match(healthy, /^ {2}admission webhook +available$/m);
       assert.match(healthy, /^! csi-wait +no default access mode; binding WaitForFirstConsumer; clones by snapshot$/m);

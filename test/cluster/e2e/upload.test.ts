@@ -93,7 +93,7 @@ describe("uploads", { skip: requireRunningCluster() || requireTools("curl") }, (
     await user.imports.untilClaim(name, ({ metadata }) => metadata.annotations?.[ANNOTATIONS.podPhase] === "Succeeded");
   }
 
-  it("takes virtctl's requests for DataVolumes and PVCs, and leaves nothing over", async () => {
+  it("accept virtctl's requests for DataVolumes and PVCs, and leave no temporary objects", async () => {
     await withUploader(cluster, async (user) => {
       const { imports } = user;
       const viaDataVolume = async (name: string, body: Uint8Array, spec: object, annotations = {}): Promise<void> => {
@@ -140,7 +140,7 @@ describe("uploads", { skip: requireRunningCluster() || requireTools("curl") }, (
     });
   });
 
-  it("refuses wrong tokens, direct calls and bad images, and then takes a good one", async () => {
+  it("refuse wrong tokens, direct calls to the worker and bad images, and then accept a valid image", async () => {
     await withUploader(cluster, async (user) => {
       const { imports } = user;
       await createDataVolume(user, "disk", { storage: storageOf(CSI_WAIT) });
@@ -197,7 +197,7 @@ describe("uploads", { skip: requireRunningCluster() || requireTools("curl") }, (
     });
   });
 
-  it("decant upload resumes after 20 cuts and a replaced proxy pod", async (test) => {
+  it("decant upload resumes after 20 dropped connections and a replaced proxy pod", async (test) => {
     await withUploader(cluster, async (user) => {
       const disk = noise(0, 96 * MIB);
       const cuts = Array.from({ length: 20 }, (_, index) => Math.floor(((index + 0.7) * disk.length) / 20));

@@ -1,6 +1,5 @@
 /**
- * Storage that waits for the first consumer: the disk is made on the node where its user will run, whichever way the claim is
- * filled, and by itself only where somebody asks for that.
+ * On WaitForFirstConsumer storage the disk is created on the consumer's node, through a prime PVC and in place.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -10,7 +9,7 @@ import { imageOf } from "../../support/builders/qemu-images.ts";
 import { requireTools } from "../../support/tools.ts";
 import { requireRunningCluster } from "../cluster.ts";
 import { CSI_WAIT, LOCAL_PATH } from "../storage.ts";
-import { createConsumer, diskFile, isDiskOf, untilRunning } from "./consumer.ts";
+import { createConsumer, diskFile, assertDiskMatches, untilRunning } from "./consumer.ts";
 import { clusterWithController, withFeatureGates } from "./controller.ts";
 import { withHistory } from "./history.ts";
 import type { Imports } from "./imports.ts";
@@ -27,10 +26,10 @@ const GROWN_ON_EXT4 = { least: 20 * MIB, most: GROWN };
 const TAINT = { key: "test.decant/reserved", value: "yes", effect: "NoSchedule" };
 const TOLERATION = { key: TAINT.key, operator: "Exists", effect: TAINT.effect };
 
-describe("storage that waits for the first consumer", { skip }, () => {
+describe("an import to WaitForFirstConsumer storage", { skip }, () => {
   const cluster = clusterWithController();
 
-  it("a consumer on node 2 has the disk of a populator there", async () => {
+  it("through a prime PVC waits for a consumer, and creates the disk on its node", async () => {
     await withImages(async ({ imports, file, url }) => {
       const { namespace } = imports;
       await withHistory(cluster, namespace, async (history) => {
@@ -42,14 +41,14 @@ describe("storage that waits for the first consumer", { skip }, () => {
         const pod = await untilRunning(cluster, namespace, "consumer");
         assert.equal(pod.spec.nodeName, "node-2");
         assert.match(await nodesOf(imports, "disk"), /"node-2"/);
-        isDiskOf(await diskFile(cluster, pod, "disk"), file, GROWN_ON_EXT4);
-        isInOrder(history.phases("disk"), ["PendingPopulation", "ImportInProgress", "Succeeded"]);
+        assertDiskMatches(await diskFile(cluster, pod, "disk"), file, GROWN_ON_EXT4);
+        assertInOrder(history.phases("disk"), ["PendingPopulation", "ImportInProgress", "Succeeded"]);
         assert.ok(!history.phases("disk").includes("WaitForFirstConsumer"), history.phases("disk").join());
       });
     });
   });
 
-  it("a consumer on node 2 binds the claims that are filled in place, and has both disks", async () => {
+  it("in place waits until a consumer binds both PVCs, and writes them on its tainted node", async () => {
     await withImages(async ({ imports, file, url }) => {
       const { namespace } = imports;
       await withTaint("node-2", async () => {
@@ -69,8 +68,8 @@ describe("storage that waits for the first consumer", { skip }, () => {
           const pod = await untilRunning(cluster, namespace, "consumer");
           for (const name of claims) {
             assert.match(await nodesOf(imports, name), /"node-2"/);
-            isDiskOf(await diskFile(cluster, pod, name), file, GROWN);
-            isInOrder(history.phases(name), ["WaitForFirstConsumer", "ImportInProgress", "Succeeded"]);
+            assertDiskMatches(await diskFile(cluster, pod, name), file, GROWN);
+            assertInOrder(history.phases(name), ["WaitForFirstConsumer", "ImportInProgress", "Succeeded"]);
           }
         });
       });
@@ -106,7 +105,7 @@ describe("storage that waits for the first consumer", { skip }, () => {
 });
 
 /** What comes in between is left out. */
-function isInOrder(seen: readonly string[], expected: readonly string[]): void {
+function assertInOrder(seen: readonly string[], expected: readonly string[]): void {
   assert.deepEqual(
     seen.filter((value) => expected.includes(value)),
     expected,

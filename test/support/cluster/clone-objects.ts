@@ -16,7 +16,7 @@ export function patchSource(cluster: ClusterModel, patch: MergePatch): void {
   cluster.do({ do: "patch", object: keyOf(source), uid: source.metadata.uid, patch });
 }
 
-/** One pass of the controller, while the cluster stands still. @returns `<reason>: <message>` of its warnings */
+/** One pass of the controller while the cluster is frozen. @returns `<reason>: <message>` of its warnings */
 export function runPass(cluster: ClusterModel, asides: Partial<Asides> = {}): string[] {
   return planDataVolume(observeObjects(cluster.all(), cluster.now, asides)).flatMap((action) => {
     if (action.do === "event") return action.type === "Warning" ? `${action.reason}: ${action.message}` : [];

@@ -73,7 +73,7 @@ export function runUntilIdle(cluster: ClusterModel, options: RunOptions = {}) {
   const issued = new Set<string>();
   let changes = 0;
   for (let passes = 0, quiet = 0; quiet < 2; passes++) {
-    assert.ok(passes < 300, "it does not come to rest");
+    assert.ok(passes < 300, "the controller does not converge");
     const before = changes;
     for (const action of planDataVolume(observeObjects(cluster.all(), cluster.now, { grant }))) {
       if (action.do === "event" || action.do === "again") continue;

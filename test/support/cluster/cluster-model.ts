@@ -23,13 +23,13 @@ export type Content = string;
 export interface Disk {
   readonly name: string;
   readonly content: Content;
-  /** The claim that it was of, when it was destroyed. */
+  /** The UID of its PVC when it was destroyed. */
   readonly of: string | undefined;
-  /** The claim that it was promised to. */
+  /** The PVC that it was reserved for. */
   readonly meantFor: string | undefined;
 }
 
-/** Another has changed, deleted or replaced it meanwhile. */
+/** A failed UID or resourceVersion precondition. */
 export class Conflict extends Error {}
 
 type Mutable = KubeObject & { readonly spec?: unknown; readonly status?: unknown };
@@ -45,7 +45,7 @@ export class ClusterModel {
   /** Patches that changed nothing. */
   emptyPatches = 0;
   now = new Date("2026-09-01T12:00:00Z");
-  /** Told of every change. */
+  /** Called on every change. */
   onChange: (object: KubeObject, isGone: boolean) => void = () => undefined;
   /** What an import or upload delivers; undefined: its worker keeps running, `broken`: it fails terminally. */
   imageFor: (pod: Pod) => Content | undefined = () => "image";
@@ -102,7 +102,7 @@ export class ClusterModel {
     this.#store(applyPatch(found, patch));
   }
 
-  /** As a user does; what has to wait for others is marked, and goes when they have gone. */
+  /** Deletes as the API server does: an object that is in use only gets a deletionTimestamp. */
   remove(object: KubeObject): void {
     const waits = object.kind === "Pod" ? isOnNode(object as Pod) : this.#isUsed(object);
     if (!waits) this.#drop(object);
@@ -111,7 +111,7 @@ export class ClusterModel {
     }
   }
 
-  /** Lets everybody but the controller do one thing; false: nobody has anything to do. @param first who gets the first turn */
+  /** Lets one Kubernetes component take one step. @param first which is tried first @returns false if all are idle */
   step(first = 0): boolean {
     this.now = new Date(this.now.getTime() + 1000);
     const actors = [
@@ -304,7 +304,7 @@ export class ClusterModel {
           status: { phase: "Running", podIP: `ip-of-${pod.metadata.uid}`, containerStatuses },
         });
       }
-      // It may take days: whoever deletes its claim does not want to wait for it.
+      // An import may take days, so it never finishes for a PVC that is being deleted.
       const isWanted = this.#claimsOf(pod).every(({ metadata }) => metadata.deletionTimestamp === undefined);
       if (phase === "Running" && writes(pod) && isWanted) {
         if (workerStatus(pod)?.state?.terminated !== undefined)

@@ -43,15 +43,15 @@ const WITH_STATUS: ReadonlySet<string> = new Set(["DataVolume", "StorageProfile"
 const PATH = /^\/(?:api\/v1|apis\/([^/]+\/[^/]+))(?:\/namespaces\/([^/]+))?\/([a-z]+)(?:\/([^/]+))?(?:\/(status))?$/;
 
 export class FakeApiServer {
-  /** What was asked for, in its order, without the watches. */
+  /** The calls in order, without watches. */
   readonly calls: Call[] = [];
-  /** Answers instead of the server. */
+  /** Returns an error response for a call, or undefined to serve it. */
   refuse: (call: Call) => Refusal | undefined = () => undefined;
-  /** Every answer waits for it. */
+  /** Delays every response until it resolves. */
   hold: ((method: string, kind: string) => Promise<void>) | undefined;
   /** Finalizers of new objects, as admission adds them. */
   finalizersOf: (kind: string) => readonly string[] | undefined = () => undefined;
-  /** Told of every change. */
+  /** Called on every change. */
   onChange: (object: Stored, isGone: boolean) => void = () => undefined;
   readonly #objects = new Map<string, Stored>();
   readonly #changes = new Map<string, Change[]>();
@@ -131,7 +131,7 @@ export class FakeApiServer {
     return this.#store("MODIFIED", after);
   }
 
-  /** For whatever plays a part of Kubernetes: status and all. */
+  /** Patches any field, including status, for fakes of Kubernetes components. */
   update(found: Stored, change: Record<string, unknown>): Stored {
     return this.#store("MODIFIED", applyPatch(found, change));
   }

@@ -1,9 +1,7 @@
 /**
- * The rest of a cluster around a FakeApiServer, as far as an import needs it: the binder, a provisioner, the protection of
- * claims in use, the garbage collector, and a kubelet on which workers end as a script says. After every change each of them
- * looks at everything, so the order of events is always the same.
- *
- * It also keeps the books of what must never be lost: which volumes hold a disk, and which of these were destroyed.
+ * Fakes of the Kubernetes components that an import needs around a FakeApiServer: PV binder, provisioner, PVC protection,
+ * garbage collector and a scripted kubelet. They run in a fixed order after every change.
+ * It also records which PVs hold a disk, and which of those were destroyed.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Claim, OwnerReference, Pod } from "../../../controller/api/kube.ts";
@@ -12,7 +10,7 @@ import type { FakeApiServer, Stored } from "./fake-api-server.ts";
 import { provisionedVolume } from "./provisioned-volume.ts";
 
 export interface FakeNodesOptions {
-  /** False: its containers wait for something that they mount. */
+  /** False keeps pods in ContainerCreating. */
   readonly startsPods?: () => boolean;
   /** The termination message and exit code of the next run of a worker; undefined: it goes on running. */
   readonly endOf?: (pod: Stored) => { readonly exitCode: number; readonly message: string } | undefined;
@@ -23,7 +21,7 @@ export interface FakeNodesOptions {
 const GOOD_END = { exitCode: 0, message: JSON.stringify({ preallocationApplied: false, message: "Import Complete" }) };
 const NODE = "node-1";
 const PROTECTION = "kubernetes.io/pvc-protection";
-/** Of the event loop, without a call: whoever has read of a change would have made his by then. */
+/** Event loop turns without an API call after which the controller counts as idle. */
 const QUIET_TURNS = 100;
 
 export class FakeNodes {
@@ -99,7 +97,7 @@ export class FakeNodes {
     }
   }
 
-  /** Whoever mounts a claim holds it, also when he has ended. */
+  /** PVC protection: a scheduled pod holds its PVCs, even after it has terminated. */
   #unprotect(claim: Stored): void {
     const { name, deletionTimestamp, finalizers = [] } = claim.metadata;
     if (deletionTimestamp === undefined || !finalizers.includes(PROTECTION)) return;

@@ -1,5 +1,5 @@
 /**
- * What the controller sees of the import of the tests among objects, when it knows nothing of it besides.
+ * Builds what the planner observes of the test DataVolume from a list of objects.
  */
 import type { KubeObject } from "../../../controller/api/kube.ts";
 import { ClusterCache } from "../../../controller/kube/cache.ts";

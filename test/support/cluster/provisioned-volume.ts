@@ -1,5 +1,5 @@
 /**
- * The volume that a provisioner makes for a claim: of the claim's own wishes, reserved for it, destroyed with it.
+ * The PV that a provisioner creates for a PVC: pre-bound to it, with reclaim policy Delete.
  */
 import type { Claim, Volume } from "../../../controller/api/kube.ts";
 

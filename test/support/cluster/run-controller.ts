@@ -17,15 +17,15 @@ export interface StartedController {
   readonly ended: Promise<RunEnd>;
   /** What it logged: an object a line. */
   readonly lines: readonly Readonly<Record<string, unknown>>[];
-  /** In order, as by SIGTERM. */
+  /** A graceful shutdown, as on SIGTERM. */
   stop(): Promise<RunEnd>;
-  /** At once: no call reaches the API server any more. */
+  /** A crash: no further call reaches the API server. */
   kill(): Promise<void>;
 }
 
 export interface StartControllerOptions {
   readonly identity?: string;
-  /** Default: those of observed-import.ts. */
+  /** Default: `settings()` of objects.ts. */
   readonly settings?: ControllerSettings;
   /** Of the Lease. */
   readonly namespace?: string;
@@ -74,11 +74,11 @@ export function startController(connection: Connection, options: StartController
   };
 }
 
-/** @throws Error with what `describe` says if it does not come true in time */
+/** Polls `isTrue`. @throws Error with the text of `describe` on timeout */
 export async function until(isTrue: () => boolean, describe: () => string, timeoutMs = 10_000): Promise<void> {
   const deadline = Date.now() + timeoutMs;
   while (!isTrue()) {
-    if (Date.now() > deadline) throw new Error(`this did not come true in ${timeoutMs} ms: ${describe()}`);
+    if (Date.now() > deadline) throw new Error(`timed out after ${timeoutMs} ms: ${describe()}`);
     await sleep(2);
   }
 }

@@ -1,5 +1,5 @@
 /**
- * A controller's log that nobody reads, for tests of its parts.
+ * A logger that discards everything.
  */
 import { openLog } from "../../../controller/kube/log.ts";
 import type { Log } from "../../../controller/kube/log.ts";

@@ -1,6 +1,5 @@
 /**
- * Runs the worker's step of a plan over objects of an import, and says what it came to: the tests of controller/plan/worker
- * differ in what they put in.
+ * Runs planWorker over the objects of an import, and returns its actions and the resulting annotations.
  */
 import type { Action } from "../../../controller/api/action.ts";
 import type { Claim, ContainerStatus, Pod } from "../../../controller/api/kube.ts";
@@ -73,7 +72,7 @@ export function populatorPair({ annotations, ...more }: Parameters<typeof claim>
   return { target, prime };
 }
 
-/** A pod of this claim; older than anything waits for, unless the test says otherwise. */
+/** A worker pod of this PVC, older than any grace period unless the test says otherwise. */
 export function workerOf(filled: Claim, more: Parameters<typeof pod>[0] = {}): Pod {
   return pod({
     name: `importer-${filled.metadata.name}`,

@@ -1,6 +1,6 @@
 /**
- * Imports that fail for what somebody can mend: a condition and an event say what it is, and when it is mended they go on by
- * themselves. Nobody touches the DataVolume.
+ * Recoverable failures: a condition and an event report the cause, and the import continues once it is fixed, without
+ * any change to the DataVolume.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -25,10 +25,10 @@ const skip = requireRunningCluster() || requireTools("nginx", "openssl", "docker
 const DISK = baseDisk(4 * 1024 * 1024);
 const IMAGE = buildImage([buildLayer([file("disk/disk.img", DISK)])]);
 
-describe("an import that goes on when its cause is gone", { skip, concurrency: 4 }, () => {
+describe("an import with a recoverable error", { skip, concurrency: 4 }, () => {
   const cluster = clusterWithController();
 
-  it("404: until the file is there", async () => {
+  it("reports a 404, and succeeds once the file exists", async () => {
     await withServedImages(cluster, async ({ imports, urlOf, write }) => {
       await imports.start("disk", { http: { url: urlOf("disk") } });
       const message = /expected status code 200, got 404\. Status: 404 Not Found.*\[SOURCE_NOT_FOUND\]$/;
@@ -42,7 +42,7 @@ describe("an import that goes on when its cause is gone", { skip, concurrency: 4
     });
   });
 
-  it("a name that nobody knows: tried again", async () => {
+  it("retries an unknown host name, and is cleaned up when its DataVolume is deleted", async () => {
     await cluster.withNamespace(async (namespace) => {
       const imports = new Imports(cluster, namespace);
       await imports.start("disk", { http: { url: "http://nobody.test/disk" } });
@@ -51,7 +51,7 @@ describe("an import that goes on when its cause is gone", { skip, concurrency: 4
       await imports.untilEvent("disk", "Warning Error: ", message);
       await imports.until("disk", ({ status }) => (status?.restartCount ?? 0) >= 1);
 
-      // Case K06: nothing has to be killed by hand.
+      // The failing worker must not block the deletion.
       const worker = await imports.untilWorker("disk");
       await imports.remove("datavolumes", "disk");
       await imports.untilGone("datavolumes", "disk");
@@ -62,8 +62,7 @@ describe("an import that goes on when its cause is gone", { skip, concurrency: 4
     });
   });
 
-  // Case K15: no crash loop.
-  it("an authority's certificate in a ConfigMap that is not there: until it is", async () => {
+  it("waits for a missing CA ConfigMap without a crash loop, and succeeds once it exists", async () => {
     await withTemporaryFolder(async (folder) => {
       const authority = makeAuthority(folder);
       const directives = tlsDirectives(folder, authority.issue(`DNS:${cluster.hostName}`));
@@ -91,7 +90,7 @@ describe("an import that goes on when its cause is gone", { skip, concurrency: 4
     });
   });
 
-  it("a tag that is not there, pulled by the pod or by the node: until it is pushed", async () => {
+  it("reports a missing tag for pod and node pulls, and succeeds once it is pushed", async () => {
     await withGuestRegistry(cluster, async ({ forPod, forNode, authority, push }) => {
       await cluster.withNamespace(async (namespace) => {
         const imports = new Imports(cluster, namespace);
@@ -114,8 +113,8 @@ describe("an import that goes on when its cause is gone", { skip, concurrency: 4
     });
   });
 
-  // Case K02: the volume is made where the DataVolume's annotation says, by the worker as its first consumer.
-  it("no node fits: until one does, and the disk is there", async () => {
+  // The worker is the first consumer, so its node selector decides where the volume is created.
+  it("reports Unschedulable, and succeeds on the selected node once one matches", async () => {
     await withServedImages(cluster, async ({ imports, urlOf, write }) => {
       write("disk", DISK);
       const label = `decant.test/${imports.namespace}`;
@@ -146,8 +145,8 @@ describe("an import that goes on when its cause is gone", { skip, concurrency: 4
     });
   });
 
-  // Case K07: a quota that has just room for what an import needs, and limits that every pod must have.
-  it("a quota: until there is room, and then it needs no more than its claim twice", async () => {
+  // The quota has just enough room for an import, and requires limits on every pod.
+  it("reports an exceeded quota, and succeeds once it allows two PVCs and one pod", async () => {
     await withServedImages(cluster, async ({ imports, urlOf, write }) => {
       write("disk", DISK);
       const quota = { pods: "0", persistentvolumeclaims: "0", "limits.memory": "600M", "requests.cpu": "1" };
@@ -155,15 +154,15 @@ describe("an import that goes on when its cause is gone", { skip, concurrency: 4
       await untilUsed(cluster, imports.namespace);
       await imports.start("disk", { http: { url: urlOf("disk") } });
       const exceeded = /exceeded quota: quota/;
-      const first = await imports.untilSays("disk", "Bound", "ErrExceededQuota", exceeded);
+      const first = await imports.untilConditionFalse("disk", "Bound", "ErrExceededQuota", exceeded);
       assert.equal(first.status?.phase, "Pending");
 
       const raise = async (hard: object): Promise<void> => {
         await imports.patch("resourcequotas", "quota", { spec: { hard } });
       };
-      // The claim, but not the one that is filled in its place.
+      // Room for the target, but not for its prime PVC.
       await raise({ persistentvolumeclaims: "1" });
-      await imports.untilSays(
+      await imports.untilConditionFalse(
         "disk",
         "Bound",
         "ErrExceededQuota",
@@ -182,7 +181,7 @@ describe("an import that goes on when its cause is gone", { skip, concurrency: 4
   });
 });
 
-/** Until then it allows everything. */
+/** A quota is not enforced until it has a status. */
 async function untilUsed(cluster: Cluster, namespace: string): Promise<void> {
   const place = `/api/v1/namespaces/${namespace}/resourcequotas/quota`;
   await cluster.api.until<{ readonly status?: { readonly used?: object } }>(

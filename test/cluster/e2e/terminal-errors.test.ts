@@ -1,6 +1,6 @@
 /**
- * Imports that no second try would mend: a wrong checksum, a claim that is too small, an image that is refused. One try, a
- * condition and an event that say why, and silence; a new value of decant.dev/retry starts them again.
+ * Terminal errors: a checksum mismatch, a PVC that is too small, an unsupported or damaged image. There is one attempt,
+ * with a condition and an event. A new value of decant.dev/retry starts another.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -19,13 +19,13 @@ import type { ServedImages } from "./served-images.ts";
 
 const skip = requireRunningCluster() || requireTools("nginx");
 const MIB = 1024 * 1024;
-/** A kubelet would have started a worker again by then, and the controller another one. */
+/** A restart by the kubelet, or a new worker, would have come by then. */
 const NO_TRY_WITHIN_MS = 15_000;
 
-describe("an import that no second try would mend", { skip, concurrency: true }, () => {
+describe("an import with a terminal error", { skip, concurrency: true }, () => {
   const cluster = clusterWithController();
 
-  it("a wrong checksum: Failed", async () => {
+  it("ends in Failed for a checksum mismatch, and restarts only with the retry annotation", async () => {
     const disk = baseDisk(4 * MIB);
     await withServedImages(cluster, async ({ imports, urlOf, write, gets }) => {
       write("disk", baseDisk(4 * MIB, 8));
@@ -37,22 +37,21 @@ describe("an import that no second try would mend", { skip, concurrency: true },
         /checksum mismatch: expected sha256:\w{64}, calculated sha256/,
       );
       assert.equal((await imports.until("disk", ({ status }) => status?.phase === "Failed")).status?.phase, "Failed");
-      await staysAsItIs(imports, "disk", () => gets("disk"));
+      await assertNotRetried(imports, "disk", () => gets("disk"));
       await imports.untilEvent("disk", "Warning ImportFailed: Failed to import into PVC disk");
       await imports.untilEvent("disk", "Warning ChecksumError: ");
 
       write("disk", disk);
-      await startsAgain(imports, "disk", disk);
+      await assertRetrySucceeds(imports, "disk", disk);
     });
   });
 
-  // Case K11: no download for ever.
-  it("a claim that is too small: one try, and what size would do", async () => {
+  it("is not retried when the PVC is too small, and suggests a size that works", async () => {
     await withServedImages(cluster, async (served) => {
       const image = sampleBytes("qcow2/two-partitions.qcow2");
       const message =
         /^DataVolume too small to contain image: .*67108864.* a PVC of (\d+Mi) would work \[TARGET_TOO_SMALL\]$/;
-      const said = await endsWith(served, image, message);
+      const said = await assertTerminalError(served, image, message);
       const storage = message.exec(said)?.[1] ?? "";
       const pvc = {
         storageClassName: CSI_IMMEDIATE,
@@ -68,29 +67,33 @@ describe("an import that no second try would mend", { skip, concurrency: true },
 
       const disk = baseDisk(4 * MIB);
       served.write("disk", disk);
-      await startsAgain(served.imports, "disk", disk);
+      await assertRetrySucceeds(served.imports, "disk", disk);
     });
   });
 
-  it("an image that is refused: one try, and why", async () => {
+  it("is not retried for an image with a backing file, and restarts with the retry annotation", async () => {
     await withServedImages(cluster, async (served) => {
-      await endsWith(served, sampleBytes("qcow2/backing-file.qcow2"), /backing file.*\[FORMAT_UNSUPPORTED\]$/);
+      await assertTerminalError(
+        served,
+        sampleBytes("qcow2/backing-file.qcow2"),
+        /backing file.*\[FORMAT_UNSUPPORTED\]$/,
+      );
       const disk = baseDisk(4 * MIB);
       served.write("disk", disk);
-      await startsAgain(served.imports, "disk", disk);
+      await assertRetrySucceeds(served.imports, "disk", disk);
     });
   });
 
-  it("a damaged image: one try, and where", async () => {
+  it("is not retried for a truncated image, and reports FORMAT_INVALID", async () => {
     const image = sampleBytes("qcow2/zlib.qcow2");
     await withServedImages(cluster, async (served) => {
-      await endsWith(served, image.subarray(0, image.length / 2), /truncated.*\[FORMAT_INVALID\]$/);
+      await assertTerminalError(served, image.subarray(0, image.length / 2), /truncated.*\[FORMAT_INVALID\]$/);
     });
   });
 });
 
 /** Its phase stays ImportInProgress, which KubeVirt shows as DataVolumeError with the reason `Error`. */
-async function endsWith(
+async function assertTerminalError(
   { imports, urlOf, write, gets }: ServedImages,
   image: Uint8Array,
   message: RegExp,
@@ -99,12 +102,12 @@ async function endsWith(
   await imports.start("disk", { http: { url: urlOf("disk") } });
   const dataVolume = await imports.untilStopped("disk", "Error", message);
   assert.equal(dataVolume.status?.phase, "ImportInProgress");
-  await staysAsItIs(imports, "disk", () => gets("disk"));
+  await assertNotRetried(imports, "disk", () => gets("disk"));
   await imports.untilEvent("disk", "Warning Error: ", message);
   return conditionOf(dataVolume, "Running")?.message ?? "";
 }
 
-async function staysAsItIs(imports: Imports, name: string, gets: () => number): Promise<void> {
+async function assertNotRetried(imports: Imports, name: string, gets: () => number): Promise<void> {
   const before = await imports.get(name);
   const asked = gets();
   await sleep(NO_TRY_WITHIN_MS);
@@ -114,7 +117,7 @@ async function staysAsItIs(imports: Imports, name: string, gets: () => number): 
   assert.equal(await imports.worker(name), undefined, "there is a worker");
 }
 
-async function startsAgain(imports: Imports, name: string, disk: Uint8Array): Promise<void> {
+async function assertRetrySucceeds(imports: Imports, name: string, disk: Uint8Array): Promise<void> {
   await imports.patch("datavolumes", name, { metadata: { annotations: { "decant.dev/retry": "mended" } } });
   const dataVolume = await imports.untilSucceeded(name);
   assert.equal(conditionOf(dataVolume, "Running")?.reason, "Completed");

@@ -1,6 +1,6 @@
 /**
- * Gives back what a cluster has taken of the machine, from its record alone: after `npm run cluster:down` and after a crash
- * it is the same. Containers are not asked to end: what is left in the cluster's cgroups is killed.
+ * Releases what a cluster holds on the host, from its state file alone, so it works after a crash too. Containers are
+ * not asked to exit: whatever is left in the cluster's cgroups is killed.
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -24,16 +24,16 @@ const CLUSTER_PROGRAMS = /^(etcd|kube|containerd|runc|dnsmasq|csi-|snapshot-cont
 const SHIM_SOCKETS = /^unix:\/\/(\/run\/containerd\/s\/[0-9a-f]+)$/;
 
 /** @throws Error if something stays busy; the record is kept then */
-export async function giveBack(state: ClusterState): Promise<void> {
+export async function tearDown(state: ClusterState): Promise<void> {
   // Kubelets first: they start again what else is ended.
   await stopPrograms(state.processes.toReversed());
   await removeProxyRules(state);
   const sockets = shimSockets(state.folder);
-  await insist("processes do not end", () => killRest(state));
-  await insist("mounts stay busy", () => unmountAll(state.folder));
+  await retryUntil("processes do not end", () => killRest(state));
+  await retryUntil("mounts stay busy", () => unmountAll(state.folder));
   for (const device of loopDevicesOf(state.folder)) execFileSync("losetup", ["--detach", device]);
   for (const link of state.links) spawnSync("ip", ["link", "delete", link]); // it may not have come to be
-  await insist("cgroups stay busy", () => tryAll(state.cgroups, removeCgroup));
+  await retryUntil("cgroups stay busy", () => tryAll(state.cgroups, removeCgroup));
   for (const [name, value] of Object.entries(state.settings)) fs.writeFileSync(path.join("/proc/sys", name), value);
   for (const socket of sockets) fs.rmSync(socket, { force: true });
   fs.rmSync(path.join(DEVICE_PLUGINS, "kubelet.sock"), { force: true });
@@ -44,7 +44,7 @@ export async function giveBack(state: ClusterState): Promise<void> {
   removeState();
 }
 
-async function insist(complaint: string, isDone: () => boolean): Promise<void> {
+async function retryUntil(complaint: string, isDone: () => boolean): Promise<void> {
   for (let tries = 0; !isDone(); tries++) {
     if (tries === TRIES) throw new Error(`the cluster's ${complaint}`);
     await sleep(PAUSE_MS);
