@@ -15,7 +15,7 @@ describe("toTargetError", () => {
     ["EIO", "TARGET_IO", /^cannot write 512 bytes to \/data\/disk\.raw \(EIO\)$/],
   ];
   for (const [errno, code, message] of rows) {
-    it(`makes ${code} of ${errno}`, () => {
+    it(`maps ${errno} to ${code}`, () => {
       const cause = kernelError(errno, "write");
       const error = toTargetError(cause, "write 512 bytes to", "/data/disk.raw");
       assert.equal(error.code, code);
@@ -27,7 +27,7 @@ describe("toTargetError", () => {
     });
   }
 
-  it("passes on what is a TargetError already, and takes anything else", () => {
+  it("returns a TargetError unchanged and wraps any other value", () => {
     const known = new TargetError("TARGET_BUSY", "busy");
     assert.equal(toTargetError(known, "open", "x"), known);
     assert.equal(toTargetError(new TypeError("odd"), "open", "x").message, "cannot open x");
@@ -35,8 +35,8 @@ describe("toTargetError", () => {
   });
 });
 
-describe("errors", () => {
-  it("have one shape", () => {
+describe("importer error classes", () => {
+  it("carry a name, code, message, cause and context", () => {
     const details = { remedy: "Do.", context: { offset: 1 }, cause: new Error("below") };
     const errors = [
       new SourceError("SOURCE_TLS", "m", details),

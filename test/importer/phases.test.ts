@@ -10,32 +10,32 @@ function followers(phase: Phase): Phase[] {
   return Object.values(transitions[phase]);
 }
 
-describe("the phase machine", () => {
-  it("reaches every phase from Info", () => {
+describe("the phase transitions", () => {
+  it("reach every phase from Info", () => {
     const reached = new Set<Phase>(["Info"]);
     for (const phase of reached) for (const next of followers(phase)) reached.add(next);
     assert.deepEqual([...reached].sort(), [...phases].sort());
   });
 
-  it("leads forward only", () => {
+  it("never lead to an earlier phase", () => {
     for (const [at, phase] of phases.entries()) {
       for (const next of followers(phase)) assert.ok(phases.indexOf(next) > at, `${phase} → ${next}`);
     }
   });
 
-  it("ends in Complete, whatever the outcomes, and nowhere else", () => {
+  it("always end in Complete", () => {
     const ends = (phase: Phase): Phase[] => (followers(phase).length === 0 ? [phase] : followers(phase).flatMap(ends));
     assert.deepEqual([...new Set(ends("Info"))], ["Complete"]);
   });
 
-  it("knows where each outcome leads, and no outcome of another phase", () => {
+  it("map each outcome to its next phase, and reject an outcome of another phase", () => {
     assert.equal(nextPhase("Info", "stream"), "Transfer");
     assert.equal(nextPhase("Transfer", "spilled"), "Convert");
     assert.equal(nextPhase("Resize", "resized"), "Complete");
     assert.throws(() => nextPhase("Resize", "spilled" as never), /Resize has no outcome spilled/);
   });
 
-  it("explains itself, and the path that a run took", () => {
+  it("are explained as in the golden file, with and without a run's path", () => {
     const path = [
       { phase: "Info", outcome: "stream", seconds: 0.1 },
       { phase: "Transfer", outcome: "on-target", seconds: 2 },

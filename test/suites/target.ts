@@ -33,14 +33,14 @@ export function describeTarget(kind: string, skip: false | string, withPlace: Wi
 
       it(`holds the written data and zeros elsewhere, ${variant}`, async () => {
         await withPlace(options, ({ target, read }) => {
-          const disk = pour(target);
+          const disk = writeDisk(target);
           assertSame(read(), disk);
         });
       });
 
       it(`reads back the final content before commit, ${variant}`, async () => {
         await withPlace(options, ({ target, read }) => {
-          const disk = pour(target, false);
+          const disk = writeDisk(target, false);
           const seen = Buffer.alloc(DISK_SIZE);
           for (let at = 0; at < DISK_SIZE; at += 700_000) {
             const piece = seen.subarray(at, at + 700_000);
@@ -54,7 +54,7 @@ export function describeTarget(kind: string, skip: false | string, withPlace: Wi
 
       it(`leaves no bootable disk after abort, ${variant}`, async () => {
         await withPlace(options, ({ target, read }) => {
-          pour(target, false);
+          writeDisk(target, false);
           target.abort();
           target.abort();
           assertUnbootable(read());
@@ -104,7 +104,7 @@ export function describeTarget(kind: string, skip: false | string, withPlace: Wi
 }
 
 /** Writes a disk with data at unaligned offsets, and zeroes the rest. */
-export function pour(target: Target, commit = true): Buffer {
+export function writeDisk(target: Target, commit = true): Buffer {
   const disk = Buffer.alloc(DISK_SIZE);
   const pieces = [
     [0, 1000],

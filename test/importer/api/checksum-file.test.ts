@@ -15,7 +15,7 @@ const image = sampleBytes("qcow2/zlib.qcow2");
 const line = `${createHash("sha256").update(image).digest("hex")}  my disk\n`;
 
 describe("--checksum with a list", () => {
-  it("checks a path and standard input against a file, and says that its signature is not verified", async () => {
+  it("verifies a path and standard input against a local list, and notes that its signature is unchecked", async () => {
     await withFolder(async (folder) => {
       const [file, list] = [path.join(folder, "my disk"), path.join(folder, "SHA256SUMS")];
       fs.writeFileSync(list, `-----BEGIN PGP SIGNED MESSAGE-----\n\n${line}-----BEGIN PGP SIGNATURE-----\n`);

@@ -55,14 +55,14 @@ describe("convert()", () => {
     ["is empty", "SOURCE_TRUNCATED", () => Readable.from([])],
     ["is truncated", "FORMAT_CORRUPT", () => Readable.from(IMAGE.subarray(0, -3))],
   ] as const) {
-    it(`leaves nothing of a stream that ${name}`, () =>
+    it(`fails and leaves no file for a stream that ${name}`, () =>
       withImage(async (source, target, left) => {
         await assert.rejects(convert(open(source), target, { threads: 1 }), { code });
         assert.deepEqual(left(), []);
       }));
   }
 
-  it("refuses bad arguments by name, and still closes the stream", async () => {
+  it("rejects an invalid option by name, and still closes the stream", async () => {
     for (const [name, value] of Object.entries({
       checkSum: "a",
       threads: 0,
@@ -95,7 +95,7 @@ describe("convert()", () => {
       assert.deepEqual(seen.at(-1), { phase: "Complete", done: IMAGE.length, total: IMAGE.length });
     }));
 
-  it("leaves nothing after an abort or an exception from onProgress", () =>
+  it("leaves no file after an abort or an exception from onProgress", () =>
     withImage(async (_, target, left) => {
       const controller = new AbortController();
       const failure = new Error("from the callback");
@@ -110,7 +110,7 @@ describe("convert()", () => {
       }
     }));
 
-  it("lets only one of two calls write the same target", () =>
+  it("fails one of two concurrent calls for the same target with TARGET_BUSY", () =>
     withImage(async (source, target) => {
       await Promise.all([convert(source, target), assert.rejects(convert(source, target), { code: "TARGET_BUSY" })]);
       assert.ok(fs.readFileSync(target).equals(DISK));
@@ -125,7 +125,7 @@ describe("convert()", () => {
 });
 
 describe("inspect(), map() and compare()", () => {
-  it("read streams", async () => {
+  it("accept streams as sources", async () => {
     const qcow2 = sampleBytes("qcow2/zlib.qcow2");
     const { format, virtualSize } = await inspect(Readable.from(qcow2));
     const { rows } = await map(Readable.from(qcow2));
@@ -135,7 +135,7 @@ describe("inspect(), map() and compare()", () => {
     assert.equal((await compare(Readable.from(IMAGE), Readable.from(changed))).firstDifference, 1_000_000);
   });
 
-  it("can be aborted while the source is silent", async () => {
+  it("can be aborted while the source is stalled", async () => {
     const options = { signal: AbortSignal.timeout(50) };
     const calls = [
       inspect(new PassThrough(), options),
@@ -145,7 +145,7 @@ describe("inspect(), map() and compare()", () => {
     await Promise.all(calls.map((call) => assert.rejects(call, Interrupted)));
   });
 
-  it("read no rows from a closed map", () =>
+  it("fail with Interrupted when rows are read from a closed map", () =>
     withImage(async (source) => {
       const { rows, close } = await openMap(source);
       await close();

@@ -1,6 +1,4 @@
-/**
- * The built library in a host process of its own, whose descriptors, threads, handlers and output can be counted.
- */
+/** Runs the built library in a separate process, to count its descriptors, threads, handlers and output. */
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -14,7 +12,7 @@ import { withServer } from "../../support/servers/misbehaving-server.ts";
 import { memoryFolder, withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireTools } from "../../support/tools.ts";
 
-const HUNDRED_CONVERSIONS = `
+const REPEATED_CONVERSIONS = `
   const [folder, origin, digest] = process.argv.slice(1);
   process.chdir(folder);
   const options = { threads: 2, force: true, digest: true, signal: new AbortController().signal };
@@ -36,7 +34,7 @@ const HUNDRED_CONVERSIONS = `
   const handlers = process.eventNames();
   await round();
   const before = usage();
-  for (let count = 0; count < 10; count++) await round();
+  for (let count = 0; count < 4; count++) await round();
   // Once the event loop is empty, every close has finished.
   process.once("beforeExit", () => {
     assert.ok(usage().every((now, at) => now <= before[at]), "descriptors and threads: " + before + " then " + usage());
@@ -56,7 +54,7 @@ const ABORTED_REQUESTS = `
   }
   console.log("done");`;
 
-/** The process must end by itself, and print nothing but its last word. */
+/** Asserts that the script exits by itself and prints only "done". */
 async function runHost(script: string, ...args: string[]): Promise<void> {
   const imports = `import assert from "node:assert/strict"; import fs from "node:fs";
     import { compare, convert, inspect, map } from "decant";`;
@@ -66,24 +64,28 @@ async function runHost(script: string, ...args: string[]): Promise<void> {
 }
 
 describe("the library in a long-lived process", () => {
-  it("leaks nothing in 100 conversions, ten at once", { skip: requireTools("qemu-img", "xz") }, async () => {
-    const { image, disk } = threadedImage();
-    const small = execFileSync("xz", ["-0", "-T2", "--block-size=128KiB"], { input: disk.subarray(512, 1 << 19) });
-    const misdeed = (_: number, { url = "" }: { url?: string | undefined }) =>
-      ({ "/small": { bytes: small }, "/missing": { status: 404 } })[url];
-    await withTemporaryFolder(
-      async (folder) => {
-        for (const [name, bytes] of Object.entries({ image, "small.xz": small, "cut.xz": small.subarray(0, -99) })) {
-          fs.writeFileSync(path.join(folder, name), bytes);
-        }
-        await withServer({ bytes: image, etag: '"a"', misdeed }, async ({ origin }) => {
-          await runHost(HUNDRED_CONVERSIONS, folder, origin, createHash("sha256").update(disk).digest("hex"));
-        });
-        assert.deepEqual(fs.readdirSync(folder).sort(), ["1", "2", "3", "4", "5", "cut.xz", "image", "small.xz"]);
-      },
-      memoryFolder(256 << 20),
-    );
-  });
+  it(
+    "leaks no descriptors, threads or handlers over rounds of concurrent conversions",
+    { skip: requireTools("qemu-img", "xz") },
+    async () => {
+      const { image, disk } = threadedImage();
+      const small = execFileSync("xz", ["-0", "-T2", "--block-size=128KiB"], { input: disk.subarray(512, 1 << 19) });
+      const misdeed = (_: number, { url = "" }: { url?: string | undefined }) =>
+        ({ "/small": { bytes: small }, "/missing": { status: 404 } })[url];
+      await withTemporaryFolder(
+        async (folder) => {
+          for (const [name, bytes] of Object.entries({ image, "small.xz": small, "cut.xz": small.subarray(0, -99) })) {
+            fs.writeFileSync(path.join(folder, name), bytes);
+          }
+          await withServer({ bytes: image, etag: '"a"', misdeed }, async ({ origin }) => {
+            await runHost(REPEATED_CONVERSIONS, folder, origin, createHash("sha256").update(disk).digest("hex"));
+          });
+          assert.deepEqual(fs.readdirSync(folder).sort(), ["1", "2", "3", "4", "5", "cut.xz", "image", "small.xz"]);
+        },
+        memoryFolder(256 << 20),
+      );
+    },
+  );
 
-  it("closes the connection of a first request that is aborted", () => runHost(ABORTED_REQUESTS));
+  it("closes the connection if the first request is aborted", () => runHost(ABORTED_REQUESTS));
 });

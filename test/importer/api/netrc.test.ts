@@ -8,30 +8,42 @@ import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 describe("netrcAuth", () => {
   const rows: readonly (readonly [what: string, text: string, auth: string | undefined])[] = [
-    ["one line", "machine images.example login a password b", "a:b"],
-    ["several lines", "machine images.example\n\tlogin a\r\n\tpassword b\n", "a:b"],
-    ["a host in capitals, keywords too", "MACHINE Images.Example LOGIN a PASSWORD b", "a:b"],
-    ["another host", "machine other.example login a password b", undefined],
-    ["a host below it", "machine example login a password b", undefined],
-    ["an entry without a password", "machine images.example login a\nmachine images.example login c password d", "c:d"],
-    ["a password alone", "machine images.example password b", ":b"],
-    ["the default", "machine other.example login a password b\ndefault login c password d", "c:d"],
-    ["a machine before the default", "default login c password d machine images.example login a password b", "a:b"],
-    ["quoted words", 'machine images.example login "a b" password "\\"\\\\\\t"', 'a b:"\\\t'],
-    ["a password with #", "machine images.example login a password #b#", "a:#b#"],
-    ["comments", "# machine images.example login c\nmachine images.example # x login c\nlogin a password b", "a:b"],
+    ["finds an entry on one line", "machine images.example login a password b", "a:b"],
+    ["finds an entry on several lines", "machine images.example\n\tlogin a\r\n\tpassword b\n", "a:b"],
+    ["ignores the case of hosts and keywords", "MACHINE Images.Example LOGIN a PASSWORD b", "a:b"],
+    ["ignores another host", "machine other.example login a password b", undefined],
+    ["ignores a parent domain", "machine example login a password b", undefined],
     [
-      "a macro",
+      "skips an entry without a password",
+      "machine images.example login a\nmachine images.example login c password d",
+      "c:d",
+    ],
+    ["accepts a password without a login", "machine images.example password b", ":b"],
+    ["falls back to the default entry", "machine other.example login a password b\ndefault login c password d", "c:d"],
+    [
+      "prefers a machine entry to the default",
+      "default login c password d machine images.example login a password b",
+      "a:b",
+    ],
+    ["unescapes quoted tokens", 'machine images.example login "a b" password "\\"\\\\\\t"', 'a b:"\\\t'],
+    ["keeps a # in a password", "machine images.example login a password #b#", "a:#b#"],
+    [
+      "skips comments",
+      "# machine images.example login c\nmachine images.example # x login c\nlogin a password b",
+      "a:b",
+    ],
+    [
+      "skips a macro",
       "macdef init\nmachine images.example login c password d\n\nmachine images.example login a password b",
       "a:b",
     ],
-    ["a macro that ends the file", "machine images.example login a password b macdef x\nlogin c", "a:b"],
-    ["words of other programs", "machine images.example account x login a port 21 password b", "a:b"],
-    ["words before any machine", "login c password d machine images.example login a password b", "a:b"],
-    ["an empty file", "", undefined],
+    ["skips a macro at the end of the file", "machine images.example login a password b macdef x\nlogin c", "a:b"],
+    ["skips account and port tokens", "machine images.example account x login a port 21 password b", "a:b"],
+    ["skips tokens before the first machine", "login c password d machine images.example login a password b", "a:b"],
+    ["finds nothing in an empty file", "", undefined],
   ];
   for (const [what, text, wanted] of rows) {
-    it(`reads ${what}`, () => {
+    it(what, () => {
       const auth = netrcAuth(text, "images.example");
       assert.equal(auth === undefined ? undefined : `${auth.user}:${auth.password}`, wanted);
     });
@@ -41,7 +53,7 @@ describe("netrcAuth", () => {
     assert.equal(netrcAuth("machine ::1 login a password b", "[::1]")?.password, "b");
   });
 
-  it("names the line of what it cannot read, and no word of it", () => {
+  it("reports the line of a syntax error without quoting it", () => {
     const wrong: readonly (readonly [text: string, words: RegExp])[] = [
       ['machine images.example\nlogin a password "hunter2', /^unterminated quote on line 2/],
       ["machine images.example login hunter2 password", /^missing value on line 1/],
@@ -56,7 +68,7 @@ describe("netrcAuth", () => {
 });
 
 describe("findNetrc", () => {
-  it("takes the named file, else the environment's, else the one at home", async () => {
+  it("prefers the given file to $NETRC, and that to ~/.netrc", async () => {
     await withTemporaryFolder(async (folder) => {
       await Promise.resolve();
       const [named, other] = ["named", "other"].map((name) => path.join(folder, name)) as [string, string];
@@ -68,7 +80,7 @@ describe("findNetrc", () => {
     });
   });
 
-  it("misses only a named file", async () => {
+  it("fails for a missing file only if it was given explicitly, and for an oversized one", async () => {
     await withTemporaryFolder(async (folder) => {
       await Promise.resolve();
       const missing = path.join(folder, "missing");

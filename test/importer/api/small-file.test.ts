@@ -8,7 +8,7 @@ import { UsageError } from "../../../importer/errors.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 describe("readSmallFile", () => {
-  it("reads a file up to its limit, and says who else may", async () => {
+  it("enforces its size limit, and reports whether group or others have access", async () => {
     await withTemporaryFolder(async (folder) => {
       await Promise.resolve();
       const file = path.join(folder, "file");
@@ -27,7 +27,7 @@ describe("readSmallFile", () => {
     });
   });
 
-  it("reads a pipe to its end", async () => {
+  it("reads a FIFO to EOF", async () => {
     await withTemporaryFolder(async (folder) => {
       const pipe = path.join(folder, "pipe");
       execFileSync("mkfifo", [pipe]);

@@ -20,7 +20,7 @@ import { memoryFolder } from "../../support/system/temporary-folder.ts";
 
 const KIB = 1024;
 
-/** An image that answers with `answer(offset)`, and asks for its first bytes each time. */
+/** An image whose extents come from `answer(offset)`, after a read of its first bytes. */
 function fakeImage(virtualSize: number, answer: (offset: number) => readonly Extent[]): DiskImage {
   return {
     format: "qcow2",
@@ -41,7 +41,7 @@ function plainExtent(offset: number, length: number, hostOffset: number): Extent
   return { kind: "data", offset, length, stored: { encoding: "plain", offset: hostOffset, length } };
 }
 
-/** Copies `image` over a target full of 0xee; returns what is there afterwards. */
+/** Copies `image` over a target filled with 0xee, and returns the result. */
 function copy(image: DiskImage, bytes: Uint8Array, threads: number): Promise<Buffer> {
   const size = image.virtualSize ?? 0;
   return withJobPlaces(bytes, { startsZeroed: false, target: Buffer.alloc(size, 0xee) }, async (places) => {
@@ -53,7 +53,7 @@ function copy(image: DiskImage, bytes: Uint8Array, threads: number): Promise<Buf
       const outlet = diskOutlet(zeroing, pool, zeros);
       await copyDisk(image, file, outlet);
       await zeros.apply();
-      // What the target's own means did is laid over what threads wrote.
+      // Combine the target's zeroed ranges with what the threads wrote.
       const disk = target();
       for (const [, offset, length] of zeroing.calls) zeroing.disk.copy(disk, offset, offset, offset + length);
       return disk;
@@ -64,7 +64,7 @@ function copy(image: DiskImage, bytes: Uint8Array, threads: number): Promise<Buf
 }
 
 describe("copyDisk", () => {
-  it("copies every kind of extent to its place", async () => {
+  it("copies plain, compressed, inline, zero and hole extents", async () => {
     const disk = Buffer.alloc(512 * KIB);
     baseDisk(64 * KIB).copy(disk, 0);
     baseDisk(64 * KIB, 9).copy(disk, 128 * KIB);
@@ -109,7 +109,7 @@ describe("copyDisk", () => {
     assert.ok((await copy(image, file, 1)).equals(disk));
   });
 
-  it("does not read the holes of the image file itself", async () => {
+  it("does not read the holes of a sparse image file", async () => {
     const fd = openUnnamed(memoryFolder());
     try {
       const size = 256 * 1024 * KIB;
@@ -132,7 +132,7 @@ describe("copyDisk", () => {
     }
   });
 
-  it("fetches data over the network before it knows where all of it lies", async () => {
+  it("starts reading remote data before the whole disk is mapped", async () => {
     const GIB = 1024 ** 3;
     const target = memoryDisk(new SharedArrayBuffer(KIB));
     const jobsBefore: number[] = [];
@@ -144,7 +144,7 @@ describe("copyDisk", () => {
     assert.deepEqual(jobsBefore, [0, 1, 1, 1]);
   });
 
-  it("stops at the first fault of an extent", async () => {
+  it("fails with FORMAT_CORRUPT for an extent past EOF", async () => {
     const image = fakeImage(64 * KIB, () => [plainExtent(0, 64 * KIB, 8192)]);
     for (const threads of [1, 2]) {
       await assert.rejects(
@@ -154,7 +154,7 @@ describe("copyDisk", () => {
     }
   });
 
-  it("copies nothing of a disk of no bytes", async () => {
+  it("copies a disk of size 0", async () => {
     const image = fakeImage(0, () => []);
     assert.equal((await copy(image, Buffer.alloc(100), 1)).length, 0);
   });

@@ -14,7 +14,7 @@ import { sparseStreamOf, streamOf } from "../../support/fakes/streams.ts";
 
 const MIB = 1024 * 1024;
 
-/** A disk whose every 4 KiB tell where they belong. */
+/** A disk in which every 4 KiB block is unique. */
 function numbered(length: number): Buffer {
   const disk = Buffer.alloc(length);
   for (let at = 0; at < length; at += 4096) disk.writeUInt32LE(at / 4096 + 1, at);
@@ -22,20 +22,20 @@ function numbered(length: number): Buffer {
   return disk;
 }
 
-interface Poured {
+interface Copied {
   disk: Buffer;
   outcome: string;
   spilled: number;
 }
 
-async function pour(
+async function copyStream(
   format: DiskFormat,
   file: Uint8Array,
   spill?: Spill,
   pieces?: (i: number) => number,
   delay = 3,
   open: (...args: Parameters<typeof streamOf>) => ByteStream = streamOf,
-): Promise<Poured> {
+): Promise<Copied> {
   const slab = new Slab(6);
   slab.bytes.fill(0xaa);
   const stream = new StreamCopier(open(file, pieces), slab, () => {
@@ -61,15 +61,15 @@ class MemorySpill implements Spill {
   }
 
   close(): void {
-    // Memory goes by itself.
+    // Nothing to release.
   }
 }
 
 describe("StreamCopier", () => {
   for (const length of [0, 1, SLOT_LENGTH, SLOT_LENGTH + 1, 9 * SLOT_LENGTH + 777, 40 * SLOT_LENGTH]) {
-    it(`pours a raw stream of ${length} bytes and holds nothing`, async () => {
+    it(`copies a raw stream of ${length} bytes without spilling`, async () => {
       const file = numbered(Math.ceil(length / 4096) * 4096).subarray(0, length);
-      const { disk, outcome, spilled } = await pour(raw, file, undefined, (i) => 1 + ((i * 7919) % 300_000));
+      const { disk, outcome, spilled } = await copyStream(raw, file, undefined, (i) => 1 + ((i * 7919) % 300_000));
       assert.equal(outcome, "placed");
       assert.equal(spilled, 0);
       assert.equal(disk.length, Math.ceil(length / 512) * 512);
@@ -77,7 +77,7 @@ describe("StreamCopier", () => {
     });
   }
 
-  it("sends no job for a megabyte of zeros", async () => {
+  it("submits no job for a MiB of zeros", async () => {
     const file = Buffer.alloc(5 * MIB);
     file.fill(1, 2 * MIB, 3 * MIB);
     file.fill(1, 4 * MIB + 4096, 4 * MIB + 8192);
@@ -101,63 +101,63 @@ describe("StreamCopier", () => {
     }
   });
 
-  it("writes zeros that a stream tells of and that are too few to be left out", async () => {
+  it("writes a short run of zeros that a sparse stream reports", async () => {
     const file = Buffer.alloc(2 * MIB + 4096);
-    const { disk } = await pour(raw, file, undefined, () => 128 * 1024, 3, sparseStreamOf);
+    const { disk } = await copyStream(raw, file, undefined, () => 128 * 1024, 3, sparseStreamOf);
     assert.ok(disk.equals(file));
   });
 
-  it("pours the same disk where the stream tells of zeros, in whatever order they come", async () => {
+  it("writes the same qcow2 disk from a sparse and a plain stream", async () => {
     for (const order of ["tables first", "tables last"] as const) {
       const { file } = shuffledQcow2(200, order);
       file.fill(0, 6 * MIB, 9 * MIB + 32 * 1024);
-      const plain = await pour(qcow2, file);
-      const told = await pour(qcow2, file, undefined, () => 64 * 1024, 3, sparseStreamOf);
-      assert.ok(told.disk.equals(plain.disk), order);
+      const plain = await copyStream(qcow2, file);
+      const sparse = await copyStream(qcow2, file, undefined, () => 64 * 1024, 3, sparseStreamOf);
+      assert.ok(sparse.disk.equals(plain.disk), order);
     }
   });
 
-  it("places clusters in whatever order the tables name them", async () => {
+  it("copies clusters that are stored out of order", async () => {
     const { file, disk } = shuffledQcow2(64, "tables first");
-    const poured = await pour(qcow2, file);
-    assert.ok(poured.disk.equals(disk));
-    assert.equal(poured.spilled, 0);
+    const copied = await copyStream(qcow2, file);
+    assert.ok(copied.disk.equals(disk));
+    assert.equal(copied.spilled, 0);
   });
 
-  it("holds data that comes before its table, up to the bound", async () => {
+  it("buffers data that precedes its table, up to MAX_HELD_BYTES", async () => {
     const clusters = Math.floor(MAX_HELD_BYTES / 65_536) - 80;
     const { file, disk } = shuffledQcow2(clusters, "tables last");
-    const poured = await pour(qcow2, file);
-    assert.ok(poured.disk.equals(disk));
-    assert.equal(poured.outcome, "placed");
+    const copied = await copyStream(qcow2, file);
+    assert.ok(copied.disk.equals(disk));
+    assert.equal(copied.outcome, "placed");
   });
 
-  it("spills what is beyond the bound and converts it from there", async () => {
+  it("spills data beyond MAX_HELD_BYTES, and fails without a spill file", async () => {
     const clusters = Math.floor(MAX_HELD_BYTES / 65_536) + 200;
     const { file, disk } = shuffledQcow2(clusters, "tables last");
-    const poured = await pour(qcow2, file, new MemorySpill());
-    assert.equal(poured.outcome, "spilled");
-    assert.ok(poured.spilled > 0);
-    assert.ok(poured.disk.equals(disk));
-    await assert.rejects(pour(qcow2, file), /no place to spill/);
+    const copied = await copyStream(qcow2, file, new MemorySpill());
+    assert.equal(copied.outcome, "spilled");
+    assert.ok(copied.spilled > 0);
+    assert.ok(copied.disk.equals(disk));
+    await assert.rejects(copyStream(qcow2, file), /no place to spill/);
   });
 
-  it("says that a stream which ends inside its data is truncated", async () => {
+  it("fails if the stream ends inside its data", async () => {
     const { file } = shuffledQcow2(64, "tables first");
     for (const length of [file.length - 1, file.length - 70_000, 5 * 65_536 + 1]) {
       await assert.rejects(
-        pour(qcow2, file.subarray(0, length)),
+        copyStream(qcow2, file.subarray(0, length)),
         (error) => error instanceof FormatError && (error.code === "FORMAT_CORRUPT" || error.code === "FORMAT_INVALID"),
       );
     }
   });
 
-  it("refuses an image that refers to bytes which have gone by", async () => {
+  it("rejects an image that refers to bytes the stream has already passed", async () => {
     const { file } = shuffledQcow2(600, "tables first");
-    // The last cluster of the disk points at the first cluster's place: long written when its turn comes.
+    // The last cluster reuses the first one's host offset, which has been released by then.
     const second = secondTable(file);
     await assert.rejects(
-      pour(qcow2, second, undefined, undefined, 0),
+      copyStream(qcow2, second, undefined, undefined, 0),
       (error) => error instanceof FormatError && /the stream has passed/.test(error.message),
     );
   });

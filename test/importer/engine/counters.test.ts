@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { Counters, sumTotals } from "../../../importer/engine/counters.ts";
 
 describe("Counters", () => {
-  it("count in memory that another thread sees", () => {
+  it("share their values through a SharedArrayBuffer", () => {
     const mine = new Counters();
     const seen = new Counters(mine.shared);
     mine.add("bytesWritten", 2 ** 40);
@@ -14,7 +14,7 @@ describe("Counters", () => {
     assert.equal(seen.totals().bytesRead, 0);
   });
 
-  it("add up over threads", () => {
+  it("are summed across threads by sumTotals", () => {
     const [a, b] = [new Counters(), new Counters()];
     a.add("reads", 3);
     b.add("reads", 4);

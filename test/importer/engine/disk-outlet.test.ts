@@ -7,7 +7,7 @@ import { withJobPlaces } from "../../support/drivers/job-files.ts";
 import { recordingTarget } from "../../support/fakes/recording-target.ts";
 
 describe("diskOutlet", () => {
-  it("writes what the parser brought, and gathers zeros from extents and from jobs", async () => {
+  it("writes inline data at once, and merges zero ranges from extents and jobs", async () => {
     const target = recordingTarget({ size: 4096 });
     const zeros = new ZeroRanges(target);
     await withJobPlaces(new Uint8Array(0), {}, async ({ spec }) => {
@@ -27,7 +27,7 @@ describe("diskOutlet", () => {
     });
   });
 
-  it("knows where a target ends", async () => {
+  it("fails with TARGET_TOO_SMALL past the target's capacity", async () => {
     const target = { ...recordingTarget({ size: 4096 }), name: "a device", capacity: 4096 };
     await withJobPlaces(new Uint8Array(0), {}, async ({ spec }) => {
       const pool = openJobPool(spec, 1);

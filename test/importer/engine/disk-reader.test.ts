@@ -30,7 +30,7 @@ async function read(bytes: Uint8Array, decoders: "auto" | "portable"): Promise<B
 
 describe("readPieces", () => {
   for (const sample of samples().filter(({ wrappers, refused }) => wrappers.length === 0 && refused === undefined)) {
-    it(`reads ${sample.name} from its first byte to its last`, async () => {
+    it(`returns the whole disk of ${sample.name} in order`, async () => {
       for (const decoders of ["auto", "portable"] as const) {
         const disk = await read(sampleBytes(sample.name), decoders);
         assert.equal(createHash("sha256").update(disk).digest("hex"), sample.contentSha256);
@@ -38,7 +38,7 @@ describe("readPieces", () => {
     });
   }
 
-  it("says what does not decode, and what lies beyond the end", async () => {
+  it("fails with FORMAT_CORRUPT for an undecodable cluster or data past EOF", async () => {
     const packed = sampleBytes("qcow2/zlib.qcow2");
     await assert.rejects(read(Buffer.from(packed).fill(0xff, packed.length - 2000), "auto"), (error) => {
       assert.ok(error instanceof FormatError && error.code === "FORMAT_CORRUPT" && error.cause instanceof FormatError);

@@ -8,7 +8,7 @@ import { DiskSums, SUMS_PERIOD } from "../../../importer/engine/disk-sums.ts";
 describe("DiskSums", () => {
   const data = randomBytes(2 * MIB + 77).fill(0, 5000, 900_000);
 
-  it("cancels the same bytes, however they are cut and wherever they lie", () => {
+  it("finds no difference for the same bytes, at any offset and in any chunks", () => {
     const bases = fc.constantFrom(0, 513, 2 ** 32 - MIB - 3, 2 ** 50 + 1);
     fc.assert(
       fc.property(bases, fc.array(fc.nat(data.length)), (base, cuts) => {
@@ -24,7 +24,7 @@ describe("DiskSums", () => {
     );
   });
 
-  it("names the MiB of a changed bit, also among zeros", () => {
+  it("reports the MiB of a flipped bit, also among zeros", () => {
     for (const at of [0, 6000, MIB - 1, MIB, data.length - 1]) {
       const sums = new DiskSums();
       sums.add(data, 0);
@@ -33,7 +33,7 @@ describe("DiskSums", () => {
     }
   });
 
-  it("sees data in the wrong place, also in a block with the same sum", () => {
+  it("detects data at the wrong offset, also a whole period away", () => {
     for (const offset of [512, SUMS_PERIOD]) {
       const sums = new DiskSums();
       sums.add(data.subarray(0, 512), 0);

@@ -14,13 +14,13 @@ const KIB = 1024;
 const CLUSTER = 64 * KIB;
 const disk = baseDisk(1024 * KIB).map((byte) => byte | 1); // no zeros in it
 
-interface Ran {
+interface Execution {
   readonly result: JobResult;
   readonly totals: ReturnType<Counters["totals"]>;
   readonly target: Buffer;
 }
 
-function execute(image: Uint8Array, job: Job, options: PlacesOptions = {}): Promise<Ran> {
+function execute(image: Uint8Array, job: Job, options: PlacesOptions = {}): Promise<Execution> {
   return withJobPlaces(image, options, (places) => {
     const executor = newExecutor(places);
     try {
@@ -35,7 +35,7 @@ function newExecutor({ spec }: JobPlaces): JobExecutor {
   return new JobExecutor({ ...spec, counters: new Counters().shared });
 }
 
-/** `contents` as clusters of the disk from `offset` on, deflated and back to back in a file. */
+/** An image of `contents` as consecutive deflated clusters, mapped from disk offset `offset`. */
 function deflated(contents: readonly Uint8Array[], offset = 0): { image: Buffer; extents: DataExtent[] } {
   const parts = contents.map((content) => zlib.deflateRawSync(content));
   let storedAt = 0;
@@ -62,7 +62,7 @@ function whole(image: Uint8Array, extents: readonly DataExtent[]): Job {
 }
 
 describe("JobExecutor", () => {
-  it("writes plain extents of a run to their places, with one read", async () => {
+  it("copies several plain extents with one read", async () => {
     const image = Buffer.from(disk.subarray(CLUSTER, 3 * CLUSTER));
     const job = jobOf(
       { kind: "file", offset: 512, length: 100 * KIB },
@@ -77,7 +77,7 @@ describe("JobExecutor", () => {
     assert.equal(totals.bytesWritten + totals.bytesZeroed, 29_000);
   });
 
-  it("takes bytes from the slab, or from the job itself", async () => {
+  it("takes its input from the slab or from the job's own bytes", async () => {
     const slab = new SharedArrayBuffer(128 * KIB);
     new Uint8Array(slab).set(disk.subarray(0, 128 * KIB));
     const inSlab = await execute(new Uint8Array(0), jobOf({ kind: "slab" }, plain(0, 512, CLUSTER)), { slab });
@@ -88,7 +88,7 @@ describe("JobExecutor", () => {
     assert.equal(own.totals.reads, 0);
   });
 
-  it("gathers clusters that follow each other into one write", async () => {
+  it("coalesces consecutive clusters into one write", async () => {
     const contents = clusters(1, 2, 3, 4);
     const { image, extents } = deflated(contents, CLUSTER);
     const { target, totals } = await execute(image, whole(image, extents), { startsZeroed: false });
@@ -96,7 +96,7 @@ describe("JobExecutor", () => {
     assert.deepEqual([totals.writes, totals.bytesWritten, totals.bytesDecoded], [1, 4 * CLUSTER, 4 * CLUSTER]);
   });
 
-  it("gathers no further than 512 KiB, and not over a gap", async () => {
+  it("coalesces at most 512 KiB, and not across a gap", async () => {
     const contents = clusters(...Array.from({ length: 20 }, () => 1));
     const { image, extents } = deflated(contents);
     const long = await execute(image, whole(image, extents), { startsZeroed: false });
@@ -106,7 +106,7 @@ describe("JobExecutor", () => {
     assert.equal((await execute(image, whole(image, apart), { startsZeroed: false })).totals.writes, 2);
   });
 
-  it("writes plain data between clusters where it belongs", async () => {
+  it("writes a plain extent between compressed clusters at its offset", async () => {
     const { image, extents } = deflated(clusters(1, 2));
     const file = Buffer.concat([image, Buffer.alloc(CLUSTER, 9)]);
     const [one, two] = extents;
@@ -117,7 +117,7 @@ describe("JobExecutor", () => {
     assert.ok(target.equals(Buffer.concat([first, Buffer.alloc(CLUSTER, 9), second])));
   });
 
-  it("writes the part of a cluster that an extent is, from its skip on", async () => {
+  it("writes only the part of a cluster that skip and length select", async () => {
     const [content = new Uint8Array(0)] = clusters(1);
     const image = zlib.deflateRawSync(content);
     const part = (skip: number, length: number): DataExtent => ({
@@ -135,13 +135,13 @@ describe("JobExecutor", () => {
       assert.equal(target.length, skip + length);
       assert.equal(totals.bytesWritten, length);
     }
-    // A partial one ends what is gathered, and the next begins anew.
+    // A partial cluster is not coalesced with the next one.
     const rows = [part(0, 4096), { ...part(8192, 4096), offset: 4096 }];
     const { target } = await execute(image, whole(image, rows));
     assert.ok(target.equals(Buffer.concat([content.subarray(0, 4096), content.subarray(8192, 12_288)])));
   });
 
-  it("drops zeros on a target that starts zeroed, in grains of 4 KiB", async () => {
+  it("skips 4 KiB blocks of zeros on a target that starts zeroed", async () => {
     const image = Buffer.alloc(256 * KIB);
     image.fill(1, 5000, 5001);
     image.fill(1, 200_000, 200_100);
@@ -152,7 +152,7 @@ describe("JobExecutor", () => {
     assert.ok(target.equals(image.subarray(0, target.length)));
   });
 
-  it("reports zeros of 64 KiB and more on any other target, and writes shorter ones", async () => {
+  it("reports zero runs of at least 64 KiB on a non-zeroed target, and writes shorter ones", async () => {
     const image = Buffer.alloc(400 * KIB, 1);
     image.fill(0, 4 * KIB, 64 * KIB); // 60 KiB
     image.fill(0, 128 * KIB, 192 * KIB); // 64 KiB
@@ -172,7 +172,7 @@ describe("JobExecutor", () => {
     assert.ok(target.equals(image));
   });
 
-  it("forgets the zeros of the job before", async () => {
+  it("does not report the previous job's zero ranges", async () => {
     const image = Buffer.alloc(128 * KIB);
     await withJobPlaces(image, { startsZeroed: false }, (places) => {
       const executor = newExecutor(places);
@@ -193,7 +193,7 @@ describe("JobExecutor", () => {
     );
   });
 
-  it("names the place of data that does not decode, and keeps why", async () => {
+  it("reports the disk offset and the cause of a decompression error", async () => {
     const { image, extents } = deflated(clusters(1), 3 * CLUSTER);
     image.fill(0xff, 0, 40);
     await assert.rejects(execute(image, whole(image, extents)), (error) => {
@@ -215,7 +215,7 @@ describe("JobExecutor", () => {
     }
   });
 
-  it("throws decoded data away where there is no writer", async () => {
+  it("decodes and discards the data if there is no writer", async () => {
     const { image, extents } = deflated(clusters(1));
     await withJobPlaces(image, {}, ({ spec, target }) => {
       const executor = new JobExecutor({ ...spec, writer: undefined, counters: new Counters().shared });

@@ -9,7 +9,7 @@ import { plain } from "../../support/drivers/job-files.ts";
 const MAX_FUTURE = 1024 * 1024;
 
 describe("FutureExtents", () => {
-  it("gives back every field, the lowest host offset first", () => {
+  it("returns extents unchanged, lowest host offset first", () => {
     const extents: DataExtent[] = [
       plain(0, 512, 2 ** 50),
       ...(["deflate", "zlib", "zstd", "vmdk-grain"] as const).map((encoding, i) => ({
@@ -27,7 +27,7 @@ describe("FutureExtents", () => {
     assert.throws(() => future.take(), /no extent/);
   });
 
-  it("is a sorted list, whatever comes and goes between", () => {
+  it("behaves like a sorted list under random adds and takes", () => {
     const steps = fc.array(fc.option(fc.nat(1000), { freq: 3 }), { maxLength: 3000, size: "max" });
     fc.assert(
       fc.property(steps, (offsets) => {
@@ -54,7 +54,7 @@ describe("FutureExtents", () => {
     );
   });
 
-  it("refuses more than a million at once", () => {
+  it("rejects more than 2^20 pending extents", () => {
     const future = new FutureExtents();
     const extent = plain(0, 512, 7);
     for (let i = 0; i < MAX_FUTURE; i++) future.add(extent);

@@ -27,7 +27,7 @@ function noSpill(): Spill {
   throw new Error("no place to spill");
 }
 
-/** All that is held of [start, end), put together from as many pieces as it takes. */
+/** The held bytes of [start, end), or undefined if any are missing. */
 function readAll(hold: Hold, start: number, end: number): Buffer | undefined {
   const bytes = Buffer.alloc(end - start);
   for (let at = start; at < end;) {
@@ -51,7 +51,7 @@ const command = fc.oneof(
 );
 
 describe("Hold", () => {
-  it("is a map from offsets to bytes", () => {
+  it("behaves like a map from offset to byte under random puts and forgets", () => {
     fc.assert(
       fc.property(fc.array(command, { maxLength: 60, size: "max" }), (commands) => {
         const hold = new Hold(noSpill);
@@ -113,7 +113,7 @@ describe("Hold", () => {
     assert.equal(spill.closes, 1);
   });
 
-  it("has room again for as much as was forgotten", () => {
+  it("frees memory for partly and fully forgotten ranges", () => {
     const hold = new Hold(noSpill);
     const piece = Buffer.alloc(MIB, 1);
     for (let i = 0; i < 500; i++) {
@@ -131,7 +131,7 @@ describe("Hold", () => {
     }, /no place to spill/);
   });
 
-  it("counts what many small ranges cost beside their bytes", () => {
+  it("counts per-range overhead against its memory limit", () => {
     const hold = new Hold(noSpill);
     const one = Uint8Array.of(1);
     assert.throws(() => {
@@ -139,7 +139,7 @@ describe("Hold", () => {
     }, /no place to spill/);
   });
 
-  it("forgets tails of clusters once the stream is far ahead", () => {
+  it("drops the padding after compressed clusters once the stream is far ahead", () => {
     const hold = new Hold(noSpill);
     hold.put(1000, Uint8Array.of(1, 2), true);
     hold.put(5 * MIB, Uint8Array.of(3), true);

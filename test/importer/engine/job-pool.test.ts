@@ -1,6 +1,4 @@
-/**
- * The pool, with jobs in the caller's own thread and in workers; worker-thread.ts is answered for here.
- */
+/** The job pool, inline and with worker threads. Also covers worker-thread.ts. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -33,14 +31,14 @@ async function withPool(
   });
 }
 
-/** Copies [offset, offset + length) of the file to the same place. */
+/** A job that copies [offset, offset + length) of the file to the same offset. */
 function copy(offset: number, length: number): ReturnType<typeof jobOf> {
   return jobOf({ kind: "file", offset, length }, plain(offset, length, offset));
 }
 
 for (const threads of [1, 2]) {
-  describe(`job pool of ${threads}`, () => {
-    it("runs every job, tells of each, and counts over all threads", async () => {
+  describe(`job pool (threads: ${threads})`, () => {
+    it("runs every job, calls each callback and sums the counters", async () => {
       await withPool(disk, threads, async (pool, { target }) => {
         const done: number[] = [];
         for (let i = 0; i < 64; i++) await pool.submit(copy(i * 64 * KIB, 64 * KIB), () => void done.push(i));
@@ -56,7 +54,7 @@ for (const threads of [1, 2]) {
       });
     });
 
-    it("hands bytes over, and finds what is in the slab", async () => {
+    it("runs jobs whose input is the slab or their own bytes", async () => {
       const slab = new SharedArrayBuffer(MIB);
       new Uint8Array(slab).set(disk.subarray(0, MIB));
       const use = async (pool: JobPool, { target }: JobPlaces): Promise<void> => {
@@ -78,7 +76,7 @@ for (const threads of [1, 2]) {
       await withPool(disk, threads, use, { slab });
     });
 
-    it("reports the zeros that a job found", async () => {
+    it("reports a job's zero ranges", async () => {
       const found: number[] = [];
       const use = async (pool: JobPool): Promise<void> => {
         await pool.submit(copy(0, MIB), ({ zeroRanges }) => void found.push(...zeroRanges));
@@ -103,7 +101,7 @@ for (const threads of [1, 2]) {
           await pool.submit(damaged);
           await pool.drain();
         }, isTheFirst);
-        if (threads === 1) return; // whoever submitted knows
+        if (threads === 1) return; // submit has thrown it already
         const beyond = jobOf({ kind: "file", offset: disk.length, length: 0 }, plain(0, 512, disk.length));
         await assert.rejects(pool.submit(beyond), isTheFirst);
         await assert.rejects(pool.drain(), isTheFirst);
@@ -111,7 +109,7 @@ for (const threads of [1, 2]) {
       });
     });
 
-    it("stops at an error of whoever is told that a job is done", async () => {
+    it("fails if a job's callback throws", async () => {
       await withPool(disk, threads, async (pool) => {
         const failure = new SourceError("SOURCE_UNAVAILABLE", "no more");
         await assert.rejects(async () => {
@@ -123,7 +121,7 @@ for (const threads of [1, 2]) {
       });
     });
 
-    it("takes no job after it was closed, and may be closed twice", async () => {
+    it("rejects jobs after close, and may be closed twice", async () => {
       await withPool(disk, threads, async (pool) => {
         await pool.close();
         await assert.rejects(pool.submit(copy(0, 512)), Interrupted);
@@ -132,8 +130,8 @@ for (const threads of [1, 2]) {
   });
 }
 
-describe("job pool of one thread", () => {
-  it("has run a job of a local file when the next one is asked for", async () => {
+describe("job pool without workers", () => {
+  it("finishes a local job before submit resolves", async () => {
     await withPool(disk, 1, async (pool, { target }) => {
       await pool.submit(copy(0, 512));
       assert.equal(target().length, 512, "written before anybody drained it");
@@ -152,18 +150,18 @@ describe("job pool of one thread", () => {
   });
 });
 
-/** From then on the caller's thread runs no jobs itself. */
-async function letWorkersAnswer(pool: JobPool): Promise<void> {
+/** After this, the calling thread no longer runs jobs itself. */
+async function waitForWorkers(pool: JobPool): Promise<void> {
   await pool.submit(copy(0, 512));
   await pool.drain();
 }
 
-describe("job pool of workers", () => {
-  it("does what finds no room itself until the first worker answers", async () => {
+describe("job pool with workers", () => {
+  it("runs overflow jobs inline until the first worker responds", async () => {
     await withPool(disk, 2, async (pool, { target }) => {
       const done: number[] = [];
       for (let i = 0; i < 5; i++) await pool.submit(copy(i * 512, 512), () => void done.push(i));
-      // The workers have two each, and no thread starts before its creator comes to the end of its turn.
+      // Each worker has two jobs queued, and none starts before this event loop turn ends.
       assert.equal(done[0], 4);
       assert.equal(target().length, 5 * 512);
       await pool.drain();
@@ -175,7 +173,7 @@ describe("job pool of workers", () => {
     });
   });
 
-  it("starts no worker of a pool that starts late before something has to be decoded", async () => {
+  it("with a lazy start, runs jobs inline until decoding is expected", async () => {
     await withJobPlaces(disk, {}, async ({ spec, target }) => {
       const pool = openJobPool(spec, 2, true);
       try {
@@ -196,7 +194,7 @@ describe("job pool of workers", () => {
     });
   });
 
-  it("starts workers late for an encoded job that nobody spoke of", async () => {
+  it("with a lazy start, starts workers for the first compressed job", async () => {
     const cluster = disk.subarray(0, 64 * KIB);
     const stored = { encoding: "deflate", offset: 0, length: 64 * KIB, decodedLength: 64 * KIB, skip: 0 } as const;
     await withJobPlaces(deflateRawSync(cluster), {}, async ({ spec, target }) => {
@@ -214,7 +212,7 @@ describe("job pool of workers", () => {
     });
   });
 
-  it("does nothing itself where jobs come out of a stream", async () => {
+  it("never runs a stream's jobs inline", async () => {
     await withJobPlaces(disk, { slab: new SharedArrayBuffer(MIB) }, async ({ spec }) => {
       const pool = openJobPool({ ...spec, read: undefined }, 2);
       try {
@@ -233,24 +231,24 @@ describe("job pool of workers", () => {
     });
   });
 
-  it("never has more than two jobs a worker under way", async () => {
+  it("keeps at most two jobs per worker in flight", async () => {
     await withPool(disk, 2, async (pool) => {
-      let underWay = 0;
+      let inFlight = 0;
       let most = 0;
       for (let i = 0; i < 40; i++) {
-        await pool.submit(copy(0, MIB), () => (underWay -= 1));
-        underWay += 1;
-        most = Math.max(most, underWay);
+        await pool.submit(copy(0, MIB), () => (inFlight -= 1));
+        inFlight += 1;
+        most = Math.max(most, inFlight);
       }
       await pool.drain();
-      assert.equal(underWay, 0);
+      assert.equal(inFlight, 0);
       assert.equal(most, 4);
     });
   });
 
-  it("writes nothing after close has returned, and wakes who waits", async () => {
+  it("rejects a pending submit on close, and writes nothing afterwards", async () => {
     await withPool(disk, 2, async (pool, { target }) => {
-      await letWorkersAnswer(pool);
+      await waitForWorkers(pool);
       const long = jobOf(
         { kind: "file", offset: 0, length: disk.length },
         ...Array.from({ length: 40 }, (_, i) => plain(i * disk.length, disk.length, 0)),
@@ -267,7 +265,7 @@ describe("job pool of workers", () => {
     });
   });
 
-  it("reports that a thread cannot write, with the kernel's reason", async () => {
+  it("reports a worker's write error with its errno", async () => {
     await withJobPlaces(disk, {}, async ({ spec }) => {
       assert.ok(spec.writer !== undefined);
       const pool = openJobPool({ ...spec, writer: { ...spec.writer, fd: 1_000_000 } }, 2);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ITEM, ITEM_FIELDS, itemEncoding, itemField, PLAIN, setItem } from "../../../importer/engine/job.ts";
 
-describe("rows of a job", () => {
+describe("job items", () => {
   it("keep every field of an encoded extent, also beyond 32 bits", () => {
     for (const encoding of ["deflate", "zlib", "zstd", "vmdk-grain"] as const) {
       const items = new Float64Array(3 * ITEM_FIELDS);
@@ -18,7 +18,7 @@ describe("rows of a job", () => {
     }
   });
 
-  it("give plain data the length that it is stored with, and nothing to skip", () => {
+  it("store plain data with equal lengths and no skip", () => {
     const items = new Float64Array(ITEM_FIELDS).fill(9);
     setItem(items, 0, { offset: 1, length: 5, stored: { encoding: "plain", offset: 3, length: 5 } }, 40);
     assert.deepEqual([...items], [PLAIN, 1, 5, 40, 5, 5, 0]);

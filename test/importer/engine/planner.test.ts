@@ -45,7 +45,7 @@ function rows(job: Job): [number, number, number][] {
 }
 
 describe("JobPlanner", () => {
-  it("reads in host order what came in virtual order, in one run", () => {
+  it("sorts extents by host offset into one read", () => {
     const clusters = [3, 0, 2, 1].map((place, i) => plain(i * 64 * KIB, 64 * KIB, MIB + place * 64 * KIB));
     const jobs = plan(clusters);
     assert.deepEqual(reads(jobs), [[MIB, 256 * KIB]]);
@@ -55,7 +55,7 @@ describe("JobPlanner", () => {
     );
   });
 
-  it("ends a run before it gets longer than RUN_LENGTH", () => {
+  it("limits a read to RUN_LENGTH", () => {
     const clusters = Array.from({ length: 100 }, (_, i) => plain(i * 64 * KIB, 64 * KIB, i * 64 * KIB));
     assert.deepEqual(reads(plan(clusters)), [
       [0, RUN_LENGTH],
@@ -65,13 +65,13 @@ describe("JobPlanner", () => {
     ]);
   });
 
-  it("reads half as far where there is something to decode", () => {
+  it("limits a read of compressed data to half of RUN_LENGTH", () => {
     const clusters = Array.from({ length: 100 }, (_, i) => encoded(i * 64 * KIB, i * 64 * KIB, 64 * KIB));
     const lengths = reads(plan(clusters)).map(([, length]) => length);
     assert.deepEqual([...new Set(lengths.slice(0, -1))], [RUN_LENGTH / 2]);
   });
 
-  it("cuts a long plain extent, and leaves an encoded one whole", () => {
+  it("splits a long plain extent, but not a compressed one", () => {
     const [long, huge] = [plain(7 * MIB, 2 * RUN_LENGTH + 5, 512), encoded(0, 100 * MIB, RUN_LENGTH + 1)];
     const jobs = plan([long, huge]);
     assert.deepEqual(jobs.map(rows), [
@@ -83,7 +83,7 @@ describe("JobPlanner", () => {
     assert.deepEqual(reads(jobs).at(-1), [100 * MIB, RUN_LENGTH + 1]);
   });
 
-  it("reads along a gap of 64 KiB and not one byte more", () => {
+  it("reads through a gap of up to 64 KiB", () => {
     const at = (gap: number): DataExtent[] => [plain(0, 512, 0), plain(512, 512, 512 + gap)];
     assert.deepEqual(reads(plan(at(64 * KIB))), [[0, 64 * KIB + 1024]]);
     assert.deepEqual(reads(plan(at(64 * KIB + 1))), [
@@ -92,7 +92,7 @@ describe("JobPlanner", () => {
     ]);
   });
 
-  it("reads once what two compressed clusters share", () => {
+  it("reads the sector shared by two compressed clusters once", () => {
     assert.deepEqual(reads(plan([encoded(0, 1000, 1536), encoded(64 * KIB, 2000, 1536)])), [[1000, 2536]]);
   });
 
@@ -101,12 +101,12 @@ describe("JobPlanner", () => {
     assert.deepEqual(reads(plan([plain(0, 512, 5000)], 1300)), [[5000, 0]]);
   });
 
-  it("is full with MAX_BATCH extents, and empty after its jobs", () => {
+  it("is full at MAX_BATCH extents, and empty after yielding its jobs", () => {
     const planner = new JobPlanner(2 ** 40);
     for (let batch = 0; batch < 2; batch++) {
       for (let i = 0; i < MAX_BATCH; i++) {
         assert.equal(planner.isFull, false);
-        // Backwards, so that the order is not there already.
+        // Descending, so that sorting is needed.
         planner.add(plain((batch * MAX_BATCH + i) * 512, 512, (MAX_BATCH - i) * 512));
       }
       assert.equal(planner.isFull, true);
@@ -120,7 +120,7 @@ describe("JobPlanner", () => {
     assert.deepEqual([...planner.jobs()], []);
   });
 
-  it("reads again from the start of what lies inside a long extent", () => {
+  it("plans a separate read for an extent that overlaps a split one", () => {
     const jobs = plan([plain(0, RUN_LENGTH + 4096, 0), plain(4 * MIB, 4096, 8192)]);
     assert.deepEqual(reads(jobs), [
       [0, RUN_LENGTH],
@@ -129,7 +129,7 @@ describe("JobPlanner", () => {
     ]);
   });
 
-  it("puts every byte of every extent into one job, which reads it", () => {
+  it("assigns every byte of random extents to exactly one job that reads it", () => {
     const cluster = fc.record({
       at: fc.nat(3000),
       length: fc.oneof(fc.integer({ min: 1, max: 64 }), fc.integer({ min: 4096, max: 20_000 })),

@@ -26,7 +26,7 @@ const skip = requireLoopDevices() || requireTools("mkfs.xfs", "qemu-img", "tar")
 
 describe("--reflink on XFS", { skip }, () => {
   for (const format of ["raw", "qcow2", "vmdk", "vhdx"]) {
-    it(`shares all data of ${format} and none of its zeros`, async () => {
+    it(`shares all data blocks of a ${format} image and none of its zeros`, async () => {
       await withXfs(async (folder) => {
         fs.writeFileSync(path.join(folder, "image"), imageOf(disk, format), { flush: true });
         const before = freeBytes(folder);
@@ -37,14 +37,14 @@ describe("--reflink on XFS", { skip }, () => {
     });
   }
 
-  it("shares nothing unless it is asked to", async () => {
+  it("shares nothing without the flag", async () => {
     await withXfs(async (folder) => {
       fs.writeFileSync(path.join(folder, "image"), disk);
       assert.equal((await convert(folder, "image")).bytesShared, undefined);
     });
   });
 
-  it("writes data that is not aligned, a member of an archive and an image from elsewhere, and says so", async () => {
+  it("copies with a warning for unaligned data, an archive member or another filesystem", async () => {
     await withXfs(async (folder) => {
       await withFolder(async (elsewhere) => {
         fs.writeFileSync(path.join(folder, "image.vdi"), imageOf(disk, "vdi"));
@@ -60,26 +60,26 @@ describe("--reflink on XFS", { skip }, () => {
   });
 });
 
-it("--reflink is refused beside --preallocate", async () => {
+it("--reflink is rejected together with --preallocate", async () => {
   const { status, stderr } = await runDecant(["convert", "--reflink", "--preallocate", "falloc", "blank:1Mi", "null:"]);
   assert.equal(status, 2);
   assert.match(stderr, /are mutually exclusive/);
 });
 
-describe("a filesystem", () => {
-  it("that declines is asked once", () => {
-    const calls = callsAnswered("EOPNOTSUPP", (reflink) => {
+describe("openReflink", () => {
+  it("does not try again after EOPNOTSUPP", () => {
+    const calls = countCloneCalls("EOPNOTSUPP", (reflink) => {
       assert.deepEqual([reflink(0, 0, MIB), reflink(MIB, MIB, MIB)], [false, false]);
     });
     assert.equal(calls, 1);
   });
 
-  it("that is full fails as a write would", () => {
-    callsAnswered("ENOSPC", (reflink) => assert.throws(() => reflink(0, 0, MIB), { code: "TARGET_NO_SPACE" }));
+  it("fails with TARGET_NO_SPACE on ENOSPC", () => {
+    countCloneCalls("ENOSPC", (reflink) => assert.throws(() => reflink(0, 0, MIB), { code: "TARGET_NO_SPACE" }));
   });
 });
 
-/** To disk.raw, which is compared with the disk. */
+/** Converts to disk.raw and asserts that it equals the disk. */
 async function convert(cwd: string, ...args: string[]): Promise<ConvertJson> {
   const { status, stdout } = await runDecant(["convert", "--json", ...args, "disk.raw"], { cwd });
   assert.equal(status, 0, stdout);
@@ -92,8 +92,8 @@ function freeBytes(folder: string): number {
   return bfree * bsize;
 }
 
-/** How often `use` made it call a kernel that always fails with `errno`. */
-function callsAnswered(errno: string, use: (reflink: Reflink) => void): number {
+/** How often `use` calls a cloneRange that always fails with `errno`. */
+function countCloneCalls(errno: string, use: (reflink: Reflink) => void): number {
   const file = { fd: fs.openSync(import.meta.filename, "r"), name: "file", size: 0 };
   let calls = 0;
   const cloneRange = (): string => {

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { Slab, SLOT_LENGTH } from "../../../importer/engine/slab.ts";
 
 describe("Slab", () => {
-  it("lends each slot once until it is given back, neighbours first", () => {
+  it("hands out each slot once until it is released, in ascending order", () => {
     const slab = new Slab(3);
     assert.deepEqual([slab.take(), slab.take()], [0, 1]);
     assert.equal(slab.hasFree, true);
@@ -15,7 +15,7 @@ describe("Slab", () => {
     assert.equal(slab.take(), undefined);
   });
 
-  it("shows slots that do not overlap, in memory that threads share", () => {
+  it("has non-overlapping slots in shared memory", () => {
     const slab = new Slab(3);
     for (const slot of [0, 1, 2]) slab.view(slot).fill(slot + 1);
     const memory = new Uint8Array(slab.memory);

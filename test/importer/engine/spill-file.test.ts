@@ -9,7 +9,7 @@ import { withFolder, withTmpfs } from "../../support/system/loop-device.ts";
 import { requireRoot, requireTools } from "../../support/tools.ts";
 
 describe("spill file", () => {
-  it("gives back what was written at its offset, takes no space between, and leaves no name", async () => {
+  it("reads back writes at any offset, and has no directory entry", async () => {
     await withFolder((folder) => {
       const spill = spillInto(folder);
       assert.deepEqual(fs.readdirSync(folder), []);
@@ -27,7 +27,7 @@ describe("spill file", () => {
     });
   });
 
-  it("says that there is no place for it, and what helps", () => {
+  it("fails without a scratch directory or with a missing one", () => {
     assert.throws(
       () => spillInto(undefined),
       (error) => {
@@ -42,14 +42,18 @@ describe("spill file", () => {
     );
   });
 
-  it("says that its folder is full", { skip: requireRoot() || requireTools("mount", "umount") }, async () => {
-    await withTmpfs(1024 * 1024, (folder) => {
-      const spill = spillInto(folder);
-      assert.throws(
-        () => spill.write(Buffer.alloc(2 * 1024 * 1024), 0),
-        (error) => error instanceof TargetError && error.code === "TARGET_NO_SPACE" && error.message.includes(folder),
-      );
-      spill.close();
-    });
-  });
+  it(
+    "fails with TARGET_NO_SPACE if its directory is full",
+    { skip: requireRoot() || requireTools("mount", "umount") },
+    async () => {
+      await withTmpfs(1024 * 1024, (folder) => {
+        const spill = spillInto(folder);
+        assert.throws(
+          () => spill.write(Buffer.alloc(2 * 1024 * 1024), 0),
+          (error) => error instanceof TargetError && error.code === "TARGET_NO_SPACE" && error.message.includes(folder),
+        );
+        spill.close();
+      });
+    },
+  );
 });

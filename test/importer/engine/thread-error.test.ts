@@ -5,13 +5,13 @@ import { FormatError } from "../../../formats/errors.ts";
 import { describeError, reviveError } from "../../../importer/engine/thread-error.ts";
 import { SourceError, TargetError } from "../../../importer/errors.ts";
 
-/** As a message between threads does it. */
+/** Serialises and revives an error as postMessage does. */
 function cross(error: unknown): Error {
   return reviveError(structuredClone(describeError(error)));
 }
 
-describe("errors that cross threads", () => {
-  it("keep class, code, sentence, remedy and context", () => {
+describe("errors sent between threads", () => {
+  it("keep their class, code, message, remedy and context", () => {
     const details = { remedy: "Fetch it again.", context: { offset: 2 ** 40, names: ["a", "b"] } };
     for (const error of [
       new FormatError("FORMAT_CORRUPT", "the cluster is damaged", details),
@@ -26,7 +26,7 @@ describe("errors that cross threads", () => {
     }
   });
 
-  it("keep the chain of causes, down to the kernel's", () => {
+  it("keep their chain of causes, including the errno", () => {
     let cause: unknown;
     try {
       fs.readSync(1_000_000, new Uint8Array(1));
@@ -42,14 +42,14 @@ describe("errors that cross threads", () => {
     assert.match(revived.cause.cause.message, /EBADF/);
   });
 
-  it("keep the name and the stack of what is a bug", () => {
+  it("keep the name and stack of an unexpected error", () => {
     const bug = new TypeError("x is not a function");
     const revived = cross(bug);
     assert.deepEqual([revived.name, revived.message, revived.stack], ["TypeError", bug.message, bug.stack]);
     assert.equal("code" in revived, false);
   });
 
-  it("may be anything that was thrown, and a chain without end", () => {
+  it("may be a string or have a cyclic cause", () => {
     assert.equal(cross("a string").message, "a string");
     const endless = new Error("round");
     endless.cause = endless;

@@ -8,7 +8,7 @@ import { recordingTarget } from "../../support/fakes/recording-target.ts";
 const MIB = 1024 * 1024;
 
 describe("ZeroRanges", () => {
-  it("merges neighbours, in whatever order they come", async () => {
+  it("merges adjacent ranges added in any order", async () => {
     const target = recordingTarget();
     const zeros = new ZeroRanges(target);
     for (const [offset, length] of [
@@ -32,7 +32,7 @@ describe("ZeroRanges", () => {
     assert.equal(target.calls.length, 3, "once");
   });
 
-  it("ends between two pieces once it is told to", async () => {
+  it("stops between chunks when aborted", async () => {
     for (const declines of [false, true]) {
       const stop = new AbortController();
       const calls: number[] = [];
@@ -53,7 +53,7 @@ describe("ZeroRanges", () => {
     }
   });
 
-  it("asks for no more than 64 MiB at once", async () => {
+  it("zeroes at most 64 MiB per call", async () => {
     const target = recordingTarget();
     const zeros = new ZeroRanges(target);
     zeros.add(MIB, 130 * MIB);
@@ -65,7 +65,7 @@ describe("ZeroRanges", () => {
     ]);
   });
 
-  it("writes zeros where the target declines", async () => {
+  it("writes zeros if the target cannot zero a range", async () => {
     const target = recordingTarget({ size: 3 * MIB, declines: true });
     const zeros = new ZeroRanges(target);
     zeros.add(100, 2 * MIB + 7);
@@ -85,7 +85,7 @@ describe("ZeroRanges", () => {
     assert.deepEqual(target.calls, []);
   });
 
-  it("zeroes in between only once much was gathered", async () => {
+  it("flushes on settle only after 16,384 ranges", async () => {
     const target = recordingTarget();
     const zeros = new ZeroRanges(target);
     for (let i = 0; i < 16_384; i++) {
@@ -97,7 +97,7 @@ describe("ZeroRanges", () => {
     assert.equal(target.calls.length, 16_384);
   });
 
-  it("zeroes the whole disk first where that was asked, and nothing of it again", async () => {
+  it("skips ranges that zeroFirst has already covered", async () => {
     const target = recordingTarget();
     const zeros = new ZeroRanges(target);
     await zeros.zeroFirst(MIB);
@@ -110,7 +110,7 @@ describe("ZeroRanges", () => {
     ]);
   });
 
-  it("zeroes exactly what was added", async () => {
+  it("zeroes exactly the added ranges, for random input", async () => {
     const pieces = fc.array(fc.record({ gap: fc.nat(3), length: fc.integer({ min: 1, max: 4 }), key: fc.nat() }), {
       maxLength: 30,
     });

@@ -1,13 +1,14 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { clearFolder } from "../../../importer/extract/clear-folder.ts";
-import { withFolder, withTmpfs } from "../../support/system/loop-device.ts";
+import { withFolder, unmount } from "../../support/system/loop-device.ts";
 import { requireRoot } from "../../support/tools.ts";
 
 describe("clearFolder", () => {
-  it("removes everything in the folder, follows no link, and leaves the folder", async () => {
+  it("empties the directory without following symlinks", async () => {
     await withFolder((outer) => {
       const folder = path.join(outer, "volume");
       fs.mkdirSync(path.join(folder, "a", "b", "c"), { recursive: true });
@@ -26,12 +27,18 @@ describe("clearFolder", () => {
     });
   });
 
-  it("says how much stays", { skip: requireRoot() }, async () => {
-    await withTmpfs(1024 * 1024, (mount) => {
-      // What is mounted cannot be removed.
-      assert.throws(() => fs.rmdirSync(mount), { code: "EBUSY" });
-      const parent = path.dirname(mount);
-      if (fs.readdirSync(parent).length === 1) assert.equal(clearFolder(parent), 1);
+  it("returns the number of entries that it cannot remove", { skip: requireRoot() }, async () => {
+    await withFolder(async (folder) => {
+      const mountPoint = path.join(folder, "mounted");
+      fs.mkdirSync(mountPoint);
+      fs.writeFileSync(path.join(folder, "file"), "x");
+      execFileSync("mount", ["-t", "tmpfs", "tmpfs", mountPoint]);
+      try {
+        assert.equal(clearFolder(folder), 1);
+        assert.deepEqual(fs.readdirSync(folder), ["mounted"]);
+      } finally {
+        await unmount(mountPoint);
+      }
     });
   });
 });

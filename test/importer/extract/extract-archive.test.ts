@@ -1,6 +1,4 @@
-/**
- * Unpacking beside GNU tar: the same archive, the same tree; and hostile archives, which must leave nothing outside.
- */
+/** Extraction compared with GNU tar, and malicious archives, which must change nothing outside the target directory. */
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -27,14 +25,14 @@ async function unpack(archive: Uint8Array, folder: string, kernelCalls = true): 
   return await unpackArchive(streamOf(archive), { folder, kernel, signal: NEVER });
 }
 
-/** As the contract's tar is called. @returns its exit status */
+/** Runs tar with CDI's options. @returns its exit status */
 function unpackWithTar(archive: Uint8Array, folder: string): number | null {
   const args = ["--preserve-permissions", "--no-same-owner", "-xC", folder];
   return spawnSync("tar", args, { input: archive, stdio: ["pipe", "ignore", "ignore"] }).status;
 }
 
-/** A folder inside another, so that what leads out of it is seen; `before` fills it. */
-async function withPlaces(
+/** Two directories inside a third, so that escapes are visible; `before` fills each. */
+async function withDirectories(
   use: (place: { readonly ours: string; readonly theirs: string; readonly outside: string }) => Promise<void>,
   before: (folder: string) => void = () => undefined,
 ): Promise<void> {
@@ -48,15 +46,15 @@ async function withPlaces(
   });
 }
 
-/** Asserts that tar and we make the same tree of it, each in a folder with the same things in it before. */
+/** Asserts that decant and GNU tar extract the same tree. */
 async function assertSame(archive: Uint8Array, before?: (folder: string) => void): Promise<readonly string[]> {
   let tree: readonly string[] = [];
   for (const kernelCalls of [true, false]) {
-    await withPlaces(async ({ ours, theirs }) => {
+    await withDirectories(async ({ ours, theirs }) => {
       assert.equal(unpackWithTar(archive, theirs), 0);
       await unpack(archive, ours, kernelCalls);
       tree = treeOf(ours);
-      // Folders that no entry is of have the present time in both.
+      // Directories without an entry get the current time.
       assert.deepEqual(withoutRecent(tree), withoutRecent(treeOf(theirs)));
     }, before);
   }
@@ -68,13 +66,13 @@ function withoutRecent(tree: readonly string[]): readonly string[] {
   return tree.map((line) => line.replace(/ \d{9,}\.\d+/, (time) => (Number(time) > recent ? " now" : time)));
 }
 
-/** Asserts that it is refused, and that nothing came to be or changed outside of the folder. */
+/** Asserts that the archive is rejected and nothing outside the directory changed. */
 async function assertRefused(
   archive: Uint8Array,
   error: Partial<Record<"code" | "message", string | RegExp>>,
   before?: (folder: string) => void,
 ): Promise<void> {
-  await withPlaces(async ({ ours, outside }) => {
+  await withDirectories(async ({ ours, outside }) => {
     fs.writeFileSync(path.join(outside, "victim"), "untouched", { mode: 0o640 });
     const others = (): string[] => treeOf(outside).filter((line) => !line.startsWith("./ours"));
     const seen = others();
@@ -86,7 +84,7 @@ async function assertRefused(
 const content = Buffer.from("the content\n");
 const mode = (text: string) => (block: Uint8Array) => block.set(Buffer.from(text.padStart(7, "0")), 100);
 
-/** A tree with one of everything that an ordinary user can have. */
+/** A tree with every kind of entry that an unprivileged user can create. */
 function makeTree(folder: string): void {
   fs.mkdirSync(path.join(folder, "sub", "deeper"), { recursive: true });
   fs.writeFileSync(path.join(folder, "sub", "file"), content);
@@ -116,7 +114,7 @@ function makeTree(folder: string): void {
   fs.lutimesSync(path.join(folder, "soft"), 1e9, 1_200_000_000);
 }
 
-describe("unpacking beside GNU tar", { skip }, () => {
+describe("unpackArchive compared with GNU tar", { skip }, () => {
   const forms: readonly (readonly string[])[] = [
     ["--format=gnu"],
     ["--format=pax"],
@@ -127,7 +125,7 @@ describe("unpacking beside GNU tar", { skip }, () => {
     ["--format=gnu", "-b", "2048"],
   ];
   for (const form of forms) {
-    it(`makes the same tree of ${form.join(" ")}`, async () => {
+    it(`extracts the same tree from tar ${form.join(" ")}`, async () => {
       await withFolder(async (folder) => {
         makeTree(folder);
         const archive = execFileSync("tar", [...form, "-C", folder, "-c", "."], { maxBuffer: 64 * MIB });
@@ -141,7 +139,7 @@ describe("unpacking beside GNU tar", { skip }, () => {
     });
   }
 
-  it("makes holes of zeros, whether the archive knows of them or not", async () => {
+  it("writes zeros as holes, for sparse and ordinary members", async () => {
     await withFolder(async (folder) => {
       const zeros = Buffer.alloc(32 * MIB);
       zeros.write("end", zeros.length - 3);
@@ -163,59 +161,59 @@ describe("unpacking beside GNU tar", { skip }, () => {
       { name: "/abs/file", content },
       { name: "//twice", content },
     ],
-    "implied folders": [
+    "implicit parent directories": [
       { name: "a/b/c", content },
       { name: "a/d", content },
       { name: "./a/./b//e", content },
     ],
-    "a folder after its content": [
+    "a directory listed after its content": [
       { name: "a/b", content },
       { name: "a", type: "5", patch: mode("0500") },
     ],
-    "the folder itself": [
+    "an entry for the root directory": [
       { name: "./", type: "5", patch: mode("0700") },
       { name: "./f", content },
     ],
-    "a file twice": [
+    "a duplicate file": [
       { name: "f", content: Buffer.from("a longer one") },
       { name: "f", content },
     ],
-    "a file in the place of an empty folder": [
+    "a file that replaces an empty directory": [
       { name: "x", type: "5" },
       { name: "x", content },
     ],
-    "a folder in the place of a file": [
+    "a directory that replaces a file": [
       { name: "x", content },
       { name: "x", type: "5" },
       { name: "x/y", content },
     ],
-    "a file in the place of a link": [
+    "a file that replaces a symlink": [
       { name: "x", type: "2", link: "nowhere" },
       { name: "x", content },
     ],
-    "a folder in the place of a link": [
+    "a directory that replaces a symlink": [
       { name: "x", type: "2", link: "nowhere" },
       { name: "x/", type: "5" },
     ],
-    "a link to itself": [
+    "a hard link to itself": [
       { name: "f", content },
       { name: "f", type: "1", link: "f" },
     ],
-    "a hard link to a link": [
+    "a hard link to a symlink": [
       { name: "s", type: "2", link: "/etc/passwd" },
       { name: "h", type: "1", link: "s" },
     ],
-    "hard links across folders": [
+    "hard links across directories": [
       { name: "a/b/f", content },
       { name: "c/g", type: "1", link: "a/b/f" },
       { name: "a/h", type: "1", link: "/c/g" },
     ],
-    "a link in the place of its own other name": [
+    "a symlink that replaces a hard-linked file": [
       { name: "f", content },
       { name: "g", type: "1", link: "f" },
       { name: "f", type: "2", link: "g" },
     ],
-    "old archives": [
+    "v7 headers": [
       { name: "old/", magic: "v7", type: "\0" },
       { name: "old/f", magic: "v7", type: "\0", content },
     ],
@@ -235,26 +233,30 @@ describe("unpacking beside GNU tar", { skip }, () => {
     ],
   };
   for (const [what, entries] of Object.entries(same)) {
-    it(`treats ${what} as it does`, async () => void (await assertSame(buildTar(entries))));
+    it(`extracts the same tree for ${what}`, async () => void (await assertSame(buildTar(entries))));
   }
 
-  it("makes named pipes, where it can", { skip: loadKernel() === undefined ? "needs koffi" : false }, async () => {
-    const archive = buildTar([
-      { name: "d/pipe", type: "6", patch: mode("0642") },
-      { name: "d/other", type: "1", link: "d/pipe" },
-    ]);
-    await withPlaces(async ({ ours, theirs }) => {
-      assert.equal(unpackWithTar(archive, theirs), 0);
-      await unpack(archive, ours);
-      assert.deepEqual(withoutRecent(treeOf(ours)), withoutRecent(treeOf(theirs)));
-      await assert.rejects(unpack(archive, ours, false), {
-        code: "FORMAT_UNSUPPORTED",
-        message: /named pipe "d\/pipe"/,
+  it(
+    "creates FIFOs, and rejects them without kernel calls",
+    { skip: loadKernel() === undefined ? "needs koffi" : false },
+    async () => {
+      const archive = buildTar([
+        { name: "d/pipe", type: "6", patch: mode("0642") },
+        { name: "d/other", type: "1", link: "d/pipe" },
+      ]);
+      await withDirectories(async ({ ours, theirs }) => {
+        assert.equal(unpackWithTar(archive, theirs), 0);
+        await unpack(archive, ours);
+        assert.deepEqual(withoutRecent(treeOf(ours)), withoutRecent(treeOf(theirs)));
+        await assert.rejects(unpack(archive, ours, false), {
+          code: "FORMAT_UNSUPPORTED",
+          message: /named pipe "d\/pipe"/,
+        });
       });
-    });
-  });
+    },
+  );
 
-  it("uses what is there as it does", async () => {
+  it("extracts the same tree over existing files, directories and symlinks", async () => {
     const archive = buildTar([
       { name: "kept/new", content },
       { name: "changed", type: "5", patch: mode("0711") },
@@ -274,7 +276,7 @@ describe("unpacking beside GNU tar", { skip }, () => {
     });
   });
 
-  it("takes an archive without an end mark, one of zeros, and one with more behind its end", async () => {
+  it("accepts a missing end marker, an all-zero archive and trailing data", async () => {
     const archive = buildTar([{ name: "f", content }], false);
     await assertSame(archive);
     await assertSame(Buffer.alloc(10_240));
@@ -282,17 +284,21 @@ describe("unpacking beside GNU tar", { skip }, () => {
   });
 });
 
-describe("unpacking what tar fails at", { skip }, () => {
+describe("unpackArchive with invalid or unsafe archives", { skip }, () => {
   const refused: Readonly<Record<string, readonly [entries: readonly TarEntry[], code: string, message: RegExp]>> = {
-    "a name that leads up": [[{ name: "../victim", content }], "FORMAT_UNSUPPORTED", /"\.\.\/victim" contains "\.\."/],
-    "a name that leads up later": [[{ name: "a/../../victim", content }], "FORMAT_UNSUPPORTED", /contains/],
-    "a folder that leads up": [[{ name: "..", type: "5", patch: mode("0777") }], "FORMAT_UNSUPPORTED", /contains/],
-    "a pax name that leads up": [
+    "a name that starts with '..'": [
+      [{ name: "../victim", content }],
+      "FORMAT_UNSUPPORTED",
+      /"\.\.\/victim" contains "\.\."/,
+    ],
+    "a name that contains '..'": [[{ name: "a/../../victim", content }], "FORMAT_UNSUPPORTED", /contains/],
+    "a directory named '..'": [[{ name: "..", type: "5", patch: mode("0777") }], "FORMAT_UNSUPPORTED", /contains/],
+    "a pax path that contains '..'": [
       [paxEntry([["path", "/../victim"]]), { name: "x", content }],
       "FORMAT_UNSUPPORTED",
       /contains/,
     ],
-    "a file below a link out": [
+    "a file under a symlink to the parent directory": [
       [
         { name: "l", type: "2", link: ".." },
         { name: "l/victim", content },
@@ -300,15 +306,15 @@ describe("unpacking what tar fails at", { skip }, () => {
       "FORMAT_UNSUPPORTED",
       /parent "l" is a link or a file/,
     ],
-    "a folder below an absolute link": [
+    "a directory under an absolute symlink": [
       [
-        { name: "l", type: "2", link: "/tmp" },
+        { name: "l", type: "2", link: "/nonexistent" },
         { name: "l/decant-evil", type: "5" },
       ],
       "FORMAT_UNSUPPORTED",
       /parent "l"/,
     ],
-    "a file below a file": [
+    "a file under a regular file": [
       [
         { name: "f", content },
         { name: "f/x", content },
@@ -316,8 +322,8 @@ describe("unpacking what tar fails at", { skip }, () => {
       "FORMAT_UNSUPPORTED",
       /parent "f"/,
     ],
-    "a hard link out": [[{ name: "h", type: "1", link: "../victim" }], "FORMAT_UNSUPPORTED", /contains/],
-    "a hard link through a link out": [
+    "a hard link to a file outside": [[{ name: "h", type: "1", link: "../victim" }], "FORMAT_UNSUPPORTED", /contains/],
+    "a hard link through a symlink to the parent directory": [
       [
         { name: "l", type: "2", link: ".." },
         { name: "h", type: "1", link: "l/victim" },
@@ -325,12 +331,12 @@ describe("unpacking what tar fails at", { skip }, () => {
       "FORMAT_UNSUPPORTED",
       /parent "l"/,
     ],
-    "a hard link to nothing": [
+    "a hard link to a missing file": [
       [{ name: "h", type: "1", link: "gone" }],
       "FORMAT_CORRUPT",
       /"gone", which is missing or a directory/,
     ],
-    "a hard link to a folder": [
+    "a hard link to a directory": [
       [
         { name: "d", type: "5" },
         { name: "h", type: "1", link: "d" },
@@ -338,10 +344,14 @@ describe("unpacking what tar fails at", { skip }, () => {
       "FORMAT_CORRUPT",
       /missing or a directory/,
     ],
-    "a device": [[{ name: "n", type: "3" }], "FORMAT_UNSUPPORTED", /contains the device "n"/],
+    "a character device": [[{ name: "n", type: "3" }], "FORMAT_UNSUPPORTED", /contains the device "n"/],
     "a block device": [[{ name: "n", type: "4" }], "FORMAT_UNSUPPORTED", /contains the device "n"/],
-    "a part of another volume": [[{ name: "m", type: "M", content }], "FORMAT_UNSUPPORTED", /continued from another/],
-    "a mode that is none": [[{ name: "m", patch: mode("rwxr-xr") }], "FORMAT_CORRUPT", /mode of "m"/],
+    "a member continued from another volume": [
+      [{ name: "m", type: "M", content }],
+      "FORMAT_UNSUPPORTED",
+      /continued from another/,
+    ],
+    "a non-numeric mode": [[{ name: "m", patch: mode("rwxr-xr") }], "FORMAT_CORRUPT", /mode of "m"/],
   };
   for (const [what, [entries, code, message]] of Object.entries(refused)) {
     it(`refuses ${what}`, async () => {
@@ -349,23 +359,24 @@ describe("unpacking what tar fails at", { skip }, () => {
       await assertRefused(archive, { code, message });
       await withFolder((folder) => {
         fs.mkdirSync(path.join(folder, "x"));
-        // Root makes devices.
+        // GNU tar creates devices when run as root.
         if (!what.includes("device")) assert.notEqual(unpackWithTar(archive, path.join(folder, "x")), 0);
       });
-      fs.rmSync("/tmp/decant-evil", { force: true, recursive: true });
     });
   }
 
-  it("refuses what tar follows: links of the archive, and those that are there", async () => {
+  it("rejects a path through an archived or existing symlink, which tar would follow", async () => {
     const below: TarEntry[] = [{ name: "l/file", content }];
     const through = { code: "FORMAT_UNSUPPORTED", message: /parent "l"/ };
     await assertRefused(buildTar([{ name: "d", type: "5" }, { name: "l", type: "2", link: "d" }, ...below]), through);
     await assertRefused(buildTar(below), through, (folder) => fs.symlinkSync("..", path.join(folder, "l")));
-    await assertRefused(buildTar(below), through, (folder) => fs.symlinkSync("/tmp", path.join(folder, "l")));
+    await assertRefused(buildTar(below), through, (folder) =>
+      fs.symlinkSync(path.dirname(folder), path.join(folder, "l")),
+    );
   });
 
-  it("writes into no file outside through a link or a second name that is there", async () => {
-    await withPlaces(async ({ ours, outside }) => {
+  it("replaces an existing symlink or hard link instead of writing through it", async () => {
+    await withDirectories(async ({ ours, outside }) => {
       const victim = path.join(outside, "victim");
       fs.writeFileSync(victim, "untouched");
       fs.symlinkSync("../victim", path.join(ours, "soft"));
@@ -377,7 +388,7 @@ describe("unpacking what tar fails at", { skip }, () => {
     });
   });
 
-  it("refuses what is no tar, and one that is cut off anywhere", async () => {
+  it("rejects a non-tar file and a truncated archive", async () => {
     await assertRefused(Buffer.from("QFI\xfb".repeat(500), "latin1"), {
       code: "FORMAT_UNRECOGNISED",
       message: /not look like/,
@@ -395,7 +406,7 @@ describe("unpacking what tar fails at", { skip }, () => {
     }
   });
 
-  it("refuses names with a NUL, links that lead nowhere, and trees that are too deep", async () => {
+  it("rejects a NUL in a name or link, an empty link target and a path that is too deep", async () => {
     const named = (path: string): TarEntry[] => [paxEntry([["path", path]]), { name: "x", content }];
     await assertRefused(buildTar(named("a\0b")), { code: "FORMAT_INVALID" });
     await assertRefused(buildTar(named("/")), { code: "FORMAT_CORRUPT" });
@@ -408,7 +419,7 @@ describe("unpacking what tar fails at", { skip }, () => {
     await withFolder(async (folder) => assert.equal((await unpack(deep, folder)).entries, 2));
   });
 
-  it("passes over what nobody knows, with a warning", async () => {
+  it("skips an entry of unknown type with a warning", async () => {
     await withFolder(async (folder) => {
       const { warnings, entries } = await unpack(
         buildTar([
@@ -423,7 +434,7 @@ describe("unpacking what tar fails at", { skip }, () => {
     });
   });
 
-  it("replaces no folder that is not empty", async () => {
+  it("fails if a file would replace a non-empty directory", async () => {
     await withFolder(async (folder) => {
       const archive = buildTar([
         { name: "d/f", content },
@@ -437,7 +448,7 @@ describe("unpacking what tar fails at", { skip }, () => {
     });
   });
 
-  it("stops when it is told to", async () => {
+  it("fails with Interrupted if the signal is aborted", async () => {
     await withFolder(async (folder) => {
       const stop = new AbortController();
       stop.abort();
@@ -450,7 +461,7 @@ describe("unpacking what tar fails at", { skip }, () => {
     });
   });
 
-  it("leaves no descriptor open, however it ends", async () => {
+  it("leaks no file descriptor on success or failure", async () => {
     await withFolder(async (folder) => {
       const open = (): number => fs.readdirSync("/proc/self/fd").length;
       const before = open();
@@ -476,8 +487,8 @@ describe("unpacking what tar fails at", { skip }, () => {
   });
 });
 
-describe("unpacking onto a full volume", { skip: requireLoopDevices() }, () => {
-  it("says that there is no space", async () => {
+describe("unpackArchive onto a full volume", { skip: requireLoopDevices() }, () => {
+  it("fails with TARGET_NO_SPACE and names the file", async () => {
     await withExt4(16 * MIB, async (folder) => {
       const archive = buildTar([{ name: "large", content: Buffer.alloc(24 * MIB, 1) }]);
       await assert.rejects(unpack(archive, folder), { code: "TARGET_NO_SPACE", message: /"large"/ });
@@ -487,7 +498,7 @@ describe("unpacking onto a full volume", { skip: requireLoopDevices() }, () => {
   });
 });
 
-it("keeps the files on a filesystem that refuses chmod, with one warning", async (context) => {
+it("unpackArchive keeps the files and warns once if the filesystem rejects chmod", async (context) => {
   context.mock.method(fs, "fchmodSync", () => {
     throw Object.assign(new Error("not supported"), { code: "EOPNOTSUPP" });
   });

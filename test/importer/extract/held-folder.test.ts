@@ -18,8 +18,8 @@ async function withHeld(use: (held: HeldFolder, folder: string) => void): Promis
 
 const name = (text: string): Buffer => Buffer.from(text);
 
-describe("held folder", () => {
-  it("is the same folder when another one takes its name", async () => {
+describe("HeldFolder", () => {
+  it("keeps writing to the same directory after it is renamed and replaced by a symlink", async () => {
     await withFolder((outer) => {
       const [here, moved, victim] = ["here", "moved", "victim"].map((part) => path.join(outer, part)) as [
         string,
@@ -39,7 +39,7 @@ describe("held folder", () => {
     });
   });
 
-  it("follows no link", async () => {
+  it("never follows a symlink", async () => {
     await withHeld((held, folder) => {
       fs.mkdirSync(path.join(folder, "real"));
       fs.symlinkSync("real", path.join(folder, "link"));
@@ -57,7 +57,7 @@ describe("held folder", () => {
     });
   });
 
-  it("takes no name that is a path", async () => {
+  it("rejects a name that is empty, '.', '..', or contains a slash or NUL", async () => {
     await withHeld((held) => {
       for (const bad of ["", ".", "..", "a/b", "/", "../x", "a\0"]) {
         assert.throws(() => held.createFile(name(bad)), /invalid directory entry name/, JSON.stringify(bad));

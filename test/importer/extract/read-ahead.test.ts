@@ -6,7 +6,7 @@ import { streamOf } from "../../support/fakes/streams.ts";
 
 const KIB = 1024;
 
-/** Counts the reads of its source; answers at once, or later. */
+/** Counts reads of a synchronous or asynchronous source. */
 function counted(bytes: Uint8Array, later: boolean): { readonly stream: ByteStream; reads: number } {
   const source = streamOf(bytes, () => 100 * KIB);
   const counter = {
@@ -22,10 +22,10 @@ function counted(bytes: Uint8Array, later: boolean): { readonly stream: ByteStre
   return counter;
 }
 
-describe("read ahead", () => {
+describe("ReadAhead", () => {
   const bytes = Uint8Array.from({ length: 1000 * KIB }, (_, at) => (at * 7) % 251);
   for (const later of [false, true]) {
-    it(`gives every byte in order, in few reads of its source, which answers ${later ? "later" : "at once"}`, async () => {
+    it(`returns every byte in order with few reads of ${later ? "an asynchronous" : "a synchronous"} source`, async () => {
       const source = counted(bytes, later);
       const stream = new ReadAhead(source.stream);
       const seen: Buffer[] = [];

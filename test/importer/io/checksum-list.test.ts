@@ -15,7 +15,7 @@ function find(text: string, file: string | undefined): string {
 }
 
 describe("a checksum list", () => {
-  it("is read as coreutils and OpenSSL write it", { skip: requireTools("openssl") }, async () => {
+  it("is parsed in the coreutils and OpenSSL formats", { skip: requireTools("openssl") }, async () => {
     await withFolder((folder) => {
       const names = ["disk.img", "disk.img.xz", "a (1) = b.img", "back\\slash"];
       for (const name of names) fs.writeFileSync(path.join(folder, name), name);
@@ -34,7 +34,7 @@ describe("a checksum list", () => {
     });
   });
 
-  it("gives the strongest algorithm of the closest path, and skips comments and unknown algorithms", () => {
+  it("yields the strongest checksum of the best-matching path, skipping comments and unknown algorithms", () => {
     assert.equal(
       find(`# d: 5 bytes\r\nMD5 (d) = ${"c".repeat(32)}\r\nSHA3-256 (d) = ${B}\r\n${A.toUpperCase()} *./d\r\n`, "d"),
       A,
@@ -49,7 +49,7 @@ describe("a checksum list", () => {
     assert.equal(find(`${A}  d\n`, undefined), A);
   });
 
-  it("counts only its signed part", () => {
+  it("is read only inside its PGP-signed part, if it has one", () => {
     const text = `${B}  d\n-----BEGIN PGP SIGNED MESSAGE-----\nHash: SHA256\n\n- ${A}  d\n-----BEGIN PGP SIGNATURE-----\n\nAAAA\n-----END PGP SIGNATURE-----\n${B}  e\n`;
     assert.deepEqual(parseChecksumList(text), {
       entries: [{ algorithm: "sha256", hex: A, name: "d" }],
@@ -57,7 +57,7 @@ describe("a checksum list", () => {
     });
   });
 
-  it("is refused if it does not settle the checksum", () => {
+  it("is rejected if the checksum is missing or ambiguous, or the list is too long", () => {
     for (const [text, file, message] of [
       ["<html>", "d", /contains no/],
       [`${A}  old-d\n`, "d", /no checksum for "d", only for "old-d"/],

@@ -12,7 +12,7 @@ function digest(algorithm: string): string {
 }
 
 describe("parseChecksum", () => {
-  it("takes four algorithms, in any case", () => {
+  it("accepts md5, sha1, sha256 and sha512 in either case", () => {
     for (const algorithm of ["md5", "sha1", "sha256", "sha512"] as const) {
       const hex = digest(algorithm);
       assert.deepEqual(parseChecksum(`${algorithm}:${hex}`), { algorithm, hex });
@@ -21,7 +21,7 @@ describe("parseChecksum", () => {
     }
   });
 
-  it("says what is wrong with anything else", () => {
+  it("rejects a malformed checksum with the reason", () => {
     const rows: readonly [string, RegExp][] = [
       ["", /not of the form/],
       [digest("sha256"), /not of the form/],
@@ -43,7 +43,7 @@ describe("parseChecksum", () => {
 });
 
 describe("ChecksummedStream", () => {
-  it("agrees on the bytes that were served, and reads what nobody has read", async () => {
+  it("verifies the whole stream, including the unread rest", async () => {
     for (const later of [false, true]) {
       for (const algorithm of ["md5", "sha1", "sha256", "sha512"] as const) {
         const input = new CountedInput(bytes, 4093, later);
@@ -57,7 +57,7 @@ describe("ChecksummedStream", () => {
     }
   });
 
-  it("says both when they differ", async () => {
+  it("reports the expected and actual checksums on a mismatch", async () => {
     const other = { algorithm: "sha1", hex: "0".repeat(40) } as const;
     await assert.rejects(new ChecksummedStream(new CountedInput(bytes), other).verify(), (error) => {
       assert.ok(error instanceof SourceError);

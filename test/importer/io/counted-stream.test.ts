@@ -8,7 +8,7 @@ import { sparseStreamOf } from "../../support/fakes/streams.ts";
 const bytes = Buffer.from("what is counted");
 
 describe("CountedStream", () => {
-  it("counts what came, at once or later", async () => {
+  it("counts the bytes of synchronous and asynchronous reads", async () => {
     for (const later of [false, true]) {
       const input = new CountedInput(bytes, 4, later);
       const stream = new CountedStream(input);
@@ -19,7 +19,7 @@ describe("CountedStream", () => {
     }
   });
 
-  it("passes on what a stream tells of zeros, and counts them", async () => {
+  it("forwards and counts the zero runs of a sparse stream", async () => {
     const stream = new CountedStream(sparseStreamOf(Buffer.concat([Buffer.alloc(10), bytes]), () => 10));
     const into = Buffer.alloc(10, 0xaa);
     assert.equal(await stream.readSparse(into), -10);
@@ -29,7 +29,7 @@ describe("CountedStream", () => {
     assert.equal(await dense.readSparse(into), 4);
   });
 
-  it("measures how long it waited", async () => {
+  it("measures the time spent waiting for reads", async () => {
     const slow = {
       async read(): Promise<number> {
         await sleep(30);

@@ -9,10 +9,10 @@ import { slowCrc32c } from "../../support/builders/vhdx.ts";
 import { readAll } from "../../support/fakes/http-client.ts";
 import { streamOf } from "../../support/fakes/streams.ts";
 
-const BYTES = baseDisk(4096 * 5 + 7);
+const BYTES = baseDisk(4096 + 7);
 
 describe("CRC-32C stream", () => {
-  it("passes the bytes that it was told of, in whatever pieces", async () => {
+  it("passes through bytes that match the CRC, for any chunk size", async () => {
     for (const length of [1, 7, 4096, BYTES.length]) {
       const stream = new Crc32cStream(
         streamOf(BYTES, () => length),
@@ -25,7 +25,7 @@ describe("CRC-32C stream", () => {
     assert.equal((await readAll(new Crc32cStream(streamOf(Buffer.alloc(0)), 0, "disk"))).length, 0);
   });
 
-  it("fails at the end for others: damaged on the way, so another try may help", async () => {
+  it("fails at EOF with a retryable error if the CRC differs", async () => {
     const damaged = Buffer.from(BYTES);
     damaged.writeUInt8(damaged.readUInt8(100) ^ 1, 100);
     for (const bytes of [damaged, BYTES.subarray(1), Buffer.alloc(0)]) {

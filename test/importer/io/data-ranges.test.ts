@@ -35,7 +35,7 @@ function shown(extents: readonly Extent[]): unknown[] {
 }
 
 describe("dataRanges", () => {
-  it("cuts plain data where the file has holes", () => {
+  it("splits plain data at the file's holes", () => {
     withSparse(
       1024 * KIB,
       [
@@ -51,7 +51,7 @@ describe("dataRanges", () => {
           ["data", 8704 * KIB, 4 * KIB, 512 * KIB],
           ["zero", 8708 * KIB, 508 * KIB, 516 * KIB],
         ]);
-        // Backwards, as tables may go, and inside one range.
+        // Out of order, and within a single range.
         assert.deepEqual(shown(ranges.split(plainExtent(0, 4 * KIB, 72 * KIB))), [["data", 0, 4 * KIB, 72 * KIB]]);
         assert.deepEqual(shown(ranges.split(plainExtent(0, 4 * KIB, 0))), [["zero", 0, 4 * KIB, 0]]);
         assert.deepEqual(shown(ranges.split(plainExtent(0, 8 * KIB, 60 * KIB))), [
@@ -62,7 +62,7 @@ describe("dataRanges", () => {
     );
   });
 
-  it("leaves what lies past the end of the file for the reader to refuse", () => {
+  it("keeps a range past EOF as data, so that reading it fails", () => {
     withSparse(128 * KIB, [[64 * KIB, 64 * KIB]], (fd) => {
       const ranges = dataRanges(openLocalAccess({ fd, name: "x", size: 128 * KIB }));
       assert.deepEqual(shown(ranges.split(plainExtent(0, 128 * KIB, 96 * KIB))), [["data", 0, 128 * KIB, 96 * KIB]]);
@@ -84,7 +84,7 @@ describe("dataRanges", () => {
     });
   });
 
-  it("knows the holes of a sparse member from its segments", () => {
+  it("finds the holes of a sparse archive member from its segments", () => {
     withSparse(1024 * KIB, [[0, 1024 * KIB]], (fd) => {
       const segments = Float64Array.of(4 * KIB, 8 * KIB, 512 * KIB);
       const ranges = dataRanges(openLocalAccess({ fd, name: "x", size: 64 * KIB, segments }));
@@ -96,7 +96,7 @@ describe("dataRanges", () => {
     });
   });
 
-  it("leaves everything but plain data alone", () => {
+  it("returns compressed, zero and hole extents unchanged", () => {
     withSparse(1024 * KIB, [], (fd) => {
       const ranges = dataRanges(openLocalAccess({ fd, name: "x", size: 1024 * KIB }));
       const stored = { encoding: "zlib", offset: 0, length: 100, decodedLength: 64 * KIB, skip: 0 } as const;

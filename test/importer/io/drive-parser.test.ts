@@ -15,7 +15,7 @@ function* asking(...needs: readonly Need[]): Parsing<string[]> {
 }
 
 describe("driveParser", () => {
-  it("answers each need with exactly its bytes", async () => {
+  it("answers each Need with exactly its bytes", async () => {
     await withStored(bytes, async (file) => {
       const needs = [
         { offset: 4, length: 5 },
@@ -27,7 +27,7 @@ describe("driveParser", () => {
     });
   });
 
-  it("answers with what there is where that is enough", async () => {
+  it("returns a short buffer at EOF for a Need with shortAtEnd", async () => {
     await withStored(bytes, async (file) => {
       const needs = [
         { offset: 28, length: 100, shortAtEnd: true },
@@ -37,7 +37,7 @@ describe("driveParser", () => {
     });
   });
 
-  it("says where an image ends that is too short", async () => {
+  it("fails with FORMAT_INVALID and the offsets for a Need past EOF", async () => {
     await withStored(bytes, async (file) => {
       await assert.rejects(
         driveParser(asking({ offset: 30, length: 100 }), file),
@@ -49,7 +49,7 @@ describe("driveParser", () => {
     });
   });
 
-  it("takes a need out of bounds for a bug of the parser", async () => {
+  it("throws a plain Error for an invalid Need", async () => {
     await withStored(bytes, async (file) => {
       for (const [offset, length] of [
         [0, 0],

@@ -1,6 +1,4 @@
-/**
- * Extents with several windows parsed at once: the same as one after the other, whatever order the tables come in.
- */
+/** Mapping several windows concurrently must give the same extents as mapping them in sequence. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { DiskImage, Extent } from "../../../formats/disk-format.ts";
@@ -17,7 +15,7 @@ import { lateAccess } from "../../support/fakes/delayed-access.ts";
 
 const WINDOWS = 8;
 const KIB = 1024;
-/** Short enough that the small disks here have many. */
+/** Small enough that these disks have many windows. */
 const FIRST_LENGTH = 512 * KIB;
 
 async function collect(image: DiskImage, file: RandomAccess): Promise<Extent[]> {
@@ -29,7 +27,7 @@ async function collect(image: DiskImage, file: RandomAccess): Promise<Extent[]> 
   return all;
 }
 
-/** Neighbours of the same kind as one: where a window ends says nothing about the disk. */
+/** Merges adjacent extents of one kind, since window boundaries are arbitrary. */
 function merged(extents: readonly Extent[]): Extent[] {
   const result: Extent[] = [];
   for (const extent of extents) {
@@ -50,7 +48,7 @@ function joined(a: Extent, b: Extent): Extent | undefined {
   return { ...a, length, stored: { ...a.stored, length: a.stored.length + b.stored.length } };
 }
 
-/** Every other cluster is there, so that a few tables fill an answer: a dozen answers, and as many tables without a cluster. */
+/** Every other cluster is allocated and some tables are missing, so that mapping takes a dozen calls. */
 const FRAGMENTED = fragmented(1400);
 
 function fragmented(tables: number): Buffer {
@@ -69,7 +67,7 @@ function fragmented(tables: number): Buffer {
 describe("extentsAhead", () => {
   for (const sample of samples()) {
     if (sample.wrappers.length > 0 || sample.refused !== undefined) continue;
-    it(`${sample.name}: as one after the other`, async () => {
+    it(`maps ${sample.name} as a sequential walk does`, async () => {
       const format = diskFormats.find((candidate) => candidate.name === sample.format);
       assert.ok(format !== undefined);
       const bytes = sampleBytes(sample.name);
@@ -86,7 +84,7 @@ describe("extentsAhead", () => {
     });
   }
 
-  it("parses eight windows at once and no more, and reads no more than one after the other", async () => {
+  it("maps at most eight windows concurrently, with few extra reads", async () => {
     const bytes = FRAGMENTED;
     const alone = lateAccess(bytes, 1);
     const local: RandomAccess = { ...alone, spec: { name: "local", size: bytes.length, fd: -1 } };
@@ -101,7 +99,7 @@ describe("extentsAhead", () => {
     }
   });
 
-  it("fails in its turn: what comes before it is still given", async () => {
+  it("yields the extents before a failed read, then fails", async () => {
     const bytes = FRAGMENTED;
     const image = openImage(qcow2, bytes);
     const all = allExtents(image, bytes);
@@ -120,7 +118,7 @@ describe("extentsAhead", () => {
     }
   });
 
-  it("leaves nothing behind where whoever reads stops early", async () => {
+  it("leaves no unhandled rejection if the consumer stops early", async () => {
     let hasStopped = false;
     let failures = 0;
     const file = lateAccess(FRAGMENTED, 3, () => {
@@ -134,12 +132,12 @@ describe("extentsAhead", () => {
     }
     hasStopped = true;
     while (file.inFlight() > 0) await new Promise((resolve) => setImmediate(resolve));
-    // A failure that nobody waits for any more would end the process here.
+    // An unhandled rejection would fail the test here.
     await new Promise((resolve) => setImmediate(resolve));
     assert.ok(failures > 0);
   });
 
-  it("gives nothing of a disk without length, and refuses a parser that stands still", async () => {
+  it("yields nothing for an empty disk, and fails if the parser makes no progress", async () => {
     const bytes = FRAGMENTED;
     const image = openImage(qcow2, bytes);
     const empty: DiskImage = { ...image, virtualSize: 0 };
@@ -159,7 +157,7 @@ describe("extentsAhead", () => {
   });
 });
 
-/** Up to `end`. */
+/** The extents clipped to `end`. */
 function cut(extents: readonly Extent[], end: number): Extent[] {
   return extents
     .filter((extent) => extent.offset < end)

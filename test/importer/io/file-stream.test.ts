@@ -6,7 +6,7 @@ import { baseDisk } from "../../support/builders/base-disk.ts";
 import { withStored } from "../../support/drivers/job-files.ts";
 
 describe("FileStream", () => {
-  it("reads a file from its first byte to its last, and leaves it open", async () => {
+  it("reads the whole file and leaves it open", async () => {
     const bytes = baseDisk(100_000);
     await withStored(bytes, async (file) => {
       for (const length of [1000, 65_536, 200_000]) {

@@ -14,7 +14,7 @@ describe("PeekedStream", () => {
     [5000, 13],
     [0, 13],
   ] as const) {
-    it(`still gives ${length} bytes that were looked at, in pieces of ${step}`, async () => {
+    it(`replays ${length} peeked bytes from a source with ${step}-byte reads`, async () => {
       const input = new CountedInput(bytes, step, true);
       const { head, stream } = await PeekedStream.peek(input, length);
       assert.ok(bytes.subarray(0, length).equals(head));
@@ -22,7 +22,7 @@ describe("PeekedStream", () => {
     });
   }
 
-  it("passes on what a stream tells of zeros, after what was looked at", async () => {
+  it("forwards the zero runs of a sparse stream after the peeked bytes", async () => {
     const { stream } = await PeekedStream.peek(
       sparseStreamOf(Buffer.alloc(30), () => 10),
       10,
@@ -34,7 +34,7 @@ describe("PeekedStream", () => {
     assert.equal(await dense.stream.readSparse(into), 10);
   });
 
-  it("takes no more from the stream than was asked for", async () => {
+  it("reads no more than the peeked length from its source", async () => {
     const input = new CountedInput(bytes);
     const { stream } = await PeekedStream.peek(input, 10);
     const rest = Buffer.alloc(1000);

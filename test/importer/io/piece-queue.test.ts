@@ -16,7 +16,7 @@ function fetched({ start, end }: PieceRange): Promise<Uint8Array> {
 }
 
 describe("PieceQueue", () => {
-  it("sends for pieces at once, and gives them in order, in whatever portions", async () => {
+  it("returns the fetched pieces in order for any read size", async () => {
     for (const portion of [1, 5, 100]) {
       const taken: string[] = [];
       const queue = new PieceQueue(3, { fetch: fetched, taken: (bytes) => taken.push(Buffer.from(bytes).toString()) });
@@ -40,7 +40,7 @@ describe("PieceQueue", () => {
     }
   });
 
-  it("answers at once what has come", async () => {
+  it("returns synchronously once a piece has arrived", async () => {
     const queue = new PieceQueue(1, { fetch: fetched });
     queue.add({ start: 0, end: 17 });
     const first = queue.take(new Uint8Array(1), 0);
@@ -49,7 +49,7 @@ describe("PieceQueue", () => {
     assert.equal(queue.take(new Uint8Array(4), 1), 4);
   });
 
-  it("fails for the piece that failed, when its turn comes, and for nobody else", async () => {
+  it("rejects only when the failed piece is read, and not after close", async () => {
     const fetch = async (range: PieceRange): Promise<Uint8Array> => {
       if (range.start === 17) throw new SourceError("SOURCE_TRUNCATED", "broke off");
       return await fetched(range);
@@ -61,10 +61,10 @@ describe("PieceQueue", () => {
     const given = new PieceQueue(1, { fetch });
     given.add({ start: 17, end: 28 });
     given.close();
-    await new Promise((resolve) => setImmediate(resolve)); // a rejection that nobody handles would end the process
+    await new Promise((resolve) => setImmediate(resolve)); // an unhandled rejection would fail the test
   });
 
-  it("is closed while somebody waits", async () => {
+  it("rejects a pending read on close", async () => {
     const queue = new PieceQueue(1, { fetch: fetched });
     queue.add({ start: 0, end: 17 });
     const waiting = Promise.resolve(queue.take(new Uint8Array(1), 0));

@@ -19,8 +19,8 @@ function read(file: LocalAccess, offset: number, length: number): Buffer {
   return into.subarray(0, count);
 }
 
-describe("a file, read at random", () => {
-  it("gives what is there, and fewer bytes only at its end", async () => {
+describe("random access to a local file", () => {
+  it("returns the requested bytes, fewer only at EOF", async () => {
     await withStored(bytes, (file) => {
       for (const [offset, length] of [
         [0, 1000],
@@ -36,13 +36,13 @@ describe("a file, read at random", () => {
     });
   });
 
-  it("is made again from its spec, for another thread", async () => {
+  it("can be reopened from its cloned spec", async () => {
     await withStored(bytes, (file) => {
       assert.ok(read(openLocalAccess(structuredClone(file.spec)), 5, 50).equals(bytes.subarray(5, 55)));
     });
   });
 
-  it("says that a file became shorter, and which could not be read", async () => {
+  it("fails with SOURCE_CHANGED if the file shrank, and names the file in a read error", async () => {
     await withStored(bytes, ({ spec }) => {
       fs.ftruncateSync(spec.fd, 500);
       const file = openLocalAccess(spec);
@@ -62,10 +62,10 @@ describe("a file, read at random", () => {
   });
 });
 
-describe("a member of a file, read at random", () => {
+describe("random access to an archive member", () => {
   const segment = fc.record({ gap: fc.nat(20), length: fc.integer({ min: 1, max: 30 }), hostGap: fc.nat(20) });
 
-  it("is its segments, with zeros between", async () => {
+  it("reads its segments, with zeros between them", async () => {
     await withStored(bytes, ({ spec }) => {
       fc.assert(
         fc.property(
@@ -94,7 +94,7 @@ describe("a member of a file, read at random", () => {
     });
   });
 
-  it("says that the archive became shorter", async () => {
+  it("fails with SOURCE_CHANGED if the archive shrank", async () => {
     await withStored(bytes, ({ spec }) => {
       const member = openLocalAccess({ ...spec, size: 100, segments: Float64Array.of(0, 100, 950) });
       assert.throws(

@@ -19,7 +19,7 @@ async function decode(wire: Uint8Array): Promise<Buffer> {
 }
 
 describe("the sparse encoding", () => {
-  it("gives back any mix of data, zeros and holes", async () => {
+  it("round-trips any mix of data, zeros and holes", async () => {
     const length = fc.integer({ min: 0, max: 20_000 });
     const chunk = fc.oneof(
       length,
@@ -39,7 +39,7 @@ describe("the sparse encoding", () => {
     assert.equal((await encode([MIB * MIB])).length, 128 * 1024 + 24);
   });
 
-  it("never ends well after a cut or a changed bit", async () => {
+  it("fails when truncated at any offset or with a bit flipped in any byte", async () => {
     const wire = await encode([noise(0, 10), 5000, noise(10, 10)]);
     for (let at = 0; at < wire.length; at++) {
       await assert.rejects(decode(wire.subarray(0, at)), { code: "SOURCE_TRUNCATED" });
@@ -53,7 +53,7 @@ describe("the sparse encoding", () => {
     }
   });
 
-  it("carries the sender's error", async () => {
+  it("delivers the sender's error to the decoder", async () => {
     await assert.rejects(decode(Buffer.concat(errorFrame("no such disk"))), /no such disk/);
   });
 });

@@ -7,7 +7,7 @@ import { streamOf } from "../../support/fakes/streams.ts";
 const bytes = Buffer.from(Array.from({ length: 5000 }, (_, i) => (i * 31 + (i >> 8)) & 0xff));
 
 describe("StreamWindow", () => {
-  it("looks ahead and reads on, always forward, whatever the pieces", async () => {
+  it("returns the right bytes for random peeks, reads and skips", async () => {
     const step = fc.record({
       kind: fc.constantFrom("peek", "read", "skip"),
       by: fc.nat(300),
@@ -48,7 +48,7 @@ describe("StreamWindow", () => {
     assert.equal(await window.read(new Uint8Array(5)), 0);
   });
 
-  it("drains what is left, counting it, and closes what it reads from", async () => {
+  it("drains to EOF and closes its source", async () => {
     let closes = 0;
     const inner = streamOf(bytes, () => 700);
     const window = new StreamWindow({ read: (into) => inner.read(into), close: () => void (closes += 1) });
@@ -59,7 +59,7 @@ describe("StreamWindow", () => {
     assert.equal(closes, 1);
   });
 
-  it("cannot go back", async () => {
+  it("rejects a peek before its position", async () => {
     const window = new StreamWindow(streamOf(bytes));
     await window.skipTo(10);
     await assert.rejects(window.peek(9, 1), /cannot go back/);

@@ -10,7 +10,7 @@ import { requireRoot, requireTools } from "../../support/tools.ts";
 const MIB = 1024 * 1024;
 
 describe("copyToTemporary", () => {
-  it("copies a stream to its end, without its zeros and without a name", async () => {
+  it("copies a stream into an unnamed sparse file", async () => {
     await withFolder(async (folder) => {
       const bytes = Buffer.alloc(20 * MIB + 777);
       bytes.fill(1, 3 * MIB + 5, 3 * MIB + 50);
@@ -28,7 +28,7 @@ describe("copyToTemporary", () => {
     });
   });
 
-  it("copies a stream of no bytes", async () => {
+  it("copies an empty stream", async () => {
     await withFolder(async (folder) => {
       const file = await copyToTemporary(streamOf(new Uint8Array(0)), folder);
       assert.equal(file.size, 0);
@@ -36,7 +36,7 @@ describe("copyToTemporary", () => {
     });
   });
 
-  it("closes its file when the stream fails, and passes that on", async () => {
+  it("closes its file and rethrows if the stream fails", async () => {
     await withFolder(async (folder) => {
       const before = fs.readdirSync("/proc/self/fd").length;
       const failure = new Error("cut");
@@ -45,18 +45,22 @@ describe("copyToTemporary", () => {
     });
   });
 
-  it("says that its folder is full", { skip: requireRoot() || requireTools("mount", "umount") }, async () => {
-    await withTmpfs(MIB, async (folder) => {
-      await assert.rejects(
-        copyToTemporary(streamOf(Buffer.alloc(3 * MIB, 1)), folder),
-        (error) => error instanceof TargetError && error.code === "TARGET_NO_SPACE" && error.message.includes(folder),
-      );
-    });
-  });
+  it(
+    "fails with TARGET_NO_SPACE if the directory is full",
+    { skip: requireRoot() || requireTools("mount", "umount") },
+    async () => {
+      await withTmpfs(MIB, async (folder) => {
+        await assert.rejects(
+          copyToTemporary(streamOf(Buffer.alloc(3 * MIB, 1)), folder),
+          (error) => error instanceof TargetError && error.code === "TARGET_NO_SPACE" && error.message.includes(folder),
+        );
+      });
+    },
+  );
 });
 
 describe("openUnnamed", () => {
-  it("opens a file that only its owner could have opened", async () => {
+  it("creates an unlinked file with mode 0600", async () => {
     await withFolder((folder) => {
       const fd = openUnnamed(folder);
       const { mode, nlink } = fs.fstatSync(fd);

@@ -17,7 +17,7 @@ function runs(bytes: Uint8Array, offset: number): Run[] {
 }
 
 describe("isZero", () => {
-  it("looks at every byte", () => {
+  it("detects a non-zero byte at any position of the range", () => {
     for (const length of [0, 1, 7, 4096, 65_536, 65_537, 200_000]) {
       const bytes = Buffer.alloc(length);
       assert.equal(isZero(bytes), true);
@@ -34,7 +34,7 @@ describe("isZero", () => {
 });
 
 describe("splitZeros", () => {
-  it("covers the bytes once, in runs that alternate, cut at grains of the disk", () => {
+  it("splits random data into alternating zero and data runs at aligned disk offsets", () => {
     const blocks = fc.array(fc.tuple(fc.boolean(), fc.integer({ min: 1, max: 20_000 })), { maxLength: 12 });
     fc.assert(
       fc.property(blocks, fc.integer({ min: 0, max: 10_000 }), (parts, offset) => {

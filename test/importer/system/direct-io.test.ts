@@ -13,7 +13,7 @@ const skip =
   (canAlignBuffers() ? false : "needs @ronomon/direct-io");
 
 describe("alignedBuffer", { skip }, () => {
-  it("is memory that O_DIRECT takes, and zeroed", async () => {
+  it("returns zeroed memory that O_DIRECT accepts", async () => {
     await withExt4(16 * 1024 * 1024, (folder) => {
       const flags = fs.constants.O_RDWR | fs.constants.O_CREAT | fs.constants.O_DIRECT;
       const fd = fs.openSync(path.join(folder, "file"), flags, 0o600);
@@ -22,7 +22,7 @@ describe("alignedBuffer", { skip }, () => {
       assert.ok(buffer.every((byte) => byte === 0));
       buffer.fill(3);
       assert.equal(fs.writeSync(fd, buffer, 0, buffer.length, 0), buffer.length);
-      // One byte further it is refused, which shows that the first write was direct.
+      // A misaligned write fails, which proves that O_DIRECT is in effect.
       assert.throws(() => fs.writeSync(fd, buffer, 1, 4096, 0), { code: "EINVAL" });
       fs.closeSync(fd);
     });
@@ -30,7 +30,7 @@ describe("alignedBuffer", { skip }, () => {
 });
 
 describe("needsAnotherNode", () => {
-  it("knows an addon that is linked to a Node.js of the system", async () => {
+  it("is true only for an addon linked against libnode.so", async () => {
     await withTemporaryFolder(async (folder) => {
       const addon = path.join(folder, "binding.node");
       fs.writeFileSync(addon, "\x7fELF\0libnode.so.108\0libc.so.6\0");

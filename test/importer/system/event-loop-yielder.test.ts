@@ -3,11 +3,11 @@ import { describe, it } from "node:test";
 import { EventLoopYielder } from "../../../importer/system/event-loop-yielder.ts";
 
 describe("EventLoopYielder", () => {
-  it("gives none while others were waiting for a moment only", () => {
+  it("does not yield right after it is created", () => {
     assert.equal(new EventLoopYielder().due(), undefined);
   });
 
-  it("lets a timer run in a loop that waits for nothing else", async () => {
+  it("lets a timer run during a busy loop", async () => {
     const turns = new EventLoopYielder();
     const timer = { ran: false };
     setTimeout(() => {
@@ -18,7 +18,7 @@ describe("EventLoopYielder", () => {
     assert.ok(timer.ran);
   });
 
-  it("starts to count again after a turn", async () => {
+  it("does not yield again right after yielding", async () => {
     const turns = new EventLoopYielder();
     let turn: Promise<void> | undefined;
     for (const deadline = performance.now() + 10_000; turn === undefined && performance.now() < deadline;)

@@ -6,7 +6,7 @@ import { isExecutable } from "../../../importer/system/executable-file.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 describe("isExecutable", () => {
-  it("is for files that may be run, and for links to them", async () => {
+  it("is true only for executable files and symlinks to them", async () => {
     await withTemporaryFolder(async (folder) => {
       const [program, text, link] = ["program", "text", "link"].map((name) => path.join(folder, name));
       assert.ok(program !== undefined && text !== undefined && link !== undefined);

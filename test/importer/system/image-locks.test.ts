@@ -40,7 +40,7 @@ describe("lockImage", { skip }, () => {
     [["-r", "-f", "qcow2"], undefined],
     [["-r", "-f", "raw"], undefined],
   ] as const) {
-    it(`sees qemu-io ${options.join(" ")}, with and without native calls`, async () => {
+    it(`detects the locks of qemu-io ${options.join(" ")}, with and without native calls`, async () => {
       await withImage(async (image) => {
         await whileQemuHolds([...options, image], () => {
           for (const kernel of [loadKernel(), undefined]) {
@@ -58,7 +58,7 @@ describe("lockImage", { skip }, () => {
     });
   }
 
-  it("tells a lock on the whole file from QEMU's", async () => {
+  it("distinguishes a whole-file lock from QEMU's byte locks", async () => {
     await withImage((image) => {
       const kernel: Kernel = { ...(loadKernel() ?? assert.fail()), lockOnByte: () => ({ first: 0, last: Infinity }) };
       assert.equal(
@@ -122,7 +122,7 @@ describe("a source that QEMU has open for writing", { skip }, () => {
 });
 
 describe("a source that decant has open", { skip }, () => {
-  it("keeps out QEMU's writers until it is closed, unless it is shared", async () => {
+  it("locks out QEMU's writers until it is closed, except with forceShare", async () => {
     await withImage(async (image) => {
       for (const forceShare of [false, true]) {
         const opened = await openMap(image, { forceShare });
@@ -154,7 +154,7 @@ describe("a target", { skip }, () => {
     });
   });
 
-  it("keeps QEMU from the file that it replaces, until the abort", async () => {
+  it("locks QEMU out of the file that it replaces, until abort", async () => {
     await withImage((image) => {
       const target = openTarget(image, { force: true });
       assert.equal(isQemuLockedOut(image), true);
@@ -163,16 +163,20 @@ describe("a target", { skip }, () => {
     });
   });
 
-  it("and QEMU exclude each other on a device", { skip: requireLoopDevices() }, async () => {
-    await withLoopDevice({ size: 2 ** 22, fill: "zeros" }, async (device) => {
-      await whileQemuHolds(["-f", "raw", device], () => {
-        assert.throws(() => openTarget(device), { code: "TARGET_BUSY" });
+  it(
+    "on a block device is rejected while QEMU has it open, and locks QEMU out until commit",
+    { skip: requireLoopDevices() },
+    async () => {
+      await withLoopDevice({ size: 2 ** 22, fill: "zeros" }, async (device) => {
+        await whileQemuHolds(["-f", "raw", device], () => {
+          assert.throws(() => openTarget(device), { code: "TARGET_BUSY" });
+        });
+        const target = openTarget(device);
+        target.begin(512);
+        assert.equal(isQemuLockedOut("-r", "-f", "raw", device), true);
+        target.commit();
+        assert.equal(isQemuLockedOut("-f", "raw", device), false);
       });
-      const target = openTarget(device);
-      target.begin(512);
-      assert.equal(isQemuLockedOut("-r", "-f", "raw", device), true);
-      target.commit();
-      assert.equal(isQemuLockedOut("-f", "raw", device), false);
-    });
-  });
+    },
+  );
 });

@@ -35,7 +35,7 @@ async function withFile(body: (kernel: Kernel, fd: number, name: string) => void
 }
 
 describe("kernel calls", { skip }, () => {
-  it("reserve, punch, zero and find what is there", async () => {
+  it("allocate, punch and zero ranges, and seek to holes and data", async () => {
     await withFile((calls, fd) => {
       assert.equal(calls.fallocate(fd, "allocate", 0, 4 * MIB), undefined);
       assert.equal(fs.fstatSync(fd).size, 4 * MIB);
@@ -55,7 +55,7 @@ describe("kernel calls", { skip }, () => {
     });
   });
 
-  it("sync a filesystem, and make a pipe", async () => {
+  it("sync a filesystem and create a FIFO", async () => {
     await withFile((calls, fd, name) => {
       assert.equal(calls.syncFilesystem(fd), undefined);
       assert.equal(calls.syncFilesystem(9999), "EBADF");
@@ -66,7 +66,7 @@ describe("kernel calls", { skip }, () => {
     });
   });
 
-  it("take offsets beyond 32 bits", async () => {
+  it("accept offsets above 2^32", async () => {
     await withFile((calls, fd) => {
       const far = 2 ** 40 + 4096;
       fs.writeSync(fd, Buffer.alloc(8192, 1), 0, 8192, far);
@@ -76,7 +76,7 @@ describe("kernel calls", { skip }, () => {
     });
   });
 
-  it("answer with the error's name", async () => {
+  it("return the errno name on failure", async () => {
     await withFile((calls, fd) => {
       assert.equal(calls.fallocate(fd, "allocate", 0, 0), "EINVAL");
       assert.equal(calls.fallocate(-1, "allocate", 0, 1), "EBADF");
@@ -89,7 +89,7 @@ describe("kernel calls", { skip }, () => {
     assert.equal(errnoName(kernelError("ENOSPC", "fallocate")), "ENOSPC");
   });
 
-  it("write dirty pages out and drop clean ones", async () => {
+  it("start write-back and drop clean pages", async () => {
     await withFile((calls, fd) => {
       fs.writeSync(fd, Buffer.alloc(MIB, 1));
       assert.equal(calls.waitAndStartWriteback(fd), undefined);
@@ -99,7 +99,7 @@ describe("kernel calls", { skip }, () => {
     });
   });
 
-  it("lock a file against every other open one", async () => {
+  it("lock a file against other open file descriptions", async () => {
     await withFile((calls, fd, name) => {
       assert.equal(calls.lock(fd), undefined);
       const other = fs.openSync(name, "r+");
@@ -115,7 +115,7 @@ describe("kernel calls", { skip }, () => {
     assert.equal(exit, 7);
   });
 
-  it("tell a device's size and sectors as sysfs does", { skip: requireLoopDevices() }, async () => {
+  it("report the same device size and sector sizes as sysfs", { skip: requireLoopDevices() }, async () => {
     for (const sectorSize of [512, 4096] as const) {
       await withLoopDevice({ size: 3 * MIB, sectorSize, fill: "zeros" }, (device) => {
         const fd = fs.openSync(device, "r");

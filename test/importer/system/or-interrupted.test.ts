@@ -7,13 +7,13 @@ import { orInterrupted } from "../../../importer/system/or-interrupted.ts";
 describe("orInterrupted", () => {
   const never = (): never => assert.fail("nothing came late");
 
-  it("gives what the work gives, and fails as it does", async () => {
+  it("resolves or rejects as the promise does", async () => {
     const { signal } = new AbortController();
     assert.equal(await orInterrupted(Promise.resolve(1), signal, never), 1);
     await assert.rejects(orInterrupted(Promise.reject(new Error("broken")), signal, never), /broken/);
   });
 
-  it("gives the work up at once, and hands on what it brings later", async () => {
+  it("rejects on abort, and passes a late result to the clean-up callback", async () => {
     const stop = new AbortController();
     const work = Promise.withResolvers<string>();
     const late: string[] = [];
@@ -25,7 +25,7 @@ describe("orInterrupted", () => {
     assert.deepEqual(late, ["too late"]);
   });
 
-  it("waits for nothing once it was told to stop, and lets the work fail", async () => {
+  it("rejects if already aborted, and swallows the promise's rejection", async () => {
     const failing = Promise.reject<string>(new Error("nobody hears"));
     const result = orInterrupted(failing, AbortSignal.abort(), never);
     await assert.rejects(result, (error) => error instanceof Interrupted);

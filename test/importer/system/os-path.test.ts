@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { nameFromBytes, osPath } from "../../../importer/system/os-path.ts";
 
 describe("osPath", () => {
-  it("returns the bytes that a name was made from, and leaves UTF-8 as it is", () => {
+  it("round-trips arbitrary bytes and leaves valid UTF-8 unchanged", () => {
     fc.assert(
       fc.property(fc.uint8Array(), fc.string({ unit: "binary" }), (noise, text) => {
         const bytes = Buffer.concat([Buffer.from(text), noise]);

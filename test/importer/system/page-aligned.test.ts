@@ -9,8 +9,8 @@ describe("page-aligned memory", { skip: loadKernel() === undefined ? "needs koff
   const address = (bytes: Uint8Array): bigint => loadKernel()?.address(bytes) ?? 1n;
 
   for (const length of [1, 4096, 512 * 1024, 2 * 1024 * 1024, 2 * 1024 * 1024 + 17]) {
-    it(`begins where a page begins: ${length} bytes`, () => {
-      // Several, for the first large ones come straight from the kernel and later ones from memory that was freed.
+    it(`starts at a page boundary for ${length} bytes`, () => {
+      // Repeated, since the first large allocations are fresh mappings and later ones reuse freed memory.
       for (let round = 0; round < 5; round++) {
         const bytes = pageAligned(length);
         assert.equal(bytes.length, length);
@@ -19,7 +19,7 @@ describe("page-aligned memory", { skip: loadKernel() === undefined ? "needs koff
     });
   }
 
-  it("finds the first page's start in shared memory", () => {
+  it("pageStart finds the first page boundary in shared memory", () => {
     const memory = new Uint8Array(new SharedArrayBuffer(64 * 1024));
     const start = pageStart(memory);
     assert.ok(start >= 0 && start < Number(PAGE));

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import { openTarget } from "../../../importer/targets/open-target.ts";
-import { assertSame, describeTarget, DISK_SIZE, pour } from "../../suites/target.ts";
+import { assertSame, describeTarget, DISK_SIZE, writeDisk } from "../../suites/target.ts";
 import { withExt4, withFolder, withLoopDevice } from "../../support/system/loop-device.ts";
 import { requireLoopDevices, requireTools } from "../../support/tools.ts";
 
@@ -12,14 +12,14 @@ const skip = requireLoopDevices();
 const skipMounts = skip || requireTools("mount", "umount", "mke2fs");
 
 for (const sectorSize of [512, 4096] as const) {
-  describeTarget(`loop device, sectors of ${sectorSize}`, skip, async (options, body) => {
+  describeTarget(`loop device with ${sectorSize}-byte sectors`, skip, async (options, body) => {
     await withLoopDevice({ size: DISK_SIZE, sectorSize }, async (device) => {
       await body({ target: openTarget(device, options), read: () => readDevice(device) });
     });
   });
 
-  describe(`block device target, sectors of ${sectorSize}`, { skip }, () => {
-    it("knows its sector and its capacity, also without kernel calls", async () => {
+  describe(`block device target with ${sectorSize}-byte sectors`, { skip }, () => {
+    it("reports its sector size and capacity, also without kernel calls", async () => {
       await withLoopDevice({ size: DISK_SIZE, sectorSize }, (device) => {
         for (const kernelCalls of [true, false]) {
           const target = openTarget(device, { kernelCalls });
@@ -32,7 +32,7 @@ for (const sectorSize of [512, 4096] as const) {
       });
     });
 
-    it("refuses a disk that is too large, with both figures, before anything is written", async () => {
+    it("rejects an oversized disk with both sizes before writing anything", async () => {
       await withLoopDevice({ size: DISK_SIZE, sectorSize }, (device) => {
         const before = readDevice(device);
         const target = openTarget(device);
@@ -42,7 +42,7 @@ for (const sectorSize of [512, 4096] as const) {
       });
     });
 
-    it("refuses writes past its end, and is left unbootable", async () => {
+    it("rejects writes past its end, and zeroes its first and last MiB on abort", async () => {
       await withLoopDevice({ size: DISK_SIZE, sectorSize }, (device) => {
         const target = openTarget(device);
         target.begin(undefined);
@@ -55,7 +55,7 @@ for (const sectorSize of [512, 4096] as const) {
       });
     });
 
-    it("sends the device nothing but whole sectors", { skip: requireTools("strace") }, async () => {
+    it("writes only whole sectors", { skip: requireTools("strace") }, async () => {
       await withLoopDevice({ size: DISK_SIZE, sectorSize }, async (device) => {
         const calls = await withFolder((folder) => traceWrites(device, `${folder}/log`));
         assert.ok(calls.length > 10, `${calls.length} writes`);
@@ -63,16 +63,16 @@ for (const sectorSize of [512, 4096] as const) {
           assert.equal(length % sectorSize, 0, `${length} bytes at ${offset}`);
           assert.equal(offset % sectorSize, 0, `${length} bytes at ${offset}`);
         }
-        // The first MiB, zeroed at the start, comes last and in one piece.
+        // The first MiB is zeroed at the start and written last, in one call.
         assert.deepEqual(calls.at(-1), [MIB, 0]);
         assert.equal(calls.slice(0, -1).filter(([, offset]) => offset < MIB).length, 1);
       });
     });
 
-    it("writes its first MiB last", async () => {
+    it("writes its first MiB only on commit", async () => {
       await withLoopDevice({ size: DISK_SIZE, sectorSize }, (device) => {
         const target = openTarget(device);
-        const disk = pour(target, false);
+        const disk = writeDisk(target, false);
         const before = readDevice(device);
         assertEmpty(before.subarray(0, MIB));
         assertSame(before.subarray(MIB), disk.subarray(MIB));
@@ -81,7 +81,7 @@ for (const sectorSize of [512, 4096] as const) {
       });
     });
 
-    it("takes a disk that is shorter than a MiB, and leaves the rest of the device", async () => {
+    it("accepts a disk smaller than 1 MiB and leaves the rest of the device unchanged", async () => {
       await withLoopDevice({ size: DISK_SIZE, sectorSize }, (device) => {
         const before = readDevice(device);
         const target = openTarget(device);
@@ -97,20 +97,20 @@ for (const sectorSize of [512, 4096] as const) {
       });
     });
 
-    it("leaves what lies behind a shorter disk", async () => {
+    it("leaves the device unchanged past the end of a smaller disk", async () => {
       await withLoopDevice({ size: DISK_SIZE + 3 * MIB, sectorSize }, (device) => {
         const before = readDevice(device);
-        const disk = pour(openTarget(device));
+        const disk = writeDisk(openTarget(device));
         const after = readDevice(device);
         assertSame(after.subarray(0, DISK_SIZE), disk);
         assertSame(after.subarray(DISK_SIZE), before.subarray(DISK_SIZE));
       });
     });
 
-    it("zeroes the copy of a partition table too that a shorter disk had", async () => {
+    it("zeroes the last MiB of both a smaller disk and the device on abort", async () => {
       await withLoopDevice({ size: DISK_SIZE + 4 * MIB, sectorSize }, (device) => {
         const target = openTarget(device);
-        pour(target, false);
+        writeDisk(target, false);
         target.abort();
         const after = readDevice(device);
         assertEmpty(after.subarray(0, MIB));
@@ -119,7 +119,7 @@ for (const sectorSize of [512, 4096] as const) {
       });
     });
 
-    it("believes --assume-zero, but for its ends", async () => {
+    it("skips zeroing with --assume-zero, except for the first MiB", async () => {
       await withLoopDevice({ size: DISK_SIZE, sectorSize }, (device) => {
         const before = readDevice(device);
         const target = openTarget(device, { assumeZero: true });
@@ -134,12 +134,12 @@ for (const sectorSize of [512, 4096] as const) {
       });
     });
 
-    it("gives space back for zeros, and takes it with preallocation", async () => {
+    it("deallocates zero ranges unless preallocation is on", async () => {
       for (const preallocate of ["off", "falloc", "full"] as const) {
         await withLoopDevice({ size: DISK_SIZE, sectorSize }, (device, backing) => {
           const target = openTarget(device, { preallocate, assumeZero: preallocate === "full" });
           assert.equal(target.startsZeroed, false);
-          const disk = pour(target);
+          const disk = writeDisk(target);
           assertSame(readDevice(device), disk);
           const allocated = fs.statSync(backing).blocks * 512;
           if (preallocate === "off") assert.ok(allocated < 6 * MIB, `${allocated} bytes`);
@@ -151,13 +151,13 @@ for (const sectorSize of [512, 4096] as const) {
 }
 
 describe("block device target in use", { skip: skipMounts }, () => {
-  it("refuses a mounted device, and says where", async () => {
+  it("rejects a mounted device and names the mount point", async () => {
     await withExt4(16 * MIB, (folder, device) => {
       assert.throws(() => openTarget(device), { code: "TARGET_BUSY", message: new RegExp(`mounted at ${folder}$`) });
     });
   });
 
-  it("refuses a device that another process has for itself", async () => {
+  it("rejects a device that is open exclusively", async () => {
     await withLoopDevice({ size: DISK_SIZE }, (device) => {
       const first = openTarget(device);
       assert.throws(() => openTarget(device), { code: "TARGET_BUSY" });
@@ -166,19 +166,19 @@ describe("block device target in use", { skip: skipMounts }, () => {
     });
   });
 
-  it("follows a link to a device", async () => {
+  it("follows a symlink to a device", async () => {
     await withLoopDevice({ size: DISK_SIZE }, async (device) => {
       await withFolder((folder) => {
         fs.symlinkSync(device, `${folder}/by-id`);
         const target = openTarget(`${folder}/by-id`);
-        const disk = pour(target);
+        const disk = writeDisk(target);
         assertSame(readDevice(device), disk);
         assert.ok(fs.lstatSync(`${folder}/by-id`).isSymbolicLink());
       });
     });
   });
 
-  it("says whose a device is that this user may not write", async () => {
+  it("names the device's owner if permission is denied", async () => {
     await withLoopDevice({ size: DISK_SIZE }, (device) => {
       const module = new URL("../../../importer/targets/open-target.ts", import.meta.url).href;
       const script = `
@@ -192,13 +192,13 @@ describe("block device target in use", { skip: skipMounts }, () => {
   });
 });
 
-/** Length and offset of every positioned write that pouring the suite's disk takes, in order. */
+/** Length and offset of every pwrite made while writing the suite's disk. */
 function traceWrites(device: string, log: string): (readonly [length: number, offset: number])[] {
   const moduleOf = (name: string): string => JSON.stringify(new URL(name, import.meta.url).href);
   const script = `
     const { openTarget } = await import(${moduleOf("../../../importer/targets/open-target.ts")});
-    const { pour } = await import(${moduleOf("../../suites/target.ts")});
-    pour(openTarget(${JSON.stringify(device)}, { kernelCalls: false }));`;
+    const { writeDisk } = await import(${moduleOf("../../suites/target.ts")});
+    writeDisk(openTarget(${JSON.stringify(device)}, { kernelCalls: false }));`;
   const args = ["-f", "-qq", "-e", "trace=pwrite64", "-s", "0", "-o", log, process.execPath];
   execFileSync("strace", [...args, "--no-warnings", "--input-type=module", "-e", script]);
   const text = fs.readFileSync(log, "latin1");

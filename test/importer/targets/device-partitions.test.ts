@@ -18,9 +18,9 @@ async function codesOf(disk: Buffer, device: string, options: ConvertOptions = {
   return [...warnings, ...notes].map(({ code }) => code);
 }
 
-describe("a device's partition tables", { skip: requireLoopDevices() || requireTools("fdisk") }, () => {
+describe("partition tables on a block device", { skip: requireLoopDevices() || requireTools("fdisk") }, () => {
   for (const sectorSize of [512, 4096] as const) {
-    it(`loses the old backup GPT and nothing else behind the disk, with sectors of ${sectorSize}`, async () => {
+    it(`clears a stale backup GPT and nothing else past the disk (${sectorSize}-byte sectors)`, async () => {
       await withLoopDevice({ size: SIZE, sectorSize, fill: "zeros" }, async (device, backing) => {
         const old = await partitionedDisk("gpt", sectorSize, SIZE);
         assert.deepEqual(await codesOf(old, device), []);
@@ -32,7 +32,7 @@ describe("a device's partition tables", { skip: requireLoopDevices() || requireT
       });
     });
 
-    it(`warns of a table for other sectors than ${sectorSize}, which strict mode refuses`, async () => {
+    it(`warns, or fails in strict mode, if the table is not for ${sectorSize}-byte sectors`, async () => {
       await withLoopDevice({ size: SIZE, sectorSize, fill: "zeros" }, async (device) => {
         for (const scheme of ["mbr", "gpt"] as const) {
           assert.deepEqual(await codesOf(await partitionedDisk(scheme, sectorSize), device), []);
@@ -44,7 +44,7 @@ describe("a device's partition tables", { skip: requireLoopDevices() || requireT
     });
   }
 
-  it("has the kernel forget the old partitions, or warns that it has not", async () => {
+  it("makes the kernel reread the partition table, or warns without kernel calls", async () => {
     await withLoopDevice({ size: SIZE, fill: "zeros" }, (device) => {
       for (const [kernelCalls, number] of [
         [true, 7],

@@ -12,7 +12,7 @@ const MIB = 1024 * 1024;
 const skip = requireLoopDevices() || requireTools("mount", "umount", "mke2fs");
 
 describe("deviceUse", { skip }, () => {
-  it("names the mount point, also one with a blank in it", async () => {
+  it("names the mount point, also if it contains a space", async () => {
     await withLoopDevice({ size: MIB }, (device) => assert.equal(deviceUse(fs.statSync(device).rdev), undefined));
     await withExt4(16 * MIB, async (mounted, device) => {
       assert.equal(deviceUse(fs.statSync(device).rdev), `mounted at ${mounted}`);
@@ -29,7 +29,7 @@ describe("deviceUse", { skip }, () => {
     });
   });
 
-  it("knows a disk by the partition of it that is mounted", async () => {
+  it("finds a disk busy if one of its partitions is mounted", async () => {
     await withLoopDevice({ size: 32 * MIB }, async (disk) => {
       const partition = addPartition(disk, 1, MIB, 16 * MIB);
       execFileSync("mke2fs", ["-q", "-F", partition]);
@@ -44,7 +44,7 @@ describe("deviceUse", { skip }, () => {
     });
   });
 
-  it("gives a partition's own size and sector, also from sysfs", async () => {
+  it("reports a partition's own size and sector size, also from sysfs", async () => {
     await withLoopDevice({ size: 32 * MIB, sectorSize: 4096 }, (disk) => {
       const partition = addPartition(disk, 1, MIB, 16 * MIB);
       for (const kernelCalls of [true, false]) {

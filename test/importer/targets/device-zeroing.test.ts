@@ -1,7 +1,4 @@
-/**
- * Each method on a real loop device; where a test needs a device that refuses one, the call is made to answer as such a
- * device does, and the others stay real.
- */
+/** Each zeroing method on a real loop device. To simulate a device that lacks one, only that call is replaced. */
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, it } from "node:test";
@@ -10,7 +7,7 @@ import type { Kernel } from "../../../importer/system/kernel.ts";
 import { DeviceZeroing } from "../../../importer/targets/device-zeroing.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
 import { writeFully } from "../../../importer/targets/positioned-writer.ts";
-import { assertSame, DISK_SIZE, pour } from "../../suites/target.ts";
+import { assertSame, DISK_SIZE, writeDisk } from "../../suites/target.ts";
 import { withExt2, withLoopDevice } from "../../support/system/loop-device.ts";
 import { requireLoopDevices, requireTools } from "../../support/tools.ts";
 
@@ -25,8 +22,8 @@ const LENGTH = 3 * MIB + 5000;
 
 type Calls = string[];
 
-/** The real kernel, which logs its zeroing calls and answers some of them itself. */
-function kernelWith(calls: Calls, answers: Partial<Pick<Kernel, "fallocate" | "blockZeroOut">>): Kernel {
+/** The real kernel with logged zeroing calls, some of them replaced by `answers`. */
+function loggingKernel(calls: Calls, answers: Partial<Pick<Kernel, "fallocate" | "blockZeroOut">>): Kernel {
   const real = { ...(kernel as Kernel), ...answers };
   return {
     ...real,
@@ -91,8 +88,8 @@ async function zeroRange(kernelFor: (calls: Calls) => Kernel | undefined, option
 
 describe("device zeroing", { skip }, () => {
   for (const sectorSize of [512, 4096] as const) {
-    it(`punches whole pages and writes the edges, sectors of ${sectorSize}`, async () => {
-      const { calls, answer, after, expected } = await zeroRange((log) => kernelWith(log, {}), { sectorSize });
+    it(`punches whole pages and writes the edges (${sectorSize}-byte sectors)`, async () => {
+      const { calls, answer, after, expected } = await zeroRange((log) => loggingKernel(log, {}), { sectorSize });
       assert.equal(answer, true);
       assert.deepEqual(calls, [`punch-hole ${2 * MIB + 4 * KIB} ${3 * MIB}`]);
       assertSame(after, expected);
@@ -101,7 +98,7 @@ describe("device zeroing", { skip }, () => {
 
   it("punches up to the end of the device", async () => {
     const start = 3 * MIB;
-    const { calls, after, expected } = await zeroRange((log) => kernelWith(log, {}), {
+    const { calls, after, expected } = await zeroRange((log) => loggingKernel(log, {}), {
       start,
       length: DISK_SIZE - start,
     });
@@ -109,15 +106,15 @@ describe("device zeroing", { skip }, () => {
     assertSame(after, expected);
   });
 
-  it("writes a range that has no whole page", async () => {
-    const { calls, answer, after, expected } = await zeroRange((log) => kernelWith(log, {}), { length: 4000 });
+  it("writes zeros for a range that contains no whole page", async () => {
+    const { calls, answer, after, expected } = await zeroRange((log) => loggingKernel(log, {}), { length: 4000 });
     assert.equal(answer, true);
     assert.deepEqual(calls, []);
     assertSame(after, expected);
   });
 
-  it("lets the kernel write zeros where holes cannot be punched, and does not try holes again", async () => {
-    const result = await zeroRange((log) => kernelWith(log, { fallocate: () => "EOPNOTSUPP" }), { times: 2 });
+  it("falls back to BLKZEROOUT and does not try to punch holes again", async () => {
+    const result = await zeroRange((log) => loggingKernel(log, { fallocate: () => "EOPNOTSUPP" }), { times: 2 });
     assert.deepEqual(
       result.calls.map((call) => call.split(" ")[0]),
       ["punch-hole", "zero-out", "zero-out"],
@@ -125,22 +122,22 @@ describe("device zeroing", { skip }, () => {
     assertSame(result.after, result.expected);
   });
 
-  it("declines, and remembers it, where nothing works", async () => {
+  it("returns false, without further calls, if no method is supported", async () => {
     const none = { fallocate: () => "EOPNOTSUPP", blockZeroOut: () => "ENOTTY" };
-    const result = await zeroRange((log) => kernelWith(log, none), { times: 3 });
+    const result = await zeroRange((log) => loggingKernel(log, none), { times: 3 });
     assert.equal(result.answer, false);
     assert.equal(result.calls.length, 2);
     assert.deepEqual(result.methods, []);
   });
 
-  it("declines without kernel calls", async () => {
+  it("returns false without kernel calls", async () => {
     const { answer, after, expected } = await zeroRange(() => undefined);
     assert.equal(answer, false);
     assertSame(after, expected);
   });
 
-  it("unmaps nothing where zeros are to take space", async () => {
-    const { calls, after, expected } = await zeroRange((log) => kernelWith(log, {}), { preallocate: true });
+  it("uses zero-range instead of punching holes with preallocation", async () => {
+    const { calls, after, expected } = await zeroRange((log) => loggingKernel(log, {}), { preallocate: true });
     assert.deepEqual(
       calls.map((call) => call.split(" ")[0]),
       ["zero-range"],
@@ -148,19 +145,19 @@ describe("device zeroing", { skip }, () => {
     assertSame(after, expected);
   });
 
-  it("reports what is not a refusal", async () => {
+  it("throws an I/O error instead of falling back", async () => {
     const broken = { fallocate: () => "EIO" };
-    await assert.rejects(() => zeroRange((log) => kernelWith(log, broken)), { code: "EIO" });
+    await assert.rejects(() => zeroRange((log) => loggingKernel(log, broken)), { code: "EIO" });
   });
 
   it(
-    "works on a device that announces what it cannot do",
+    "falls back on a device that advertises discard but cannot do it",
     { skip: requireTools("mount", "umount", "mke2fs") },
     async () => {
-      // Behind this loop device lies a file of ext2, which knows no holes.
+      // The backing file is on ext2, which cannot punch holes.
       await withExt2(32 * MIB, async (folder) => {
         await withLoopDevice({ size: DISK_SIZE, folder }, (device) => {
-          const disk = pour(openTarget(device));
+          const disk = writeDisk(openTarget(device));
           assertSame(fs.readFileSync(device), disk);
         });
       });

@@ -12,7 +12,7 @@ import { memoryFolder } from "../../support/system/temporary-folder.ts";
 
 const MIB = 1024 * 1024;
 
-/** No process has so many files open: a flush of it fails, and so says that there was one. */
+/** An invalid descriptor: flushing it fails, which makes a flush observable. */
 const NO_FILE = 1_000_000;
 
 function writerOf(fd?: number): { readonly spec: WriterSpec; readonly behind: WriteBehind } {
@@ -21,8 +21,8 @@ function writerOf(fd?: number): { readonly spec: WriterSpec; readonly behind: Wr
   return { spec: { ...fileWriter(fd ?? file), writeBehind }, behind: new WriteBehind(writeBehind) };
 }
 
-describe("early flush", () => {
-  it("flushes after 64 MiB, and tells of a flush that fails", async () => {
+describe("EarlyFlush", () => {
+  it("flushes after 64 MiB, and reports a failure to its callback and on close", async () => {
     const { spec, behind } = writerOf(NO_FILE);
     const failures: TargetError[] = [];
     const flush = new EarlyFlush(spec, (error) => failures.push(error));
@@ -31,13 +31,13 @@ describe("early flush", () => {
     assert.equal(failures.length, 0);
     behind.wrote(MIB);
     while (failures.length === 0) await sleep(10);
-    // Whoever was about to put the disk in its place must not: the kernel has told once, and no flush tells it again.
+    // The kernel reports a write-back error only once, so close must repeat it to prevent a commit.
     await assert.rejects(flush.close(), (error) => error === failures[0]);
     const seen = failures.map(({ code, context, message }) => [code, context["errno"], message]);
     assert.deepEqual(seen, [["TARGET_IO", "EBADF", "cannot flush the target (EBADF)"]]);
   });
 
-  it("flushes no more once it was closed", async () => {
+  it("does not flush after close", async () => {
     const { spec, behind } = writerOf(NO_FILE);
     const flush = new EarlyFlush(spec, () => assert.fail("a flush after close"));
     await flush.close();
@@ -45,7 +45,7 @@ describe("early flush", () => {
     await sleep(200);
   });
 
-  it("has ended when close returns, so that the descriptor may be closed", async () => {
+  it("does not use the descriptor after close resolves", async () => {
     const { spec, behind } = writerOf();
     const flush = new EarlyFlush(spec, assert.fail);
     behind.wrote(64 * MIB);
@@ -55,7 +55,7 @@ describe("early flush", () => {
     await sleep(100);
   });
 
-  it("does nothing where dirty pages are nobody's: O_DIRECT", async () => {
+  it("does not flush without write-behind, as with O_DIRECT", async () => {
     const { spec } = writerOf(NO_FILE);
     const flush = new EarlyFlush({ ...spec, writeBehind: undefined }, assert.fail);
     await sleep(150);

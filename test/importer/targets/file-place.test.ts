@@ -8,8 +8,8 @@ import { openTarget } from "../../../importer/targets/open-target.ts";
 import { unmount, withFolder } from "../../support/system/loop-device.ts";
 import { requireRoot, requireTools } from "../../support/tools.ts";
 
-describe("the place of a disk file", () => {
-  it("is refused in /dev, also through a link, but not in /dev/shm", async () => {
+describe("a file target's path", () => {
+  it("is rejected in /dev, also through a symlink, but not in /dev/shm", async () => {
     await withFolder((folder) => {
       fs.symlinkSync("/dev", path.join(folder, "link"));
       for (const name of ["/dev/decant-missing", "/dev/../dev/decant-missing", `${folder}/link/decant-missing`]) {
@@ -19,7 +19,7 @@ describe("the place of a disk file", () => {
     });
   });
 
-  it("is refused at once if it is a bind-mounted file", { skip: requireRoot() || requireTools("mount") }, async () => {
+  it("is rejected on open if it is a bind-mounted file", { skip: requireRoot() || requireTools("mount") }, async () => {
     await withFolder(async (folder) => {
       const [file, place] = [path.join(folder, "file"), path.join(folder, "place")];
       for (const name of [file, place]) fs.writeFileSync(name, "old");

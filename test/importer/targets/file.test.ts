@@ -4,7 +4,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { openTarget } from "../../../importer/targets/open-target.ts";
 import type { TargetOptions } from "../../../importer/targets/open-target.ts";
-import { assertSame, describeTarget, DISK_SIZE, pour } from "../../suites/target.ts";
+import { assertSame, describeTarget, DISK_SIZE, writeDisk } from "../../suites/target.ts";
 import { withExt2, withExt4, withFolder, withRamfs, withTmpfs } from "../../support/system/loop-device.ts";
 import { requireLoopDevices, requireRoot, requireTools } from "../../support/tools.ts";
 
@@ -41,7 +41,7 @@ describe("file target", () => {
     });
   });
 
-  it("is cut and grown by resize", async () => {
+  it("is truncated or extended by resize", async () => {
     await withFolder((folder) => {
       for (const direct of [false, true]) {
         const name = path.join(folder, `disk-${direct}.raw`);
@@ -56,29 +56,29 @@ describe("file target", () => {
     });
   });
 
-  it("gets the mode of a new file only when it is complete", async () => {
+  it("is a private partial file until commit, then has the umask's mode", async () => {
     await withFolder((folder) => {
       const name = path.join(folder, "disk.raw");
       const target = openTarget(name, { umask: 0o027 });
       const partial = path.join(folder, ".disk.raw.decant-partial");
       assert.equal(fs.statSync(partial).mode & 0o777, 0o600);
       assert.equal(fs.existsSync(name), false);
-      pour(target);
+      writeDisk(target);
       assert.equal(fs.statSync(name).mode & 0o777, 0o640);
       assert.equal(fs.existsSync(partial), false);
     });
   });
 
-  it("keeps the file that it replaces until commit, and its mode", async () => {
+  it("keeps the replaced file until commit, and inherits its mode", async () => {
     await withFolder((folder) => {
       const name = path.join(folder, "disk.raw");
       fs.writeFileSync(name, "old", { mode: 0o604 });
       const failed = openTarget(name, { force: true });
-      pour(failed, false);
+      writeDisk(failed, false);
       failed.abort();
       assert.equal(fs.readFileSync(name, "latin1"), "old");
       const target = openTarget(name, { force: true });
-      const disk = pour(target, false);
+      const disk = writeDisk(target, false);
       assert.equal(fs.readFileSync(name, "latin1"), "old");
       target.commit();
       assertSame(fs.readFileSync(name), disk);
@@ -86,11 +86,11 @@ describe("file target", () => {
     });
   });
 
-  it("replaces no file that came meanwhile, without force", async () => {
+  it("does not replace a file created meanwhile, without force", async () => {
     await withFolder((folder) => {
       const name = path.join(folder, "disk.raw");
       const target = openTarget(name);
-      pour(target, false);
+      writeDisk(target, false);
       fs.writeFileSync(name, "somebody else's");
       assert.throws(() => target.commit(), { code: "USAGE" });
       target.abort();
@@ -99,40 +99,44 @@ describe("file target", () => {
     });
   });
 
-  it("declines zeroing with full preallocation, so zeros are written", async () => {
+  it("allocates the whole disk with full preallocation", async () => {
     await withFolder((folder) => {
       const name = path.join(folder, "disk.raw");
       const target = openTarget(name, { preallocate: "full" });
-      const disk = pour(target);
+      const disk = writeDisk(target);
       assertSame(fs.readFileSync(name), disk);
       assert.ok(fs.statSync(name).blocks * 512 >= DISK_SIZE);
     });
   });
 
-  it("reserves all space with falloc, also where the size is known only at the end", { skip: skipLoop }, async () => {
-    await withExt4(64 * MIB, (folder) => {
-      for (const sizeKnown of [true, false]) {
-        const name = path.join(folder, `disk-${sizeKnown}.raw`);
-        const target = openTarget(name, { preallocate: "falloc" });
-        target.begin(sizeKnown ? DISK_SIZE : undefined);
-        assert.equal(target.startsZeroed, true);
-        target.writeAt(Buffer.alloc(5000, 9), MIB);
-        target.resize(DISK_SIZE);
-        target.commit();
-        assert.ok(fs.statSync(name).blocks * 512 >= DISK_SIZE);
-        assert.deepEqual(target.notes, []);
-        const expected = Buffer.alloc(DISK_SIZE);
-        expected.fill(9, MIB, MIB + 5000);
-        assertSame(fs.readFileSync(name), expected);
-      }
-    });
-  });
+  it(
+    "allocates the whole disk with falloc, even if the size is known only at the end",
+    { skip: skipLoop },
+    async () => {
+      await withExt4(64 * MIB, (folder) => {
+        for (const sizeKnown of [true, false]) {
+          const name = path.join(folder, `disk-${sizeKnown}.raw`);
+          const target = openTarget(name, { preallocate: "falloc" });
+          target.begin(sizeKnown ? DISK_SIZE : undefined);
+          assert.equal(target.startsZeroed, true);
+          target.writeAt(Buffer.alloc(5000, 9), MIB);
+          target.resize(DISK_SIZE);
+          target.commit();
+          assert.ok(fs.statSync(name).blocks * 512 >= DISK_SIZE);
+          assert.deepEqual(target.notes, []);
+          const expected = Buffer.alloc(DISK_SIZE);
+          expected.fill(9, MIB, MIB + 5000);
+          assertSame(fs.readFileSync(name), expected);
+        }
+      });
+    },
+  );
 
-  it("writes zeros where space cannot be reserved, and says so", { skip: skipLoop }, async () => {
+  it("writes zeros and adds a note if fallocate is unsupported", { skip: skipLoop }, async () => {
     await withExt2(32 * MIB, (folder) => {
       const name = path.join(folder, "disk.raw");
       const target = openTarget(name, { preallocate: "falloc" });
-      const disk = pour(target);
+      const disk = writeDisk(target);
       assert.equal(target.startsZeroed, false);
       assert.equal(target.notes.length, 1);
       assertSame(fs.readFileSync(name), disk);
@@ -143,12 +147,12 @@ describe("file target", () => {
   const tight: readonly { readonly name: string; readonly options: TargetOptions; readonly act: "begin" | "write" }[] =
     [
       { name: "a write", options: {}, act: "write" },
-      { name: "a write past the cache", options: { direct: true }, act: "write" },
-      { name: "a reservation", options: { preallocate: "falloc" }, act: "begin" },
-      { name: "a full preallocation", options: { preallocate: "full" }, act: "begin" },
+      { name: "an O_DIRECT write", options: { direct: true }, act: "write" },
+      { name: "falloc preallocation", options: { preallocate: "falloc" }, act: "begin" },
+      { name: "full preallocation", options: { preallocate: "full" }, act: "begin" },
     ];
   for (const { name, options, act } of tight) {
-    it(`reports that no space is left for ${name}, and leaves nothing`, { skip: skipMounts }, async () => {
+    it(`fails with TARGET_NO_SPACE on ${name}, and leaves no file`, { skip: skipMounts }, async () => {
       await withTmpfs(4 * MIB, (folder) => {
         const target = openTarget(path.join(folder, "disk.raw"), options);
         assert.throws(
@@ -166,7 +170,7 @@ describe("file target", () => {
     });
   }
 
-  it("names the limit of a filesystem whose files are too small for the disk", { skip: skipLoop }, async () => {
+  it("fails with TARGET_TOO_SMALL above the filesystem's maximum file size", { skip: skipLoop }, async () => {
     await withExt4(16 * MIB, (folder) => {
       const target = openTarget(path.join(folder, "disk.raw"));
       assert.throws(() => target.begin(32 * 1024 * 1024 * MIB), {
@@ -181,22 +185,22 @@ describe("file target", () => {
     });
   });
 
-  it("is written through the cache, and says so, where O_DIRECT is refused", { skip: skipMounts }, async () => {
+  it("falls back to buffered writes with a note if O_DIRECT is unsupported", { skip: skipMounts }, async () => {
     await withRamfs((folder) => {
       const name = path.join(folder, "disk.raw");
       const target = openTarget(name, { direct: true });
       assert.equal(target.writer?.direct, false);
       assert.match(target.notes.join(), /O_DIRECT/);
-      const disk = pour(target);
+      const disk = writeDisk(target);
       assertSame(fs.readFileSync(name), disk);
       assert.deepEqual(fs.readdirSync(folder), ["disk.raw"]);
     });
   });
 
-  it("shortens a hidden name that would be too long", async () => {
+  it("accepts a name too long for the partial file's suffix", async () => {
     await withFolder((folder) => {
       const name = path.join(folder, `${"n".repeat(250)}.raw`);
-      pour(openTarget(name));
+      writeDisk(openTarget(name));
       assert.deepEqual(fs.readdirSync(folder), [path.basename(name)]);
     });
   });

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { openTarget } from "../../../importer/targets/open-target.ts";
 
 describe("null target", () => {
-  it("takes everything and keeps nothing", () => {
+  it("accepts writes of any size and cannot be read", () => {
     const target = openTarget("null:");
     assert.equal(target.kind, "null");
     assert.equal(target.writer, undefined);

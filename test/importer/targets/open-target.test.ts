@@ -4,7 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { openTarget } from "../../../importer/targets/open-target.ts";
-import { assertSame, pour } from "../../suites/target.ts";
+import { assertSame, writeDisk } from "../../suites/target.ts";
 import { withFolder } from "../../support/system/loop-device.ts";
 import { requireRoot } from "../../support/tools.ts";
 
@@ -17,14 +17,14 @@ describe("openTarget", () => {
   }[] = [
     { what: "a file that exists", name: "file", message: /exists$/, remedy: /--force/ },
     { what: "a directory", name: "folder", message: /is a directory$/ },
-    { what: "a name that ends as a directory", name: "new/", message: /is not a file name$/ },
+    { what: "a name with a trailing slash", name: "new/", message: /is not a file name$/ },
     { what: "a missing directory", name: "missing/disk.raw", message: /the directory .*missing does not exist$/ },
-    { what: "a file as a directory", name: "file/disk.raw", message: /the directory .*file does not exist$/ },
-    { what: "a link that leads nowhere", name: "dangling", message: /is a dangling symbolic link$/ },
-    { what: "a pipe", name: "pipe", message: /neither a file nor a block device$/, remedy: /null:/ },
+    { what: "a path under a regular file", name: "file/disk.raw", message: /the directory .*file does not exist$/ },
+    { what: "a dangling symlink", name: "dangling", message: /is a dangling symbolic link$/ },
+    { what: "a FIFO", name: "pipe", message: /neither a file nor a block device$/, remedy: /null:/ },
   ];
   for (const { what, name, message, remedy } of refused) {
-    it(`refuses ${what} in one sentence, and leaves nothing`, async () => {
+    it(`rejects ${what} with a usage error and creates nothing`, async () => {
       await withFolder((folder) => {
         fs.writeFileSync(path.join(folder, "file"), "old");
         fs.mkdirSync(path.join(folder, "folder"));
@@ -45,19 +45,19 @@ describe("openTarget", () => {
     });
   }
 
-  it("replaces the file that a link leads to, in its place", async () => {
+  it("replaces the file that a symlink points to, and keeps the symlink", async () => {
     await withFolder((folder) => {
       fs.mkdirSync(path.join(folder, "real"));
       fs.writeFileSync(path.join(folder, "real/disk.raw"), "old");
       fs.symlinkSync("real/disk.raw", path.join(folder, "link"));
-      const disk = pour(openTarget(path.join(folder, "link"), { force: true }));
+      const disk = writeDisk(openTarget(path.join(folder, "link"), { force: true }));
       assert.ok(fs.lstatSync(path.join(folder, "link")).isSymbolicLink());
       assertSame(fs.readFileSync(path.join(folder, "real/disk.raw")), disk);
       assert.deepEqual(fs.readdirSync(path.join(folder, "real")), ["disk.raw"]);
     });
   });
 
-  it("says that permission is denied", { skip: requireRoot() }, async () => {
+  it("fails with TARGET_DENIED in a directory that is not writable", { skip: requireRoot() }, async () => {
     await withFolder((folder) => {
       const name = path.join(folder, "disk.raw");
       fs.chmodSync(folder, 0o755);

@@ -8,12 +8,12 @@ import { describe, it } from "node:test";
 import { loadKernel } from "../../../importer/system/kernel.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
 import { createPartial, leadsTo, partialPath } from "../../../importer/targets/partial-file.ts";
-import { pour } from "../../suites/target.ts";
+import { writeDisk } from "../../suites/target.ts";
 import { withFolder } from "../../support/system/loop-device.ts";
 
 const kernel = loadKernel();
 
-/** A process that has opened `name` as its target, and then does nothing. */
+/** Starts a process that opens `name` as its target and then waits. */
 async function startWriter(name: string, kernelCalls: boolean): Promise<ChildProcess> {
   const module = new URL("../../../importer/targets/open-target.ts", import.meta.url).href;
   const script = `
@@ -36,8 +36,8 @@ async function kill(child: ChildProcess): Promise<void> {
 describe("partial file", () => {
   for (const theirs of [true, false]) {
     for (const ours of [true, false]) {
-      const with_ = `kernel calls there: ${theirs}, here: ${ours}`;
-      it(`is another process's while that runs, and a leftover once it was killed (${with_})`, async () => {
+      const variant = `kernel calls there: ${theirs}, here: ${ours}`;
+      it(`is busy while another process writes it, and reused once that is killed (${variant})`, async () => {
         await withFolder(async (folder) => {
           const name = path.join(folder, "disk.raw");
           const child = await startWriter(name, theirs);
@@ -48,14 +48,14 @@ describe("partial file", () => {
             await kill(child);
           }
           assert.deepEqual(fs.readdirSync(folder), [".disk.raw.decant-partial"]);
-          pour(openTarget(name, { kernelCalls: ours }));
+          writeDisk(openTarget(name, { kernelCalls: ours }));
           assert.deepEqual(fs.readdirSync(folder), ["disk.raw"]);
         });
       });
     }
   }
 
-  it("is held against a second target of the same process", async () => {
+  it("is busy for a second target in the same process", async () => {
     await withFolder((folder) => {
       const name = path.join(folder, "disk.raw");
       const first = openTarget(name);
@@ -65,7 +65,7 @@ describe("partial file", () => {
     });
   });
 
-  it("does not follow a link that was planted in its place, and does not remove it", async () => {
+  it("is rejected, not followed or removed, if it is a symlink", async () => {
     await withFolder((folder) => {
       const name = path.join(folder, "disk.raw");
       const victim = path.join(folder, "victim");
@@ -77,7 +77,7 @@ describe("partial file", () => {
     });
   });
 
-  it("is not removed by abort once its name leads to another file", async () => {
+  it("is not removed by abort if another file has taken its name", async () => {
     await withFolder((folder) => {
       const name = path.join(folder, "disk.raw");
       const target = openTarget(name);
@@ -89,7 +89,7 @@ describe("partial file", () => {
     });
   });
 
-  it("has a hidden name beside the disk, never longer than a name may be", () => {
+  it("has a hidden name next to the disk, of at most 255 bytes", () => {
     assert.equal(partialPath("/a/disk.raw"), "/a/.disk.raw.decant-partial");
     const [long, other] = ["x", "y"].map((last) => path.basename(partialPath(`/a/${"é".repeat(125)}${last}`)));
     assert.ok(Buffer.byteLength(long ?? "") <= 255);

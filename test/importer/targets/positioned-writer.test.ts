@@ -53,7 +53,7 @@ describe("PositionedWriter", () => {
     const direct = "direct" in options;
     const name = `sectors of ${options.sectorSize}, head of ${held.length}${direct ? ", O_DIRECT" : ""}`;
     const skip = direct && !canAlignBuffers() ? "needs @ronomon/direct-io" : false;
-    it(`leaves what a plain write would, ${name}`, { skip }, async () => {
+    it(`gives the same content as plain writes (${name})`, { skip }, async () => {
       const pieces = fc.array(fc.tuple(fc.nat(SIZE - 1), fc.integer({ min: 1, max: 20_000 }), fc.nat(255)), {
         maxLength: 8,
       });
@@ -89,14 +89,14 @@ describe("PositionedWriter", () => {
     });
   });
 
-  it("refuses a write past the capacity as a whole", async () => {
+  it("rejects a write past the capacity without writing any of it", async () => {
     await withWriter({ capacity: SIZE, sectorSize: 512 }, (writer, read) => {
       assert.throws(() => writer.write(new Uint8Array(513), SIZE - 512), { code: "TARGET_TOO_SMALL" });
       assertSame(read(), Buffer.alloc(SIZE, 0xee));
     });
   });
 
-  it("names the place of a write that fails", async () => {
+  it("reports the length, offset and errno of a failed write", async () => {
     await withFolder((folder) => {
       fs.writeFileSync(path.join(folder, "file"), "");
       const fd = fs.openSync(path.join(folder, "file"), "r");

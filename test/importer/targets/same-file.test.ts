@@ -15,7 +15,7 @@ function assertSameStorage(one: string, other: string, expected: boolean): void 
 }
 
 describe("isSameStorage", () => {
-  it("knows a file by its path, its links and its other names", async () => {
+  it("is true for hard links and symlinks to a file, and false for a copy", async () => {
     await withFolder((folder) => {
       const file = path.join(folder, "file");
       fs.writeFileSync(file, "x");
@@ -31,35 +31,35 @@ describe("isSameStorage", () => {
     });
   });
 
-  it("knows the file behind a loop device, and a second device over it", { skip: requireLoopDevices() }, async () => {
-    await withLoopDevice({ size: MIB }, async (device, backing) => {
-      assertSameStorage(device, device, true);
-      assertSameStorage(device, backing, true);
-      await withLoopDevice({ size: MIB }, (other) => assertSameStorage(device, other, false));
-      const second = execFileSync("losetup", ["--find", "--show", backing], { encoding: "utf8" }).trim();
-      const above = execFileSync("losetup", ["--find", "--show", second], { encoding: "utf8" }).trim();
-      try {
-        assertSameStorage(device, second, true);
-        assertSameStorage(backing, above, true);
-      } finally {
-        execFileSync("losetup", ["-d", above]);
-        execFileSync("losetup", ["-d", second]);
-      }
-    });
-  });
-
   it(
-    "takes a partition for a part of its disk, and two partitions for two things",
+    "is true for a loop device, its backing file and other devices on that file",
     { skip: requireLoopDevices() },
     async () => {
-      await withLoopDevice({ size: 8 * MIB }, (disk, backing) => {
-        const first = addPartition(disk, 1, MIB, 2 * MIB);
-        const second = addPartition(disk, 2, 4 * MIB, 2 * MIB);
-        assertSameStorage(first, first, true);
-        assertSameStorage(first, disk, true);
-        assertSameStorage(first, backing, true);
-        assertSameStorage(first, second, false);
+      await withLoopDevice({ size: MIB }, async (device, backing) => {
+        assertSameStorage(device, device, true);
+        assertSameStorage(device, backing, true);
+        await withLoopDevice({ size: MIB }, (other) => assertSameStorage(device, other, false));
+        const second = execFileSync("losetup", ["--find", "--show", backing], { encoding: "utf8" }).trim();
+        const above = execFileSync("losetup", ["--find", "--show", second], { encoding: "utf8" }).trim();
+        try {
+          assertSameStorage(device, second, true);
+          assertSameStorage(backing, above, true);
+        } finally {
+          execFileSync("losetup", ["-d", above]);
+          execFileSync("losetup", ["-d", second]);
+        }
       });
     },
   );
+
+  it("is true for a partition and its disk, and false for two partitions", { skip: requireLoopDevices() }, async () => {
+    await withLoopDevice({ size: 8 * MIB }, (disk, backing) => {
+      const first = addPartition(disk, 1, MIB, 2 * MIB);
+      const second = addPartition(disk, 2, 4 * MIB, 2 * MIB);
+      assertSameStorage(first, first, true);
+      assertSameStorage(first, disk, true);
+      assertSameStorage(first, backing, true);
+      assertSameStorage(first, second, false);
+    });
+  });
 });

@@ -7,7 +7,7 @@ import { allocateLocks, withLock } from "../../../importer/targets/shared-locks.
 const ROUNDS = 20_000;
 
 describe("withLock", () => {
-  it("lets one thread at a time in", async () => {
+  it("excludes other threads", async () => {
     const module = new URL("../../../importer/targets/shared-locks.ts", import.meta.url).href;
     const locks = allocateLocks();
     const sum = new SharedArrayBuffer(4);
@@ -25,7 +25,7 @@ describe("withLock", () => {
     assert.deepEqual(new Set(new Int32Array(locks)), new Set([0]));
   });
 
-  it("frees the lock when the body throws, and returns what the body does", () => {
+  it("releases the lock if the body throws, and returns the body's result", () => {
     const locks = allocateLocks();
     assert.throws(
       () =>

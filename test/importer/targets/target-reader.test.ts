@@ -10,7 +10,7 @@ const MIB = 1024 * 1024;
 
 describe("readTarget", () => {
   for (const kernelCalls of [true, false]) {
-    it(`gives the whole disk in order, kernel calls: ${kernelCalls}`, async () => {
+    it(`returns the whole disk in order (kernel calls: ${kernelCalls})`, async () => {
       await withFolder((folder) => {
         const target = openTarget(path.join(folder, "disk.raw"), { kernelCalls });
         const size = 9 * MIB + 77;
@@ -42,7 +42,7 @@ describe("readTarget", () => {
     });
   }
 
-  it("reports a target that is too short", async () => {
+  it("fails with TARGET_IO if the target is too short", async () => {
     await withFolder((folder) => {
       const target = openTarget(path.join(folder, "disk.raw"), { kernelCalls: false });
       target.begin(MIB);

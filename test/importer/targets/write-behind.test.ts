@@ -9,32 +9,36 @@ import { withFolder } from "../../support/system/loop-device.ts";
 const MIB = 1024 * 1024;
 const skip = loadKernel() === undefined ? "needs koffi" : false;
 
-/** Progress of a spec: bytes written and bytes sent. */
+/** Bytes written, and bytes submitted for write-back. */
 function progress(shared: SharedArrayBuffer): number[] {
   return Array.from(new BigInt64Array(shared), Number);
 }
 
 describe("WriteBehind", () => {
   for (const kernelCalls of [true, false]) {
-    it(`sends what all threads wrote once it is a window, kernel calls: ${kernelCalls}`, { skip }, async () => {
-      await withFolder((folder) => {
-        const fd = fs.openSync(path.join(folder, "file"), "w+");
-        const spec = writeBehindSpec(fd, kernelCalls);
-        const threads = [new WriteBehind(spec), new WriteBehind(spec)];
-        const half = WRITE_BEHIND_WINDOW / 2;
-        threads[0]?.wrote(half);
-        assert.deepEqual(progress(spec.progress), [half, 0]);
-        threads[1]?.wrote(half - MIB);
-        assert.deepEqual(progress(spec.progress), [2 * half - MIB, 0]);
-        threads[1]?.wrote(1000); // small writes gather first
-        assert.deepEqual(progress(spec.progress), [2 * half - MIB, 0]);
-        threads[1]?.wrote(MIB);
-        assert.deepEqual(progress(spec.progress), [2 * half + 1000, 2 * half + 1000]);
-        fs.closeSync(fd);
-      });
-    });
+    it(
+      `starts write-back once all threads together have written a window (kernel calls: ${kernelCalls})`,
+      { skip },
+      async () => {
+        await withFolder((folder) => {
+          const fd = fs.openSync(path.join(folder, "file"), "w+");
+          const spec = writeBehindSpec(fd, kernelCalls);
+          const threads = [new WriteBehind(spec), new WriteBehind(spec)];
+          const half = WRITE_BEHIND_WINDOW / 2;
+          threads[0]?.wrote(half);
+          assert.deepEqual(progress(spec.progress), [half, 0]);
+          threads[1]?.wrote(half - MIB);
+          assert.deepEqual(progress(spec.progress), [2 * half - MIB, 0]);
+          threads[1]?.wrote(1000); // small writes are batched
+          assert.deepEqual(progress(spec.progress), [2 * half - MIB, 0]);
+          threads[1]?.wrote(MIB);
+          assert.deepEqual(progress(spec.progress), [2 * half + 1000, 2 * half + 1000]);
+          fs.closeSync(fd);
+        });
+      },
+    );
 
-    it(`reports what went wrong with the pages it sends, kernel calls: ${kernelCalls}`, { skip }, () => {
+    it(`throws a write-back error (kernel calls: ${kernelCalls})`, { skip }, () => {
       const fd = fs.openSync("/dev/null", "r");
       fs.closeSync(fd);
       const writeBehind = new WriteBehind(writeBehindSpec(fd, kernelCalls));
@@ -42,7 +46,7 @@ describe("WriteBehind", () => {
     });
   }
 
-  it("keeps the cache that a long write leaves small", { skip }, async () => {
+  it("bounds the dirty pages during a long write", { skip }, async () => {
     await withFolder((folder) => {
       const fd = fs.openSync(path.join(folder, "file"), "w+");
       const writeBehind = new WriteBehind(writeBehindSpec(fd, true));

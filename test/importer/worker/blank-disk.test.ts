@@ -7,7 +7,7 @@ import { recordingTarget } from "../../support/fakes/recording-target.ts";
 const MIB = 1024 * 1024;
 
 describe("makeBlankDisk", () => {
-  it("writes nothing to what starts zeroed", async () => {
+  it("writes nothing to a target that starts zeroed", async () => {
     const target = recordingTarget({ size: 4 * MIB });
     await makeBlankDisk({ ...target, startsZeroed: true }, 4 * MIB, new AbortController().signal);
     assert.deepEqual(
@@ -16,7 +16,7 @@ describe("makeBlankDisk", () => {
     );
   });
 
-  it("zeroes every byte of what does not, and no other", async () => {
+  it("zeroes exactly the disk's size on a target that does not start zeroed", async () => {
     const target = recordingTarget({ size: 200 * MIB });
     await makeBlankDisk({ ...target, startsZeroed: false }, 130 * MIB, new AbortController().signal);
     const zeroed = target.calls.filter(([name]) => name === "zero").map(([, offset, length]) => [offset, length]);
@@ -27,7 +27,7 @@ describe("makeBlankDisk", () => {
     ]);
   });
 
-  it("gives the target up when it is told to stop", async () => {
+  it("aborts the target if the signal is aborted", async () => {
     const target = recordingTarget({ size: 4 * MIB });
     const calls: string[] = [];
     const watched = { ...target, abort: () => void calls.push("abort"), commit: () => void calls.push("commit") };

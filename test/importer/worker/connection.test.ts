@@ -17,7 +17,7 @@ function connection(env: Environment, secretHeaders: readonly string[] = []): Ht
 }
 
 describe("connectionOf", () => {
-  it("goes directly, as nobody, by the importer's name, unless it is told otherwise", () => {
+  it("defaults to no proxy, no credentials and CDI's User-Agent", () => {
     assert.deepEqual(connection({}), {
       trust: { folders: [], insecure: false },
       proxies: { http: undefined, https: undefined, except: "" },
@@ -30,7 +30,7 @@ describe("connectionOf", () => {
     });
   });
 
-  it("takes what it is told", () => {
+  it("takes credentials, headers, proxies and timeouts from the environment", () => {
     const env = {
       IMPORTER_ACCESS_KEY_ID: "user",
       IMPORTER_SECRET_KEY: "word",
@@ -57,12 +57,12 @@ describe("connectionOf", () => {
     });
   });
 
-  it("sends no half of user and password", () => {
+  it("sends no credentials if the user or the password is missing", () => {
     assert.equal(connection({ IMPORTER_ACCESS_KEY_ID: "user" }).auth, undefined);
     assert.equal(connection({ IMPORTER_SECRET_KEY: "word" }).auth, undefined);
   });
 
-  it("believes the folders that are there, and wants the one that was named", async () => {
+  it("trusts the certificate directories that exist, and requires IMPORTER_CERT_DIR to exist", async () => {
     await withTemporaryFolder(async (folder) => {
       const [proxy, own] = [path.join(folder, "proxy"), path.join(folder, "own")];
       const env = { IMPORTER_PROXY_CERT_DIR: proxy, IMPORTER_CERT_DIR: own };

@@ -6,7 +6,7 @@ import { readImageLabels } from "../../../importer/worker/image-info.ts";
 import { withClient } from "../../support/fakes/http-client.ts";
 import { withServer } from "../../support/servers/misbehaving-server.ts";
 
-/** What is made of an answer, and what was asked for. */
+/** The labels read from a server that sends `answer`, and the requested path. */
 async function labelsOf(answer: string | Buffer, status?: number): Promise<ImageLabels & { readonly path: string }> {
   return await withServer(
     { bytes: Buffer.from(answer), misdeed: () => (status === undefined ? undefined : { status }) },
@@ -18,8 +18,8 @@ async function labelsOf(answer: string | Buffer, status?: number): Promise<Image
   );
 }
 
-describe("image info", () => {
-  it("asks the disk's server for /info, and makes labels of the environment", async () => {
+describe("readImageLabels", () => {
+  it("requests /info from the disk's server and converts the environment to labels", async () => {
     const env = ["PATH=/bin", "INSTANCETYPE_KUBEVIRT_IO_DEFAULT_PREFERENCE=fedora", "KUBEVIRT_IO_TEST=x y"];
     assert.deepEqual(await labelsOf(JSON.stringify({ env })), {
       labels: { "instancetype.kubevirt.io/default-preference": "fedora" },
@@ -28,7 +28,7 @@ describe("image info", () => {
     });
   });
 
-  it("makes nothing of what is no such answer", async () => {
+  it("returns no labels for a malformed response", async () => {
     const hostile = [
       "",
       "null",
@@ -49,13 +49,13 @@ describe("image info", () => {
     }
   });
 
-  it("reads no more than a bounded answer, and of it a bounded number of variables", async () => {
+  it("limits the response size and the number of variables", async () => {
     await assert.rejects(labelsOf(Buffer.alloc(5 * 1024 * 1024, "x")), SourceError);
     const env = [...Array.from({ length: 5000 }, () => "A=b"), "KUBEVIRT_IO_LATE=x"];
     assert.deepEqual((await labelsOf(JSON.stringify({ env }))).labels, {});
   });
 
-  it("fails where there is none, for its caller to log", async () => {
+  it("fails with SOURCE_NOT_FOUND on a 404", async () => {
     await assert.rejects(labelsOf("nothing", 404), { code: "SOURCE_NOT_FOUND" });
   });
 });

@@ -11,24 +11,24 @@ describe("askLabels", () => {
   const lines: string[] = [];
   const log = openLog({ verbosity: 0, write: (line) => void lines.push(line), now: () => new Date(0) });
 
-  it("asks nobody where the disk came in no container image", async () => {
+  it("returns no labels and logs nothing without a container image", async () => {
     assert.deepEqual(await askLabels(undefined, log, NEVER), {});
     assert.deepEqual(lines.splice(0), []);
   });
 
-  it("tells the log which variables are no labels", async () => {
+  it("logs the keys of invalid labels", async () => {
     const ask = () => Promise.resolve(labelsFromEnvironment(["KUBEVIRT_IO_A=b", "KUBEVIRT_IO_B=no label"]));
     assert.deepEqual(await askLabels(ask, log, NEVER), { "kubevirt.io/a": "b" });
     assert.match(lines.splice(0).join(""), /"keys":\["kubevirt.io\/b"\]/);
   });
 
-  it("does without where they cannot be had", async () => {
+  it("logs the error and returns no labels if they cannot be read", async () => {
     const ask = () => Promise.reject(new SourceError("SOURCE_UNAVAILABLE", "gone"));
     assert.deepEqual(await askLabels(ask, log, NEVER), {});
     assert.match(lines.splice(0).join(""), /"error":"gone".*"msg":"cannot read the image's labels"/);
   });
 
-  it("waits no longer once it is told to stop", async () => {
+  it("returns no labels when aborted", async () => {
     const stop = new AbortController();
     const asked = askLabels(() => new Promise(() => undefined), log, stop.signal);
     stop.abort();

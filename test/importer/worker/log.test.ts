@@ -15,7 +15,7 @@ function recordingLog(verbosity: number): { readonly log: Log; readonly lines: s
 }
 
 describe("worker log", () => {
-  it("writes one JSON object a line, the message constant and values as fields", () => {
+  it("writes one JSON object per line, with values as fields", () => {
     const { log, lines } = recordingLog(0);
     log.info("phase finished", { phase: "Info", seconds: 1.5 });
     log.warn("labels left out", { keys: ["a\nb"] });
@@ -25,7 +25,7 @@ describe("worker log", () => {
     ]);
   });
 
-  it("shows details from their verbosity on, everything else always", () => {
+  it("writes detail lines only at their verbosity or above", () => {
     for (const [verbosity, shown] of [
       [0, 3],
       [2, 3],
@@ -41,7 +41,7 @@ describe("worker log", () => {
     }
   });
 
-  it("keeps the lines that others look for", () => {
+  it("keeps CDI's fsync and content type messages", () => {
     const { log, lines } = recordingLog(3);
     log.detail(contractLines.syncedLevel, contractLines.synced("/data/disk.img"));
     log.warn(contractLines.contentType("text/html"));
@@ -49,7 +49,7 @@ describe("worker log", () => {
     assert.match(lines[1] ?? "", /Unexpected content type 'text\/html'\. Content might not be a KubeVirt image\./);
   });
 
-  it("blots out secrets in any field, however deep, and however JSON spells them", () => {
+  it("redacts secrets in messages, nested fields and causes, also when JSON-escaped", () => {
     const { log, lines } = recordingLog(0);
     const secret = 'say "friend"\n\u0001and enter';
     log.hide([secret, "hunter22"]);
@@ -63,14 +63,14 @@ describe("worker log", () => {
     assert.equal(second?.["error"], "no ***: it is ***");
   });
 
-  it("stays JSON where a secret is part of its punctuation", () => {
+  it("stays valid JSON if a secret matches JSON syntax", () => {
     const { log, lines } = recordingLog(0);
     log.hide([`":"`, `","msg`, "nfoo"]);
     log.info("a\nfoo", { value: "x" });
     assert.equal((JSON.parse(lines[0] ?? "") as { msg: string }).msg, "a\nfoo");
   });
 
-  it("shows an error's code, and the stack of a bug alone", () => {
+  it("logs an error's code, and a stack only for unexpected errors", () => {
     const { log, lines } = recordingLog(0);
     log.error("failed", new SourceError("SOURCE_NOT_FOUND", "there is none"));
     log.error("failed", new TypeError("a bug"));
@@ -81,11 +81,11 @@ describe("worker log", () => {
     assert.match(String(bug?.["stack"]), /TypeError: a bug/);
   });
 
-  it("never throws: neither for values that are no data nor where nobody listens", () => {
+  it("does not throw on cyclic values, BigInts or a failing writer", () => {
     const lines: string[] = [];
-    const endless: Record<string, unknown> = {};
-    endless["self"] = endless;
-    const deaf = openLog({
+    const cyclic: Record<string, unknown> = {};
+    cyclic["self"] = cyclic;
+    const brokenLog = openLog({
       verbosity: 0,
       now: () => new Date(0),
       write: (line) => {
@@ -93,8 +93,8 @@ describe("worker log", () => {
         throw new Error("EPIPE");
       },
     });
-    deaf.info("endless", { endless });
-    deaf.info("big", { value: 1n });
+    brokenLog.info("endless", { cyclic });
+    brokenLog.info("big", { value: 1n });
     assert.equal(lines.length, 2);
   });
 

@@ -11,17 +11,17 @@ import { progressLine } from "../../../importer/contract/progress-metric.ts";
 
 const OWNER = "1b0c3a1e-3b1f-4f1e-9d6e-000000000001";
 
-/** What the controller looks for, as it looks for it. */
+/** The pattern with which the controller reads the metric. */
 const CONTROLLERS_MATCH = new RegExp(`kubevirt_cdi_import_progress_total\\{ownerUID="${OWNER}"\\} (\\d{1,3}\\.?\\d*)`);
 
-interface Answer {
+interface Scrape {
   readonly status: number | undefined;
   readonly type: string | undefined;
   readonly text: string;
   readonly certificate: tls.PeerCertificate;
 }
 
-async function ask(port: number, path = "/metrics", method = "GET"): Promise<Answer> {
+async function scrapeMetrics(port: number, path = "/metrics", method = "GET"): Promise<Scrape> {
   const request = https.request({ port, host: "127.0.0.1", path, method, rejectUnauthorized: false, agent: false });
   request.end(method === "POST" ? "a body" : undefined);
   const [response] = (await once(request, "response")) as [IncomingMessage];
@@ -47,7 +47,7 @@ async function withServer(options: Partial<MetricsServerOptions>, use: (port: nu
 }
 
 describe("metrics server", () => {
-  it("shows the progress as the controller reads it, and never less than before", async () => {
+  it("serves a progress that the controller can parse and that never decreases", async () => {
     const samples = [
       { done: 0, total: 3_000_000 },
       { done: 1, total: 3_000_000 },
@@ -61,7 +61,7 @@ describe("metrics server", () => {
     let at = 0;
     await withServer({ progress: () => samples[at++] ?? { done: 0, total: 0 } }, async (port) => {
       for (let scrape = 0; scrape < samples.length; scrape++) {
-        const { text } = await ask(port);
+        const { text } = await scrapeMetrics(port);
         const percent = CONTROLLERS_MATCH.exec(text)?.[1] ?? "none";
         assert.ok(text.split("\n").includes(progressLine(OWNER, Number(percent))), "the line has nothing else in it");
         seen.push(percent);
@@ -70,9 +70,9 @@ describe("metrics server", () => {
     assert.deepEqual(seen, ["0", "0", "33.33", "33.33", "33.33", "99.99", "100"]);
   });
 
-  it("says that it is a counter, and what it means", async () => {
+  it("serves HELP, TYPE and process metrics in the Prometheus text format", async () => {
     await withServer({}, async (port) => {
-      const { text, status, type } = await ask(port);
+      const { text, status, type } = await scrapeMetrics(port);
       assert.equal(status, 200);
       assert.match(type ?? "", /^text\/plain; version=0\.0\.4/);
       assert.match(text, /^# HELP kubevirt_cdi_import_progress_total The import progress in percentage$/m);
@@ -81,32 +81,32 @@ describe("metrics server", () => {
     });
   });
 
-  it("has no progress for nobody", async () => {
+  it("omits the progress metric without an owner UID", async () => {
     await withServer({ ownerUid: undefined }, async (port) => {
-      const { text } = await ask(port);
+      const { text } = await scrapeMetrics(port);
       assert.doesNotMatch(text, /kubevirt_cdi_import_progress_total/);
       assert.match(text, /^process_resident_memory_bytes/m);
     });
   });
 
-  it("answers every path, HEAD without a page, and nothing but GET and HEAD", async () => {
+  it("answers GET and HEAD on any path, and other methods with 405", async () => {
     await withServer({}, async (port) => {
       for (const path of ["/", "/metrics", "/metrics?name=x", "/healthz/%00/../.."]) {
-        assert.match((await ask(port, path)).text, CONTROLLERS_MATCH, path);
+        assert.match((await scrapeMetrics(port, path)).text, CONTROLLERS_MATCH, path);
       }
-      const head = await ask(port, "/metrics", "HEAD");
+      const head = await scrapeMetrics(port, "/metrics", "HEAD");
       assert.deepEqual([head.status, head.text], [200, ""]);
       for (const method of ["POST", "PUT", "DELETE", "OPTIONS"]) {
-        assert.equal((await ask(port, "/metrics", method)).status, 405, method);
+        assert.equal((await scrapeMetrics(port, "/metrics", method)).status, 405, method);
       }
     });
   });
 
-  it("shows a certificate of its own for cloner_target, another one each time", async () => {
+  it("uses a new self-signed certificate for cloner_target on each start", async () => {
     const fingerprints: string[] = [];
     for (let run = 0; run < 2; run++) {
       await withServer({}, async (port) => {
-        const { certificate } = await ask(port);
+        const { certificate } = await scrapeMetrics(port);
         assert.equal(certificate.subject.CN, "cloner_target");
         assert.equal(certificate.subjectaltname, "DNS:cloner_target");
         assert.equal(certificate.asn1Curve, "prime256v1");
@@ -116,7 +116,7 @@ describe("metrics server", () => {
     assert.notEqual(fingerprints[0], fingerprints[1]);
   });
 
-  it("tells its caller when the port is taken", async () => {
+  it("fails with EADDRINUSE if the port is taken", async () => {
     await withServer({}, async (port) => {
       await assert.rejects(startMetricsServer({ port, ownerUid: OWNER, progress: () => ({ done: 0, total: 1 }) }), {
         code: "EADDRINUSE",
@@ -125,7 +125,7 @@ describe("metrics server", () => {
     assert.equal(METRICS_PORT, 8443);
   });
 
-  it("answers while others keep connections open without a word, drops more of them, and closes with all", async () => {
+  it("answers despite idle connections, enforces the connection limit and closes them all on close", async () => {
     const open = new Set<net.Socket>();
     const connect = async (port: number): Promise<net.Socket> => {
       const socket = net.connect(port, "127.0.0.1").resume();
@@ -137,7 +137,7 @@ describe("metrics server", () => {
     };
     await withServer({}, async (port) => {
       while (open.size < MAX_CONNECTIONS - 1) await connect(port);
-      assert.match((await ask(port)).text, CONTROLLERS_MATCH);
+      assert.match((await scrapeMetrics(port)).text, CONTROLLERS_MATCH);
       // Room for one at the most: the scrape's own connection may not be gone yet.
       const more = [await connect(port), await connect(port)];
       await Promise.race(more.map((socket) => once(socket, "close")));
@@ -146,7 +146,7 @@ describe("metrics server", () => {
     await Promise.all([...open].map((socket) => once(socket, "close")));
   });
 
-  it("answers nonsense with an error, and lives on", async () => {
+  it("keeps serving after a malformed request and a plain HTTP one", async () => {
     await withServer({}, async (port) => {
       const socket = tls.connect({ port, host: "127.0.0.1", rejectUnauthorized: false });
       await once(socket, "secureConnect");
@@ -158,7 +158,7 @@ describe("metrics server", () => {
       plain.on("error", () => undefined);
       plain.write("GET /metrics HTTP/1.1\r\n\r\n");
       await once(plain, "close");
-      assert.equal((await ask(port)).status, 200);
+      assert.equal((await scrapeMetrics(port)).status, 200);
     });
   });
 });

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { workerPaths } from "../../../importer/worker/paths.ts";
 
 describe("workerPaths", () => {
-  const contract = {
+  const defaults = {
     data: "/data",
     device: "/dev/cdi-block-volume",
     scratch: "/scratch",
@@ -13,12 +13,12 @@ describe("workerPaths", () => {
     metricsPort: 8443,
   };
 
-  it("are the contract's", () => {
-    assert.deepEqual(workerPaths({}), contract);
-    assert.deepEqual(workerPaths({ DECANT_DATA_DIR: "", DECANT_METRICS_PORT: "http" }), contract);
+  it("default to CDI's paths, also for empty or invalid variables", () => {
+    assert.deepEqual(workerPaths({}), defaults);
+    assert.deepEqual(workerPaths({ DECANT_DATA_DIR: "", DECANT_METRICS_PORT: "http" }), defaults);
   });
 
-  it("are another runtime's where it says so", () => {
+  it("are overridden by the DECANT_* variables", () => {
     const env = {
       DECANT_DATA_DIR: "/a",
       DECANT_BLOCK_DEVICE: "/b",

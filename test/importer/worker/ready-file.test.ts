@@ -15,7 +15,7 @@ import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 const NEVER = new AbortController().signal;
 const ENDPOINT = "http://localhost:8100/disk.img";
 
-/** Waits for nothing, and does `then` in the place of each second. */
+/** A fake delay that records its calls and runs `then` instead of waiting. */
 function pace(then: (second: number) => void = () => undefined): {
   delays: number[];
   delay(ms: number): Promise<void>;
@@ -32,7 +32,7 @@ function pace(then: (second: number) => void = () => undefined): {
 }
 
 describe("ready file", () => {
-  it("is waited for, a second at a time, and read when something is in it", async () => {
+  it("is polled every second until it is not empty", async () => {
     await withTemporaryFolder(async (folder) => {
       const ready = path.join(folder, "ready");
       const seconds = pace((second) => {
@@ -44,7 +44,7 @@ describe("ready file", () => {
     });
   });
 
-  it("is given up after a minute, in the contract's words, and a restart may help", async () => {
+  it("times out after a minute with CDI's message and exit status 1", async () => {
     await withTemporaryFolder(async (folder) => {
       const ready = path.join(folder, "ready");
       const seconds = pace();
@@ -57,7 +57,7 @@ describe("ready file", () => {
     });
   });
 
-  it("is not waited for once the worker is told to stop", async () => {
+  it("is no longer polled after an abort", async () => {
     const stop = new AbortController();
     const waiting = waitForReadyFile(
       "/nowhere/ready",
@@ -73,7 +73,7 @@ describe("ready file", () => {
     await assert.rejects(waiting, Interrupted);
   });
 
-  it("is no link to a file of the worker, no pipe, no folder, and holds a name only", async () => {
+  it("is rejected if it is a symlink, a FIFO, a directory or longer than 255 bytes", async () => {
     await withTemporaryFolder(async (folder) => {
       const secret = path.join(folder, "secret");
       fs.writeFileSync(secret, "password");
@@ -98,7 +98,7 @@ describe("ready file", () => {
 describe("endpointOfDisk", () => {
   const endpoint = (name: string | Buffer): string => endpointOfDisk(ENDPOINT, Buffer.from(name));
 
-  it("puts the name in the place of disk.img, escaped", () => {
+  it("replaces disk.img with the percent-encoded name", () => {
     assert.equal(endpoint("disk.img"), ENDPOINT);
     assert.equal(endpoint("my disk.qcow2"), "http://localhost:8100/my%20disk.qcow2");
     assert.equal(endpoint("50%.img"), "http://localhost:8100/50%25.img");
@@ -108,7 +108,7 @@ describe("endpointOfDisk", () => {
     assert.equal(endpointOfDisk("http://localhost:8100/", Buffer.from("x")), "http://localhost:8100/x");
   });
 
-  it("leads nowhere else, whatever the name", () => {
+  it("never lets the name change the host or directory", () => {
     for (const name of [
       "../info",
       "/etc/passwd",
@@ -126,7 +126,7 @@ describe("endpointOfDisk", () => {
     for (const name of [".", ".."]) assert.throws(() => endpoint(name), SourceError);
   });
 
-  it("asks a real server for the name that is meant", async () => {
+  it("reaches the server with the encoded name", async () => {
     await withServer({ bytes: Buffer.from("the disk") }, async ({ origin, requests }) => {
       await withClient({}, async (client) => {
         const url = endpointOfDisk(`${origin}/disk.img`, Buffer.from("50% of a?b#c.img"));
@@ -139,7 +139,7 @@ describe("endpointOfDisk", () => {
 });
 
 describe("done file", () => {
-  it("is made once, and a failure is told and not thrown", async () => {
+  it("is created exclusively, and an error is returned instead of thrown", async () => {
     await withTemporaryFolder(async (folder) => {
       const done = path.join(folder, "done");
       assert.equal(makeDoneFile(done), undefined);

@@ -13,11 +13,11 @@ function write(folder: string, name: string, text: string | Buffer): void {
 }
 
 describe("readSecretHeaders", () => {
-  it("finds none where there is no folder", () => {
+  it("returns no headers if the directory is missing", () => {
     assert.deepEqual(readSecretHeaders("/nowhere/headers"), []);
   });
 
-  it("reads files in the order of their names, through links, and passes over names with a dot", async () => {
+  it("reads files in name order, follows symlinks to files and skips dotfiles", async () => {
     await withTemporaryFolder(async (folder) => {
       write(folder, "1/..2026/key", "B: 2\n");
       fs.symlinkSync("..2026", path.join(folder, "1/..data"));
@@ -31,7 +31,7 @@ describe("readSecretHeaders", () => {
     });
   });
 
-  it("refuses too many, too deep and too long ones, and links that lead nowhere", async () => {
+  it("rejects too many, too deeply nested or oversized files, and dangling symlinks", async () => {
     const makers: readonly (readonly [reason: RegExp, make: (folder: string) => void])[] = [
       [/more than 256/, (folder) => Array.from({ length: 257 }, (_, i) => write(folder, `h${i}`, "A: 1"))],
       [/nested too deeply/, (folder) => write(folder, "1/2/3/4/5/6/7/8/9/h", "A: 1")],
@@ -49,7 +49,7 @@ describe("readSecretHeaders", () => {
     }
   });
 
-  it("takes one of the longest", async () => {
+  it("accepts a file of exactly 64 KiB", async () => {
     await withTemporaryFolder(async (folder) => {
       write(folder, "h", Buffer.alloc(65_536, 65));
       assert.equal(readSecretHeaders(folder)[0]?.length, 65_536);

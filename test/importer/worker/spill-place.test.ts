@@ -27,7 +27,7 @@ function siteIn(data: string, scratch: string, site: Partial<SpillSite> = {}): O
 }
 
 describe("openSpill", { skip: requireRoot() }, () => {
-  it("takes the scratch volume, whatever the disk's volume has", async () => {
+  it("uses the scratch volume if there is one", async () => {
     await withTemporaryFolder(async (scratch) => {
       for (const kind of ["filesystem", "block"] as const) {
         const { site, lines } = siteIn("/nowhere", scratch, { kind });
@@ -43,7 +43,7 @@ describe("openSpill", { skip: requireRoot() }, () => {
     });
   });
 
-  it("takes the disk's volume where it has room for both", async () => {
+  it("uses the target volume if it has room for the disk and the spill", async () => {
     await withTmpfs(7 * MIB, (data) => {
       const { site, lines } = siteIn(data, "/nowhere");
       openSpill(site).close();
@@ -51,7 +51,7 @@ describe("openSpill", { skip: requireRoot() }, () => {
     });
   });
 
-  it("asks where there is no room for both, or nobody knows, or the volume is a device", async () => {
+  it("throws ScratchNeeded if the target is too small or a device, or a size is unknown", async () => {
     await withTmpfs(7 * MIB - 4096, (data) => {
       assert.throws(() => openSpill(siteIn(data, "/nowhere").site), ScratchNeeded);
       for (const more of [{ diskSize: () => undefined }, { storedSize: undefined }, { kind: "block" }] as const) {
@@ -60,7 +60,7 @@ describe("openSpill", { skip: requireRoot() }, () => {
     });
   });
 
-  it("asks once the disk's volume is full after all, and does not for a scratch volume that is", async () => {
+  it("throws ScratchNeeded if the target volume fills up, but not if the scratch volume does", async () => {
     await withTmpfs(8 * MIB, async (data) => {
       const spill = openSpill(siteIn(data, "/nowhere").site);
       const filler = path.join(data, "filler");
@@ -73,7 +73,7 @@ describe("openSpill", { skip: requireRoot() }, () => {
     });
   });
 
-  it("takes a scratch volume without a free byte for none", async () => {
+  it("treats a full scratch volume as absent", async () => {
     await withTmpfs(4 * MIB, (scratch) => {
       fs.writeFileSync(path.join(scratch, "filler"), Buffer.alloc(4 * MIB));
       assert.throws(() => openSpill(siteIn("/nowhere", scratch, { kind: "block" }).site), ScratchNeeded);

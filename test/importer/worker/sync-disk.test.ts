@@ -8,7 +8,7 @@ import { syncDisk } from "../../../importer/worker/sync-disk.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 describe("syncDisk", () => {
-  it("takes files and folders, and says so in words that others look for", async () => {
+  it("syncs a file or directory and logs CDI's message, and fails for a missing one", async () => {
     await withTemporaryFolder(async (folder) => {
       const lines: string[] = [];
       const log = openLog({ verbosity: 3, write: (line) => void lines.push(line), now: () => new Date(0) });

@@ -6,7 +6,7 @@ import { writeTerminationLog } from "../../../importer/worker/termination-log.ts
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 describe("writeTerminationLog", () => {
-  it("writes over what is there, and makes a new file for its owner alone", async () => {
+  it("creates the file with mode 0600 and overwrites an earlier message", async () => {
     await withTemporaryFolder(async (folder) => {
       const log = path.join(folder, "log");
       writeTerminationLog(log, "a long message of an earlier attempt");
@@ -16,7 +16,7 @@ describe("writeTerminationLog", () => {
     });
   });
 
-  it("writes nothing where there is nothing to say", async () => {
+  it("creates no file without a message", async () => {
     await withTemporaryFolder(async (folder) => {
       const log = path.join(folder, "log");
       writeTerminationLog(log, undefined);
@@ -24,7 +24,7 @@ describe("writeTerminationLog", () => {
     });
   });
 
-  it("fails where it cannot be written", () => {
+  it("throws if the file cannot be written", () => {
     assert.throws(() => writeTerminationLog("/nowhere/log", "x"), /ENOENT/);
   });
 });

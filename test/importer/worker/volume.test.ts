@@ -31,7 +31,7 @@ function isTargetError(code: string, text: RegExp): (error: unknown) => boolean 
 }
 
 describe("volumeKind", () => {
-  it("is a filesystem only where there is no device of that name", async () => {
+  it("is filesystem only if the device path does not exist", async () => {
     await withTemporaryFolder(async (folder) => {
       const paths = pathsIn(folder);
       assert.equal(volumeKind(paths), "filesystem");
@@ -43,7 +43,7 @@ describe("volumeKind", () => {
 });
 
 describe("removeLeftovers", () => {
-  it("removes what this program makes, by name and kind", async () => {
+  it("removes only decant's temporary files and the disk", async () => {
     await withTemporaryFolder(async (folder) => {
       const paths = pathsIn(folder);
       const leftovers = [`data/${TEMPORARY}`, `data/.disk.img.decant-partial`, "data/disk.img", `scratch/${TEMPORARY}`];
@@ -64,7 +64,7 @@ describe("removeLeftovers", () => {
     });
   });
 
-  it("keeps the disk where it is told to, and whatever is no file", async () => {
+  it("keeps the disk on request or if it is a directory, and removes a symlink", async () => {
     await withTemporaryFolder(async (folder) => {
       const paths = pathsIn(folder);
       const disk = path.join(paths.data, "disk.img");
@@ -80,7 +80,7 @@ describe("removeLeftovers", () => {
     });
   });
 
-  it("leaves a file that somebody is writing, and says so", async () => {
+  it("fails with TARGET_BUSY if the partial file is being written", async () => {
     await withTemporaryFolder(async (folder) => {
       const paths = pathsIn(folder);
       const disk = path.join(paths.data, "disk.img");
@@ -94,7 +94,7 @@ describe("removeLeftovers", () => {
 });
 
 describe("probeVolume", () => {
-  it("says what the filesystem has, with the claim's own figures", { skip: requireRoot() }, async () => {
+  it("reports a filesystem's free space with the requested size and overhead", { skip: requireRoot() }, async () => {
     await withTmpfs(8 * MIB, (data) => {
       const volume = probeVolume("filesystem", { ...pathsIn("/nowhere"), data }, config);
       assert.deepEqual(volume, { kind: "filesystem", free: 8 * MIB, requested: 2 ** 30, overhead: 0.06 });
@@ -103,14 +103,14 @@ describe("probeVolume", () => {
     });
   });
 
-  it("says what the device has", { skip: requireLoopDevices() }, async () => {
+  it("reports a block device's capacity", { skip: requireLoopDevices() }, async () => {
     await withLoopDevice({ size: 2 * MIB, fill: "zeros" }, (device) => {
       const volume = probeVolume("block", { ...pathsIn("/nowhere"), device }, config);
       assert.deepEqual(volume, { kind: "block", capacity: 2 * MIB });
     });
   });
 
-  it("fails where nobody can tell", async () => {
+  it("fails if the volume is missing or not a block device", async () => {
     await withTemporaryFolder(async (folder) => {
       const paths = pathsIn(folder);
       assert.throws(
