@@ -1,6 +1,4 @@
-/**
- * The cache in front of a file that is read over the network: the right bytes, none fetched twice, no more kept than allowed.
- */
+/** The block cache for remote files: correct bytes, no repeated fetches, bounded memory. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
@@ -38,7 +36,7 @@ async function read(cached: CachedAccess, offset: number, length: number, bytes:
 }
 
 describe("CachedAccess", () => {
-  it("gives the file's bytes, one read after the other or many at once", async () => {
+  it("returns the right bytes for sequential and concurrent reads, fetching no block twice", async () => {
     const reads = fc.array(
       fc.record({
         offset: fc.nat(BYTES.length + 10),
@@ -58,7 +56,7 @@ describe("CachedAccess", () => {
     );
   });
 
-  it("answers at once from the head that is there", async () => {
+  it("serves the cached head synchronously", async () => {
     const { file, cached } = open(70_000);
     const into = new Uint8Array(70_000);
     assert.equal(cached.readAt(into, 0), 70_000);
@@ -70,7 +68,7 @@ describe("CachedAccess", () => {
     assert.equal(file.asked.length, 1);
   });
 
-  it("fetches whole blocks, those that are missing side by side in one go", async () => {
+  it("fetches whole blocks, adjacent missing ones in one request", async () => {
     const { file, cached } = open();
     await read(cached, 5 * BLOCK + 7, 10);
     await read(cached, 4 * BLOCK - 1, 3 * BLOCK + 2);
@@ -86,7 +84,7 @@ describe("CachedAccess", () => {
     assert.deepEqual(file.asked[3], { offset: last * BLOCK, length: BYTES.length - last * BLOCK }, "up to the end");
   });
 
-  it("lets reads of the same block share a fetch", async () => {
+  it("shares one fetch among concurrent reads of a block", async () => {
     const { file, cached } = open();
     await Promise.all(Array.from({ length: 50 }, (_, i) => read(cached, 10 * BLOCK + i * 100, 100)));
     assert.equal(file.asked.length, 1);
@@ -97,7 +95,7 @@ describe("CachedAccess", () => {
     ]);
   });
 
-  it("lets long reads pass by, and keeps nothing of them", async () => {
+  it("bypasses the cache for reads above 256 KiB", async () => {
     const { file, cached } = open();
     await read(cached, 5, LONG + 1);
     await read(cached, 5, LONG + 1);
@@ -111,7 +109,7 @@ describe("CachedAccess", () => {
     assert.equal(file.asked[3]?.offset, 0, "one of just the length is put together from blocks");
   });
 
-  it("keeps the blocks that were used last, and no more", async () => {
+  it("evicts the least recently used block at its limit", async () => {
     const bytes = Buffer.alloc((MAX_BLOCKS + 10) * BLOCK, 3);
     const { file, cached } = open(0, bytes);
     const touch = async (block: number): Promise<void> => await read(cached, block * BLOCK, 1, bytes);
@@ -127,13 +125,13 @@ describe("CachedAccess", () => {
     assert.equal(file.asked.length, MAX_BLOCKS + 2, "but no other");
   });
 
-  it("gives what was asked for where more is under way than is kept", async () => {
+  it("returns the right bytes when more blocks are in flight than it caches", async () => {
     const bytes = Buffer.concat(Array.from({ length: 40 }, (_, i) => Buffer.alloc(10 * BLOCK, i + 1)));
     const { cached } = open(0, bytes);
     await Promise.all(Array.from({ length: 40 }, (_, i) => read(cached, i * 10 * BLOCK + 5, 10 * BLOCK - 9, bytes)));
   });
 
-  it("asks again for what failed, and only those fail who waited for it", async () => {
+  it("fails only the reads of a failed fetch, and fetches those blocks again later", async () => {
     const file = lateAccess(BYTES, 1, ({ number }) => number === 0);
     const cached = new CachedAccess(file, new Uint8Array(0));
     const outcomes = await Promise.allSettled([
@@ -152,7 +150,7 @@ describe("CachedAccess", () => {
     assert.equal(file.asked.length, 3);
   });
 
-  it("is as large as the file, may be made again from the same plain data, and closes it", () => {
+  it("forwards size, spec and close to the file", () => {
     let closed = 0;
     const file = { ...lateAccess(BYTES, 1), close: () => void (closed += 1) };
     const cached = new CachedAccess(file, new Uint8Array(0));
@@ -163,7 +161,7 @@ describe("CachedAccess", () => {
   });
 });
 
-/** Long reads pass by; of the others no block may come twice, for so few are asked for that all are kept. */
+/** Long reads bypass the cache. The others all fit in it, so no block may be fetched twice. */
 function assertNoByteTwice(file: LateAccess): void {
   const seen = new Set<number>();
   for (const { offset, length } of file.asked) {

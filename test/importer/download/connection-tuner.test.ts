@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { tuneConnections } from "../../../importer/download/connection-tuner.ts";
 
-/** The connections during each of the first samples. */
+/** The successive connection counts over the first 20 samples. */
 async function tuned(rateOf: (connections: number, ms: number) => number, starved = 1): Promise<number[]> {
   const seen: number[] = [];
   let now = 0;
@@ -20,12 +20,12 @@ async function tuned(rateOf: (connections: number, ms: number) => number, starve
 }
 
 describe("tuneConnections", () => {
-  it("stays with one connection on a full line, and when the network is not the limit", async () => {
+  it("keeps one connection if the link is saturated or the network is not the bottleneck", async () => {
     assert.deepEqual(await tuned(() => 100), [1]);
     assert.deepEqual(await tuned((connections) => connections, 0.1), [1]);
   });
 
-  it("adds connections while they raise the rate, and takes back a step that does not", async () => {
+  it("adds connections while the rate rises, and reverts a step that does not help", async () => {
     assert.deepEqual(await tuned((connections) => connections), [1, 4, 8, 16]);
     assert.deepEqual((await tuned((connections) => Math.min(connections, 4))).slice(0, 4), [1, 4, 8, 4]);
   });
@@ -35,7 +35,7 @@ describe("tuneConnections", () => {
     assert.deepEqual(seen.slice(0, 3), [1, 4, 8]);
   });
 
-  it("tries again later", async () => {
+  it("probes again later if more connections did not help at first", async () => {
     assert.deepEqual(await tuned((connections, ms) => (ms < 10_000 ? 1 : connections)), [1, 4, 8, 16]);
   });
 });

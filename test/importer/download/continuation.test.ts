@@ -18,7 +18,7 @@ function check(status: number, headers: Record<string, string>, end?: number, wh
 }
 
 describe("rangeHeaders", () => {
-  it("asks half open ranges in HTTP's way, on the condition that nothing changed", () => {
+  it("converts a half-open range to Range, with If-Range if there is a validator", () => {
     assert.deepEqual(rangeHeaders({ start: 5, end: 10 }, WHOLE), { Range: "bytes=5-9", "If-Range": '"a"' });
     assert.deepEqual(rangeHeaders({ start: 5, end: undefined }, representationOf(new Headers(), 0)), {
       Range: "bytes=5-",
@@ -27,7 +27,7 @@ describe("rangeHeaders", () => {
 });
 
 describe("checkRangeAnswer", () => {
-  it("takes the rest, or the start of it", () => {
+  it("accepts a 206 with the requested range or a prefix of it", () => {
     assert.deepEqual(check(206, { "content-range": "bytes 100-999/1000" }), { end: 1000, total: 1000 });
     assert.deepEqual(check(206, { "content-range": "bytes 100-199/*", "content-length": "100", etag: '"a"' }, 300), {
       end: 200,
@@ -53,7 +53,7 @@ describe("checkRangeAnswer", () => {
     ["SOURCE_CHANGED", 200, { "content-length": "1000", etag: '"b"' }, undefined],
     ["SOURCE_TRUNCATED", 200, { "content-length": "1000", etag: '"a"' }, undefined],
   ] as const) {
-    it(`answers ${status} ${JSON.stringify(headers)} with ${code}`, () => {
+    it(`fails with ${code} for ${status} ${JSON.stringify(headers)}`, () => {
       assert.equal(check(status, headers as Record<string, string>, end), code);
     });
   }

@@ -24,10 +24,10 @@ interface Remote {
   /** The ranges that were requested after the first GET. */
   readonly requests: () => Span[];
   /** Advances the client's clock. */
-  readonly pass: (ms: number) => Promise<void>;
+  readonly advanceClock: (ms: number) => Promise<void>;
 }
 
-/** The tuner is held back, so that only the test changes the number of connections. */
+/** The tuner is disabled, so that only the test changes the number of connections. */
 function withRemote(settings: Partial<ServerSettings>, use: (remote: Remote) => Promise<void>): Promise<void> {
   return withServer({ bytes: BYTES, etag: '"1"', ...settings }, (server) =>
     withClient({}, async (client) => {
@@ -39,8 +39,8 @@ function withRemote(settings: Partial<ServerSettings>, use: (remote: Remote) => 
           const [start = 0, last = 0] = headers.range?.match(/\d+/g)?.map(Number) ?? [];
           return span(start, last + 1 - start);
         });
-      const pass = (ms: number) => client.pace.delay(ms, new AbortController().signal);
-      await use({ downloader, requests, pass }).finally(() => downloader.close());
+      const advanceClock = (ms: number) => client.pace.delay(ms, new AbortController().signal);
+      await use({ downloader, requests, advanceClock }).finally(() => downloader.close());
     }),
   );
 }
@@ -72,7 +72,7 @@ const mebibytes = (from: number, to: number): Span[] =>
   Array.from({ length: to - from }, (_, index) => span((from + index) * MIB, MIB));
 
 describe("Downloader", () => {
-  it("stays on the first response over short gaps and overlaps, and seeks with one request per run", () =>
+  it("keeps reading the first response across short gaps and overlaps, and otherwise sends one request per run", () =>
     withRemote({}, async ({ downloader, requests }) => {
       await assertDownloads(downloader, [span(1000, MIB), span(MIB - 9000, MIB), span(2.5 * MIB, 1000)]);
       await assertDownloads(downloader, [span(2.5 * MIB + 500, MIB)]);
@@ -104,7 +104,7 @@ describe("Downloader", () => {
     503: { status: 503 },
     "a reset": { hangsUp: true },
     "the whole file": { ignoresRange: true },
-    "an early cut": { cutAfter: 1000 },
+    "a truncated response": { cutAfter: 1000 },
   })) {
     for (const accepted of [0, 4]) {
       it(`finishes on the first GET if ranges get ${what} after ${accepted} have worked`, () =>
@@ -113,7 +113,7 @@ describe("Downloader", () => {
           async ({ downloader, requests }) => {
             downloader.connections = 4;
             await assertDownloads(downloader, [...mebibytes(0, 14), ...mebibytes(18, 20)]);
-            // A reset of a kept connection is repeated on a new one.
+            // A request that is reset on a keep-alive connection is retried on a new one.
             assert.ok(requests().length <= 2 * accepted + 4, `${requests().length} requests`);
           },
         ));
@@ -123,27 +123,27 @@ describe("Downloader", () => {
   it("uses extra connections again a while after a refusal", () =>
     withRemote(
       { misdeed: (number) => (number === 2 ? { status: 503 } : undefined) },
-      async ({ downloader, requests, pass }) => {
+      async ({ downloader, requests, advanceClock }) => {
         await assertDownloads(downloader, [span(3 * MIB, MIB), span(7 * MIB, MIB)]);
-        await pass(5000);
+        await advanceClock(5000);
         await assertDownloads(downloader, [span(15 * MIB, MIB)]);
         assert.deepEqual(requests(), [span(3 * MIB, MIB), span(15 * MIB, MIB)]);
       },
     ));
 
-  it("renews an idle main connection, which then outlasts the link", () =>
+  it("replaces an idle main connection with an open-ended range that survives the URL's expiry", () =>
     withRemote(
       { misdeed: (number) => [{ cutAfter: MIB }, {}, {}][number - 1] ?? { status: 403 } },
-      async ({ downloader, requests, pass }) => {
+      async ({ downloader, requests, advanceClock }) => {
         await assertDownloads(downloader, [span(5 * MIB, MIB)]);
-        await pass(20_000);
+        await advanceClock(20_000);
         await assertDownloads(downloader, [span(9 * MIB, MIB), span(15 * MIB, MIB)]);
         assert.deepEqual(requests(), [span(5 * MIB, MIB), span(9 * MIB, BYTES.length - 9 * MIB), span(15 * MIB, MIB)]);
       },
     ));
 
   for (let seed = 1; seed <= 12; seed++) {
-    it(`delivers the right bytes whenever the number of connections changes, seed ${seed}`, async () => {
+    it(`returns the right bytes while the number of connections changes (seed ${seed})`, async () => {
       const roll = dice(seed);
       const change = (downloader: Downloader) => {
         if (roll(8) === 0) downloader.connections = [1, 1, 4, 16][roll(4)] ?? 1;
@@ -182,7 +182,7 @@ describe("DownloadStream", () => {
       assert.throws(() => void stream.read(new Uint8Array(1)), Interrupted);
     }));
 
-  it("fails as a response does", () =>
+  it("fails with SOURCE_NOT_FOUND if resuming gets a 404", () =>
     withRemote({ misdeed: (number) => (number === 1 ? { cutAfter: 3 * MIB } : { status: 404 }) }, ({ downloader }) =>
       assert.rejects(readAll(new DownloadStream(downloader)), { code: "SOURCE_NOT_FOUND" }),
     ));

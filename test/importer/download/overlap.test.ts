@@ -6,7 +6,7 @@ import { baseDisk } from "../../support/builders/base-disk.ts";
 const BYTES = baseDisk(3 * OVERLAP_LENGTH);
 
 describe("Overlap", () => {
-  it("keeps the last 64 KiB of pieces of any length", () => {
+  it("keeps the last 64 KiB for any chunk size", () => {
     for (const piece of [1000, 4096, 60_001, OVERLAP_LENGTH, OVERLAP_LENGTH + 1, BYTES.length]) {
       const overlap = new Overlap();
       for (let at = 0; at < BYTES.length; at += piece) {

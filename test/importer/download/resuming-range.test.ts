@@ -14,7 +14,7 @@ const BYTES = baseDisk(1_000_003);
 
 type Settings = Partial<ServerSettings> & Partial<Pick<HttpOptions, "stallMs">>;
 
-/** Runs `use` with a reader of what a server says it has. */
+/** Runs `use` with a remote file served by a test server. */
 async function withReader<T>(
   settings: Settings,
   use: (file: RemoteFile, server: MisbehavingServer) => Promise<T>,
@@ -27,7 +27,7 @@ async function withReader<T>(
   });
 }
 
-/** The first answers go wrong, the next is right. */
+/** Applies the faults to the first responses only. */
 function first(...misdeeds: readonly Misdeed[]): Pick<ServerSettings, "misdeed"> {
   return { misdeed: (number) => misdeeds[number - 1] };
 }
@@ -41,7 +41,7 @@ function fails(code: string, unusable: boolean) {
 }
 
 describe("ResumingReader of a range", () => {
-  it("reads ranges, one after the other over one connection", async () => {
+  it("reads sequential ranges over one connection, with If-Range", async () => {
     await withReader({}, async (file, server) => {
       for (const [offset, length] of [
         [0, 1],
@@ -62,7 +62,7 @@ describe("ResumingReader of a range", () => {
     });
   });
 
-  it("reads many ranges at once", async () => {
+  it("reads ranges concurrently", async () => {
     await withReader({}, async (file) => {
       const offsets = Array.from({ length: 20 }, (_, i) => i * 50_000);
       const parts = await Promise.all(offsets.map(async (offset) => await readRange(file, offset, 50_000)));
@@ -70,7 +70,7 @@ describe("ResumingReader of a range", () => {
     });
   });
 
-  it("asks only for what is missing after a cut or a stall", async () => {
+  it("requests only the missing bytes after a dropped connection or a stall", async () => {
     await withReader(
       { ...first({ cutAfter: 100_000 }, { stallAfter: 30_000 }), stallMs: 1000 },
       async (file, server) => {
@@ -85,7 +85,7 @@ describe("ResumingReader of a range", () => {
     );
   });
 
-  it("takes a server's shorter ranges", async () => {
+  it("requests the rest if the server sends a shorter range", async () => {
     const shorter = {
       bytes: BYTES.subarray(0, 300),
       headers: { "content-range": `bytes 0-299/${BYTES.length}` },
@@ -97,7 +97,7 @@ describe("ResumingReader of a range", () => {
     });
   });
 
-  it("survives a server that fails three times out of four", async () => {
+  it("succeeds if three of four requests get a 503", async () => {
     await withReader(
       { misdeed: (number) => (number % 4 === 0 ? undefined : { status: 503 }) },
       async (file, server) => {
@@ -107,7 +107,7 @@ describe("ResumingReader of a range", () => {
     );
   });
 
-  it("gives up when no connection brings anything, or next to nothing", async () => {
+  it("gives up after six attempts that make almost no progress", async () => {
     for (const cutAfter of [0, 1]) {
       await withReader({ misdeed: () => ({ cutAfter }) }, async (file, server) => {
         await assert.rejects(readRange(file, 5, 100), fails("SOURCE_TRUNCATED", false));
@@ -117,24 +117,24 @@ describe("ResumingReader of a range", () => {
   });
 
   for (const [what, misdeed, code] of [
-    ["200", { ignoresRange: true }, "SOURCE_TRUNCATED"],
-    ["200 of a new file", { headers: { etag: '"two"' } }, "SOURCE_CHANGED"],
-    ["a range of a new file", { headers: { etag: '"two"' }, ignoresIfRange: true }, "SOURCE_CHANGED"],
-    ["416", { status: 416 }, "SOURCE_CHANGED"],
+    ["a 200", { ignoresRange: true }, "SOURCE_TRUNCATED"],
+    ["a 200 with a new ETag", { headers: { etag: '"two"' } }, "SOURCE_CHANGED"],
+    ["a range with a new ETag", { headers: { etag: '"two"' }, ignoresIfRange: true }, "SOURCE_CHANGED"],
+    ["a 416", { status: 416 }, "SOURCE_CHANGED"],
     ["a range of a longer file", { bytes: Buffer.concat([BYTES, BYTES]) }, "SOURCE_CHANGED"],
-    ["another range", { headers: { "content-range": "bytes 0-99/1000003" } }, "SOURCE_UNAVAILABLE"],
+    ["the wrong range", { headers: { "content-range": "bytes 0-99/1000003" } }, "SOURCE_UNAVAILABLE"],
     ["a longer range", { headers: { "content-range": "bytes 50-1000/1000003" } }, "SOURCE_UNAVAILABLE"],
     ["no Content-Range", { headers: { "content-range": undefined } }, "SOURCE_UNAVAILABLE"],
-    ["a length that is not the range's", { headers: { "content-length": "7" } }, "SOURCE_UNAVAILABLE"],
+    ["a Content-Length that differs from the range", { headers: { "content-length": "7" } }, "SOURCE_UNAVAILABLE"],
     [
-      "more bytes than the range has",
+      "more bytes than its Content-Range",
       { headers: { "content-range": "bytes 50-99/1000003" }, framing: "chunked", ignoresIfRange: true, extra: true },
       "SOURCE_CHANGED",
     ],
   ] as const) {
-    it(`names a server that answers ${what}`, async () => {
-      const { extra, ...deed } = { extra: false, ...misdeed };
-      const settings: Settings = { misdeed: (_, request) => (extra ? { ...deed, ...widen(request) } : deed) };
+    it(`fails without a retry after ${what}`, async () => {
+      const { extra, ...fault } = { extra: false, ...misdeed };
+      const settings: Settings = { misdeed: (_, request) => (extra ? { ...fault, ...widen(request) } : fault) };
       await withReader(settings, async (file, server) => {
         await assert.rejects(readRange(file, 50, 50), fails(code, true));
         assert.equal(server.requests.length, 1, "asked once");
@@ -152,7 +152,7 @@ describe("ResumingReader of a range", () => {
   });
 });
 
-/** Makes the server forget where the range ended. */
+/** Makes the server ignore the end of the range. */
 function widen(request: { headers: { range?: string | undefined } }): Misdeed {
   request.headers.range = "bytes=50-";
   return {};

@@ -34,18 +34,18 @@ async function read(settings: Partial<ServerSettings>, stallMs = 60_000): Promis
     return await withClient({ stallMs }, async (client, delays) => {
       const stream = await ResumingReader.open(client, Place.parse(`${server.origin}/disk`));
       const bytes = await readAll(stream);
-      assert.equal(await stream.read(new Uint8Array(1)), 0, "ended is ended");
+      assert.equal(await stream.read(new Uint8Array(1)), 0, "a read after EOF returns 0");
       return { bytes, resumes: stream.file.resumes, size: stream.file.representation.size, delays, server };
     });
   });
 }
 
-/** Settings that cut every answer after so many bytes. */
+/** Drops every connection after `cutAfter` bytes. */
 function cutting(cutAfter: number): Pick<ServerSettings, "misdeed"> {
   return { misdeed: () => ({ cutAfter }) };
 }
 
-function isSource(code: string, restart: boolean, words: RegExp) {
+function isSourceError(code: string, restart: boolean, words: RegExp) {
   return (error: unknown): boolean => {
     assert.ok(error instanceof SourceError, String(error));
     assert.equal(error.code, code, error.message);
@@ -56,7 +56,7 @@ function isSource(code: string, restart: boolean, words: RegExp) {
 }
 
 describe("ResumingReader", () => {
-  it("reads a body with one request and no HEAD (N01)", async () => {
+  it("reads a body with one request and no HEAD", async () => {
     const { bytes, resumes, size, server } = await read({
       misdeed: (_, request) => (request.method === "HEAD" ? { status: 403 } : undefined),
     });
@@ -68,7 +68,7 @@ describe("ResumingReader", () => {
     );
   });
 
-  it("continues at the byte where a connection was cut (N07)", async () => {
+  it("resumes at the byte where the connection dropped, with If-Range", async () => {
     const { bytes, resumes, server } = await read(cutting(300_000));
     assert.ok(bytes.equals(BYTES));
     assert.equal(resumes, 3);
@@ -80,7 +80,7 @@ describe("ResumingReader", () => {
     assert.equal(server.served(), BYTES.length, "no byte comes twice");
   });
 
-  it("continues after a stall", async () => {
+  it("resumes after a stall", async () => {
     const { bytes, resumes } = await read(
       { misdeed: (number) => (number === 1 ? { stallAfter: 70_000 } : undefined) },
       1000,
@@ -89,7 +89,7 @@ describe("ResumingReader", () => {
     assert.equal(resumes, 1);
   });
 
-  it("never calls slow a stall (N09)", async () => {
+  it("does not time out on a slow but steady response", async () => {
     const { bytes, resumes } = await read({ bytes: BYTES.subarray(0, 3000), misdeed: () => ({ drip: 2 }) }, 1000);
     assert.ok(bytes.equals(BYTES.subarray(0, 3000)));
     assert.equal(resumes, 0);
@@ -107,16 +107,16 @@ describe("ResumingReader", () => {
     });
   });
 
-  it("waits longer from cut to cut, and gives up when no connection brings anything", async () => {
+  it("gives up after repeated resumes without progress, and resets its backoff after progress", async () => {
     await assert.rejects(
       read({ misdeed: (number) => (number === 1 ? { cutAfter: 100_000 } : { cutAfter: 10 }) }),
-      isSource("SOURCE_TRUNCATED", false, /was truncated after 100050 of 1000003 bytes$/),
+      isSourceError("SOURCE_TRUNCATED", false, /was truncated after 100050 of 1000003 bytes$/),
     );
     const { delays } = await read(cutting(200_000));
-    assert.deepEqual(delays, [188, 188, 188, 188, 188], "a connection that brought something is none in vain");
+    assert.deepEqual(delays, [188, 188, 188, 188, 188], "progress resets the backoff");
   });
 
-  it("asks again from the start where nothing was read yet", async () => {
+  it("repeats the plain GET if no byte was received", async () => {
     const { bytes, server } = await read({
       misdeed: (number) => (number === 1 ? { cutAfter: 0 } : { headers: { etag: '"two"' } }),
     });
@@ -128,21 +128,21 @@ describe("ResumingReader", () => {
   });
 
   for (const [what, misdeed] of [
-    ["answers with all of a new file", { headers: { etag: '"two"' }, bytes: OTHER }],
-    ["sends a range of a new file", { headers: { etag: '"two"' }, ignoresIfRange: true }],
+    ["sends a whole new file", { headers: { etag: '"two"' }, bytes: OTHER }],
+    ["sends a range with a new ETag", { headers: { etag: '"two"' }, ignoresIfRange: true }],
     ["has a file of another length", { bytes: OTHER.subarray(0, 900_000) }],
-    ["has a shorter file", { status: 416, headers: { "content-range": "bytes */500" } }],
-    ["says that the condition is not met", { status: 412 }],
+    ["answers 416 for a shorter file", { status: 416, headers: { "content-range": "bytes */500" } }],
+    ["answers 412", { status: 412 }],
   ] as const) {
-    it(`refuses to continue when the server ${what}`, async () => {
+    it(`fails with SOURCE_CHANGED if, on resuming, the server ${what}`, async () => {
       await assert.rejects(
         read({ misdeed: (number) => (number === 1 ? { cutAfter: 300_000 } : misdeed) }),
-        isSource("SOURCE_CHANGED", true, /changed during the download/),
+        isSourceError("SOURCE_CHANGED", true, /changed during the download/),
       );
     });
   }
 
-  it("refuses another range than the one it asked for", async () => {
+  it("rejects a Content-Range that differs from the request", async () => {
     for (const range of [
       "bytes 0-1000002/1000003",
       "bytes 300001-1000002/1000003",
@@ -151,14 +151,17 @@ describe("ResumingReader", () => {
     ]) {
       await assert.rejects(
         read({ misdeed: (number) => (number === 1 ? { cutAfter: 300_000 } : { headers: { "content-range": range } }) }),
-        isSource("SOURCE_UNAVAILABLE", true, /a different range than requested/),
+        isSourceError("SOURCE_UNAVAILABLE", true, /a different range than requested/),
       );
     }
   });
 
-  it("says that a server without ranges cannot continue (N02)", async () => {
+  it("fails with SOURCE_TRUNCATED if the server cannot resume with a range", async () => {
     const cut = (number: number) => (number === 1 ? { cutAfter: 300_000 } : { ignoresRange: true });
-    await assert.rejects(read({ misdeed: cut }), isSource("SOURCE_TRUNCATED", true, /does not support range requests/));
+    await assert.rejects(
+      read({ misdeed: cut }),
+      isSourceError("SOURCE_TRUNCATED", true, /does not support range requests/),
+    );
     let requests = 0;
     await assert.rejects(
       read({
@@ -167,12 +170,12 @@ describe("ResumingReader", () => {
           return { headers: { "accept-ranges": "none" }, cutAfter: 300_000 };
         },
       }),
-      isSource("SOURCE_TRUNCATED", true, /does not support range requests/),
+      isSourceError("SOURCE_TRUNCATED", true, /does not support range requests/),
     );
-    assert.equal(requests, 1, "who says none is not asked");
+    assert.equal(requests, 1, "no range is requested after Accept-Ranges: none");
   });
 
-  it("is vouched for by an old date, but not by a fresh one", async () => {
+  it("uses an old Last-Modified as If-Range, but not a recent one", async () => {
     const { server } = await read({ etag: undefined, lastModified: OLD, ...cutting(600_000) });
     assert.equal(server.requests[1]?.headers["if-range"], OLD);
     const fresh = await read({ etag: undefined, lastModified: new Date().toUTCString(), ...cutting(600_000) });
@@ -180,7 +183,7 @@ describe("ResumingReader", () => {
     assert.equal(fresh.server.requests[1]?.headers.range, `bytes=${600_000 - 65_536}-1000002`);
   });
 
-  it("lets 64 KiB come again where nothing vouches for the file", async () => {
+  it("fetches the last 64 KiB again on resuming without a strong validator", async () => {
     for (const etag of [undefined, 'W/"weak"']) {
       const { bytes, resumes, server } = await read({ etag, ...cutting(300_000) });
       assert.ok(bytes.equals(BYTES));
@@ -192,10 +195,10 @@ describe("ResumingReader", () => {
     assert.ok(early.bytes.equals(BYTES));
   });
 
-  it("notices other bytes in what comes again, and survives a cut in it", async () => {
+  it("fails if the refetched bytes differ, and resumes if the connection drops among them", async () => {
     await assert.rejects(
       read({ etag: undefined, misdeed: (number) => (number === 1 ? { cutAfter: 300_000 } : { bytes: OTHER }) }),
-      isSource("SOURCE_CHANGED", true, /the data before byte 300000 differs/),
+      isSourceError("SOURCE_CHANGED", true, /the data before byte 300000 differs/),
     );
     const cuts = [300_000, 5, 60_000];
     const { bytes } = await read({
@@ -205,7 +208,7 @@ describe("ResumingReader", () => {
     assert.ok(bytes.equals(BYTES));
   });
 
-  it("compares earlier data too if the last 64 KiB are zeros and nothing vouches for the file", async () => {
+  it("compares earlier data if there is no validator and the last 64 KiB are zeros", async () => {
     const holed = (fill: number) => Buffer.alloc(1_000_000, fill).fill(0, 100_000, 900_000);
     const changingTo = (bytes: Buffer) =>
       read({
@@ -213,10 +216,10 @@ describe("ResumingReader", () => {
         misdeed: (number) => (number === 1 ? { bytes: holed(1), cutAfter: 500_000 } : { bytes }),
       });
     assert.ok((await changingTo(holed(1))).bytes.equals(holed(1)));
-    await assert.rejects(changingTo(holed(2)), isSource("SOURCE_CHANGED", true, /differs from what was received/));
+    await assert.rejects(changingTo(holed(2)), isSourceError("SOURCE_CHANGED", true, /differs from what was received/));
   });
 
-  it("reads bodies without a length", async () => {
+  it("reads bodies without a Content-Length", async () => {
     for (const framing of ["chunked", "until-closed"] as const) {
       const { bytes, size } = await read({ misdeed: () => ({ framing }) });
       assert.ok(bytes.equals(BYTES), framing);
@@ -224,7 +227,7 @@ describe("ResumingReader", () => {
     }
   });
 
-  it("continues a chunked body that was cut, and believes its end", async () => {
+  it("resumes a truncated chunked body, and treats a 416 at its full length as EOF", async () => {
     const cut = (number: number) => (number === 1 ? { framing: "chunked" as const, cutAfter: 400_000 } : undefined);
     const { bytes, resumes } = await read({ misdeed: cut });
     assert.ok(bytes.equals(BYTES));
@@ -263,18 +266,21 @@ describe("ResumingReader", () => {
     }
   }
 
-  it("does not take a 416 for the end if it states another size, or if no range has worked", async () => {
+  it("does not treat a 416 as EOF if it states another size or no range has worked", async () => {
     const longer = { status: 416, headers: { "content-range": "bytes */2000000" } };
-    await assert.rejects(read(withoutSize(250_000, longer)), isSource("SOURCE_CHANGED", true, /now ends before/));
-    await assert.rejects(read(withoutSize(0, { status: 416 })), isSource("SOURCE_CHANGED", true, /now ends before/));
+    await assert.rejects(read(withoutSize(250_000, longer)), isSourceError("SOURCE_CHANGED", true, /now ends before/));
+    await assert.rejects(
+      read(withoutSize(0, { status: 416 })),
+      isSourceError("SOURCE_CHANGED", true, /now ends before/),
+    );
   });
 
-  it("asks a server with ranges whether a closed connection was the end", async () => {
+  it("checks with a range request whether a close-delimited body is complete", async () => {
     const cut = { framing: "until-closed", cutAfter: 400_000 } as const;
     assert.ok((await read({ misdeed: (number) => (number === 1 ? cut : undefined) })).bytes.equals(BYTES));
   });
 
-  it("keeps a body that ended by closing if the question about its end is refused half way", async () => {
+  it("accepts a close-delimited body if that check gets a 403 midway", async () => {
     const { misdeed } = withoutSize(30_000, { status: 416 });
     const { bytes } = await read({
       etag: undefined,
@@ -291,10 +297,13 @@ describe("ResumingReader", () => {
         : undefined;
     assert.ok((await read({ misdeed: partial(`bytes 0-999/${BYTES.length}`) })).bytes.equals(BYTES));
     assert.ok((await read({ misdeed: partial("bytes 0-999/*") })).bytes.equals(BYTES));
-    await assert.rejects(read({ misdeed: partial("bytes 1-1000/2000") }), isSource("SOURCE_UNAVAILABLE", false, /206/));
+    await assert.rejects(
+      read({ misdeed: partial("bytes 1-1000/2000") }),
+      isSourceError("SOURCE_UNAVAILABLE", false, /206/),
+    );
   });
 
-  it("continues after a 403 from a server that still counts the old connection", async () => {
+  it("retries a 403 on resuming, as from a server that still counts the old connection", async () => {
     const { bytes } = await read({ misdeed: (number) => [{ cutAfter: 300_000 }, { status: 403 }][number - 1] });
     assert.ok(bytes.equals(BYTES));
   });
@@ -324,7 +333,7 @@ describe("ResumingReader", () => {
     }),
   );
 
-  describe("behind a redirect whose target goes away", () => {
+  describe("after a redirect's target starts to return 404", () => {
     /** Every target has the same size and ETag. */
     function redirecting(location: string, bytes: Buffer, first: Misdeed): Pick<ServerSettings, "misdeed"> {
       return {
@@ -336,11 +345,11 @@ describe("ResumingReader", () => {
     }
 
     for (const location of ["/v2", "/v1?release=2"]) {
-      it(`continues at ${location} only if it has the same bytes`, async () => {
+      it(`resumes at ${location} only if it has the same bytes`, async () => {
         assert.ok((await read(redirecting(location, BYTES, { cutAfter: 300_000 }))).bytes.equals(BYTES));
         await assert.rejects(
           read(redirecting(location, OTHER, { cutAfter: 300_000 })),
-          isSource("SOURCE_CHANGED", true, /differs/),
+          isSourceError("SOURCE_CHANGED", true, /differs/),
         );
       });
 
@@ -354,12 +363,12 @@ describe("ResumingReader", () => {
             }),
           );
         assert.ok(BYTES.subarray(500_000, 501_000).equals(await range(BYTES)));
-        await assert.rejects(range(OTHER), isSource("SOURCE_CHANGED", true, /differs/));
+        await assert.rejects(range(OTHER), isSourceError("SOURCE_CHANGED", true, /differs/));
       });
     }
   });
 
-  it("detects a body that is shorter or longer than was said", async () => {
+  it("detects a body that is shorter or longer than announced", async () => {
     await assert.rejects(
       read({
         misdeed: () => ({
@@ -369,7 +378,7 @@ describe("ResumingReader", () => {
           ignoresRange: true,
         }),
       }),
-      isSource("SOURCE_TRUNCATED", true, /was interrupted and cannot be resumed/),
+      isSourceError("SOURCE_TRUNCATED", true, /was interrupted and cannot be resumed/),
     );
     const longer = (number: number) =>
       number === 1
@@ -381,11 +390,11 @@ describe("ResumingReader", () => {
           };
     await assert.rejects(
       read({ misdeed: longer }),
-      isSource("SOURCE_CHANGED", true, /more than the expected 1000003 bytes/),
+      isSourceError("SOURCE_CHANGED", true, /more than the expected 1000003 bytes/),
     );
   });
 
-  it("gives up a waiting read when it is closed, and never reports an end afterwards", async () => {
+  it("rejects pending and later reads on close instead of returning EOF", async () => {
     await withServer({ bytes: BYTES, misdeed: () => ({ stallAfter: 0 }) }, async (server) => {
       await withClient({}, async (client) => {
         const stream = await ResumingReader.open(client, Place.parse(`${server.origin}/disk`));
@@ -399,7 +408,7 @@ describe("ResumingReader", () => {
   });
 });
 
-describe("ResumingReader that is read for its start", () => {
+describe("ResumingReader with firstLength", () => {
   const firstLength = 100_000;
 
   /** The first bytes, or all of them. */
@@ -417,14 +426,14 @@ describe("ResumingReader that is read for its start", () => {
 
   const rangesOf = ({ server }: Reading) => server.requests.map(({ headers }) => headers.range?.replace("bytes=", ""));
 
-  it("asks for a range and learns the length of the whole", async () => {
+  it("requests only the first range and learns the total size", async () => {
     const reading = await readPart({}, 1000);
     assert.ok(reading.bytes.equals(BYTES.subarray(0, 1000)));
     assert.deepEqual([reading.size, reading.server.served()], [BYTES.length, firstLength]);
     assert.deepEqual(rangesOf(reading), ["0-99999"]);
   });
 
-  it("asks for more as it is read, and takes the end of a range for no cut", async () => {
+  it("requests growing ranges as it is read, without counting resumes", async () => {
     for (const etag of ['"one"', undefined]) {
       const reading = await readPart({ etag });
       assert.ok(reading.bytes.equals(BYTES));
@@ -436,13 +445,13 @@ describe("ResumingReader that is read for its start", () => {
     }
   });
 
-  it("continues after a cut in a range", async () => {
+  it("resumes after a connection drops inside a range", async () => {
     const reading = await readPart({ misdeed: (number) => (number === 2 ? { cutAfter: 70_000 } : undefined) });
     assert.ok(reading.bytes.equals(BYTES));
     assert.deepEqual([reading.resumes, rangesOf(reading)[2]], [1, "170000-369999"]);
   });
 
-  it("takes everything from a server without ranges, or with its own idea of them", async () => {
+  it("falls back to the whole file if the server ignores or mishandles the range", async () => {
     const wrong = { status: 206, headers: { "content-range": "bytes 5-9/10" } };
     for (const [misdeed, requests] of [
       [{ ignoresRange: true }, 1],
@@ -459,8 +468,11 @@ describe("ResumingReader that is read for its start", () => {
     }
   });
 
-  it("notices that the file is another one by now", async () => {
+  it("fails with SOURCE_CHANGED if the ETag changes between ranges", async () => {
     const misdeed = (number: number) => (number === 2 ? { headers: { etag: '"two"' } } : undefined);
-    await assert.rejects(readPart({ misdeed }), isSource("SOURCE_CHANGED", true, /ETag or Last-Modified date differs/));
+    await assert.rejects(
+      readPart({ misdeed }),
+      isSourceError("SOURCE_CHANGED", true, /ETag or Last-Modified date differs/),
+    );
   });
 });

@@ -23,7 +23,7 @@ const BYTES = Buffer.from("the image");
 interface Setup {
   /** Names in the server's certificate; undefined: plain http. */
   readonly names?: readonly string[];
-  /** Whether the client is given the authority. */
+  /** Whether the client trusts the CA. */
   readonly trusted?: boolean;
   readonly proxy?: ProxyBehaviour;
   readonly options?: (proxy: HttpProxy) => Partial<HttpOptions>;
@@ -36,7 +36,7 @@ interface Seen {
   readonly server: MisbehavingServer;
 }
 
-/** Gets an image and a document, which different clients read. Both must end alike. */
+/** Fetches with the bulk and the document client, and asserts that their outcomes agree. */
 async function get(setup: Setup): Promise<Seen> {
   const outcome = (seen: Promise<Seen>) =>
     seen.then(
@@ -49,7 +49,7 @@ async function get(setup: Setup): Promise<Seen> {
   return await image;
 }
 
-/** What one GET gives, and what server and proxy saw. */
+/** The body of one GET, and the requests that the server and the proxy saw. */
 async function getOne(setup: Setup, isBulk: boolean): Promise<Seen> {
   return await withTemporaryFolder(async (folder) => {
     const authority: Authority | undefined = setup.names === undefined ? undefined : makeAuthority(folder);
@@ -70,7 +70,7 @@ async function getOne(setup: Setup, isBulk: boolean): Promise<Seen> {
   });
 }
 
-/** This machine by an address that is not exempted from proxies. */
+/** Options that use the proxy at `url` for both schemes. */
 function through(url: (proxy: HttpProxy) => string, except = "") {
   return (proxy: HttpProxy): Partial<HttpOptions> => ({ proxies: { http: url(proxy), https: url(proxy), except } });
 }
@@ -85,11 +85,11 @@ function fails(code: string, words: RegExp) {
 }
 
 describe("TLS", { skip }, () => {
-  it("believes an authority from a folder (N13, N14)", async () => {
+  it("trusts a CA from the certificate directory", async () => {
     assert.equal((await get({ names: ["IP:127.0.0.1"], trusted: true })).body, "the image");
   });
 
-  it("refuses an unknown authority, and says what to do", async () => {
+  it("rejects an unknown CA and suggests --cacert", async () => {
     const unknown = get({ names: ["IP:127.0.0.1"] });
     await assert.rejects(
       unknown,
@@ -97,7 +97,7 @@ describe("TLS", { skip }, () => {
     );
   });
 
-  it("names the names of a certificate for another server", async () => {
+  it("rejects a certificate for another host and lists its names", async () => {
     const wrong = get({ names: ["DNS:images.example", "IP:192.0.2.1"], trusted: true });
     await assert.rejects(
       wrong,
@@ -105,12 +105,12 @@ describe("TLS", { skip }, () => {
     );
   });
 
-  it("verifies nothing if told so", async () => {
+  it("accepts any certificate in insecure mode", async () => {
     const options = () => ({ trust: { folders: [], insecure: true } });
     assert.equal((await get({ names: ["DNS:images.example"], options })).body, "the image");
   });
 
-  it("does not follow a redirect out of it, unless a digest is checked", async () => {
+  it("rejects a redirect from https to http unless downgrades are allowed", async () => {
     await withTemporaryFolder(async (folder) => {
       const tls = makeAuthority(folder).issue("IP:127.0.0.1");
       await withServer({ bytes: BYTES }, async (plain) => {
@@ -134,11 +134,11 @@ describe("TLS", { skip }, () => {
   });
 });
 
-// Loopback addresses never go through a proxy; this name of theirs is unknown to the rule, but not to the proxy.
+// Loopback addresses bypass the proxy. 0.0.0.0 does not, and still reaches this machine.
 const HOST = "0.0.0.0";
 
 describe("a proxy", { skip }, () => {
-  it("tunnels https, verified to its end", async () => {
+  it("tunnels https with end-to-end verification, reuses the tunnel and keeps both credentials apart", async () => {
     const setup = { host: HOST, options: through(({ host }) => host) };
     await assert.rejects(get({ ...setup, names: ["IP:0.0.0.0"] }), fails("SOURCE_TLS", /TLS handshake .* failed/));
     await withTemporaryFolder(async (folder) => {
@@ -172,7 +172,7 @@ describe("a proxy", { skip }, () => {
     });
   });
 
-  it("cannot answer in the place of the server", async () => {
+  it("cannot forge the server's response in its reply to CONNECT", async () => {
     const connectAnswer = "HTTP/1.1 206 Partial Content\r\nContent-Length: 4\r\n\r\nevil";
     const forged = get({
       host: HOST,
@@ -187,7 +187,7 @@ describe("a proxy", { skip }, () => {
     );
   });
 
-  it("is left out for this machine and for what no_proxy names", async () => {
+  it("is bypassed for loopback and for hosts in no_proxy", async () => {
     for (const [host, except] of [
       ["127.0.0.1", ""],
       ["localhost", ""],
@@ -199,7 +199,7 @@ describe("a proxy", { skip }, () => {
     }
   });
 
-  it("of an unknown kind is refused by name", async () => {
+  it("with an unsupported scheme is rejected", async () => {
     const socks = get({ host: HOST, options: through(({ host }) => `socks5://me:secret@${host}`) });
     await assert.rejects(
       socks,

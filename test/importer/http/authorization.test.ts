@@ -13,8 +13,8 @@ async function header(authorizer: Authorizer): Promise<string | undefined> {
   return added.find(([name]) => name.toLowerCase() === "authorization")?.[1];
 }
 
-describe("authorization", () => {
-  it("is nothing, a password, a token", async () => {
+describe("authorizers", () => {
+  it("send no header, Basic or Bearer, by the kind of credentials", async () => {
     assert.equal(await header(authorizerFor(undefined)), undefined);
     assert.deepEqual(await anonymous.headers(REQUEST), []);
     assert.equal(await header(authorizerFor({ kind: "basic", user: "me", password: "ü:" })), "Basic bWU6w7w6");
@@ -24,7 +24,7 @@ describe("authorization", () => {
     ]);
   });
 
-  it("is a signature or a token of a cloud, from plain data that another thread may have", async () => {
+  it("send an AWS signature or a Google token from cloned credentials", async () => {
     const aws: ServiceCredentials = {
       kind: "aws",
       credentials: { accessKeyId: "key", secretAccessKey: "s", sessionToken: undefined, expiresAtMs: undefined },
@@ -43,7 +43,7 @@ describe("authorization", () => {
     assert.equal(await header(serviceAuthorizer(structuredClone(google), defaultHttpOptions, () => 0)), "Bearer abc");
   });
 
-  it("has no other credentials to offer after a refusal, where they do not renew themselves", async () => {
+  it("do not retry a 401 with static credentials", async () => {
     const fixed: readonly (Credentials | undefined)[] = [undefined, { kind: "bearer", token: "abc" }];
     for (const credentials of fixed) {
       assert.ok(!("refused" in authorizerFor(credentials)));

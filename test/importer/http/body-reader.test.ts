@@ -13,7 +13,7 @@ function reader(stream: PassThrough): BodyReader {
 }
 
 describe("BodyReader", () => {
-  it("gives pieces of any length in buffers of any length", async () => {
+  it("returns all bytes for any chunk size", async () => {
     for (const length of [1, 7, 4096, 100_000]) {
       const body = new PassThrough();
       const bytes = BYTES.subarray(0, length * 20);
@@ -25,7 +25,7 @@ describe("BodyReader", () => {
     }
   });
 
-  it("fills a buffer from several pieces", async () => {
+  it("fills a buffer synchronously from several chunks", async () => {
     const body = new PassThrough();
     const read = reader(body);
     for (const piece of ["ab", "cd", "ef"]) body.write(piece);
@@ -36,7 +36,7 @@ describe("BodyReader", () => {
     assert.equal(read.read(into), 1);
   });
 
-  it("lets the sender wait while nobody reads", async () => {
+  it("applies backpressure while it is not read", async () => {
     const body = new PassThrough();
     const read = reader(body);
     let accepted = 0;
@@ -50,7 +50,7 @@ describe("BodyReader", () => {
     read.close();
   });
 
-  it("gives what came before an error, then the error", async () => {
+  it("returns buffered data before it throws the stream's error", async () => {
     const body = new PassThrough();
     const read = reader(body);
     body.write("abc");
@@ -61,7 +61,7 @@ describe("BodyReader", () => {
     assert.throws(() => void read.read(new Uint8Array(10)), /cut/);
   });
 
-  it("calls a stream that is only closed broken off", async () => {
+  it("fails with a premature close if the stream is destroyed", async () => {
     const body = new PassThrough();
     const answer = reader(body).read(new Uint8Array(10));
     body.destroy();

@@ -29,7 +29,7 @@ async function outcome(client: HttpClient, origin: string, isBulk = true): Promi
 }
 
 describe("bulk requests", () => {
-  it("take a response that is split at any byte, over one connection", async () => {
+  it("parse a response split at any byte, and reuse the connection", async () => {
     const answer = async (socket: net.Socket, number: number) => {
       await write(socket, HELLO.slice(0, number));
       await nextTurn();
@@ -48,29 +48,29 @@ describe("bulk requests", () => {
   const withHeader = (line: string) => HELLO.replace("\r\n\r\n", `\r\n${line}\r\n\r\n`);
   const [CUT, INVALID] = ["ERR_STREAM_PREMATURE_CLOSE", "ERR_HTTP_INVALID_RESPONSE"];
   for (const [what, response, expected] of [
-    ["chunks", `${CHUNKED}2\r\nhe\r\n3\r\nllo\r\n0\r\n\r\n`, "200 hello"],
+    ["a chunked body", `${CHUNKED}2\r\nhe\r\n3\r\nllo\r\n0\r\n\r\n`, "200 hello"],
     ["chunk extensions and trailers", `${CHUNKED}05;a=b\r\nhello\r\n0\r\nA: b\r\n\r\n`, "200 hello"],
-    ["no length", "HTTP/1.0 200 OK\r\n\r\nhello", "200 hello"],
-    ["early hints", `HTTP/1.1 103 Early Hints\r\n\r\n${HELLO}`, "200 hello"],
-    ["a folded line", withHeader("A: b\r\n c"), "200 hello"],
+    ["no Content-Length", "HTTP/1.0 200 OK\r\n\r\nhello", "200 hello"],
+    ["103 Early Hints", `HTTP/1.1 103 Early Hints\r\n\r\n${HELLO}`, "200 hello"],
+    ["a folded header", withHeader("A: b\r\n c"), "200 hello"],
     ["17 KiB of headers", withHeader(`A: ${"b".repeat(17 * 1024)}`), "200 hello"],
-    ["a repeated length", withHeader("Content-Length: 5"), "200 hello"],
+    ["a repeated Content-Length", withHeader("Content-Length: 5"), "200 hello"],
     ["bare line feeds", HELLO.replaceAll("\r", ""), "200 hello"],
-    ["cut chunks", `${CHUNKED}2\r\nhe\r\n`, CUT],
-    ["a cut chunk", `${CHUNKED}3\r\nhe`, CUT],
-    ["a cut body", HELLO.slice(0, -1), CUT],
+    ["a missing last chunk", `${CHUNKED}2\r\nhe\r\n`, CUT],
+    ["a truncated chunk", `${CHUNKED}3\r\nhe`, CUT],
+    ["a truncated body", HELLO.slice(0, -1), CUT],
     ["a chunk that is too long", `${CHUNKED}2\r\nhello\r\n0\r\n\r\n`, INVALID],
     ["a malformed chunk size", `${CHUNKED}-5\r\nhello\r\n0\r\n\r\n`, INVALID],
-    ["endless trailers", `${CHUNKED}0\r\n${"A: b\r\n".repeat(5000)}\r\n`, INVALID],
-    ["a cut head", HELLO.slice(0, 20), "SOURCE_UNAVAILABLE"],
-    ["chunks and a length", withHeader("Transfer-Encoding: chunked"), "SOURCE_UNAVAILABLE"],
-    ["two lengths", withHeader("Content-Length: 4"), "SOURCE_UNAVAILABLE"],
-    ["an endless head", withHeader(`A: ${" ".repeat(140_000)}b`), "SOURCE_UNAVAILABLE"],
-    ["endless hints", "HTTP/1.1 103 Early Hints\r\n\r\n".repeat(5000) + HELLO, "SOURCE_UNAVAILABLE"],
-    ["another protocol", "SSH-2.0-OpenSSH\r\n", "SOURCE_UNAVAILABLE"],
-    ["an error status", "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n", "SOURCE_NOT_FOUND"],
+    ["oversized trailers", `${CHUNKED}0\r\n${"A: b\r\n".repeat(5000)}\r\n`, INVALID],
+    ["truncated headers", HELLO.slice(0, 20), "SOURCE_UNAVAILABLE"],
+    ["both Transfer-Encoding and Content-Length", withHeader("Transfer-Encoding: chunked"), "SOURCE_UNAVAILABLE"],
+    ["conflicting Content-Lengths", withHeader("Content-Length: 4"), "SOURCE_UNAVAILABLE"],
+    ["oversized headers", withHeader(`A: ${" ".repeat(140_000)}b`), "SOURCE_UNAVAILABLE"],
+    ["5,000 interim responses", "HTTP/1.1 103 Early Hints\r\n\r\n".repeat(5000) + HELLO, "SOURCE_UNAVAILABLE"],
+    ["a non-HTTP response", "SSH-2.0-OpenSSH\r\n", "SOURCE_UNAVAILABLE"],
+    ["a 404", "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n", "SOURCE_NOT_FOUND"],
   ] as const) {
-    it(`end with ${expected} after ${what}, with one request`, async () => {
+    it(`give ${expected} for ${what}, without a retry`, async () => {
       await withRawServer({ answer: (socket) => void socket.end(response) }, (server) =>
         withClient({}, async (client) => {
           assert.equal(await outcome(client, server.origin), expected);
@@ -136,7 +136,7 @@ describe("bulk requests", () => {
     }),
   );
 
-  it("never take bytes behind a body for the next response", async () => {
+  it("never parse surplus bytes after a body as the next response", async () => {
     const long = `HTTP/1.1 200 OK\r\nContent-Length: 50000\r\n\r\n${"x".repeat(50_000)}`;
     const answer = (socket: net.Socket, number: number) =>
       write(socket, number === 1 ? long + HELLO.replace("hello", "stale") : HELLO);
@@ -148,7 +148,7 @@ describe("bulk requests", () => {
     );
   });
 
-  it("replace a kept connection that the server has closed", async () => {
+  it("retry on a new connection if the server closed the keep-alive one", async () => {
     const answer = (socket: net.Socket, number: number) =>
       number === 2 ? void socket.destroy() : write(socket, HELLO);
     await withRawServer({ answer }, (server) =>
@@ -159,7 +159,7 @@ describe("bulk requests", () => {
     );
   });
 
-  it("send no header that would be two", async () => {
+  it("reject a header value that contains CRLF before sending", async () => {
     await withRawServer({ answer: (socket) => write(socket, HELLO) }, (server) =>
       withClient({ auth: { kind: "bearer", token: "a\r\nX-Evil: 1" } }, async (client) => {
         assert.equal(await outcome(client, server.origin), "SOURCE_UNAVAILABLE");
@@ -170,7 +170,7 @@ describe("bulk requests", () => {
 
   for (const route of ["directly", "through a tunnel"]) {
     it(
-      `lose nothing over TLS ${route} while the reader is slow, and verify the certificate`,
+      `deliver every byte over TLS ${route} to a slow reader, and verify the certificate`,
       { skip: requireTools("openssl") },
       async () => {
         const bytes = randomBytes(9_000_001);
@@ -195,7 +195,7 @@ describe("bulk requests", () => {
     );
   }
 
-  it("give each address of a distant host more than Node.js's 250 ms, as other requests do", async (context) => {
+  it("allow 2 s per address in family autoselection, as other requests do", async (context) => {
     const connect = context.mock.method(net.Socket.prototype, "connect");
     await withRawServer({ answer: (socket) => write(socket, HELLO) }, ({ origin }) =>
       withClient({}, async (client) => {

@@ -3,13 +3,13 @@ import { describe, it } from "node:test";
 import { parseContentRange } from "../../../importer/http/content-range.ts";
 
 describe("parseContentRange", () => {
-  it("reads ranges half open", () => {
+  it("returns a half-open range and the total", () => {
     assert.deepEqual(parseContentRange("bytes 0-0/1"), { start: 0, end: 1, total: 1 });
     assert.deepEqual(parseContentRange(" Bytes 5-9/* "), { start: 5, end: 10, total: undefined });
     assert.deepEqual(parseContentRange("bytes */1000"), { start: undefined, end: undefined, total: 1000 });
   });
 
-  it("refuses what contradicts itself or is too large", () => {
+  it("returns undefined for a malformed, inconsistent or oversized range", () => {
     for (const header of [
       null,
       "",

@@ -32,7 +32,7 @@ describe("CookieJar", () => {
   });
 });
 
-it("a redirect to the same URL is followed if it sets a cookie, which joins the user's", async () => {
+it("HttpClient follows a redirect to the same URL if it sets a cookie, and sends that with the user's", async () => {
   const misdeed = (_: number, { headers }: IncomingMessage) =>
     headers.cookie === "own=1; seen=1"
       ? undefined

@@ -28,7 +28,7 @@ async function fails(work: Promise<unknown>, code: string, message: RegExp): Pro
 }
 
 describe("readDocument", () => {
-  it("gives status, headers and all bytes, in memory of their own", async () => {
+  it("returns the status, the headers and an unpooled copy of the body", async () => {
     const { status, headers, bytes } = await read({ headers: { "x-note": "yes" } }, BYTES.length);
     assert.deepEqual([status, headers.get("x-note"), Buffer.from(bytes).toString()], [200, "yes", "a small answer"]);
     assert.equal(bytes.buffer.byteLength, BYTES.length);
@@ -38,12 +38,12 @@ describe("readDocument", () => {
     assert.equal((await read({ bytes: Buffer.alloc(0) })).bytes.length, 0);
   });
 
-  it("takes a refusal for an answer where it was asked to", async () => {
+  it("returns an error status only if it is among the accepted ones", async () => {
     assert.equal((await read({ status: 404 }, 10, [200, 404])).status, 404);
     await fails(read({ status: 404 }), "SOURCE_NOT_FOUND", /returned 404/);
   });
 
-  it("refuses an answer that is too long, without reading all of it", async () => {
+  it("rejects a body above the size limit", async () => {
     await fails(read(undefined, BYTES.length - 1), "SOURCE_UNAVAILABLE", /larger than the limit of 13 bytes/);
     await fails(
       read({ bytes: Buffer.alloc(1 << 24), framing: "chunked" }),
@@ -52,12 +52,12 @@ describe("readDocument", () => {
     );
   });
 
-  it("fails where the answer breaks off, or stops", async () => {
+  it("fails if the response is truncated or stalls", async () => {
     await fails(read({ cutAfter: 5 }), "SOURCE_UNAVAILABLE", /cannot read/);
     await fails(read({ stallAfter: 5 }), "SOURCE_UNAVAILABLE", /timed out: no data for 0\.2 seconds/);
   });
 
-  it("ends with its signal", async () => {
+  it("fails with Interrupted if the signal is aborted", async () => {
     await withServer({ bytes: BYTES, misdeed: () => ({ stallAfter: 0 }) }, async (server) => {
       await withClient({}, async (client) => {
         const request = { statuses: [200], signal: AbortSignal.abort() };

@@ -24,13 +24,13 @@ describe("connectionFailure", () => {
     ["PROXY_STATUS_502", "SOURCE_UNAVAILABLE", true],
     ["PROXY_STATUS_403", "SOURCE_UNAVAILABLE", false],
   ] as const) {
-    it(`makes ${code} of ${error}`, () => {
+    it(`maps ${error} to ${code}`, () => {
       const failure = connectionFailure(systemError(error), PLACE);
       assert.deepEqual([failure.error.code, failure.mayRetry], [code, mayRetry]);
     });
   }
 
-  it("names a proxy that stands between, without its password", () => {
+  it("names the proxy without its password", () => {
     const { error } = connectionFailure(systemError("ECONNREFUSED"), PLACE, new URL("http://me:secret@proxy:3128/"));
     assert.equal(error.message, "cannot read http://host/disk through the proxy proxy:3128");
     assert.deepEqual(error.context, { errno: "ECONNREFUSED", proxy: true });
@@ -38,7 +38,7 @@ describe("connectionFailure", () => {
 });
 
 describe("statusFailure", () => {
-  it("keeps the server's words to itself, and obeys it only where it may be asked again", () => {
+  it("uses the standard reason phrase, and honours Retry-After only for a retryable status", () => {
     const headers = new Headers({ "retry-after": "9" });
     const failure = statusFailure({ status: 503, headers }, PLACE, 0);
     assert.deepEqual(

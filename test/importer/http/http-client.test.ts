@@ -16,7 +16,7 @@ import { freePort } from "../../support/servers/server-process.ts";
 
 const BYTES = Buffer.from("the image");
 
-/** One GET of `path`; `misdeed` by path. */
+/** One GET of `path`, with faults chosen by path and request number. */
 async function get(
   path: string,
   misdeed: (path: string, number: number) => Misdeed | undefined,
@@ -59,7 +59,7 @@ async function withTwoOrigins<T>(use: (first: MisbehavingServer, second: Misbeha
 }
 
 describe("HttpClient", () => {
-  it("sends credentials, extra headers and its name", async () => {
+  it("sends credentials, extra headers and the User-Agent", async () => {
     const { body, requests } = await get("/disk", () => undefined, {
       userAgent: "cdi-golang-importer",
       auth: { kind: "basic", user: "me", password: "pass:wörd" },
@@ -91,12 +91,12 @@ describe("HttpClient", () => {
     });
   });
 
-  it("leaves stored bytes as they are, whatever their encoding is called", async () => {
+  it("does not decode Content-Encoding: gzip", async () => {
     const { body } = await get("/disk", () => ({ headers: { "content-encoding": "gzip" } }));
     assert.equal(body, "the image");
   });
 
-  it("leaves secrets behind on a redirect to another origin (N11)", async () => {
+  it("drops credentials and extra headers on a cross-origin redirect", async () => {
     await withTwoOrigins(async (first, second) => {
       const options = {
         auth: { kind: "basic" as const, user: "me", password: "secret" },
@@ -109,14 +109,14 @@ describe("HttpClient", () => {
         const { authorization, "x-token": token } = second.requests[0]?.headers ?? {};
         assert.deepEqual([authorization, token], [undefined, undefined]);
         (await client.get(place, { statuses: [200] })).body.close();
-        assert.deepEqual([first.requests.length, second.requests.length], [1, 2], "resolved once (N04)");
+        assert.deepEqual([first.requests.length, second.requests.length], [1, 2], "the redirect is followed only once");
         assert.equal(second.requests[1]?.headers["x-token"], undefined, "nor later");
         assert.equal(second.requests[1]?.path, "/blob?sig=secret");
       });
     });
   });
 
-  it("does not follow a redirect that is asked for as an answer", async () => {
+  it("returns a redirect whose status is among the accepted ones", async () => {
     await withServer({ bytes: Buffer.alloc(1), misdeed: () => redirect("/elsewhere", 301) }, async (server) => {
       await withClient({}, async (client) => {
         const answer = await client.get(Place.parse(`${server.origin}/a`), { statuses: [200, 301] });
@@ -127,7 +127,7 @@ describe("HttpClient", () => {
     });
   });
 
-  it("takes secrets along on the same origin", async () => {
+  it("keeps extra headers on a same-origin redirect", async () => {
     const { requests } = await get("/a/b", (path) => (path === "/a/b" ? redirect("../c") : undefined), {
       headers: [["X-Token", "secret"]],
     });
@@ -140,7 +140,7 @@ describe("HttpClient", () => {
     );
   });
 
-  it("follows the redirects again when their end has expired", async () => {
+  it("follows the redirects again when the cached target returns 403", async () => {
     let valid = 1;
     const misdeed = (path: string): Misdeed | undefined => {
       if (path === "/disk") return redirect(`/signed/${valid}`);
@@ -164,7 +164,7 @@ describe("HttpClient", () => {
     });
   });
 
-  it("stops at circles and after ten redirects", async () => {
+  it("fails on a redirect loop and after ten redirects", async () => {
     await assert.rejects(
       get("/a", (path) => redirect(path === "/a" ? "/b" : "/a")),
       fails("SOURCE_UNAVAILABLE", /redirect loop/),
@@ -179,7 +179,7 @@ describe("HttpClient", () => {
     assert.equal(ten.body, "the image");
   });
 
-  it("tries again what may pass, and not what may not", async () => {
+  it("retries 429, 500, 503 and resets with backoff, but not permanent errors", async () => {
     const { requests, delays } = await get("/disk", (_, number) => (number < 4 ? { status: 503 } : undefined));
     assert.equal(requests.length, 4);
     assert.deepEqual(delays, [188, 375, 750]);
@@ -205,7 +205,7 @@ describe("HttpClient", () => {
     assert.equal(count, 6);
   });
 
-  it("gives each refusal its code", async () => {
+  it("maps each error status to its error code", async () => {
     await assert.rejects(
       get("/x", () => ({ status: 401 })),
       fails("SOURCE_DENIED", /returned 401 Unauthorized$/, /Check the credentials/),
@@ -232,7 +232,7 @@ describe("HttpClient", () => {
     );
   });
 
-  it("points at the registry source (R10)", async () => {
+  it("suggests docker:// if the server looks like a container registry", async () => {
     const bearer = {
       status: 401,
       headers: { "www-authenticate": 'Bearer realm="https://auth/token",service="registry"' },
@@ -247,7 +247,7 @@ describe("HttpClient", () => {
     );
   });
 
-  it("names who cannot be reached", async () => {
+  it("names the URL if the connection is refused or the host is unknown", async () => {
     await withClient({}, async (client, delays) => {
       const refused = client.get(Place.parse(`http://127.0.0.1:${await freePort()}/disk?sig=secret`), {
         statuses: [200],
@@ -265,7 +265,7 @@ describe("HttpClient", () => {
     });
   });
 
-  it("does not wait for ever for an answer, or after it was closed", async () => {
+  it("times out on a silent server, and fails with Interrupted after close", async () => {
     const silent = net.createServer();
     await new Promise<void>((resolve) => silent.listen(0, "127.0.0.1", resolve));
     const url = `http://127.0.0.1:${(silent.address() as AddressInfo).port}/`;
@@ -287,7 +287,7 @@ describe("HttpClient", () => {
     }
   });
 
-  it("sends a POST once, with its body, and follows no redirect with it", async () => {
+  it("neither retries nor redirects a POST, unless it is marked repeatable", async () => {
     const bodies: string[] = [];
     const misdeed = (_: number, request: IncomingMessage): Misdeed | undefined => {
       const pieces: Buffer[] = [];
@@ -318,7 +318,7 @@ describe("HttpClient", () => {
     });
   });
 
-  it("follows no redirect from a path that is a secret, and names it otherwise", async () => {
+  it("neither follows a redirect from a secret URL nor reveals that URL", async () => {
     await withServer({ bytes: BYTES, misdeed: () => redirect("/ticket-secret/again") }, async (server) => {
       await withClient({}, async (client) => {
         const place = Place.parse(`${server.origin}/ticket-secret`, "disk 1");
@@ -330,7 +330,7 @@ describe("HttpClient", () => {
     });
   });
 
-  it("refuses what is no header, and does not show it", () => {
+  it("rejects an invalid header without revealing it", () => {
     for (const header of [
       ["X-Token", "a\nb: secret"],
       ["secret secret", "b"],

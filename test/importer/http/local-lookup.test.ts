@@ -10,7 +10,7 @@ function lookup(name: string, options: LookupOptions): Promise<string | LookupAd
 }
 
 describe("localLookup", () => {
-  it("takes localhost for this machine, without asking anybody", async () => {
+  it("resolves localhost to the loopback addresses", async () => {
     for (const name of ["localhost", "LocalHost"]) {
       assert.equal(await lookup(name, {}), "127.0.0.1");
       assert.equal(await lookup(name, { family: 6 }), "::1");
@@ -22,7 +22,7 @@ describe("localLookup", () => {
     }
   });
 
-  it("leaves every other name to the system", async () => {
+  it("passes other names to the system resolver", async () => {
     assert.equal(await lookup("127.0.0.1", {}), "127.0.0.1");
     await assert.rejects(lookup("no-such-host.invalid", {}), (error) => error instanceof Error && "code" in error);
   });

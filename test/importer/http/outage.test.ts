@@ -28,7 +28,7 @@ function download(failure: Misdeed, seconds: number, first: Misdeed = { cutAfter
   });
 }
 
-describe("an outage", () => {
+describe("a server outage during a download", () => {
   for (const failure of [{ status: 502 }, { status: 503 }, { status: 522 }, { hangsUp: true }]) {
     it(`of almost five minutes is waited out: ${JSON.stringify(failure)}`, async () => {
       const { result, wasReported } = await download(failure, 290);
@@ -36,13 +36,13 @@ describe("an outage", () => {
     });
   }
 
-  it("ends the transfer at the limit", async () => {
+  it("fails the download after five minutes", async () => {
     const { result, waited } = await download({ status: 502 }, Infinity);
     assert.equal(result, "SOURCE_UNAVAILABLE");
     assert.ok(waited >= 300 && waited < 311);
   });
 
-  it("is not assumed before the first byte, or for a permanent error", async () => {
+  it("is not waited out before the first byte or after a 404", async () => {
     assert.ok((await download({ status: 502 }, Infinity, { status: 502 })).waited < 10);
     assert.ok((await download({ status: 404 }, Infinity)).waited < 1);
   });

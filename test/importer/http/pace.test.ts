@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { systemPace } from "../../../importer/http/pace.ts";
 
 describe("systemPace", () => {
-  it("waits, and stops waiting when it is told to", async () => {
+  it("delays for the given time, and rejects on abort", async () => {
     const started = systemPace.now();
     await systemPace.delay(20, new AbortController().signal);
     assert.ok(systemPace.now() - started >= 15);

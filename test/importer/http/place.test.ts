@@ -13,7 +13,7 @@ describe("Place", () => {
     assert.deepEqual([place.current, place.isTrusted, place.isPinned], [place.first, true, false]);
   });
 
-  it("remembers where redirects led, until they are followed again", () => {
+  it("remembers a redirect's target until it is pinned to its first URL again", () => {
     const place = Place.parse("http://host/a");
     place.pin(new URL("http://blobs/b"), false);
     assert.deepEqual([place.current.href, place.isTrusted, place.isPinned], ["http://blobs/b", false, true]);
@@ -33,13 +33,13 @@ describe("Place", () => {
     assert.deepEqual([place.isPinned, other.isPinned], [true, false]);
   });
 
-  it("shows another name in the place of a secret path, also as a copy", () => {
+  it("shows an alias instead of a secret URL, also in a copy", () => {
     const other = Place.parse("https://host/images/secret", "disk 1").copy();
     assert.deepEqual([other.name, other.isSecret, other.current.pathname], ["disk 1", true, "/images/secret"]);
     assert.throws(() => Place.parse("ftp://host/secret", "disk 1"), { message: /^disk 1 is not an http/ });
   });
 
-  it("refuses other schemes", () => {
+  it("rejects anything but an http or https URL", () => {
     for (const url of ["ftp://host/", "disk.raw", ""]) assert.throws(() => Place.parse(url), UsageError);
   });
 });

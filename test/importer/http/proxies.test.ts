@@ -10,7 +10,7 @@ function isProxied(url: string, except: string): boolean {
 }
 
 describe("proxySettings", () => {
-  it("reads lower case before upper case, and takes empty for unset", () => {
+  it("prefers lower-case variables, and treats empty ones as unset", () => {
     assert.deepEqual(proxySettings({}), noProxies);
     assert.deepEqual(
       proxySettings({ http_proxy: "a", HTTP_PROXY: "b", HTTPS_PROXY: "c", no_proxy: "", NO_PROXY: " d " }),
@@ -64,12 +64,12 @@ describe("proxyFor", () => {
     ["http://example.com/", "10.0.0.0/8,10.0.0.0/99,/,x/y,:80", true],
     ["http://10.1.2.3/", "10.0.0.0/33,10.0.0.0/-1,10.0.0.0/", true],
   ] as const) {
-    it(`${expected ? "asks a proxy for" : "goes directly to"} ${url} with no_proxy "${except}"`, () => {
+    it(`${expected ? "uses the proxy for" : "bypasses the proxy for"} ${url} with no_proxy "${except}"`, () => {
       assert.equal(isProxied(url, except), expected);
     });
   }
 
-  it("refuses what is no proxy, without showing it", () => {
+  it("rejects an invalid proxy URL without revealing its password", () => {
     for (const http of ["socks5://me:secret@proxy", "http://me:secret@[", "http://"]) {
       assert.throws(
         () => proxyFor(new URL("http://host/"), { ...noProxies, http }),

@@ -7,8 +7,8 @@ import { withServer } from "../../support/servers/misbehaving-server.ts";
 
 const SECOND = 1000;
 
-describe("a rate limit", () => {
-  it("lets bytes wait until those before them have had their time", () => {
+describe("RateLimit", () => {
+  it("delays each reservation until the earlier ones are paid for", () => {
     const limit = new RateLimit(1000);
     const now = 5 * SECOND;
     assert.equal(limit.reserve(100, now), 0, "a tenth of a second is given on credit");
@@ -17,17 +17,17 @@ describe("a rate limit", () => {
     assert.equal(limit.reserve(1000, now + SECOND), 1000, "booked to the second after it");
   });
 
-  it("saves up no more than a tenth of a second of silence", () => {
+  it("accumulates at most 100 ms of credit while idle", () => {
     const limit = new RateLimit(1000);
     assert.equal(limit.reserve(1100, 100 * SECOND), 1000);
     assert.equal(limit.reserve(1100, 200 * SECOND), 1000);
   });
 
-  it("cuts reads so that bytes come several times a second, one at least", () => {
+  it("limits a read to an eighth of a second's bytes, and at least one", () => {
     assert.deepEqual([new RateLimit(8000).pieceLength, new RateLimit(1).pieceLength], [1000, 1]);
   });
 
-  it("holds back all connections of a client", async () => {
+  it("throttles all requests of a client, in short delays", async () => {
     const bytes = Buffer.alloc(300_000, 1);
     await withServer({ bytes }, async ({ origin }) => {
       await withClient({ rateLimit: new RateLimit(100_000) }, async (client, delays) => {

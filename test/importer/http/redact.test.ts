@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { plainText, reasonOf, redactUrl } from "../../../importer/http/redact.ts";
 
 describe("redactUrl", () => {
-  it("keeps scheme, host, port and path", () => {
+  it("removes user info, query and fragment", () => {
     assert.equal(redactUrl("https://me:secret@host:8443/a/b%20c?sig=secret#secret"), "https://host:8443/a/b%20c");
     assert.equal(redactUrl(new URL("http://secret@host")), "http://host/");
     assert.equal(redactUrl("s3://key:secret@bucket/key?x"), "s3://bucket/key");
@@ -12,7 +12,7 @@ describe("redactUrl", () => {
 });
 
 describe("reasonOf", () => {
-  it("takes the system's words without the URL", () => {
+  it("returns the system's message or code without the URL", () => {
     const url = "http://host/disk?sig=a,%20reason:%20b";
     assert.equal(reasonOf(new Error(`request to ${url} failed, reason: read ECONNRESET`)), "read ECONNRESET");
     assert.equal(reasonOf(Object.assign(new Error("secret"), { code: "EODD" })), "EODD");
@@ -27,7 +27,7 @@ describe("reasonOf", () => {
 });
 
 describe("plainText", () => {
-  it("is one line, and not endless", () => {
+  it("replaces control characters and truncates to 400 characters", () => {
     assert.equal(plainText("a\r\nb\u001b[31mc\u2028d"), "a b [31mc d");
     assert.equal(plainText("x".repeat(1000)).length, 400);
   });

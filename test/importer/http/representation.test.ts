@@ -9,7 +9,7 @@ function of(headers: Record<string, string>, nowMs = 0) {
 }
 
 describe("representationOf", () => {
-  it("lets a strong ETag vouch, then a date of a minute or more", () => {
+  it("uses a strong ETag as validator, or else a Last-Modified at least a minute old", () => {
     assert.equal(of({ etag: '"a"', "last-modified": NOON, date: "Wed, 21 Oct 2015 13:00:00 GMT" }).validator, '"a"');
     for (const etag of ['W/"a"', "a", '"a', '""b"']) assert.equal(of({ etag }).validator, undefined, etag);
     const dated = (date: string) => of({ etag: 'W/"a"', "last-modified": NOON, date }).validator;
@@ -23,7 +23,7 @@ describe("representationOf", () => {
     assert.equal(of({ "last-modified": "yesterday" }, 1e15).validator, undefined);
   });
 
-  it("reads length, ranges and type", () => {
+  it("reads Content-Length, Accept-Ranges and Content-Type", () => {
     assert.deepEqual(of({ "content-length": "12", "accept-ranges": "Bytes", "content-type": "a/b" }), {
       size: 12,
       validator: undefined,
@@ -40,7 +40,7 @@ describe("representationOf", () => {
 });
 
 describe("isSame", () => {
-  it("compares what both say", () => {
+  it("compares only the validators that both responses have", () => {
     const first = of({ etag: '"a"', "last-modified": NOON });
     assert.equal(isSame(first, of({})), true);
     assert.equal(isSame(first, of({ etag: '"a"' })), true);

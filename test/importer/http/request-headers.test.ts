@@ -1,6 +1,4 @@
-/**
- * Which headers a request is sent with, and to whom.
- */
+/** Which headers are sent to trusted and untrusted origins. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { SourceError, UsageError } from "../../../importer/errors.ts";
@@ -11,15 +9,15 @@ import type { HttpOptions } from "../../../importer/http/http-options.ts";
 import { Place } from "../../../importer/http/place.ts";
 import { checkHeaders, requestHeaders } from "../../../importer/http/request-headers.ts";
 
-interface Setting extends Partial<HttpOptions> {
+interface Scenario extends Partial<HttpOptions> {
   readonly url?: string;
   readonly isTrusted?: boolean;
   readonly asked?: Readonly<Record<string, string>>;
   readonly authorizer?: Authorizer;
 }
 
-async function headers(setting: Setting): Promise<[string, string][]> {
-  const { url = "http://images.example/disk", isTrusted = true, asked, authorizer, ...others } = setting;
+async function headers(scenario: Scenario): Promise<[string, string][]> {
+  const { url = "http://images.example/disk", isTrusted = true, asked, authorizer, ...others } = scenario;
   const options = { ...defaultHttpOptions, ...others };
   const place = Place.parse(url);
   return await requestHeaders(
@@ -30,23 +28,23 @@ async function headers(setting: Setting): Promise<[string, string][]> {
   );
 }
 
-const OWN = [
+const DEFAULTS = [
   ["User-Agent", "decant"],
   ["Accept", "*/*"],
   ["Accept-Encoding", "identity"],
 ];
 
 describe("requestHeaders", () => {
-  it("says who asks, and asks for bytes as they are stored", async () => {
-    assert.deepEqual(await headers({}), OWN);
-    assert.deepEqual(await headers({ isTrusted: false }), OWN);
+  it("defaults to User-Agent, Accept and Accept-Encoding: identity", async () => {
+    assert.deepEqual(await headers({}), DEFAULTS);
+    assert.deepEqual(await headers({ isTrusted: false }), DEFAULTS);
     assert.deepEqual(await headers({ userAgent: "other", isTrusted: false }), [
       ["User-Agent", "other"],
-      ...OWN.slice(1),
+      ...DEFAULTS.slice(1),
     ]);
   });
 
-  it("puts the user's over ours, and the request's own over both, whatever their case", async () => {
+  it("lets user headers override the defaults, and request headers both, ignoring case", async () => {
     const extra = [
       ["ACCEPT", " image/raw\t"],
       ["range", "bytes=5-6"],
@@ -63,8 +61,8 @@ describe("requestHeaders", () => {
     ]);
   });
 
-  it("gives a server that was not named the request's own only", async () => {
-    const setting: Setting = {
+  it("sends no credentials or user headers to an untrusted origin", async () => {
+    const scenario: Scenario = {
       url: "http://me:hunter2@images.example/disk",
       auth: { kind: "bearer", token: "hunter2" },
       headers: [
@@ -73,14 +71,14 @@ describe("requestHeaders", () => {
       ],
       asked: { Range: "bytes=0-9" },
     };
-    assert.deepEqual(await headers({ ...setting, isTrusted: false }), [...OWN, ["Range", "bytes=0-9"]]);
+    assert.deepEqual(await headers({ ...scenario, isTrusted: false }), [...DEFAULTS, ["Range", "bytes=0-9"]]);
   });
 
-  it("takes credentials from the URL, then from the options, and the user's own header goes before both", async () => {
+  it("prefers a user's Authorization header to URL credentials, and those to the options", async () => {
     const auth = { kind: "bearer", token: "t" } as const;
     const basic = `Basic ${Buffer.from("me:pass").toString("base64")}`;
-    const authorization = async (setting: Setting): Promise<string[]> => {
-      const all = await headers(setting);
+    const authorization = async (scenario: Scenario): Promise<string[]> => {
+      const all = await headers(scenario);
       return all.filter(([name]) => name.toLowerCase() === "authorization").map(([, value]) => value);
     };
     assert.deepEqual(await authorization({}), []);
@@ -89,7 +87,7 @@ describe("requestHeaders", () => {
     assert.deepEqual(await authorization({ auth, headers: [["authorization", "Token own"]] }), ["Token own"]);
   });
 
-  it("has the whole request signed, and passes on why it is not", async () => {
+  it("passes all headers to the authorizer, and rethrows its error", async () => {
     const seen: unknown[] = [];
     const authorizer: Authorizer = {
       headers: async (request) => {
@@ -98,17 +96,20 @@ describe("requestHeaders", () => {
       },
     };
     const signed = await headers({ authorizer, headers: [["X-Amz-Note", " n "]], asked: { Range: "bytes=0-9" } });
-    const unsigned = [...OWN, ["X-Amz-Note", "n"], ["Range", "bytes=0-9"]];
+    const unsigned = [...DEFAULTS, ["X-Amz-Note", "n"], ["Range", "bytes=0-9"]];
     assert.deepEqual(seen, ["GET", "http://images.example/disk", unsigned]);
     assert.deepEqual(signed, [["X-Signature", "s"], ...unsigned]);
     const denied = new SourceError("SOURCE_DENIED", "no credentials");
     await assert.rejects(headers({ authorizer: { headers: () => Promise.reject(denied) } }), denied);
-    assert.deepEqual(await headers({ authorizer: { headers: () => Promise.reject(denied) }, isTrusted: false }), OWN);
+    assert.deepEqual(
+      await headers({ authorizer: { headers: () => Promise.reject(denied) }, isTrusted: false }),
+      DEFAULTS,
+    );
   });
 });
 
 describe("checkHeaders", () => {
-  it("refuses what HTTP does not allow, and shows none of it", () => {
+  it("rejects an invalid name or value without revealing it", () => {
     const check = (name: string, value: string): void =>
       checkHeaders({ ...defaultHttpOptions, headers: [[name, value]] });
     check("X-Token", "  hünter2  ");

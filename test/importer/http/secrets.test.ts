@@ -14,7 +14,7 @@ import { withProxy } from "../../support/servers/http-proxy.ts";
 import { withServer } from "../../support/servers/misbehaving-server.ts";
 import type { Misdeed } from "../../support/servers/misbehaving-server.ts";
 
-/** In user info, headers, query, fragment, redirects, the proxy's URL, and in what a server answers. */
+/** Placed in user info, headers, query, fragment, redirects, the proxy URL and responses. */
 const SECRET = "hunter2";
 const BYTES = baseDisk(200_000);
 
@@ -24,40 +24,40 @@ const OPTIONS: Partial<HttpOptions> = {
   stallMs: 50,
 };
 
-function assertSilent(error: unknown): void {
+function assertNoSecret(error: unknown): void {
   const shown = [errorText(error), inspect(error, { depth: 10, showHidden: true }), JSON.stringify(error)];
   assert.ok(error instanceof Error);
   for (const text of shown) assert.ok(!text.includes(SECRET), text);
   assert.ok(!shown.join().includes(Buffer.from(`:${SECRET}`).toString("base64").slice(4, -4)), "nor in base 64");
 }
 
-const MISDEEDS: Readonly<Record<string, (number: number, origin: string) => Misdeed | undefined>> = {
-  "bad status": () => ({ status: 400 }),
-  unauthorized: () => ({
+const FAULTS: Readonly<Record<string, (number: number, origin: string) => Misdeed | undefined>> = {
+  "a 400": () => ({ status: 400 }),
+  "a 401": () => ({
     status: 401,
     headers: { "www-authenticate": `Bearer realm="${SECRET}",service="${SECRET}"` },
   }),
-  "not found": () => ({ status: 404 }),
-  unavailable: () => ({ status: 503, headers: { "retry-after": SECRET } }),
-  circle: (_, origin) => ({ status: 302, headers: { location: `${origin}/disk?sig=${SECRET}` } }),
-  endless: (number) => ({ status: 302, headers: { location: `/${number}?sig=${SECRET}` } }),
-  nowhere: () => ({ status: 302, headers: { location: `ftp://${SECRET}@x/` } }),
-  "refused elsewhere": () => ({
+  "a 404": () => ({ status: 404 }),
+  "a 503": () => ({ status: 503, headers: { "retry-after": SECRET } }),
+  "a redirect loop": (_, origin) => ({ status: 302, headers: { location: `${origin}/disk?sig=${SECRET}` } }),
+  "too many redirects": (number) => ({ status: 302, headers: { location: `/${number}?sig=${SECRET}` } }),
+  "a redirect to ftp": () => ({ status: 302, headers: { location: `ftp://${SECRET}@x/` } }),
+  "a redirect to a closed port": () => ({
     status: 302,
     headers: { location: `http://${SECRET}:${SECRET}@127.0.0.1:9/?${SECRET}` },
   }),
-  "unreadable redirect": () => ({ status: 302, headers: { location: `http://${SECRET}@[` } }),
-  "hangs up": () => ({ hangsUp: true }),
-  stall: () => ({ stallAfter: 10 }),
-  cut: (number) => ({ cutAfter: number === 1 ? 100_000 : 0 }),
-  changed: (number) => (number === 1 ? { cutAfter: 100_000 } : { headers: { etag: `"${SECRET}"` } }),
-  "wrong range": (number) =>
+  "a malformed redirect": () => ({ status: 302, headers: { location: `http://${SECRET}@[` } }),
+  "a connection reset": () => ({ hangsUp: true }),
+  "a stall": () => ({ stallAfter: 10 }),
+  "a truncated response": (number) => ({ cutAfter: number === 1 ? 100_000 : 0 }),
+  "a changed ETag": (number) => (number === 1 ? { cutAfter: 100_000 } : { headers: { etag: `"${SECRET}"` } }),
+  "a wrong Content-Range": (number) =>
     number === 1 ? { cutAfter: 100_000 } : { headers: { "content-range": `bytes ${SECRET}` } },
 };
 
-describe("secrets", () => {
-  for (const [what, misdeed] of Object.entries(MISDEEDS)) {
-    it(`are not shown: ${what}`, async () => {
+describe("errors reveal no secret", () => {
+  for (const [what, misdeed] of Object.entries(FAULTS)) {
+    it(`after ${what}`, async () => {
       const origin = { name: "" };
       const settings = { bytes: BYTES, etag: '"one"', misdeed: (number: number) => misdeed(number, origin.name) };
       await withServer(settings, async (server) => {
@@ -73,18 +73,18 @@ describe("secrets", () => {
             (error: unknown) => error,
           );
           assert.ok(failure !== undefined, "it fails");
-          assertSilent(failure);
+          assertNoSecret(failure);
           const ranged = await readRange(remoteFile(client, url, BYTES.length), 0, BYTES.length).then(
             () => undefined,
             (error: unknown) => error,
           );
-          if (ranged !== undefined) assertSilent(ranged);
+          if (ranged !== undefined) assertNoSecret(ranged);
         });
       });
     });
   }
 
-  it("are not shown: proxies", async () => {
+  it("after a proxy failure", async () => {
     for (const scheme of ["http", "https"]) {
       for (const behaviour of [{ auth: "a:b" }, { connectAnswer: `HTTP/1.1 500 ${SECRET}\r\n\r\n` }]) {
         if (scheme === "http" && behaviour.auth === undefined) continue;
@@ -97,7 +97,7 @@ describe("secrets", () => {
           ]) {
             await withClient({ ...OPTIONS, proxies: { http: proxy, https: proxy, except: "" } }, async (client) => {
               const url = `${scheme}://${SECRET}@images.invalid/disk?${SECRET}`;
-              await assert.rejects(openHttp(url, client), (error) => (assertSilent(error), true));
+              await assert.rejects(openHttp(url, client), (error) => (assertNoSecret(error), true));
             });
           }
         });

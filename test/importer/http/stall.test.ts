@@ -4,14 +4,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { StallWatch } from "../../../importer/http/stall.ts";
 
 describe("StallWatch", () => {
-  it("aborts after silence that somebody waited in", async () => {
+  it("aborts if no data arrives within the timeout", async () => {
     const watch = new StallWatch(20, undefined);
     watch.start();
     await sleep(60);
     assert.deepEqual([watch.stalled, watch.signal.aborted], [true, true]);
   });
 
-  it("does not abort while bytes come, or while nobody waits", async () => {
+  it("does not abort while it is restarted in time, or after stop", async () => {
     const watch = new StallWatch(60, undefined);
     for (let i = 0; i < 6; i++) {
       watch.start();
@@ -22,7 +22,7 @@ describe("StallWatch", () => {
     assert.deepEqual([watch.stalled, watch.signal.aborted], [false, false]);
   });
 
-  it("ends with the signal of its user, which is no stall", () => {
+  it("forwards an abort of the caller's signal without reporting a stall", () => {
     const outer = new AbortController();
     const watch = new StallWatch(1000, outer.signal);
     watch.start();

@@ -9,7 +9,7 @@ import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireTools } from "../../support/tools.ts";
 
 describe("readOwnCertificates", { skip: requireTools("openssl") }, () => {
-  it("takes every regular file, whatever its name, PEM or DER, through links, and none with a dot in front (N14)", async () => {
+  it("reads PEM and DER files of any name, follows symlinks and skips dotfiles", async () => {
     await withTemporaryFolder(async (folder) => {
       const [one, two] = ["one", "two"].map((name) => {
         fs.mkdirSync(path.join(folder, name));
@@ -32,7 +32,7 @@ describe("readOwnCertificates", { skip: requireTools("openssl") }, () => {
     });
   });
 
-  it("takes single files too", async () => {
+  it("reads individual files, and warns about a missing one", async () => {
     await withTemporaryFolder(async (folder) => {
       const file = path.join(folder, "ca.pem");
       const { certificate } = makeAuthority(folder);
@@ -42,7 +42,7 @@ describe("readOwnCertificates", { skip: requireTools("openssl") }, () => {
     });
   });
 
-  it("reports what it cannot use, and goes on", async () => {
+  it("warns about unusable files and reads the rest", async () => {
     await withTemporaryFolder(async (folder) => {
       const { certificate } = makeAuthority(folder);
       const trusted = path.join(folder, "trusted");
@@ -64,7 +64,7 @@ describe("readOwnCertificates", { skip: requireTools("openssl") }, () => {
     });
   });
 
-  it("reads nothing and verifies nothing when that is switched off", () => {
+  it("tlsOptions reads no certificates and disables verification in insecure mode", () => {
     assert.deepEqual(tlsOptions({ folders: ["/nowhere"], insecure: true }, []), { rejectUnauthorized: false });
   });
 });

@@ -3,8 +3,8 @@ import { describe, it } from "node:test";
 import { parseGcsObject } from "../../../../importer/sources/gcs/gcs-object.ts";
 import { UsageError } from "../../../../importer/errors.ts";
 
-describe("GCS object", () => {
-  it("takes an object's name as it is written, and asks Google", () => {
+describe("parseGcsObject", () => {
+  it("takes a gs:// object name literally and maps it to storage.googleapis.com", () => {
     assert.deepEqual(parseGcsObject("gs://bucket/a b/c%20+?#d//e", {}), {
       name: "gs://bucket/a b/c%20+?#d//e",
       url: "https://storage.googleapis.com/bucket/a%20b/c%2520%2B%3F%23d//e",
@@ -21,7 +21,7 @@ describe("GCS object", () => {
     });
   });
 
-  it("knows Google's hosts", () => {
+  it("recognises Google's hosts and not lookalikes", () => {
     const url = (text: string) => [parseGcsObject(text, {}).service, parseGcsObject(text, {}).url];
     const path = ["google", "https://storage.googleapis.com/bucket/k"];
     assert.deepEqual(url("https://storage.googleapis.com/bucket/k"), path);
@@ -33,7 +33,7 @@ describe("GCS object", () => {
     assert.equal(url("https://evilstorage.googleapis.com/b/k")[0], "other");
   });
 
-  it("goes to an emulator where one is named, for names of gs only", () => {
+  it("uses STORAGE_EMULATOR_HOST for gs:// names only", () => {
     for (const host of ["localhost:4443", "http://localhost:4443", "http://localhost:4443/"]) {
       const { url, service } = parseGcsObject("gs://b/k", { STORAGE_EMULATOR_HOST: host });
       assert.deepEqual([url, service], ["http://localhost:4443/b/k", "emulator"]);
@@ -42,7 +42,7 @@ describe("GCS object", () => {
     assert.equal(parseGcsObject("gs://b/k", { STORAGE_EMULATOR_HOST: "" }).service, "google");
   });
 
-  it("refuses what names no object", () => {
+  it("rejects a name without a bucket or object, and an invalid emulator host", () => {
     for (const name of [
       "gs://",
       "gs://b",

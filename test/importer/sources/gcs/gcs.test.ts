@@ -27,7 +27,7 @@ import { requireTools } from "../../../support/tools.ts";
 
 const BYTES = baseDisk(700_001);
 
-// Nothing is what this machine offers: the library reads the process's own environment.
+// The library reads process.env; hide this machine's credentials from it.
 process.env["HOME"] = "/nowhere";
 process.env["METADATA_SERVER_DETECTION"] = "none";
 delete process.env["GOOGLE_APPLICATION_CREDENTIALS"];
@@ -45,7 +45,7 @@ async function bytesOf(name: string, more: Partial<OpenGcsOptions> = {}): Promis
   }
 }
 
-/** As the service writes it. */
+/** The x-goog-hash header for `bytes`. */
 function hashOf(bytes: Uint8Array): string {
   const sum = Buffer.alloc(4);
   sum.writeUInt32BE(crc32c(bytes));
@@ -55,7 +55,7 @@ function hashOf(bytes: Uint8Array): string {
 const fakeGcs = await goProgram("fake-gcs-server");
 
 describe("source: GCS, from fake-gcs-server", { skip: fakeGcs.skip }, () => {
-  it("gives all bytes, by either name, and ranges", async () => {
+  it("reads an object by URL or gs:// name, whole and in ranges", async () => {
     await withTemporaryFolder(async (folder) => {
       const object = "with/slashes and ü+.raw";
       fs.mkdirSync(path.join(folder, "bucket", "with"), { recursive: true });
@@ -74,7 +74,7 @@ describe("source: GCS, from fake-gcs-server", { skip: fakeGcs.skip }, () => {
     });
   });
 
-  it("says that an object is absent", async () => {
+  it("fails with SOURCE_NOT_FOUND for a missing object", async () => {
     await withTemporaryFolder(async (folder) => {
       fs.mkdirSync(path.join(folder, "bucket"));
       fs.writeFileSync(path.join(folder, "bucket", "k"), "k");
@@ -88,7 +88,7 @@ describe("source: GCS, from fake-gcs-server", { skip: fakeGcs.skip }, () => {
 });
 
 describe("source: GCS", () => {
-  it("fails at the end for bytes that are not those that the service tells of", async () => {
+  it("fails at EOF if the CRC-32C differs from x-goog-hash", async () => {
     for (const [bytes, isRight] of [
       [BYTES, true],
       [BYTES.subarray(1), false],
@@ -102,7 +102,7 @@ describe("source: GCS", () => {
     }
   });
 
-  it("fails at the end too where they come in ranges and in order", async () => {
+  it("verifies x-goog-hash for a resumed download that is unwrapped or read in order", async () => {
     const large = randomBytes(5 * 1024 * 1024);
     const packed = gzipSync(large, { level: 0 });
     const unwrapping = {
@@ -137,7 +137,7 @@ describe("source: GCS", () => {
     }
   });
 
-  it("compares the bytes of a transfer that was cut and went on", async () => {
+  it("passes the hash check after a resume", async () => {
     const misdeed = (number: number) => ({
       headers: { "x-goog-hash": hashOf(BYTES) },
       ...(number === 1 ? { cutAfter: 300_000 } : {}),
@@ -148,7 +148,7 @@ describe("source: GCS", () => {
     });
   });
 
-  it("asks for an object as it is stored, and does not compare one that was unpacked on the way", async () => {
+  it("requests a gzip-encoded object as stored, and skips the hash check if it was transcoded", async () => {
     const packed = gzipSync(BYTES);
     const hash = { "x-goog-hash": hashOf(packed), "x-goog-stored-content-encoding": "gzip" };
     const asStored = () => ({ bytes: packed, headers: { ...hash, "content-encoding": "gzip" } });
@@ -161,7 +161,7 @@ describe("source: GCS", () => {
     });
   });
 
-  it("takes no hash that is none", async () => {
+  it("ignores a malformed x-goog-hash", async () => {
     for (const hash of ["", "crc32c=", "crc32c=AAAA", "md5=AAAAAA==", "xcrc32c=AAAAAA=="]) {
       const misdeed = () => ({ headers: { "x-goog-hash": hash } });
       await withServer({ bytes: BYTES, etag: '"one"', misdeed }, async (server) => {
@@ -170,7 +170,7 @@ describe("source: GCS", () => {
     }
   });
 
-  it("says why an object is denied, as anybody", async () => {
+  it("mentions missing credentials after an anonymous request gets 403", async () => {
     await withServer({ bytes: BYTES, misdeed: () => ({ status: 403 }) }, async (server) => {
       const failure = await bytesOf(`${server.origin}/b/k`).catch((error: unknown) => error);
       assert.ok(failure instanceof SourceError && failure.code === "SOURCE_DENIED");
@@ -179,11 +179,11 @@ describe("source: GCS", () => {
   });
 });
 
-describe("source: GCS, as somebody", { skip: requireTools("openssl") }, () => {
+describe("source: GCS with credentials", { skip: requireTools("openssl") }, () => {
   const withAccount = async (use: (account: GoogleAccount) => Promise<void>): Promise<void> =>
     await withTemporaryFolder(async (folder) => await withGoogleAccount(folder, use));
 
-  it("sends the service account's token, to the range as well, and another one once it is refused", async () => {
+  it("sends the service account's token with every request, and renews it after a 401", async () => {
     await withAccount(async ({ file, http, asked }) => {
       const misdeed = (number: number) => (number === 2 ? { status: 401 } : undefined);
       await withServer({ bytes: BYTES, etag: '"one"', misdeed }, async (server) => {
@@ -200,7 +200,7 @@ describe("source: GCS, as somebody", { skip: requireTools("openssl") }, () => {
     });
   });
 
-  it("shows no token where it is denied", async () => {
+  it("does not reveal the token in an error", async () => {
     await withAccount(async ({ file, http }) => {
       await withServer({ bytes: BYTES, misdeed: () => ({ status: 403 }) }, async (server) => {
         const name = `${server.origin}/b/k?token=token-1`;
@@ -211,7 +211,7 @@ describe("source: GCS, as somebody", { skip: requireTools("openssl") }, () => {
     });
   });
 
-  it("keeps what this machine offers for Google, and asks as anybody where that is refused", async () => {
+  it("sends default credentials only to Google, and retries anonymously after a 403", async () => {
     await withAccount(async ({ file, http }) => {
       process.env["GOOGLE_APPLICATION_CREDENTIALS"] = file;
       try {

@@ -14,13 +14,13 @@ import { requireTools } from "../../../support/tools.ts";
 
 const SECRET = "hunter2";
 
-// The library looks at the process's own environment for what this machine offers.
+// The library reads process.env; hide this machine's credentials from it.
 process.env["HOME"] = "/nowhere";
 process.env["METADATA_SERVER_DETECTION"] = "none";
 delete process.env["GOOGLE_APPLICATION_CREDENTIALS"];
 
 describe("Google token", { skip: requireTools("openssl") }, () => {
-  it("is of the service account", async () => {
+  it("is fetched for a service account file", async () => {
     await withTemporaryFolder(async (folder) => {
       await withGoogleAccount(folder, async ({ file, http }) => {
         const found = await findGoogleToken(file, http);
@@ -30,11 +30,11 @@ describe("Google token", { skip: requireTools("openssl") }, () => {
     });
   });
 
-  it("is none where this machine offers none", async () => {
+  it("is undefined without credentials", async () => {
     assert.equal(await findGoogleToken(undefined, defaultHttpOptions), undefined);
   });
 
-  it("is refused for a file that is none, and by a server, without a word of either", async () => {
+  it("fails for an invalid file or token response without quoting either", async () => {
     await withTemporaryFolder(async (folder) => {
       const files = {
         absent: undefined,
@@ -95,7 +95,7 @@ describe("Google token", { skip: requireTools("openssl") }, () => {
     );
   });
 
-  it("is asked for anew shortly before it expires, and once it is refused; many requests wait for one", async () => {
+  it("is renewed shortly before expiry and after a 401, once for concurrent requests", async () => {
     await withTemporaryFolder(async (folder) => {
       await withGoogleAccount(folder, async ({ file, http, asked }) => {
         const first = { token: "token-0", expiresAtMs: 1_000_000, credentialsFile: file };

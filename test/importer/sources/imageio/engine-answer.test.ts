@@ -9,8 +9,8 @@ function transfer(inside: string, id = "d4a1-b2"): Uint8Array {
   return Buffer.from(`<?xml version="1.0"?>\n<image_transfer href="/x" id="${id}">${inside}</image_transfer>`);
 }
 
-describe("answers of an oVirt engine", () => {
-  it("tell how a transfer stands, and where the host is before where the proxy is", () => {
+describe("parsing of oVirt engine responses", () => {
+  it("returns a transfer's phase and URLs, the host's before the proxy's", () => {
     const url = "https://host/images/t?a=1&b=2";
     assert.deepEqual(parseTransfer(transfer(`<phase>transferring</phase>${URLS}`)), {
       id: "d4a1-b2",
@@ -22,7 +22,7 @@ describe("answers of an oVirt engine", () => {
     assert.deepEqual(parseTransfer(transfer("<phase>initializing</phase>"))?.urls, []);
   });
 
-  it("are undefined where a field is missing or odd", () => {
+  it("returns undefined for a transfer with a missing or invalid field", () => {
     for (const odd of [
       transfer(""),
       transfer("<phase/>"),
@@ -41,14 +41,14 @@ describe("answers of an oVirt engine", () => {
     }
   });
 
-  it("say whether there is a disk", () => {
+  it("detects a disk element", () => {
     assert.equal(hasDisk(Buffer.from('<disk href="/x" id="1"><total_size>9</total_size></disk>')), true);
     for (const other of ["<error/>", "<disks><disk id='1'/></disks>", "<html>", ""]) {
       assert.equal(hasDisk(Buffer.from(other)), false, other);
     }
   });
 
-  it("give the engine's reason", () => {
+  it("extracts the reason and detail of a fault", () => {
     const fault = "<fault><detail>[Disk is locked &lt;1&gt;]</detail><reason>Operation Failed</reason></fault>";
     assert.equal(faultOf(Buffer.from(fault)), "Operation Failed: [Disk is locked <1>]");
     assert.equal(faultOf(Buffer.from("<fault><reason>Failed</reason></fault>")), "Failed");

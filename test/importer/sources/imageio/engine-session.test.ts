@@ -17,7 +17,7 @@ async function withSession<T>(
 }
 
 describe("EngineSession", () => {
-  it("logs in when it is first asked for, keeps the token, and gives it back", async () => {
+  it("logs in on first use, renews a rejected token and logs out once", async () => {
     await withSession(undefined, async (session, stub) => {
       assert.deepEqual(await session.headers(), [["Authorization", "Bearer sso-token-1-secret"]]);
       assert.deepEqual(await session.headers(), [["Authorization", "Bearer sso-token-1-secret"]]);
@@ -30,7 +30,7 @@ describe("EngineSession", () => {
     });
   });
 
-  it("takes a token out of a list, and of nothing else", async () => {
+  it("accepts a token in a JSON array, and rejects malformed or oversized login responses", async () => {
     const answers: [body: string, outcome: RegExp | undefined][] = [
       ['[{"access_token":"abc"}]', undefined],
       ['{"access_token":"abc def"}', /returned no token/],
@@ -50,14 +50,14 @@ describe("EngineSession", () => {
     }
   });
 
-  it("shows an engine's words on one line, without what was sent to it", async () => {
+  it("puts an engine's message on one line and redacts the password and token", async () => {
     await withSession(undefined, async (session) => {
       await session.login();
       assert.equal(session.shown(`bad ${PASSWORD}\nfor sso-token-1-secret`), "bad … for …");
     });
   });
 
-  it("does not mind an engine that takes no token back", async () => {
+  it("ignores a failed logout", async () => {
     await withOvirt(
       { disk: Buffer.alloc(0), misdeed: ({ what }) => (what.includes("logout") ? { status: 500 } : undefined) },
       async (stub) => {

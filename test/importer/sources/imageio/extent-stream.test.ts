@@ -43,7 +43,7 @@ async function withStream<T>(
 }
 
 describe("ExtentStream", () => {
-  it("gives the whole disk, and fetches its data in pieces", async () => {
+  it("returns the whole disk and fetches only its data extents", async () => {
     for (const connections of [1, 8]) {
       await withStream({}, connections, async (stream, server) => {
         assert.ok((await readAll(stream)).equals(DISK));
@@ -55,7 +55,7 @@ describe("ExtentStream", () => {
     }
   });
 
-  it("asks for nothing before it is read, and not for more than it may hold", async () => {
+  it("fetches nothing before the first read, and then one range per connection", async () => {
     await withStream({}, 2, async (stream, server) => {
       const into = new Uint8Array(MIB);
       assert.equal(server.requests.length, 0);
@@ -66,7 +66,7 @@ describe("ExtentStream", () => {
     });
   });
 
-  it("overwrites what is in the buffer where there are zeros", async () => {
+  it("zeroes the caller's buffer for a zero extent", async () => {
     await withStream({}, 1, async (stream) => {
       const into = new Uint8Array(100).fill(7);
       assert.equal(await stream.read(into), 100);
@@ -74,7 +74,7 @@ describe("ExtentStream", () => {
     });
   });
 
-  it("fails with its first piece that cannot be had, once it is reached", async () => {
+  it("returns the data before a failed range, then fails", async () => {
     const misdeed = (_: number, request: { headers: { range?: string | undefined } }) =>
       request.headers.range?.startsWith(`bytes=${3 * MIB}-`) === true ? { status: 403 } : undefined;
     await withStream({ misdeed }, 4, async (stream) => {
@@ -85,7 +85,7 @@ describe("ExtentStream", () => {
     });
   });
 
-  it("ends a read that waits when it is closed", async () => {
+  it("rejects a pending read on close", async () => {
     await withStream({ misdeed: () => ({ stallAfter: 10 }) }, 4, async (stream) => {
       const into = new Uint8Array(MIB);
       await stream.read(into);

@@ -19,7 +19,7 @@ function parse(...lengths: number[]): DiskExtents {
 }
 
 describe("imageio extents", () => {
-  it("are data between zeros", () => {
+  it("are parsed into runs of data", () => {
     assert.deepEqual(parse(100, 1000, 50, 900), {
       size: 2050 * K,
       runs: [
@@ -31,7 +31,7 @@ describe("imageio extents", () => {
     assert.deepEqual(parse(), { size: 0, runs: [] });
   });
 
-  it("take short zeros along, and join what touches", () => {
+  it("are merged across gaps of up to 64 KiB", () => {
     assert.deepEqual(parse(100, 64, 50, 65, 1).runs, [
       { start: 0, end: 214 * K },
       { start: 279 * K, end: 280 * K },
@@ -39,7 +39,7 @@ describe("imageio extents", () => {
     assert.deepEqual(parse(100, 0, 50).runs, [{ start: 0, end: 150 * K }]);
   });
 
-  it("end where the disk does", () => {
+  it("are clipped to the disk's size", () => {
     const all = parse(100, 1000, 50, 900);
     assert.equal(clipExtents(all, all.size), all);
     assert.deepEqual(clipExtents(all, 1120 * K).runs, [
@@ -50,7 +50,7 @@ describe("imageio extents", () => {
     assert.equal(clipExtents(all, all.size + 1), all);
   });
 
-  it("are refused where they cannot be trusted, whatever a server sends", () => {
+  it("are rejected if they overlap, leave gaps or are malformed", () => {
     const refused = (text: string, words: RegExp): void => {
       assert.throws(() => parseExtents(Buffer.from(text), "disk 1"), { name: "SourceError", message: words });
     };

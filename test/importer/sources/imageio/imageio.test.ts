@@ -62,7 +62,7 @@ function isImage({ what }: Call): boolean {
   return /^GET \/images\/[^/]+$/.test(what);
 }
 
-/** Of the calls, those with words like these. */
+/** The calls that match `words`, with tickets and IDs replaced by placeholders. */
 function calls(stub: OvirtStub, words: RegExp): string[] {
   return stub.calls
     .map(({ what }) => what.replace(/ticket-\w+/, "TICKET").replace(/[\da-f-]{36}/, "ID"))
@@ -94,7 +94,7 @@ describe("source: imageio", () => {
     }
   });
 
-  it("gives the disk, fetches only its data, and unlocks it at the end", async () => {
+  it("fetches only the data extents, then finalizes the transfer and logs out", async () => {
     await withEngine({}, async ({ stub, open }) => {
       const source = await open();
       assert.equal(source.size, DISK.length);
@@ -120,7 +120,7 @@ describe("source: imageio", () => {
     });
   });
 
-  it("is poured with its holes, and finalized once the disk is safe", async () => {
+  it("writes a sparse disk and finalizes the transfer", async () => {
     await withTemporaryFolder(async (folder) => {
       await withEngine({}, async ({ stub, open }) => {
         const { code, report, disk } = await pourSource(await open(), { folder });
@@ -133,7 +133,7 @@ describe("source: imageio", () => {
     });
   });
 
-  it("is cancelled before a failed or an interrupted run is over", async () => {
+  it("cancels the transfer after a failed or interrupted import", async () => {
     await withTemporaryFolder(async (folder) => {
       const misdeed = (call: Call) => (isImage(call) && call.number > 1 ? { status: 403 } : undefined);
       await withEngine({ misdeed }, async ({ stub, open }) => {
@@ -152,7 +152,7 @@ describe("source: imageio", () => {
     });
   });
 
-  it("reads the disk as a whole where there are no extents", async () => {
+  it("streams the whole disk if extents are unavailable", async () => {
     const old = (what: string, status: number) => ({
       misdeed: (call: Call) => (call.what.startsWith(what) ? { status } : undefined),
     });
@@ -176,7 +176,7 @@ describe("source: imageio", () => {
     }
   });
 
-  it("resumes within a range, and within a whole", async () => {
+  it("resumes a dropped connection, with and without extents", async () => {
     const cutAt = (wanted: number) => (call: Call) =>
       isImage(call) && call.number === wanted ? { cutAfter: 100_000 } : undefined;
     await withEngine({ maxReaders: 1, misdeed: cutAt(2) }, async ({ stub, open }) => {
@@ -193,7 +193,7 @@ describe("source: imageio", () => {
     });
   });
 
-  it("believes the ticket, not the host's volume, about the end of the disk", async () => {
+  it("uses the ticket's size if the host's volume is larger", async () => {
     const ticketSize = DISK.length - 300_032;
     await withEngine({ ticketSize }, async ({ open }) => {
       const source = await open();
@@ -202,7 +202,7 @@ describe("source: imageio", () => {
     });
   });
 
-  it("waits for a locked disk and for a host", async () => {
+  it("waits while the disk is locked and the transfer is initializing", async () => {
     await withEngine({ lockedTimes: 2, phases: ["initializing", "initializing", "transferring"] }, async (opened) => {
       const { stub, pace, open } = opened;
       const source = await open();
@@ -212,7 +212,7 @@ describe("source: imageio", () => {
     });
   });
 
-  it("takes the proxy where the host cannot be reached directly", async () => {
+  it("uses the proxy URL if there is no transfer URL", async () => {
     await withEngine({ urls: (url) => `<proxy_url>${url}</proxy_url>` }, async ({ open }) => {
       assert.ok((await readAll((await open()).stream())).equals(DISK));
     });
@@ -239,7 +239,7 @@ describe("source: imageio", () => {
     });
   });
 
-  it("keeps a transfer alive that fetches nothing", async () => {
+  it("extends the transfer only while it is idle", async () => {
     await withEngine({}, async ({ stub, pace, open }) => {
       const source = await open();
       assert.equal(calls(stub, /extend/).length, 0);
@@ -256,7 +256,7 @@ describe("source: imageio", () => {
     });
   });
 
-  it("names what the engine refuses, without a secret", async () => {
+  it("reports a rejected login, a missing disk and a refused transfer without secrets", async () => {
     await withEngine({}, async ({ stub, open }) => {
       await assert.rejects(open({ password: "wrong" }), (error: unknown) => {
         assert.ok(!errorText(error).includes("wrong "), errorText(error));
@@ -282,7 +282,7 @@ describe("source: imageio", () => {
     });
   });
 
-  it("refuses what is no engine", async () => {
+  it("fails if an API endpoint returns an HTML page", async () => {
     const page = { status: 200, body: "<html>Welcome</html>" };
     for (const [path, code, words] of [
       ["oauth/token", "SOURCE_UNAVAILABLE", /returned no token/],
@@ -295,7 +295,7 @@ describe("source: imageio", () => {
     }
   });
 
-  it("cancels a transfer that does not begin", async () => {
+  it("fails, cancelling where possible, if the transfer does not start or has no usable URL", async () => {
     for (const [phases, words] of [
       [["initializing", "paused_system"], /phase is paused_system/],
       [["finished_failure"], /phase is finished_failure/],
@@ -325,7 +325,7 @@ describe("source: imageio", () => {
     );
   });
 
-  it("cancels when the extents cannot be trusted", async () => {
+  it("cancels the transfer if the extent list is invalid", async () => {
     const disk = { start: 0, length: DISK.length, zero: false };
     for (const extents of [
       "{}",
@@ -347,7 +347,7 @@ describe("source: imageio", () => {
     }
   });
 
-  it("says so when the transfer ends before the disk does", async () => {
+  it("reports that the transfer ended if a range gets 403 or 404", async () => {
     for (const status of [403, 404]) {
       const misdeed = ({ range = "" }: Call) => (range.length > "bytes=0-0".length ? { status } : undefined);
       await withEngine({ misdeed }, async ({ stub, open }) => {
@@ -362,7 +362,7 @@ describe("source: imageio", () => {
     }
   });
 
-  it("does not believe an answer of another length", async () => {
+  it("rejects a range response with the wrong Content-Length", async () => {
     const misdeed = ({ range = "" }: Call) =>
       range.length > "bytes=0-0".length ? { headers: { "content-length": "5" } } : undefined;
     await withEngine({ misdeed }, async ({ stub, open }) => {
@@ -371,7 +371,7 @@ describe("source: imageio", () => {
     });
   });
 
-  it("tries ten times to end a transfer, and says when it could not", async () => {
+  it("tries ten times to finalize, and then warns that the disk stays locked", async () => {
     const busy = (upTo: number) => ({
       misdeed: ({ what, number }: Call) =>
         /(imagetransfers\/[\w-]+|finalize|cancel)$/.test(what) && number <= upTo ? { status: 503 } : undefined,
@@ -380,7 +380,7 @@ describe("source: imageio", () => {
       const source = await open();
       await source.finish?.(true);
       assert.equal(stub.ended(), "finalize");
-      // The first try to finalize was heard, only its answer was a failure.
+      // The first finalize took effect although its response was an error.
       assert.equal(pace.delays.filter((ms) => ms === 2000).length, 5);
       assert.deepEqual(source.warnings?.(), []);
     });
@@ -395,7 +395,7 @@ describe("source: imageio", () => {
     });
   });
 
-  it("leaves alone a transfer that is over", async () => {
+  it("neither finalizes nor cancels a transfer that has ended", async () => {
     for (const phase of ["finished_success", "cancelled_user", "finalizing_cleanup", "gone"]) {
       const misdeed = ({ what }: Call) =>
         phase === "gone" && /^GET .*imagetransfers\//.test(what) ? { status: 404 } : undefined;
@@ -407,7 +407,7 @@ describe("source: imageio", () => {
     }
   });
 
-  it("cancels a paused transfer even after success, and what was closed without a word", async () => {
+  it("cancels a paused transfer even after success, and one that was closed unread", async () => {
     await withEngine({ phases: ["transferring", "paused_system"] }, async ({ stub, open }) => {
       await (await open()).finish?.(true);
       assert.equal(stub.ended(), "cancel");
@@ -421,7 +421,7 @@ describe("source: imageio", () => {
     });
   });
 
-  it("stops at once and gives back what it has when it is interrupted", async () => {
+  it("cancels the transfer and logs out if it is aborted while opening", async () => {
     for (const settings of [{ lockedTimes: Infinity }, { phases: ["initializing"] }]) {
       const stop = new AbortController();
       const misdeed = ({ number }: Call): undefined => {
@@ -444,7 +444,7 @@ describe("source: imageio", () => {
   });
 
   it(
-    "believes the engine's authority, and no unencrypted place behind it",
+    "verifies the engine's certificate, and rejects an http transfer URL from an https engine",
     { skip: requireTools("openssl") },
     async () => {
       await withTemporaryFolder(async (folder) => {

@@ -8,7 +8,7 @@ import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts
 
 const GREETING = Buffer.from("NBDMAGICIHAVEOPT\0\x03", "latin1");
 const DISK_SIZE = 4096;
-/** What the client begins with. */
+/** Length of the client flags that open the handshake. */
 const FLAGS_LENGTH = 4;
 
 function numbers(...parts: (readonly [bits: 16 | 32 | 64, value: number])[]): Buffer {
@@ -21,7 +21,7 @@ function numbers(...parts: (readonly [bits: 16 | 32 | 64, value: number])[]): Bu
   );
 }
 
-/** An answer to an option. */
+/** An option reply. */
 function reply(option: number, type: number, data: Uint8Array = Buffer.alloc(0)): Buffer {
   return Buffer.concat([
     Buffer.from("0003e889045565a9", "hex"),
@@ -40,7 +40,7 @@ function chunk(type: number, payload: Buffer, flags = 1): Buffer {
   return Buffer.concat([head, payload]);
 }
 
-/** A server that answers what it is asked with the next of `answers`, whatever that is. */
+/** A server that sends the next of `answers` for each request. */
 async function withAnswers<T>(
   answers: readonly Buffer[],
   use: (connect: (signal?: AbortSignal) => Promise<NbdClient>) => Promise<T>,
@@ -81,7 +81,7 @@ async function withAnswers<T>(
   });
 }
 
-/** Where the option or the command that begins at `at` ends; Infinity if nobody can tell yet. */
+/** End of the option or command at `at`; Infinity if its header is incomplete. */
 function endOfRequest(bytes: Buffer, at: number): number {
   if (bytes.length < at + 16) return Infinity;
   return bytes.toString("latin1", at, at + 8) === "IHAVEOPT" ? at + 16 + bytes.readUInt32BE(at + 12) : at + 28;
@@ -101,7 +101,7 @@ function fails(code: string, words: RegExp) {
 }
 
 describe("NbdClient", () => {
-  it("puts a read together out of data and holes, in any order", async () => {
+  it("assembles a read from data and hole chunks in any order", async () => {
     const data = Buffer.concat([numbers([64, 1024]), Buffer.alloc(512, 7)]);
     const answer = Buffer.concat([
       chunk(1, data, 0),
@@ -120,7 +120,7 @@ describe("NbdClient", () => {
     });
   });
 
-  it("takes the allocation map, and no other", async () => {
+  it("returns block status for base:allocation only", async () => {
     const status = chunk(5, numbers([32, 9], [32, 512], [32, 3], [32, 8192], [32, 0]));
     await withAnswers(handshake(status), async (connect) => {
       assert.deepEqual(await (await connect()).blockStatus(0, 4096), [
@@ -133,14 +133,14 @@ describe("NbdClient", () => {
     });
   });
 
-  it("accepts the longest block status that the protocol allows, and keeps its start", async () => {
+  it("accepts the longest block status reply and keeps its first 65,536 extents", async () => {
     const status = Buffer.concat([numbers([32, 9]), Buffer.alloc(8 << 20, numbers([32, 512], [32, 3]))]);
     await withAnswers(handshake(chunk(5, status)), async (connect) => {
       assert.equal((await (await connect()).blockStatus(0, 4096))?.length, 65_536);
     });
   });
 
-  it("names a handshake that is none", async () => {
+  it("reports why a handshake is invalid", async () => {
     const cases: [answers: Buffer[], code: string, words: RegExp][] = [
       [[Buffer.from("SSH-2.0-OpenSSH_9.2p1 Debian")], "SOURCE_UNAVAILABLE", /invalid greeting/],
       [
@@ -176,7 +176,7 @@ describe("NbdClient", () => {
     }
   });
 
-  it("believes no answer that is not one to what was asked", async () => {
+  it("rejects a malformed or mismatched reply to a read", async () => {
     const cases: [answer: Buffer, words: RegExp][] = [
       [Buffer.from("HTTP/1.1 400 Bad Request\r\n"), /invalid reply magic/],
       [chunk(1, Buffer.concat([numbers([64, 0]), Buffer.alloc(600)])), /more data than requested/],
@@ -203,7 +203,7 @@ describe("NbdClient", () => {
     }
   });
 
-  it("ends all that wait with the connection, and what comes later at once", async () => {
+  it("rejects pending and later reads when the connection closes", async () => {
     await withAnswers(handshake(), async (connect) => {
       const client = await connect();
       const both = [client.read(0, 512), client.read(512, 512)];
@@ -212,7 +212,7 @@ describe("NbdClient", () => {
     });
   });
 
-  it("is interrupted while it connects", async () => {
+  it("fails with Interrupted if aborted while connecting", async () => {
     const stop = new AbortController();
     await withAnswers([GREETING.subarray(0, 4)], async (connect) => {
       setTimeout(() => stop.abort(), 30);
@@ -221,7 +221,7 @@ describe("NbdClient", () => {
     });
   });
 
-  it("says where no server is", async () => {
+  it("names the socket if nothing listens on it", async () => {
     await withTemporaryFolder(async (folder) => {
       const socket = path.join(folder, "none.sock");
       await assert.rejects(

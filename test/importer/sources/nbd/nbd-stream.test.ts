@@ -50,7 +50,7 @@ describe("NbdStream", { skip: requireTools("nbdkit", "qemu-nbd") }, () => {
     "qemu-nbd": ["qemu-nbd", "-r", "-t", "-f", "raw", "DISK"],
   };
   for (const [name, command] of Object.entries(servers)) {
-    it(`reads a disk of ${name}`, async () => {
+    it(`reads a disk served by ${name}`, async () => {
       await withStream(command, async (stream, client) => {
         assert.equal(client.size, DISK.length);
         assert.ok((await readAll(stream)).equals(DISK));
@@ -59,7 +59,7 @@ describe("NbdStream", { skip: requireTools("nbdkit", "qemu-nbd") }, () => {
     });
   }
 
-  it("reads no zeros, and asks for extents piece by piece", async () => {
+  it("reads no data for zero extents, with at most two block status requests", async () => {
     await withStream(
       [
         "nbdkit",
@@ -84,7 +84,7 @@ describe("NbdStream", { skip: requireTools("nbdkit", "qemu-nbd") }, () => {
     );
   });
 
-  it("passes on what the server cannot read", async () => {
+  it("reports the server's read error", async () => {
     await withStream(
       ["nbdkit", "--filter=error", "file", "DISK", "error-pread=EIO", "error-pread-rate=100%"],
       async (stream) => {
@@ -98,7 +98,7 @@ describe("NbdStream", { skip: requireTools("nbdkit", "qemu-nbd") }, () => {
     );
   });
 
-  it("ends a read that waits when client and stream are closed", async () => {
+  it("rejects a pending read on close", async () => {
     await withStream(["nbdkit", "--filter=delay", "file", "DISK", "delay-read=60"], async (stream, client) => {
       const waiting = stream.read(new Uint8Array(9));
       setTimeout(() => {

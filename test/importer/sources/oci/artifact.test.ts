@@ -19,14 +19,14 @@ function blob(content: string, title?: string, mediaType = "application/octet-st
 }
 
 describe("isArtifact", () => {
-  it("tells files from layers", () => {
+  it("distinguishes artifacts from container images", () => {
     const layer = buildLayer([]);
     assert.equal(isArtifact(manifestOf(buildImage([layer]))), false);
     const docker = { ...layer, mediaType: "application/vnd.docker.image.rootfs.diff.tar.gzip" };
     assert.equal(isArtifact(manifestOf(buildImage([docker]))), false);
     assert.equal(isArtifact(manifestOf(buildImage([]))), false);
     assert.equal(isArtifact(manifestOf(buildArtifact([blob("x")]))), true);
-    // ORAS calls files without a type layers.
+    // ORAS gives untyped files the media type of a layer.
     assert.equal(isArtifact(manifestOf(buildArtifact([layer]))), true);
     assert.equal(isArtifact(manifestOf(buildArtifact([blob("x")], { artifactType: "" }))), true);
     const disk = blob("x", undefined, "application/vnd.kubevirt.disk.qcow2");
@@ -47,7 +47,7 @@ describe("chooseBlob", () => {
     return assert.fail("nothing was refused");
   };
 
-  it("takes the only one, or the one that is named", () => {
+  it("selects the only blob, or the one with the given title or digest", () => {
     const one = manifestOf(buildArtifact([blob("a", "a.qcow2")]));
     assert.equal(chooseBlob(one, undefined).digest.text, digestOf(Buffer.from("a")));
     assert.equal(chooseBlob(one, "disk.img").digest.text, digestOf(Buffer.from("a")));
@@ -56,7 +56,7 @@ describe("chooseBlob", () => {
     }
   });
 
-  it("refuses several with their names", () => {
+  it("lists the files if there are several or none matches", () => {
     assert.equal(refusal(two), `FORMAT_UNSUPPORTED: the artifact contains 2 files: "a.qcow2", "b.qcow2"`);
     assert.match(
       refusal(two, "c"),
@@ -64,7 +64,7 @@ describe("chooseBlob", () => {
     );
   });
 
-  it("passes over the empty blob that stands for nothing", () => {
+  it("ignores the OCI empty blob", () => {
     const empty = blob("{}", undefined, "application/vnd.oci.empty.v1+json");
     assert.match(refusal(manifestOf(buildArtifact([empty]))), /contains no files$/);
     assert.equal(chooseBlob(manifestOf(buildArtifact([empty, blob("a")])), undefined).size, 1);

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { parseChallenges } from "../../../../importer/sources/oci/challenge.ts";
 
 describe("parseChallenges", () => {
-  it("reads what registries write", () => {
+  it("parses Bearer and Basic challenges", () => {
     const header = `Bearer realm="https://auth.docker.io/token",service="registry.docker.io",scope="repository:a/b:pull,push"`;
     assert.deepEqual(parseChallenges(header), [
       {
@@ -18,7 +18,7 @@ describe("parseChallenges", () => {
     assert.deepEqual(parseChallenges(`BASIC REALM=plain`), [{ scheme: "basic", parameters: { realm: "plain" } }]);
   });
 
-  it("tells several apart", () => {
+  it("parses several challenges with quoted commas", () => {
     const schemes = parseChallenges(`Negotiate, Basic realm="a, b \\"c\\"" , Bearer realm=x,service=y`);
     assert.deepEqual(schemes, [
       { scheme: "negotiate", parameters: {} },
@@ -27,7 +27,7 @@ describe("parseChallenges", () => {
     ]);
   });
 
-  it("stops at what cannot be read", () => {
+  it("returns no parameters for a malformed header", () => {
     for (const header of ["", "=", `"`, "realm=x", ",,,", `Bearer realm="open`]) {
       assert.deepEqual(
         parseChallenges(header).flatMap(({ parameters }) => Object.keys(parameters)),

@@ -38,14 +38,14 @@ describe("choosePlatform", () => {
     return choosePlatform(index(...platforms), architecture, undefined).size;
   };
 
-  it("takes Linux on the architecture, without a variant first", () => {
+  it("selects Linux on the given architecture, preferring no variant", () => {
     assert.equal(chosen("arm64", "linux/amd64", "linux/arm64/v8", "windows/arm64"), 1);
     assert.equal(chosen("amd64", "windows/amd64", "linux/amd64/v3", "linux/amd64"), 2);
     assert.equal(chosen("arm", "linux/arm/v6", "linux/arm/v7"), 0);
     assert.equal(chosen("amd64", undefined), 0);
   });
 
-  it("R06: names the platforms that there are, without attestations", () => {
+  it("lists the available platforms, without attestations, if none matches", () => {
     const platforms = ["linux/amd64", "linux/arm64/v8", "unknown/unknown", "linux/amd64", undefined];
     assert.equal(
       message(() => chosen("s390x", ...platforms)),
@@ -61,7 +61,7 @@ describe("choosePlatform", () => {
     );
   });
 
-  it("takes what is named of several for one platform, and of those for none", () => {
+  it("selects by annotation, title or digest among the manifests for this or no platform", () => {
     const manifests = [
       manifest(0, "linux/amd64", { disktype: "applehv" }),
       manifest(1, "linux/amd64", { disktype: "qemu" }),
@@ -75,7 +75,7 @@ describe("choosePlatform", () => {
 });
 
 describe("checkArchitecture", () => {
-  it("compares only where one was asked for, in the words that users know", () => {
+  it("fails with CDI's message only if a requested architecture differs", () => {
     checkArchitecture(undefined, "amd64");
     checkArchitecture("amd64", "amd64");
     assert.equal(
@@ -87,7 +87,7 @@ describe("checkArchitecture", () => {
 });
 
 describe("goArchitecture", () => {
-  it("translates what is called otherwise", () => {
+  it("maps Node.js architecture names to Go's", () => {
     const names = ["x64", "arm64", "ia32", "ppc64", "s390x", "riscv64"].map(goArchitecture);
     assert.deepEqual(names, ["amd64", "arm64", "386", "ppc64le", "s390x", "riscv64"]);
   });

@@ -62,7 +62,7 @@ async function refused(work: Promise<unknown>, code: string, text: RegExp): Prom
 }
 
 describe("openContainerImage", () => {
-  it("gives the disk, its size, and the environment for labels", async () => {
+  it("returns the disk, its size and the image's environment, and can be reopened", async () => {
     const environment = ["PATH=/bin", "INSTANCETYPE_KUBEVIRT_IO_DEFAULT_PREFERENCE=fedora"];
     await withImage(containerDisk("the disk", { environment }), async (name) => {
       const source = await open(name);
@@ -76,7 +76,7 @@ describe("openContainerImage", () => {
     });
   });
 
-  it("K10: counts the layers' bytes as they are stored, up to the sum of those that are read", async () => {
+  it("reports progress in compressed bytes of the layers that it reads", async () => {
     const layers = [[file("base", "no")], [file("disk/x", "x".repeat(1 << 20))], [file("top", "no")]].map((entries) =>
       buildLayer(entries),
     );
@@ -92,7 +92,7 @@ describe("openContainerImage", () => {
     });
   });
 
-  it("chooses the platform, and says which there are", async () => {
+  it("selects by architecture, and rejects a mismatch or deeply nested indexes", async () => {
     const [amd, arm] = [
       containerDisk("amd", { architecture: "amd64" }),
       containerDisk("arm", { architecture: "arm64" }),
@@ -122,14 +122,14 @@ describe("openContainerImage", () => {
     );
   });
 
-  it("refuses bootc images before it asks for a layer", async () => {
+  it("rejects a bootc image before fetching a layer", async () => {
     await withImage(containerDisk("root", { labels: { "containers.bootc": "1" } }), async (name, { requests }) => {
       await refused(open(name), "FORMAT_UNSUPPORTED", /^bootc image detected: /);
       assert.equal(requests.filter(({ path }) => path.includes("/blobs/")).length, 1);
     });
   });
 
-  it("says so where there is no disk, or where there are two", async () => {
+  it("rejects an image with no disk, or with two unless one is requested", async () => {
     const none = buildImage([buildLayer([file("etc/x", "")])]);
     await refused(read(none), "FORMAT_UNRECOGNISED", /^Failed to find VM disk image file in the container image/);
     const two = buildImage([buildLayer([file("disk/a", "A"), file("disk/b", "B")])]);
@@ -137,7 +137,7 @@ describe("openContainerImage", () => {
     assert.equal(await read(two, { member: "b" }), "B");
   });
 
-  it("R07: takes an artifact's blob as it is, the only one or the one that is named", async () => {
+  it("returns an artifact's only or requested blob unchanged", async () => {
     const blob = (content: Buffer, title: string): BuiltLayer => {
       return {
         bytes: content,
@@ -160,7 +160,7 @@ describe("openContainerImage", () => {
     });
   });
 
-  it("fails at the end of a blob that is another one", async () => {
+  it("fails at EOF if a blob does not match its digest", async () => {
     const changed = (path: string): Misdeed | undefined =>
       path.includes("/blobs/") ? { bytes: Buffer.from("wrong") } : undefined;
     const artifact = buildArtifact([{ bytes: Buffer.from("right"), diffId: "", mediaType: "application/x" }]);
@@ -168,7 +168,7 @@ describe("openContainerImage", () => {
     await refused(work, "SOURCE_CHECKSUM", /^blob sha256:\w+ has the digest/);
   });
 
-  it("R11: takes user and password as they are, or out of a pull secret", async () => {
+  it("authenticates with a password or a pull secret", async () => {
     const wanted = `Basic ${Buffer.from("me:hunter2").toString("base64")}`;
     const guarded = (_: string, __: number, { headers }: IncomingMessage): Misdeed | undefined => {
       return headers.authorization === wanted ? undefined : challenge(`Basic realm="stub"`);
@@ -202,7 +202,7 @@ describe("openContainerImage", () => {
     );
   });
 
-  it("refuses names and archives that are none", async () => {
+  it("rejects an invalid reference and a missing archive", async () => {
     await assert.rejects(open("docker://A"), UsageError);
     await assert.rejects(open("oci-archive:/no/such/file"), SourceError);
   });

@@ -7,7 +7,7 @@ import { createHash } from "node:crypto";
 const EMPTY = "sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 
 describe("parseContentDigest", () => {
-  it("knows sha256 and sha512 of the right length, in small letters", () => {
+  it("accepts only lower-case sha256 and sha512 digests of the right length", () => {
     assert.equal(parseContentDigest(EMPTY)?.hex, EMPTY.slice(7));
     assert.equal(parseContentDigest(`sha512:${"a".repeat(128)}`)?.algorithm, "sha512");
     const bad = [
@@ -24,7 +24,7 @@ describe("parseContentDigest", () => {
 });
 
 describe("checkContent and checkHash", () => {
-  it("fail where the content is another", () => {
+  it("fail with SOURCE_CHECKSUM if the content differs", () => {
     const digest = parseContentDigest(EMPTY);
     assert.ok(digest !== undefined);
     checkContent(new Uint8Array(0), digest, "blob");

@@ -5,7 +5,7 @@ import { concerns, CoveredPaths } from "../../../../importer/sources/oci/covered
 
 const all = (): boolean => true;
 
-/** What a layer with these whiteouts, and then others, hides of the next one. */
+/** The paths covered by layers with these whiteouts. */
 function after(...layers: (readonly string[])[]): CoveredPaths {
   const covered = new CoveredPaths();
   for (const whiteouts of layers) {
@@ -20,7 +20,7 @@ function hidden(covered: CoveredPaths, ...paths: string[]): boolean[] {
 }
 
 describe("CoveredPaths", () => {
-  it("hides what was removed and what lies below it", () => {
+  it("hides a whited-out path and everything under it", () => {
     const covered = after(["disk/.wh.a", ".wh.etc"]);
     assert.deepEqual(hidden(covered, "disk/a", "disk/a/b", "disk/b", "etc", "etc/x/y"), [
       true,
@@ -31,14 +31,14 @@ describe("CoveredPaths", () => {
     ]);
   });
 
-  it("hides what was in an opaque folder, not the folder", () => {
+  it("hides the content of an opaque directory, but not the directory", () => {
     const covered = after(["disk/.wh..wh..opq"]);
     assert.deepEqual(hidden(covered, "disk/a", "disk/a/b", "other"), [true, true, false]);
     assert.equal(covered.hides("disk", true), false);
     assert.deepEqual(hidden(after([".wh..wh..opq"]), "disk/a"), [true]);
   });
 
-  it("hides nothing of the layer that says so", () => {
+  it("applies a whiteout only to lower layers", () => {
     const covered = new CoveredPaths();
     covered.takeWhiteout("disk/.wh.a", all);
     assert.equal(covered.hides("disk/a", false), false);
@@ -46,7 +46,7 @@ describe("CoveredPaths", () => {
     assert.equal(covered.hides("disk/a", false), true);
   });
 
-  it("lets folders shine through folders, and nothing else", () => {
+  it("merges a directory with a lower directory, but lets a file hide everything under its path", () => {
     const covered = new CoveredPaths();
     covered.addFolder("disk");
     covered.replace("images");
@@ -55,7 +55,7 @@ describe("CoveredPaths", () => {
     assert.deepEqual(hidden(covered, "disk/a", "images", "images/a"), [false, true, true]);
   });
 
-  it("keeps what hides more, from whatever layer", () => {
+  it("keeps a whiteout in effect when the directory is recreated", () => {
     const covered = after([".wh.disk"], []);
     covered.addFolder("disk");
     covered.endLayer();
@@ -67,7 +67,7 @@ describe("CoveredPaths", () => {
     assert.deepEqual([remade.hides("disk", true), remade.hides("disk/a", false)], [false, true]);
   });
 
-  it("passes over AUFS's own files and over what nobody asks for", () => {
+  it("ignores AUFS metadata and whiteouts of irrelevant paths", () => {
     const covered = after(["disk/.wh..wh.plnk"]);
     assert.deepEqual(hidden(covered, "disk/.wh.plnk", "disk/plnk"), [false, false]);
     assert.equal(covered.takeWhiteout("disk/a", all), false);
@@ -79,7 +79,7 @@ describe("CoveredPaths", () => {
     assert.deepEqual(hidden(covered, "etc/a"), [false]);
   });
 
-  it("remembers so much and no more", () => {
+  it("fails if the recorded paths exceed the size limit", () => {
     const covered = new CoveredPaths();
     const name = "n".repeat(1024 * 1024);
     assert.throws(
@@ -90,7 +90,7 @@ describe("CoveredPaths", () => {
 });
 
 describe("concerns", () => {
-  it("takes the way to what is wanted, and what is in it where it is a folder", () => {
+  it("is true for the wanted path, its ancestors and, for a directory, its content", () => {
     const file = ["a", "a/b", "a/b/c", "a/x", "a/b/c/d"].map((path) => concerns(path, "a/b/c", false));
     assert.deepEqual(file, [true, true, true, false, false]);
     assert.deepEqual([concerns("disk/a", "disk", true), concerns("diskette/a", "disk", true)], [true, false]);

@@ -25,7 +25,7 @@ function password(user: string, secret: string): Finding {
 }
 
 describe("findLogin", () => {
-  it("reads every way to write an entry", () => {
+  it("reads auth, username and password, and identity token entries", () => {
     const mine = password("me", "a:b");
     assert.deepEqual(find({ auths: { "quay.io": entry("me", "a:b") } }), mine);
     assert.deepEqual(find({ auths: { "quay.io": { username: "me", password: "a:b" } } }), mine);
@@ -34,7 +34,7 @@ describe("findLogin", () => {
     assert.deepEqual(find({ auths: { "quay.io": entry("<token>", "t") } }), token);
   });
 
-  it("takes the entry that names most of the repository", () => {
+  it("selects the entry with the longest repository prefix", () => {
     const auths = {
       "quay.io": entry("host", "1"),
       "quay.io/team": entry("team", "1"),
@@ -55,7 +55,7 @@ describe("findLogin", () => {
     assert.deepEqual(find({ auths: { "*.io": entry("any", "1"), "quay.io": entry("me", "1") } }), password("me", "1"));
   });
 
-  it("knows keys of old clients, and Docker Hub's", () => {
+  it("accepts legacy URL keys and Docker Hub's aliases", () => {
     for (const key of ["https://quay.io", "http://quay.io/", "https://quay.io/v1/", "https://quay.io/v2"]) {
       assert.deepEqual(find({ auths: { [key]: entry("me", "1") } }), password("me", "1"), key);
     }
@@ -66,7 +66,7 @@ describe("findLogin", () => {
     }
   });
 
-  it("leads to credential helpers", () => {
+  it("returns the credential helper if there is no inline entry", () => {
     const helper = { helper: "desktop", server: "quay.io" };
     assert.deepEqual(find({ credsStore: "desktop", auths: { "quay.io": {} } }), helper);
     assert.deepEqual(find({ credHelpers: { "quay.io": "desktop" }, credsStore: "other" }), helper);
@@ -77,7 +77,7 @@ describe("findLogin", () => {
     assert.deepEqual(find({ credsStore: "x", auths: { "quay.io": entry("me", "1") } }), password("me", "1"));
   });
 
-  it("finds nothing in what says nothing, and refuses what is no such file without showing it", () => {
+  it("ignores malformed entries, and rejects an invalid file without quoting it", () => {
     for (const config of [{}, { auths: [] }, { auths: { "quay.io": 5 } }, { auths: { "quay.io": { auth: 5 } } }]) {
       assert.equal(find(config), undefined);
     }
@@ -97,7 +97,7 @@ describe("findLogin", () => {
 });
 
 describe("isDockerConfig", () => {
-  it("R11: tells a pull secret from a password", () => {
+  it("distinguishes a pull secret from a password", () => {
     assert.ok(isDockerConfig(`\n{"auths":{"quay.io":{}}}`));
     const passwords = [
       "",
@@ -113,7 +113,7 @@ describe("isDockerConfig", () => {
 });
 
 describe("readHelperAnswer", () => {
-  it("reads user and secret", () => {
+  it("returns a password, an identity token or nothing, and rejects non-JSON", () => {
     assert.deepEqual(readHelperAnswer(`{"ServerURL":"x","Username":"me","Secret":"1"}`, "the answer"), {
       kind: "password",
       user: "me",

@@ -85,28 +85,28 @@ const folder = (name: string): TarEntry => ({ name, type: "5" });
 const NONE = /^Failed to find VM disk image file in the container image$/;
 
 describe("findDisk", () => {
-  it("takes the only file of the folder, whatever leads its name", async () => {
+  it("returns the only file under /disk, however its path is spelled", async () => {
     for (const name of ["disk/x.img", "./disk/x.img", "/disk/x.img", "disk/sub/x.img"]) {
       const { content } = await search([[folder("disk/"), file("etc/x", "no"), file(name, "yes"), file("z", "no")]]);
       assert.equal(content, "yes", name);
     }
   });
 
-  it("takes names with blanks, other letters and great lengths", async () => {
+  it("accepts names with spaces or non-ASCII letters, and long names", async () => {
     for (const name of ["disk/my disk.img", "disk/дiск ü.img", `disk/%zz.img`, `disk/${"n".repeat(300)}`]) {
       const entries = name.length > 100 ? [longName(name), file("cut", "yes")] : [file(name, "yes")];
       assert.deepEqual(await search([entries]), { path: name, content: "yes", opened: [0] });
     }
   });
 
-  it("does not take what only looks like the folder", async () => {
+  it("finds no disk in similar paths, special files or empty layers", async () => {
     await refused([[file("diskette/x", "a"), file("disk", "b"), file("opt/disk/x", "c")]], "FORMAT_UNRECOGNISED", NONE);
     await refused([[{ name: "disk/null", type: "3" }, folder("disk/folder")]], "FORMAT_UNRECOGNISED", NONE);
     await refused([[]], "FORMAT_UNRECOGNISED", NONE);
     await refused([], "FORMAT_UNRECOGNISED", NONE);
   });
 
-  it("R02: refuses two files with their names, and takes the one that is named", async () => {
+  it("rejects two files and lists them, unless one is requested", async () => {
     const layers = [[file("disk/a.img", "one"), file("disk/b.img", "two")]];
     const { message, remedy, context } = await refused(
       layers,
@@ -123,7 +123,7 @@ describe("findDisk", () => {
     await refused(layers, "FORMAT_UNRECOGNISED", /has no file "c.img"$/, "c.img");
   });
 
-  it("reads from the top down, and nothing below the layer that decides", async () => {
+  it("searches from the top layer and stops at the one with the disk", async () => {
     const layers = [[file("disk/x.img", "old")], [file("disk/x.img", "new")], [file("etc/x", "")]];
     assert.deepEqual(await search(layers), { path: "disk/x.img", content: "new", opened: [0, 1] });
   });
@@ -143,7 +143,7 @@ describe("findDisk", () => {
     await refused([base, [file("disk/.wh.b.img", "")]], "FORMAT_UNRECOGNISED", /no file "b.img"/, "b.img");
   });
 
-  it("follows a link inside the folder, which is the same disk", async () => {
+  it("counts links to a file in /disk as the same disk", async () => {
     const entries = [
       file("disk/real.img", "yes"),
       symbolicLink("disk/latest", "real.img"),
@@ -158,7 +158,7 @@ describe("findDisk", () => {
     assert.equal((await search([reversed])).content, "yes");
   });
 
-  it("R04: follows links to other folders, in the same layer and in lower ones", async () => {
+  it("follows links to other directories, in the same layer and in lower ones", async () => {
     for (const link of ["../images/a.img", "/images/a.img", "../../../images/a.img"]) {
       const [target, leads] = [file("images/a.img", "yes"), symbolicLink("disk/x", link)];
       assert.deepEqual(await search([[target, leads]]), { path: "images/a.img", content: "yes", opened: [0, 0] });
@@ -170,7 +170,7 @@ describe("findDisk", () => {
     assert.equal((await search(hard)).content, "yes");
   });
 
-  it("follows links in the place of folders", async () => {
+  it("follows symlinks to directories", async () => {
     const layer = [file("srv/images/x.img", "yes"), symbolicLink("disk", "srv/images")];
     assert.equal((await search([layer])).content, "yes");
     const twice = [
@@ -181,19 +181,19 @@ describe("findDisk", () => {
     assert.equal((await search([twice])).content, "yes");
   });
 
-  it("lets a hard link keep what it stood for when the other name is replaced above", async () => {
+  it("resolves a hard link to the old file and a symlink to the new one if an upper layer replaces it", async () => {
     const base = [file("images/a.img", "old"), hardLink("disk/x", "images/a.img")];
     assert.equal((await search([base, [file("images/a.img", "new")]])).content, "old");
     const symbolic = [file("images/a.img", "old"), symbolicLink("disk/x", "/images/a.img")];
     assert.equal((await search([symbolic, [file("images/a.img", "new")]])).content, "new");
   });
 
-  it("takes a folder above for a folder, not for the link that was there", async () => {
+  it("does not follow a symlink that an upper layer replaces with a directory", async () => {
     const base = [symbolicLink("disk", "images"), file("images/x.img", "no")];
     await refused([base, [folder("disk/")]], "FORMAT_UNRECOGNISED", NONE);
   });
 
-  it("refuses links that lead nowhere, in a circle, or to several disks", async () => {
+  it("rejects dangling links, link loops and links to several disks", async () => {
     await refused([[symbolicLink("disk/x", "../nowhere")]], "FORMAT_UNRECOGNISED", /no file "\/nowhere"$/);
     const circle = /too many levels of links \(more than 16\)/;
     await refused([[symbolicLink("disk/x", "x")]], "FORMAT_UNSUPPORTED", circle);
@@ -207,11 +207,11 @@ describe("findDisk", () => {
     await refused([[file("disk/x", "a"), symbolicLink("disk/y", "/b")]], "FORMAT_UNSUPPORTED", /"disk\/x", "disk\/y"$/);
   });
 
-  it("refuses a disk that comes twice, for the second is the right one and the first has gone by", async () => {
+  it("rejects a disk that appears twice in one layer", async () => {
     await refused([[file("disk/x", "a"), file("disk/x", "b")]], "FORMAT_UNSUPPORTED", /has 2 files/);
   });
 
-  it("remembers only so many names", async () => {
+  it("fails if the link names exceed the size limit", async () => {
     const names = Array.from({ length: 20 }, (_, i) => `disk/${i}${"n".repeat(60_000)}`);
     const links = names.flatMap((name) => [longName(name), symbolicLink("cut", "l".repeat(100))]);
     await refused(

@@ -21,7 +21,7 @@ describe("parseImageConfig", () => {
     assert.deepEqual(config.labels, { a: "b" });
   });
 
-  it("takes what is missing or of another type for nothing", () => {
+  it("ignores missing fields and fields of the wrong type", () => {
     for (const value of [{}, { config: null }, { config: { Env: "A=1", Labels: [] }, architecture: 5 }]) {
       assert.deepEqual(parse(value), NO_CONFIG);
     }
@@ -30,7 +30,7 @@ describe("parseImageConfig", () => {
 });
 
 describe("refuseBootc", () => {
-  it("refuses both labels, in the words that users know", () => {
+  it("rejects either bootc label with CDI's message", () => {
     for (const label of ["containers.bootc", "ostree.bootable"]) {
       assert.throws(
         () => refuseBootc(parse({ config: { Labels: { [label]: "1" } } })),

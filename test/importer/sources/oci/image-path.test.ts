@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { baseOf, folderOf, imagePath, isBelow, linkTarget } from "../../../../importer/sources/oci/image-path.ts";
 
 describe("imagePath", () => {
-  it("takes every way to write a path for the same one, and stays in the root", () => {
+  it("normalises a path and keeps it inside the root", () => {
     for (const name of ["disk/a", "./disk/a", "/disk/a", "//disk/./a/", "x/../disk/a", "../../disk/a"]) {
       assert.equal(imagePath(name), "disk/a", name);
     }
@@ -12,7 +12,7 @@ describe("imagePath", () => {
 });
 
 describe("linkTarget", () => {
-  it("starts at the link's folder or at the root, and cannot leave it", () => {
+  it("resolves relative and absolute targets inside the root", () => {
     assert.equal(linkTarget("disk/x", "a.img"), "disk/a.img");
     assert.equal(linkTarget("disk/x", "../images/a.img"), "images/a.img");
     assert.equal(linkTarget("disk/x", "/images/a.img"), "images/a.img");
@@ -22,7 +22,7 @@ describe("linkTarget", () => {
 });
 
 describe("folderOf, baseOf and isBelow", () => {
-  it("know the root", () => {
+  it("handle nested and top-level paths", () => {
     assert.deepEqual([folderOf("a/b/c"), folderOf("a"), baseOf("a/b"), baseOf("a")], ["a/b", "", "b", "a"]);
     const below = [isBelow("disk/a", "disk"), isBelow("disk", "disk"), isBelow("diskette/a", "disk"), isBelow("a", "")];
     assert.deepEqual(below, [true, false, false, true]);

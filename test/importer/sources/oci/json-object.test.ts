@@ -13,7 +13,7 @@ import {
 const parse = (text: string | Buffer) => parseObject(Buffer.from(text), "the document");
 
 describe("parseObject", () => {
-  it("refuses everything but an object, and does not repeat it", () => {
+  it("rejects anything but a JSON object without quoting it", () => {
     const bad = ["", "{", "[]", "null", "1", `"secret"`, "<html>secret", Buffer.from([0x7b, 0xff, 0x7d])];
     for (const text of bad) {
       assert.throws(
@@ -28,15 +28,15 @@ describe("parseObject", () => {
     }
   });
 
-  it("survives a million levels", () => {
+  it("parses a million levels of nesting", () => {
     const depth = 1_000_000;
     const document = parse(`{"a":${"[".repeat(depth)}${"]".repeat(depth)},"b":"c"}`);
     assert.equal(textAt(document, "b"), "c");
   });
 });
 
-describe("fields", () => {
-  it("are there in their own type or not at all", () => {
+describe("JSON field accessors", () => {
+  it("return undefined for a missing, inherited or differently typed field", () => {
     const object = parse(`{"text":"a","number":1,"object":{"b":"c","d":1},"array":[1],"null":null}`);
     const keys = ["text", "number", "object", "array", "null", "missing", "constructor", "__proto__", "toString"];
     assert.deepEqual(

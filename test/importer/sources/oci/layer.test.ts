@@ -72,20 +72,16 @@ const CONTENTS = [
 ];
 
 describe("Layer", () => {
-  it(
-    "R05: takes its compression from the content, whatever the media type says",
-    { skip: requireTools("xz") },
-    async () => {
-      for (const compression of ["none", "gzip", "zstd"] as const) {
-        assert.deepEqual(await contents(await open(buildLayer(ENTRIES, compression))), CONTENTS, compression);
-      }
-      const tar = buildTar(ENTRIES);
-      const xz = { bytes: compressWith("xz")(tar) };
-      assert.deepEqual(await contents(await open(xz)), CONTENTS);
-    },
-  );
+  it("detects the compression from the content, not the media type", { skip: requireTools("xz") }, async () => {
+    for (const compression of ["none", "gzip", "zstd"] as const) {
+      assert.deepEqual(await contents(await open(buildLayer(ENTRIES, compression))), CONTENTS, compression);
+    }
+    const tar = buildTar(ENTRIES);
+    const xz = { bytes: compressWith("xz")(tar) };
+    assert.deepEqual(await contents(await open(xz)), CONTENTS);
+  });
 
-  it("takes an empty layer for one", async () => {
+  it("accepts an empty layer", async () => {
     for (const tar of [buildTar([]), new Uint8Array(0), new Uint8Array(10_240)]) {
       assert.deepEqual(await contents(await open({ bytes: zlib.gzipSync(tar) })), []);
     }
@@ -99,7 +95,7 @@ describe("Layer", () => {
     assert.equal(found?.[1], disk.toString());
   });
 
-  it("skips what of an entry was not read", async () => {
+  it("skips the unread content of an entry", async () => {
     const layer = await open(buildLayer(ENTRIES));
     const names: string[] = [];
     for (let entry = await layer.next(); entry !== undefined; entry = await layer.next()) names.push(entry.name);
@@ -110,7 +106,7 @@ describe("Layer", () => {
     );
   });
 
-  it("refuses what is no tar, whether it is compressed or not", async () => {
+  it("rejects a blob that is not a tar, compressed or not", async () => {
     for (const bytes of [
       Buffer.from("QFI\xfb, a disk"),
       zlib.gzipSync("a text"),
@@ -121,7 +117,7 @@ describe("Layer", () => {
     }
   });
 
-  it("fails with the layer's digest and offset where it is damaged or cut", async () => {
+  it("reports the digest and offset of a truncated or corrupt layer", async () => {
     for (const compression of ["none", "gzip", "zstd"] as const) {
       const noise = Buffer.concat(Array.from({ length: 600 }, (_, i) => Buffer.from(digestOf(Buffer.from(String(i))))));
       const layer = buildLayer([{ name: "a", content: noise }], compression);
@@ -145,14 +141,14 @@ describe("Layer", () => {
     await fails(async () => await contents(await open(damaged)), "FORMAT_CORRUPT", message, damaged);
   });
 
-  it("compares the blob's digest, also where what it unpacks to is the same", async () => {
+  it("verifies the digest of the compressed blob, not of its content", async () => {
     const layer = buildLayer(ENTRIES);
     const changed = Buffer.from(layer.bytes);
     changed.writeUInt32LE(1, 4); // the time in gzip's header
     await fails(async () => await contents(await open(layer, changed)), "SOURCE_CHECKSUM", /has the digest/, layer);
   });
 
-  it("refuses an entry that promises more than is there", async () => {
+  it("rejects an entry that is longer than the layer", async () => {
     const tar = buildTar([{ name: "a", size: 1 << 30, content: Buffer.from("few") }], false);
     const layer = { bytes: zlib.gzipSync(tar) };
     await fails(async () => await contents(await open(layer)), "FORMAT_CORRUPT", /ends inside its member/, layer);

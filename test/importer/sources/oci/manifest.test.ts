@@ -22,7 +22,7 @@ function refused(value: unknown, code: FormatErrorCode, message: RegExp): void {
 }
 
 describe("parseManifest", () => {
-  it("tells image and index by what they hold", () => {
+  it("distinguishes an image from an index by its fields, not its media type", () => {
     const image = parse({
       schemaVersion: 2,
       config: LAYER,
@@ -42,12 +42,12 @@ describe("parseManifest", () => {
     assert.ok(MAX_MANIFEST_LENGTH <= 4 * 1024 * 1024);
   });
 
-  it("R09: refuses schema 1 by name", () => {
+  it("rejects schema 1 as unsupported", () => {
     refused({ schemaVersion: 1, fsLayers: [], history: [], signatures: [] }, "FORMAT_UNSUPPORTED", /schema 1/);
     refused({ fsLayers: [{ blobSum: DIGEST }] }, "FORMAT_UNSUPPORTED", /schema 1/);
   });
 
-  it("refuses a document that is two things, or none", () => {
+  it("rejects a document that is both an image and an index, or neither", () => {
     refused({ manifests: [], layers: [], config: LAYER }, "FORMAT_INVALID", /both an index and an image/);
     refused({ manifests: [], config: LAYER }, "FORMAT_INVALID", /both/);
     refused({ schemaVersion: 2 }, "FORMAT_INVALID", /neither layers nor manifests/);
@@ -69,7 +69,7 @@ describe("parseManifest", () => {
     refused({ manifests: many(4097) }, "FORMAT_OUT_OF_BOUNDS", /4097 manifests/);
   });
 
-  it("gives a manifest or a FormatError, whatever comes", () => {
+  it("returns a manifest or a FormatError for random documents", () => {
     const key = fc.constantFrom(
       "manifests",
       "layers",

@@ -79,7 +79,7 @@ const configOf = ({ manifests, digest }: BuiltImage): string => {
 describe("OciArchive", () => {
   const [one, two] = [image("one"), image("two")];
 
-  it("takes the only image, or the one that is named", async () => {
+  it("selects the only image or the one with the given tag", async () => {
     assert.equal(await chosen(layout([one], [entryOf(one)])), configOf(one));
     const both = layout([one, two], [entryOf(one, "v1"), entryOf(two, "localhost:5000/x:v2")]);
     assert.equal(await chosen(both, "v1"), configOf(one));
@@ -89,13 +89,13 @@ describe("OciArchive", () => {
     await refused(buildTar(both), /contains no image "v3".*Available images: "v1"/, "v3");
   });
 
-  it("takes several for several platforms for an index", async () => {
+  it("treats images for different platforms as an index", async () => {
     const platform = (architecture: string) => ({ platform: { os: "linux", architecture } });
     const entries = [entryOf(one, undefined, platform("amd64")), entryOf(two, undefined, platform("arm64"))];
     assert.equal(await chosen(layout([one, two], entries)), "amd64,arm64");
   });
 
-  it("reads blobs in place, and compares small ones with their digests", async () => {
+  it("streams blobs, and rejects an oversized document or a missing manifest", async () => {
     await withArchive(buildTar(layout([one], [entryOf(one)])), undefined, async (archive) => {
       const root = await archive.root();
       assert.ok(root.kind === "image");
@@ -112,7 +112,7 @@ describe("OciArchive", () => {
     });
   });
 
-  it("refuses what is no such archive, by name", async () => {
+  it("reports why a file is not a valid OCI archive", async () => {
     await refused(
       zlib.gzipSync(buildTar(layout([one], [entryOf(one)]))),
       /is compressed \(gzip\). Decompress it first/,
@@ -140,7 +140,7 @@ describe("OciArchive", () => {
     );
   });
 
-  it("does not read an index of any length", async () => {
+  it("rejects an index.json above 4 MiB", async () => {
     const index = { name: "index.json", content: Buffer.alloc(4 * 1024 * 1024 + 1, " ") };
     await refused(buildTar([index]), /more than the limit of 4194304/);
   });

@@ -12,7 +12,7 @@ function registry(text: string): unknown[] {
 }
 
 describe("parseImageReference", () => {
-  it("knows Docker Hub's short names", () => {
+  it("expands Docker Hub's short names", () => {
     const hub = ["docker.io", "registry-1.docker.io"];
     assert.deepEqual(registry("docker://ubuntu"), [...hub, "library/ubuntu", "latest", undefined]);
     assert.deepEqual(registry("docker://ubuntu:24.04"), [...hub, "library/ubuntu", "24.04", undefined]);
@@ -21,7 +21,7 @@ describe("parseImageReference", () => {
     assert.deepEqual(registry("docker://index.docker.io/team/image"), [...hub, "team/image", "latest", undefined]);
   });
 
-  it("knows hosts, ports, tags and digests", () => {
+  it("parses hosts, ports, tags and digests", () => {
     const cases: [string, string, string, string | undefined, string | undefined][] = [
       ["docker://quay.io/a/b/c:v1", "quay.io", "a/b/c", "v1", undefined],
       ["docker://localhost/a", "localhost", "a", "latest", undefined],
@@ -37,7 +37,7 @@ describe("parseImageReference", () => {
     assert.equal(parseImageReference(`docker://quay.io/a:v1@${DIGEST}`).name, `docker://quay.io/a@${DIGEST}`);
   });
 
-  it("knows archives", () => {
+  it("parses oci-archive: paths and tags", () => {
     const archive = (text: string): unknown[] => {
       const parsed = parseImageReference(text);
       return parsed.kind === "archive" ? [parsed.path, parsed.tag, parsed.name] : [];
@@ -48,7 +48,7 @@ describe("parseImageReference", () => {
     assert.deepEqual(archive("oci-archive:b.tar:").slice(0, 2), ["b.tar", undefined]);
   });
 
-  it("refuses what cannot be one, and repeats no password", () => {
+  it("rejects an invalid reference without revealing its password", () => {
     const bad = [
       "docker://",
       "docker:///a",
@@ -73,7 +73,7 @@ describe("parseImageReference", () => {
     for (const text of bad) {
       assert.throws(
         () => parseImageReference(text),
-        (error) => error instanceof UsageError && !(error.message + (error.remedy ?? "")).includes("me:secret"),
+        (error) => error instanceof UsageError && !(error.message + (error.remedy ?? "")).includes(":secret@"),
         text,
       );
     }
@@ -85,7 +85,7 @@ describe("parseImageReference", () => {
       assert.deepEqual(parseImageReference(`${scheme}://host.test/a:b`), parseImageReference("docker://host.test/a:b"));
   });
 
-  it("names the equivalent of docker-archive:", () => {
+  it("suggests oci-archive: for docker-archive:", () => {
     assert.throws(() => parseImageReference("docker-archive:a.tar"), { code: "USAGE", remedy: /oci-archive:FILE/ });
   });
 });

@@ -86,7 +86,7 @@ describe("RegistryStore", () => {
     });
   });
 
-  it("compares what is named by its digest with it", async () => {
+  it("verifies manifests and documents against their digests", async () => {
     const changed = (path: string): Misdeed | undefined =>
       path.includes("sha256") ? { bytes: Buffer.from("{}") } : undefined;
     await serve(changed, async ({ host }) => {
@@ -104,7 +104,7 @@ describe("RegistryStore", () => {
     });
   });
 
-  it("does not read a manifest of any length", async () => {
+  it("rejects a manifest above 4 MiB", async () => {
     const endless = (): Misdeed => ({ bytes: Buffer.alloc(5 << 20, " "), framing: "chunked" });
     await serve(
       (path) => (path.includes("manifests") ? endless() : undefined),
@@ -114,7 +114,7 @@ describe("RegistryStore", () => {
     );
   });
 
-  it("R09: refuses schema 1 by name, whatever it is served as", async () => {
+  it("rejects schema 1, whatever its Content-Type", async () => {
     const old = { bytes: Buffer.from(`{"schemaVersion":1,"fsLayers":[]}`), headers: { "content-type": "text/plain" } };
     await serve(
       (path) => (path.includes("manifests") ? old : undefined),
@@ -124,7 +124,7 @@ describe("RegistryStore", () => {
     );
   });
 
-  it("repeats the registry's reason, not its sentence", async () => {
+  it("reports the registry's error code but not its message", async () => {
     const errors = { errors: [{ code: "MANIFEST_UNKNOWN", message: "hunter2", detail: {} }] };
     const answers: [unknown, number, string, RegExp][] = [
       [
@@ -154,7 +154,7 @@ describe("RegistryStore", () => {
     );
   });
 
-  it("gets a token for a stranger, and a new one when it expires in the middle of a blob", async () => {
+  it("fetches an anonymous token, and a new one if it expires during a blob", async () => {
     let valid = "t1";
     const tokens = await withTokenServer(
       () => valid,
@@ -178,7 +178,7 @@ describe("RegistryStore", () => {
     );
   });
 
-  it("N11: sends neither token nor headers to the host that a blob is redirected to", async () => {
+  it("sends neither token nor headers to the host that a blob is redirected to", async () => {
     await withServer({ bytes: IMAGE.blobs.get(layerDigest) ?? Buffer.alloc(0), etag: `"blob"` }, async (storage) => {
       await withTokenServer(
         () => "t",
@@ -204,7 +204,7 @@ describe("RegistryStore", () => {
     });
   });
 
-  it("sends user and password where the registry asks for them itself", async () => {
+  it("sends Basic credentials after a Basic challenge", async () => {
     const login = { kind: "password", user: "me", password: "hunter2" } as const;
     const misdeed = (_: string, __: number, request: IncomingMessage): Misdeed | undefined => {
       return request.headers.authorization === undefined ? challenge(`Basic realm="stub"`) : undefined;
@@ -217,7 +217,7 @@ describe("RegistryStore", () => {
     });
   });
 
-  it("reads a large blob by its first GET, whether or not ranges have failed before", async () => {
+  it("reads a large blob without range requests", async () => {
     const large = randomBytes(5 * 1024 * 1024 + 77);
     const artifact = buildArtifact([{ bytes: large, diffId: "", mediaType: "application/x-disk" }]);
     await withStubRegistry({ images: { "a/b:v1": artifact } }, async ({ host, requests }) => {
@@ -231,7 +231,7 @@ describe("RegistryStore", () => {
   });
 
   it(
-    "believes only known certificates, unless it is told to believe any",
+    "rejects an unknown CA unless it is trusted or the registry is insecure",
     { skip: requireTools("openssl") },
     async () => {
       await withTemporaryFolder(async (folder) => {
@@ -251,10 +251,10 @@ describe("RegistryStore", () => {
     },
   );
 
-  it("speaks plain http with this machine and with registries that are called insecure, no other", async () => {
+  it("uses plain http only for localhost and insecure registries", async () => {
     await serve(undefined, async ({ host }) => {
       const port = host.split(":")[1] ?? "";
-      // The same address as no list of names for this machine has it.
+      // Loopback, in a spelling that is not recognised as such.
       const elsewhere = `127.1:${port}/a/b:v1`;
       await fails(readLayer(elsewhere), "SOURCE_TLS", /TLS handshake/);
       assert.equal(digestOf(await readLayer(elsewhere, { insecure: true })), layerDigest);
@@ -275,7 +275,7 @@ async function withRefusals(status: number, body: string, use: (host: string) =>
   }
 }
 
-/** Gives out the token of the moment. @returns what `use` did */
+/** A token server that issues `token()`. */
 async function withTokenServer<T>(
   token: () => string,
   use: (realm: string, asked: readonly URLSearchParams[]) => Promise<T>,

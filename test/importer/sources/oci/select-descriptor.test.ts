@@ -4,7 +4,7 @@ import { parseContentDigest } from "../../../../importer/sources/oci/content-dig
 import { isSelected, nameOf, TITLE } from "../../../../importer/sources/oci/select-descriptor.ts";
 
 describe("isSelected and nameOf", () => {
-  it("know digest, title and annotations", () => {
+  it("match a digest, title or annotation value, and name a blob by title or digest", () => {
     const digest = parseContentDigest(`sha256:${"1".repeat(64)}`);
     assert.ok(digest !== undefined);
     const bare = { mediaType: "", digest, size: 0, annotations: {}, platform: undefined };

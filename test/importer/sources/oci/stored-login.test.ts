@@ -29,7 +29,7 @@ async function user(env: Environment): Promise<string | undefined> {
   return found?.kind === "password" ? found.user : found?.kind;
 }
 
-/** A credential helper on a PATH of its own; the usual folders behind it. */
+/** Installs a credential helper and returns a PATH that finds it. */
 function helper(folder: string, script: string): string {
   const bin = path.join(folder, "bin");
   write(path.join(bin, "docker-credential-test"), `#!/bin/sh\n${script}\n`);
@@ -54,7 +54,7 @@ describe("storedLogin", () => {
     });
   });
 
-  it("asks podman's files before docker's, and a named one alone", async () => {
+  it("prefers podman's files to docker's, and reads only REGISTRY_AUTH_FILE if it is set", async () => {
     await withTemporaryFolder(async (folder) => {
       const env: Environment = { HOME: path.join(folder, "home"), XDG_RUNTIME_DIR: path.join(folder, "run") };
       assert.equal(await user(env), undefined);
@@ -88,7 +88,7 @@ describe("storedLogin", () => {
     });
   });
 
-  it("says which helper failed, and nothing of what it printed", async () => {
+  it("names a failed helper without quoting its output", async () => {
     await withTemporaryFolder(async (folder) => {
       const REGISTRY_AUTH_FILE = write(path.join(folder, "auth.json"), { credHelpers: { "quay.io": "test" } });
       await denied(
@@ -103,7 +103,7 @@ describe("storedLogin", () => {
     });
   });
 
-  it("says which file is damaged, and nothing of what is in it", async () => {
+  it("names an unreadable file without quoting its content", async () => {
     await withTemporaryFolder(async (folder) => {
       await denied({ REGISTRY_AUTH_FILE: write(path.join(folder, "a"), "hunter2") }, /a is not JSON/);
       await denied({ REGISTRY_AUTH_FILE: folder }, /cannot read the credentials in .* \(EISDIR\)/);

@@ -15,7 +15,7 @@ function answer(body: unknown): Misdeed {
   return { bytes: Buffer.from(typeof body === "string" ? body : JSON.stringify(body)) };
 }
 
-/** @param answers one after the other, the last one for ever */
+/** @param answers sent in order; the last one repeats */
 async function withTokens<T>(answers: readonly Misdeed[], use: (server: MisbehavingServer) => Promise<T>): Promise<T> {
   const misdeed = (number: number): Misdeed | undefined => answers[Math.min(number, answers.length) - 1];
   return await withServer({ bytes: Buffer.alloc(0), misdeed }, use);
@@ -40,7 +40,7 @@ async function denied(work: Promise<unknown>, code: string, message: RegExp): Pr
 }
 
 describe("TokenAuth", () => {
-  it("says nothing until it is asked, then gets a token for its own repository", async () => {
+  it("fetches a pull token for its own repository only after a challenge", async () => {
     await withTokens([answer({ token: "t1" }), answer({ access_token: "t2" })], async (server) => {
       const auth = new TokenAuth(ACCESS, defaultHttpOptions);
       assert.equal(await sent(auth), undefined);
@@ -53,7 +53,7 @@ describe("TokenAuth", () => {
     });
   });
 
-  it("sends user and password for the token, and not to where the token's server redirects", async () => {
+  it("sends credentials to the token server, but not across its redirect", async () => {
     await withTokens([answer({ token: "t" })], async (elsewhere) => {
       const moved = { status: 302, headers: { location: `${elsewhere.origin}/token` } };
       await withTokens([answer({ token: "t" }), moved], async (server) => {
@@ -70,7 +70,7 @@ describe("TokenAuth", () => {
     });
   });
 
-  it("exchanges an identity token, in a body", async () => {
+  it("exchanges an identity token with a POST", async () => {
     await withTokens([answer({ access_token: "t" })], async (server) => {
       const login = { kind: "identity-token", token: "hunter2" } as const;
       const auth = new TokenAuth({ ...ACCESS, login }, defaultHttpOptions);
@@ -80,7 +80,7 @@ describe("TokenAuth", () => {
     });
   });
 
-  it("asks once for requests that are refused together", async () => {
+  it("fetches one token for concurrent challenges", async () => {
     await withTokens([answer({ token: "t" })], async (server) => {
       const auth = new TokenAuth(ACCESS, defaultHttpOptions);
       await Promise.all(Array.from({ length: 5 }, async () => await auth.refused(bearer(server.origin))));
@@ -88,7 +88,7 @@ describe("TokenAuth", () => {
     });
   });
 
-  it("answers a challenge for user and password once, and only with both", async () => {
+  it("answers a Basic challenge once and only with credentials, and ignores other schemes", async () => {
     const auth = new TokenAuth({ ...ACCESS, login: LOGIN }, defaultHttpOptions);
     assert.equal(await auth.refused(`Basic realm="x"`), true);
     assert.equal(await sent(auth), basicHeader(LOGIN));
@@ -99,7 +99,7 @@ describe("TokenAuth", () => {
     }
   });
 
-  it("goes to an unencrypted server only where the registry is one too, and only to a URL", async () => {
+  it("rejects an http realm for an https registry, and an invalid realm", async () => {
     await withTokens([answer({ token: "t" })], async (server) => {
       const strict = new TokenAuth({ ...ACCESS, login: LOGIN, allowsPlain: false }, defaultHttpOptions);
       await denied(strict.refused(bearer(server.origin)), "SOURCE_TLS", /is not encrypted/);
@@ -112,7 +112,7 @@ describe("TokenAuth", () => {
     });
   });
 
-  it("refuses answers that hold no token", async () => {
+  it("rejects a response without a valid token", async () => {
     const bodies = [
       "",
       "[]",
@@ -135,7 +135,7 @@ describe("TokenAuth", () => {
     });
   });
 
-  it("says whose credentials were refused", async () => {
+  it("says whether credentials or an anonymous request were rejected", async () => {
     await withTokens([{ status: 401 }], async (server) => {
       const named = new TokenAuth({ ...ACCESS, login: LOGIN }, defaultHttpOptions);
       await denied(named.refused(bearer(server.origin)), "SOURCE_DENIED", /rejected the credentials \(401\)/);

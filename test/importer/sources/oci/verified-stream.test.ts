@@ -6,8 +6,8 @@ import { VerifiedStream } from "../../../../importer/sources/oci/verified-stream
 import { digestOf } from "../../../support/builders/container-image.ts";
 import { readAll } from "../../../support/fakes/http-client.ts";
 
-/** @param answer at once, or later as a socket does */
-function verified(text: string, expected: string, size: number, answer: "at once" | "later"): VerifiedStream {
+/** @param mode whether reads return synchronously */
+function verified(text: string, expected: string, size: number, mode: "synchronous" | "asynchronous"): VerifiedStream {
   const bytes = Buffer.from(text);
   let at = 0;
   const read = (into: Uint8Array): number => {
@@ -16,7 +16,7 @@ function verified(text: string, expected: string, size: number, answer: "at once
     return count;
   };
   const stream = {
-    read: (into: Uint8Array) => (answer === "later" ? Promise.resolve(read(into)) : read(into)),
+    read: (into: Uint8Array) => (mode === "asynchronous" ? Promise.resolve(read(into)) : read(into)),
     close: () => undefined,
   };
   const digest = parseContentDigest(digestOf(Buffer.from(expected)));
@@ -30,23 +30,23 @@ async function fails(stream: VerifiedStream, code: string, message: RegExp): Pro
   });
 }
 
-for (const answer of ["at once", "later"] as const) {
-  describe(`VerifiedStream of a stream that answers ${answer}`, () => {
-    it("passes what it is given, and ends for ever", async () => {
-      const stream = verified("the content", "the content", 11, answer);
+for (const mode of ["synchronous", "asynchronous"] as const) {
+  describe(`VerifiedStream with ${mode} reads`, () => {
+    it("passes matching content through, then returns EOF", async () => {
+      const stream = verified("the content", "the content", 11, mode);
       assert.equal((await readAll(stream)).toString(), "the content");
       assert.equal(stream.position, 11);
       assert.equal(await stream.read(new Uint8Array(1)), 0);
     });
 
-    it("fails at the end of something else, and where it is too short", async () => {
-      await fails(verified("the contents", "the content", 12, answer), "SOURCE_CHECKSUM", /has the digest/);
-      await fails(verified("the conten!", "the content", 11, answer), "SOURCE_CHECKSUM", /has the digest/);
-      await fails(verified("the", "the content", 11, answer), "SOURCE_TRUNCATED", /ended after 3 of 11 bytes/);
+    it("fails at EOF for a wrong digest or a short stream", async () => {
+      await fails(verified("the contents", "the content", 12, mode), "SOURCE_CHECKSUM", /has the digest/);
+      await fails(verified("the conten!", "the content", 11, mode), "SOURCE_CHECKSUM", /has the digest/);
+      await fails(verified("the", "the content", 11, mode), "SOURCE_TRUNCATED", /ended after 3 of 11 bytes/);
     });
 
-    it("does not wait for the end of something endless", async () => {
-      const stream = verified("x".repeat(1000), "the content", 11, answer);
+    it("fails as soon as the stream exceeds the expected size", async () => {
+      const stream = verified("x".repeat(1000), "the content", 11, mode);
       await fails(stream, "SOURCE_CHECKSUM", /larger than the 11 bytes/);
       assert.ok(stream.position <= 14);
     });

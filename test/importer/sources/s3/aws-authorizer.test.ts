@@ -56,7 +56,7 @@ function hmac(key: string | Buffer, text: string): Buffer {
 }
 
 describe("AWS authorizer", () => {
-  it("signs the reference's example as the reference does", async () => {
+  it("reproduces the signature of Amazon's documented example", async () => {
     const headers = await signed("https://examplebucket.s3.amazonaws.com/test.txt", [["Range", "bytes=0-9"]]);
     const scope = "Credential=AKIAIOSFODNN7EXAMPLE/20130524/us-east-1/s3/aws4_request";
     const names = "SignedHeaders=host;range;x-amz-content-sha256;x-amz-date";
@@ -66,7 +66,7 @@ describe("AWS authorizer", () => {
     assert.deepEqual(Object.keys(headers).sort(), ["authorization", "x-amz-content-sha256", "x-amz-date"]);
   });
 
-  it("sends the session token, and signs it (N18)", async () => {
+  it("sends the session token, and signs it", async () => {
     const signing = { ...EXAMPLE, credentials: { ...EXAMPLE.credentials, sessionToken: "token/+=" } };
     const url = "https://examplebucket.s3.amazonaws.com/test.txt";
     const { authorization = "", ...headers } = await signed(url, [], signing);
@@ -98,12 +98,12 @@ describe("AWS authorizer", () => {
     }
   });
 
-  it("goes by the server's clock", async () => {
+  it("applies the server's clock offset to x-amz-date", async () => {
     const headers = await signed("http://minio/b/k", [], { ...EXAMPLE, clockOffsetMs: -3_600_000 });
     assert.equal(headers["x-amz-date"], "20130523T230000Z");
   });
 
-  it("asks for other credentials before they expire, and fails only once they have", async () => {
+  it("renews credentials before they expire, and fails only after they have", async () => {
     process.env["AWS_EC2_METADATA_DISABLED"] = "true";
     process.env["HOME"] = "/nowhere";
     const at = (expiresAtMs: number) => ({ ...EXAMPLE, credentials: { ...EXAMPLE.credentials, expiresAtMs } });

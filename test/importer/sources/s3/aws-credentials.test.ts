@@ -43,7 +43,7 @@ function write(name: string, text: string): string {
 }
 
 describe("AWS credentials", () => {
-  it("are those of the environment, with the session token", async () => {
+  it("come from the environment, with the session token", async () => {
     const pair = { AWS_ACCESS_KEY_ID: "key", AWS_SECRET_ACCESS_KEY: SECRET };
     const expected = { accessKeyId: "key", secretAccessKey: SECRET, expiresAtMs: undefined };
     assert.deepEqual(await found(pair), { ...expected, sessionToken: undefined });
@@ -51,7 +51,7 @@ describe("AWS credentials", () => {
     assert.deepEqual(await found({ ...pair, ...token }), { ...expected, sessionToken: "token" });
   });
 
-  it("are refused by halves, without a word of them", async () => {
+  it("are rejected, without being revealed, if the key ID or the secret is missing", async () => {
     for (const name of ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"]) {
       await assert.rejects(
         found({ [name]: SECRET }),
@@ -60,13 +60,13 @@ describe("AWS credentials", () => {
     }
   });
 
-  it("are none where there are none", async () => {
+  it("are undefined if none are configured", async () => {
     assert.equal(await found(), undefined);
     assert.equal(await found({ AWS_PROFILE: "absent" }), undefined);
   });
 
-  it("are those of a profile, of files at home or elsewhere", async () => {
-    // What was read once is not read again.
+  it("come from a profile in ~/.aws or AWS_SHARED_CREDENTIALS_FILE", async () => {
+    // The SDK caches files by path.
     process.env["HOME"] = path.join(folder, "home");
     const profiles = `[default]\naws_access_key_id = one\naws_secret_access_key = ${SECRET}\n`;
     write("home/.aws/credentials", `${profiles}[second]\naws_access_key_id = two\naws_secret_access_key = ${SECRET}\n`);
@@ -76,7 +76,7 @@ describe("AWS credentials", () => {
     assert.equal((await found())?.accessKeyId, "three");
   });
 
-  it("are what a profile's program says, and its failure is told without its words", async () => {
+  it("come from credential_process, whose error output is not revealed", async () => {
     const expires = "2033-05-18T03:33:20Z";
     const answer = { Version: 1, AccessKeyId: "made", SecretAccessKey: SECRET, SessionToken: "t", Expiration: expires };
     const program = write("program", `#!/bin/sh\necho '${JSON.stringify(answer)}'\n`);
@@ -96,46 +96,42 @@ describe("AWS credentials", () => {
     assert.ok(!inspect(failure, { depth: 9 }).includes(SECRET));
   });
 
-  it(
-    "are those of a web identity, asked for over TLS as the run trusts it",
-    { skip: requireTools("openssl") },
-    async () => {
-      const tls = makeAuthority(folder).issue("IP:127.0.0.1");
-      const body = `<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/">
+  it("come from a web identity via STS, using the configured CA", { skip: requireTools("openssl") }, async () => {
+    const tls = makeAuthority(folder).issue("IP:127.0.0.1");
+    const body = `<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/">
       <AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>role</AccessKeyId>
       <SecretAccessKey>${SECRET}</SecretAccessKey><SessionToken>t</SessionToken>
       <Expiration>2033-05-18T03:33:20Z</Expiration></Credentials></AssumeRoleWithWebIdentityResult>
       </AssumeRoleWithWebIdentityResponse>`;
-      const refusal = `<ErrorResponse><Error><Code>InvalidIdentityToken</Code><Message>${SECRET}</Message></Error></ErrorResponse>`;
-      let isRefused = false;
-      const misdeed = () => {
-        return isRefused ? { status: 400, bytes: Buffer.from(refusal) } : { status: 200, bytes: Buffer.from(body) };
+    const refusal = `<ErrorResponse><Error><Code>InvalidIdentityToken</Code><Message>${SECRET}</Message></Error></ErrorResponse>`;
+    let isRefused = false;
+    const misdeed = () => {
+      return isRefused ? { status: 400, bytes: Buffer.from(refusal) } : { status: 200, bytes: Buffer.from(body) };
+    };
+    await withServer({ bytes: Buffer.alloc(0), tls, misdeed }, async (server) => {
+      process.env["AWS_WEB_IDENTITY_TOKEN_FILE"] = write("token", `web-${SECRET}`);
+      process.env["AWS_ROLE_ARN"] = "arn:aws:iam::123456789012:role/reader";
+      process.env["AWS_ENDPOINT_URL_STS"] = server.origin;
+      process.env["AWS_MAX_ATTEMPTS"] = "1";
+      const network = {
+        ...defaultHttpOptions,
+        trust: { ...defaultHttpOptions.trust, folders: [path.join(folder, "ca")] },
       };
-      await withServer({ bytes: Buffer.alloc(0), tls, misdeed }, async (server) => {
-        process.env["AWS_WEB_IDENTITY_TOKEN_FILE"] = write("token", `web-${SECRET}`);
-        process.env["AWS_ROLE_ARN"] = "arn:aws:iam::123456789012:role/reader";
-        process.env["AWS_ENDPOINT_URL_STS"] = server.origin;
-        process.env["AWS_MAX_ATTEMPTS"] = "1";
-        const network = {
-          ...defaultHttpOptions,
-          trust: { ...defaultHttpOptions.trust, folders: [path.join(folder, "ca")] },
-        };
-        fs.mkdirSync(path.join(folder, "ca"));
-        fs.copyFileSync(path.join(folder, "ca.pem"), path.join(folder, "ca", "ca.crt"));
-        assert.deepEqual(await found(process.env, network), {
-          accessKeyId: "role",
-          secretAccessKey: SECRET,
-          sessionToken: "t",
-          expiresAtMs: Date.parse("2033-05-18T03:33:20Z"),
-        });
-        isRefused = true;
-        await assert.rejects(found(process.env, network), (error) => {
-          assert.ok(error instanceof SourceError && error.code === "SOURCE_DENIED");
-          assert.match(error.message, /InvalidIdentityToken/);
-          assert.ok(!inspect(error, { depth: 9 }).includes(SECRET));
-          return true;
-        });
+      fs.mkdirSync(path.join(folder, "ca"));
+      fs.copyFileSync(path.join(folder, "ca.pem"), path.join(folder, "ca", "ca.crt"));
+      assert.deepEqual(await found(process.env, network), {
+        accessKeyId: "role",
+        secretAccessKey: SECRET,
+        sessionToken: "t",
+        expiresAtMs: Date.parse("2033-05-18T03:33:20Z"),
       });
-    },
-  );
+      isRefused = true;
+      await assert.rejects(found(process.env, network), (error) => {
+        assert.ok(error instanceof SourceError && error.code === "SOURCE_DENIED");
+        assert.match(error.message, /InvalidIdentityToken/);
+        assert.ok(!inspect(error, { depth: 9 }).includes(SECRET));
+        return true;
+      });
+    });
+  });
 });

@@ -10,8 +10,8 @@ function refusal(code: string, more = ""): string {
   return `<?xml version="1.0" encoding="UTF-8"?>\n<Error><Code>${code}</Code><Message>Words</Message>${more}</Error>`;
 }
 
-describe("S3 answer", () => {
-  it("reads the code, the region and the server's clock", () => {
+describe("S3 error responses", () => {
+  it("are parsed for the code, the region and the server's clock", () => {
     const date = "Mon, 30 Nov 2026 03:26:02 GMT";
     const malformed = refusal("AuthorizationHeaderMalformed", "<Region>eu-west-1</Region>");
     assert.deepEqual(answer(400, malformed, { date }), {
@@ -26,7 +26,7 @@ describe("S3 answer", () => {
     assert.equal(answer(404, prefixed).code, "NoSuchKey");
   });
 
-  it("takes nothing that it does not know from a hostile answer", () => {
+  it("yield no unknown code or invalid region", () => {
     const bodies = [
       "",
       "<",
@@ -49,7 +49,7 @@ describe("S3 answer", () => {
     assert.equal(answer(400, refusal("AuthorizationHeaderMalformed", "<Region>a.b/</Region>")).region, undefined);
   });
 
-  it("says what a refusal means", () => {
+  it("map to an error code and message", () => {
     const meant = (status: number, code: string, anonymous = false) => {
       const failure = s3Failure(answer(status, refusal(code)), "s3://b/k", anonymous);
       return [failure?.code, failure?.message];
@@ -71,12 +71,12 @@ describe("S3 answer", () => {
     assert.deepEqual(meant(400, "Whatever"), [undefined, undefined], "the client's own words are better");
   });
 
-  it("tells whoever has no credentials that this is why", () => {
+  it("mention missing credentials only if an anonymous request was denied", () => {
     const remedy = (status: number, code: string, anonymous: boolean) =>
       s3Failure(answer(status, refusal(code)), "s3://b/k", anonymous)?.remedy ?? "";
     assert.match(remedy(403, "AccessDenied", true), /the request was anonymous/);
     assert.match(remedy(403, "AccessDenied", false), /Without permission to list/);
-    assert.doesNotMatch(remedy(404, "NoSuchKey", true), /anybody/);
+    assert.doesNotMatch(remedy(404, "NoSuchKey", true), /anonymous/);
     assert.match(remedy(307, "Whatever", false), /redirect to another address/);
   });
 });

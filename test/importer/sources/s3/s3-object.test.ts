@@ -5,46 +5,46 @@ import { UsageError } from "../../../../importer/errors.ts";
 
 type Env = Readonly<Record<string, string>>;
 
-/** What is asked for, and the region that it is signed for. */
-function asked(text: string, env: Env = {}, region?: string): readonly string[] {
+/** The request URL and the signing region. */
+function resolve(text: string, env: Env = {}, region?: string): readonly string[] {
   const object = parseS3Object(text, { env, region });
   return [urlOf(object), object.region];
 }
 
-describe("S3 object", () => {
-  it("asks AWS with the bucket in the host where a certificate allows it", () => {
-    assert.deepEqual(asked("s3://images/a/b.qcow2"), [
+describe("parseS3Object", () => {
+  it("uses virtual-hosted style on AWS if the bucket name fits the certificate", () => {
+    assert.deepEqual(resolve("s3://images/a/b.qcow2"), [
       "https://images.s3.us-east-1.amazonaws.com/a/b.qcow2",
       "us-east-1",
     ]);
     for (const bucket of ["with.dots", "Upper", "under_score", "ab", "-x-"]) {
-      assert.equal(asked(`s3://${bucket}/k`)[0], `https://s3.us-east-1.amazonaws.com/${bucket}/k`);
+      assert.equal(resolve(`s3://${bucket}/k`)[0], `https://s3.us-east-1.amazonaws.com/${bucket}/k`);
     }
-    assert.deepEqual(asked("S3://images/k", { AWS_REGION: "cn-north-1" }), [
+    assert.deepEqual(resolve("S3://images/k", { AWS_REGION: "cn-north-1" }), [
       "https://images.s3.cn-north-1.amazonaws.com.cn/k",
       "cn-north-1",
     ]);
   });
 
-  it("takes a key as it is written (spaces, unicode, +, slashes, %)", () => {
+  it("takes an s3:// key literally (spaces, Unicode, +, slashes, %)", () => {
     assert.equal(
-      asked("s3://b/a%20b +ü?x#y//z")[0],
+      resolve("s3://b/a%20b +ü?x#y//z")[0],
       "https://s3.us-east-1.amazonaws.com/b/a%2520b%20%2B%C3%BC%3Fx%23y//z",
     );
     const object = parseS3Object("s3://b//k/", { env: {} });
     assert.deepEqual([object.bucket, object.key, object.name], ["b", "/k/", "s3://b//k/"]);
   });
 
-  it("takes the region from what is said, then from the host of AWS, then from the environment", () => {
+  it("takes the region from the option, then the AWS host, then the environment", () => {
     const env = { AWS_REGION: "eu-west-1", AWS_DEFAULT_REGION: "eu-west-2" };
-    assert.equal(asked("s3://b/k", env)[1], "eu-west-1");
-    assert.equal(asked("s3://b/k", { AWS_DEFAULT_REGION: "eu-west-2" })[1], "eu-west-2");
-    assert.equal(asked("s3://b/k", env, "ap-south-1")[1], "ap-south-1");
-    assert.equal(asked("https://s3.us-west-2.amazonaws.com/b/k", env)[1], "us-west-2");
-    assert.equal(asked("https://s3.us-west-2.amazonaws.com/b/k", env, "ap-south-1")[1], "ap-south-1");
+    assert.equal(resolve("s3://b/k", env)[1], "eu-west-1");
+    assert.equal(resolve("s3://b/k", { AWS_DEFAULT_REGION: "eu-west-2" })[1], "eu-west-2");
+    assert.equal(resolve("s3://b/k", env, "ap-south-1")[1], "ap-south-1");
+    assert.equal(resolve("https://s3.us-west-2.amazonaws.com/b/k", env)[1], "us-west-2");
+    assert.equal(resolve("https://s3.us-west-2.amazonaws.com/b/k", env, "ap-south-1")[1], "ap-south-1");
   });
 
-  it("reads the region out of every spelling of AWS's hosts (N16)", () => {
+  it("extracts the region from every form of AWS host", () => {
     const hosts: Readonly<Record<string, readonly [host: string, region: string]>> = {
       "s3.us-west-2.amazonaws.com": ["s3.us-west-2.amazonaws.com", "us-west-2"],
       "s3.amazonaws.com": ["s3.us-east-1.amazonaws.com", "us-east-1"],
@@ -57,13 +57,17 @@ describe("S3 object", () => {
       "S3.EU-Central-1.AmazonAWS.com": ["s3.eu-central-1.amazonaws.com", "eu-central-1"],
     };
     for (const [named, [host, region]] of Object.entries(hosts)) {
-      assert.deepEqual(asked(`https://${named}/images/a/k`), [`https://images.${host}/a/k`, region], named);
-      assert.deepEqual(asked(`https://images.${named}/a/k`), [`https://images.${host}/a/k`, region], `images.${named}`);
-      assert.deepEqual(asked(`http://${named}/with.dots/k`), [`http://${host}/with.dots/k`, region]);
+      assert.deepEqual(resolve(`https://${named}/images/a/k`), [`https://images.${host}/a/k`, region], named);
+      assert.deepEqual(
+        resolve(`https://images.${named}/a/k`),
+        [`https://images.${host}/a/k`, region],
+        `images.${named}`,
+      );
+      assert.deepEqual(resolve(`http://${named}/with.dots/k`), [`http://${host}/with.dots/k`, region]);
     }
   });
 
-  it("asks everybody else with the bucket in the path, an address above all (N15)", () => {
+  it("uses path style for other hosts and IP addresses", () => {
     const places: Readonly<Record<string, string>> = {
       "http://10.0.0.1:9000": "us-east-1",
       "http://[::1]:9000": "us-east-1",
@@ -77,28 +81,28 @@ describe("S3 object", () => {
     };
     for (const [origin, region] of Object.entries(places)) {
       assert.deepEqual(
-        asked(`${origin}/images/a%20b/k?versionId=1&a=b#x`),
+        resolve(`${origin}/images/a%20b/k?versionId=1&a=b#x`),
         [`${origin}/images/a%20b/k?versionId=1`, region],
         origin,
       );
     }
-    assert.equal(asked("https://s3.eu-central-003.example.com/b/k", { AWS_REGION: "garage" })[1], "garage");
-    assert.equal(asked("http://minio/b/k", {}, "custom")[1], "custom");
+    assert.equal(resolve("https://s3.eu-central-003.example.com/b/k", { AWS_REGION: "garage" })[1], "garage");
+    assert.equal(resolve("http://minio/b/k", {}, "custom")[1], "custom");
   });
 
-  it("goes to the endpoint of the environment, the one of S3 first", () => {
+  it("prefers AWS_ENDPOINT_URL_S3 to AWS_ENDPOINT_URL", () => {
     const env = { AWS_ENDPOINT_URL: "http://one:1/base/", AWS_ENDPOINT_URL_S3: "http://two:2" };
-    assert.equal(asked("s3://b/k", env)[0], "http://two:2/b/k");
-    assert.equal(asked("s3://b/k", { AWS_ENDPOINT_URL: "http://one:1/base/" })[0], "http://one:1/base/b/k");
-    assert.deepEqual(asked("s3://images/k", { AWS_ENDPOINT_URL: "https://s3.eu-west-3.amazonaws.com" }), [
+    assert.equal(resolve("s3://b/k", env)[0], "http://two:2/b/k");
+    assert.equal(resolve("s3://b/k", { AWS_ENDPOINT_URL: "http://one:1/base/" })[0], "http://one:1/base/b/k");
+    assert.deepEqual(resolve("s3://images/k", { AWS_ENDPOINT_URL: "https://s3.eu-west-3.amazonaws.com" }), [
       "https://images.s3.eu-west-3.amazonaws.com/k",
       "eu-west-3",
     ]);
-    assert.equal(asked("http://three:3/b/k", env)[0], "http://three:3/b/k", "a URL names its own");
-    assert.equal(asked("s3://b/k", { AWS_ENDPOINT_URL: "" })[0], "https://s3.us-east-1.amazonaws.com/b/k");
+    assert.equal(resolve("http://three:3/b/k", env)[0], "http://three:3/b/k", "a URL names its own");
+    assert.equal(resolve("s3://b/k", { AWS_ENDPOINT_URL: "" })[0], "https://s3.us-east-1.amazonaws.com/b/k");
   });
 
-  it("goes to the host of another region", () => {
+  it("inRegion changes only an AWS host, and rejects an invalid region", () => {
     const object = parseS3Object("https://s3.dualstack.us-west-2.amazonaws.com/images/k", { env: {} });
     assert.equal(urlOf(inRegion(object, "eu-west-3")), "https://images.s3.dualstack.eu-west-3.amazonaws.com/k");
     const other = parseS3Object("http://minio:9000/images/k", { env: {} });
@@ -109,14 +113,14 @@ describe("S3 object", () => {
     }
   });
 
-  it("shows no user info and no query", () => {
+  it("omits user info and query from the name", () => {
     assert.equal(
       parseS3Object("https://me:secret@minio/b/k?X-Amz-Signature=secret", { env: {} }).name,
       "https://minio/b/k",
     );
   });
 
-  it("refuses what names no object", () => {
+  it("rejects a name without a bucket or key, and reveals no secret", () => {
     const wrong = [
       "s3://",
       "s3://b",
@@ -143,7 +147,7 @@ describe("S3 object", () => {
     }
   });
 
-  it("knows its names", () => {
+  it("isS3Name requires s3:// in either case", () => {
     assert.ok(isS3Name("S3://b/k"));
     assert.ok(!isS3Name("s3:b/k"));
   });

@@ -21,7 +21,7 @@ const BYTES = baseDisk(700_001);
 const SECRET = "hunter2";
 const KEYS = { accessKeyId: `key-${SECRET}`, secretAccessKey: SECRET, sessionToken: `token-${SECRET}` };
 
-// Nobody's credentials are what this machine has: the chain reads the process's own environment.
+// The SDK reads process.env; hide this machine's credentials from it.
 for (const name of Object.keys(process.env)) if (name.startsWith("AWS_")) delete process.env[name];
 process.env["HOME"] = "/nowhere";
 process.env["AWS_EC2_METADATA_DISABLED"] = "true";
@@ -64,7 +64,7 @@ describe("source: S3, from versitygw", { skip: versitygw.skip }, () => {
     });
   };
 
-  it("gives all bytes, and ranges that are signed too", async () => {
+  it("reads an object whole and in signed ranges", async () => {
     await withService(async ({ endpoint, credentials, region }) => {
       const env = { AWS_ENDPOINT_URL: endpoint };
       const source = await openS3("s3://images/disk.raw", options({ credentials, region, env }));
@@ -77,7 +77,7 @@ describe("source: S3, from versitygw", { skip: versitygw.skip }, () => {
     });
   });
 
-  it("reads by address, path and port (N15), and keys with spaces, unicode and +", async () => {
+  it("reads keys with spaces, Unicode and + by s3:// name and by path-style URL", async () => {
     await withService(async ({ endpoint, credentials, region, put }) => {
       const key = "a b+c/ü €=&%41.raw";
       await put(`images/${key}`, BYTES.subarray(0, 5000));
@@ -89,7 +89,7 @@ describe("source: S3, from versitygw", { skip: versitygw.skip }, () => {
     });
   });
 
-  it("learns the region from a refusal, once (N16)", async () => {
+  it("learns the region from an error response", async () => {
     await withService(async ({ endpoint, credentials, region, statuses }) => {
       const before = (await statuses(1)).length;
       assert.ok((await bytesOf(`${endpoint}/images/disk.raw`, { credentials })).equals(BYTES));
@@ -99,7 +99,7 @@ describe("source: S3, from versitygw", { skip: versitygw.skip }, () => {
     });
   });
 
-  it("goes by the service's clock where this machine's is wrong", async () => {
+  it("corrects a skewed clock from the server's date", async () => {
     await withService(async ({ endpoint, credentials, region, statuses }) => {
       const before = (await statuses(1)).length;
       const pace = { ...systemPace, now: () => Date.now() + 3_600_000 };
@@ -108,7 +108,7 @@ describe("source: S3, from versitygw", { skip: versitygw.skip }, () => {
     });
   });
 
-  it("says what is wrong: a secret, a key, an object, a bucket, nobody's credentials", async () => {
+  it("reports a wrong secret or key ID, a missing object or bucket, and missing credentials", async () => {
     await withService(async ({ endpoint, credentials, region }) => {
       const told = async (name: string, more: Partial<OpenS3Options>) => {
         const failure = await failureOf(`${endpoint}/${name}`, { region, ...more });
@@ -129,7 +129,7 @@ describe("source: S3, from versitygw", { skip: versitygw.skip }, () => {
     });
   });
 
-  it("reads as anybody what is for everybody", async () => {
+  it("reads a public object anonymously", async () => {
     await withService(async ({ endpoint, put }) => {
       const statement = { Effect: "Allow", Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::images/*" };
       await put("images", JSON.stringify({ Version: "2012-10-17", Statement: [statement] }), { policy: "" });
@@ -145,7 +145,7 @@ describe("source: S3", () => {
     more: Partial<ServerSettings> = {},
   ): Promise<void> => await withServer({ bytes: BYTES, etag: '"one"', misdeed, ...more }, use);
 
-  it("sends the session token and signs it, for the whole, for what is missing after a cut, and for a range (N18)", async () => {
+  it("sends and signs the session token on the first GET, a resume and a range", async () => {
     await withS3(
       (number) => (number === 1 ? { cutAfter: 300_000 } : undefined),
       async (server) => {
@@ -168,7 +168,7 @@ describe("source: S3", () => {
     );
   });
 
-  it("follows AWS to the bucket's region, with the bucket in the host's name", async () => {
+  it("follows a 301 to the bucket's region", async () => {
     const elsewhere = {
       status: 301,
       headers: { "x-amz-bucket-region": "eu-west-3" },
@@ -189,7 +189,7 @@ describe("source: S3", () => {
     );
   });
 
-  it("is led by a refusal once, not in circles", async () => {
+  it("corrects the region or the clock only once", async () => {
     let regions = 0;
     const other = () => refusal("AuthorizationHeaderMalformed", `<Region>region-${(regions += 1)}</Region>`);
     await withS3(
@@ -211,7 +211,7 @@ describe("source: S3", () => {
     );
   });
 
-  it("does not ask why of a service that is overloaded", async () => {
+  it("sends no extra request for the error body after repeated 503s", async () => {
     const pace = { ...systemPace, delay: () => Promise.resolve() };
     await withS3(
       () => ({ status: 503, bytes: refusal("SlowDown") }),
@@ -222,7 +222,7 @@ describe("source: S3", () => {
     );
   });
 
-  it("leaves key and token behind where a redirect leads to another address", async () => {
+  it("drops the signature and token on a cross-origin redirect", async () => {
     await withServer({ bytes: BYTES, etag: '"one"' }, async (other) => {
       await withS3(
         () => ({ status: 307, headers: { location: `${other.origin}/k` } }),
@@ -236,7 +236,7 @@ describe("source: S3", () => {
     });
   });
 
-  it("opens the same object once more", async () => {
+  it("reopens the same object", async () => {
     await withS3(
       () => undefined,
       async (server) => {
@@ -250,7 +250,7 @@ describe("source: S3", () => {
     );
   });
 
-  it("shows no key, token, or word of the service, whatever happens", async () => {
+  it("reveals no key, token or response text in any error", async () => {
     const misdeeds: readonly Misdeed[] = [
       { status: 400, bytes: refusal("ExpiredToken", `<Token-0>${KEYS.sessionToken}</Token-0>`) },
       { status: 400, bytes: refusal(SECRET) },

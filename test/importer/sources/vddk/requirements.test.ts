@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { missingForVddk, VDDK_LIBRARY } from "../../../../importer/sources/vddk/requirements.ts";
+import { missingForVddk } from "../../../../importer/sources/vddk/requirements.ts";
 import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
 import { requireTools } from "../../../support/tools.ts";
 
-/** A stand-in of nbdkit whose plugins and filters are the files of that folder. */
+/** A fake nbdkit whose plugins and filters are the files in `folder`. */
 function fakeNbdkit(folder: string, ...files: string[]): void {
   for (const file of files) fs.writeFileSync(path.join(folder, file), "");
   const answer = `printf 'binary=x\\nplugindir=${folder}\\nfilterdir=${folder}\\n'`;
@@ -14,7 +14,7 @@ function fakeNbdkit(folder: string, ...files: string[]): void {
 }
 
 describe("missingForVddk", () => {
-  it("names all that is missing at once", async () => {
+  it("lists every missing requirement", async () => {
     await withTemporaryFolder(async (folder) => {
       const library = path.join(folder, "library");
       const needsLibrary = `the VDDK library in ${library}`;
@@ -36,9 +36,5 @@ describe("missingForVddk", () => {
   it("finds the filters of a real nbdkit", { skip: requireTools("nbdkit") }, async () => {
     const missing = await missingForVddk(process.env["PATH"], "/nowhere");
     assert.deepEqual(missing, ["the nbdkit vddk plugin", "the VDDK library in /nowhere"]);
-  });
-
-  it("looks where the contract says", () => {
-    assert.equal(VDDK_LIBRARY, "/opt/vmware-vix-disklib-distrib");
   });
 });

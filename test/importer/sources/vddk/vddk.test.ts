@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
@@ -32,7 +33,7 @@ async function refused(changes: Partial<VddkOptions>, words: RegExp): Promise<vo
 }
 
 describe("source: vddk", () => {
-  it("says what is missing, and what to do about it", async () => {
+  it("rejects missing requirements, arm64 and a missing UUID or backing file", async () => {
     const words =
       /^missing requirements for a VMware disk: nbdkit, the VDDK library in \/opt\/vmware-vix-disklib-distrib, the socket of an nbdkit .* DECANT_NBDKIT_SOCKET to the socket's path\.$/;
     await refused({}, words);
@@ -41,7 +42,7 @@ describe("source: vddk", () => {
     await refused({ backingFile: "" }, /requires both the VM's UUID and the backing file$/);
   });
 
-  it("names checkpoints", async () => {
+  it("rejects checkpoints as unsupported", async () => {
     await refused(
       { checkpoint: { current: undefined, previous: "52 de" } },
       /^previous checkpoint set without current$/,
@@ -61,14 +62,14 @@ describe("source: vddk", () => {
       await withNbdServer(folder, ["nbdkit", "file", file], async (socket) => {
         const facts = await sourceFacts(await openVddk({ ...OPTIONS, arch: "arm64", socket }));
         assert.deepEqual(
-          [facts.name, facts.size, facts.length],
-          ["VMware disk [datastore] vm/disk.vmdk", disk.length, disk.length],
+          [facts.name, facts.size, facts.streamed],
+          ["VMware disk [datastore] vm/disk.vmdk", disk.length, createHash("sha256").update(disk).digest("hex")],
         );
       });
     });
   });
 
-  it("says that nothing serves it", async () => {
+  it("fails with SOURCE_UNAVAILABLE if nothing listens on the socket", async () => {
     await assert.rejects(openVddk({ ...OPTIONS, socket: "/nowhere/nbd.sock" }), (error) => {
       assert.ok(error instanceof SourceError && error.code === "SOURCE_UNAVAILABLE", String(error));
       return true;
