@@ -5,7 +5,7 @@ import { copyBytes } from "../bytes.ts";
 import type { ByteStream } from "../byte-stream.ts";
 import { corruptData, trailingData, truncatedData } from "../codecs/errors.ts";
 import { InputWindow } from "../codecs/input-window.ts";
-import type { ArchiveContext } from "./compressed-archive.ts";
+import type { ArchiveContext, ArchiveFile, IndexContext } from "./compressed-archive.ts";
 
 export class ArchiveReader {
   position = 0;
@@ -14,12 +14,27 @@ export class ArchiveReader {
   readonly #name: string;
   readonly #window: InputWindow;
   readonly #pause: ArchiveContext["pause"];
+  /** Moves the input forward without reading, if it can. */
+  #seek: ((position: number) => void) | undefined;
 
   /** @param name of the format, for errors */
-  constructor(name: string, input: ByteStream, { pause }: ArchiveContext) {
+  constructor(name: string, input: ByteStream, { pause }: IndexContext) {
     this.#name = name;
     this.#window = new InputWindow(input);
     this.#pause = pause;
+  }
+
+  /** A reader that does not read what it skips. */
+  static ofFile(name: string, file: ArchiveFile, context: IndexContext): ArchiveReader {
+    let next = 0;
+    const read = async (into: Uint8Array): Promise<number> => {
+      const count = await file.readAt(into, next);
+      next += count;
+      return count;
+    };
+    const reader = new ArchiveReader(name, { read, close: () => undefined }, context);
+    reader.#seek = (position) => (next = position);
+    return reader;
   }
 
   /**
@@ -51,6 +66,10 @@ export class ArchiveReader {
 
   async skipTo(position: number): Promise<void> {
     if (position < this.position) throw corruptData(this.#name, "its parts overlap");
+    if (this.#seek !== undefined && position > this.position + this.#window.length) {
+      this.#window.consume(this.#window.length);
+      this.#seek((this.position = position));
+    }
     while (this.position < position) await this.#next(position - this.position);
   }
 

@@ -15,6 +15,7 @@ import type { ArchiveEntry } from "./compressed-archive.ts";
 import { MAX_MANIFEST_LENGTH, manifestTooLong } from "./manifest.ts";
 import type { DigestAlgorithm, ManifestDigest } from "./manifest.ts";
 import { doubtAbout, refuseXvaPiece, rivalOf } from "./member-doubts.ts";
+import type { ClassifiedMember } from "./member-doubts.ts";
 import { OvaChunks } from "./ova-chunks.ts";
 import { digestDiffers, OvaPackage } from "./ova-package.ts";
 import type { HashBytes } from "./ova-package.ts";
@@ -55,10 +56,33 @@ const NO_DISK = { holdsDisk: false } as const;
 /** Metadata files that macOS archivers add. */
 const MACOS_METADATA = /(?:^|\/)(?:\._[^/]*|\.DS_Store)$/;
 
-interface Remembered extends MemberClass {
+class Remembered implements ClassifiedMember {
+  readonly kind: MemberClass["kind"];
+  readonly minSize: number | undefined;
+  readonly isCertain: boolean | undefined;
+  readonly isCompanion: true | undefined;
+  readonly extent: MemberClass["extent"];
   readonly index: number;
-  /** Its size is read only at the end, because a zip may store sizes after the data. */
-  readonly member: ArchiveEntry["member"];
+  readonly #member: ArchiveEntry["member"];
+
+  constructor(member: ArchiveEntry["member"], content: MemberClass, index: number) {
+    this.#member = member;
+    this.index = index;
+    this.kind = content.kind;
+    this.minSize = content.minSize;
+    this.isCertain = content.isCertain;
+    this.isCompanion = content.isCompanion;
+    this.extent = content.extent;
+  }
+
+  get name(): string {
+    return this.#member.name;
+  }
+
+  /** Read only at the end, because a zip may store sizes after the data. */
+  get size(): number {
+    return this.#member.size ?? 0;
+  }
 }
 
 /**
@@ -84,6 +108,7 @@ export class MemberChoice {
   readonly #members = new Map<string, Remembered>();
   readonly #others: string[] = []; // the first few names that do not match `member`, for the error message
   readonly #doubts: Warning[] = [];
+  readonly #extentsOf = new Map<string, readonly string[]>();
   #chunks: OvaChunks | undefined;
   #namesLength = 0;
   #sawDescriptor = false;
@@ -102,7 +127,7 @@ export class MemberChoice {
     const index = this.#count++;
     if (MACOS_METADATA.test(name) && content.kind === "document") return "skip";
     this.#sawDescriptor ||= isDescriptor(name);
-    this.#remember(name, { ...content, index, member });
+    this.#remember(name, new Remembered(member, content, index));
     const verdict =
       this.#options.member === undefined ? this.#judge(name, size, content) : this.#judgeNamed(name, size);
     if (verdict === "take" || verdict === "maybe") this.#taken = { name, index };
@@ -121,6 +146,11 @@ export class MemberChoice {
       this.#ova.addDescriptor(name, bytes);
       this.#ova.onlyDisk();
     }
+  }
+
+  /** Lets a VMDK descriptor stand for its extents. Only for a driver that can join them. */
+  addExtents(descriptor: string, extents: readonly string[]): void {
+    this.#extentsOf.set(descriptor, extents);
   }
 
   /**
@@ -157,7 +187,7 @@ export class MemberChoice {
    */
   finish(): ChosenMember {
     const name = this.#options.member === undefined ? this.#decide() : this.#decideNamed(this.#options.member);
-    const { index = 0, member } = this.#members.get(name) ?? {};
+    const { index = 0, size = 0 } = this.#members.get(name) ?? {};
     if (!this.#sawDescriptor) return { name, index, digest: undefined, warnings: this.#doubts };
     this.#ova.checkDescriptor(this.#options.hash);
     const digest = this.#ova.digestOf(name);
@@ -166,7 +196,7 @@ export class MemberChoice {
       name,
       index,
       digest,
-      warnings: [...this.#doubts, ...this.#warnings(name, this.#chunks?.size ?? member?.size ?? 0, isListed)],
+      warnings: [...this.#doubts, ...this.#warnings(name, this.#chunks?.size ?? size, isListed)],
       capacity: this.#ova.hasDescriptor ? this.#ova.onlyDisk().capacity : undefined,
     };
   }
@@ -237,15 +267,12 @@ export class MemberChoice {
     if (first === undefined)
       throw new FormatError("FORMAT_INVALID", "the archive contains no regular file", { context: NO_DISK });
     if (others.length === 0) return first;
-    const candidates = [...this.#members].filter(([name, { extent }]) => !this.#hasExtent(name, extent));
-    const members = candidates.map(([name, { kind, minSize, isCertain = false, isCompanion, member }]) => ({
-      ...(isCompanion && { isCompanion }),
-      name,
-      kind,
-      isCertain,
-      minSize,
-      size: member.size ?? 0,
-    }));
+    const ignored = new Set<string>();
+    for (const { name, extent } of this.#members.values()) {
+      for (const other of this.#hasExtent(name, extent) ? [name] : (this.#extentsOf.get(name) ?? []))
+        ignored.add(other);
+    }
+    const members = [...this.#members.values()].filter(({ name }) => !ignored.has(name));
     const best = members.some((member) => rankOf(member) === RANK.disk) ? RANK.disk : RANK.companion;
     const disks = members.filter((member) => rankOf(member) === best);
     if (disks.length > 1)
@@ -271,7 +298,7 @@ export class MemberChoice {
   #hasExtent(name: string, extent: MemberClass["extent"]): boolean {
     if (extent === undefined) return false;
     const found = this.#members.get(name.slice(0, name.lastIndexOf("/") + 1) + extent.name);
-    return found?.kind === "raw" && found.member.size === extent.size;
+    return found?.kind === "raw" && found.size === extent.size;
   }
 
   #decideNamed(member: string): string {

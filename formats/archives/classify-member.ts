@@ -26,11 +26,11 @@ export interface MemberClass {
   /** For an uncompressed raw disk, the size that its partition table or filesystem requires. */
   readonly minSize?: number | undefined;
   /** It has a disk format's signature, a partition table, or the signature of a type that is no disk. */
-  readonly isCertain?: boolean;
+  readonly isCertain?: boolean | undefined;
   /** It is the disk only if no other file may be: a cloud-init volume, or a document in a zip container. */
-  readonly isCompanion?: true;
+  readonly isCompanion?: true | undefined;
   /** It is a VMDK descriptor, and this file is its whole disk. */
-  readonly extent?: FlatExtent;
+  readonly extent?: FlatExtent | undefined;
 }
 
 /** A file with such a name is meant to be the disk, even if it holds an error page or a Git LFS pointer. */

@@ -13,6 +13,8 @@ export interface ArchiveEntry {
   readonly member: { readonly name: string; readonly size: number | undefined };
   /** The archiver took it for a program, and packed it with a method that cannot be read. */
   readonly isProgram?: boolean;
+  /** It follows much more data in a solid block than is left, all of which must be decoded to open it. */
+  readonly isDeep?: boolean;
   /**
    * Opens the content, which is verified at its end. Call it at most once, and close the stream before the next entry.
    */
@@ -43,7 +45,17 @@ export interface CompressedArchive {
    * @throws FormatError
    */
   entries(input: ByteStream, context: ArchiveContext): AsyncGenerator<ArchiveEntry>;
+  /**
+   * Yields the same files from the archive's index, and reads only those that are opened.
+   * @throws FormatError, IndexUnusable
+   */
+  index(file: ArchiveFile, context: IndexContext): AsyncGenerator<ArchiveEntry>;
 }
+
+export type IndexContext = Omit<ArchiveContext, "randomAccess">;
+
+/** The index is damaged or ambiguous, or offers no choice. Reading the archive as a stream settles the matter. */
+export class IndexUnusable extends Error {}
 
 /** Normalizes a name to forward slashes without a leading `./`. The result is only displayed and compared. */
 export function memberName(stored: string): string {

@@ -48,19 +48,24 @@ export const vmdk: DiskFormat = {
   *links(hostSize) {
     const bytes = yield { offset: 0, length: MAX_DESCRIPTOR_LENGTH, shortAtEnd: true };
     if (!isDescriptorFile(bytes)) return undefined;
-    if (hostSize > MAX_DESCRIPTOR_LENGTH) {
-      throw new FormatError(
-        "FORMAT_OUT_OF_BOUNDS",
-        `the VMDK descriptor exceeds the limit of ${MAX_DESCRIPTOR_LENGTH} bytes`,
-      );
-    }
-    const descriptor = parseDescriptor(bytes, true);
-    refuseParent(descriptor);
-    const extents = descriptor.extents.filter(({ sizeInSectors }) => sizeInSectors > 0).map(linkTo);
-    if (extents.length === 0) throw new FormatError("FORMAT_INVALID", "the VMDK descriptor lists no extent");
-    return { kind: "extents", extents };
+    return { kind: "extents", extents: linkedExtents(bytes, hostSize) };
   },
 };
+
+/** @param bytes the start of a descriptor file of `size` bytes */
+export function linkedExtents(bytes: Uint8Array, size: number): ExtentLink[] {
+  if (size > MAX_DESCRIPTOR_LENGTH) {
+    throw new FormatError(
+      "FORMAT_OUT_OF_BOUNDS",
+      `the VMDK descriptor exceeds the limit of ${MAX_DESCRIPTOR_LENGTH} bytes`,
+    );
+  }
+  const descriptor = parseDescriptor(bytes, true);
+  refuseParent(descriptor);
+  const extents = descriptor.extents.filter(({ sizeInSectors }) => sizeInSectors > 0).map(linkTo);
+  if (extents.length === 0) throw new FormatError("FORMAT_INVALID", "the VMDK descriptor lists no extent");
+  return extents;
+}
 
 function linkTo({ type, fileName: name, sizeInSectors, offsetInSectors = 0 }: DescribedExtent): ExtentLink {
   const size = sizeInSectors * SECTOR;

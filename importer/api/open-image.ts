@@ -32,6 +32,7 @@ export async function unwrapImage({ options, decoding, resources }: Call, source
     member: options.member,
     archives: true,
     follow: options.follow === true ? { resources } : undefined,
+    resources,
     inOrder: false,
     asOneStream: false,
     passing: (stream) => resources.use(stream),
@@ -50,7 +51,7 @@ export async function openImage(call: Call, pending: PendingSource): Promise<Ope
   const file = unwrapped.file === undefined ? await temporaryCopy(call, unwrapped.stream) : unwrapped.file;
   // The end of a stream may show that it is a fixed VHD.
   const format =
-    unwrapped.file === undefined
+    unwrapped.file === undefined && ["raw", "vpc"].includes(unwrapped.format.name)
       ? await detectInFile(file, unwrapped.head, { format: call.options.format })
       : unwrapped.format;
   const image = await driveParser(format.open(file.size), file);

@@ -24,7 +24,7 @@ export class Download {
   readonly #first: ResumingReader;
   #connections: Connections | undefined;
   #downloader: Downloader | undefined;
-  #index: Promise<RandomAccess | undefined> | undefined;
+  #index: RandomAccess | undefined;
 
   constructor(first: ResumingReader) {
     this.#first = first;
@@ -93,13 +93,24 @@ export class Download {
   }
 
   /**
-   * Random access beside the stream, for an index at the end. It needs no validator, so the caller must compare what it reads
-   * with the stream.
+   * Random access beside the stream, for an index at the end. The caller must compare what it reads with the stream.
+   * @param need if `optional`, it needs a validator, and a read fails instead of giving up the first GET
    * @returns undefined if the server has no ranges
    * @throws SourceError
    */
-  index(): Promise<RandomAccess | undefined> {
-    return (this.#index ??= this.#openIndex());
+  async index(need: "required" | "optional"): Promise<RandomAccess | undefined> {
+    if (this.#size === 0 || this.file.representation.ranges === "none") return undefined;
+    if (need === "optional" && !this.hasRanges) return undefined;
+    const connections = this.#connect(this.#first);
+    connections.keepsFirstGet = need === "optional";
+    const file = (this.#index ??= new CachedAccess(this.#access(connections), new Uint8Array(0)));
+    try {
+      await file.readAt(new Uint8Array(1), file.size - 1);
+      return file;
+    } catch (error) {
+      if (error instanceof SourceError && error.context["rangeIgnored"] === true) return undefined;
+      throw error;
+    }
   }
 
   close(): void {
@@ -128,17 +139,5 @@ export class Download {
       },
       close: () => this.close(),
     };
-  }
-
-  async #openIndex(): Promise<RandomAccess | undefined> {
-    if (this.#size === 0 || this.file.representation.ranges === "none") return undefined;
-    const file = new CachedAccess(this.#access(this.#connect(this.#first)), new Uint8Array(0));
-    try {
-      await file.readAt(new Uint8Array(1), file.size - 1);
-      return file;
-    } catch (error) {
-      if (error instanceof SourceError && error.context["rangeIgnored"] === true) return undefined;
-      throw error;
-    }
   }
 }

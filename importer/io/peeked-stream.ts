@@ -15,8 +15,12 @@ export class PeekedStream implements ByteStream {
   }
 
   /** Reads up to `length` bytes ahead. `head` is for the caller to keep but not to change. */
-  static async peek(stream: ByteStream, length: number): Promise<{ head: Uint8Array; stream: PeekedStream }> {
-    const head = new Uint8Array(length);
+  static peek(stream: ByteStream, length: number): Promise<{ head: Uint8Array; stream: PeekedStream }> {
+    return PeekedStream.peekInto(stream, new Uint8Array(length));
+  }
+
+  /** `head` may be reused once the stream has been read past it. */
+  static async peekInto(stream: ByteStream, head: Uint8Array): Promise<{ head: Uint8Array; stream: PeekedStream }> {
     const count = await readFully(stream, head);
     return { head: head.subarray(0, count), stream: new PeekedStream(stream, head.subarray(0, count)) };
   }

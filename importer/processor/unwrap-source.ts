@@ -15,12 +15,11 @@ import { UsageError } from "../errors.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import { extentsAhead } from "../io/extents-ahead.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
-import type { RandomAccess } from "../io/random-access.ts";
 import type { Source } from "../sources/source.ts";
 import { followReferences } from "../unwrap/follow.ts";
 import type { FollowOptions } from "../unwrap/image-directory.ts";
 import { unwrapFile, unwrapStream, wrapperOf } from "../unwrap/unwrap.ts";
-import type { Unwrapped, UnwrapOptions } from "../unwrap/unwrap.ts";
+import type { Unwrapped, UnwrapOptions, OpenIndex } from "../unwrap/unwrap.ts";
 
 /** Usually holds the first tables, each of which would cost a round trip. */
 const REMOTE_HEAD_LENGTH = MIB / 2;
@@ -44,7 +43,8 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
   const options = { ...given, name: source.name, verbatim: source.isGuestDisk === true };
   const { asOneStream, passing } = options;
   const { download } = source;
-  const randomAccess = async (): Promise<RandomAccess | undefined> => source.file ?? (await download?.index());
+  const randomAccess: OpenIndex = async (need) =>
+    source.file ?? (asOneStream && need === "optional" ? undefined : await download?.index(need));
   const streamed = (stream: ByteStream): Promise<Unwrapped> => unwrapStream(passing(stream), options, randomAccess);
 
   if (!options.inOrder && source.file !== undefined) {

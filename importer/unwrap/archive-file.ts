@@ -2,20 +2,23 @@
  * Finds the disk in an archive with random access. It examines all members, then opens the chosen one in place.
  */
 import type { Archive, Member, MemberExtent } from "../../formats/archives/archive.ts";
-import { checkDigest, MemberChoice } from "../../formats/archives/choose-member.ts";
+import { checkDigest } from "../../formats/archives/choose-member.ts";
 import type { ChosenMember } from "../../formats/archives/choose-member.ts";
-import { classifyMember } from "../../formats/archives/classify-member.ts";
+import type { ArchiveEntry } from "../../formats/archives/compressed-archive.ts";
 import { checkMemberEnd } from "../../formats/archives/member-end.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { DEFAULT_DECODING } from "../../formats/codecs/codec.ts";
-import type { DecodeOptions } from "../../formats/codecs/codec.ts";
-import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import type { Warning } from "../../formats/disk-format.ts";
+import { SourceError } from "../errors.ts";
 import { checkAnswer, checkNeed } from "../io/drive-parser.ts";
 import { FileStream } from "../io/file-stream.ts";
 import { FileSegments } from "../io/random-access.ts";
-import { hashBytes, MemberDigests } from "./member-digests.ts";
 import type { RandomAccess } from "../io/random-access.ts";
+import { MemberDigests } from "./member-digests.ts";
+import { selectMember } from "./select-member.ts";
+import type { SelectOptions, Selection } from "./select-member.ts";
+
+type Content = Pick<Member, "size" | "extents">;
 
 export interface OpenedMember {
   readonly name: string;
@@ -24,44 +27,33 @@ export interface OpenedMember {
   readonly capacity: number | undefined;
   /** If a manifest has the member's digest, a stream of the member that fails at its end on a mismatch. */
   readonly checkedStream: ByteStream | undefined;
-  /** The member is only the first chunk of the disk, so the archive must be read as a stream. */
-  readonly isChunk?: true;
+  readonly split: Selection["split"];
 }
 
 /**
- * @param wanted the requested member, if any
+ * @returns undefined if the disk is in chunks, so that the archive must be read as a stream
  * @throws FormatError from MemberChoice or the archive
  */
 export async function openMember(
   archive: Archive,
   outer: RandomAccess,
   wanted: string | undefined,
-  decoding: DecodeOptions = DEFAULT_DECODING,
-): Promise<OpenedMember> {
-  const choice = new MemberChoice({ member: wanted, hash: hashBytes });
-  for await (const member of walk(archive, outer)) {
-    const content = memberFile(member, outer);
-    if (choice.beginChunks(member.name) !== undefined)
-      return {
-        name: member.name,
-        file: content,
-        warnings: [],
-        capacity: undefined,
-        checkedStream: undefined,
-        isChunk: true,
+  options: Omit<SelectOptions, "member"> = { decoding: DEFAULT_DECODING, joinsExtents: true },
+): Promise<OpenedMember | undefined> {
+  async function* list(): AsyncGenerator<ArchiveEntry> {
+    for await (const member of walk(archive, outer)) {
+      yield {
+        member: { name: member.name, size: member.size },
+        open: () => new FileStream(memberFile(member, outer)),
       };
-    const head = new Uint8Array(Math.min(HEAD_LENGTH, member.size));
-    await content.readAt(head, 0);
-    if (choice.consider(member, await classifyMember(head, decoding)) !== "read") continue;
-    // `consider` has compared the length with its limit.
-    const bytes = new Uint8Array(member.size);
-    await content.readAt(bytes, 0);
-    choice.learn(member.name, bytes);
+    }
   }
-  const chosen = choice.finish();
-  const file = memberFile(await memberAt(chosen.index, archive, outer), outer);
+  const selection = await selectMember(list, { ...options, member: wanted });
+  if (selection === undefined) return undefined;
+  const { chosen, members, split } = selection;
+  const file = memberFile(await joinedMembers(members, archive, outer), outer);
   const checkedStream = chosen.digest === undefined ? undefined : new CheckedStream(file, chosen);
-  return { name: chosen.name, file, warnings: chosen.warnings, capacity: chosen.capacity, checkedStream };
+  return { name: chosen.name, file, warnings: chosen.warnings, capacity: chosen.capacity, checkedStream, split };
 }
 
 async function* walk(archive: Archive, outer: RandomAccess): AsyncGenerator<Member> {
@@ -83,16 +75,22 @@ async function* walk(archive: Archive, outer: RandomAccess): AsyncGenerator<Memb
   }
 }
 
-async function memberAt(index: number, archive: Archive, outer: RandomAccess): Promise<Member> {
-  let at = 0;
+async function joinedMembers(members: Selection["members"], archive: Archive, outer: RandomAccess): Promise<Content> {
+  const waiting = new Set(members.map(({ index }) => index));
+  const extents: MemberExtent[] = [];
+  let size = 0;
+  let index = 0;
   for await (const member of walk(archive, outer)) {
-    if (at === index) return member;
-    at += 1;
+    if (waiting.delete(index++)) {
+      for (const extent of member.extents) extents.push({ ...extent, offset: size + extent.offset });
+      size += member.size;
+    }
+    if (waiting.size === 0) return { size, extents };
   }
-  throw new Error(`the archive has no member ${index} any more`);
+  throw new SourceError("SOURCE_CHANGED", `${outer.spec.name} changed while it was being read`);
 }
 
-function memberFile(member: Member, outer: RandomAccess): RandomAccess {
+function memberFile(member: Content, outer: RandomAccess): RandomAccess {
   const segments = flatSegments(member.extents, outer.spec.segments);
   return new FileSegments({ ...outer.spec, size: member.size, segments }, outer, flatSegments(member.extents));
 }

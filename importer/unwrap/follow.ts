@@ -5,17 +5,18 @@ import path from "node:path";
 import { quoted } from "../../formats/archives/shown-names.ts";
 import type { DiskFormat, DiskImage, ExtentLink, Links } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
-import { concatenate, overlay, viewOfImage, within } from "../../formats/linked-image.ts";
+import { concatenate, overlay, viewOfImage } from "../../formats/linked-image.ts";
 import type { DiskPart, DiskView } from "../../formats/linked-image.ts";
 import { diskFormats } from "../../formats/registry.ts";
+import { extentPart } from "../../formats/split-image.ts";
 import { detectWrapper } from "../../formats/wrappers.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import { JoinedFiles } from "../io/joined-files.ts";
 import { openLocalAccess } from "../io/random-access.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { detectInFile, readHead } from "./detect-image.ts";
-import type { FollowOptions, ImageFilePart } from "./image-directory.ts";
 import { ImageDirectory } from "./image-directory.ts";
+import type { FollowOptions, ImageFilePart } from "./image-directory.ts";
 import type { Unwrapped } from "./unwrap.ts";
 
 const MAX_CHAIN_LENGTH = 32;
@@ -94,23 +95,16 @@ class Chain {
 
   async #openExtents(extents: readonly ExtentLink[], descriptor: ImageFilePart, depth: number): Promise<DiskView> {
     const parts: DiskPart[] = [];
-    for (const { size, file } of extents) {
-      if (file === undefined) {
-        parts.push({ size, open: undefined });
-        continue;
+    for (const extent of extents) {
+      const span = extent.file && this.#directory.open(extent.file.name, descriptor.path);
+      if (span !== undefined) {
+        if (this.#layers.has(span.fd))
+          throw new FormatError("FORMAT_INVALID", `the descriptor loops at ${nameOf(span)}`);
+        // Opened once now, so that a bad extent is refused before anything is written.
+        const alone = extentPart({ ...extent, span: { ...span, start: 0 } }, depth, (image) => this.images.push(image));
+        if (alone.open !== undefined) await driveParser(alone.open(), accessTo(span));
       }
-      const part = this.#directory.open(file.name, descriptor.path);
-      if (this.#layers.has(part.fd)) throw new FormatError("FORMAT_INVALID", `the descriptor loops at ${nameOf(part)}`);
-      const span = { start: part.start + file.offset, size: Math.max(0, part.size - file.offset) };
-      // Opened once now, so that a bad extent is refused before anything is written.
-      const image = await driveParser(within({ ...span, start: file.offset }, file.open(span.size)), accessTo(part));
-      this.images.push(image);
-      parts.push({
-        size,
-        *open() {
-          return viewOfImage(yield* within(span, file.open(span.size)), span, depth);
-        },
-      });
+      parts.push(extentPart({ ...extent, span }, depth, () => undefined));
     }
     return concatenate(parts);
   }

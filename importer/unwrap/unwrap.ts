@@ -6,21 +6,26 @@
  * the data is a stream.
  */
 import type { ChosenMember } from "../../formats/archives/choose-member.ts";
-import type { ArchiveContext } from "../../formats/archives/compressed-archive.ts";
+import type { CompressedArchive } from "../../formats/archives/compressed-archive.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
-import type { Wrapper } from "../../formats/wrappers.ts";
 import { detectWrapper } from "../../formats/wrappers.ts";
-import { openMember } from "./archive-file.ts";
-import { openMemberStream } from "./archive-stream.ts";
+import type { Wrapper } from "../../formats/wrappers.ts";
+import { SourceError } from "../errors.ts";
 import { FileStream } from "../io/file-stream.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
 import type { RandomAccess } from "../io/random-access.ts";
+import type { Resources } from "../system/resources.ts";
+import { openMember } from "./archive-file.ts";
+import { openMemberStream, streamWalker } from "./archive-stream.ts";
 import { detectInFile, detectInStream, readHead } from "./detect-image.ts";
 import type { DetectOptions } from "./detect-image.ts";
+import { selectMember } from "./select-member.ts";
+import type { SelectOptions, Selection } from "./select-member.ts";
+import { selectedStream } from "./selected-stream.ts";
 
 /** Wrappers around a disk nest at most this deep. */
 export const MAX_WRAPPERS = 8;
@@ -34,7 +39,12 @@ export interface UnwrapOptions extends DecodeOptions, DetectOptions {
   readonly verbatim?: boolean;
   /** Set when unpacking a tree of files: only compression is removed, and the tar reader validates the rest. */
   readonly isTree?: boolean;
+  /** Closing it cancels the search for a member. */
+  readonly resources?: Resources;
 }
+
+/** Gives random access to the bytes of a stream, if their source has it. An optional one never disturbs the stream. */
+export type OpenIndex = (need: "required" | "optional") => Promise<RandomAccess | undefined>;
 
 /** An unwrapped disk image: either a file or a stream. */
 export type Unwrapped = Detected &
@@ -63,7 +73,6 @@ interface Detected extends Findings {
 
 /**
  * @param counted wraps the file's bytes if they have to be read as a stream
- * @param counted put around a stream of the file's bytes, should they have to pass as one
  * @throws FormatError, SourceError
  */
 export async function unwrapFile(
@@ -80,11 +89,13 @@ export async function unwrapFile(
       const format = await detectInFile(file, head, innermost(options, found), found);
       return { ...found, format, head, file, stream: undefined };
     }
-    const member = wrapper.name === "tar" ? await openMember(wrapper, file, options.member, options) : undefined;
-    if (member === undefined || member.isChunk === true)
+    const member =
+      wrapper.name === "tar" ? await openMember(wrapper, file, options.member, selecting(options)) : undefined;
+    if (member === undefined)
       return await unwrapStream(counted(new FileStream(file)), options, () => Promise.resolve(file), found);
     addWrapper(found, wrapper);
     addMember(found, member);
+    if (member.split !== undefined) return { ...found, ...member.split, file: member.file, stream: undefined };
     if (member.checkedStream !== undefined)
       return await unwrapStream(counted(member.checkedStream), options, undefined, found);
     file = member.file;
@@ -98,7 +109,7 @@ export async function unwrapFile(
 export async function unwrapStream(
   outer: ByteStream,
   options: UnwrapOptions,
-  randomAccess?: ArchiveContext["randomAccess"],
+  randomAccess?: OpenIndex,
   found: Findings = noFindings(),
 ): Promise<Unwrapped> {
   const decoding = { ...options, onNote: (note: Warning) => void found.notes.push(note) };
@@ -116,21 +127,53 @@ export async function unwrapStream(
         };
       }
       addWrapper(found, wrapper);
-      const access = bytes === outer && randomAccess !== undefined ? { randomAccess } : {};
-      if ("decode" in wrapper) bytes = wrapper.decode(stream, decoding);
-      else
+      if ("decode" in wrapper) {
+        bytes = wrapper.decode(stream, decoding);
+        continue;
+      }
+      const openIndex = bytes === outer ? randomAccess : undefined;
+      const reading = { ...(openIndex && { randomAccess: () => openIndex("required") }), decoding };
+      const selection = wrapper.name === "tar" ? undefined : await selectFromIndex(wrapper, openIndex, options);
+      if (selection === undefined) {
         bytes = await openMemberStream(wrapper, stream, options.member, {
-          ...access,
-          decoding,
+          ...reading,
           isRaw: options.format === "raw",
           onChosen: (chosen) => addMember(found, chosen),
         });
+        continue;
+      }
+      addMember(found, selection.chosen);
+      bytes = selectedStream(wrapper.name, stream, streamWalker(wrapper, stream, options.member, reading), selection);
+      if (selection.split !== undefined) return { ...found, ...selection.split, file: undefined, stream: bytes };
     }
   } catch (error) {
     // Decoders hold native memory and threads.
     await bytes.close();
     throw error;
   }
+}
+
+/** The index is optional here, so a server that refuses it leaves the choice to the stream. */
+async function selectFromIndex(
+  archive: CompressedArchive,
+  openIndex: OpenIndex | undefined,
+  options: UnwrapOptions,
+): Promise<Selection | undefined> {
+  try {
+    const file = await openIndex?.("optional");
+    if (file === undefined) return undefined;
+    return await selectMember((context) => archive.index(file, context), {
+      ...selecting(options),
+      member: options.member,
+    });
+  } catch (error) {
+    if (error instanceof SourceError) return undefined;
+    throw error;
+  }
+}
+
+function selecting(options: UnwrapOptions): Omit<SelectOptions, "member"> {
+  return { decoding: options, joinsExtents: (options.format ?? "vmdk") === "vmdk", resources: options.resources };
 }
 
 /** The outermost wrapper that is to be removed. */

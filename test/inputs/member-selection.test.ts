@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
+import zlib from "node:zlib";
 import {
   buildArtifact,
   buildImage,
@@ -17,7 +18,7 @@ import type { BuiltImage, BuiltLayer } from "../support/builders/container-image
 import { noise } from "../support/builders/noise.ts";
 import { buildTar } from "../support/builders/tar.ts";
 import type { TarEntry } from "../support/builders/tar.ts";
-import { convertFile } from "../support/drivers/convert-image.ts";
+import { convertFile, convertImage } from "../support/drivers/convert-image.ts";
 import type { ConvertedImage } from "../support/drivers/convert-image.ts";
 import { assertDisk, assertRefusal, expectDisk, expectRefusal } from "../support/drivers/expect-conversion.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
@@ -102,14 +103,23 @@ describe("a flat VMDK in an archive", () => {
     await expectDisk(buildTar([flat, descriptor(extent)]), DISK);
   });
 
-  it("is refused if the extent is not the whole disk", async () => {
+  it("is refused as a stream when the extent is not the whole disk", async () => {
     for (const lines of [
       `parentCID=12345678\n${extent}`,
       `${extent}RW 8 ZERO\n`,
       extent.replace("RW ", "RW 1"),
       extent.replace("\n", " 8\n"),
-    ])
-      await expectRefusal(buildTar([flat, descriptor(lines)]), "FORMAT_UNSUPPORTED", [/2 disks/]);
+    ]) {
+      const archive = zlib.gzipSync(buildTar([flat, descriptor(lines)]));
+      await expectRefusal(archive, "FORMAT_UNSUPPORTED", [/2 disks/]);
+    }
+  });
+
+  it("follows the descriptor in a local tar: a zero extent is added, and a short extent is refused", async () => {
+    const convertWith = (lines: string) => convertImage(buildTar([flat, descriptor(lines)]));
+    assertDisk(await convertWith(`${extent}RW 8 ZERO\n`), Buffer.concat([DISK, Buffer.alloc(4096)]));
+    assertRefusal(await convertWith(extent.replace("\n", " 8\n")), "FORMAT_CORRUPT", [/the descriptor says/]);
+    assertRefusal(await convertWith(`parentCID=12345678\n${extent}`), "FORMAT_UNSUPPORTED", [/2 disks/]);
   });
 });
 

@@ -10,10 +10,10 @@ import { hasMagic, MIB, u64le, viewOf } from "../../bytes.ts";
 import { corruptData, truncatedData } from "../../codecs/errors.ts";
 import { FormatError } from "../../errors.ts";
 import { ArchiveReader } from "../archive-reader.ts";
-import { extractFirst } from "../compressed-archive.ts";
-import type { ArchiveContext, ArchiveEntry, CompressedArchive } from "../compressed-archive.ts";
-import type { MemberCheck } from "../crc-stream.ts";
+import { extractFirst, IndexUnusable } from "../compressed-archive.ts";
+import type { ArchiveEntry, CompressedArchive, ArchiveFile, IndexContext } from "../compressed-archive.ts";
 import { crcChecked } from "../crc-stream.ts";
+import type { MemberCheck } from "../crc-stream.ts";
 import { decodeFolder, usesProgramFilter } from "./coders.ts";
 import { invalidHeader } from "./header-reader.ts";
 import { encodedHeaderFolder, parseHeader, START_HEADER_LENGTH } from "./header.ts";
@@ -24,6 +24,10 @@ const MAX_HEADER_LENGTH = 4 * MIB;
 
 /** An archive up to this size is held in memory and needs no random access. */
 const MAX_BUFFERED = 8 * MIB;
+
+/** See `ArchiveEntry.isDeep`. */
+const MIN_DEPTH = 16 * MIB;
+const DEPTH_PER_BYTE_LEFT = 4;
 
 type ReadRange = (start: number, end: number) => Promise<Uint8Array>;
 
@@ -45,28 +49,50 @@ export const sevenZip: CompressedArchive = {
     const reader = whole === undefined ? outer : new ArchiveReader("7z", bytesStream(whole), context);
     const fetched: { readonly start: number; readonly bytes: Uint8Array }[] = [];
     const readRange: ReadRange = async (start, end) => {
-      checkHeaderLength(end - start);
-      if (end > location.end) throw invalidHeader();
-      const bytes = whole?.subarray(start, end) ?? (await fetchRange(start, end, context));
+      const bytes = whole?.subarray(start, end) ?? (await fetchRange(start, end, await context.randomAccess()));
       fetched.unshift({ start, bytes });
       return bytes;
     };
-    const { folders, names } = await readHeader(location, readRange, context);
-    let next = 0;
-    const largest = folders.reduce((most, { size }) => Math.max(most, size), 0);
-    for (const folder of folders) {
-      // The filter can be forced on any file, so the largest folder may hold the disk whatever its method.
-      const isProgram = usesProgramFilter(folder) && folder.size < largest;
-      const entries = folderEntries(folder, names.slice(next, (next += folder.files.length)), reader, context);
-      for await (const entry of entries) yield { ...entry, isProgram };
-    }
+    yield* listedEntries(await readHeader(location, readRange, context), reader, context);
     for (const { start, bytes } of fetched) {
       await reader.skipTo(start);
       if (!(await reader.take(bytes.length)).equals(bytes)) throw corruptData("7z", "it changed while it was read");
     }
     await outer.expectEnd();
   },
+  async *index(file, context) {
+    const readRange: ReadRange = (start, end) => fetchRange(start, end, file);
+    const location = headerLocation(await fetchRange(0, Math.min(START_HEADER_LENGTH, file.size), file));
+    const header = await readHeader(location, readRange, context);
+    if (header.names.length < 2) throw new IndexUnusable();
+    yield* listedEntries(header, ArchiveReader.ofFile("7z", file, context), context);
+  },
 };
+
+async function* listedEntries(
+  { folders, names }: SevenZipHeader,
+  reader: ArchiveReader,
+  context: IndexContext,
+): AsyncGenerator<ArchiveEntry> {
+  const largest = folders.reduce((most, { size }) => Math.max(most, size), 0);
+  let left = folders.reduce((total, { size }) => total + size, 0);
+  let next = 0;
+  for (const folder of folders) {
+    // The filter can be forced on any file, so the largest folder may hold the disk whatever its method.
+    const isProgram = usesProgramFilter(folder) && folder.size < largest;
+    let depth = 0;
+    for await (const entry of folderEntries(
+      folder,
+      names.slice(next, (next += folder.files.length)),
+      reader,
+      context,
+    )) {
+      yield { ...entry, isProgram, isDeep: depth > Math.max(MIN_DEPTH, DEPTH_PER_BYTE_LEFT * left) };
+      depth += entry.member.size ?? 0;
+      left -= entry.member.size ?? 0;
+    }
+  }
+}
 
 function headerLocation(bytes: Buffer): HeaderLocation {
   if (bytes.length < START_HEADER_LENGTH) throw truncatedData("7z");
@@ -83,8 +109,7 @@ function endsBeforeHeader(): FormatError {
   });
 }
 
-async function fetchRange(start: number, end: number, context: ArchiveContext): Promise<Uint8Array> {
-  const file = await context.randomAccess();
+async function fetchRange(start: number, end: number, file: ArchiveFile | undefined): Promise<Buffer> {
   if (file === undefined) {
     throw new FormatError(
       "FORMAT_UNSUPPORTED",
@@ -95,7 +120,7 @@ async function fetchRange(start: number, end: number, context: ArchiveContext): 
     );
   }
   if (end > file.size) throw endsBeforeHeader();
-  const bytes = new Uint8Array(end - start);
+  const bytes = Buffer.alloc(end - start);
   await file.readAt(bytes, start);
   return bytes;
 }
@@ -103,13 +128,15 @@ async function fetchRange(start: number, end: number, context: ArchiveContext): 
 async function readHeader(
   { start, end, crc }: HeaderLocation,
   readRange: ReadRange,
-  { decoding }: ArchiveContext,
+  { decoding }: IndexContext,
 ): Promise<SevenZipHeader> {
+  checkHeaderLength(end - start);
   const stored = await readRange(start, end);
   if (crc32(stored) !== crc) throw invalidHeader();
   const folder = encodedHeaderFolder(stored);
   if (folder === undefined) return parseHeader(stored);
-  checkHeaderLength(folder.size);
+  checkHeaderLength(Math.max(folder.size, folder.end - folder.start));
+  if (folder.end > end) throw invalidHeader();
   const packed = bytesStream(await readRange(folder.start, folder.end));
   const content = crcChecked("7z", decodeFolder(folder, packed, decoding), { ...folder, name: "header" }, decoding);
   try {
@@ -134,7 +161,7 @@ async function* folderEntries(
   folder: Folder,
   names: readonly string[],
   archive: ArchiveReader,
-  context: ArchiveContext,
+  context: IndexContext,
 ): AsyncGenerator<ArchiveEntry> {
   let decoded: ByteStream | undefined;
   let reader: ArchiveReader | undefined;

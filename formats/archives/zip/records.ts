@@ -9,6 +9,7 @@ import { memberName } from "../compressed-archive.ts";
 export const LOCAL_HEADER = "PK\x03\x04";
 export const CENTRAL_HEADER = "PK\x01\x02";
 export const END_OF_DIRECTORY = "PK\x05\x06";
+export const ZIP64_END = "PK\x06\x06";
 /** Also the first bytes of a split archive. */
 export const DESCRIPTOR = "PK\x07\x08";
 /** The first bytes of a split archive that needed only one file. */
@@ -16,6 +17,7 @@ export const SINGLE_SEGMENT = "PK00";
 
 export const LOCAL_HEADER_LENGTH = 30;
 export const END_OF_DIRECTORY_LENGTH = 22;
+export const ZIP64_LOCATOR_LENGTH = 20;
 const CENTRAL_HEADER_LENGTH = 46;
 
 const FLAG_ENCRYPTED = 1;
@@ -49,7 +51,7 @@ export async function readCentralHeader(reader: ArchiveReader): Promise<ZipMembe
   const header = await reader.take(CENTRAL_HEADER_LENGTH);
   const { member, widen } = await readSharedFields(reader, header.subarray(8));
   await reader.take(header.readUInt16LE(32)); // the comment
-  return { ...member, offset: widen(header.readUInt32LE(42)) };
+  return { ...member, offset: widen(header.readUInt32LE(42)), sizeWraps: header.readUInt32LE(24) !== IN_ZIP64 };
 }
 
 /** @param fields both headers have the same layout from the flags on */

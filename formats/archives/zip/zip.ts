@@ -1,6 +1,6 @@
 /**
  * zip, read in one pass by its local headers. The central directory at the end must list exactly the same members, so a
- * tool that reads only the directory sees the same content.
+ * tool that reads only the directory, as `index` does, sees the same content.
  * @see PKWARE APPNOTE 6.3
  */
 import type { ByteStream } from "../../byte-stream.ts";
@@ -17,10 +17,11 @@ import { xz } from "../../codecs/xz/xz.ts";
 import { zstd } from "../../codecs/zstd/zstd.ts";
 import { FormatError } from "../../errors.ts";
 import { ArchiveReader } from "../archive-reader.ts";
-import { checkEntryCount, extractFirst } from "../compressed-archive.ts";
+import { checkEntryCount, extractFirst, IndexUnusable } from "../compressed-archive.ts";
 import type { CompressedArchive } from "../compressed-archive.ts";
 import { crcChecked } from "../crc-stream.ts";
 import { quoted } from "../shown-names.ts";
+import { readDirectory } from "./directory.ts";
 import { isZip } from "./probe.ts";
 import {
   CENTRAL_HEADER,
@@ -31,13 +32,13 @@ import {
   readCentralHeader,
   readLocalHeader,
   SINGLE_SEGMENT,
+  ZIP64_END,
+  ZIP64_LOCATOR_LENGTH,
 } from "./records.ts";
 import type { ZipMember } from "./records.ts";
 import { StoredData } from "./stored-data.ts";
 import { crc32 } from "node:zlib";
 
-const ZIP64_END = "PK\x06\x06";
-const ZIP64_LOCATOR_LENGTH = 20;
 /** A version, a length, and five bytes of properties. */
 const LZMA_HEADER_LENGTH = 9;
 
@@ -81,7 +82,29 @@ export const zip: CompressedArchive = {
     }
     await checkDirectory(reader, seen);
   },
+  async *index(file, context) {
+    const reader = ArchiveReader.ofFile("zip", file, context);
+    for await (const member of readDirectory(file, context)) {
+      if (!member.name.endsWith("/")) yield { member, open: () => openListed(member, reader, context.decoding) };
+    }
+  },
 };
+
+function openListed(member: ZipMember, reader: ArchiveReader, options: DecodeOptions): ByteStream {
+  let content: ByteStream | undefined;
+  return {
+    async read(into) {
+      if (content === undefined) {
+        await reader.skipTo(member.offset);
+        if (!(await comesNext(reader, LOCAL_HEADER))) throw new IndexUnusable();
+        await readLocalHeader(reader);
+        content = openContent(member, new StoredData(reader, member), options);
+      }
+      return await content.read(into);
+    },
+    close: () => content?.close(),
+  };
+}
 
 function openContent(member: ZipMember, stored: StoredData, options: DecodeOptions): ByteStream {
   const { name, method, size } = member;

@@ -31,6 +31,7 @@ export async function info(context: Context): Promise<After<"Info">> {
     unwrap: options.unwrap,
     mayBeCut: context.source.download !== undefined && context.source.size === undefined,
     isTree,
+    resources: activities,
   };
   const opened = await openInput(context, unwrapping);
   const { unwrapped } = opened;

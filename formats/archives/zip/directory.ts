@@ -1,0 +1,56 @@
+/**
+ * Finds and reads the central directory of a zip archive with random access.
+ * @see PKWARE APPNOTE 4.3.12 to 4.3.16
+ */
+import { hasMagic } from "../../bytes.ts";
+import { ArchiveReader } from "../archive-reader.ts";
+import { checkEntryCount, IndexUnusable } from "../compressed-archive.ts";
+import type { ArchiveFile, IndexContext } from "../compressed-archive.ts";
+import {
+  CENTRAL_HEADER,
+  END_OF_DIRECTORY,
+  END_OF_DIRECTORY_LENGTH,
+  readCentralHeader,
+  ZIP64_END,
+  ZIP64_LOCATOR_LENGTH,
+} from "./records.ts";
+import type { ZipMember } from "./records.ts";
+
+const MAX_COMMENT_LENGTH = 0xffff;
+/** Without the extensible data, which only encrypted directories use. */
+const ZIP64_END_LENGTH = 56;
+const ZIP64_LENGTH = ZIP64_END_LENGTH + ZIP64_LOCATOR_LENGTH;
+
+/** Yields the members in archive order. @throws FormatError, IndexUnusable */
+export async function* readDirectory(file: ArchiveFile, context: IndexContext): AsyncGenerator<ZipMember> {
+  const { start, end, count } = await locateDirectory(file);
+  if (checkEntryCount("zip", count) < 2) throw new IndexUnusable();
+  const reader = ArchiveReader.ofFile("zip", file, context);
+  await reader.skipTo(start);
+  let previous = -1;
+  for (let left = count; left > 0; left--) {
+    if (!hasMagic(await reader.peek(CENTRAL_HEADER.length), CENTRAL_HEADER)) throw new IndexUnusable();
+    const member = await readCentralHeader(reader);
+    if (member.offset <= previous) throw new IndexUnusable();
+    previous = member.offset;
+    yield member;
+  }
+  if (reader.position !== end) throw new IndexUnusable();
+}
+
+async function locateDirectory(file: ArchiveFile): Promise<{ start: number; end: number; count: number }> {
+  const tail = Buffer.alloc(Math.min(file.size, ZIP64_LENGTH + END_OF_DIRECTORY_LENGTH + MAX_COMMENT_LENGTH));
+  const tailStart = file.size - tail.length;
+  await file.readAt(tail, tailStart);
+  const at = tail.lastIndexOf(END_OF_DIRECTORY, -END_OF_DIRECTORY_LENGTH);
+  if (at === -1) throw new IndexUnusable();
+  const at64 = at - ZIP64_LENGTH;
+  const isZip64 = at64 >= 0 && hasMagic(tail, ZIP64_END, at64);
+  const [count = 0, length = 0, start = 0] = isZip64
+    ? [32, 40, 48].map((field) => Number(tail.readBigUInt64LE(at64 + field)))
+    : [tail.readUInt16LE(at + 10), tail.readUInt32LE(at + 12), tail.readUInt32LE(at + 16)];
+  const end = tailStart + (isZip64 ? at64 : at);
+  // Also the case for the last part of a split archive, and for offsets modulo 4 GiB.
+  if (start + length !== end) throw new IndexUnusable();
+  return { start, end, count };
+}

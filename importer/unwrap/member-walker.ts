@@ -1,0 +1,93 @@
+/**
+ * Presents an archive's members to MemberChoice one by one, each classified by its first bytes.
+ */
+import { MemberChoice } from "../../formats/archives/choose-member.ts";
+import type { Verdict } from "../../formats/archives/choose-member.ts";
+import { classifyMember } from "../../formats/archives/classify-member.ts";
+import type { MemberClass } from "../../formats/archives/classify-member.ts";
+import type { ArchiveEntry, IndexContext } from "../../formats/archives/compressed-archive.ts";
+import { MAX_OVF_LENGTH } from "../../formats/archives/ova.ts";
+import { readFully } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/byte-stream.ts";
+import type { DecodeOptions } from "../../formats/codecs/codec.ts";
+import { HEAD_LENGTH } from "../../formats/disk-format.ts";
+import { Interrupted } from "../errors.ts";
+import { PeekedStream } from "../io/peeked-stream.ts";
+import { EventLoopYielder } from "../system/event-loop-yielder.ts";
+import { withJoinedChunks } from "./joined-chunks.ts";
+import { hashBytes } from "./member-digests.ts";
+
+/** Starts a walk through an archive. */
+export type ListEntries = (context: IndexContext) => AsyncGenerator<ArchiveEntry>;
+
+export interface WalkedEntry extends ArchiveEntry {
+  /** As in `ChosenMember`. */
+  readonly index: number;
+}
+
+export class MemberWalker {
+  readonly choice: MemberChoice;
+  readonly #entries: AsyncGenerator<ArchiveEntry>;
+  readonly #decoding: DecodeOptions;
+  readonly #isNamed: boolean;
+  readonly #yielder = new EventLoopYielder();
+  readonly #head = new Uint8Array(HEAD_LENGTH);
+  #current: ByteStream | undefined;
+  #count = 0;
+  #isClosed = false;
+
+  constructor(list: ListEntries, wanted: string | undefined, decoding: DecodeOptions) {
+    this.choice = new MemberChoice({ member: wanted, hash: hashBytes });
+    this.#entries = withJoinedChunks(list({ decoding, pause: () => this.#pause() }), this.choice);
+    this.#decoding = decoding;
+    this.#isNamed = wanted !== undefined;
+  }
+
+  /** Closes the previous member. The `open` of the result may be called repeatedly, and returns the same stream. */
+  async next(): Promise<WalkedEntry | undefined> {
+    await this.#current?.close();
+    this.#current = undefined;
+    for (;;) {
+      const step = await this.#entries.next();
+      await this.#pause();
+      if (step.done === true) return undefined;
+      const entry = step.value;
+      if (entry.isProgram === true && !this.#isNamed) continue;
+      return { ...entry, index: this.#count++, open: () => (this.#current ??= entry.open()) };
+    }
+  }
+
+  /** Passes the current entry to the choice. `head` is valid until the next entry, and empty if a member was named. */
+  async consider(entry: WalkedEntry): Promise<{ verdict: Verdict; content: MemberClass; head: Uint8Array }> {
+    const { member } = entry;
+    // With a name the other members stay closed: they may be encrypted, or use an unsupported method.
+    const head = this.#isNamed ? new Uint8Array(0) : await this.peek(entry);
+    const content: MemberClass = this.#isNamed ? { kind: "document" } : await classifyMember(head, this.#decoding);
+    const verdict = this.choice.consider(member, content);
+    if (verdict === "read") {
+      // `consider` has bounded a known size; the parsers refuse what exceeds their limit.
+      const bytes = new Uint8Array((member.size ?? MAX_OVF_LENGTH) + 1);
+      this.choice.learn(member.name, bytes.subarray(0, await readFully(entry.open(), bytes)));
+    }
+    return { verdict, content, head };
+  }
+
+  /** The first bytes of the current entry, at most once. */
+  async peek(entry: WalkedEntry): Promise<Uint8Array> {
+    const { head, stream } = await PeekedStream.peekInto(entry.open(), this.#head);
+    this.#current = stream;
+    return head;
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    // Not awaited: it queues behind a step that may be waiting for the source.
+    this.#entries.return(undefined).catch(() => undefined);
+    await this.#current?.close();
+  }
+
+  async #pause(): Promise<void> {
+    await this.#yielder.due();
+    if (this.#isClosed) throw new Interrupted();
+  }
+}

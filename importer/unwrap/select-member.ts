@@ -1,0 +1,121 @@
+/**
+ * Chooses the disk of an archive with random access, before any of it is written.
+ */
+import type { ChosenMember } from "../../formats/archives/choose-member.ts";
+import { IndexUnusable } from "../../formats/archives/compressed-archive.ts";
+import { SplitDisk } from "../../formats/archives/split-disk.ts";
+import type { DecodeOptions } from "../../formats/codecs/codec.ts";
+import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
+import type { Resources } from "../system/resources.ts";
+import { MAX_KEPT_MEMBER } from "./archive-stream.ts";
+import { MemberWalker } from "./member-walker.ts";
+import type { ListEntries } from "./member-walker.ts";
+
+/** Bytes of VMDK descriptors that are kept. A disk of 8 TiB in 4,096 extents needs 256 KiB. */
+const MAX_DESCRIPTORS_LENGTH = 1024 * 1024;
+
+export interface SelectOptions {
+  readonly member: string | undefined;
+  readonly decoding: DecodeOptions;
+  /** A VMDK descriptor stands for its extents. */
+  readonly joinsExtents: boolean;
+  /** Closing it cancels the search. */
+  readonly resources?: Resources | undefined;
+}
+
+export interface SelectedMember {
+  readonly index: number;
+  readonly name: string;
+  /** Set for an extent, whose place in the image depends on it. */
+  readonly size?: number;
+}
+
+export interface Selection {
+  readonly chosen: ChosenMember;
+  /** In archive order. Joined end to end, they are the image. */
+  readonly members: readonly SelectedMember[];
+  /** Set if the members are the extents of a VMDK. `head` is its descriptor. */
+  readonly split?: { readonly format: DiskFormat; readonly head: Uint8Array };
+}
+
+/**
+ * @returns undefined if the choice is left to a single pass over the archive
+ * @throws FormatError from MemberChoice or the archive
+ */
+export async function selectMember(list: ListEntries, options: SelectOptions): Promise<Selection | undefined> {
+  try {
+    const splitDisks = new Map<number, SplitDisk>();
+    const chosen = await walk(list, options, (walker) => choose(walker, options, splitDisks));
+    if (chosen === undefined) return undefined;
+    const disk = splitDisks.get(chosen.index);
+    if (disk === undefined) return { chosen, members: [chosen] };
+    const members = await walk(list, options, (walker) => findMembers(walker, new Set(disk.names)));
+    const warnings = chosen.digest === undefined ? chosen.warnings : [...chosen.warnings, EXTENTS_UNCHECKED];
+    return {
+      chosen: { ...chosen, digest: undefined, warnings },
+      members,
+      split: { format: disk.format(members), head: disk.descriptor },
+    };
+  } catch (error) {
+    if (error instanceof IndexUnusable) return undefined;
+    throw error;
+  }
+}
+
+const EXTENTS_UNCHECKED: Warning = {
+  code: "OVA_MANIFEST_UNCHECKED",
+  message: "the disk has several files, which are not verified against the OVF manifest",
+};
+
+async function walk<T>(
+  list: ListEntries,
+  options: SelectOptions,
+  use: (walker: MemberWalker) => Promise<T>,
+): Promise<T> {
+  // One thread is enough for the first bytes of each member.
+  const walker = new MemberWalker(list, options.member, { ...options.decoding, threads: 1 });
+  options.resources?.use(walker);
+  try {
+    return await use(walker);
+  } finally {
+    await walker.close();
+  }
+}
+
+async function choose(
+  walker: MemberWalker,
+  { member: wanted, joinsExtents }: SelectOptions,
+  splitDisks: Map<number, SplitDisk>,
+): Promise<ChosenMember | undefined> {
+  // Whether the member that a single pass would deliver is a whole disk.
+  let isPassEnough: boolean | undefined;
+  let room = joinsExtents ? MAX_DESCRIPTORS_LENGTH : 0;
+  for (let entry = await walker.next(); entry !== undefined; entry = await walker.next()) {
+    const { name, size } = entry.member;
+    // The chunks of an OVA's disk are joined only in a single pass.
+    if (size === undefined) return undefined;
+    // Decoding the disk twice, to see the small files behind it, would double the time.
+    if (entry.isDeep === true && isPassEnough === true) return undefined;
+    const { verdict, head } = await walker.consider(entry);
+    const mayBeDescriptor = SplitDisk.mayBeDescriptor(size);
+    if (verdict === "take" || (verdict === "maybe" && size > MAX_KEPT_MEMBER))
+      isPassEnough ??= verdict === "take" && !mayBeDescriptor && !SplitDisk.mayBeExtent(name);
+    if (!mayBeDescriptor || size > room || verdict === "read" || (wanted !== undefined && verdict === "skip")) continue;
+    const disk = await SplitDisk.read(name, wanted === undefined ? head : await walker.peek(entry), entry.open());
+    if (disk === undefined) continue;
+    room -= disk.descriptor.length;
+    splitDisks.set(entry.index, disk);
+    walker.choice.addExtents(name, disk.names);
+  }
+  return walker.choice.finish();
+}
+
+/** Of two members with one name the later counts, as in tar. */
+async function findMembers(walker: MemberWalker, names: ReadonlySet<string>): Promise<Required<SelectedMember>[]> {
+  const found = new Map<string, Required<SelectedMember>>();
+  for (let entry = await walker.next(); entry !== undefined; entry = await walker.next()) {
+    const { name, size = 0 } = entry.member;
+    if (names.has(name)) found.set(name, { index: entry.index, name, size });
+  }
+  return [...found.values()].sort((a, b) => a.index - b.index);
+}
