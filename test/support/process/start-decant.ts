@@ -10,7 +10,8 @@ import path from "node:path";
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { NO_CLOUD_METADATA } from "../isolation.ts";
-import { withFolder } from "../system/loop-device.ts";
+import { withCleanup } from "../system/cleanup.ts";
+import { unmount, withFolder } from "../system/loop-device.ts";
 import { DECANT_ENTRY, ROOT } from "./run-decant.ts";
 import type { RunResult } from "./run-decant.ts";
 
@@ -93,11 +94,10 @@ export async function withProjectFor<T>(body: (root: string) => Promise<T>): Pro
     const root = path.join(folder, "decant");
     mkdirSync(root);
     execFileSync("mount", ["--bind", ROOT, root]);
-    try {
-      return await body(root);
-    } finally {
-      execFileSync("umount", [root]);
-    }
+    return await withCleanup(
+      () => body(root),
+      () => unmount(root),
+    );
   });
 }
 

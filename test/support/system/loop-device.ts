@@ -8,6 +8,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { withCleanup } from "./cleanup.ts";
 import { removeTree } from "./temporary-folder.ts";
 
 export interface LoopDeviceOptions {
@@ -28,11 +29,10 @@ export async function withLoopDevice<T>(options: LoopDeviceOptions, body: Body<T
     const backing = path.join(options.folder ?? folder, "backing.img");
     fill(backing, options);
     const device = attach(backing, options.sectorSize ?? 512);
-    try {
-      return await body(device, backing);
-    } finally {
-      execFileSync("losetup", ["-d", device]);
-    }
+    return await withCleanup(
+      () => body(device, backing),
+      () => execFileSync("losetup", ["-d", device]),
+    );
   });
 }
 
@@ -60,11 +60,10 @@ export async function withRamfs<T>(body: (folder: string) => T | Promise<T>): Pr
 async function withMount<T>(what: readonly string[], body: (folder: string) => T | Promise<T>): Promise<T> {
   return await withFolder(async (folder) => {
     execFileSync("mount", [...what, folder]);
-    try {
-      return await body(folder);
-    } finally {
-      await unmount(folder);
-    }
+    return await withCleanup(
+      () => body(folder),
+      () => unmount(folder),
+    );
   });
 }
 
@@ -73,7 +72,11 @@ export async function unmount(folder: string): Promise<void> {
   for (let tries = 0; ; tries++) {
     const { status, stderr } = spawnSync("umount", [folder], { encoding: "utf8" });
     if (status === 0) return;
-    if (tries === MAX_UNMOUNTS) throw new Error(`umount: ${stderr}`);
+    if (tries === MAX_UNMOUNTS) {
+      // A failed test may have left a file open. Detaching lazily keeps the mount from outliving the run.
+      spawnSync("umount", ["--lazy", folder]);
+      throw new Error(`umount: ${stderr}`);
+    }
     await sleep(25);
   }
 }
@@ -110,11 +113,10 @@ async function withFilesystem<T>(
 /** Calls `body` with an empty temporary folder, which is removed with all that is in it. */
 export async function withFolder<T>(body: (folder: string) => T | Promise<T>): Promise<T> {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "decant-target-"));
-  try {
-    return await body(folder);
-  } finally {
-    removeTree(folder);
-  }
+  return await withCleanup(
+    () => body(folder),
+    () => removeTree(folder),
+  );
 }
 
 function fill(file: string, options: LoopDeviceOptions): void {

@@ -7,6 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { requireLoopDevices, requireTools } from "../tools.ts";
+import { withCleanup } from "./cleanup.ts";
 import { unmount } from "./loop-device.ts";
 
 export interface SlowDiskOptions {
@@ -50,11 +51,10 @@ export async function withSlowDisk<T>(
     const device = execFileSync("losetup", ["--find", "--show", disk], { encoding: "utf8" }).trim();
     try {
       execFileSync("mount", [device, volume]);
-      try {
-        return await body(volume);
-      } finally {
-        await unmount(volume);
-      }
+      return await withCleanup(
+        () => body(volume),
+        () => unmount(volume),
+      );
     } finally {
       execFileSync("losetup", ["-d", device]);
     }

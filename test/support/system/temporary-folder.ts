@@ -3,15 +3,15 @@ import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { withCleanup } from "./cleanup.ts";
 
 /** Runs `use` with the name of a folder that is removed afterwards, however it ends. */
 export async function withTemporaryFolder<T>(use: (folder: string) => Promise<T>, place = os.tmpdir()): Promise<T> {
   const folder = fs.mkdtempSync(path.join(place, "decant-test-"));
-  try {
-    return await use(folder);
-  } finally {
-    removeTree(folder);
-  }
+  return await withCleanup(
+    () => use(folder),
+    () => removeTree(folder),
+  );
 }
 
 /**
