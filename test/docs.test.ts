@@ -25,8 +25,8 @@ const read = (file: string) => readFileSync(path.join(ROOT, file), "utf8");
 const readme = read("README.md");
 const manual = read("docs/command-line.md") + read("docs/sources.md");
 
-describe("the manual", () => {
-  it("starts with two commands that need nothing else", () => {
+describe("the documentation", () => {
+  it("README.md opens with the two commands to convert a sample and to run the tests", () => {
     const firstScreen = readme.split("\n").slice(0, 24).join("\n");
     const commands = [...firstScreen.matchAll(/`(npm ci && [^`]+)`/g)].map((found) => found[1]);
     assert.equal(commands.length, 2);
@@ -35,7 +35,7 @@ describe("the manual", () => {
     assert.equal(commands[1], "npm ci && npm test");
   });
 
-  it("links to a page with a row for every format and wrapper", () => {
+  it("docs/formats.md has a row for every format and wrapper", () => {
     const page = readFileSync(path.join(ROOT, "docs", "formats.md"), "utf8");
     const rows = [...page.matchAll(/^\| ([^|]+) \|/gm)].map((found) => found[1]?.toLowerCase() ?? "").join("\n");
     const names = [...diskFormats, ...codecs, ...archives].map((part) => part.name);
@@ -45,7 +45,7 @@ describe("the manual", () => {
     );
   });
 
-  it("has the exit codes of the program", () => {
+  it("lists the program's exit codes", () => {
     const rows = [...manual.matchAll(/^\| (\d+) +\| (.+?) +\|$/gm)].map((found) => [Number(found[1]), found[2]]);
     assert.deepEqual(rows, exitMeanings);
   });
@@ -104,7 +104,7 @@ function anchorsOf(page: string) {
 }
 
 describe("CONTRIBUTING.md", () => {
-  it("says of every package what it is for", () => {
+  it("explains every runtime dependency", () => {
     const page = readFileSync(path.join(ROOT, "CONTRIBUTING.md"), "utf8");
     const listed = readFileSync(path.join(ROOT, "package.json"), "utf8");
     const { dependencies, optionalDependencies } = JSON.parse(listed) as Record<string, Record<string, string>>;
@@ -137,12 +137,12 @@ describe("docs/worker.md", () => {
     assert.deepEqual(rows, expected);
   });
 
-  it("has the exit codes that a run can end with", () => {
+  it("lists every exit code of the worker", () => {
     const codes = [...page.matchAll(/^\| (\d+) +\| /gm)].map((found) => Number(found[1]));
     const possible = Object.keys(consequences).flatMap((code) => {
       return [false, true].map((own) => workerExit(code as ErrorCode, own));
     });
-    // An unknown flag ends it before there is a run.
+    // Exit 2 is for an unknown flag.
     assert.deepEqual(
       codes,
       [...new Set([0, 2, ...possible])].sort((one, other) => one - other),

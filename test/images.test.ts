@@ -23,7 +23,7 @@ const UNWRAP: Readonly<Record<string, readonly string[]>> = {
 };
 
 describe("sample images", () => {
-  it("are the files that the manifest lists, and no other", () => {
+  it("match the manifest and images/variants.ts", () => {
     const stored = globSync("*/*", { cwd: IMAGES_FOLDER }).filter((file) => file !== "ova/sample.ovf");
     assert.deepEqual(
       stored.sort(),
@@ -60,7 +60,7 @@ describe(
     after(() => rmSync(folder, { recursive: true, force: true }));
 
     for (const sample of samples().filter((candidate) => candidate.refused === undefined)) {
-      it(sample.name, () => {
+      it(`${sample.name} has the size and hash in the manifest`, () => {
         const content = readContent(sample, folder);
         assert.equal(content.length, sample.virtualSize);
         assert.equal(sha256(content), sample.contentSha256);

@@ -1,5 +1,5 @@
 /**
- * What the tree promises: tests mirror the sources, and every format is in its registry.
+ * Rules for the tree: tests mirror the sources, and every format is in its registry.
  */
 import assert from "node:assert/strict";
 import { existsSync, globSync, readFileSync } from "node:fs";
@@ -26,7 +26,7 @@ const REGISTRIES = [
 ] as const;
 
 describe("layout", () => {
-  it("every test stands where its sources stand", () => {
+  it("every unit test's folder mirrors a source folder", () => {
     const orphans = sources("test/{formats,importer,controller,cmd}/**/*.test.ts").filter((file) => {
       return !existsSync(path.join(ROOT, path.dirname(file.slice("test/".length))));
     });

@@ -1,6 +1,6 @@
 /**
- * The layers are lint rules, and a rule that matches nothing looks the same as a tree that is clean. So each is broken once
- * here, in a copy of the layout, and must be reported.
+ * A lint rule that matches nothing looks like a clean tree. So each layering rule is broken once here, in a copy of the
+ * layout, and must be reported.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -12,7 +12,7 @@ import { after, before, describe, it } from "node:test";
 const ROOT = path.join(import.meta.dirname, "..");
 const IMPORT_RULE = "eslint(no-restricted-imports)";
 
-/** A line of source, where it stands, and the rule that must speak of it; undefined: it is allowed. */
+/** A file, its one line, and the rule that must report it; undefined: it is allowed. */
 const LINES: readonly (readonly [file: string, line: string, rule: string | undefined])[] = [
   ["formats/files.ts", 'import fs from "node:fs";', IMPORT_RULE],
   ["formats/sockets.ts", 'import net from "node:net";', IMPORT_RULE],
@@ -78,8 +78,8 @@ describe("lint rules", () => {
   for (const [file, line, rule] of LINES) {
     it(`${rule === undefined ? "allows" : "refuses"} in ${file}: ${line}`, () => {
       const found = report.split("\n").filter((text) => text.startsWith(`${file}:`));
-      const told = found.filter((text) => text.includes(rule ?? IMPORT_RULE));
-      assert.equal(told.length > 0, rule !== undefined, found.join("\n"));
+      const matching = found.filter((text) => text.includes(rule ?? IMPORT_RULE));
+      assert.equal(matching.length > 0, rule !== undefined, found.join("\n"));
     });
   }
 });

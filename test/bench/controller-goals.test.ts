@@ -17,7 +17,7 @@ const FOUND = {
 };
 
 describe("controllerGoals", () => {
-  it("holds each figure against its goal; the time grows with the number of imports", () => {
+  it("compares each figure with its goal, and scales the time goal with the number of imports", () => {
     const held = (found: Partial<typeof FOUND>): readonly boolean[] => {
       return controllerGoals({ ...FOUND, ...found }).map((goal) => goal.held);
     };
@@ -26,7 +26,7 @@ describe("controllerGoals", () => {
     assert.deepEqual(held({ writesEach: 20.1, idleWrites: 1, endSeconds: 1.1 }), [true, false, false, false, false]);
   });
 
-  it("is a table, with what each import asked for", () => {
+  it("matches the golden table of goals and API calls per import", () => {
     const text = controllerTable(FOUND);
     assert.equal(
       text,

@@ -20,11 +20,11 @@ const SPREAD = "spread-1t.qcow2";
 const skip = requireTools("qemu-img", "gzip", "zstd", "xz");
 
 describe("Corpus", { skip }, () => {
-  it("makes every image, and each decodes to the disk that it says", async () => {
+  it("builds every image, and each decodes to its recorded digest", async () => {
     await withTemporaryFolder(async (folder) => {
       const corpus = tinyCorpus(folder, []);
       for (const image of Object.keys(RECIPES)) {
-        const disk = await pourTo(folder, corpus.make(image));
+        const disk = await convertInto(folder, corpus.make(image));
         const expected = await corpus.digestOf(image);
         if (expected === undefined) assert.equal(image, SPREAD);
         else assert.equal(await digestContent(disk, Infinity), expected, image);
@@ -35,7 +35,7 @@ describe("Corpus", { skip }, () => {
   it("spreads the disk's content over 1 TiB", async () => {
     await withTemporaryFolder(async (folder) => {
       const corpus = tinyCorpus(folder, []);
-      const disk = await pourTo(folder, corpus.make(SPREAD));
+      const disk = await convertInto(folder, corpus.make(SPREAD));
       assert.equal(fs.statSync(disk).size, 2 ** 40);
       // 128 blocks of 64 KiB, two in each of the first 64 of 100 places.
       const [block, step] = [2 ** 16, Math.floor(2 ** 24 / 100) * 2 ** 16];
@@ -50,19 +50,19 @@ describe("Corpus", { skip }, () => {
     });
   });
 
-  it("makes a file once, and what it is made of before it", async () => {
+  it("builds a file once, after the files that it depends on", async () => {
     await withTemporaryFolder((folder) => {
-      const said: string[] = [];
-      const corpus = tinyCorpus(folder, said);
+      const messages: string[] = [];
+      const corpus = tinyCorpus(folder, messages);
       corpus.make("qcow2.lz4");
       corpus.make("qcow2.lz4");
-      const made = said.map((text) => path.basename(text));
+      const made = messages.map((text) => path.basename(text));
       assert.deepEqual(made, ["plain.qcow2", "qcow2.lz4"]);
       return Promise.resolve();
     });
   });
 
-  it("leaves nothing of a file whose recipe fails", async () => {
+  it("leaves no file when a recipe fails", async () => {
     await withTemporaryFolder((folder) => {
       const corpus = tinyCorpus(folder, []);
       fs.rmSync(path.join(corpus.folder, "disk.raw"));
@@ -73,7 +73,7 @@ describe("Corpus", { skip }, () => {
     });
   });
 
-  it("knows no file without a recipe", async () => {
+  it("throws for an image without a recipe", async () => {
     await withTemporaryFolder((folder) => {
       assert.throws(() => tinyCorpus(folder, []).make("other.qcow2"), /no recipe makes other\.qcow2/);
       return Promise.resolve();
@@ -82,21 +82,21 @@ describe("Corpus", { skip }, () => {
 });
 
 describe("cacheFolder", () => {
-  it("is where the environment says, else in the home folder", () => {
+  it("is XDG_CACHE_HOME, or ~/.cache", () => {
     assert.equal(cacheFolder({ XDG_CACHE_HOME: "/somewhere" }), "/somewhere");
     assert.match(cacheFolder({}), /\/\.cache$/);
   });
 });
 
 /** With disks that are quicker to make than those of the corpus. */
-function tinyCorpus(folder: string, said: string[]): Corpus {
-  const corpus = new Corpus(TINY, folder, (text) => said.push(text));
+function tinyCorpus(folder: string, messages: string[]): Corpus {
+  const corpus = new Corpus(TINY, folder, (text) => messages.push(text));
   for (const disk of Object.keys(DISKS)) fs.writeFileSync(path.join(corpus.folder, disk), baseDisk(TINY.virtualSize));
   return corpus;
 }
 
-/** @returns the disk, until the next is poured */
-async function pourTo(folder: string, image: string): Promise<string> {
+/** Returns the path of the disk, which the next call overwrites. */
+async function convertInto(folder: string, image: string): Promise<string> {
   const { error } = await pourSource(openFile(image), { folder });
   assert.equal(error, undefined, image);
   return path.join(folder, "disk.raw");

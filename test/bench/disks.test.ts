@@ -6,14 +6,14 @@ const files = Array.from({ length: 1000 }, (_, at) => ({ path: `/${at}`, size: 1
 const bytesOf = (list: readonly { readonly size: number }[]): number => list.reduce((sum, { size }) => sum + size, 0);
 
 describe("chooseFiles", () => {
-  it("takes about as much as was asked for, never more", () => {
+  it("picks between 97 % and 100 % of the requested bytes", () => {
     for (const bytes of [20_000, 100_000, 400_000]) {
       const taken = bytesOf(chooseFiles(files, bytes));
       assert.ok(taken <= bytes && taken > bytes * 0.97, `${taken} of ${bytes}`);
     }
   });
 
-  it("takes from all over the list", () => {
+  it("picks files from all parts of the list", () => {
     const chosen = chooseFiles(files, bytesOf(files) / 4).map((file) => Number(file.path.slice(1)));
     for (let part = 0; part < 10; part++) {
       const here = chosen.filter((at) => Math.floor(at / 100) === part).length;
@@ -21,7 +21,7 @@ describe("chooseFiles", () => {
     }
   });
 
-  it("takes everything where there is too little, but nothing that is empty or would fill the disk by itself", () => {
+  it("picks all files when there are too few, except empty and oversized ones", () => {
     assert.deepEqual(chooseFiles(files, 10_000_000), files);
     const odd = [{ path: "/empty", size: 0 }, { path: "/huge", size: 900 }, ...files.slice(0, 3)];
     assert.deepEqual(
@@ -30,7 +30,7 @@ describe("chooseFiles", () => {
     );
   });
 
-  it("gives the same for the same list", () => {
+  it("is deterministic", () => {
     assert.deepEqual(chooseFiles(files, 50_000), chooseFiles(files, 50_000));
   });
 });

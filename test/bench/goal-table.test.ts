@@ -49,7 +49,7 @@ const FAILED: Verdict = {
 const START_UP = { seconds: { value: 0.0712, atMost: 0.08, held: true }, starts: 20 };
 
 describe("goalTable", () => {
-  it("shows each goal, and whether it holds", () => {
+  it("matches the golden table of held, missed and failed goals", () => {
     const text = [goalTable([WHOLE, MISSED, FAILED], START_UP, 100), limitTable([WHOLE, MISSED, FAILED])].join("\n");
     assert.equal(
       text,
@@ -57,7 +57,7 @@ describe("goalTable", () => {
     );
   });
 
-  it("shows a start alone", () => {
+  it("prints only the start-up goal when there are no workloads", () => {
     assert.equal(
       goalTable([], START_UP, 80),
       "decant --version: 71 ms, median of 20; goal <= 80 ms: held\n\n1 of 1 goals held\n",
@@ -66,14 +66,14 @@ describe("goalTable", () => {
 });
 
 describe("goalTable on a busy machine", () => {
-  it("says that its figures do not count", () => {
+  it("warns that other work used the cores", () => {
     assert.match(goalTable([WHOLE, { ...WHOLE, load: 12.34 }], START_UP, 80), /other work used up to 12\.3 cores/);
     assert.doesNotMatch(goalTable([WHOLE], START_UP, 80), /unreliable/);
   });
 });
 
 describe("limitTable", () => {
-  it("is nothing where no limit was measured", () => {
+  it("is empty when no limit was measured", () => {
     assert.equal(limitTable([MISSED]), "");
   });
 });

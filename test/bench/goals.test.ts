@@ -20,7 +20,7 @@ const WRAPPERS: Readonly<Record<string, string>> = {
 
 const BESIDE = { threads: 2, isDiskKept: true, withLimits: true };
 
-/** What decant would find out about a row's image. */
+/** The result of inspecting a row's image. */
 function subjectOf({ image, place }: Row): Subject {
   const parts = image.split(".");
   const wrappers = parts.flatMap((part) => WRAPPERS[part] ?? []);
@@ -34,8 +34,8 @@ function subjectOf({ image, place }: Row): Subject {
   };
 }
 
-describe("ROWS", () => {
-  it("compares each work with a line that can read it", () => {
+describe("the benchmark workloads", () => {
+  it("each name a reference peer that can read the image", () => {
     for (const row of ROWS) {
       const { contenders } = choosePeers(subjectOf(row), "file", undefined, () => true);
       const names = [...contenders, ...contendersBeside(row, BESIDE)].map(({ name }) => name);
@@ -44,7 +44,7 @@ describe("ROWS", () => {
     }
   });
 
-  it("names files that the corpus has", () => {
+  it("use only images that the corpus can build", () => {
     const known = Object.keys({ ...DISKS, ...RECIPES });
     assert.deepEqual(
       ROWS.map(({ image }) => image).filter((image) => !known.includes(image)),
@@ -52,22 +52,22 @@ describe("ROWS", () => {
     );
   });
 
-  it("has no work twice", () => {
+  it("have unique names", () => {
     assert.equal(new Set(ROWS.map(nameOf)).size, ROWS.length);
   });
 
-  it("has every place that needs no root in the quick works, too", () => {
+  it("cover every source that needs no root in --quick too", () => {
     const places = new Set(chooseRows(ROWS, true, [""]).map(({ place }) => place));
     assert.deepEqual(places, new Set(PLACES.filter((place) => place !== "https 750m")));
   });
 });
 
 describe("chooseRows", () => {
-  it("takes a whole name for its row alone, though it is a part of another", () => {
+  it("selects one row for an exact name that is also a prefix of others", () => {
     assert.deepEqual(chooseRows(ROWS, false, ["zlib.qcow2 https"]).map(nameOf), ["zlib.qcow2 https"]);
   });
 
-  it("takes all, or those that are quick", () => {
+  it("selects all rows, or the quick ones with --quick", () => {
     assert.deepEqual(chooseRows(ROWS, false, [""]), ROWS);
     assert.deepEqual(
       chooseRows(ROWS, true, [""]),
@@ -75,7 +75,7 @@ describe("chooseRows", () => {
     );
   });
 
-  it("takes what is named by a part, quick or not", () => {
+  it("selects rows by substring, quick or not", () => {
     assert.deepEqual(chooseRows(ROWS, true, ["zlib.qcow2 registry", "lz4"]).map(nameOf), [
       "zlib.qcow2 registry",
       "qcow2.lz4 local",
@@ -85,7 +85,7 @@ describe("chooseRows", () => {
 });
 
 describe("memoryBound", () => {
-  it("grows with each thread above two, and by the window", () => {
+  it("adds 12 MB per thread above two, and the decoder's window", () => {
     assert.equal(memoryBound({ window: 0 }, 1), 150e6);
     assert.equal(memoryBound({ window: 0 }, 2), 150e6);
     assert.equal(memoryBound({ window: 1000 }, 4), 174_001_000);

@@ -11,12 +11,12 @@ function namesFor(image: string, place: Place, isDiskKept = true, withLimits = t
 }
 
 describe("contendersBeside", () => {
-  it("is the disk where nothing is decoded, and nothing comes by the network", () => {
+  it("adds only the disk baseline for an uncompressed local image", () => {
     assert.deepEqual(namesFor("plain.qcow2", "local"), ["disk alone: cp"]);
     assert.deepEqual(namesFor("empty-15t.qcow2", "local", false), []);
   });
 
-  it("is the decoder of what is packed, and decant's portable ones", () => {
+  it("adds the decoder baseline and the portable decoders for a compressed image", () => {
     const portable = "decant, 2 threads, portable";
     const decant = "decoder alone: decant to null:";
     for (const image of ["zlib.qcow2", "zstd.qcow2"]) {
@@ -32,16 +32,16 @@ describe("contendersBeside", () => {
     }
   });
 
-  it("is the network", () => {
+  it("adds the network baseline for a remote image", () => {
     assert.deepEqual(namesFor("plain.qcow2", "http 100 ms"), ["disk alone: cp", "network alone: curl"]);
     assert.deepEqual(namesFor("zlib.qcow2", "registry").slice(2), ["disk alone: cp", "network alone: skopeo"]);
   });
 
-  it("is the data alone for a disk that holds little", () => {
+  it("adds a data-only baseline for a mostly empty disk", () => {
     assert.deepEqual(namesFor("spread-1t.qcow2", "local", false), ["decant over the data alone"]);
   });
 
-  it("leaves out what no goal is about", () => {
+  it("omits the baselines that no goal needs without --limits", () => {
     assert.deepEqual(namesFor("zlib.qcow2", "https", true, false), []);
     assert.deepEqual(namesFor("plain.qcow2", "https", true, false), []);
     assert.deepEqual(namesFor("spread-1t.qcow2", "local", false, false), ["decant over the data alone"]);

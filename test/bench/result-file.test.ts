@@ -20,7 +20,7 @@ const SETTINGS = {
 const START_UP = { seconds: { value: 0.07, atMost: 0.08, held: true }, starts: 20 };
 
 describe("Results", () => {
-  it("keeps each work as soon as it is there, in one file, without progress over time", async () => {
+  it("rewrites one JSON file after each workload, without the progress samples", async () => {
     await withTemporaryFolder((folder) => {
       const results = new Results(path.join(folder, "results"), SETTINGS, START_UP);
       const report = sampleReport();

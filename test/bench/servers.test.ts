@@ -28,7 +28,7 @@ async function fetched(url: string): Promise<Buffer> {
 }
 
 describe("withServers", { skip: requireTools("nginx") }, () => {
-  it("serves a folder, near and far, until it is done", async () => {
+  it("serves a folder with and without latency, and stops the servers afterwards", async () => {
     const ports: number[] = [];
     await withImage(async (images, registry) => {
       await withServers(images, registry, new Set(["http", "http 100 ms"]), async ({ urlOf }) => {
@@ -45,7 +45,7 @@ describe("withServers", { skip: requireTools("nginx") }, () => {
     for (const port of ports) assert.equal(await isListening(port), false, `port ${port}`);
   });
 
-  it("starts nothing that nobody asked for", async () => {
+  it("starts only the servers that are requested", async () => {
     await withImage(async (images, registry) => {
       await withServers(images, registry, new Set(["local"]), (servers) => {
         assert.throws(() => servers.urlOf("disk.raw", "http"), /was not asked for/);
@@ -58,24 +58,24 @@ describe("withServers", { skip: requireTools("nginx") }, () => {
 });
 
 describe("pushDisk", { skip: requireTools("docker-registry", "skopeo", "tar", "gzip") }, () => {
-  it("pushes a layer that holds the disk, once", async () => {
+  it("pushes the disk as one gzip layer, and skips a second push", async () => {
     await withImage(async (images, folder) => {
-      const said: string[] = [];
+      const messages: string[] = [];
       const [image, target] = [path.join(images, "disk.raw"), path.join(images, "target.raw")];
       for (let time = 0; time < 2; time++) {
         await withServers(images, folder, new Set(["registry"]), async ({ registry }) => {
-          const name = await pushDisk(registry(), folder, image, (text) => said.push(text));
+          const name = await pushDisk(registry(), folder, image, (text) => messages.push(text));
           const args = ["inspect", "--raw", "--tls-verify=false", name];
           const { stdout } = await promisify(execFile)("skopeo", args);
           const { layers } = JSON.parse(stdout) as { readonly layers: readonly { readonly mediaType: string }[] };
           const types = layers.map(({ mediaType }) => mediaType);
           assert.deepEqual(types, ["application/vnd.oci.image.layer.v1.tar+gzip"]);
-          const poured = await runDecant(["convert", "--force", name, target]);
-          assert.equal(poured.status, 0, poured.stderr);
+          const converted = await runDecant(["convert", "--force", name, target]);
+          assert.equal(converted.status, 0, converted.stderr);
           assert.ok(fs.readFileSync(target).subarray(0, CONTENT.length).equals(CONTENT));
         });
       }
-      assert.deepEqual(said, [`pushing ${image}`]);
+      assert.deepEqual(messages, [`pushing ${image}`]);
       assert.deepEqual(fs.readdirSync(folder).sort(), ["data", "registry.yml"]);
     });
   });

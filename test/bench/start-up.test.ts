@@ -6,7 +6,7 @@ import { measureStartUp } from "../../bench/start-up.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
 describe("measureStartUp", () => {
-  it("starts it so often, and once more before", async () => {
+  it("runs --version the given number of times after one warm-up", async () => {
     await withTemporaryFolder((folder) => {
       const program = path.join(folder, "program");
       fs.writeFileSync(program, `#!/bin/sh\necho "$@" >> "${folder}/starts"\n`, { mode: 0o755 });
@@ -18,7 +18,7 @@ describe("measureStartUp", () => {
     });
   });
 
-  it("measures nothing that fails", () => {
+  it("throws when the program fails", () => {
     assert.throws(() => measureStartUp("/bin/false", 3));
   });
 });

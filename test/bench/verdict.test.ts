@@ -17,11 +17,11 @@ const ROW: Row = {
 
 const HERE = { threads: 2, load: 0.5 };
 
-const DECANT = racedEntry("decant, 2 threads", "decant", { seconds: 2, cpuSeconds: 3, peak: 140e6 });
-const B = racedEntry("B", "qemu-img", { seconds: 5, cpuSeconds: 4, peak: 20e6 });
+const DECANT = measuredEntry("decant, 2 threads", "decant", { seconds: 2, cpuSeconds: 3, peak: 140e6 });
+const B = measuredEntry("B", "qemu-img", { seconds: 5, cpuSeconds: 4, peak: 20e6 });
 
 describe("judge", () => {
-  it("divides the line's seconds by decant's, and decant's CPU seconds by the line's", () => {
+  it("computes the speed-up over the reference peer, and decant's share of its CPU time", () => {
     const verdict = judge(ROW, { entries: [DECANT, B] }, HERE);
     assert.equal(verdict.row, "zlib.qcow2 local");
     assert.deepEqual([verdict.seconds, verdict.ratio, verdict.held], [2, 2.5, true]);
@@ -30,32 +30,32 @@ describe("judge", () => {
     assert.deepEqual(verdict.troubles, []);
   });
 
-  it("shows by the quickest runs where the line was held up in most of its own", () => {
+  it("also reports the ratio of the fastest runs", () => {
     const runs = B.runs.flatMap((run) => [run, { ...run, seconds: 2 }, run]);
     const uneven = { ...B, runs, figures: figuresOf(runs, runs, { storedBytes: null, virtualSize: null }) };
     const { ratio, bestRatio } = judge(ROW, { entries: [DECANT, uneven] }, HERE);
     assert.deepEqual([ratio, bestRatio], [2.5, 1]);
   });
 
-  it("misses what is not reached", () => {
-    const slow = racedEntry("decant, 2 threads", "decant", { seconds: 2.6, cpuSeconds: 4.1, peak: 150_000_001 });
+  it("marks the time, CPU and memory goals as missed just beyond their limits", () => {
+    const slow = measuredEntry("decant, 2 threads", "decant", { seconds: 2.6, cpuSeconds: 4.1, peak: 150_000_001 });
     const verdict = judge(ROW, { entries: [slow, B] }, HERE);
     assert.deepEqual([verdict.held, verdict.cpu.held, verdict.memory.held], [false, false, false]);
   });
 
-  it("holds what is just reached", () => {
-    const even = racedEntry("decant, 2 threads", "decant", { seconds: 2.5, cpuSeconds: 4, peak: 150e6 });
+  it("marks the goals as held exactly at their limits", () => {
+    const even = measuredEntry("decant, 2 threads", "decant", { seconds: 2.5, cpuSeconds: 4, peak: 150e6 });
     const verdict = judge(ROW, { entries: [even, B] }, HERE);
     assert.deepEqual([verdict.held, verdict.cpu.held, verdict.memory.held], [true, true, true]);
   });
 
-  it("asks decant's seconds where the goal is one", () => {
+  it("compares decant's own time when the goal is in seconds", () => {
     const row = { ...ROW, goal: { seconds: 2 } };
     assert.equal(judge(row, { entries: [DECANT, B] }, HERE).held, false);
     assert.equal(judge({ ...row, goal: { seconds: 2.01 } }, { entries: [DECANT] }, HERE).held, true);
   });
 
-  it("tells nothing of a line that failed or wrote another disk, and says so", () => {
+  it("gives no verdict, and a reason, when the reference peer fails or writes a wrong disk", () => {
     for (const wrong of [{ failure: "status 1" }, { verdict: "different" as const }]) {
       const verdict = judge(ROW, { entries: [DECANT, { ...B, ...wrong }] }, HERE);
       assert.deepEqual([verdict.ratio, verdict.held, verdict.cpu.held], [null, null, null]);
@@ -64,7 +64,7 @@ describe("judge", () => {
     }
   });
 
-  it("holds nothing that decant fails, or writes wrongly", () => {
+  it("marks the goal as missed when decant fails or writes a wrong disk", () => {
     for (const wrong of [{ failure: "status 1" }, { verdict: "different" as const }]) {
       assert.equal(judge(ROW, { entries: [{ ...DECANT, ...wrong }, B] }, HERE).held, false);
     }
@@ -72,10 +72,10 @@ describe("judge", () => {
     assert.deepEqual([verdict.held, verdict.troubles], [false, ["no such server"]]);
   });
 
-  it("keeps limits, portable decoders and peers apart", () => {
-    const portable = racedEntry("decant, 2 threads, portable", "decant", { seconds: 4, cpuSeconds: 6, peak: 1 });
-    const limit = racedEntry("disk alone: cp", "limit", { seconds: 1, cpuSeconds: 1, peak: 1 });
-    const quick = racedEntry("C", "qemu-img", { seconds: 3, cpuSeconds: 4, peak: 1 });
+  it("reports baselines, portable decoders and the fastest peer separately", () => {
+    const portable = measuredEntry("decant, 2 threads, portable", "decant", { seconds: 4, cpuSeconds: 6, peak: 1 });
+    const limit = measuredEntry("disk alone: cp", "limit", { seconds: 1, cpuSeconds: 1, peak: 1 });
+    const quick = measuredEntry("C", "qemu-img", { seconds: 3, cpuSeconds: 4, peak: 1 });
     const verdict = judge(ROW, { entries: [DECANT, B, quick, portable, limit] }, HERE);
     assert.equal(verdict.portableRatio, 1.25);
     assert.deepEqual(verdict.fastestPeer, { name: "C", ratio: 1.5 });
@@ -85,14 +85,14 @@ describe("judge", () => {
   });
 });
 
-interface Took {
+interface Measurement {
   readonly seconds: number;
   readonly cpuSeconds: number;
   readonly peak: number;
 }
 
 /** One run that wrote the right disk. */
-function racedEntry(name: string, peer: string, { seconds, cpuSeconds, peak }: Took): Entry {
+function measuredEntry(name: string, peer: string, { seconds, cpuSeconds, peak }: Measurement): Entry {
   const nothing = { groupPeakBytes: null, bytesWritten: null, samples: [], own: null };
   const runs = [{ seconds, cpuSeconds, peakRssBytes: peak, ...nothing }];
   const figures = figuresOf(runs, runs, { storedBytes: null, virtualSize: null });

@@ -12,11 +12,11 @@ const LAUNCHER = path.join(import.meta.dirname, "..", "..", "bin", "decant");
 const SOURCES = ["cmd/decant.ts", "cmd/importer.ts", "controller/plan.ts", "formats/raw.ts", "importer/engine/job.ts"];
 const BUILT = ["dist/decant.js", "dist/importer.js"];
 
-/** Seconds since 1970, of files that were made one after the other. */
+/** Modification times, in seconds. */
 const EARLIER = 1_700_000_000;
 const LATER = EARLIER + 60;
 
-/** A tree with the launcher, and with a Node.js that says what it was asked to run. @returns path below the tree */
+/** The entry point that the launcher picks in a tree with these files and times. A stub Node.js prints it. */
 async function entryOf(files: Readonly<Record<string, number>>, name = "decant"): Promise<string> {
   return await withFolder(async (home) => {
     for (const [file, time] of Object.entries(files)) {
@@ -53,22 +53,22 @@ describe("bin/decant", () => {
     for (const command of ["convert", "controller", "map"]) assert.equal(tagOf(LAUNCHER, command, "--help"), plain);
   });
 
-  it("runs what was built where there are no sources, as in the image", async () => {
+  it("runs dist/ when there are no sources, as in the container image", async () => {
     assert.equal(await entryOf(at(EARLIER, BUILT)), "dist/decant.js");
     assert.equal(await entryOf(at(EARLIER, BUILT), "cdi-importer"), "dist/importer.js");
   });
 
-  it("runs the sources where nothing was built", async () => {
+  it("runs the sources when there is no dist/", async () => {
     assert.equal(await entryOf(at(EARLIER, SOURCES)), "cmd/decant.ts");
     assert.equal(await entryOf(at(EARLIER, SOURCES), "cdi-importer"), "cmd/importer.ts");
   });
 
-  it("runs what was built of the sources as they are", async () => {
+  it("runs dist/ when it is newer than the sources", async () => {
     assert.equal(await entryOf({ ...at(EARLIER, SOURCES), ...at(LATER, BUILT) }), "dist/decant.js");
   });
 
   for (const source of SOURCES) {
-    it(`runs the sources once ${source} is newer than what was built`, async () => {
+    it(`runs the sources when ${source} is newer than dist/`, async () => {
       const files = { ...at(EARLIER, [...SOURCES, ...BUILT]), [source]: LATER };
       assert.equal(await entryOf(files), "cmd/decant.ts");
     });

@@ -21,16 +21,16 @@ async function printed(program: string, plugins: Plugin[]): Promise<string> {
   return stdout.trimEnd();
 }
 
-const SECOND_CLIENT = `console.log(process.moduleLoadList.some((name) => name.endsWith("undici/undici")));`;
+const PRINT_UNDICI_LOADED = `console.log(process.moduleLoadList.some((name) => name.endsWith("undici/undici")));`;
 
-describe("used exports", () => {
-  it("leave what is behind the others alone", async () => {
-    const program = `import http, { STATUS_CODES } from "node:http"; http.get; STATUS_CODES; ${SECOND_CLIENT}`;
+describe("the usedExports esbuild plugin", () => {
+  it("keeps an import of node:http from loading undici", async () => {
+    const program = `import http, { STATUS_CODES } from "node:http"; http.get; STATUS_CODES; ${PRINT_UNDICI_LOADED}`;
     assert.equal(await printed(program, []), "true");
     assert.equal(await printed(program, [usedExports]), "false");
   });
 
-  it("are the module's own, however they are asked for", async () => {
+  it("gives the built-in module's own values to default, named and namespace imports and require", async () => {
     const program = `
       import fs, { readFileSync as read } from "fs";
       import * as os from "node:os";

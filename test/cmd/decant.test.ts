@@ -8,7 +8,7 @@ import { globSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { sampleBytes } from "../support/builders/sample-images.ts";
-import { ROOT, runDecant } from "../support/process/run-decant.ts";
+import { DECANT_ENTRY, ROOT, runDecant } from "../support/process/run-decant.ts";
 
 describe("decant", () => {
   it("prints the package's version for --version and -V", async () => {
@@ -46,7 +46,7 @@ describe("decant", () => {
   });
 
   it("exits after inspecting stdin even if the pipe stays open", async () => {
-    const child = spawn(process.execPath, ["cmd/decant.ts", "inspect", "-"], {
+    const child = spawn(process.execPath, [DECANT_ENTRY, "inspect", "-"], {
       cwd: ROOT,
       stdio: ["pipe", "pipe", "inherit"],
     });
@@ -62,7 +62,7 @@ describe("decant", () => {
   });
 
   it("exits 0 silently when stdout is closed early", async () => {
-    const child = spawn(process.execPath, ["cmd/decant.ts", "help"], { cwd: ROOT, stdio: ["ignore", "pipe", "pipe"] });
+    const child = spawn(process.execPath, [DECANT_ENTRY, "help"], { cwd: ROOT, stdio: ["ignore", "pipe", "pipe"] });
     child.stdout.destroy();
     let stderr = "";
     child.stderr.on("data", (chunk: Buffer) => (stderr += chunk.toString()));

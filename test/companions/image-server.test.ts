@@ -1,6 +1,5 @@
 /**
- * The image server as a stranger to everything: it serves one file and its environment, whatever it is asked for, and needs
- * nothing of the image that it runs in.
+ * The node-pull image server: it serves one file and its environment, and needs nothing from the image that it runs in.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -46,7 +45,7 @@ async function serving<T>(
   });
 }
 
-/** `target` is sent as it is, where fetch would tidy it. */
+/** Sends `target` verbatim, which fetch would normalise. */
 async function rawStatus(server: ImageServer, target: string, method = "GET"): Promise<number | undefined> {
   const { hostname, port } = new URL(server.origin());
   return await new Promise((resolve, reject) => {
@@ -62,7 +61,7 @@ async function body(answer: Response): Promise<Buffer> {
 }
 
 describe("image server", { skip: program.skip }, () => {
-  it("says that it is ready with the file's name, for its user only, when it can be asked", async () => {
+  it("writes the disk's name to a ready file of mode 0600 once it is listening", async () => {
     await serving("my disk.qcow2", async (server, { shared }) => {
       const ready = path.join(shared, "ready");
       assert.equal(fs.readFileSync(ready, "utf8"), "my disk.qcow2");
@@ -74,7 +73,7 @@ describe("image server", { skip: program.skip }, () => {
     });
   });
 
-  it("serves ranges of what its validators name", async () => {
+  it("serves ranges, with ETag, Last-Modified and If-Range", async () => {
     await serving("disk.img", async (server) => {
       const url = `${server.origin()}/disk.img`;
       const head = await fetch(url, { method: "HEAD" });
@@ -99,7 +98,7 @@ describe("image server", { skip: program.skip }, () => {
     });
   });
 
-  it("tells its environment as JSON", async () => {
+  it("serves its environment as JSON at /info", async () => {
     const env = { INSTANCETYPE_KUBEVIRT_IO_DEFAULT_INSTANCETYPE: "u1.small", TEXT: 'a "quoted" = ü' };
     await serving(
       "disk.img",
@@ -112,7 +111,7 @@ describe("image server", { skip: program.skip }, () => {
     );
   });
 
-  it("serves nothing else", async () => {
+  it("refuses every other path, including traversals, and every method but GET and HEAD", async () => {
     await serving("disk.img", async (server, { root, disk }) => {
       fs.writeFileSync(path.join(root, "secret"), "secret");
       fs.mkdirSync(path.join(disk, "folder"));
@@ -133,7 +132,7 @@ describe("image server", { skip: program.skip }, () => {
     });
   });
 
-  it("is there for this machine only", async () => {
+  it("listens on 127.0.0.1 only", async () => {
     await serving("disk.img", async (server) => {
       const { port } = new URL(server.origin());
       // A listener on all addresses would accept this one too.
@@ -144,7 +143,7 @@ describe("image server", { skip: program.skip }, () => {
     });
   });
 
-  it("does not serve a file that took the place of the one it found", async () => {
+  it("answers 500 when the disk was replaced by a symlink", async () => {
     await serving("disk.img", async (server, { disk }) => {
       const file = path.join(disk, "disk.img");
       fs.rmSync(file);
@@ -153,7 +152,7 @@ describe("image server", { skip: program.skip }, () => {
     });
   });
 
-  it("goes away when it is done, with the two files", async () => {
+  it("exits 0 when the done file appears, and removes the ready and done files", async () => {
     await serving("disk.img", async (server, { shared }) => {
       fs.writeFileSync(path.join(shared, "done"), "");
       assert.equal(await server.ended, 0);
@@ -161,7 +160,7 @@ describe("image server", { skip: program.skip }, () => {
     });
   });
 
-  it("goes away at once when it is told to, in the middle of an answer too", async () => {
+  it("exits 143 on SIGTERM, even during a request", async () => {
     await serving("disk.img", async (server) => {
       const waiting = net.connect(Number(new URL(server.origin()).port), "127.0.0.1");
       waiting.on("error", () => undefined);
@@ -180,13 +179,17 @@ describe("image server", { skip: program.skip }, () => {
       /holds 2 files.*: a, b$/m,
     ],
     ["no directory", ({ disk }) => fs.rmdirSync(disk), /no such file or directory/],
-    ["a link to outside", ({ disk }) => fs.symlinkSync("../shared/x", path.join(disk, "disk.img")), /leads out/],
-    ["a link to nothing", ({ disk }) => fs.symlinkSync("nothing", path.join(disk, "disk.img")), /no such file/],
-    ["a directory behind a link", linkedFolder, /not a regular file/],
+    [
+      "a symlink that leaves the directory",
+      ({ disk }) => fs.symlinkSync("../shared/x", path.join(disk, "disk.img")),
+      /leads out/,
+    ],
+    ["a dangling symlink", ({ disk }) => fs.symlinkSync("nothing", path.join(disk, "disk.img")), /no such file/],
+    ["a symlink to a directory", linkedFolder, /not a regular file/],
     ["a disk named info", ({ disk }) => fs.writeFileSync(path.join(disk, "info"), ""), /must not be named/],
   ];
   for (const [what, prepare, text] of refusals) {
-    it(`refuses ${what}, and is not ready then`, async () => {
+    it(`exits 1 without a ready file for ${what}`, async () => {
       await inPod("", async (pod) => {
         fs.writeFileSync(path.join(pod.shared, "x"), "secret");
         prepare(pod);
@@ -199,7 +202,7 @@ describe("image server", { skip: program.skip }, () => {
     });
   }
 
-  it("follows a link that stays inside", async () => {
+  it("follows a symlink that stays inside the image directory", async () => {
     await inPod("", async ({ disk, shared }) => {
       fs.mkdirSync(path.join(disk, "store"));
       fs.writeFileSync(path.join(disk, "store", "1"), bytes);
@@ -210,7 +213,7 @@ describe("image server", { skip: program.skip }, () => {
     });
   });
 
-  it("is a source that decant pours from", async () => {
+  it("serves a disk that decant convert can read", async () => {
     await serving("my disk.qcow2", async (server, { root }) => {
       const disk = path.join(root, "disk.raw");
       const url = `${server.origin()}/my%20disk.qcow2`;
@@ -223,7 +226,7 @@ describe("image server", { skip: program.skip }, () => {
 });
 
 describe(
-  "image server in an image of its own",
+  "image server in an otherwise empty root filesystem",
   { skip: program.skip || requireRoot() || requireTools("chroot") },
   () => {
     /** What a container without anything else looks like. */
@@ -238,7 +241,7 @@ describe(
       });
     }
 
-    it("needs nothing else there: no libc, no /etc/hosts, no /proc, no /dev", async () => {
+    it("serves without libc, /etc/hosts, /proc or /dev", async () => {
       await inEmptyRoot(
         () => undefined,
         async (server) => {
@@ -248,7 +251,7 @@ describe(
     });
 
     for (const name of ["sysroot", "ostree"]) {
-      it(`refuses an operating system's image, known by /${name}`, async () => {
+      it(`refuses a bootc image, detected by /${name}`, async () => {
         await inEmptyRoot(
           (root) => fs.mkdirSync(path.join(root, name)),
           async (server) => {

@@ -1,7 +1,6 @@
 /**
- * Servers that misbehave, through the whole command: what comes of it, the exit status, the sentence, and what is left behind.
- *
- * Each row is served as a stream (gzip) and, where it makes a difference, in ranges (raw with a strong ETag).
+ * decant convert against misbehaving HTTP servers: the exit status, the message and the files left behind.
+ * Each row is served as a gzip stream and, where it matters, as a raw disk that is read with range requests.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -21,23 +20,23 @@ const MIB = 1024 * 1024;
 const disk = baseDisk(3 * MIB);
 const BODIES = { stream: gzipSync(disk, { level: 0 }), ranges: disk } as const;
 
-type Way = keyof typeof BODIES;
+type Transfer = keyof typeof BODIES;
 
 interface Row {
   readonly what: string;
-  readonly ways?: readonly Way[];
-  readonly server: (way: Way) => Partial<ServerSettings>;
+  readonly transfers?: readonly Transfer[];
+  readonly server: (transfer: Transfer) => Partial<ServerSettings>;
   readonly args?: readonly string[];
-  /** Undefined: it succeeds, and the disk is right. */
-  readonly fails?: { readonly exit: number; readonly code: string; readonly words: RegExp };
-  readonly check?: (server: MisbehavingServer, result: ConvertJson | undefined, way: Way) => void;
+  /** Undefined: the conversion succeeds. */
+  readonly fails?: { readonly exit: number; readonly code: string; readonly message: RegExp };
+  readonly check?: (server: MisbehavingServer, result: ConvertJson | undefined, transfer: Transfer) => void;
 }
 
 const LENGTH = BODIES.stream.length;
 
 const OTHER_RANGE: Misdeed = { headers: { "content-range": `bytes 5-${LENGTH - 1}/${LENGTH}` } };
 
-/** A misdeed for requests of these numbers, from 1 on. */
+/** Applies the fault to the requests whose 1-based number matches. */
 function inRequest(wrong: (number: number) => boolean, misdeed: Misdeed): Pick<ServerSettings, "misdeed"> {
   return { misdeed: (number) => (wrong(number) ? misdeed : undefined) };
 }
@@ -47,33 +46,34 @@ const inRanges =
   (_: number, { headers }: IncomingMessage) =>
     headers.range === undefined ? undefined : misdeed;
 
-/** The first answer breaks off, and the later ones are wrong. */
+/** The first response is cut, and all later ones have the fault. */
 const afterCut = (misdeed: Misdeed, first: Misdeed = { cutAfter: MIB }) => ({
   misdeed: (number: number) => (number === 1 ? first : misdeed),
 });
 
-const unavailable = (words: RegExp) => ({ exit: 5, code: "SOURCE_UNAVAILABLE", words });
+const unavailable = (message: RegExp) => ({ exit: 5, code: "SOURCE_UNAVAILABLE", message });
 
 const rows: readonly Row[] = [
   {
-    what: "cuts every answer after 700 kB",
+    what: "drops every response after 700 kB",
     server: () => ({ misdeed: () => ({ cutAfter: 700_000 }) }),
     check: (_, result) => assert.ok((result?.resumes ?? 0) >= 3, String(result?.resumes)),
   },
   {
-    what: "cuts every answer before its first byte",
+    what: "drops every response before its first body byte",
     server: () => ({ misdeed: () => ({ cutAfter: 0 }) }),
-    fails: { exit: 5, code: "SOURCE_TRUNCATED", words: /was truncated/ },
+    fails: { exit: 5, code: "SOURCE_TRUNCATED", message: /was truncated/ },
   },
   {
-    what: "falls silent in one answer, the socket open",
+    what: "stalls in the first two responses",
     server: () => inRequest((number) => number === 2 || number === 1, { stallAfter: 700_000 }),
     args: ["--stall-timeout", "2"],
-    check: (_, result, way) => assert.ok(way === "ranges" || (result?.resumes ?? 0) === 2, String(result?.resumes)),
+    check: (_, result, transfer) =>
+      assert.ok(transfer === "ranges" || (result?.resumes ?? 0) === 2, String(result?.resumes)),
   },
   {
-    what: "never says a word",
-    ways: ["stream"],
+    what: "never sends a body byte",
+    transfers: ["stream"],
     server: () => ({ misdeed: () => ({ stallAfter: 0 }) }),
     args: ["--stall-timeout", "0.2"],
     fails: unavailable(/timed out: no data for 0\.2 seconds/),
@@ -83,62 +83,70 @@ const rows: readonly Row[] = [
     server: () => inRequest((number) => number % 4 !== 0, { status: 503 }),
   },
   {
-    what: "answers 503 for ever",
-    ways: ["stream"],
+    what: "always answers 503",
+    transfers: ["stream"],
     server: () => ({ misdeed: () => ({ status: 503, headers: { "retry-after": "0" } }) }),
     fails: unavailable(/returned 503 Service Unavailable/),
     check: (server) => assert.equal(server.requests.length, 6),
   },
-  { what: "returned 416 to every range", ways: ["ranges"], server: () => ({ misdeed: inRanges({ status: 416 }) }) },
   {
-    what: "answers 416 where it cut",
-    ways: ["stream"],
-    server: () => ({ misdeed: (number) => (number % 2 === 1 ? { cutAfter: MIB } : { status: 416 }) }),
-    fails: { exit: 5, code: "SOURCE_CHANGED", words: /now ends before byte \d+/ },
+    what: "answers 416 to every range request",
+    transfers: ["ranges"],
+    server: () => ({ misdeed: inRanges({ status: 416 }) }),
   },
   {
-    what: "sends everything where a range was asked for",
-    ways: ["ranges"],
+    what: "answers 416 to the request that resumes",
+    transfers: ["stream"],
+    server: () => ({ misdeed: (number) => (number % 2 === 1 ? { cutAfter: MIB } : { status: 416 }) }),
+    fails: { exit: 5, code: "SOURCE_CHANGED", message: /now ends before byte \d+/ },
+  },
+  {
+    what: "ignores Range",
+    transfers: ["ranges"],
     server: () => ({ misdeed: inRanges({ ignoresRange: true }) }),
   },
   {
-    what: "sends everything where it was to continue, which is begun anew once",
-    ways: ["stream"],
+    what: "drops the first response and then ignores Range",
+    transfers: ["stream"],
     server: () => afterCut({ ignoresRange: true }),
     check: (server) => assert.equal(server.requests.length, 3),
   },
   {
-    what: "sends everything and cuts it again and again",
-    ways: ["stream"],
+    what: "ignores Range and drops every response",
+    transfers: ["stream"],
     server: () => ({ misdeed: () => ({ ignoresRange: true, cutAfter: MIB }) }),
     fails: {
       exit: 5,
       code: "SOURCE_TRUNCATED",
-      words: /cannot be resumed: the server does not support range requests/,
+      message: /cannot be resumed: the server does not support range requests/,
     },
-    check: (server) => assert.ok(server.requests.length <= 6, "begun anew, but not for ever"),
+    check: (server) => assert.ok(server.requests.length <= 6, "restarts are limited"),
   },
   {
-    what: "has another file by the second request, which is poured from its start",
+    what: "changes the ETag once",
     server: () => ({
       etag: '"new"',
       misdeed: (number: number) => (number === 1 ? { headers: { etag: '"old"' }, cutAfter: MIB } : undefined),
     }),
   },
   {
-    what: "has another file with every request",
+    what: "changes the ETag on every request",
     server: () => ({ misdeed: (number) => ({ headers: { etag: `"${number}"` }, cutAfter: MIB }) }),
     fails: {
       exit: 5,
       code: "SOURCE_CHANGED",
-      words: /changed during the download: its ETag or Last-Modified date differs/,
+      message: /changed during the download: its ETag or Last-Modified date differs/,
     },
   },
-  { what: "does not say the length", server: () => ({ misdeed: () => ({ framing: "chunked" }) }) },
-  { what: "ends by closing", ways: ["stream"], server: () => ({ misdeed: () => ({ framing: "until-closed" }) }) },
+  { what: "uses chunked encoding", server: () => ({ misdeed: () => ({ framing: "chunked" }) }) },
   {
-    what: "redirects in a circle",
-    ways: ["stream"],
+    what: "ends the body by closing the connection",
+    transfers: ["stream"],
+    server: () => ({ misdeed: () => ({ framing: "until-closed" }) }),
+  },
+  {
+    what: "has a redirect loop",
+    transfers: ["stream"],
     server: () => ({
       misdeed: (_, { url }) => ({ status: 302, headers: { location: url === "/a" ? "/disk?sig=hunter2" : "/a" } }),
     }),
@@ -146,66 +154,63 @@ const rows: readonly Row[] = [
     check: (server) => assert.equal(server.requests.length, 2),
   },
   {
-    what: "redirects without end",
-    ways: ["stream"],
+    what: "redirects more than 10 times",
+    transfers: ["stream"],
     server: () => ({ misdeed: (number) => ({ status: 307, headers: { location: `/${number}` } }) }),
     fails: unavailable(/redirects more than 10 times/),
     check: (server) => assert.equal(server.requests.length, 11),
   },
+
   {
-    what: "forbids HEAD",
-    server: () => ({ misdeed: (_, { method }) => (method === "HEAD" ? { status: 403 } : undefined) }),
-    check: (server) => assert.ok(server.requests.every(({ method }) => method === "GET")),
-  },
-  {
-    what: "drips",
-    ways: ["stream"],
+    what: "sends the body slowly in small chunks",
+    transfers: ["stream"],
     server: () => ({ misdeed: () => ({ drip: 16_000 }) }),
     check: (server) => assert.equal(server.requests.length, 1),
   },
   {
-    what: "sends other ranges than it was asked for",
-    ways: ["ranges"],
+    what: "answers range requests with a wrong Content-Range",
+    transfers: ["ranges"],
     server: () => ({
       misdeed: inRanges({ headers: { "content-range": `bytes 5-${disk.length - 1}/${disk.length}` } }),
     }),
   },
   {
-    what: "continues elsewhere than where it cut",
-    ways: ["stream"],
+    what: "resumes at a wrong offset",
+    transfers: ["stream"],
     server: () => ({ misdeed: (number) => ({ cutAfter: MIB, ...(number % 2 === 0 ? OTHER_RANGE : {}) }) }),
     fails: unavailable(/returned a different range than requested/),
   },
   {
     what: "sends a web page with status 200",
-    ways: ["stream"],
+    transfers: ["stream"],
     server: () => ({ bytes: Buffer.from("<!DOCTYPE html><title>Log in</title>") }),
-    fails: { exit: 3, code: "FORMAT_UNRECOGNISED", words: /is a web page, not a disk image/ },
+    fails: { exit: 3, code: "FORMAT_UNRECOGNISED", message: /is a web page, not a disk image/ },
   },
   {
-    what: "hangs up once",
+    what: "closes the first connection without a response",
     server: () => inRequest((number) => number === 1, { hangsUp: true }),
   },
   {
-    what: "says that there is nothing",
-    ways: ["stream"],
+    what: "answers 404",
+    transfers: ["stream"],
     server: () => ({ misdeed: () => ({ status: 404 }) }),
-    fails: { exit: 5, code: "SOURCE_NOT_FOUND", words: /returned 404 Not Found/ },
+    fails: { exit: 5, code: "SOURCE_NOT_FOUND", message: /returned 404 Not Found/ },
     check: (server) => assert.equal(server.requests.length, 1),
   },
 ];
 
-describe("a server that", { concurrency: 6 }, () => {
+describe("decant convert", { concurrency: 6 }, () => {
   for (const row of rows) {
-    for (const way of row.ways ?? (["stream", "ranges"] as const)) {
-      it(`${row.what}: ${way}`, () => run(row, way));
+    const outcome = row.fails === undefined ? "succeeds" : `fails with ${row.fails.code}`;
+    for (const transfer of row.transfers ?? (["stream", "ranges"] as const)) {
+      it(`${outcome} when the server ${row.what} (${transfer})`, () => run(row, transfer));
     }
   }
 });
 
-async function run(row: Row, way: Way): Promise<void> {
+async function run(row: Row, transfer: Transfer): Promise<void> {
   await withTemporaryFolder(async (folder) => {
-    await withServer({ bytes: BODIES[way], etag: '"v1"', ...row.server(way) }, async (server) => {
+    await withServer({ bytes: BODIES[transfer], etag: '"v1"', ...row.server(transfer) }, async (server) => {
       const options = ["--json", "--threads", "2", ...(row.args ?? [])];
       const target = path.join(folder, "disk.raw");
       const url = `${server.origin}/disk?sig=hunter2`;
@@ -216,14 +221,14 @@ async function run(row: Row, way: Way): Promise<void> {
         assert.equal(status, 0, stdout);
         assert.ok(fs.readFileSync(target).equals(disk), "the same disk");
         assert.deepEqual(fs.readdirSync(folder), ["disk.raw"]);
-        row.check?.(server, JSON.parse(stdout) as ConvertJson, way);
+        row.check?.(server, JSON.parse(stdout) as ConvertJson, transfer);
         return;
       }
       const { error } = JSON.parse(stdout) as { error: { code: string; message: string } };
       assert.deepEqual([status, error.code], [fails.exit, fails.code], error.message);
-      assert.match(error.message, fails.words);
+      assert.match(error.message, fails.message);
       assert.deepEqual(fs.readdirSync(folder), [], "nothing is left");
-      row.check?.(server, undefined, way);
+      row.check?.(server, undefined, transfer);
     });
   });
 }

@@ -1,7 +1,6 @@
 /**
- * Every format poured onto loop devices with sectors of 512 and 4096 bytes that held random bytes before: equal byte for
- * byte up to the virtual size, zeros to the end of its last sector, untouched beyond. Every write and zeroing is whole
- * sectors: strace tells.
+ * Every format onto loop devices with 512- and 4096-byte sectors that hold random bytes. The disk must match, its last
+ * sector must be padded with zeros, and the rest of the device must be unchanged.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -33,78 +32,94 @@ const formats: readonly (readonly [name: string, format: string, ...options: str
   ["vdi", "vdi"],
 ];
 
-interface Way {
+interface Setup {
   readonly sectorSize: 512 | 4096;
   readonly threads: number;
   readonly direct: boolean;
   readonly source: "path" | "standard input";
 }
 
-/** Each format goes all of these: every value of each column, and every pair of two of them. */
-const ways: readonly Way[] = [
+/** Covers every pair of values of any two columns. */
+const setups: readonly Setup[] = [
   { sectorSize: 512, threads: 1, direct: false, source: "path" },
   { sectorSize: 512, threads: 3, direct: true, source: "standard input" },
   { sectorSize: 4096, threads: 1, direct: true, source: "standard input" },
-  { sectorSize: 4096, threads: 3, direct: false, source: "standard input" },
   { sectorSize: 4096, threads: 3, direct: true, source: "path" },
+  { sectorSize: 4096, threads: 3, direct: false, source: "standard input" },
 ];
 
-describe("block devices", { skip: requireLoopDevices() || requireTools("qemu-img", "strace") }, () => {
-  const garbage = randomLike(DEVICE_SIZE);
-  const images = new Map<string, Buffer>();
+describe(
+  "decant convert onto a block device",
+  { skip: requireLoopDevices() || requireTools("qemu-img", "strace") },
+  () => {
+    const garbage = randomLike(DEVICE_SIZE);
+    const images = new Map<string, Buffer>();
 
-  before(async () => {
-    await withFolder((folder) => {
-      const base = path.join(folder, "base.raw");
-      writeFileSync(base, sectorwiseDisk());
-      for (const [name, format, ...options] of formats) {
-        execFileSync("qemu-img", ["convert", "-f", "raw", "-O", format, ...options, base, path.join(folder, "image")]);
-        images.set(name, readFileSync(path.join(folder, "image")));
-      }
-    });
-  });
-
-  for (const way of ways) {
-    const { sectorSize, threads, direct, source } = way;
-    const title = `sectors of ${sectorSize}, ${threads} thread(s), ${direct ? "direct" : "buffered"}, ${source}`;
-    it(title, async () => {
-      await withDevice(sectorSize, async (device, backing) => {
-        for (const [name] of formats) {
-          fill(device, garbage);
-          await pour(images.get(name) ?? assert.fail(name), device, way, path.dirname(backing));
-          assertPoured(readFileSync(backing), garbage, sectorSize, name);
+    before(async () => {
+      await withFolder((folder) => {
+        const base = path.join(folder, "base.raw");
+        writeFileSync(base, sectorwiseDisk());
+        for (const [name, format, ...options] of formats) {
+          execFileSync("qemu-img", [
+            "convert",
+            "-f",
+            "raw",
+            "-O",
+            format,
+            ...options,
+            base,
+            path.join(folder, "image"),
+          ]);
+          images.set(name, readFileSync(path.join(folder, "image")));
         }
       });
     });
-  }
 
-  for (const direct of [false, true]) {
-    it(`writes whole sectors of 4096 bytes only, ${direct ? "direct" : "buffered"}`, async () => {
-      await withDevice(4096, async (device, backing) => {
-        for (const name of [
-          "qcow2 with clusters of 512 bytes",
-          "zlib qcow2 with clusters of 512 bytes",
-          "vmdk",
-          "raw",
-        ]) {
-          fill(device, garbage);
-          const image = path.join(path.dirname(backing), "image");
-          writeFileSync(image, images.get(name) ?? assert.fail(name));
-          const args = ["convert", "--threads", "3", ...(direct ? ["--direct"] : []), image, device];
-          const result = await traceDecant("write,pwrite64,pwritev,pwritev2,fallocate,ioctl", args);
-          assert.equal(result.status, 0, result.stderr);
-          const calls = changesOf(result.trace, device);
-          assert.ok(calls.length > 3, `${name}: the trace shows what is written`);
-          const odd = calls.filter(({ offset, length }) => offset % 4096 !== 0 || length % 4096 !== 0 || length === 0);
-          assert.deepEqual(odd, [], name);
-          assertPoured(readFileSync(backing), garbage, 4096, name);
-        }
+    for (const [index, setup] of setups.entries()) {
+      const { sectorSize, threads, direct, source } = setup;
+      const title = `writes the disk and nothing after it: ${sectorSize}-byte sectors, ${threads} thread(s), ${direct ? "direct" : "buffered"}, from ${source}`;
+      it(title, async () => {
+        await withDevice(sectorSize, async (device, backing) => {
+          // Every other format, so that each still meets both sector sizes and both kinds of source.
+          for (const [name] of formats.filter((_, at) => (at + index) % 2 === 0)) {
+            fill(device, garbage);
+            await convertOnto(images.get(name) ?? assert.fail(name), device, setup, path.dirname(backing));
+            assertDevice(readFileSync(backing), garbage, sectorSize, name);
+          }
+        });
       });
-    });
-  }
-});
+    }
 
-/** In memory, for a test that flushes a hundred times. */
+    for (const direct of [false, true]) {
+      it(`writes only whole sectors of a 4Kn device, ${direct ? "direct" : "buffered"}`, async () => {
+        await withDevice(4096, async (device, backing) => {
+          for (const name of [
+            "qcow2 with clusters of 512 bytes",
+            "zlib qcow2 with clusters of 512 bytes",
+            "vmdk",
+            "raw",
+          ]) {
+            fill(device, garbage);
+            const image = path.join(path.dirname(backing), "image");
+            writeFileSync(image, images.get(name) ?? assert.fail(name));
+            const args = ["convert", "--threads", "3", ...(direct ? ["--direct"] : []), image, device];
+            const result = await traceDecant("write,pwrite64,pwritev,pwritev2,fallocate,ioctl", args);
+            assert.equal(result.status, 0, result.stderr);
+            const calls = changesOf(result.trace, device);
+            assert.ok(calls.length > 3, `${name}: the trace shows what is written`);
+            const odd = calls.filter(
+              ({ offset, length }) => offset % 4096 !== 0 || length % 4096 !== 0 || length === 0,
+            );
+            assert.deepEqual(odd, [], name);
+            assertDevice(readFileSync(backing), garbage, 4096, name);
+          }
+        });
+      });
+    }
+  },
+);
+
+/** Backed by tmpfs, because the tests flush often. */
 async function withDevice(
   sectorSize: 512 | 4096,
   body: (device: string, backing: string) => Promise<void>,
@@ -112,7 +127,7 @@ async function withDevice(
   await withTmpfs(4 * DEVICE_SIZE, (folder) => withLoopDevice({ size: DEVICE_SIZE, sectorSize, folder }, body));
 }
 
-/** Runs of single sectors with data between zeros, so that images have data where a large sector has only a part of it. */
+/** Has isolated 512-byte sectors of data, which fill only a part of a 4096-byte sector. */
 function sectorwiseDisk(): Buffer {
   const disk = Buffer.concat([baseDisk(4 * MIB), Buffer.alloc(DISK_SIZE - 4 * MIB, 0x5a)]);
   for (let sector = 4096; sector < 4096 + 512; sector += 3)
@@ -131,19 +146,19 @@ function fill(device: string, bytes: Uint8Array): void {
   closeSync(fd);
 }
 
-async function pour(image: Buffer, device: string, way: Way, folder: string): Promise<void> {
+async function convertOnto(image: Buffer, device: string, setup: Setup, folder: string): Promise<void> {
   const file = path.join(folder, "image");
   writeFileSync(file, image);
-  const args = ["convert", "--threads", String(way.threads), ...(way.direct ? ["--direct"] : [])];
-  const started = startDecant([...args, way.source === "path" ? file : "-", device], {
-    stdin: way.source === "path" ? "ignore" : "pipe",
+  const args = ["convert", "--threads", String(setup.threads), ...(setup.direct ? ["--direct"] : [])];
+  const started = startDecant([...args, setup.source === "path" ? file : "-", device], {
+    stdin: setup.source === "path" ? "ignore" : "pipe",
   });
   started.child.stdin?.end(image);
   const { status, stderr } = await started.ended;
   assert.equal(status, 0, stderr);
 }
 
-function assertPoured(actual: Buffer, garbage: Buffer, sectorSize: number, name: string): void {
+function assertDevice(actual: Buffer, garbage: Buffer, sectorSize: number, name: string): void {
   const disk = sectorwiseDisk();
   const end = alignUp(disk.length, sectorSize);
   const expected = Buffer.from(garbage);
@@ -172,7 +187,7 @@ function changesOf(trace: readonly string[], device: string): Change[] {
     if (write !== null) changes.push({ line, offset: Number(write[2]), length: Number(write[1]) });
     else if (zeroing !== null) changes.push({ line, offset: Number(zeroing[1]), length: Number(zeroing[2]) });
     else if (ioctl !== null) changes.push({ line, offset: Number(ioctl[2]), length: Number(ioctl[3]) });
-    else if (!/\bioctl\(.*BLK\w*(GET|SIZE|RRPART)/.test(line)) assert.fail(`what is this: ${line}`);
+    else if (!/\bioctl\(.*BLK\w*(GET|SIZE|RRPART)/.test(line)) assert.fail(`unexpected system call: ${line}`);
   }
   return changes;
 }

@@ -1,5 +1,5 @@
 /**
- * Disk images in S3 and in Google Cloud Storage, poured by the program itself.
+ * decant convert from real S3 and Google Cloud Storage servers.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -15,7 +15,7 @@ import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
 
 const DISK = baseDisk(16 * 1024 * 1024);
-/** Long enough for ranges. */
+/** Makes the image large enough for range requests. */
 const PREALLOCATED = ["-o", "preallocation=full"];
 
 const versitygw = await goProgram("versitygw");
@@ -23,7 +23,7 @@ const fakeGcs = await goProgram("fake-gcs-server");
 const qemuImg = requireTools("qemu-img");
 
 describe("decant convert s3://", { skip: versitygw.skip || qemuImg }, () => {
-  it("pours a qcow2 with the environment's keys, in ranges and as a stream", async () => {
+  it("converts a qcow2 with signed range requests, and exits 6 for a wrong --checksum", async () => {
     await withTemporaryFolder(async (folder) => {
       await withVersitygw(versitygw.path, "images", async ({ endpoint, credentials, put, statuses }) => {
         await put("images/disk.qcow2", imageOf(DISK, "qcow2", PREALLOCATED));
@@ -47,7 +47,7 @@ describe("decant convert s3://", { skip: versitygw.skip || qemuImg }, () => {
     });
   });
 
-  it("says what is wrong without a word of the keys", async () => {
+  it("reports a wrong secret key without printing it", async () => {
     await withTemporaryFolder(async (folder) => {
       await withVersitygw(versitygw.path, "images", async ({ endpoint, credentials, put }) => {
         await put("images/disk.raw", DISK);
@@ -72,7 +72,7 @@ describe("decant convert s3://", { skip: versitygw.skip || qemuImg }, () => {
 });
 
 describe("decant convert gs://", { skip: fakeGcs.skip || qemuImg }, () => {
-  it("pours a raw disk and a qcow2", async () => {
+  it("converts a raw disk and a qcow2", async () => {
     await withTemporaryFolder(async (folder) => {
       const bucket = path.join(folder, "storage", "images");
       fs.mkdirSync(bucket, { recursive: true });
@@ -80,7 +80,7 @@ describe("decant convert gs://", { skip: fakeGcs.skip || qemuImg }, () => {
       fs.writeFileSync(path.join(bucket, "disk.qcow2"), imageOf(DISK, "qcow2", PREALLOCATED));
       await withFakeGcs(fakeGcs.path, path.dirname(bucket), async (endpoint) => {
         for (const name of ["disk.raw", "disk.qcow2"]) {
-          const target = path.join(folder, `${name}.poured`);
+          const target = path.join(folder, `${name}.converted`);
           const env = { STORAGE_EMULATOR_HOST: endpoint };
           const { status, stderr } = await runDecant(["convert", `gs://images/${name}`, target], { env });
           assert.equal(status, 0, stderr);

@@ -1,5 +1,5 @@
 /**
- * The options for sources in the network through the whole program: what they do, and that no secret of theirs is told.
+ * The network options of the command line: their effect, and that they leak no secret.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -22,7 +22,7 @@ import * as map from "../../cmd/map.ts";
 const SECRET = "hunter2";
 const disk = baseDisk(1024 * 1024);
 
-/** A folder with files of secrets, and the options that name them. */
+/** Calls `use` with --header-file and --netrc-file options whose files hold the secret. */
 async function withSecrets(use: (folder: string, options: readonly string[]) => Promise<void>): Promise<void> {
   await withTemporaryFolder(async (folder) => {
     const [headers, netrc] = ["headers", "netrc"].map((name) => path.join(folder, name)) as [string, string];
@@ -32,8 +32,8 @@ async function withSecrets(use: (folder: string, options: readonly string[]) => 
   });
 }
 
-describe("options for sources in the network", () => {
-  it("are those of every command that opens an image, in a group of their own", async () => {
+describe("network options", () => {
+  it("are listed in their own help group by every command that opens an image", async () => {
     for (const command of [convert, inspect, map, compare]) {
       const { stdout } = await runCommand(command, ["--help"]);
       const group = stdout.split("\n\n").find((part) => part.startsWith("Network options:"));
@@ -53,7 +53,7 @@ describe("options for sources in the network", () => {
     }
   });
 
-  it("send headers and passwords with every command", async () => {
+  it("--header-file and --netrc-file are sent by convert, inspect, map and compare", async () => {
     await withSecrets(async (folder, options) => {
       const local = path.join(folder, "disk.raw");
       fs.writeFileSync(local, disk);
@@ -81,25 +81,28 @@ describe("options for sources in the network", () => {
     });
   });
 
-  it("go after the user info of the URL, and find the netrc of the environment and at home", async () => {
+  it("netrc is found through NETRC or HOME, and the URL's credentials take precedence", async () => {
     await withTemporaryFolder(async (folder) => {
       const netrc = path.join(folder, ".netrc");
       fs.writeFileSync(netrc, `machine 127.0.0.1 login a password b\n`, { mode: 0o600 });
       await withServer({ bytes: disk }, async ({ origin, requests }) => {
-        const asked = async (url: string, env: Readonly<Record<string, string>>): Promise<string | undefined> => {
+        const credentialsSent = async (
+          url: string,
+          env: Readonly<Record<string, string>>,
+        ): Promise<string | undefined> => {
           await runCommand(convert, [`${url}/disk`, "null:"], { env });
           const [, encoded = ""] = (requests.at(-1)?.headers.authorization ?? "").split(" ");
           return Buffer.from(encoded, "base64").toString();
         };
-        assert.equal(await asked(origin, { HOME: folder }), "a:b");
-        assert.equal(await asked(origin, { NETRC: netrc }), "a:b");
-        assert.equal(await asked(origin, {}), "");
-        assert.equal(await asked(origin.replace("//", "//c:d@"), { HOME: folder }), "c:d");
+        assert.equal(await credentialsSent(origin, { HOME: folder }), "a:b");
+        assert.equal(await credentialsSent(origin, { NETRC: netrc }), "a:b");
+        assert.equal(await credentialsSent(origin, {}), "");
+        assert.equal(await credentialsSent(origin.replace("//", "//c:d@"), { HOME: folder }), "c:d");
       });
     });
   });
 
-  it("warn of passwords that others can read, and of a netrc that is none", async () => {
+  it("a world-readable or malformed netrc gives a warning", async () => {
     await withTemporaryFolder(async (folder) => {
       const netrc = path.join(folder, "netrc");
       await withServer({ bytes: disk }, async ({ origin }) => {
@@ -126,7 +129,7 @@ describe("options for sources in the network", () => {
     });
   });
 
-  it("keep a pace: 3 MB at 10 MB a second are not there at once", async () => {
+  it("--limit-rate 10M makes 3 MB take at least 0.2 s", async () => {
     await withServer({ bytes: gzipSync(baseDisk(3_000_000), { level: 0 }) }, async ({ origin }) => {
       const args = ["--json", "--limit-rate", "10M", `${origin}/disk`, "null:"];
       const { status, stdout } = await runCommand(convert, args);
@@ -135,7 +138,7 @@ describe("options for sources in the network", () => {
     });
   });
 
-  it("are refused where they cannot be meant", async () => {
+  it("invalid values exit 2", async () => {
     await withTemporaryFolder(async (folder) => {
       const bad = path.join(folder, "bad");
       fs.writeFileSync(bad, `Authorization Bearer ${SECRET}\n`);
@@ -157,7 +160,7 @@ describe("options for sources in the network", () => {
     });
   });
 
-  it("tell no secret, however it ends and however much is said", async () => {
+  it("no secret is printed on success or failure, in text or JSON", async () => {
     const misdeeds: readonly (Misdeed | undefined)[] = [
       undefined,
       { status: 401, headers: { "www-authenticate": `Basic realm="${SECRET}"` } },
@@ -167,7 +170,7 @@ describe("options for sources in the network", () => {
     ];
     await withSecrets(async (folder, options) => {
       const env = {
-        NODE_DEBUG: "", // whatever the machine has
+        NODE_DEBUG: "", // overrides the developer's setting
         http_proxy: `http://${SECRET}:${SECRET}@127.0.0.1:9`,
         https_proxy: `http://${SECRET}:${SECRET}@127.0.0.1:9`,
         HOME: folder,

@@ -1,5 +1,5 @@
 /**
- * Disks in container images, out of a real registry and real archives, poured by the program itself.
+ * decant convert of container images, from a real registry and from OCI archives.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -48,21 +48,25 @@ async function convert(
 ): Promise<Outcome> {
   return await withTemporaryFolder(async (folder) => {
     const target = path.join(folder, "disk.raw");
-    // Nobody's credentials but the test's.
+    // Hides the developer's own registry credentials.
     const home = { HOME: folder, XDG_RUNTIME_DIR: folder, DOCKER_CONFIG: folder, REGISTRY_AUTH_FILE: "" };
     const { status, stderr } = await runDecant(["convert", ...options, source, target], { env: { ...home, ...env } });
     return { status, stderr, disk: fs.existsSync(target) ? fs.readFileSync(target) : undefined };
   });
 }
 
-async function pours(source: string, options: readonly string[] = [], env: Record<string, string> = {}): Promise<void> {
+async function assertConverts(
+  source: string,
+  options: readonly string[] = [],
+  env: Record<string, string> = {},
+): Promise<void> {
   const { status, stderr, disk } = await convert(source, options, env);
   assert.equal(status, 0, stderr);
-  assert.ok(disk?.equals(DISK), "another disk");
+  assert.ok(disk?.equals(DISK), "the disk differs");
   assert.ok(!stderr.includes("hunter2"), stderr);
 }
 
-async function refuses(
+async function assertFails(
   source: string,
   status: number,
   text: RegExp,
@@ -76,7 +80,7 @@ async function refuses(
   assert.ok(!outcome.stderr.includes("hunter2"), outcome.stderr);
 }
 
-/** A registry with images in it, guarded by `settings` once they are there. */
+/** Pushes the images without authentication, then restarts the registry with `settings`. */
 async function withImages(
   images: Readonly<Record<string, BuiltImage>>,
   settings: RegistrySettings,
@@ -104,10 +108,10 @@ describe("decant convert docker://", { skip }, () => {
     image = buildImage([buildLayer([{ name: "disk/", type: "5" }, file("disk/my disk ü.qcow2", qcow2)])]);
   });
 
-  it("pours a containerDisk by tag and by digest, and tells what came", async () => {
+  it("converts a containerDisk by tag and by digest, and exits 5 for an unknown tag", async () => {
     await withImages({ "team/disk:v1": image }, {}, async ({ host }) => {
-      await pours(`docker://${host}/team/disk:v1`);
-      await pours(`http://${host}/team/disk@${image.digest}`, ["--source", "registry"]);
+      await assertConverts(`docker://${host}/team/disk:v1`);
+      await assertConverts(`http://${host}/team/disk@${image.digest}`, ["--source", "registry"]);
       const { stdout } = await runDecant(["convert", "--json", `docker://${host}/team/disk:v1`, "null:"]);
       const result = JSON.parse(stdout) as { readonly bytesRead: number; readonly format: string };
       assert.equal(result.format, "qcow2");
@@ -119,11 +123,11 @@ describe("decant convert docker://", { skip }, () => {
         inspected.stderr,
       );
       const missing = /reading manifest v2 in 127\.0\.0\.1:\d+\/team\/disk: manifest unknown/;
-      await refuses(`docker://${host}/team/disk:v2`, 5, missing);
+      await assertFails(`docker://${host}/team/disk:v2`, 5, missing);
     });
   });
 
-  it("R02, R04: takes the topmost version, follows links, and refuses two disks", async () => {
+  it("uses the top layer's file, follows symlinks, and needs --member for two disks", async () => {
     const old = buildLayer([file("disk/x.qcow2", "old"), file("disk/y.qcow2", "old too")]);
     const images = {
       "replaced:v1": buildImage([
@@ -139,19 +143,19 @@ describe("decant convert docker://", { skip }, () => {
       "astray:v1": buildImage([buildLayer([symbolicLink("disk/x", "../../../../etc/passwd")])]),
     };
     await withImages(images, {}, async ({ host }) => {
-      await pours(`docker://${host}/replaced:v1`);
-      await pours(`docker://${host}/linked:v1`);
-      await refuses(
+      await assertConverts(`docker://${host}/replaced:v1`);
+      await assertConverts(`docker://${host}/linked:v1`);
+      await assertFails(
         `docker://${host}/two:v1`,
         3,
         /2 files in its \/disk directory: "disk\/a.qcow2", "disk\/b.qcow2".*--member/,
       );
-      await pours(`docker://${host}/two:v1`, ["--member", "b.qcow2"]);
-      await refuses(`docker://${host}/astray:v1`, 3, /has no file "\/etc\/passwd"/);
+      await assertConverts(`docker://${host}/two:v1`, ["--member", "b.qcow2"]);
+      await assertFails(`docker://${host}/astray:v1`, 3, /has no file "\/etc\/passwd"/);
     });
   });
 
-  it("R05: unpacks layers by their content", async () => {
+  it("detects a layer's compression from its content, and decompresses the disk inside", async () => {
     const zstd = buildLayer([file("disk/x.qcow2", qcow2)], "zstd", "application/vnd.oci.image.layer.v1.tar+gzip");
     const packed = buildLayer([file("disk/x.qcow2.gz", zlib.gzipSync(qcow2))]);
     const images = {
@@ -160,11 +164,11 @@ describe("decant convert docker://", { skip }, () => {
       "packed:v1": buildImage([packed]),
     };
     await withImages(images, {}, async ({ host }) => {
-      for (const name of Object.keys(images)) await pours(`docker://${host}/${name}`);
+      for (const name of Object.keys(images)) await assertConverts(`docker://${host}/${name}`);
     });
   });
 
-  it("R06: chooses the platform", async () => {
+  it("selects the platform with --architecture, and exits 3 if the image lacks it", async () => {
     const other = buildImage([buildLayer([file("disk/x", "other")])], { architecture: "arm64" });
     const platform = (architecture: string) => ({ platform: { os: "linux", architecture } });
     const index = buildIndex([
@@ -172,17 +176,17 @@ describe("decant convert docker://", { skip }, () => {
       { image, fields: platform("amd64") },
     ]);
     await withImages({ "a:v1": index, "b:v1": image }, {}, async ({ host }) => {
-      await pours(`docker://${host}/a:v1`, ["--architecture", "amd64"]);
+      await assertConverts(`docker://${host}/a:v1`, ["--architecture", "amd64"]);
       const none =
         /no image found in image index for architecture "s390x", variant "", OS "linux"\. Available platforms: "linux\/arm64", "linux\/amd64"/;
-      await refuses(`docker://${host}/a:v1`, 3, none, ["--architecture", "s390x"]);
+      await assertFails(`docker://${host}/a:v1`, 3, none, ["--architecture", "s390x"]);
       const wrong =
         /Error validating architecture: manifest image architecture: "amd64" doesn't match requested architecture: "arm64"/;
-      await refuses(`docker://${host}/b:v1`, 3, wrong, ["--architecture", "arm64"]);
+      await assertFails(`docker://${host}/b:v1`, 3, wrong, ["--architecture", "arm64"]);
     });
   });
 
-  it("R07: pours artifacts, also packed", async () => {
+  it("converts OCI artifacts, compressed or not, and needs --member for two disks", async () => {
     const blob = (bytes: Buffer, title: string): BuiltLayer => {
       return {
         bytes,
@@ -198,21 +202,21 @@ describe("decant convert docker://", { skip }, () => {
       "two:v1": buildArtifact([blob(qcow2, "disk.qcow2"), blob(DISK, "disk.raw")]),
     };
     await withImages(images, {}, async ({ host }) => {
-      for (const name of ["raw:v1", "zstd:v1", "noted:v1"]) await pours(`docker://${host}/${name}`);
-      await refuses(`docker://${host}/two:v1`, 3, /the artifact contains 2 files: "disk.qcow2", "disk.raw"/);
-      await pours(`docker://${host}/two:v1`, ["--member", "disk.qcow2"]);
-      await pours(`docker://${host}/raw@${images["raw:v1"].digest}`);
+      for (const name of ["raw:v1", "zstd:v1", "noted:v1"]) await assertConverts(`docker://${host}/${name}`);
+      await assertFails(`docker://${host}/two:v1`, 3, /the artifact contains 2 files: "disk.qcow2", "disk.raw"/);
+      await assertConverts(`docker://${host}/two:v1`, ["--member", "disk.qcow2"]);
+      await assertConverts(`docker://${host}/raw@${images["raw:v1"].digest}`);
     });
   });
 
   it("refuses bootc images", async () => {
     const bootc = buildImage([buildLayer([file("disk/x.qcow2", qcow2)])], { labels: { "containers.bootc": "1" } });
     await withImages({ "bootc:v1": bootc }, {}, async ({ host }) => {
-      await refuses(`docker://${host}/bootc:v1`, 3, /bootc image detected: /);
+      await assertFails(`docker://${host}/bootc:v1`, 3, /bootc image detected: /);
     });
   });
 
-  it("finds the password in docker's file", async () => {
+  it("authenticates with the password in REGISTRY_AUTH_FILE", async () => {
     await withImages({ "a:v1": image }, { htpasswd: HTPASSWD }, async ({ host }, folder) => {
       const config = path.join(folder, "auth.json");
       const auth = (password: string): void => {
@@ -222,15 +226,15 @@ describe("decant convert docker://", { skip }, () => {
         );
       };
       auth("hunter2");
-      await pours(`docker://${host}/a:v1`, [], { REGISTRY_AUTH_FILE: config });
+      await assertConverts(`docker://${host}/a:v1`, [], { REGISTRY_AUTH_FILE: config });
       auth("wrong");
-      await refuses(`docker://${host}/a:v1`, 5, /unauthorized.*Check the credentials/, [], {
+      await assertFails(`docker://${host}/a:v1`, 5, /unauthorized.*Check the credentials/, [], {
         REGISTRY_AUTH_FILE: config,
       });
     });
   });
 
-  it("gets a token that the registry verifies", { skip: requireTools("openssl") }, async () => {
+  it("fetches a bearer token with the repository's scope", { skip: requireTools("openssl") }, async () => {
     await withTemporaryFolder(async (keys) => {
       const authority = makeAuthority(keys);
       const signer = authority.issue("DNS:localhost");
@@ -238,30 +242,26 @@ describe("decant convert docker://", { skip }, () => {
       await withServer({ bytes: Buffer.alloc(0), misdeed }, async (tokens) => {
         const token = { realm: `${tokens.origin}/token`, authority: authority.certificate };
         await withImages({ "a:v1": image, "b:v1": image }, { token }, async ({ host }) => {
-          await pours(`docker://${host}/a:v1`);
+          await assertConverts(`docker://${host}/a:v1`);
           assert.match(tokens.requests[0]?.path ?? "", /service=decant\+test\+registry&scope=repository%3Aa%3Apull/);
-          await refuses(`docker://${host}/b:v1`, 5, /unauthorized|denied/);
+          await assertFails(`docker://${host}/b:v1`, 5, /unauthorized|denied/);
         });
       });
     });
   });
 
-  it(
-    "believes a certificate that it is given, and any if it is told to",
-    { skip: requireTools("openssl") },
-    async () => {
-      await withTemporaryFolder(async (keys) => {
-        const authority = makeAuthority(keys);
-        await withImages({ "a:v1": image }, { tls: authority.issue("IP:127.0.0.1") }, async ({ host }) => {
-          await refuses(`docker://${host}/a:v1`, 5, /TLS handshake .* failed/);
-          await pours(`docker://${host}/a:v1`, ["--cacert", path.join(keys, "ca.pem")]);
-          await pours(`docker://${host}/a:v1`, ["--insecure"]);
-        });
+  it("trusts a private CA only with --cacert or --insecure", { skip: requireTools("openssl") }, async () => {
+    await withTemporaryFolder(async (keys) => {
+      const authority = makeAuthority(keys);
+      await withImages({ "a:v1": image }, { tls: authority.issue("IP:127.0.0.1") }, async ({ host }) => {
+        await assertFails(`docker://${host}/a:v1`, 5, /TLS handshake .* failed/);
+        await assertConverts(`docker://${host}/a:v1`, ["--cacert", path.join(keys, "ca.pem")]);
+        await assertConverts(`docker://${host}/a:v1`, ["--insecure"]);
       });
-    },
-  );
+    });
+  });
 
-  it("C19: leaves the holes of a dense layer out of the disk", { skip: requireTools("tar", "zstd") }, async () => {
+  it("writes a sparse file when the layer stores the zeros", { skip: requireTools("tar", "zstd") }, async () => {
     await withTemporaryFolder(async (folder) => {
       fs.mkdirSync(path.join(folder, "disk"));
       const raw = path.join(folder, "disk", "disk.img");
@@ -283,7 +283,7 @@ describe("decant convert docker://", { skip }, () => {
 });
 
 describe("decant convert oci-archive:", { skip: skip || skopeo }, () => {
-  it("reads what skopeo writes, by name and alone", async () => {
+  it("converts an archive that skopeo wrote, with or without a tag", async () => {
     await withTemporaryFolder(async (folder) => {
       const image = buildImage([buildLayer([file("disk/x.raw", DISK)])]);
       writeLayout(path.join(folder, "layout"), [{ tag: "v1", image }]);
@@ -295,9 +295,9 @@ describe("decant convert oci-archive:", { skip: skip || skopeo }, () => {
         `oci:${folder}/layout:v1`,
         `oci-archive:${archive}:v1`,
       ]);
-      await pours(`oci-archive:${archive}`);
-      await pours(`oci-archive:${archive}:v1`);
-      await refuses(`oci-archive:${archive}:v2`, 3, /contains no image "v2".*Available images: "v1"/);
+      await assertConverts(`oci-archive:${archive}`);
+      await assertConverts(`oci-archive:${archive}:v1`);
+      await assertFails(`oci-archive:${archive}:v2`, 3, /contains no image "v2".*Available images: "v1"/);
       const zstd = ["--dest-compress-format", "zstd", "--dest-compress"];
       await withDockerRegistry(folder, {}, async ({ host }) => {
         const pushed = `docker://${host}/a:v1`;
@@ -310,7 +310,7 @@ describe("decant convert oci-archive:", { skip: skip || skopeo }, () => {
           `oci-archive:${archive}:v1`,
           pushed,
         ]);
-        await pours(pushed);
+        await assertConverts(pushed);
       });
     });
   });
@@ -330,8 +330,8 @@ describe("decant convert oci-archive:", { skip: skip || skopeo }, () => {
       run("insert", "--rootless", "--image", "layout:gone", "--whiteout", "/disk");
       execFileSync("tar", ["cf", "../image.tar", "."], { cwd: path.join(folder, "layout") });
       const archive = path.join(folder, "image.tar");
-      await pours(`oci-archive:${archive}:v1`);
-      await refuses(`oci-archive:${archive}:gone`, 3, /Failed to find VM disk image file/);
+      await assertConverts(`oci-archive:${archive}:v1`);
+      await assertFails(`oci-archive:${archive}:gone`, 3, /Failed to find VM disk image file/);
     });
   });
 });

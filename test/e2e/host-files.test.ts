@@ -1,13 +1,12 @@
 /**
- * Images that name a file of the machine they are read on: refused, and the file is never touched. Seen with strace, which
- * shows every call that takes a path.
+ * Images that refer to a host file are refused without touching it. strace shows every system call that takes a path.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { existsSync, openSync, readdirSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { encryptedQcow2 } from "../support/builders/qcow2.ts";
+import { sampleBytes } from "../support/builders/sample-images.ts";
 import { buildVhdx, METADATA, sealVhdx } from "../support/builders/vhdx.ts";
 import { traceDecant } from "../support/process/start-decant.ts";
 import { withFolder } from "../support/system/loop-device.ts";
@@ -17,8 +16,8 @@ const SECRET = "secret-of-the-host.txt";
 
 interface HostileImage {
   readonly name: string;
-  /** What the refusal says. */
-  readonly says: RegExp;
+  /** The expected error message. */
+  readonly message: RegExp;
   /** Makes the file `image` in a folder that holds the secret. */
   readonly make: (folder: string) => void;
 }
@@ -26,25 +25,25 @@ interface HostileImage {
 const images: readonly HostileImage[] = [
   {
     name: "qcow2 with a backing file",
-    says: /backing file/,
+    message: /backing file/,
     make: qemuImg("create", "-b", SECRET, "-F", "raw", "image", "1M"),
   },
   {
     name: "qcow2 with an external data file",
-    says: /external data file/,
+    message: /external data file/,
     make: (folder) => {
       qemuImg("create", "-o", `data_file=${SECRET},data_file_raw=on`, "image", "4096")(folder);
-      writeSecret(folder); // qemu-img has made it a disk
+      writeSecret(folder); // qemu-img overwrote it
     },
   },
   {
     name: "qcow2 that is encrypted",
-    says: /encrypted \(LUKS\).*key/,
-    make: (folder) => writeFileSync(path.join(folder, "image"), encryptedQcow2()),
+    message: /encrypted \(AES\).*key/,
+    make: (folder) => writeFileSync(path.join(folder, "image"), sampleBytes("qcow2/encrypted.qcow2")),
   },
   {
     name: "vmdk descriptor with a flat extent",
-    says: /only a descriptor.*secret-of-the-host/,
+    message: /only a descriptor.*secret-of-the-host/,
     make: (folder) => {
       const lines = [
         "# Disk DescriptorFile",
@@ -59,19 +58,19 @@ const images: readonly HostileImage[] = [
   },
   {
     name: "vmdk with a parent",
-    says: /parent/,
+    message: /parent/,
     make: (folder) => {
       execFileSync("qemu-img", ["create", "-q", "-f", "vmdk", SECRET, "1M"], { cwd: folder });
       execFileSync("qemu-img", ["create", "-q", "-f", "vmdk", "-b", SECRET, "-F", "vmdk", "image"], { cwd: folder });
     },
   },
-  { name: "vhdx with a parent", says: /parent|differencing/, make: writeVhdxWithParent },
+  { name: "vhdx with a parent", message: /parent|differencing/, make: writeVhdxWithParent },
 ];
 
-describe("an image that names a file of the host", { skip: requireTools("qemu-img", "strace") }, () => {
-  for (const { name, says, make } of images) {
+describe("an image that refers to a host file", { skip: requireTools("qemu-img", "strace") }, () => {
+  for (const { name, message, make } of images) {
     for (const source of ["path", "standard input"]) {
-      it(`${name}, by ${source}, is refused and the file never touched`, async () => {
+      it(`is refused without opening that file: ${name}, from ${source}`, async () => {
         await withFolder(async (folder) => {
           writeSecret(folder);
           make(folder);
@@ -80,7 +79,7 @@ describe("an image that names a file of the host", { skip: requireTools("qemu-im
           const args = ["convert", source === "path" ? "image" : "-", "disk.raw"];
           const result = await traceDecant("%file", args, { cwd: folder, stdin });
           assert.equal(result.status, 3, result.stderr);
-          assert.match(result.stderr, says);
+          assert.match(result.stderr, message);
           assert.equal(result.stderr.trim().split("\n").length, 1, result.stderr);
           const opened = result.trace.filter((line) => /^\d+ +open/.test(line));
           assert.ok(
@@ -101,7 +100,7 @@ function writeSecret(folder: string): void {
   writeFileSync(path.join(folder, SECRET), "what only root may read\n".repeat(400));
 }
 
-/** The parent's name stands where a parent locator has it. */
+/** Puts the secret's path into the parent locator. */
 function writeVhdxWithParent(folder: string): void {
   const guid = "A8D35F2D-B30B-454D-ABF7-D3D84834AB0C"; // [MS-VHDX] 2.6.2.6 Parent Locator
   const image = buildVhdx({

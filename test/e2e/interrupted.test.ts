@@ -1,5 +1,5 @@
 /**
- * Ctrl-C and other signals at any moment: exit 130 with nothing left, or exit 0 with the whole disk, and nothing between.
+ * A signal at any moment gives either exit 130 and no partial file, or exit 0 and the whole disk.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -19,26 +19,26 @@ const PARTIAL = ".disk.raw.decant-partial";
 
 const disk = baseDisk(16 * MIB);
 
-/** Where a run stands still when the signal comes, given an image that is fed in parts. */
+/** How much of the image has been fed when the signal is sent. */
 const moments: readonly { readonly name: string; readonly fed: (image: Buffer) => Buffer }[] = [
   { name: "before the first byte", fed: () => Buffer.alloc(0) },
   { name: "within the header", fed: (image) => image.subarray(0, 100) },
   { name: "in the middle", fed: (image) => image.subarray(0, image.length / 2) },
   { name: "one byte before the end", fed: (image) => image.subarray(0, -1) },
-  { name: "at the end, before it is known that it is one", fed: (image) => image },
+  { name: "after the last byte but before EOF", fed: (image) => image },
 ];
 
-describe("a signal", { skip: requireTools("qemu-img") }, () => {
+describe("a signal to decant convert", { skip: requireTools("qemu-img") }, () => {
   const image = imageOf(disk, "qcow2");
 
   for (const { name, fed } of moments) {
-    it(`${name} of standard input: exit 130, nothing left, the old file untouched`, async () => {
+    it(`SIGINT ${name} of stdin exits 130, removes the partial file and keeps the old target`, async () => {
       await withFolder(async (folder) => {
         writeFileSync(path.join(folder, "disk.raw"), "the old disk");
         const decant = startDecant(["convert", "--force", "-", "disk.raw"], { cwd: folder, stdin: "pipe" });
         await decant.feed(fed(image));
-        await atWork(decant, () => readdirSync(folder).includes(PARTIAL));
-        decant.child.kill("SIGINT"); // the bytes that it waits for never come
+        await untilBlocked(decant, () => readdirSync(folder).includes(PARTIAL));
+        decant.child.kill("SIGINT"); // stdin stays open
         const { status, stderr } = await decant.ended;
         assert.equal(status, 130, stderr);
         assert.equal(stderr, "decant: interrupted [INTERRUPTED]\n");
@@ -49,11 +49,11 @@ describe("a signal", { skip: requireTools("qemu-img") }, () => {
   }
 
   for (const signal of ["SIGTERM", "SIGHUP"] as const) {
-    it(`${signal} is like Ctrl-C`, async () => {
+    it(`${signal} exits 130 and removes the partial file`, async () => {
       await withFolder(async (folder) => {
         const decant = startDecant(["convert", "-", "disk.raw"], { cwd: folder, stdin: "pipe" });
         await decant.feed(image.subarray(0, image.length / 2));
-        await atWork(decant, () => readdirSync(folder).includes(PARTIAL));
+        await untilBlocked(decant, () => readdirSync(folder).includes(PARTIAL));
         decant.child.kill(signal);
         assert.equal((await decant.ended).status, 130);
         assert.deepEqual(readdirSync(folder), []);
@@ -62,7 +62,7 @@ describe("a signal", { skip: requireTools("qemu-img") }, () => {
   }
 
   for (const threads of ["1", "2"]) {
-    it(`at any time of a run from a file, ${threads} thread(s): all or nothing`, async () => {
+    it(`SIGINT at any time leaves the whole disk or none, with ${threads} thread(s)`, async () => {
       await withFolder(async (folder) => {
         const source = path.join(folder, "image.qcow2");
         writeFileSync(source, imageOf(disk, "qcow2", ["-c"]));
@@ -75,7 +75,7 @@ describe("a signal", { skip: requireTools("qemu-img") }, () => {
           await sleep(ms);
           decant.child.kill("SIGINT");
           const { status, signal, stdout, stderr } = await decant.ended;
-          assert.equal(signal, null, "it has begun, and ends by itself");
+          assert.equal(signal, null, "the signal must be handled");
           assert.ok(status === 0 || status === 130, `after ${ms} ms: ${status} ${stderr}`);
           assert.equal(readdirSync(folder).includes(PARTIAL), false, `after ${ms} ms`);
           assert.equal(stdout.startsWith(whole), status === 0, `after ${ms} ms`);
@@ -93,7 +93,7 @@ describe("a signal while a device is written", { skip: requireLoopDevices() || r
     await withLoopDevice({ size: 20 * MIB }, async (device, backing) => {
       const decant = startDecant(["convert", "-", device], { stdin: "pipe" });
       await decant.feed(image.subarray(0, image.length - 1));
-      await atWork(decant, () =>
+      await untilBlocked(decant, () =>
         readFileSync(backing)
           .subarray(0, MIB)
           .every((byte) => byte === 0),
@@ -102,17 +102,17 @@ describe("a signal while a device is written", { skip: requireLoopDevices() || r
       const { status, stderr } = await decant.ended;
       assert.equal(status, 130, stderr);
       const left = readFileSync(backing);
-      const nothing = Buffer.alloc(MIB);
-      assert.ok(left.subarray(0, MIB).equals(nothing), "the first MiB");
-      assert.ok(left.subarray(-MIB).equals(nothing), "the device's last MiB");
-      assert.ok(left.subarray(15 * MIB, 16 * MIB).equals(nothing), "the disk's last MiB");
+      const zeros = Buffer.alloc(MIB);
+      assert.ok(left.subarray(0, MIB).equals(zeros), "the first MiB");
+      assert.ok(left.subarray(-MIB).equals(zeros), "the device's last MiB");
+      assert.ok(left.subarray(15 * MIB, 16 * MIB).equals(zeros), "the disk's last MiB");
     });
   });
 });
 
-/** Waits until the program has begun, and for a while more: it is now waiting for input. */
-async function atWork(decant: StartedDecant, begun: () => boolean): Promise<void> {
+/** Waits until the program has started and is blocked on its input. */
+async function untilBlocked(decant: StartedDecant, begun: () => boolean): Promise<void> {
   await until(() => begun() || decant.child.exitCode !== null);
   await sleep(400);
-  assert.equal(decant.child.exitCode, null, "still at work");
+  assert.equal(decant.child.exitCode, null, "it exited before the signal");
 }

@@ -1,9 +1,7 @@
 /**
- * How many calls decant makes to read an image and to write its disk: what does not depend on the machine's speed, and what
- * a change that reads cluster by cluster, or writes zeros, would change first.
- *
- * The counts are our own promise, kept in test/golden/io-counts.json; `npm run golden` writes it again. One thread, so that
- * they do not depend on who is quicker.
+ * Counts the system calls that read an image and write its disk. Unlike a timing, this catches cluster-by-cluster reads
+ * or written zeros on any machine.
+ * The counts are in test/golden/io-counts.json (`npm run golden`). One thread keeps them deterministic.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -21,12 +19,12 @@ interface Job extends CountedImage {
   readonly target?: "null:";
 }
 
-/** Calls of one kind on the image, and on the disk. */
+/** Counts by system call, on the image and on the disk. */
 type Counts = Readonly<Record<"image" | "disk", Readonly<Record<string, number>>>>;
 
 const CALLS = "pread64,pwrite64,preadv,pwritev,fallocate,ftruncate,fsync,fdatasync";
 
-/** Row by row of the L1 table is too much for an empty disk; its header and table in a few pieces are not. */
+/** Allows the header and the L1 table in a few reads, but not one read per entry. */
 const MOST_CALLS_WHEN_EMPTY = 16;
 
 const EMPTY: readonly Job[] = [
@@ -46,24 +44,20 @@ const EMPTY: readonly Job[] = [
 
 const JOBS: readonly Job[] = [...EMPTY, ...COUNTED_IMAGES];
 
-describe(
-  "calls to read an image and to write its disk",
-  { skip: requireTools("strace", "qemu-img", "qemu-io") },
-  () => {
-    const counted: Record<string, Counts> = {};
-    for (const job of JOBS) {
-      it(job.name, async () => {
-        const counts = await countCalls(job);
-        counted[job.name] = counts;
-        if (EMPTY.includes(job)) assertFew(counts);
-        if (process.env["UPDATE_GOLDEN"] !== undefined) return;
-        const expected = JSON.parse(golden("io-counts.json", () => "{}")) as Record<string, Counts>;
-        assert.deepEqual(counts, expected[job.name], "npm run golden keeps the new counts, if they are meant");
-      });
-    }
-    after(() => golden("io-counts.json", () => countLines(counted)));
-  },
-);
+describe("the number of read and write system calls", { skip: requireTools("strace", "qemu-img", "qemu-io") }, () => {
+  const counted: Record<string, Counts> = {};
+  for (const job of JOBS) {
+    it(`matches the golden counts for ${job.name}`, async () => {
+      const counts = await countCalls(job);
+      counted[job.name] = counts;
+      if (EMPTY.includes(job)) assertFew(counts);
+      if (process.env["UPDATE_GOLDEN"] !== undefined) return;
+      const expected = JSON.parse(golden("io-counts.json", () => "{}")) as Record<string, Counts>;
+      assert.deepEqual(counts, expected[job.name], "if the change is intended, run npm run golden");
+    });
+  }
+  after(() => golden("io-counts.json", () => countLines(counted)));
+});
 
 function assertFew({ image, disk }: Counts): void {
   const reads = image["pread64"] ?? 0;

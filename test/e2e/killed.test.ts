@@ -15,13 +15,13 @@ const MIB = 1024 * 1024;
 const disk = baseDisk(16 * MIB);
 let image: Buffer = Buffer.alloc(0);
 
-describe("kill -9 in the middle", { skip: requireTools("qemu-img") }, () => {
+describe("SIGKILL during decant convert", { skip: requireTools("qemu-img") }, () => {
   before(() => {
     image = imageOf(disk, "qcow2");
   });
 
   for (const options of [[], ["--force"], ["--direct"], ["--preallocate", "full"]]) {
-    it(`then a file again ${options.join(" ")}`, async () => {
+    it(`leaves only a hidden partial file, which a second run replaces: ${options.join(" ") || "no options"}`, async () => {
       await withFolder(async (folder) => {
         const temporary = path.join(folder, "tmp");
         const env = { TMPDIR: temporary };
@@ -50,7 +50,7 @@ describe("kill -9 in the middle", { skip: requireTools("qemu-img") }, () => {
     });
   }
 
-  it("leaves the file that was to be replaced, until a later run replaces it", async () => {
+  it("leaves the target of --force unchanged until a second run succeeds", async () => {
     await withFolder(async (folder) => {
       writeFileSync(path.join(folder, "disk.raw"), "the old disk");
       const first = startDecant(["convert", "--force", "-", "disk.raw"], { cwd: folder, stdin: "pipe" });
@@ -69,17 +69,17 @@ describe("kill -9 in the middle", { skip: requireTools("qemu-img") }, () => {
 
   for (const options of [[], ["--force"], ["--direct"]]) {
     it(
-      `leaves a device that does not boot; then the same again ${options.join(" ")}`,
+      `leaves a device's first MiB zeroed, and a second run succeeds: ${options.join(" ") || "no options"}`,
       { skip: requireLoopDevices() },
       async () => {
         await withLoopDevice({ size: 18 * MIB }, async (device, backing) => {
           const first = startDecant(["convert", ...options, "-", device], { stdin: "pipe" });
           await first.feed(image.subarray(0, image.length - 1));
-          const nothing = Buffer.alloc(MIB);
-          await until(() => readFileSync(backing).subarray(0, MIB).equals(nothing));
+          const zeros = Buffer.alloc(MIB);
+          await until(() => readFileSync(backing).subarray(0, MIB).equals(zeros));
           first.child.kill("SIGKILL");
           await first.ended;
-          assert.ok(readFileSync(backing).subarray(0, MIB).equals(nothing), "the first MiB comes last");
+          assert.ok(readFileSync(backing).subarray(0, MIB).equals(zeros), "the first MiB comes last");
 
           const second = startDecant(["convert", ...options, "-", device], { stdin: "pipe" });
           second.child.stdin?.end(image);

@@ -1,6 +1,6 @@
 /**
- * The whole program on a URL whose server has ranges: the same disk by every way, however often the connection breaks off, with
- * no byte fetched in vain and no file beside the disk.
+ * decant convert from servers that support range requests: the disk is correct however often the connection drops, few
+ * bytes are fetched twice, and nothing is spilled.
  */
 import assert from "node:assert/strict";
 import { createHash, randomFillSync } from "node:crypto";
@@ -28,25 +28,25 @@ import { requireLoopDevices, requireTools } from "../support/tools.ts";
 const MIB = 1024 * 1024;
 const CUTS = 20;
 
-/** What of a body lies in the client until it is taken, body-reader.ts. */
+/** The client's buffer for a response body (body-reader.ts). */
 const BODY_BUFFER = 256 * 1024;
 
-/** What the kernels may hold of a connection that is given up: their largest buffers for loopback, of both ends. */
+/** The most that both ends' socket buffers can hold of an abandoned loopback connection. */
 const SOCKET_BUFFERS = 12 * MIB;
 
-/** Pauses after cuts look like a slow network: probes, and long responses that are given up for more connections. */
+/** Extra bytes for connection tuning: pauses after drops look like a slow network, so responses get split. */
 const TUNING = 3 * SOCKET_BUFFERS;
 
-/** Every rejection that nobody handles ends the program. */
-const STRICT = { NODE_OPTIONS: "--unhandled-rejections=strict" };
+/** Makes any unhandled rejection fatal, and keeps the network guard. */
+const STRICT = { NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --unhandled-rejections=strict` };
 
 interface Cutting {
   readonly settings: Pick<ServerSettings, "misdeed">;
-  /** How many places are still to come. */
+  /** The number of drops still to come. */
   readonly left: () => number;
 }
 
-/** Cuts at `CUTS` places of chance, each once. */
+/** Drops the connection once at each of `CUTS` random offsets. */
 function cutting(size: number, seed: number, resets: boolean): Cutting {
   const random = randomNumbers(seed);
   const places = new Set(Array.from({ length: CUTS }, () => Math.floor(random() * size)));
@@ -67,7 +67,7 @@ interface Converted {
   readonly server: MisbehavingServer;
 }
 
-/** Converts what a server of `settings` serves, in a process of its own, and compares the disk. */
+/** Converts from a server with `settings` in a child process, and checks the disk's digest. */
 async function converting(
   settings: ServerSettings,
   args: readonly string[],
@@ -86,7 +86,7 @@ async function converting(
   });
 }
 
-/** A reset may take the response's head with it, and a cut may hit a response that is given up anyway. */
+/** A reset can discard the response's headers, and a drop can hit a response that was being abandoned. */
 function assertResumes({ resumes }: ConvertJson): void {
   assert.ok(resumes > CUTS / 2 && resumes <= CUTS, `${resumes} resumes`);
 }
@@ -99,13 +99,13 @@ function hasRange({ headers }: { readonly headers: IncomingMessage["headers"] })
   return headers.range !== undefined;
 }
 
-/** No zeros to speak of, and nothing that compresses. */
+/** Incompressible bytes. */
 function noise(length: number): Buffer {
   const piece = randomFillSync(Buffer.alloc(10 * MIB + 4096));
   return Buffer.alloc(length, piece);
 }
 
-describe("300 MB whose connection is cut at 20 places", () => {
+describe("a 300 MB download whose connection drops 20 times", () => {
   const size = 300_000_256; // whole sectors
   let bytes: Buffer = Buffer.alloc(0);
   let digest = "";
@@ -114,7 +114,7 @@ describe("300 MB whose connection is cut at 20 places", () => {
     digest = sha256(bytes);
   });
 
-  it("in ranges: hardly a byte is asked for again", async () => {
+  it("resumes with range requests, refetching at most 36 MiB", async () => {
     const { settings, left } = cutting(size, 1, false);
     await converting({ bytes, etag: '"v1"', ...settings }, [], digest, ({ result, server }) => {
       assert.equal(left(), 0);
@@ -127,10 +127,10 @@ describe("300 MB whose connection is cut at 20 places", () => {
     });
   });
 
-  it("as one stream: at most what lay in its buffer is asked for again", async () => {
+  it("resumes a rate-limited gzip stream, refetching at most one buffer per drop", async () => {
     const gz = zlib.gzipSync(bytes, { level: 0 });
     const { settings, left } = cutting(gz.length, 2, false);
-    const args = ["--limit-rate", "100G"]; // what is limited and compressed comes by one GET
+    const args = ["--limit-rate", "100G"]; // a rate-limited compressed file uses a single GET
     await converting({ bytes: gz, etag: '"v1"', ...settings }, args, digest, ({ result, server }) => {
       assert.equal(left(), 0);
       assert.equal(result.resumes, CUTS);
@@ -141,8 +141,8 @@ describe("300 MB whose connection is cut at 20 places", () => {
   });
 });
 
-describe("ranges that are reset at 20 places", () => {
-  it("are asked for again from where the reset took the bytes away", async () => {
+describe("range requests that are reset 20 times", () => {
+  it("resume from the last byte received", async () => {
     const bytes = noise(48 * MIB);
     const { settings, left } = cutting(bytes.length, 4, true);
     await converting({ bytes, etag: '"v1"', ...settings }, [], sha256(bytes), ({ result, server }) => {
@@ -154,16 +154,16 @@ describe("ranges that are reset at 20 places", () => {
   });
 });
 
-describe("a stream that is cut at 20 places", { concurrency: true }, () => {
+describe("a gzip download whose connection drops 20 times", { concurrency: true }, () => {
   const plain = noise(24 * MIB);
   const gz = zlib.gzipSync(plain, { level: 0 });
 
   for (const [what, resets, etag, lost] of [
-    ["in ranges, ended", false, '"v1"', 0],
-    ["in ranges, reset", true, '"v1"', SOCKET_BUFFERS],
-    ["ended, with nothing to vouch for the file", false, undefined, OVERLAP_LENGTH],
+    ["closed, with an ETag", false, '"v1"', 0],
+    ["reset, with an ETag", true, '"v1"', SOCKET_BUFFERS],
+    ["closed, without a validator", false, undefined, OVERLAP_LENGTH],
   ] as const) {
-    it(`in gzip, ${what}: at most one buffer is fetched again for each`, async () => {
+    it(`refetches at most one buffer per drop: ${what}`, async () => {
       const { settings, left } = cutting(gz.length, 3, resets);
       await converting({ bytes: gz, etag, ...settings }, [], sha256(plain), ({ result, server }) => {
         assert.equal(left(), 0);
@@ -176,17 +176,20 @@ describe("a stream that is cut at 20 places", { concurrency: true }, () => {
   }
 });
 
-describe("every format from a URL", { skip: requireTools("qemu-img", "xz", "zstd") }, () => {
-  /** Large enough for ranges and for threads, in every format. */
+describe("decant convert from a URL", { skip: requireTools("qemu-img", "xz", "zstd") }, () => {
+  /** Large enough for range requests and worker threads in every format. */
   const large = baseDisk(24 * MIB);
   noise(4 * MIB).copy(large, 2 * MIB);
   noise(5 * MIB).copy(large, 12 * MIB);
   const small = baseDisk(4 * MIB);
 
-  for (const row of EVERY_FORMAT) {
+  const compressions = Object.entries(EVERY_COMPRESSION);
+  for (const [index, row] of EVERY_FORMAT.entries()) {
     const { name, format } = row;
+    // test/oracle/convert.test.ts has every pair of format and compression.
+    const [extension, compress] = compressions[index % compressions.length] ?? assert.fail();
 
-    it(`${name}, bare: in a few requests, with no file but the disk`, async () => {
+    it(`reads ${name} in at most nine requests, without spilling`, async () => {
       const { image, raw } = imageIn(row, large);
       await convertFromServer([], image, raw, ({ result, server }) => {
         const [first, ...others] = server.requests;
@@ -197,18 +200,16 @@ describe("every format from a URL", { skip: requireTools("qemu-img", "xz", "zstd
       });
     });
 
-    it(`${name}, compressed: in one GET, with no file but the disk`, async () => {
+    it(`reads ${name} inside ${extension} with one GET, without spilling`, async () => {
       const { image, raw } = imageIn(row, small);
-      for (const compress of Object.values(EVERY_COMPRESSION)) {
-        await convertFromServer(["--threads", "1"], compress(image), raw, ({ result, server }) => {
-          assert.equal(server.requests.length, 1);
-          assert.equal(result.wrappers.length, 1);
-        });
-      }
+      await convertFromServer(["--threads", "1"], compress(image), raw, ({ result, server }) => {
+        assert.equal(server.requests.length, 1);
+        assert.equal(result.wrappers.length, 1);
+      });
     });
   }
 
-  it("nginx is asked for ranges too", { skip: requireTools("nginx") }, async () => {
+  it("reads a qcow2 from nginx with range requests", { skip: requireTools("nginx") }, async () => {
     await withFolder(async (folder) => {
       const image = imageOf(large, "qcow2");
       fs.writeFileSync(path.join(folder, "disk.qcow2"), image);
@@ -229,7 +230,7 @@ describe("every format from a URL", { skip: requireTools("qemu-img", "xz", "zstd
   });
 });
 
-describe("nginx that limits the rate of each connection", { skip: requireTools("nginx") }, () => {
+describe("nginx that limits the rate of each connection", { skip: requireTools("nginx"), concurrency: true }, () => {
   const disk = noise(40 * MIB);
   for (const [name, bytes] of Object.entries({ raw: disk, gzip: zlib.gzipSync(disk, { level: 0 }) })) {
     it(`is read over several connections: ${name}`, async () => {
@@ -249,9 +250,9 @@ describe("nginx that limits the rate of each connection", { skip: requireTools("
   }
 });
 
-describe("nginx that lets an address have few connections", { skip: requireTools("nginx") }, () => {
+describe("nginx with limit_conn", { skip: requireTools("nginx"), concurrency: true }, () => {
   for (const most of [2, 1]) {
-    it(`${most} at once: it is asked for less, and the disk is there`, async () => {
+    it(`the download backs off after 503s and completes with ${most} connection(s) allowed`, async () => {
       await withFolder(async (folder) => {
         const disk = randomFillSync(Buffer.alloc(24 * MIB));
         fs.writeFileSync(path.join(folder, "disk.qcow2"), imageOf(disk, "qcow2"));
@@ -272,7 +273,7 @@ describe("nginx that lets an address have few connections", { skip: requireTools
   }
 });
 
-/** From a server that has ranges, with no file beside the disk. */
+/** Converts from a server that supports ranges, and asserts that no other file is created. */
 async function convertFromServer(
   args: readonly string[],
   image: Buffer,
@@ -284,10 +285,10 @@ async function convertFromServer(
   });
 }
 
-describe("a server that is silent", () => {
+describe("a stalled server", () => {
   const bytes = baseDisk(12 * MIB);
 
-  it("before it answers: the first signal ends the program", async () => {
+  it("before the response headers: one SIGINT ends the conversion", async () => {
     await withFolder(async (folder) => {
       await withRawServer({ answer: () => undefined }, async (server) => {
         const decant = startDecant(["convert", `${server.origin}/disk`, "disk.raw"], { cwd: folder, env: STRICT });
@@ -301,7 +302,7 @@ describe("a server that is silent", () => {
   });
 
   for (const threads of ["1", "2"]) {
-    it(`within its ranges: the first signal ends the program of ${threads} thread(s)`, async () => {
+    it(`during range requests: one SIGTERM ends the conversion, with ${threads} thread(s)`, async () => {
       const misdeed = (number: number): Misdeed | undefined => ({
         ...(number === 1 && { cutAfter: 3 * MIB }),
         ...(number > 2 && { stallAfter: 1000 }),
@@ -320,7 +321,7 @@ describe("a server that is silent", () => {
     });
   }
 
-  it("is given up after the time that was asked for, and the rest comes by another connection", async () => {
+  it("is abandoned after --stall-timeout, and the download resumes on a new connection", async () => {
     const misdeed = (number: number): Misdeed | undefined => (number === 1 ? { stallAfter: 3 * MIB } : undefined);
     await converting({ bytes, etag: '"v1"', misdeed }, ["--stall-timeout", "1"], sha256(bytes), ({ result }) => {
       assert.ok(result.resumes >= 1);
@@ -329,7 +330,7 @@ describe("a server that is silent", () => {
 });
 
 describe("--assume-zero", { skip: requireLoopDevices() }, () => {
-  it("is believed of the device as it was, not as an attempt has left it", async () => {
+  it("no longer applies when the source changes and the import restarts on a written device", async () => {
     const old = noise(8 * MIB);
     const next = baseDisk(8 * MIB);
     const [oldGz, nextGz] = [zlib.gzipSync(old, { level: 0 }), zlib.gzipSync(next, { level: 0 })];

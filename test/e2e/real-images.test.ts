@@ -18,7 +18,7 @@ import { requireTools } from "../support/tools.ts";
 
 const { packages, qemuSource } = fetchRealImages();
 
-/** The sample of QEMU's own tests, unpacked into `folder`. */
+/** Unpacks a sample from QEMU's iotests into `folder`. */
 function unpackSample(name: string, folder: string): string {
   const file = path.join(folder, name);
   unpack(["bzip2", "-dc", qemuSource.path(`${name}.bz2`)], file);
@@ -40,16 +40,16 @@ async function assertSameDisk(image: string, format: string, folder: string): Pr
   const run = await runDecant(["convert", "--json", image, disk]);
   assert.equal(run.status, 0, run.stderr);
   assertEqualDisks(format, image, disk);
-  const passedDisk = path.join(folder, "passed.raw");
+  const stdinDisk = path.join(folder, "passed.raw");
   const stdin = fs.openSync(image, "r");
   try {
-    const passed = await startDecant(["convert", "--json", "-", passedDisk], { stdin }).ended;
-    assert.equal(passed.status, 0, passed.stderr);
+    const fromStdin = await startDecant(["convert", "--json", "-", stdinDisk], { stdin }).ended;
+    assert.equal(fromStdin.status, 0, fromStdin.stderr);
   } finally {
     fs.closeSync(stdin);
   }
-  // Two raw files: qemu-img has no map of a VHDX, and would read all of it again.
-  assertEqualDisks("raw", disk, passedDisk);
+  // Compared with the first result, because qemu-img would read all of a VHDX again.
+  assertEqualDisks("raw", disk, stdinDisk);
   return run;
 }
 
@@ -73,7 +73,7 @@ describe("images of other hypervisors", { skip: qemuSource.skip || requireTools(
     ["iotest-version3.vmdk", "vmdk", "VMware, version 3"],
     ["grub_mbr.raw", "raw", "GRUB"],
   ] as const) {
-    it(`${name} (${maker})`, async () => {
+    it(`converts ${name} (${maker}) as qemu-img does`, async () => {
       await withFolder(async (folder) => {
         const run = await assertSameDisk(unpackSample(name, folder), format, folder);
         assert.equal(result(run).format, format);
@@ -81,7 +81,7 @@ describe("images of other hypervisors", { skip: qemuSource.skip || requireTools(
     });
   }
 
-  it("iotest-dirtylog-10G-4M.vhdx (Hyper-V, log not empty): replayed in memory, where qemu-img writes to the image", async () => {
+  it("replays the log of a dirty Hyper-V VHDX in memory, and leaves the image unchanged", async () => {
     await withFolder(async (folder) => {
       const image = unpackSample("iotest-dirtylog-10G-4M.vhdx", folder);
       const before = createHash("sha256").update(fs.readFileSync(image)).digest("hex");
@@ -118,7 +118,7 @@ describe("images by Bochs", { skip: packages.skip || requireTools("qemu-img") ||
     ["vpc", "vpc"],
     ["vmware4", "vmdk"],
   ] as const) {
-    it(`bximage -imgmode=${mode}`, async () => {
+    it(`converts the output of bximage -imgmode=${mode} as qemu-img does`, async () => {
       await withFolder(async (folder) => {
         const flat = path.join(folder, "flat.raw");
         fs.copyFileSync(packages.path("usr/lib/grub-rescue/grub-rescue-cdrom.iso"), flat);
@@ -140,7 +140,7 @@ describe("media in Debian packages", { skip: packages.skip || requireTools("qemu
     "usr/lib/grub-rescue/grub-rescue-floppy.img",
     "usr/share/OVMF/OVMF_VARS_4M.fd",
   ]) {
-    it(path.basename(file), async () => {
+    it(`copies ${path.basename(file)} as raw`, async () => {
       await withFolder(async (folder) => {
         const run = await assertSameDisk(packages.path(file), "raw", folder);
         assert.equal(result(run).format, "raw");
@@ -148,7 +148,7 @@ describe("media in Debian packages", { skip: packages.skip || requireTools("qemu
     });
   }
 
-  it("fs.multiple.xz, a disk of several filesystems", async () => {
+  it("decompresses fs.multiple.xz as xz does, with either decoder", async () => {
     await withFolder(async (folder) => {
       const packed = packages.path("usr/share/forensics-samples/fs.multiple.xz");
       const expected = path.join(folder, "expected.raw");

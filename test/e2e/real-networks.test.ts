@@ -52,7 +52,7 @@ async function assertImports(url: string, options: ConvertOptions = {}) {
 describe("redirects", () => {
   for (const [name, bytes] of Object.entries({ raw: DISK, zstd: zstdCompressSync(DISK) })) {
     for (const status of [403, 400, 618]) {
-      it(`renews links that expire with ${status}: ${name}`, async () => {
+      it(`follows the redirect again when its target expires with ${status}: ${name}`, async () => {
         const uses = new Map<string, number>();
         const respond = (url: string, number: number) => {
           if (url === "/") return redirect(`/link${number}`);
@@ -73,7 +73,7 @@ describe("redirects", () => {
   }
 
   for (const goodUntil of [0, 5]) {
-    it(`leaves a mirror that fails after request ${goodUntil}`, async () => {
+    it(`switches to another mirror when the first answers 502 after request ${goodUntil}`, async () => {
       const respond = (url: string, number: number) => {
         if (url === "/") return redirect(number === 1 ? "/bad" : "/good");
         return url === "/bad" && number > goodUntil ? { status: 502 } : CUT;
@@ -91,8 +91,8 @@ describe("redirects", () => {
   });
 });
 
-describe("a transfer", () => {
-  it("stays on the first request of a presigned URL that expires soon", async () => {
+describe("a download", () => {
+  it("uses a single request for a presigned URL that is about to expire", async () => {
     await serve(
       (_, number) => (number > 2 ? { status: 403 } : undefined),
       async ({ origin, requests }) => {
@@ -102,7 +102,7 @@ describe("a transfer", () => {
     );
   });
 
-  it("says in its progress that the server is away", async () => {
+  it("reports reconnecting in its progress while the server answers 522", async () => {
     let isReported = false;
     await serve(
       (_, number) => (number > 4 && !isReported ? { status: 522 } : CUT),
@@ -112,7 +112,7 @@ describe("a transfer", () => {
     assert.ok(isReported);
   });
 
-  it("keeps the disk on a filesystem that refuses chmod", async (context) => {
+  it("succeeds with a MODE_NOT_SET warning on a filesystem that refuses chmod", async (context) => {
     context.mock.method(fs, "fchmodSync", () => {
       throw Object.assign(new Error("not permitted"), { code: "EPERM" });
     });
@@ -145,7 +145,7 @@ describe("object stores", () => {
     });
   }
 
-  it("refuses an ambiguous version, and explains a plus sign", async () => {
+  it("refuses an empty or repeated versionId, and suggests %20 for a missing key with a plus sign", async () => {
     await serve(
       () => ({ status: 404 }),
       async ({ origin }) => {
@@ -157,7 +157,7 @@ describe("object stores", () => {
     );
   });
 
-  it("takes endpoint and region from the AWS profile, after the environment", async () => {
+  it("takes the endpoint and region from the AWS profile, unless the environment sets them", async () => {
     const config = `[default]\nendpoint_url = http://a.test\nregion = north-1
 [profile ceph]\nservices = own\n[services own]\ns3 =\n  endpoint_url = http://b.test\n`;
     const resolve = async (env: Record<string, string>) => {
@@ -173,7 +173,7 @@ describe("object stores", () => {
   });
 });
 
-it("an insecure registry without https is asked on port 80", async () => {
+it("an insecure registry without HTTPS is reached on port 80", async () => {
   // As a proxy that opens no tunnels, the server stands in for both default ports.
   await serve(
     () => ({ status: 404 }),
@@ -187,7 +187,7 @@ it("an insecure registry without https is asked on port 80", async () => {
   );
 });
 
-it("a registry that is named with http:// is not asked with https", async () => {
+it("a registry given as http:// is not tried with HTTPS first", async () => {
   await withRawServer({ answer: (socket) => void socket.end("HTTP/1.1 404 Not Found\r\n\r\n") }, async (server) => {
     await assert.rejects(inspect(`${server.origin}/a/b:1`, { service: "registry", env: {} }), {
       code: "SOURCE_NOT_FOUND",

@@ -1,5 +1,5 @@
 /**
- * What is refused before anything is written: one sentence, the right exit code, and everything left as it was.
+ * Errors found before anything is written: a one-line message, the right exit code, and no file changed.
  */
 import assert from "node:assert/strict";
 import {
@@ -26,7 +26,7 @@ const MIB = 1024 * 1024;
 const disk = baseDisk(8 * MIB);
 let image: Buffer = Buffer.alloc(0);
 
-describe("a target or source that cannot be meant", { skip: requireTools("qemu-img") }, () => {
+describe("decant convert refuses, and changes no file, for", { skip: requireTools("qemu-img") }, () => {
   before(() => {
     image = imageOf(disk, "qcow2");
   });
@@ -35,130 +35,130 @@ describe("a target or source that cannot be meant", { skip: requireTools("qemu-i
     readonly name: string;
     readonly args: readonly string[];
     readonly exit: number;
-    readonly says: RegExp;
+    readonly message: RegExp;
     readonly prepare?: (folder: string) => void;
   }
 
   const refusals: readonly Refusal[] = [
     {
-      name: "a source that is not there",
+      name: "a missing source",
       args: ["nope", "disk.raw"],
       exit: 5,
-      says: /^decant: nope does not exist \[/,
+      message: /^decant: nope does not exist \[/,
     },
     {
       name: "a source that is a directory",
       args: [".", "disk.raw"],
       exit: 5,
-      says: /^decant: \. is a directory, not an image/,
+      message: /^decant: \. is a directory, not an image/,
     },
     {
       name: "a web page that was saved as an image",
       args: ["page.qcow2", "disk.raw"],
       exit: 3,
-      says: /^decant: page\.qcow2 is a web page, not a disk image/,
+      message: /^decant: page\.qcow2 is a web page, not a disk image/,
       prepare: (folder) => writeFileSync(path.join(folder, "page.qcow2"), "<!DOCTYPE html>\n<title>Log in</title>"),
     },
     {
       name: "a target that is a directory",
       args: ["image", "."],
       exit: 2,
-      says: /is a directory\. Specify a file in it/,
+      message: /is a directory\. Specify a file in it/,
     },
     {
-      name: "a target in no directory",
+      name: "a target in a missing directory",
       args: ["image", "no/disk.raw"],
       exit: 2,
-      says: /the directory \/.*\/no does not exist \[/,
+      message: /the directory \/.*\/no does not exist \[/,
     },
     {
       name: "a target under a file",
       args: ["image", "image/disk.raw"],
       exit: 2,
-      says: /the directory .* does not exist/,
+      message: /the directory .* does not exist/,
     },
     {
       name: "a target that exists",
       args: ["image", "old"],
       exit: 2,
-      says: /^decant: old already exists\. Use --force to replace it/,
+      message: /^decant: old already exists\. Use --force to replace it/,
     },
     {
       name: "a target that is a character device",
       args: ["image", "/dev/null"],
       exit: 2,
-      says: /neither a file nor a block device.*null:/,
+      message: /neither a file nor a block device.*null:/,
     },
-    { name: "standard output as target", args: ["image", "-"], exit: 2, says: /standard output.*Specify a file/ },
+    { name: "standard output as target", args: ["image", "-"], exit: 2, message: /standard output.*Specify a file/ },
     {
       name: "the source as target",
       args: ["--force", "image", "image"],
       exit: 2,
-      says: /image is the same as the source/,
+      message: /image is the same as the source/,
     },
     {
-      name: "a link to the source as target",
+      name: "a symlink to the source as target",
       args: ["--force", "image", "link"],
       exit: 2,
-      says: /link is the same as the source/,
+      message: /link is the same as the source/,
       prepare: (folder) => symlinkSync("image", path.join(folder, "link")),
     },
     {
-      name: "another name of the source as target",
+      name: "a hard link to the source as target",
       args: ["--force", "image", "hard"],
       exit: 2,
-      says: /hard is the same as the source/,
+      message: /hard is the same as the source/,
       prepare: (folder) => linkSync(path.join(folder, "image"), path.join(folder, "hard")),
     },
     {
-      name: "a size that would cut the disk",
+      name: "a --size smaller than the disk",
       args: ["--size", "7Mi", "image", "disk.raw"],
       exit: 2,
-      says: /--size .*smaller than the disk.*shrinking is not supported/,
+      message: /--size .*smaller than the disk.*shrinking is not supported/,
     },
     {
-      name: "a size that is no quantity",
+      name: "a malformed --size",
       args: ["--size", "lots", "image", "disk.raw"],
       exit: 2,
-      says: /"lots" is not a quantity/,
+      message: /"lots" is not a quantity/,
     },
     {
-      name: "a checksum that is none",
+      name: "a malformed --checksum",
       args: ["--checksum", "md5:12", "image", "disk.raw"],
       exit: 2,
-      says: /md5 checksums have 32 hexadecimal digits/,
+      message: /md5 checksums have 32 hexadecimal digits/,
     },
-    { name: "an option that is none", args: ["--quick", "image", "disk.raw"], exit: 2, says: /--quick.*--help/ },
-    { name: "no target", args: ["image"], exit: 2, says: /target/ },
-    { name: "a URL of an unknown kind", args: ["gopher://x/y", "disk.raw"], exit: 2, says: /gopher:\/\// },
+    { name: "an unknown option", args: ["--quick", "image", "disk.raw"], exit: 2, message: /--quick.*--help/ },
+    { name: "no target", args: ["image"], exit: 2, message: /target/ },
+    { name: "an unknown URL scheme", args: ["gopher://x/y", "disk.raw"], exit: 2, message: /gopher:\/\// },
   ];
-  for (const { name, args, exit, says, prepare } of refusals) {
-    it(`${name}: exit ${exit}`, async () => {
+  for (const { name, args, exit, message, prepare } of refusals) {
+    it(`${name} (exit ${exit})`, async () => {
       await inFolder(async (folder) => {
         prepare?.(folder);
         const files = contents(folder);
         const result = await startDecant(["convert", ...args], { cwd: folder }).ended;
-        assertRefused(result, exit, says);
+        assertRefused(result, exit, message);
         assert.deepEqual(contents(folder), files);
       });
     });
   }
 
-  it("--verify and --digest of a stream with null:, before it has passed", async () => {
-    for (const [option, target, says] of [
+  it("--verify or --digest from stdin to null:, before the stream ends", async () => {
+    for (const [option, target, message] of [
       ["--verify", "null:", /discards its data/],
       ["--digest", "null:", /read twice/],
     ] as const) {
       await inFolder(async (folder) => {
         const decant = startDecant(["convert", option, "-", target], { cwd: folder, stdin: "pipe" });
-        await decant.feed(image.subarray(0, 1.5 * MIB)); // and no end
-        assertRefused(await decant.ended, 2, says);
+        await decant.feed(image.subarray(0, 1.5 * MIB)); // stdin stays open
+        assertRefused(await decant.ended, 2, message);
         assert.ok(!readdirSync(folder).includes("disk.raw"));
       });
     }
   });
 
-  it("the source as standard input and as target", { skip: requireLoopDevices() }, async () => {
+  it("a target device that is also stdin", { skip: requireLoopDevices() }, async () => {
     await withLoopDevice({ size: 4 * MIB }, async (device, backing) => {
       for (const name of [device, backing]) {
         const stdin = openSync(name, "r");
@@ -171,7 +171,7 @@ describe("a target or source that cannot be meant", { skip: requireTools("qemu-i
     });
   });
 
-  it("a loop device over the source, and the file under it", { skip: requireLoopDevices() }, async () => {
+  it("a loop device and its backing file as source and target", { skip: requireLoopDevices() }, async () => {
     await withLoopDevice({ size: 4 * MIB }, async (device, backing) => {
       const old = readFileSync(backing);
       for (const [source, target] of [
@@ -187,7 +187,7 @@ describe("a target or source that cannot be meant", { skip: requireTools("qemu-i
   });
 
   it(
-    "a mounted device: exit 1, and it says where",
+    "a mounted device, and names the mount point",
     { skip: requireLoopDevices() || requireTools("mke2fs") },
     async () => {
       await withExt4(16 * MIB, async (mount, device) => {
@@ -202,29 +202,25 @@ describe("a target or source that cannot be meant", { skip: requireTools("qemu-i
     },
   );
 
-  it(
-    "a disk larger than the device: exit 4 with both figures, nothing written",
-    { skip: requireLoopDevices() },
-    async () => {
-      await withLoopDevice({ size: MIB }, async (device, backing) => {
-        const old = readFileSync(backing);
-        for (const stdin of ["ignore", "pipe"] as const) {
-          await inFolder(async (folder) => {
-            const decant = startDecant(["convert", stdin === "pipe" ? "-" : "image", device], { cwd: folder, stdin });
-            decant.child.stdin?.end(image);
-            assertRefused(
-              await decant.ended,
-              4,
-              new RegExp(`disk \\(8388608 bytes\\) does not fit on ${device} \\(1048576 bytes\\)\\. Choose a larger`),
-            );
-            assert.ok(readFileSync(backing).equals(old));
-          });
-        }
-      });
-    },
-  );
+  it("a disk larger than the device, and gives both sizes", { skip: requireLoopDevices() }, async () => {
+    await withLoopDevice({ size: MIB }, async (device, backing) => {
+      const old = readFileSync(backing);
+      for (const stdin of ["ignore", "pipe"] as const) {
+        await inFolder(async (folder) => {
+          const decant = startDecant(["convert", stdin === "pipe" ? "-" : "image", device], { cwd: folder, stdin });
+          decant.child.stdin?.end(image);
+          assertRefused(
+            await decant.ended,
+            4,
+            new RegExp(`disk \\(8388608 bytes\\) does not fit on ${device} \\(1048576 bytes\\)\\. Choose a larger`),
+          );
+          assert.ok(readFileSync(backing).equals(old));
+        });
+      }
+    });
+  });
 
-  it("a disk of many TiB from a few kilobytes, whose holes nobody walks", { skip: requireLoopDevices() }, async () => {
+  it("an empty 16 TiB qcow2 on a 1 MiB device", { skip: requireLoopDevices() }, async () => {
     const large = await withFolder((folder) => {
       execFileSync("qemu-img", ["create", "-q", "-f", "qcow2", "large", "16T"], { cwd: folder });
       return readFileSync(path.join(folder, "large"));
@@ -239,25 +235,25 @@ describe("a target or source that cannot be meant", { skip: requireTools("qemu-i
   });
 });
 
-describe("permissions", { skip: requireRoot() || requireTools("qemu-img") }, () => {
-  const cases: readonly (readonly [name: string, args: readonly string[], exit: number, says: RegExp])[] = [
-    ["a source that may not be read", ["private", "own/disk.raw"], 5, /cannot read private: permission denied \[/],
+describe("decant convert as an unprivileged user", { skip: requireRoot() || requireTools("qemu-img") }, () => {
+  const cases: readonly (readonly [name: string, args: readonly string[], exit: number, message: RegExp])[] = [
+    ["an unreadable source", ["private", "own/disk.raw"], 5, /cannot read private: permission denied \[/],
     [
-      "a directory that may not be written",
+      "a read-only target directory",
       ["image", "theirs/disk.raw"],
       1,
       /cannot create .*theirs\/disk\.raw: permission denied\. Run as/,
     ],
     [
-      "a directory that may not be searched",
+      "a target directory without search permission",
       ["image", "hidden/disk.raw"],
       1,
       /hidden\/disk\.raw: permission denied\. Run as/,
     ],
-    ["a file in such a directory, with --force", ["--force", "image", "theirs/old"], 1, /permission denied/],
+    ["--force on a file in a read-only directory", ["--force", "image", "theirs/old"], 1, /permission denied/],
   ];
-  for (const [name, args, exit, says] of cases) {
-    it(`${name}: exit ${exit}`, async () => {
+  for (const [name, args, exit, message] of cases) {
+    it(`exits ${exit} for ${name}`, async () => {
       await inFolder(async (folder) => {
         execFileSync("chmod", ["755", folder]);
         writeFileSync(path.join(folder, "private"), image, { mode: 0o600 });
@@ -266,7 +262,7 @@ describe("permissions", { skip: requireRoot() || requireTools("qemu-img") }, () 
         mkdirSync(path.join(folder, "hidden"), { mode: 0o700 });
         mkdirSync(path.join(folder, "own"));
         execFileSync("chown", [String(NOBODY), path.join(folder, "own")]);
-        assertRefused(await runDecantAs(NOBODY, ["convert", ...args], { cwd: folder }), exit, says);
+        assertRefused(await runDecantAs(NOBODY, ["convert", ...args], { cwd: folder }), exit, message);
         assert.equal(readFileSync(path.join(folder, "theirs", "old"), "utf8"), "the old disk");
         assert.deepEqual([...readdirSync(path.join(folder, "own")), ...readdirSync(path.join(folder, "hidden"))], []);
         assert.deepEqual(readdirSync(path.join(folder, "theirs")), ["old"]);
@@ -275,8 +271,8 @@ describe("permissions", { skip: requireRoot() || requireTools("qemu-img") }, () 
   }
 });
 
-describe("two runs on one target", { skip: requireTools("qemu-img") }, () => {
-  it("a file: the second is told, the first goes on", async () => {
+describe("two conversions to one target", { skip: requireTools("qemu-img") }, () => {
+  it("the second fails with TARGET_BUSY and the first completes, on a file", async () => {
     await inFolder(async (folder) => {
       const first = startDecant(["convert", "-", "disk.raw"], { cwd: folder, stdin: "pipe" });
       await first.feed(image.subarray(0, 1.5 * MIB));
@@ -295,27 +291,31 @@ describe("two runs on one target", { skip: requireTools("qemu-img") }, () => {
     });
   });
 
-  it("a device: the second is told, the first goes on", { skip: requireLoopDevices() }, async () => {
-    await withLoopDevice({ size: 8 * MIB }, async (device, backing) => {
-      await inFolder(async (folder) => {
-        const first = startDecant(["convert", "-", device], { stdin: "pipe" });
-        await first.feed(image.subarray(0, 1.5 * MIB));
-        await until(() =>
-          readFileSync(backing)
-            .subarray(0, 4096)
-            .every((byte) => byte === 0),
-        );
-        const second = await startDecant(["convert", "image", device], { cwd: folder }).ended;
-        assertRefused(second, 1, /in use .*\[TARGET_BUSY\]/);
-        first.child.stdin?.end(image.subarray(1.5 * MIB));
-        assert.equal((await first.ended).status, 0);
-        assert.ok(readFileSync(backing).equals(disk));
+  it(
+    "the second fails with TARGET_BUSY and the first completes, on a device",
+    { skip: requireLoopDevices() },
+    async () => {
+      await withLoopDevice({ size: 8 * MIB }, async (device, backing) => {
+        await inFolder(async (folder) => {
+          const first = startDecant(["convert", "-", device], { stdin: "pipe" });
+          await first.feed(image.subarray(0, 1.5 * MIB));
+          await until(() =>
+            readFileSync(backing)
+              .subarray(0, 4096)
+              .every((byte) => byte === 0),
+          );
+          const second = await startDecant(["convert", "image", device], { cwd: folder }).ended;
+          assertRefused(second, 1, /in use .*\[TARGET_BUSY\]/);
+          first.child.stdin?.end(image.subarray(1.5 * MIB));
+          assert.equal((await first.ended).status, 0);
+          assert.ok(readFileSync(backing).equals(disk));
+        });
       });
-    });
-  });
+    },
+  );
 });
 
-/** A folder with an image, and a file that is in the way. */
+/** A folder with the files `image` and `old`. */
 async function inFolder(body: (folder: string) => Promise<void>): Promise<void> {
   await withFolder(async (folder) => {
     writeFileSync(path.join(folder, "image"), image);
@@ -330,10 +330,10 @@ function contents(folder: string): [name: string, content: Buffer][] {
     .map((name) => [name, readFileSync(path.join(folder, name))]);
 }
 
-/** One line, for a person. */
-function assertRefused({ status, stderr, stdout }: RunResult, exit: number, says: RegExp): void {
+/** Also asserts that the message is one readable line. */
+function assertRefused({ status, stderr, stdout }: RunResult, exit: number, message: RegExp): void {
   assert.equal(status, exit, stderr);
-  assert.match(stderr, says);
+  assert.match(stderr, message);
   assert.equal(stderr.trimEnd().split("\n").length, 1, stderr);
   assert.doesNotMatch(stderr, /undefined|\[object|NaN|E[A-Z]{3,}:/);
   assert.equal(stdout, "");

@@ -1,9 +1,6 @@
 /**
- * How many requests decant makes to read an image from a web server, and how many bytes it asks for: what decides over an
- * import where the server is far away, and what no fast machine hides.
- *
- * The counts are our own promise, kept in test/golden/request-counts.json; `npm run golden` writes it again. One thread, so
- * that they do not depend on who is quicker.
+ * Counts the HTTP requests and the bytes requested for an image, which decide the time on a high-latency link.
+ * The counts are in test/golden/request-counts.json (`npm run golden`). One thread keeps them deterministic.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -20,27 +17,31 @@ import { requireTools } from "../support/tools.ts";
 interface Counts {
   readonly wholeRequests: number;
   readonly rangeRequests: number;
-  /** What the range requests ask for. */
+  /** The total length of the requested ranges. */
   readonly rangeBytes: number;
-  /** What the engine read of the image. */
+  /** The bytes of the image that the engine read. */
   readonly bytesRead: number;
 }
 
 const JOBS = [...COUNTED_IMAGES, EMPTY_15_TIB];
 
-describe("requests to read an image from a web server", { skip: requireTools("nginx", "qemu-img", "qemu-io") }, () => {
-  const counted: Record<string, Counts> = {};
-  for (const { name, make } of JOBS) {
-    it(name, async () => {
-      const counts = await countRequests(make());
-      counted[name] = counts;
-      if (process.env["UPDATE_GOLDEN"] !== undefined) return;
-      const expected = JSON.parse(golden("request-counts.json", () => "{}")) as Record<string, Counts>;
-      assert.deepEqual(counts, expected[name], "npm run golden keeps the new counts, if they are meant");
-    });
-  }
-  after(() => golden("request-counts.json", () => countLines(counted)));
-});
+describe(
+  "the number of HTTP requests and requested bytes",
+  { skip: requireTools("nginx", "qemu-img", "qemu-io") },
+  () => {
+    const counted: Record<string, Counts> = {};
+    for (const { name, make } of JOBS) {
+      it(`matches the golden counts for ${name}`, async () => {
+        const counts = await countRequests(make());
+        counted[name] = counts;
+        if (process.env["UPDATE_GOLDEN"] !== undefined) return;
+        const expected = JSON.parse(golden("request-counts.json", () => "{}")) as Record<string, Counts>;
+        assert.deepEqual(counts, expected[name], "if the change is intended, run npm run golden");
+      });
+    }
+    after(() => golden("request-counts.json", () => countLines(counted)));
+  },
+);
 
 async function countRequests(image: Uint8Array): Promise<Counts> {
   return await withFolder(async (folder) => {

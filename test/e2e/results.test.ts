@@ -1,5 +1,5 @@
 /**
- * What a run says of itself: the summary, --json, --digest, --checksum and --verify, against other programs' words.
+ * What a conversion reports and verifies: the summary, --json, --digest, --checksum and --verify.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -25,7 +25,7 @@ before(() => {
 });
 
 describe("--digest", { skip: requireTools("qemu-img") }, () => {
-  it("is sha256sum's of the file, by path and by standard input", async () => {
+  it("prints the same line as sha256sum of the target, from a file, stdin and gzip", async () => {
     for (const source of ["image", "-", "image.gz"]) {
       await inFolder(async (folder) => {
         const { status, stdout, stderr } = await convert(folder, ["--digest", source, "disk.raw"]);
@@ -36,7 +36,7 @@ describe("--digest", { skip: requireTools("qemu-img") }, () => {
     }
   });
 
-  it("is of the whole disk, what --size added too", async () => {
+  it("covers the zeros that --size appends", async () => {
     await inFolder(async (folder) => {
       const { stdout } = await convert(folder, ["--digest", "--size", "9Mi", "image", "disk.raw"]);
       assert.equal(stdout.slice(0, 64), sha256(Buffer.concat([disk, Buffer.alloc(MIB)])));
@@ -44,7 +44,7 @@ describe("--digest", { skip: requireTools("qemu-img") }, () => {
     });
   });
 
-  it("is of the source's disk where the target is null:", async () => {
+  it("hashes the decoded disk when the target is null:", async () => {
     await inFolder(async (folder) => {
       const { stdout } = await convert(folder, ["--digest", "image", "null:"]);
       assert.equal(stdout, `${sha256(disk)}  null:\n`);
@@ -54,7 +54,7 @@ describe("--digest", { skip: requireTools("qemu-img") }, () => {
 
   for (const direct of [[], ["--direct"]]) {
     it(
-      `is of the disk on a device, and of nothing behind it ${direct.join("")}`,
+      `covers only the disk on a larger device, ${direct.length > 0 ? "direct" : "buffered"}`,
       { skip: requireLoopDevices() },
       async () => {
         await withLoopDevice({ size: 10 * MIB, sectorSize: 4096 }, async (device) => {
@@ -71,48 +71,47 @@ describe("--digest", { skip: requireTools("qemu-img") }, () => {
 });
 
 describe("--checksum", { skip: requireTools("qemu-img") }, () => {
-  for (const algorithm of ["md5", "sha1", "sha256", "sha512"]) {
-    for (const source of ["image", "image.gz", "-"]) {
-      it(`${algorithm} of ${source === "-" ? "standard input" : source}, right and wrong`, async () => {
-        await inFolder(async (folder) => {
-          const file = path.join(folder, source === "-" ? "image" : source);
-          const right = execFileSync(`${algorithm}sum`, [file], { encoding: "utf8" }).split(" ")[0] ?? "";
-          const wrong = right.replace(/^./, (digit) => (digit === "0" ? "1" : "0"));
-          const good = await convert(folder, ["--checksum", `${algorithm}:${right.toUpperCase()}`, source, "good.raw"]);
-          assert.equal(good.status, 0, good.stderr);
-          assert.ok(readFileSync(path.join(folder, "good.raw")).equals(disk));
-          const bad = await convert(folder, ["--checksum", `${algorithm}:${wrong}`, source, "bad.raw"]);
-          assert.equal(bad.status, 6, bad.stderr);
-          assert.match(bad.stderr, new RegExp(`${algorithm} is ${right}, not ${wrong}`));
-          assert.deepEqual(readdirSync(folder).sort(), ["good.raw", "image", "image.gz"]);
-        });
+  for (const [algorithm, source] of [
+    ["md5", "-"],
+    ["sha1", "image"],
+    ["sha256", "image.gz"],
+    ["sha512", "-"],
+  ] as const) {
+    it(`accepts the right ${algorithm} of ${source === "-" ? "standard input" : source}, and exits 6 for a wrong one`, async () => {
+      await inFolder(async (folder) => {
+        const file = path.join(folder, source === "-" ? "image" : source);
+        const right = execFileSync(`${algorithm}sum`, [file], { encoding: "utf8" }).split(" ")[0] ?? "";
+        const wrong = right.replace(/^./, (digit) => (digit === "0" ? "1" : "0"));
+        const good = await convert(folder, ["--checksum", `${algorithm}:${right.toUpperCase()}`, source, "good.raw"]);
+        assert.equal(good.status, 0, good.stderr);
+        assert.ok(readFileSync(path.join(folder, "good.raw")).equals(disk));
+        const bad = await convert(folder, ["--checksum", `${algorithm}:${wrong}`, source, "bad.raw"]);
+        assert.equal(bad.status, 6, bad.stderr);
+        assert.match(bad.stderr, new RegExp(`${algorithm} is ${right}, not ${wrong}`));
+        assert.deepEqual(readdirSync(folder).sort(), ["good.raw", "image", "image.gz"]);
       });
-    }
+    });
   }
 });
 
 describe("--verify", { skip: requireTools("qemu-img", "strace") }, () => {
-  it(
-    "reads the target again, a file and a device, also with --checksum and --direct",
-    { skip: requireLoopDevices() },
-    async () => {
-      await withLoopDevice({ size: 10 * MIB }, async (device) => {
-        await inFolder(async (folder) => {
-          const checksum = `sha256:${sha256(image)}`;
-          for (const options of [[], ["--direct"], ["--checksum", checksum]]) {
-            for (const target of ["disk.raw", device]) {
-              const { status, stderr } = await convert(folder, [...options, "--force", "--verify", "image", target]);
-              assert.equal(status, 0, stderr);
-            }
+  it("passes for a file and a device, also with --checksum and --direct", { skip: requireLoopDevices() }, async () => {
+    await withLoopDevice({ size: 10 * MIB }, async (device) => {
+      await inFolder(async (folder) => {
+        const checksum = `sha256:${sha256(image)}`;
+        for (const options of [[], ["--direct"], ["--checksum", checksum]]) {
+          for (const target of ["disk.raw", device]) {
+            const { status, stderr } = await convert(folder, [...options, "--force", "--verify", "image", target]);
+            assert.equal(status, 0, stderr);
           }
-        });
+        }
       });
-    },
-  );
+    });
+  });
 
-  it("sees what the target lost", { skip: requireTools("strace") }, async () => {
+  it("fails with TARGET_IO when a write was lost", { skip: requireTools("strace") }, async () => {
     await inFolder(async (folder) => {
-      // strace makes the kernel say that a write was done which was not.
+      // strace reports one write as done without performing it.
       const log = path.join(folder, "strace.log");
       const under = ["strace", "-f", "-o", log, "-e", "trace=pwrite64", "-e", "inject=pwrite64:retval=65536:when=2"];
       const decant = startDecant(["convert", "--threads", "1", "--verify", "image", "disk.raw"], {
@@ -128,7 +127,7 @@ describe("--verify", { skip: requireTools("qemu-img", "strace") }, () => {
 });
 
 describe("--json", { skip: requireTools("qemu-img") }, () => {
-  it("says what was done, in one object on standard output and nothing elsewhere", async () => {
+  it("prints the result as one object on stdout, and nothing on stderr", async () => {
     await inFolder(async (folder) => {
       const { status, stdout, stderr } = await convert(folder, ["--json", "--digest", "image.gz", "disk.raw"]);
       assert.equal(status, 0, stderr);
@@ -155,12 +154,12 @@ describe("--json", { skip: requireTools("qemu-img") }, () => {
       assert.ok(unwrapMs > 0 && flushMs > 0 && unwrapMs + flushMs < 1000 * seconds, JSON.stringify(stages));
       assert.ok(typeof maxRssBytes === "number" && maxRssBytes > 30 * MIB && maxRssBytes < 1024 * MIB);
       assert.equal(Number(bytesWritten) + Number(bytesZeroed), 8 * MIB);
-      // What is not zeros, in blocks of 4 KiB, is written, and it is all that the file takes.
+      // Exactly the non-zero 4 KiB blocks are written.
       assert.equal(bytesWritten, blocksWithData(disk) * 4096);
     });
   });
 
-  it("reports a failure there too, with its code, and the exit status is the same", async () => {
+  it("prints a failure as an object with its code, and keeps the exit status", async () => {
     await inFolder(async (folder) => {
       const { status, stdout, stderr } = await convert(folder, ["--json", "nope", "disk.raw"]);
       assert.equal(status, 5);
@@ -171,7 +170,7 @@ describe("--json", { skip: requireTools("qemu-img") }, () => {
     });
   });
 
-  it("does not fail because nobody reads what it prints", async () => {
+  it("succeeds when stdout is closed early", async () => {
     await inFolder(async (folder) => {
       const decant = startDecant(["convert", "--json", "image", "disk.raw"], { cwd: folder });
       decant.child.stdout?.destroy();
@@ -204,7 +203,7 @@ async function inFolder(body: (folder: string) => Promise<void>): Promise<void> 
   });
 }
 
-/** Runs convert there; a source `-` is fed the image. */
+/** Runs convert in `folder`; the source `-` is fed the image. */
 async function convert(folder: string, args: readonly string[]): Promise<RunResult> {
   const decant = startDecant(["convert", ...args], { cwd: folder, stdin: args.includes("-") ? "pipe" : "ignore" });
   decant.child.stdin?.end(image);

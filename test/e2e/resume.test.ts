@@ -1,5 +1,5 @@
 /**
- * Imports that are stopped and resumed. RESUME_KILLS=30 kills at so many places.
+ * Imports that are stopped and resumed. RESUME_KILLS sets the number of kills.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -42,15 +42,15 @@ async function when(claim: () => boolean, ended: Promise<unknown>): Promise<void
   while (!claim() && !state.hasEnded) await sleep(2);
 }
 
-interface Stage {
+interface Fixture {
   readonly folder: string;
   readonly server: MisbehavingServer;
-  /** What the server does from now on. */
+  /** Changes the server's behaviour. */
   readonly serve: (misdeed: Misdeed) => void;
 }
 
 /** The server stalls at 40 MiB until it is told otherwise. */
-function withStage(use: (stage: Stage) => Promise<void>): Promise<void> {
+function withFixture(use: (fixture: Fixture) => Promise<void>): Promise<void> {
   let misdeed: Misdeed = { stallAfter: 40 * MIB };
   const settings = { bytes: DISK, etag: '"1"', misdeed: () => misdeed };
   return inFolder((folder) =>
@@ -58,64 +58,67 @@ function withStage(use: (stage: Stage) => Promise<void>): Promise<void> {
   );
 }
 
-const urlOf = ({ server }: Stage) => `${server.origin}/disk?signature=hunter2`;
+const urlOf = ({ server }: Fixture) => `${server.origin}/disk?signature=hunter2`;
 
-function run(stage: Stage, target: string, options: ConvertOptions = {}, url = urlOf(stage)) {
+function run(fixture: Fixture, target: string, options: ConvertOptions = {}, url = urlOf(fixture)) {
   return convert(url, target, {
     resume: true,
     threads: 1,
-    env: { ...isolatedEnv(), DECANT_STATE_DIR: stage.folder },
+    env: { ...isolatedEnv(), DECANT_STATE_DIR: fixture.folder },
     ...options,
   });
 }
 
-/** Leaves a checkpoint; the result is its path. */
-async function interrupt(stage: Stage, target: string): Promise<string> {
+/** Interrupts an import once it has a checkpoint, and returns the checkpoint's path. */
+async function interrupt(fixture: Fixture, target: string): Promise<string> {
   const stop = new AbortController();
-  const running = run(stage, target, { signal: stop.signal });
-  const find = () => fs.readdirSync(stage.folder).find((name) => name.endsWith(".decant-resume"));
+  const running = run(fixture, target, { signal: stop.signal });
+  const find = () => fs.readdirSync(fixture.folder).find((name) => name.endsWith(".decant-resume"));
   await when(() => find() !== undefined, running);
   stop.abort();
   await assert.rejects(running, { name: "Interrupted" });
-  stage.serve({});
-  return path.join(stage.folder, find() ?? "none");
+  fixture.serve({});
+  return path.join(fixture.folder, find() ?? "none");
 }
 
 const codesOf = ({ notes }: { notes: readonly { code: string }[] }) => notes.map(({ code }) => code);
 
 describe("--resume", () => {
   it("continues after an interrupt and a failing source, and leaves only the disk", () =>
-    withStage(async (stage) => {
-      const target = path.join(stage.folder, "disk.raw");
-      const checkpoint = await interrupt(stage, target);
+    withFixture(async (fixture) => {
+      const target = path.join(fixture.folder, "disk.raw");
+      const checkpoint = await interrupt(fixture, target);
       assert.deepEqual(
-        fs.readdirSync(stage.folder).filter((name) => !name.startsWith(".")),
+        fs.readdirSync(fixture.folder).filter((name) => !name.startsWith(".")),
         [],
       );
       assert.doesNotMatch(fs.readFileSync(checkpoint, "utf8"), /hunter2|127\.0/);
-      stage.serve({ status: 404 });
-      await assert.rejects(run(stage, target), { code: "SOURCE_NOT_FOUND" });
-      stage.serve({});
-      const result = await run(stage, target, { size: 64 * MIB, verify: true });
+      fixture.serve({ status: 404 });
+      await assert.rejects(run(fixture, target), { code: "SOURCE_NOT_FOUND" });
+      fixture.serve({});
+      const result = await run(fixture, target, { size: 64 * MIB, verify: true });
       assert.deepEqual(codesOf(result), ["RESUMED", "DISK_GROWN"]);
       assert.ok(result.bytesRead <= 25 * MIB, `${result.bytesRead} bytes read`);
       assert.ok(fs.readFileSync(target).equals(Buffer.concat([DISK], 64 * MIB)));
-      assert.deepEqual(fs.readdirSync(stage.folder), ["disk.raw"]);
+      assert.deepEqual(fs.readdirSync(fixture.folder), ["disk.raw"]);
     }));
 
-  // Holes where the first disk has data, and the same head: whatever is kept by mistake shows.
+  // The same first bytes, but holes where DISK has data, so that wrongly kept data shows.
   const other = Buffer.from(DISK).fill(0, 2 * MIB, 20 * MIB);
-  const edited = (change: object) => (_: Stage, file: string) =>
+  const edited = (change: object) => (_: Fixture, file: string) =>
     fs.writeFileSync(file, JSON.stringify({ ...(JSON.parse(fs.readFileSync(file, "utf8")) as object), ...change }));
-  const doubts: Record<string, (stage: Stage, file: string) => { url?: string; options?: ConvertOptions } | void> = {
-    "another ETag": ({ serve }) => serve({ bytes: other, headers: { etag: '"2"' } }),
-    "another query": (stage) => ({ url: `${urlOf(stage)}2` }),
+  const invalidations: Record<
+    string,
+    (fixture: Fixture, file: string) => { url?: string; options?: ConvertOptions } | void
+  > = {
+    "a changed ETag": ({ serve }) => serve({ bytes: other, headers: { etag: '"2"' } }),
+    "a changed query string": (fixture) => ({ url: `${urlOf(fixture)}2` }),
     "a server without ranges": ({ serve }) => serve({ bytes: other, ignoresRange: true }),
     "a checksum": () => ({ options: { checksum: createHash("sha256").update(other).digest("hex") } }),
     "no --resume": () => ({ options: { resume: false } }),
     "a torn checkpoint": (_, file) => fs.truncateSync(file, 50),
     "a newer checkpoint version": edited({ version: 3 }),
-    // As decant 0.1.0 wrote it for this disk. Only the two keys that depend on the port and the inode are today's.
+    // As decant 0.1.0 wrote it, except for the two keys that depend on the port and the inode.
     "a checkpoint of version 1": edited({ ...(JSON.parse(VERSION_1) as object), data: undefined }),
     "one changed byte in the partial file": ({ folder }) => {
       overwrite(path.join(folder, PARTIAL), 21 * MIB + 17, Buffer.of(~(DISK[21 * MIB + 17] ?? 0)));
@@ -125,26 +128,26 @@ describe("--resume", () => {
     "a missing partial file": ({ folder }) => fs.rmSync(path.join(folder, PARTIAL)),
     "a truncated partial file": ({ folder }) => fs.truncateSync(path.join(folder, PARTIAL), 3 * MIB),
   };
-  for (const [what, doubt] of Object.entries(doubts)) {
+  for (const [what, invalidate] of Object.entries(invalidations)) {
     it(`starts from zero with ${what}`, () =>
-      withStage(async (stage) => {
-        const target = path.join(stage.folder, "disk.raw");
-        const checkpoint = await interrupt(stage, target);
-        stage.serve({ bytes: other });
-        const { url, options } = doubt(stage, checkpoint) ?? {};
-        assert.deepEqual(codesOf(await run(stage, target, options, url)), []);
+      withFixture(async (fixture) => {
+        const target = path.join(fixture.folder, "disk.raw");
+        const checkpoint = await interrupt(fixture, target);
+        fixture.serve({ bytes: other });
+        const { url, options } = invalidate(fixture, checkpoint) ?? {};
+        assert.deepEqual(codesOf(await run(fixture, target, options, url)), []);
         assert.ok(fs.readFileSync(target).equals(other));
-        assert.deepEqual(fs.readdirSync(stage.folder), ["disk.raw"]);
+        assert.deepEqual(fs.readdirSync(fixture.folder), ["disk.raw"]);
       }));
   }
 
-  it("clears what was written to the partial file where the disk has zeros", () =>
-    withStage(async (stage) => {
-      const target = path.join(stage.folder, "disk.raw");
-      await interrupt(stage, target);
-      overwrite(path.join(stage.folder, PARTIAL), 45 * MIB + 17, Buffer.of(1));
-      overwrite(path.join(stage.folder, PARTIAL), 60 * MIB, Buffer.of(1));
-      assert.deepEqual(codesOf(await run(stage, target, { size: 64 * MIB })), ["RESUMED", "DISK_GROWN"]);
+  it("zeroes stray bytes in the partial file where the disk has holes", () =>
+    withFixture(async (fixture) => {
+      const target = path.join(fixture.folder, "disk.raw");
+      await interrupt(fixture, target);
+      overwrite(path.join(fixture.folder, PARTIAL), 45 * MIB + 17, Buffer.of(1));
+      overwrite(path.join(fixture.folder, PARTIAL), 60 * MIB, Buffer.of(1));
+      assert.deepEqual(codesOf(await run(fixture, target, { size: 64 * MIB })), ["RESUMED", "DISK_GROWN"]);
       assert.ok(fs.readFileSync(target).equals(Buffer.concat([DISK], 64 * MIB)));
       assert.ok(fs.statSync(target).blocks * 512 < DISK.length, "the file is still sparse");
     }));
@@ -160,10 +163,10 @@ describe("--resume", () => {
         url.startsWith("/disk") ? { status: 302, headers: { location: now } } : misdeed;
       await inFolder((folder) =>
         withServer({ bytes: DISK, etag: '"1"', misdeed: respond }, async (server) => {
-          const stage = { folder, server, serve: () => ([now, misdeed] = [location, { bytes }]) };
+          const fixture = { folder, server, serve: () => ([now, misdeed] = [location, { bytes }]) };
           const target = path.join(folder, "disk.raw");
-          await interrupt(stage, target);
-          assert.deepEqual(codesOf(await run(stage, target)), notes);
+          await interrupt(fixture, target);
+          assert.deepEqual(codesOf(await run(fixture, target)), notes);
           assert.ok(fs.readFileSync(target).equals(bytes));
         }),
       );
@@ -173,26 +176,29 @@ describe("--resume", () => {
   const uses: Record<string, (device: string) => unknown> = {
     "left alone": () => undefined,
     overwritten: (device) => convert("blank:16Mi", device),
-    "written to behind its first sector": (device) => overwrite(device, 9 * MIB, randomBytes(4096)),
+    "modified after its first sector": (device) => overwrite(device, 9 * MIB, randomBytes(4096)),
   };
   for (const [what, use] of Object.entries(uses)) {
-    it(`on a device that was ${what}`, { skip: requireLoopDevices() }, () =>
-      withStage((stage) =>
-        withLoopDevice({ size: DISK.length }, async (device) => {
-          await interrupt(stage, device);
-          assert.ok(
-            fs
-              .readFileSync(device)
-              .subarray(64, MIB)
-              .every((byte) => byte === 0),
-            "nothing boots",
-          );
-          await use(device);
-          assert.deepEqual(codesOf(await run(stage, device)), what === "left alone" ? ["RESUMED"] : []);
-          assert.ok(fs.readFileSync(device).equals(DISK));
-          assert.deepEqual(fs.readdirSync(stage.folder), []);
-        }),
-      ),
+    it(
+      `${what === "left alone" ? "continues" : "starts from zero"} on a device that was ${what}`,
+      { skip: requireLoopDevices() },
+      () =>
+        withFixture((fixture) =>
+          withLoopDevice({ size: DISK.length }, async (device) => {
+            await interrupt(fixture, device);
+            assert.ok(
+              fs
+                .readFileSync(device)
+                .subarray(64, MIB)
+                .every((byte) => byte === 0),
+              "nothing boots",
+            );
+            await use(device);
+            assert.deepEqual(codesOf(await run(fixture, device)), what === "left alone" ? ["RESUMED"] : []);
+            assert.ok(fs.readFileSync(device).equals(DISK));
+            assert.deepEqual(fs.readdirSync(fixture.folder), []);
+          }),
+        ),
     );
   }
 
@@ -211,17 +217,17 @@ describe("--resume", () => {
         execFileSync("qemu-img", ["convert", "-f", "raw", "-O", "qcow2", raw, image]);
         const bytes = fs.readFileSync(image);
         const roll = dice(20);
-        const places = Array.from({ length: KILLS }, () => roll(bytes.length - 10 * MIB)).sort((a, b) => a - b);
+        const offsets = Array.from({ length: KILLS }, () => roll(bytes.length - 10 * MIB)).sort((a, b) => a - b);
         await withServer({ bytes, etag: '"1"' }, async (server) => {
           const start = () =>
             startDecant(["convert", "--resume", "--force", "--json", `${server.origin}/image`, target]);
           // A job is a MiB of the image.
           const saved = () => Number(/"jobs":(\d+)/.exec(readOrNothing(path.join(folder, CHECKPOINT)))?.[1] ?? 0) * MIB;
           let mostLost = 0;
-          for (const place of places) {
+          for (const offset of offsets) {
             const [servedBefore, savedBefore] = [server.served(), saved()];
             const { child, ended } = start();
-            await when(() => server.served() - servedBefore >= Math.max(MIB, place - savedBefore), ended);
+            await when(() => server.served() - servedBefore >= Math.max(MIB, offset - savedBefore), ended);
             child.kill("SIGKILL");
             assert.equal((await ended).signal, "SIGKILL");
             assert.ok(!fs.existsSync(target));
@@ -241,14 +247,14 @@ describe("--resume", () => {
 });
 
 it("the worker resumes under decant's controller, and logs its phases", () =>
-  withStage(async (stage) => {
-    const place = workerPlace(stage.folder);
-    const env = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: urlOf(stage), DECANT_CONTROLLER: "1" };
+  withFixture(async (fixture) => {
+    const place = workerPlace(fixture.folder);
+    const env = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: urlOf(fixture), DECANT_CONTROLLER: "1" };
     const first = startWorker(place, { env });
     await when(() => fs.existsSync(path.join(place.data, ".disk.img.decant-resume")), first.ended);
     first.child.kill("SIGKILL");
     await first.ended;
-    stage.serve({});
+    fixture.serve({});
     const { status, log } = await startWorker(place, { env, args: [] }).ended;
     assert.equal(status, 0, log);
     assert.match(log, /"RESUMED"/);

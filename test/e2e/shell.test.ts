@@ -1,5 +1,5 @@
 /**
- * What only a shell's redirections, pipes and byte strings can set up.
+ * Cases that need a shell: redirections, FIFOs and file names that are not UTF-8.
  */
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -23,8 +23,8 @@ function shell(folder: string, script: string): { status: number | null; stderr:
   return spawnSync("sh", ["-ec", `${decant}; ${script}`], { cwd: folder, env, encoding: "utf8" });
 }
 
-describe("a full output", () => {
-  it("is one line and exit 1 for results, and no failure for messages", async () => {
+describe("output redirected to /dev/full", () => {
+  it("fails with a one-line error for stdout or --svg, but not for stderr", async () => {
     await withFolder((folder) => {
       for (const args of ["convert --json image null:", "--version", "map --svg /dev/full image"]) {
         const { status, stderr } = shell(folder, `decant ${args} >/dev/full`);
@@ -36,8 +36,8 @@ describe("a full output", () => {
   });
 });
 
-describe("Latin-1 names", () => {
-  it("name their own files, as source, target, link destination and working directory", async () => {
+describe("Latin-1 file names", () => {
+  it("work as source, target, symlink destination and working directory", async () => {
     await withFolder((folder) => {
       const { status, stderr } = shell(
         folder,

@@ -1,7 +1,6 @@
 /**
- * Formats and compressions out of every source but http, which ranges.test.ts has: the same disk, nothing beside it, one
- * process; and what `inspect` and `map` say of an image is the same wherever it is. Of the sources quick stubs, and one row
- * for each of real ones.
+ * Formats and compressions from every source except HTTP, which ranges.test.ts covers. Most rows use stub servers; each
+ * real service gets one.
  */
 import assert from "node:assert/strict";
 import { randomFillSync } from "node:crypto";
@@ -32,19 +31,19 @@ import { requireTools } from "../support/tools.ts";
 
 const MIB = 1024 * 1024;
 
-/** A name on the command line, and what else the program is told. */
-interface Named {
+/** A source argument and the environment that it needs. */
+interface SourceArgument {
   readonly source: string;
   readonly env?: Readonly<Record<string, string>>;
-  /** What the server was asked so far; undefined: there is none. */
+  /** The requests that the server has received, if there is a server. */
   readonly requests?: readonly SeenRequest[];
 }
 
 interface SourceRow {
   readonly name: string;
-  /** The image's bytes pass once, in order: somebody vouches for all of them, or they are in a layer. */
+  /** The image is read once, in order, because it is in a layer or has a digest. */
   readonly isStream: boolean;
-  readonly serve: (image: Buffer, use: (named: Named) => Promise<void>) => Promise<void>;
+  readonly serve: (image: Buffer, use: (named: SourceArgument) => Promise<void>) => Promise<void>;
 }
 
 function containerImage(disk: Buffer, compression: Compression): BuiltImage {
@@ -55,7 +54,7 @@ function artifact(disk: Buffer): BuiltImage {
   return buildArtifact([{ bytes: disk, diffId: "", mediaType: "application/vnd.test.disk" }]);
 }
 
-async function inRegistry(image: BuiltImage, use: (named: Named) => Promise<void>): Promise<void> {
+async function inRegistry(image: BuiltImage, use: (named: SourceArgument) => Promise<void>): Promise<void> {
   await withStubRegistry({ images: { "a:v1": image } }, async ({ host, requests }) => {
     await use({ source: `docker://${host}/a:v1`, requests });
   });
@@ -87,9 +86,9 @@ const SOURCES: readonly SourceRow[] = [
     isStream: true,
     serve: async (disk, use) => await inRegistry(containerImage(disk, "zstd"), use),
   },
-  { name: "an artifact", isStream: true, serve: async (disk, use) => await inRegistry(artifact(disk), use) },
+  { name: "an OCI artifact", isStream: true, serve: async (disk, use) => await inRegistry(artifact(disk), use) },
   {
-    name: "an archive of a container image",
+    name: "an OCI archive",
     isStream: true,
     serve: async (disk, use) => {
       await withTemporaryFolder(async (folder) => {
@@ -101,26 +100,32 @@ const SOURCES: readonly SourceRow[] = [
   },
 ];
 
-/** As it is, or compressed as a whole. */
+/** Uncompressed, or compressed as a whole. */
 const VARIANTS = ["bare", ...(Object.keys(EVERY_COMPRESSION) as (keyof typeof EVERY_COMPRESSION)[])] as const;
 
 /** Large enough for ranges, in every format and compression. */
 const disk = baseDisk(6 * MIB);
 randomFillSync(disk, MIB, 4.25 * MIB);
 
-/** The others are read out of http in ranges.test.ts. */
-const FORMATS = EVERY_FORMAT.filter(({ format }) => ["raw", "qcow2", "vmdk", "vhdx"].includes(format));
+/** One of each family: ranges.test.ts reads all formats over HTTP, with the same reader. */
+const FORMATS = EVERY_FORMAT.filter(({ name }) =>
+  ["raw", "qcow2 with zlib", "vmdk, stream-optimized", "vhdx"].includes(name),
+);
 
 const images = new Map<ImageFormat, ReturnType<typeof imageIn>>();
 
-/** Made once. */
+/** Builds each image once. */
 function imageOfDisk(row: ImageFormat): ReturnType<typeof imageIn> {
   const made = images.get(row) ?? imageIn(row, disk);
   images.set(row, made);
   return made;
 }
 
-async function pours({ source, env = {} }: Named, expected: Buffer, row: ImageFormat): Promise<ConvertJson> {
+async function assertConverts(
+  { source, env = {} }: SourceArgument,
+  expected: Buffer,
+  row: ImageFormat,
+): Promise<ConvertJson> {
   const result = await convertAlone(["--threads", "2", source], expected, env);
   assert.equal(result.format, row.format);
   assert.deepEqual(result.warnings, []);
@@ -130,14 +135,14 @@ async function pours({ source, env = {} }: Named, expected: Buffer, row: ImageFo
 const skip = requireTools("qemu-img", "xz", "zstd");
 
 for (const [s, { name: sourceName, serve }] of SOURCES.entries()) {
-  describe(`${sourceName} gives`, { skip }, () => {
+  describe(`decant convert from ${sourceName}`, { skip }, () => {
     for (const [f, row] of FORMATS.entries()) {
       const variant = VARIANTS[(s + f) % VARIANTS.length] ?? "bare";
 
-      it(`${row.name}, ${variant}`, async () => {
+      it(`converts ${row.name} (${variant === "bare" ? "uncompressed" : variant}) without spilling`, async () => {
         const { image, raw } = imageOfDisk(row);
         await serve(variant === "bare" ? image : EVERY_COMPRESSION[variant](image), async (named) => {
-          const { wrappers } = await pours(named, raw, row);
+          const { wrappers } = await assertConverts(named, raw, row);
           assert.equal(wrappers.length, variant === "bare" ? 0 : 1);
           if (named.requests === undefined) return;
           const ranges = named.requests.filter(({ headers }) => headers.range !== undefined).length;
@@ -149,24 +154,24 @@ for (const [s, { name: sourceName, serve }] of SOURCES.entries()) {
 }
 
 /** What a command prints of a source, without the source's name. */
-async function printed(command: Command, { source, env = {} }: Named): Promise<unknown> {
+async function printed(command: Command, { source, env = {} }: SourceArgument): Promise<unknown> {
   const { status, stdout, stderr } = await runCommand(command, ["--json", source], { env });
   assert.equal(status, 0, stderr + stdout);
   const value: unknown = JSON.parse(stdout);
   return Array.isArray(value) ? value : { ...(value as object), source: "" };
 }
 
-/** Of which only the end of a stream tells how large they are, and of the second what it is. */
+/** Formats whose size is known only at the end of a stream. */
 const OPEN_ENDED: readonly string[] = ["raw", "vhd, fixed"];
 
-/** What stands in the place of what is said of the file, where an open-ended one is a stream. */
-async function saidOfStream(command: Command, ofFile: unknown, file: string): Promise<unknown> {
-  // For map a stream is laid down in a temporary file, with holes for zeros.
+/** The expected output for such a format when it is streamed. */
+async function expectedOfStream(command: Command, ofFile: unknown, file: string): Promise<unknown> {
+  // map copies a stream to a sparse temporary file first.
   if (command === map) return await printed(map, { source: `${file}.gz` });
   return { ...(ofFile as object), format: "raw", features: [], virtualSize: null };
 }
 
-describe("inspect and map say of an image what they say of the file:", { skip }, () => {
+describe("inspect and map print the same for every source as for a local file", { skip }, () => {
   for (const name of ["raw", "qcow2 with zlib", "vmdk, stream-optimized", "vhdx", "vhd, fixed"]) {
     it(name, async () => {
       const row = formatNamed(name);
@@ -177,7 +182,7 @@ describe("inspect and map say of an image what they say of the file:", { skip },
         fs.writeFileSync(`${local}.gz`, EVERY_COMPRESSION.gz(image));
         for (const command of [inspect, map]) {
           const ofFile = await printed(command, { source: local });
-          const ofStream = OPEN_ENDED.includes(name) ? await saidOfStream(command, ofFile, local) : ofFile;
+          const ofStream = OPEN_ENDED.includes(name) ? await expectedOfStream(command, ofFile, local) : ofFile;
           for (const { name: sourceName, isStream, serve } of SOURCES) {
             await serve(image, async (named) => {
               assert.deepEqual(await printed(command, named), isStream ? ofStream : ofFile, sourceName);
@@ -188,7 +193,7 @@ describe("inspect and map say of an image what they say of the file:", { skip },
     });
   }
 
-  it("compressed", async () => {
+  it("qcow2 in gzip", async () => {
     const gz = EVERY_COMPRESSION.gz(imageOfDisk(formatNamed("qcow2")).image);
     await withTemporaryFolder(async (folder) => {
       const local = path.join(folder, "image.gz");
@@ -212,8 +217,8 @@ function formatNamed(wanted: string): ImageFormat {
   return row;
 }
 
-describe("a real service gives", { skip }, () => {
-  it("a vhdx in xz: versitygw", { skip: versitygw.skip }, async () => {
+describe("decant convert from real services", { skip }, () => {
+  it("converts a VHDX in xz from versitygw", { skip: versitygw.skip }, async () => {
     const row = formatNamed("vhdx");
     const { image, raw } = imageOfDisk(row);
     await withVersitygw(versitygw.path, "bucket", async ({ endpoint, credentials, put }) => {
@@ -223,11 +228,11 @@ describe("a real service gives", { skip }, () => {
         AWS_ACCESS_KEY_ID: credentials.accessKeyId,
         AWS_SECRET_ACCESS_KEY: credentials.secretAccessKey,
       };
-      assert.deepEqual((await pours({ source: "s3://bucket/disk.vhdx.xz", env }, raw, row)).wrappers, ["xz"]);
+      assert.deepEqual((await assertConverts({ source: "s3://bucket/disk.vhdx.xz", env }, raw, row)).wrappers, ["xz"]);
     });
   });
 
-  it("a vmdk in zst: fake-gcs-server", { skip: fakeGcs.skip }, async () => {
+  it("converts a VMDK in zstd from fake-gcs-server", { skip: fakeGcs.skip }, async () => {
     const row = formatNamed("vmdk");
     const { image, raw } = imageOfDisk(row);
     await withTemporaryFolder(async (folder) => {
@@ -235,28 +240,34 @@ describe("a real service gives", { skip }, () => {
       fs.writeFileSync(path.join(folder, "bucket", "disk.vmdk.zst"), EVERY_COMPRESSION.zst(image));
       await withFakeGcs(fakeGcs.path, folder, async (endpoint) => {
         const named = { source: "gs://bucket/disk.vmdk.zst", env: { STORAGE_EMULATOR_HOST: endpoint } };
-        assert.deepEqual((await pours(named, raw, row)).wrappers, ["zstd"]);
+        assert.deepEqual((await assertConverts(named, raw, row)).wrappers, ["zstd"]);
       });
     });
   });
 
-  it("a qcow2 in gz, and a vdi after a cut: docker-registry", { skip: requireTools("docker-registry") }, async () => {
-    await withTemporaryFolder(async (folder) => {
-      await withDockerRegistry(folder, {}, async ({ host, log }) => {
-        const qcow2 = formatNamed("qcow2 with zstd");
-        const inLayer = imageOfDisk(qcow2);
-        await pushImage(host, "a", "v1", containerImage(EVERY_COMPRESSION.gz(inLayer.image), "zstd"));
-        assert.deepEqual((await pours({ source: `docker://${host}/a:v1` }, inLayer.raw, qcow2)).wrappers, ["gzip"]);
-        const vdi = formatNamed("vdi");
-        const asBlob = imageOfDisk(vdi);
-        await pushImage(host, "b", "v1", artifact(asBlob.image));
-        const port = Number(new URL(`http://${host}`).port);
-        await withRelay({ port: () => port, counts: "to-client", cuts: [MIB] }, async (relay) => {
-          await pours({ source: `docker://127.0.0.1:${relay.port}/b:v1` }, asBlob.raw, vdi);
-          assert.equal(relay.cuts(), 1);
+  it(
+    "converts a gzipped qcow2 from docker-registry, and resumes a dropped blob download",
+    { skip: requireTools("docker-registry") },
+    async () => {
+      await withTemporaryFolder(async (folder) => {
+        await withDockerRegistry(folder, {}, async ({ host, log }) => {
+          const qcow2 = formatNamed("qcow2 with zstd");
+          const inLayer = imageOfDisk(qcow2);
+          await pushImage(host, "a", "v1", containerImage(EVERY_COMPRESSION.gz(inLayer.image), "zstd"));
+          assert.deepEqual((await assertConverts({ source: `docker://${host}/a:v1` }, inLayer.raw, qcow2)).wrappers, [
+            "gzip",
+          ]);
+          const vdi = formatNamed("vdi");
+          const asBlob = imageOfDisk(vdi);
+          await pushImage(host, "b", "v1", artifact(asBlob.image));
+          const port = Number(new URL(`http://${host}`).port);
+          await withRelay({ port: () => port, counts: "to-client", cuts: [MIB] }, async (relay) => {
+            await assertConverts({ source: `docker://127.0.0.1:${relay.port}/b:v1` }, asBlob.raw, vdi);
+            assert.equal(relay.cuts(), 1);
+          });
+          assert.match(log(), /http.response.status=206/);
         });
-        assert.match(log(), /http.response.status=206/);
       });
-    });
-  });
+    },
+  );
 });

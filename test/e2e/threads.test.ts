@@ -1,5 +1,5 @@
 /**
- * `--threads` holds for the threads that a library starts too, counted as the kernel sees them.
+ * --threads also limits the threads that liblzma starts, as strace counts them.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -9,19 +9,19 @@ import { it } from "node:test";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { compressWith } from "../support/builders/compress.ts";
 import { inTemporaryFolder } from "../support/builders/qemu-images.ts";
-import { ROOT } from "../support/process/run-decant.ts";
+import { DECANT_ENTRY, ROOT } from "../support/process/run-decant.ts";
 import { requireLibraries, requireTools } from "../support/tools.ts";
 
 const skip = requireTools("xz", "strace") || requireLibraries("liblzma5");
 
-it("--threads 1 starts no more threads for xz in blocks than for xz in one", { skip }, () => {
+it("--threads 1 starts no more threads for multi-block xz than for single-block xz", { skip }, () => {
   assert.equal(threadsStarted("-T2", "--block-size=1MiB"), threadsStarted("-T1"));
 });
 
 function threadsStarted(...xzOptions: string[]): number {
   return inTemporaryFolder((cwd) => {
     fs.writeFileSync(path.join(cwd, "disk.xz"), compressWith("xz", "-0", ...xzOptions)(baseDisk()));
-    const decant = [process.execPath, path.join(ROOT, "cmd", "decant.ts"), "convert", "--threads", "1"];
+    const decant = [process.execPath, path.join(ROOT, DECANT_ENTRY), "convert", "--threads", "1"];
     const args = ["-f", "-e", "trace=clone,clone3", ...decant, "disk.xz", "null:"];
     const { status, stderr } = spawnSync("strace", args, { cwd, encoding: "utf8" });
     assert.equal(status, 0, stderr);

@@ -63,7 +63,7 @@ async function withCuts(
 }
 
 describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () => {
-  it("sends at most 1.1 times the image with 20 cuts and a restarted proxy", async (test) => {
+  it("sends at most 1.1 times the image despite 20 dropped connections and a proxy restart", async (test) => {
     await withUploadCluster(async (cluster) => {
       const disk = noise(0, 96 * MIB);
       const cuts = Array.from({ length: 20 }, (_, index) => Math.floor(((index + 0.7) * disk.length) / 20));
@@ -84,7 +84,7 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
     });
   });
 
-  it("creates a block DataVolume of the image's size, once", async () => {
+  it("creates a block DataVolume of the image's size, and refuses a second upload to it", async () => {
     await withUploadCluster(async (cluster) => {
       const file = fileOf(cluster, image);
       const checksum = createHash("sha256").update(image).digest("hex");
@@ -127,7 +127,7 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
     });
   });
 
-  it("prints why an upload fails, leaves nothing, and then takes a good one", async () => {
+  it("prints the cause of each failure and leaves the volume empty, then accepts a valid image", async () => {
     await withUploadCluster(async (cluster) => {
       const [good, gzip] = [noise(0, 8 * MIB), zlib.gzipSync(noise(0, 2 * MIB))];
       await fails(cluster, [fileOf(cluster, sampleBytes("qcow2/backing-file.qcow2"))], 3, /backing file/);
@@ -148,7 +148,7 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
     });
   });
 
-  it("resumes when it is run again, and notices a file that changed under the same date", async () => {
+  it("resumes when run again, and detects a file that changed without a new mtime", async () => {
     await withUploadCluster(async (cluster) => {
       const disk = noise(0, 48 * MIB);
       const file = fileOf(cluster, disk);
@@ -193,7 +193,7 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
     });
   });
 
-  it("ends with 130 on Ctrl-C, and reports progress as JSON", async () => {
+  it("reports progress as JSON, and exits 130 on SIGINT", async () => {
     await withUploadCluster(async (cluster) => {
       const worker = await cluster.startWorker();
       const client = cluster.decant("upload", "--progress", "json", fileOf(cluster, noise(0, 64 * MIB)), NAME);
@@ -206,7 +206,7 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
     });
   });
 
-  it("does not report success for a PVC that somebody else filled", async () => {
+  it("does not report success when another client populated the PVC", async () => {
     await withUploadCluster(async (cluster) => {
       await cluster.startWorker();
       const onCut = (): void =>
@@ -255,7 +255,7 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
     });
   });
 
-  it("reports what stands in its way", async () => {
+  it("reports a denied read, an invalid option, a non-upload DataVolume and an invalid PVC", async () => {
     await withUploadCluster(async (cluster) => {
       const file = fileOf(cluster, image);
       await fails(cluster, ["--context", "other", file], 1, /cannot read disk.*TARGET_DENIED/);

@@ -31,7 +31,7 @@ async function expectStatus(page: Page, pattern: RegExp, picture: string): Promi
 }
 
 describe("the upload page", { skip: requireTools("openssl", "chromium") }, () => {
-  it("shows a refusal as text, and resumes after a cut and with a new link", async () => {
+  it("shows an error as plain text, and resumes after a dropped connection and an expired link", async () => {
     await withUploadCluster(async (cluster) => {
       const disk = noise(0, 64 * MIB);
       const [good, bad] = [

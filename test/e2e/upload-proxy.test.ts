@@ -52,7 +52,7 @@ async function withStubWorker(
 }
 
 describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, () => {
-  it("closes silent connections, bounds headers, and dials no host name", async () => {
+  it("closes idle connections, limits the header size, and refuses a worker address that is not an IP", async () => {
     await withUploadCluster(async (cluster) => {
       cluster.createClaim({ ...READY, [ANNOTATIONS.uploadAddress]: "localhost" });
       const sockets = [
@@ -69,7 +69,7 @@ describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, 
     });
   });
 
-  it("refuses every token but the right one, and logs none", async () => {
+  it("refuses expired, forged and foreign tokens, accepts a valid one, and logs none", async () => {
     await withUploadCluster(async (cluster) => {
       cluster.createClaim();
       const ofDeletedClaim = await cluster.token();
@@ -99,7 +99,7 @@ describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, 
     });
   });
 
-  it("passes on a cut, a second upload's 503 and an early refusal", async () => {
+  it("forwards a client disconnect, the 503 for a concurrent upload, and an early 400", async () => {
     await withUploadCluster(async (cluster) => {
       const worker = await cluster.startWorker({ IMPORTER_IMAGE_SIZE: "4Mi" });
       const token = await cluster.token();
@@ -122,7 +122,7 @@ describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, 
     });
   });
 
-  it("leaves an event with the cause of a refused upload, on the DataVolume if there is one", async () => {
+  it("records an UploadRefused event on the DataVolume, or on the PVC if there is none", async () => {
     await withUploadCluster(async (cluster) => {
       const worker = await cluster.startWorker();
       const options = post(cluster, await cluster.token());
@@ -165,7 +165,7 @@ describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, 
     });
   });
 
-  it("gives one answer for a closed port and another PVC's worker, and sends that nothing", async () => {
+  it("answers the same 503 for an unreachable worker and for another PVC's worker", async () => {
     await withUploadCluster(async (cluster) => {
       cluster.createClaim(READY);
       const upload = async (): Promise<void> => {
@@ -177,7 +177,7 @@ describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, 
     });
   });
 
-  it("shows a worker no token, and a client only plain text and known headers", async () => {
+  it("hides the token from the worker, and passes only plain text and known headers to the client", async () => {
     await withUploadCluster(async (cluster) => {
       const { uid } = cluster.createClaim(READY).metadata;
       const token = await cluster.token();
@@ -204,7 +204,7 @@ describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, 
     });
   });
 
-  it("limits the requests for one PVC, and answers a preflight", async () => {
+  it("allows eight concurrent requests per PVC, and answers a CORS preflight", async () => {
     await withUploadCluster(async (cluster) => {
       const { uid } = cluster.createClaim(READY).metadata;
       const options = post(cluster, await cluster.token());

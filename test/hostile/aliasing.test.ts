@@ -11,7 +11,7 @@ const make = workshop(Buffer.alloc(4 << 20, 1));
 const vmdkDirectory = (image: Buffer) => image.readUInt32LE(56) * 512;
 const vmdkTable = (image: Buffer) => image.readUInt32LE(vmdkDirectory(image)) * 512;
 
-describe("two table entries that name one place", { skip }, () => {
+describe("two table entries with the same host offset", { skip }, () => {
   for (const [name, line, width, tableOf] of [
     ["qcow2 L1", "image qcow2 out -o cluster_size=4k", 8, (image: Buffer) => image.readUInt32BE(44)],
     ["VMDK directory", "qemu-img create -f vmdk out 64M", 4, vmdkDirectory],
@@ -33,7 +33,7 @@ describe("two table entries that name one place", { skip }, () => {
   }
 
   for (const cluster of ["data", "zero", "compressed"] as const) {
-    it(`are refused where 16,384 L1 entries name one table of ${cluster} clusters`, async () => {
+    it(`are refused when 16,384 L1 entries share one L2 table of ${cluster} clusters`, async () => {
       await expectRefusal(buildTableBomb(16_384, cluster), "FORMAT_CORRUPT", [/same host offset/]);
     });
   }

@@ -1,6 +1,6 @@
 /**
- * Small inputs that ask for a lot: what they expand to is bounded by a limit that is named, by the target, or by whoever
- * waits for it, who can stop it; and memory stays what it is for any image.
+ * Small inputs that expand enormously. Each must hit a named limit, fill the target, or stay interruptible, in constant
+ * memory.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -25,14 +25,14 @@ import { requireLoopDevices, requireRoot, requireTools } from "../support/tools.
 
 const skip = requireTools("xz");
 
-/** What an interruption may take, on a slow machine. */
+/** Generous, for a slow machine. */
 const MOST_SECONDS_TO_STOP = 10;
 
-/** What one gzip member gives; members may be repeated without end. */
+/** The uncompressed size of one gzip member, which is then repeated. */
 const PART = 64 * MIB;
 
 describe("expansion bombs", { skip }, () => {
-  it("100 GiB of zeros in gzip, stopped half-way, leave nothing and took no memory", async () => {
+  it("100 GiB of gzipped zeros can be interrupted, leave no file and use bounded memory", async () => {
     await withTemporaryFolder(async (folder) => {
       const source = path.join(folder, "zeros.raw.gz");
       writeRepeated(source, zlib.gzipSync(Buffer.alloc(PART)), (100 * GIB) / PART);
@@ -57,7 +57,7 @@ describe("expansion bombs", { skip }, () => {
     }, memoryFolder());
   });
 
-  it("nine wrappers are refused, eight are not, whichever they are", async () => {
+  it("eight nested wrappers are accepted and nine are refused", async () => {
     const disk = Buffer.alloc(512, 3);
     const wrap = (depth: number): Buffer => {
       let bytes = disk;
@@ -98,7 +98,7 @@ describe("expansion bombs", { skip }, () => {
     await expectRefusal(pax, "FORMAT_OUT_OF_BOUNDS", []);
   });
 
-  it("a sparse tar member of 4 PiB is too large for a file, and none is left", async () => {
+  it("a sparse tar member of 4 PiB is refused or stays sparse, and leaves no partial file", async () => {
     const map = Buffer.alloc(512);
     map.write("1\n0\n512\n");
     const bytes = buildTar([
@@ -114,14 +114,14 @@ describe("expansion bombs", { skip }, () => {
       const source = path.join(folder, "disk.tar");
       fs.writeFileSync(source, bytes);
       const converted = await convertFile(source, folder);
-      // A filesystem with room for the number in its length takes it: it is all hole.
+      // Some filesystems allow a file of that length.
       if (converted.status === 0) assert.ok((converted.allocated ?? Infinity) < MIB);
       else assertRefusal(converted, "TARGET_TOO_SMALL", []);
       assert.deepEqual(converted.leftovers, []);
     });
   });
 
-  it("a zstd window of 2 GiB is refused with both figures", async () => {
+  it("a zstd window of 2 GiB is refused with its size and the limit", async () => {
     for (const decoders of ["auto", "portable"]) {
       const bomb = rawZstdFrame(Buffer.alloc(MIB, 1), { windowDescriptor: (31 - 10) << 3 });
       const phrases = [/2147483648/, /exceeds the limit of \d{8,}/];
@@ -129,7 +129,7 @@ describe("expansion bombs", { skip }, () => {
     }
   });
 
-  it("an xz dictionary of 1.5 GiB is refused with both figures", async () => {
+  it("an xz dictionary of 1.5 GiB is refused with its size and the limit", async () => {
     const bomb = withDictionary(compressWith("xz", "-6")(Buffer.alloc(MIB, 1)), dictionaryByte(30, true));
     for (const decoders of ["auto", "portable"]) {
       const phrases = [/needs 16\d{8} bytes/, /exceeds the limit of \d{8,}/];
@@ -146,7 +146,7 @@ describe("expansion bombs", { skip }, () => {
           stopped(1500, (signal) => convertImage(bomb, { args, target, signal })),
         );
         const name = `${cluster} ${args.join(" ")}: ${result.message}`;
-        // A stream cannot go back to a cluster that has gone by; that is the other good end.
+        // A stream may also be refused, because it cannot reread a cluster.
         if (result.code !== "FORMAT_UNSUPPORTED" && result.code !== "FORMAT_OUT_OF_BOUNDS") {
           assert.equal(result.code, "INTERRUPTED", name);
         }
@@ -156,8 +156,8 @@ describe("expansion bombs", { skip }, () => {
   }
 });
 
-describe("commands that only look", () => {
-  it("map, compare and convert to null: end soon after Ctrl-C, whatever the tables name", async () => {
+describe("commands that write no disk", () => {
+  it("map, compare and convert to null: stop on SIGINT during a qcow2 table bomb", async () => {
     await withTemporaryFolder(async (folder) => {
       const source = path.join(folder, "bomb.qcow2");
       fs.writeFileSync(source, buildTableBomb(2048, "compressed", 2048));
@@ -180,7 +180,7 @@ describe("commands that only look", () => {
 });
 
 describe("expansion bombs on small targets", { skip: skip || requireRoot() || requireLoopDevices() }, () => {
-  it("a gzip of 100 GiB that is no zeros ends when a small filesystem is full, and leaves it empty", async () => {
+  it("100 GiB of gzipped data fail with TARGET_NO_SPACE and leave the filesystem empty", async () => {
     await withTmpfs(64 * MIB, async (folder) => {
       await withTemporaryFolder(async (place) => {
         const source = path.join(place, "bomb.gz");
@@ -192,7 +192,7 @@ describe("expansion bombs on small targets", { skip: skip || requireRoot() || re
     });
   });
 
-  it("a gzip of 100 GiB ends at the end of a small device, and nothing on it boots", async () => {
+  it("a 100 GiB gzip fails at the end of a 64 MiB device and zeroes its first MiB", async () => {
     await withLoopDevice({ size: 64 * MIB }, async (device, backing) => {
       for (const content of [Buffer.alloc(PART), Buffer.alloc(PART, "bomb")]) {
         await withTemporaryFolder(async (place) => {
@@ -213,7 +213,7 @@ describe("expansion bombs on small targets", { skip: skip || requireRoot() || re
     });
   });
 
-  it("a qcow2 whose every cluster is one and the same ends when the filesystem is full", async () => {
+  it("a qcow2 that repeats one data cluster fails with TARGET_NO_SPACE", async () => {
     await withTmpfs(64 * MIB, async (folder) => {
       const converted = await convertImage(buildTableBomb(16, "data", 16), { target: path.join(folder, "disk.raw") });
       assertRefusal(converted, "TARGET_NO_SPACE", []);
@@ -222,7 +222,7 @@ describe("expansion bombs on small targets", { skip: skip || requireRoot() || re
   });
 });
 
-/** Runs `work` and interrupts it after a while. */
+/** Runs `work`, aborts it after `afterMs`, and asserts that it stops promptly. */
 async function stopped(
   afterMs: number,
   work: (signal: AbortSignal) => Promise<ConvertedImage>,
@@ -243,7 +243,7 @@ async function stopped(
   }
 }
 
-/** `part`, so many times. */
+/** Writes `part` repeatedly. */
 function writeRepeated(file: string, part: Buffer, times: number): void {
   const fd = fs.openSync(file, "w");
   for (let i = 0; i < times; i++) fs.writeSync(fd, part);

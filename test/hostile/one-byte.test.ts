@@ -1,5 +1,5 @@
 /**
- * Every sample image, as a stream that brings one byte at a time: the same disk as the file gives, or the same refusal.
+ * Every sample image, streamed one byte at a time, must give the same disk or the same error as its file.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -9,19 +9,16 @@ import { sampleBytes, samples } from "../support/builders/sample-images.ts";
 import { pour } from "../support/drivers/run-engine.ts";
 import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
-/**
- * So many bytes come one by one, which is all of the small samples and the headers of the large ones; the rest in odd
- * pieces. FULL=1: all of them (a minute more).
- */
+/** The number of leading bytes that arrive singly; the rest come in odd-sized chunks. FULL=1 sends all singly. */
 const SINGLE_BYTES = process.env["FULL"] === "1" ? Infinity : 48 * KIB;
 const ODD_LENGTH = 8_191;
 
 const pieces = (piece: number): number => (piece < SINGLE_BYTES ? 1 : ODD_LENGTH);
 
-describe("one byte at a time", () => {
+describe("a stream that delivers one byte at a time", () => {
   for (const sample of samples()) {
     for (const decoders of sample.wrappers.length > 0 ? (["auto", "portable"] as const) : (["auto"] as const)) {
-      it(`${sample.name}, decoders ${decoders}`, async () => {
+      it(`gives the same result as the file: ${sample.name}, ${decoders} decoders`, async () => {
         await withTemporaryFolder(async (folder) => {
           const bytes = sampleBytes(sample.name);
           const file = await pour(bytes, "file", { folder, decoders });

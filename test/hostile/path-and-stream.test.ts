@@ -38,9 +38,9 @@ const IMAGES = [
 
 const memory = new MemoryBound();
 
-describe("path and stream agree", { skip }, () => {
+describe("a mutated image never converts to different disks from a file and a stream", { skip }, () => {
   for (const line of IMAGES) {
-    it(line, async (context) => {
+    it(`built by: ${line}`, async (context) => {
       const file = make(line, { exported: exportedVmdk(DISK) });
       const [intact, folder] = [fs.readFileSync(file), path.dirname(file)];
       const fields = fieldsOf(intact);
@@ -68,7 +68,7 @@ describe("path and stream agree", { skip }, () => {
     });
   }
 
-  it("a streamed VMDK with any one sector zeroed never gives another disk", async () => {
+  it("a streamed VMDK with any one sector zeroed fails or gives the original disk", async () => {
     const [intact, folder] = [exportedVmdk(DISK), path.dirname(make(""))];
     for (let at = 512; at < intact.length; at += 512) {
       const { code, disk } = await pour(Buffer.from(intact).fill(0, at, at + 512), "stream", { folder });

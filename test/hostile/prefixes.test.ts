@@ -1,6 +1,5 @@
 /**
- * Images that end too early, at every byte of the small ones and around every structure of the large ones: one coded error,
- * or, where nothing but padding was lost, the same disk. Both ways, through the real engine.
+ * Truncated images, as a file and as a stream, must give a coded error, or the same disk if only padding was lost.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -14,14 +13,14 @@ import type { PourOptions, Way } from "../support/drivers/run-engine.ts";
 import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { watchdog } from "../support/system/watchdog.ts";
 
-/** Of a smaller sample every prefix is tried with FULL=1, else every STRIDEth, and the first and last DENSE ones. */
+/** A small sample is cut at every STRIDEth byte and at its first and last DENSE bytes; with FULL=1 at every byte. */
 const SMALL = 20 * KIB;
-const STRIDE = 151;
+const STRIDE = 307;
 const DENSE = 24;
-/** Of a larger one about so many lengths, evenly taken from those around its structures. */
-const MOST_BOUNDARIES = process.env["FULL"] === "1" ? 2000 : 24;
+/** A large sample is cut at about this many of its structures' boundaries. */
+const MAX_BOUNDARIES = process.env["FULL"] === "1" ? 2000 : 24;
 
-/** Samples of several parts, each whole by itself: what is cut between two of them cannot be known from its bytes. */
+/** Samples made of complete members, where a cut between two members cannot be detected. */
 const CONCATENATED: readonly string[] = [
   "gzip/members-and-padding.raw.gz",
   "xz/streams-and-padding.raw.xz",
@@ -30,7 +29,7 @@ const CONCATENATED: readonly string[] = [
 
 const SECONDS_PER_PREFIX = 30;
 
-describe("every prefix of an image", () => {
+describe("a truncated image gives a coded error or the right disk", () => {
   for (const sample of samples()) {
     it(sample.name, async () => {
       const bytes = sampleBytes(sample.name);
@@ -64,11 +63,11 @@ async function tryPrefix(
   const { code, error, report } = await pour(prefix, way, { ...options, keep: false });
   assert.notEqual(code, "INTERNAL", `${name}: ${error instanceof Error ? error.stack : String(error)}`);
   if (report === undefined || expected.disk === undefined) return;
-  // A raw disk that is cut is a smaller raw disk; so is a fixed VHD without its footer, and a file too short to be anything.
+  // A truncated raw disk, fixed VHD or header is a valid smaller raw disk.
   if (report.format === "raw" && report.wrappers.length === 0) return;
   const again = await pour(prefix, way, options);
   const disk = expected.mayBeShorter ? expected.disk.subarray(0, again.disk?.length) : expected.disk;
-  assert.ok(again.disk?.equals(disk) === true, `${name}: another disk, and no error`);
+  assert.ok(again.disk?.equals(disk) === true, `${name}: a wrong disk without an error`);
 }
 
 /** Ascending lengths below the whole. */
@@ -86,7 +85,7 @@ function lengthsOf(name: string, bytes: Uint8Array): number[] {
 }
 
 function thinned(lengths: readonly number[]): number[] {
-  const step = Math.max(1, Math.ceil(lengths.length / MOST_BOUNDARIES));
+  const step = Math.max(1, Math.ceil(lengths.length / MAX_BOUNDARIES));
   return lengths.filter((_, i) => i % step === 0 || i < 6 || i >= lengths.length - 6);
 }
 

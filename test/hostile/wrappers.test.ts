@@ -1,6 +1,6 @@
 /**
- * A wrapper that is truncated or damaged at any byte fails with a code. Only damage to a field that says nothing about the
- * content, such as a time stamp, may pass, and then with the right disk.
+ * A wrapper that is truncated or damaged at any byte fails with a coded error. Damage to a field such as a timestamp
+ * may pass, with the right disk.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -27,7 +27,7 @@ async function contentOf(bytes: Buffer): Promise<Buffer | undefined> {
   }
 }
 
-describe("damaged wrappers", { skip }, () => {
+describe("a wrapper that is cut or has a flipped bit never gives wrong content", { skip }, () => {
   for (const line of [
     ...["bzip2 -1", "xz -0 -F lzma", "lz4 -B4"].map((tool) => `${tool} < disk.img > out`),
     "infozip -X disk.img",
@@ -37,7 +37,7 @@ describe("damaged wrappers", { skip }, () => {
     "echo note > note; sevenzip disk.img note",
     "cp signed out",
   ]) {
-    it(line, async () => {
+    it(`built by: ${line}`, async () => {
       const intact = fs.readFileSync(make(line, { signed: signedGzip(DISK) }));
       assert.ok((await contentOf(intact))?.equals(DISK));
       for (let at = 0; at < intact.length; at++) {

@@ -24,12 +24,12 @@ const MiB = 1024 * 1024;
 const MAX_IMAGE_SIZE = 400e6;
 const SAMPLE = "qcow2/two-partitions.qcow2";
 const sample = samples().find(({ name }) => name === SAMPLE);
-/** What a claim of 80Mi holds when 6 % of it are its filesystem's: 75.2 MiB, rounded down to whole MiB. */
+/** An 80Mi PVC with 6 % overhead holds 75.2 MiB, rounded down to whole MiB. */
 const CLAIM = "80Mi";
 const CLAIM_DISK_SIZE = 75 * MiB;
 const diskSize = sample?.virtualSize ?? 0;
 
-/** The metrics page would have port 8443 of the machine, whose network these containers share. */
+/** The containers share the host's network, so the metrics port must not be the fixed 8443. */
 const COMMON = {
   IMPORTER_CONTENTTYPE: "kubevirt",
   PREALLOCATION: "false",
@@ -72,7 +72,7 @@ describe("container image", { skip }, () => {
     return runContainer({ root, command: [...image.config.Entrypoint, "-v=3"], ...more });
   };
 
-  it("starts the importer as user 107, says what it is, and has no health check", () => {
+  it("runs cdi-importer as user 107, has OCI labels, and has no health check", () => {
     const { version } = JSON.parse(fs.readFileSync(path.join(ROOT, "package.json"), "utf8")) as { version: string };
     const { User, Entrypoint, Labels, Healthcheck } = image.config satisfies ImageConfig;
     assert.deepEqual([User, Entrypoint], ["107:107", ["/usr/bin/cdi-importer", "-alsologtostderr"]]);
@@ -87,7 +87,7 @@ describe("container image", { skip }, () => {
     assert.ok(size > 100e6 && size < MAX_IMAGE_SIZE, `${size} bytes`);
   });
 
-  it("holds no sources, no build tools, and nothing of the machine that built it", () => {
+  it("contains no sources, build tools, build secrets or writable files", () => {
     const program = path.join(root, "usr", "lib", "decant");
     assert.deepEqual(fs.readdirSync(program).sort(), ["LICENSE", "bin", "dist", "node_modules", "package.json"]);
     const there = (name: string): boolean => fs.existsSync(path.join(root, name));
@@ -100,7 +100,7 @@ describe("container image", { skip }, () => {
     assert.equal(elevated, "");
   });
 
-  it("has all decoders and kernel calls, and a warm compile cache", async () => {
+  it("has all system decoders and native addons, and a warm compile cache", async () => {
     const doctor = await run({ command: ["decant", "doctor", "/tmp"] });
     assert.equal(doctor.status, 0, doctor.output);
     for (const library of ["libisal2", "libdeflate0", "libzstd1", "liblzma5"]) {
@@ -115,7 +115,7 @@ describe("container image", { skip }, () => {
     assert.doesNotMatch(started.output, /(?<!cache )miss|rejected/);
   });
 
-  it("has no privileges, and no place to write to but what is mounted", async () => {
+  it("runs without capabilities, on a read-only root filesystem", async () => {
     const script =
       "id; grep -E '^(Cap|NoNewPrivs|Seccomp:)' /proc/self/status; touch /x /etc/x /usr/lib/decant/x; touch /tmp/x";
     const { status, output } = await run({ command: ["sh", "-c", script] });
@@ -127,7 +127,7 @@ describe("container image", { skip }, () => {
     assert.equal(output.match(/Read-only file system/g)?.length, 3, output);
   });
 
-  it("says how large the disk of a claim is", async () => {
+  it("runs cdi-image-size-detection", async () => {
     await withFolder(async (folder) => {
       fs.chmodSync(folder, 0o755);
       fs.writeFileSync(path.join(folder, "disk.qcow2"), sampleBytes(SAMPLE));
@@ -167,7 +167,7 @@ describe("container image", { skip }, () => {
           const env = { ...COMMON, ...source, IMPORTER_IMAGE_SIZE: CLAIM };
           const result = await run({ env, volumes: { "/data": volume } });
           expectComplete(result);
-          assert.deepEqual(listening(), [], "somebody still listens");
+          assert.deepEqual(listening(), [], "a container still listens on a port");
           const disk = path.join(volume, "disk.img");
           const { mode, uid, gid, blocks, size } = fs.statSync(disk);
           assert.deepEqual([mode & 0o7777, uid, gid, size], [0o660, CONTAINER_USER, CONTAINER_USER, CLAIM_DISK_SIZE]);
@@ -184,7 +184,7 @@ describe("container image", { skip }, () => {
           const env = { ...COMMON, ...source, FILESYSTEM_OVERHEAD: "0", IMPORTER_IMAGE_SIZE: "72Mi" };
           const result = await run({ env, devices: { "/dev/cdi-block-volume": device } });
           expectComplete(result);
-          assert.deepEqual(listening(), [], "somebody still listens");
+          assert.deepEqual(listening(), [], "a container still listens on a port");
           expectSample(fs.readFileSync(device).subarray(0, diskSize));
         });
       });
@@ -202,7 +202,7 @@ describe("container image", { skip }, () => {
     });
   });
 
-  it("makes nothing of a block volume that is to be blank", async () => {
+  it("leaves a blank block volume untouched", async () => {
     await withLoopDevice({ size: 8 * MiB, fill: "zeros" }, async (device) => {
       const env = { ...COMMON, FILESYSTEM_OVERHEAD: "0", IMPORTER_SOURCE: "none", IMPORTER_IMAGE_SIZE: "8Mi" };
       const { status, output, message } = await run({ env, devices: { "/dev/cdi-block-volume": device } });
@@ -226,7 +226,7 @@ describe("container image", { skip }, () => {
     });
   });
 
-  it("pulls from an image on the node, with the server that it brings along", async () => {
+  it("imports by node pull, with its own cdi-containerimage-server", async () => {
     await withVolume(async (volume) => {
       await withFolder(async (folder) => {
         const [shared, guest] = ["shared", "guest"].map((name) => path.join(folder, name)) as [string, string];
@@ -264,13 +264,13 @@ describe("container image", { skip }, () => {
         const { status, output } = await served;
         assert.equal(status, 0, output);
         assert.deepEqual(fs.readdirSync(shared), ["server"]);
-        assert.deepEqual(listening(), [], "somebody still listens");
+        assert.deepEqual(listening(), [], "a container still listens on a port");
       });
     });
   });
 });
 
-/** A volume as a kubelet hands it over: of its group. */
+/** A volume with the ownership that the kubelet gives it for fsGroup. */
 async function withVolume(use: (folder: string) => Promise<void>): Promise<void> {
   await withExt4(128 * MiB, async (folder) => {
     fs.chownSync(folder, 0, CONTAINER_USER);
@@ -286,7 +286,7 @@ function expectComplete({ status, output, message }: ContainerResult): void {
   assert.match(output, /Successfully completed fsync\(/);
 }
 
-/** The sample's disk, and zeros behind it. */
+/** Asserts the sample's disk, followed by zeros. */
 function expectSample(disk: Buffer): void {
   const hash = createHash("sha256").update(disk.subarray(0, diskSize)).digest("hex");
   assert.equal(hash, sample?.contentSha256);
@@ -301,7 +301,7 @@ function listening(): string[] {
   return fields.filter((row) => row[3] === "0A" && row[7] === String(CONTAINER_USER)).map((row) => row[1] ?? "");
 }
 
-/** Of images and containers; other tests mount things at the same time. */
+/** Only the mounts of images and containers, because other tests mount things concurrently. */
 function mounts(): string[] {
   const lines = fs.readFileSync("/proc/self/mountinfo", "utf8").split("\n");
   return lines.map((line) => line.split(" ")[4] ?? "").filter((place) => /decant-tests|debootstrap/.test(place));

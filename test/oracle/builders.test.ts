@@ -1,8 +1,7 @@
 /**
- * What qemu-img cannot write, and the builders of test/support can: other readers (qemu-img, 7-Zip, GNU tar, zstd) find in
- * each the disk it was built from, and so does decant, as a process, from a path and from standard input.
- *
- * So a builder that has the specification wrong fails here, and does not teach its error to the parsers' tests.
+ * Images that qemu-img cannot write, made by test/support/builders. Independent readers (qemu-img, 7-Zip, GNU tar,
+ * zstd) and decant must all find the original disk, so that a builder's misreading of a specification cannot reach the
+ * parsers' tests.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -32,10 +31,10 @@ const MIB = 1024 * KIB;
 const skip = requireTools("qemu-img", "7zz", "tar", "zstd");
 const disk = baseDisk(4 * MIB);
 
-/** Another reader's view of an image that lies at `file`; may write beside it. */
+/** Reads the disk of the image at `file` with another tool; may write next to it. */
 type Reader = (file: string) => Buffer;
 
-interface Built {
+interface BuiltImage {
   readonly name: string;
   readonly image: Uint8Array;
   readonly format: string;
@@ -44,9 +43,9 @@ interface Built {
   readonly readers: Readonly<Record<string, Reader>>;
 }
 
-const builts: readonly Built[] = [
+const images: readonly BuiltImage[] = [
   {
-    name: "vmdk, the grain directory's place in the footer",
+    name: "vmdk, grain directory offset in the footer",
     image: buildStreamOptimized(disk),
     format: "vmdk",
     readers: { "qemu-img": byQemu("vmdk"), "7zz": by7Zip("VMDK") },
@@ -59,7 +58,7 @@ const builts: readonly Built[] = [
     readers: { "7zz": by7Zip("VMDK", buildStreamOptimized(disk, { reversed: true })) },
   },
   {
-    name: "vmdk, grains of 4 KiB, the directory's place in the header",
+    name: "vmdk, grains of 4 KiB, grain directory offset in the header",
     image: buildStreamOptimized(disk, { grainSize: 8, directory: "header" }),
     format: "vmdk",
     readers: { "qemu-img": byQemu("vmdk"), "7zz": by7Zip("VMDK") },
@@ -78,7 +77,7 @@ const builts: readonly Built[] = [
     readers: { "qemu-img": byQemu("vhdx"), "7zz": by7Zip("VHDX") },
   },
   {
-    name: "vhdx, two log entries: zeros over what is old, then the table and 4 KiB of payload",
+    name: "vhdx, two log entries: a zero descriptor, then the BAT and 4 KiB of payload",
     image: vhdxWithLog(),
     format: "vhdx",
     readers: { "qemu-img": byQemuAfterReplay },
@@ -152,24 +151,24 @@ const builts: readonly Built[] = [
   },
 ];
 
-describe("what the builders build is read by others and by decant", { skip }, () => {
+describe("an image from the test builders", { skip }, () => {
   let folder: string;
   before(() => {
     folder = mkdtempSync(path.join(tmpdir(), "decant-builders-"));
   });
   after(() => rmSync(folder, { recursive: true, force: true }));
 
-  for (const { name, image, format, wrappers = [], readers } of builts) {
+  for (const { name, image, format, wrappers = [], readers } of images) {
     describe(name, () => {
       for (const [tool, read] of Object.entries(readers)) {
-        it(`by ${tool}`, () => {
+        it(`is read by ${tool}`, () => {
           const file = path.join(folder, "image");
           writeFileSync(file, image);
           assert.ok(read(file).equals(disk));
         });
       }
       for (const source of ["a path", "standard input"]) {
-        it(`by decant from ${source}`, async () => {
+        it(`is converted by decant from ${source}`, async () => {
           const file = path.join(folder, "image");
           const target = path.join(folder, "target.raw");
           writeFileSync(file, image);

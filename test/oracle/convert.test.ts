@@ -13,7 +13,7 @@ import type { ConvertJson } from "../../cmd/convert.ts";
 import { runCommand } from "../support/process/command-io.ts";
 import { runDecant } from "../support/process/run-decant.ts";
 import { requireTools } from "../support/tools.ts";
-import { FORMATS, imageChoice } from "./dimensions.ts";
+import { describeChoice, FORMATS, imageChoice } from "./dimensions.ts";
 import type { Choice } from "./dimensions.ts";
 import { ImageFolder } from "./make-image.ts";
 import { possibleChoices, readPairs } from "./make-pairs.ts";
@@ -21,13 +21,13 @@ import { possibleChoices, readPairs } from "./make-pairs.ts";
 const skip = requireTools("qemu-img", "qemu-io", "gzip", "zstd", "xz");
 const full = process.env["FULL"] === "1";
 
-/** Every so many-th row is a process. */
+/** Every nth row runs in a child process. */
 const PROCESS_EVERY = 10;
 
 let images: ImageFolder;
 let made: { key: string; image: string; content: Buffer } | undefined;
 
-/** The image of a row and what it holds; kept while rows differ only in how they read it. */
+/** A row's image and its disk, reused by consecutive rows that only read it differently. */
 function imageFor(format: string, choice: Choice): { image: string; content: Buffer } {
   const imageOnly = imageChoice(format, choice);
   const key = JSON.stringify([format, imageOnly]);
@@ -49,7 +49,7 @@ async function convertRow(choice: Choice, file: string, target: string, asProces
   return JSON.parse(result.stdout) as ConvertJson;
 }
 
-describe("convert writes what qemu-img convert writes", { skip }, () => {
+describe("decant convert writes the same disk as qemu-img convert", { skip }, () => {
   let rows = 0;
   before(() => {
     images = new ImageFolder();
@@ -60,7 +60,7 @@ describe("convert writes what qemu-img convert writes", { skip }, () => {
     describe(format, () => {
       for (const choice of full ? possibleChoices(format) : (readPairs()[format] ?? [])) {
         const asProcess = rows++ % PROCESS_EVERY === 0;
-        it(`${Object.values(choice).join(", ")}${asProcess ? " (process)" : ""}`, async () => {
+        it(`${describeChoice(choice)}${asProcess ? " (process)" : ""}`, async () => {
           const { image, content } = imageFor(format, choice);
           const wrapper = choice["wrapper"] ?? "none";
           const target = path.join(images.path, "target.raw");
@@ -76,7 +76,7 @@ describe("convert writes what qemu-img convert writes", { skip }, () => {
     });
   }
 
-  it("counts its rows", (t) => {
+  it("covers more than 90 combinations", (t) => {
     t.diagnostic(`${rows} combinations compared with qemu-img${full ? " (all)" : " (pairwise; FULL=1 for all)"}`);
     assert.ok(rows > 90);
   });

@@ -1,13 +1,13 @@
 /**
- * In what ways an image may be made, wrapped and read: for each format its parameters with their values, and the
- * combinations that qemu-img itself refuses. Data for make-pairs.ts; make-image.ts knows what each value means.
+ * The parameters with which each format is made, wrapped and read, and the combinations that qemu-img refuses.
+ * make-pairs.ts combines them and make-image.ts interprets them.
  */
 
 /** A value for each parameter of a format. */
 export type Choice = Readonly<Record<string, string>>;
 
 export interface Rule {
-  /** Which combinations are impossible; the sentence names why. */
+  /** Why the combination is impossible. */
   readonly reason: string;
   readonly forbids: (choice: Choice) => boolean;
 }
@@ -109,6 +109,13 @@ export function parametersOf(format: string): Readonly<Record<string, readonly s
 export function imageChoice(format: string, choice: Choice): Choice {
   const names = Object.keys(dimensionsOf(format).image);
   return Object.fromEntries(Object.entries(choice).filter(([name]) => names.includes(name)));
+}
+
+/** `name=value` pairs, for a test's title. */
+export function describeChoice(choice: Choice): string {
+  return Object.entries(choice)
+    .map((pair) => pair.join("="))
+    .join(", ");
 }
 
 export function dimensionsOf(format: string): Dimensions {

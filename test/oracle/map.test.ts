@@ -14,7 +14,7 @@ import type { MapRow } from "../../importer/api/types.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { runCommand } from "../support/process/command-io.ts";
 import { requireTools } from "../support/tools.ts";
-import { FORMATS, imageChoice } from "./dimensions.ts";
+import { describeChoice, FORMATS, imageChoice } from "./dimensions.ts";
 import type { Choice } from "./dimensions.ts";
 import { ImageFolder } from "./make-image.ts";
 import { readPairs } from "./make-pairs.ts";
@@ -23,29 +23,25 @@ const skip = requireTools("qemu-img", "qemu-io");
 
 let images: ImageFolder;
 
-describe("map --json says what qemu-img map says", { skip }, () => {
-  let count = 0;
+describe("decant map --json agrees with qemu-img map", { skip }, () => {
   before(() => {
-    // On a disk: holes of the image files themselves are a part of what is compared.
+    // On a real filesystem, because the image files' own holes are compared too.
     images = new ImageFolder(baseDisk(), tmpdir());
   });
   after(() => images.remove());
 
   for (const format of Object.keys(FORMATS)) {
     for (const choice of imagesOf(format)) {
-      count += 1;
-      it(`${format}: ${Object.values(choice).join(", ")}`, async () => {
+      it(`${format}: ${describeChoice(choice)}`, async () => {
         const image = images.make(format, choice);
         const ours = await decantMap(image);
         const content = images.contentOf(format, choice, image);
         assertCovers(ours, content.length);
-        assertTrue(ours, image, content);
+        assertMatchesContent(ours, image, content);
         if (format !== "vhdx") assertSame(ours, qemuMap(format, image));
       });
     }
   }
-
-  it("counts its images", (t) => t.diagnostic(`the maps of ${count} images compared`));
 });
 
 /** The images of pairs.json, each once. */
@@ -65,7 +61,7 @@ function qemuMap(format: string, image: string): MapRow[] {
   return JSON.parse(json) as MapRow[];
 }
 
-/** Rows follow each other from the first byte to the last. */
+/** Asserts that the rows cover the disk without gaps. */
 function assertCovers(rows: readonly MapRow[], virtualSize: number): void {
   let end = 0;
   for (const row of rows) {
@@ -76,8 +72,8 @@ function assertCovers(rows: readonly MapRow[], virtualSize: number): void {
   assert.equal(end, virtualSize);
 }
 
-/** What reads as zeros is zeros, and the bytes of the disk lie in the file where a row says so. */
-function assertTrue(rows: readonly MapRow[], image: string, content: Buffer): void {
+/** Asserts that zero rows are zeros, and that data rows point at the right bytes of the file. */
+function assertMatchesContent(rows: readonly MapRow[], image: string, content: Buffer): void {
   const fd = openSync(image, "r");
   try {
     for (const { start, length, zero, offset } of rows) {
@@ -93,7 +89,7 @@ function assertTrue(rows: readonly MapRow[], image: string, content: Buffer): vo
   }
 }
 
-/** Compares row by row between the borders of both. */
+/** Compares the two maps at every boundary of either. */
 function assertSame(ours: readonly MapRow[], theirs: readonly MapRow[]): void {
   const borders = [...new Set([...ours, ...theirs].map((row) => row.start))].sort((a, b) => a - b);
   let i = 0;

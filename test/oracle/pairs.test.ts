@@ -1,5 +1,5 @@
 /**
- * pairs.json is what its generator makes, leaves out no pair of values that is possible, and what is called impossible is.
+ * pairs.json is up to date and covers every possible pair of values, and qemu-img refuses each excluded combination.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -13,7 +13,7 @@ import { allChoices, makePairs, PAIRS_FILE, pairsOf, pairsText, possiblePairs, r
 const skip = requireTools("qemu-img", "qemu-io");
 
 describe("pairs.json", () => {
-  it("is what make-pairs.ts makes", () => {
+  it("matches the output of make-pairs.ts", () => {
     assert.equal(readFileSync(PAIRS_FILE, "utf8"), pairsText(makePairs()));
   });
 
@@ -28,7 +28,7 @@ describe("pairs.json", () => {
   }
 });
 
-describe("what the rules forbid", { skip }, () => {
+describe("qemu-img refuses each combination that dimensions.ts excludes", { skip }, () => {
   let images: ImageFolder;
   before(() => {
     images = new ImageFolder();

@@ -1,8 +1,6 @@
 /**
- * Images that pass once through standard input, with far more data than is ever held in memory: none of those that qemu-img
- * or a guest writes may need the spill file, and each gives the disk that qemu-img reads.
- *
- * The counter-example at the end does need it: without one, `spilled: false` would prove nothing.
+ * Images much larger than the memory buffer, read from stdin. None that qemu-img or a guest writes may need the spill
+ * file. The last test does need it, which shows that `spilled: false` means something.
  */
 import assert from "node:assert/strict";
 import { createCipheriv } from "node:crypto";
@@ -15,6 +13,7 @@ import { MAX_HELD_BYTES } from "../../importer/engine/hold.ts";
 import { runCommand } from "../support/process/command-io.ts";
 import { runDecant } from "../support/process/run-decant.ts";
 import { requireTools } from "../support/tools.ts";
+import { describeChoice } from "./dimensions.ts";
 import type { Choice } from "./dimensions.ts";
 import { ImageFolder } from "./make-image.ts";
 
@@ -26,7 +25,7 @@ const skip = requireTools("qemu-img", "qemu-io");
 
 const plain = { version: "3", compression: "none", preallocation: "off" };
 
-/** Of a disk whose data does not compress, unless a row says otherwise. */
+/** The disk is incompressible unless a row says otherwise. */
 const ROWS: readonly { readonly format: string; readonly choice: Choice; readonly compressible?: true }[] = [
   { format: "raw", choice: { holes: "kept" } },
   { format: "qcow2", choice: { ...plain, written: "in order" } },
@@ -51,7 +50,7 @@ const ROWS: readonly { readonly format: string; readonly choice: Choice; readonl
 let incompressible: ImageFolder;
 let compressible: ImageFolder;
 
-describe("standard input", { skip }, () => {
+describe("decant convert from stdin", { skip }, () => {
   before(() => {
     incompressible = new ImageFolder(disk(random));
     compressible = new ImageFolder(disk(text));
@@ -64,7 +63,7 @@ describe("standard input", { skip }, () => {
   for (const [i, row] of ROWS.entries()) {
     const asProcess = i % 9 === 3;
     const kind = row.compressible === true ? ", compressible" : "";
-    it(`${row.format}: ${Object.values(row.choice).join(", ")}${kind}${asProcess ? " (pipe)" : ""}`, async () => {
+    it(`does not spill ${row.format}: ${describeChoice(row.choice)}${kind}${asProcess ? " (pipe)" : ""}`, async () => {
       const images = row.compressible === true ? compressible : incompressible;
       const image = images.make(row.format, row.choice);
       const result = await convertStream(images, image, asProcess);
@@ -73,7 +72,7 @@ describe("standard input", { skip }, () => {
     });
   }
 
-  it("spills what it must: a qcow2 whose L2 tables follow all of its data", async () => {
+  it("spills a qcow2 whose L2 tables follow all of its data", async () => {
     const choice = { ...plain, written: "in order" };
     const image = incompressible.make("qcow2", choice);
     moveTablesToEnd(image);

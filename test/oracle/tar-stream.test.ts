@@ -1,6 +1,5 @@
 /**
- * tar-stream, which nothing else here has to do with, as a second writer and a second reader of tars: what it writes, our
- * parser reads; and both read the same in what the tests' own builder writes.
+ * Checks the tar parser against the tar-stream package, as an independent writer and reader.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -18,8 +17,8 @@ const GIB = 1024 ** 3;
 const MODE = 0o750;
 const TIME = 1_700_000_000;
 
-/** What both readers tell of an entry. */
-interface Told {
+/** The fields that both readers report. */
+interface Entry {
   readonly name: string;
   readonly kind: string;
   readonly link: string;
@@ -73,36 +72,36 @@ function entriesOf(file: Parameters<typeof walkArchive>[1]): ReadEntry[] {
   });
 }
 
-function toldByUs(file: Uint8Array): Told[] {
+function readByParser(file: Uint8Array): Entry[] {
   return entriesOf(file).map((entry) => {
     const { name, kind, link } = entry;
     return { name, kind, link, content: Buffer.from(memberBytes(entry, file)).toString() };
   });
 }
 
-async function toldByTarStream(file: Uint8Array): Promise<Told[]> {
+async function readByTarStream(file: Uint8Array): Promise<Entry[]> {
   const reader = extract();
   reader.end(file);
-  const told: Told[] = [];
+  const entries: Entry[] = [];
   for await (const entry of reader) {
     const { name, type, linkname } = entry.header;
     const content = (await buffer(entry)).toString();
-    told.push({ name, kind: KINDS[type ?? "file"] ?? "other", link: linkname ?? "", content });
+    entries.push({ name, kind: KINDS[type ?? "file"] ?? "other", link: linkname ?? "", content });
   }
-  return told;
+  return entries;
 }
 
-describe("tar-stream", () => {
-  it("writes what the parser reads: names and links of any length, contents, modes, times", async () => {
+describe("the tar parser, compared with tar-stream", () => {
+  it("reads the names, links, contents, modes and times that tar-stream writes", async () => {
     const file = await packed(ENTRIES);
-    const expected = ENTRIES.map(({ name, type = "file", linkname = "", content = "", shown = name }): Told => {
+    const expected = ENTRIES.map(({ name, type = "file", linkname = "", content = "", shown = name }): Entry => {
       return { name: shown, kind: KINDS[type] ?? "other", link: linkname, content };
     });
-    assert.deepEqual(toldByUs(file), expected);
+    assert.deepEqual(readByParser(file), expected);
     for (const entry of entriesOf(file)) assert.deepEqual(readAttributes(entry), { mode: MODE, modifiedAt: TIME });
   });
 
-  it("writes sizes of 8 GiB and more in a way of its own, which the parser reads", async () => {
+  it("reads the sizes of 8 GiB and more that tar-stream writes", async () => {
     for (const size of [8 * GIB - 1, 8 * GIB, 2 ** 50 + 513]) {
       const writer = pack();
       writer.entry({ name: "disk.img", size }).on("error", () => undefined);
@@ -115,7 +114,7 @@ describe("tar-stream", () => {
     }
   });
 
-  it("reads in the archives of the tests' builder what the parser reads in them", async () => {
+  it("reads the same entries as tar-stream from GNU, ustar and pax headers", async () => {
     const content = Buffer.from("x".repeat(700));
     const file = buildTar([
       { name: "folder/", type: "5" },
@@ -133,8 +132,8 @@ describe("tar-stream", () => {
       { name: "cut", type: "1", link: "cut" },
       { name: "binary", content, patch: (block) => block.set([0x80, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2, 0xbc], 124) },
     ]);
-    const told = await toldByTarStream(file);
-    assert.equal(told.length, 8);
-    assert.deepEqual(toldByUs(file), told);
+    const entries = await readByTarStream(file);
+    assert.equal(entries.length, 8);
+    assert.deepEqual(readByParser(file), entries);
   });
 });

@@ -101,7 +101,7 @@ describe("the installed package", { skip: requireTools("qemu-img", "git") }, () 
     );
   });
 
-  it("converts in an empty project, with the memory of the checkout", async () => {
+  it("converts in an empty project, within 1.2 times the checkout's memory", async () => {
     const [installed, checkout] = [await converts("project"), await converts("clone", "bin/decant")];
     assert.ok(
       installed.maxRssBytes < 1.2 * checkout.maxRssBytes,
@@ -110,14 +110,9 @@ describe("the installed package", { skip: requireTools("qemu-img", "git") }, () 
     assert.notDeepEqual(fs.readdirSync(at("home/.cache/decant")), [], "it has a compile cache");
   });
 
-  it("converts when installed globally under a prefix", async () => {
-    await install("global", "--global", "--prefix", at("global/with space"), tarball);
+  it("converts when installed globally under a prefix, with --ignore-scripts", async () => {
+    await install("global", "--global", "--ignore-scripts", "--prefix", at("global/with space"), tarball);
     await converts("global", "with space/bin/decant");
-  });
-
-  it("converts when installed with --ignore-scripts", async () => {
-    await install("no-scripts", "--ignore-scripts", tarball);
-    await converts("no-scripts");
   });
 
   it("converts when installed from a git URL", async () => {
@@ -137,7 +132,7 @@ describe("the installed package", { skip: requireTools("qemu-img", "git") }, () 
     assert.equal(await run("project", process.execPath, "-p", 'typeof require("decant").convert'), "function\n");
   });
 
-  it("names the Node.js that the library needs", async () => {
+  it("fails on Node.js 18 with the version that it needs", async () => {
     const script = `Object.defineProperty(process.versions, "node", { value: "18.19.0" });
       delete process.getBuiltinModule; import("decant");`;
     await assert.rejects(

@@ -1,6 +1,5 @@
 /**
- * Compressed images and archives that programs of this kind are reported to have failed on, through the whole program. The
- * ids are those of the list of reported cases; C19 needs container layers and is answered for where they are.
+ * Compressed images and archives on which other importers are reported to have failed.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -27,8 +26,8 @@ const half = base.length / 2;
 for (const decoders of ["auto", "portable"]) {
   const env = { DECANT_DECODERS: decoders };
 
-  describe(`reported cases: compression, decoders ${decoders}`, { skip }, () => {
-    it("C01: a qcow2 in one xz block needs no scratch space", async () => {
+  describe(`compressed images, with ${decoders} decoders`, { skip }, () => {
+    it("a qcow2 in one xz block converts without spilling", async () => {
       const image = compressWith("xz", "-T1")(imageOf(base, "qcow2"));
       const { file, stream } = await expectDisk(image, base, { env });
       for (const { result } of [file, stream]) {
@@ -39,24 +38,23 @@ for (const decoders of ["auto", "portable"]) {
       }
     });
 
-    it("C02: xz streams back to back, with padding between", async () => {
+    it("concatenated xz streams with padding convert", async () => {
       const xz = compressWith("xz");
       const streams = [xz(base.subarray(0, half)), Buffer.alloc(8), xz(base.subarray(half))];
       await expectDisk(Buffer.concat(streams), base, { env });
       await expectDisk(Buffer.concat([...streams, Buffer.alloc(4)]), base, { env });
     });
 
-    it("C03: an xz dictionary of 512 MiB is compared with the limit before it is taken", async () => {
+    it("an xz dictionary of 512 MiB is refused before it is allocated", async () => {
       const image = withDictionary(compressWith("xz", "-6")(base), dictionaryByte(29));
       const before = process.memoryUsage();
       await expectRefusal(image, "FORMAT_OUT_OF_BOUNDS", [/needs 53\d{7} bytes/, /exceeds the limit of \d+/], { env });
       assert.ok(process.memoryUsage().rss - before.rss < 100 * MIB);
     });
 
-    it("C06: a zstd frame whose first block has 100 bytes", async () => {
+    it("zstd and xz convert when their first block has only 100 bytes", async () => {
       const disk = base.subarray(0, MIB);
       await expectDisk(rawZstdFrame(disk, { firstBlock: 100 }), disk, { env });
-      // The same trap for xz: many small blocks at the start.
       await expectDisk(
         compressWith("xz", "--block-size=100", "-0")(disk.subarray(0, 64 * 1024)),
         disk.subarray(0, 64 * 1024),
@@ -66,13 +64,13 @@ for (const decoders of ["auto", "portable"]) {
       );
     });
 
-    it("C07: zstd frames with a skippable one between", async () => {
+    it("zstd frames convert with a skippable frame between them", async () => {
       const zstd = compressWith("zstd", "-q");
       const frames = [zstd(base.subarray(0, half)), skippableFrame(Buffer.from("skipskip")), zstd(base.subarray(half))];
       await expectDisk(Buffer.concat(frames), base, { env });
     });
 
-    it("C08: a skippable frame first, and what pzstd writes", async () => {
+    it("zstd is detected when it starts with a skippable frame, as pzstd writes it", async () => {
       const disk = base.subarray(0, MIB);
       const frames = [skippableFrame(Buffer.from("skipskip")), rawZstdFrame(disk, { firstBlock: 100 })];
       const { file } = await expectDisk(Buffer.concat(frames), disk, { env });
@@ -80,7 +78,7 @@ for (const decoders of ["auto", "portable"]) {
       await expectDisk(compressWith("pzstd", "-q", "-p", "4")(base), base, { env });
     });
 
-    it("C10: zstd, gzip and xz that are cut short are errors", async () => {
+    it("truncated zstd, gzip and xz fail with FORMAT_CORRUPT", async () => {
       for (const tool of [["zstd", "-q"], ["gzip"], ["xz"]]) {
         const image = compressWith(...tool)(base);
         for (const missing of [1, 50, 4000]) {
@@ -89,19 +87,19 @@ for (const decoders of ["auto", "portable"]) {
       }
     });
 
-    it("C13: a gzip of 4 bytes becomes one sector", async () => {
+    it("a 4-byte disk, gzipped or not, is padded to one sector", async () => {
       const disk = Buffer.alloc(512);
       disk.write("tiny");
       await expectDisk(compressWith("gzip")(Buffer.from("tiny")), disk, { env });
       await expectDisk(Buffer.from("tiny"), disk, { env });
     });
 
-    it("C14: disk.raw.tar.gz is unwrapped to its end", async () => {
+    it("disk.raw.tar.gz is unwrapped from both gzip and tar", async () => {
       const { file } = await expectDisk(tarGz(["disk.raw"]), base, { name: "disk.raw.tar.gz", env });
       assert.deepEqual(file.result?.wrappers, ["gzip", "tar"]);
     });
 
-    it("C14: with several disks it is refused with a list, and one can be named", async () => {
+    it("a tar.gz with several disks is refused with their names, unless --member selects one", async () => {
       const image = tarGz(["one.qcow2", "two.qcow2"]);
       await expectRefusal(image, "FORMAT_UNSUPPORTED", [/one\.qcow2/, /two\.qcow2/, /--member/], { env });
       await expectDisk(image, base, { args: ["--member", "two.qcow2"], env });
@@ -109,8 +107,8 @@ for (const decoders of ["auto", "portable"]) {
   });
 }
 
-describe("reported cases: content, not names", { skip }, () => {
-  it("C17: a qcow2 named .img, a gzip named .raw, a raw disk named .gz", async () => {
+describe("format detection", { skip }, () => {
+  it("uses the content and ignores a misleading file extension", async () => {
     const { file } = await expectDisk(imageOf(base, "qcow2"), base, { name: "disk.img" });
     assert.equal(file.result?.format, "qcow2");
     const zipped = await expectDisk(compressWith("gzip")(base), base, { name: "disk.raw" });
@@ -122,7 +120,7 @@ describe("reported cases: content, not names", { skip }, () => {
     }
   });
 
-  it("C13, C14, C17: the same through a pipe", async () => {
+  it("works on a pipe for gzip, tar.gz and gzip inside tar", async () => {
     await withTemporaryFolder(async (folder) => {
       const target = path.join(folder, "disk.raw");
       for (const [input, length] of [

@@ -1,6 +1,6 @@
 /**
- * Faults of reading over HTTP that users of image importers have reported, each with its input: CDI is
- * kubevirt/containerized-data-importer, HV harvester/harvester, LH longhorn/longhorn.
+ * HTTP faults that users of image importers have reported. CDI is kubevirt/containerized-data-importer, HV is
+ * harvester/harvester and LH is longhorn/longhorn.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -23,17 +23,17 @@ import { requireTools } from "../support/tools.ts";
 const MIB = 1024 * 1024;
 const disk = baseDisk(4 * MIB);
 
-interface Poured extends RunResult {
+interface Converted extends RunResult {
   readonly result: ConvertJson | undefined;
   readonly disk: Buffer | undefined;
 }
 
-/** Converts to a file, and looks at what is there afterwards: the disk, or nothing. */
-async function pour(
+/** Converts to a file, and asserts that only the disk is left, or nothing after a failure. */
+async function convertUrl(
   url: string,
   args: readonly string[] = [],
   env: Readonly<Record<string, string>> = {},
-): Promise<Poured> {
+): Promise<Converted> {
   return await withTemporaryFolder(async (folder) => {
     const target = path.join(folder, "disk.raw");
     const run = await runDecant(["convert", "--json", ...args, url, target], { env: { HOME: folder, ...env } });
@@ -43,9 +43,9 @@ async function pour(
   });
 }
 
-function assertSame({ status, stdout, disk: poured }: Poured): void {
+function assertSame({ status, stdout, disk: converted }: Converted): void {
   assert.equal(status, 0, stdout);
-  assert.ok(poured?.equals(disk));
+  assert.ok(converted?.equals(disk));
 }
 
 function assertFails(run: RunResult, status: number, code: string, words: RegExp): void {
@@ -54,21 +54,21 @@ function assertFails(run: RunResult, status: number, code: string, words: RegExp
   assert.match(error.message, words);
 }
 
-describe("reported cases of HTTP", { skip: requireTools("nginx", "openssl", "qemu-img"), concurrency: 4 }, () => {
-  it("N01 (CDI#2737, CDI#1122): HEAD is forbidden, and nobody asks for it", async () => {
+describe("decant convert over HTTP", { skip: requireTools("nginx", "openssl", "qemu-img"), concurrency: 4 }, () => {
+  it("sends no HEAD request, which presigned URLs forbid (CDI#2737, CDI#1122)", async () => {
     const misdeed = (_: number, { method }: IncomingMessage): Misdeed | undefined =>
       method === "HEAD" ? { status: 403 } : undefined;
     await withServer({ bytes: imageOf(disk, "qcow2"), etag: '"v1"', misdeed }, async (server) => {
-      assertSame(await pour(`${server.origin}/disk.qcow2?X-Amz-Signature=abc`));
+      assertSame(await convertUrl(`${server.origin}/disk.qcow2?X-Amz-Signature=abc`));
       assert.ok(server.requests.every(({ method, path: asked }) => method === "GET" && asked.endsWith("=abc")));
     });
   });
 
-  it("N02 (CDI#1073, HV#9247): a server without ranges is read once, from its first byte to its last", async () => {
+  it("reads a qcow2 sequentially from a server without range support (CDI#1073, HV#9247)", async () => {
     await withTemporaryFolder(async (folder) => {
       fs.writeFileSync(path.join(folder, "disk.qcow2"), imageOf(disk, "qcow2"));
       await withNginx(folder, { directives: "max_ranges 0;" }, async ({ port, log }) => {
-        assertSame(await pour(`http://127.0.0.1:${port}/disk.qcow2`));
+        assertSame(await convertUrl(`http://127.0.0.1:${port}/disk.qcow2`));
         assert.ok(
           log().every((line) => line.startsWith("GET /disk.qcow2 200 ")),
           log().join("\n"),
@@ -78,25 +78,25 @@ describe("reported cases of HTTP", { skip: requireTools("nginx", "openssl", "qem
     });
   });
 
-  it("N04 (CDI#2809, CDI#1981): a redirect is followed once, not for every range", async () => {
+  it("follows a redirect once, not for every range (CDI#2809, CDI#1981)", async () => {
     const misdeed = (_: number, { url }: IncomingMessage): Misdeed | undefined =>
       url === "/latest" ? { status: 302, headers: { location: "/disk.raw" } } : undefined;
     await withServer({ bytes: disk, etag: '"v1"', misdeed }, async (server) => {
-      assertSame(await pour(`${server.origin}/latest`));
+      assertSame(await convertUrl(`${server.origin}/latest`));
       const asked = server.requests.map(({ path: name }) => name);
       assert.equal(asked.filter((name) => name === "/latest").length, 1);
       assert.ok(asked.length > 2, "there were ranges");
     });
   });
 
-  it("N07 (HV#2535, LH#5307): what was cut is continued at the byte, and counted", async () => {
+  it("resumes a dropped download at the exact byte, and counts the resumes (HV#2535, LH#5307)", async () => {
     const bytes = gzipSync(disk, { level: 0 });
-    // Less than what is taken in before a socket has to wait: of what waits there, a cut takes some with it.
+    // Below the client's buffer size, so that the drop loses no received bytes.
     const misdeed = (number: number): Misdeed | undefined => (number <= 3 ? { cutAfter: 100_000 } : undefined);
     await withServer({ bytes, etag: '"v1"', misdeed }, async (server) => {
-      const poured = await pour(`${server.origin}/disk.raw.gz`, ["--limit-rate", "100G"]); // by one GET
-      assertSame(poured);
-      assert.equal(poured.result?.resumes, 3);
+      const converted = await convertUrl(`${server.origin}/disk.raw.gz`, ["--limit-rate", "100G"]); // forces a single GET
+      assertSame(converted);
+      assert.equal(converted.result?.resumes, 3);
       assert.deepEqual(
         server.requests.map(({ headers }) => headers.range),
         [undefined, ...[100_000, 200_000, 300_000].map((start) => `bytes=${start}-${bytes.length - 1}`)],
@@ -105,36 +105,38 @@ describe("reported cases of HTTP", { skip: requireTools("nginx", "openssl", "qem
     });
     const inRanges = (number: number): Misdeed | undefined => (number <= 3 ? { cutAfter: 300_000 } : undefined);
     await withServer({ bytes, etag: '"v1"', misdeed: inRanges }, async ({ origin }) => {
-      const poured = await pour(`${origin}/disk.raw.gz`);
-      assertSame(poured);
-      assert.equal(poured.result?.resumes, 3);
+      const converted = await convertUrl(`${origin}/disk.raw.gz`);
+      assertSame(converted);
+      assert.equal(converted.result?.resumes, 3);
     });
   });
 
-  it("N09 (CDI#1901, CDI#2053): slow is no stall", async () => {
+  it("does not treat a slow server as stalled (CDI#1901, CDI#2053)", async () => {
     await withTemporaryFolder(async (folder) => {
       fs.writeFileSync(path.join(folder, "disk.qcow2.gz"), gzipSync(imageOf(disk, "qcow2")));
       await withNginx(folder, { directives: "limit_rate 200k;" }, async ({ port, log }) => {
-        const poured = await pour(`http://127.0.0.1:${port}/disk.qcow2.gz`, ["--stall-timeout", "3"]);
-        assertSame(poured);
-        assert.ok((poured.result?.seconds ?? 0) > 3, "longer than the limit for silence");
-        assert.deepEqual([poured.result?.resumes, log().length], [0, 1]);
+        const converted = await convertUrl(`http://127.0.0.1:${port}/disk.qcow2.gz`, ["--stall-timeout", "3"]);
+        assertSame(converted);
+        assert.ok((converted.result?.seconds ?? 0) > 3, "longer than the limit for silence");
+        assert.deepEqual([converted.result?.resumes, log().length], [0, 1]);
       });
     });
   });
 
-  it("N10 (CDI#1502): a web page with status 200 is no disk, unless it is said to be one", async () => {
+  it("refuses an HTML body unless --format raw is given, whatever the Content-Type (CDI#1502)", async () => {
     const page = Buffer.from(`<!-- moved -->\n<html><body>${"Sign in. ".repeat(100)}</body></html>`);
     await withServer({ bytes: page }, async ({ origin }) => {
-      assertFails(await pour(`${origin}/disk.img`), 3, "FORMAT_UNRECOGNISED", /is a web page, not a disk image/);
-      const forced = await pour(`${origin}/disk.img`, ["--format", "raw"]);
+      assertFails(await convertUrl(`${origin}/disk.img`), 3, "FORMAT_UNRECOGNISED", /is a web page, not a disk image/);
+      const forced = await convertUrl(`${origin}/disk.img`, ["--format", "raw"]);
       assert.ok(forced.disk?.subarray(0, page.length).equals(page));
     });
     const misdeed = (): Misdeed => ({ headers: { "content-type": "text/html" } });
-    await withServer({ bytes: disk, misdeed }, async ({ origin }) => assertSame(await pour(`${origin}/disk.img`)));
+    await withServer({ bytes: disk, misdeed }, async ({ origin }) =>
+      assertSame(await convertUrl(`${origin}/disk.img`)),
+    );
   });
 
-  it("N11 (whatwg/fetch#944): credentials and headers are not taken to another origin", async () => {
+  it("sends no credentials or headers after a redirect to another origin (whatwg/fetch#944)", async () => {
     await withTemporaryFolder(async (folder) => {
       const [headers, netrc] = ["headers", "netrc"].map((name) => path.join(folder, name)) as [string, string];
       fs.writeFileSync(headers, "X-Token: hunter2\n");
@@ -142,7 +144,7 @@ describe("reported cases of HTTP", { skip: requireTools("nginx", "openssl", "qem
       await withServer({ bytes: disk, etag: '"v1"' }, async (other) => {
         const misdeed = (): Misdeed => ({ status: 302, headers: { location: `${other.origin}/disk.raw` } });
         await withServer({ bytes: disk, misdeed }, async (server) => {
-          assertSame(await pour(`${server.origin}/disk`, ["--header-file", headers, "--netrc-file", netrc]));
+          assertSame(await convertUrl(`${server.origin}/disk`, ["--header-file", headers, "--netrc-file", netrc]));
           const basic = `Basic ${Buffer.from("me:hunter3").toString("base64")}`;
           const [asked] = server.requests;
           assert.deepEqual([asked?.headers.authorization, asked?.headers["x-token"]], [basic, "hunter2"]);
@@ -153,7 +155,7 @@ describe("reported cases of HTTP", { skip: requireTools("nginx", "openssl", "qem
     });
   });
 
-  it("N13 (CDI#4166, CDI#1817): one way to believe a certificate, one not to, and the names that it has", async () => {
+  it("trusts a private CA with --cacert or --insecure, and reports a host name mismatch (CDI#4166, CDI#1817)", async () => {
     await withTemporaryFolder(async (folder) => {
       const authority = makeAuthority(folder);
       const ca = path.join(folder, "ca.pem");
@@ -167,17 +169,17 @@ describe("reported cases of HTTP", { skip: requireTools("nginx", "openssl", "qem
         const directives = tlsDirectives(folder, authority.issue(...names));
         await withNginx(served, { directives, listen: "ssl" }, async ({ port }) => {
           const url = `https://127.0.0.1:${port}/disk.raw`;
-          assertFails(await pour(url), 5, "SOURCE_TLS", /TLS handshake .* failed: .*--cacert/s);
-          const trusted = await pour(url, ["--cacert", ca]);
+          assertFails(await convertUrl(url), 5, "SOURCE_TLS", /TLS handshake .* failed: .*--cacert/s);
+          const trusted = await convertUrl(url, ["--cacert", ca]);
           if (refusal === undefined) assertSame(trusted);
           else assertFails(trusted, 5, "SOURCE_TLS", refusal);
-          assertSame(await pour(url, ["--insecure"]));
+          assertSame(await convertUrl(url, ["--insecure"]));
         });
       }
     });
   });
 
-  it("N14 (CDI#3684, CDI#907): certificates in files of any name, and a word about those that are none", async () => {
+  it("reads --cacert files of any name, and warns about files without a certificate (CDI#3684, CDI#907)", async () => {
     await withTemporaryFolder(async (folder) => {
       const authority = makeAuthority(folder);
       const trusted = path.join(folder, "trusted");
@@ -185,44 +187,44 @@ describe("reported cases of HTTP", { skip: requireTools("nginx", "openssl", "qem
       fs.writeFileSync(path.join(trusted, "bundle.txt"), authority.certificate);
       fs.writeFileSync(path.join(trusted, "README"), "nothing to see");
       await withServer({ bytes: disk, etag: '"v1"', tls: authority.issue("IP:127.0.0.1") }, async ({ origin }) => {
-        const poured = await pour(`${origin}/disk.raw`, ["--cacert", trusted]);
-        assertSame(poured);
-        assert.deepEqual(poured.result?.warnings, [
+        const converted = await convertUrl(`${origin}/disk.raw`, ["--cacert", trusted]);
+        assertSame(converted);
+        assert.deepEqual(converted.result?.warnings, [
           {
             code: "CERTIFICATES_LEFT_OUT",
             message: `skipped the certificates in ${trusted}/README: no certificate found`,
           },
         ]);
-        const missing = await pour(`${origin}/disk.raw`, ["--cacert", path.join(folder, "missing.pem")]);
+        const missing = await convertUrl(`${origin}/disk.raw`, ["--cacert", path.join(folder, "missing.pem")]);
         assertFails(missing, 2, "USAGE", /--cacert \S+missing\.pem does not exist/);
       });
     });
   });
 
-  it("N19 (HV#9272): user and password in a URL are used, and told to nobody", async () => {
+  it("uses the credentials in a URL and never prints them (HV#9272)", async () => {
     await withTemporaryFolder(async (folder) => {
       fs.writeFileSync(path.join(folder, "disk.raw"), disk);
       fs.writeFileSync(path.join(folder, "users"), "me:{PLAIN}hunter2\n");
       const directives = `auth_basic images; auth_basic_user_file ${folder}/users;`;
       await withNginx(folder, { directives }, async ({ port }) => {
-        const right = await pour(`http://me:hunter2@127.0.0.1:${port}/disk.raw?key=hunter3`);
+        const right = await convertUrl(`http://me:hunter2@127.0.0.1:${port}/disk.raw?key=hunter3`);
         assertSame(right);
         assert.equal(right.result?.source, `http://127.0.0.1:${port}/disk.raw`);
-        const wrong = await pour(`http://me:hunter9@127.0.0.1:${port}/disk.raw?key=hunter3`);
+        const wrong = await convertUrl(`http://me:hunter9@127.0.0.1:${port}/disk.raw?key=hunter3`);
         assertFails(wrong, 5, "SOURCE_DENIED", /returned 401 Unauthorized\. Check the credentials/);
         assert.doesNotMatch([right, wrong].map(({ stdout, stderr }) => stdout + stderr).join(""), /hunter/);
       });
     });
   });
 
-  it("R10 (CDI#3612): a registry in the place of a file is recognised, and named as one", async () => {
+  it("suggests docker:// when the URL is a registry's manifest (CDI#3612)", async () => {
     const challenge = 'Bearer realm="https://auth.example/token",service="registry.example"';
     for (const status of [401, 403]) {
       const misdeed = (): Misdeed => ({ status, headers: status === 401 ? { "www-authenticate": challenge } : {} });
       await withServer({ bytes: disk, misdeed }, async ({ origin }) => {
         const host = origin.slice("http://".length);
         const words = new RegExp(`looks like a container registry: specify the image as docker://${host}/NAME:TAG`);
-        assertFails(await pour(`${origin}/v2/fedora/manifests/latest`), 5, "SOURCE_DENIED", words);
+        assertFails(await convertUrl(`${origin}/v2/fedora/manifests/latest`), 5, "SOURCE_DENIED", words);
       });
     }
   });

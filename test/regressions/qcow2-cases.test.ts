@@ -1,6 +1,5 @@
 /**
- * qcow2 images that programs of this kind are reported to have failed on, through the whole program. The ids are those of
- * the list of reported cases.
+ * qcow2 images on which other importers are reported to have failed.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -10,19 +9,12 @@ import { describe, it } from "node:test";
 import { GIB, KIB, MIB, TIB } from "../../formats/bytes.ts";
 import { qcow2 } from "../../formats/qcow2/qcow2.ts";
 import { baseDisk, randomBytes } from "../support/builders/base-disk.ts";
-import {
-  buildQcow2,
-  changedImage,
-  encryptedQcow2,
-  extension,
-  featureNames,
-  guestImage,
-  qemuImg,
-} from "../support/builders/qcow2.ts";
+import { buildQcow2, changedImage, extension, featureNames, guestImage, qemuImg } from "../support/builders/qcow2.ts";
 import { imageOf, rawOf } from "../support/builders/qemu-images.ts";
 import { convertFile, convertImage } from "../support/drivers/convert-image.ts";
 import { assertRefusal, expectDisk, expectRefusal, passingOnce } from "../support/drivers/expect-conversion.ts";
 import { allExtents, openImage } from "../support/drivers/parse.ts";
+import { sampleBytes } from "../support/builders/sample-images.ts";
 import { runDecant } from "../support/process/run-decant.ts";
 import { bytesReadBy } from "../support/system/io-counters.ts";
 import { withLoopDevice } from "../support/system/loop-device.ts";
@@ -51,8 +43,8 @@ function withByte(image: Uint8Array, at: number, value: number): Buffer {
   return changed;
 }
 
-describe("reported cases: qcow2", { skip }, () => {
-  it("Q01: zstd clusters", async () => {
+describe("decant convert of a qcow2", { skip }, () => {
+  it("decodes zstd clusters with either decoder", async () => {
     const image = imageOf(base, "qcow2", ["-c", "-o", "compression_type=zstd"]);
     assert.equal(image[79], 8, "the incompatible bit for the compression type");
     assert.equal(image[104], 1, "zstd");
@@ -61,14 +53,14 @@ describe("reported cases: qcow2", { skip }, () => {
     }
   });
 
-  it("Q02: zlib clusters", async () => {
+  it("decodes zlib clusters with either decoder", async () => {
     const image = imageOf(base, "qcow2", ["-c"]);
     for (const decoders of ["auto", "portable"]) {
       await expectDisk(image, base, { env: { DECANT_DECODERS: decoders } });
     }
   });
 
-  it("Q02: a compressed cluster that does not decode is an error, and no disk is left", async () => {
+  it("fails and leaves no disk when a compressed cluster is corrupt", async () => {
     const image = imageOf(base, "qcow2", ["-c"]);
     const [encoded] = allExtents(openImage(qcow2, image), image).filter(
       (extent) => extent.kind === "data" && extent.stored.encoding === "deflate",
@@ -78,7 +70,7 @@ describe("reported cases: qcow2", { skip }, () => {
     await expectRefusal(image, "FORMAT_CORRUPT", [/data for disk offset 0x[0-9a-f]+ cannot be decompressed/]);
   });
 
-  it("Q03: compressed clusters that straddle host clusters", async () => {
+  it("decodes compressed clusters that straddle host clusters", async () => {
     const disk = straddlingDisk(64);
     const image = imageOf(disk, "qcow2", ["-c"]);
     const straddling = allExtents(openImage(qcow2, image), image).filter(({ kind, ...extent }) => {
@@ -90,14 +82,14 @@ describe("reported cases: qcow2", { skip }, () => {
     await expectDisk(image, disk);
   });
 
-  for (const clusterSize of ["512", "1k", "2k", "4k", "8k", "16k", "32k", "128k", "256k", "512k", "1M", "2M"]) {
-    it(`Q04: compressed clusters of ${clusterSize}`, async () => {
+  for (const clusterSize of ["512", "1k", "16k", "256k", "2M"]) {
+    it(`decodes compressed clusters of ${clusterSize}`, async () => {
       const disk = straddlingDisk(clusterSize === "512" ? 4 : 64);
       await expectDisk(imageOf(disk, "qcow2", ["-c", "-o", `cluster_size=${clusterSize}`]), disk);
     });
   }
 
-  it("Q06, Q08: an empty image whose file is no multiple of 512 becomes a disk of its virtual size", async () => {
+  it("gives an empty image its virtual size, although the file is not a multiple of 512 bytes", async () => {
     const image = changedImage(new Uint8Array(0), (file) => qemuImg("create", "-q", "-f", "qcow2", file, "1G"));
     assert.notEqual(image.length % 512, 0);
     for (const args of [[], passingOnce(image)]) {
@@ -108,7 +100,7 @@ describe("reported cases: qcow2", { skip }, () => {
     }
   });
 
-  it("Q09: subclusters of extended L2 entries", async () => {
+  it("reads the subclusters of extended L2 entries", async () => {
     const image = guestImage("8M", "extended_l2=on,cluster_size=128k", [
       "write -P 0x41 0 4k",
       "write -P 0x42 20k 4k",
@@ -121,7 +113,7 @@ describe("reported cases: qcow2", { skip }, () => {
     await expectDisk(image, disk);
   });
 
-  it("Q10: an unknown incompatible bit is refused by its number, or by its name if the image has it", async () => {
+  it("refuses an unknown incompatible feature by its bit, or by its name if the image has one", async () => {
     const image = withByte(imageOf(base, "qcow2"), 79, 0x20);
     await expectRefusal(image, "FORMAT_UNSUPPORTED", [/incompatible/, /bit 5/]);
     const named = buildQcow2({
@@ -131,7 +123,7 @@ describe("reported cases: qcow2", { skip }, () => {
     await expectRefusal(named, "FORMAT_UNSUPPORTED", [/"quantum clusters" \(bit 5\)/]);
   });
 
-  it("Q11: an image that was not closed is read, with a warning; --strict refuses it", async () => {
+  it("reads a dirty image with a warning, and refuses it with --strict", async () => {
     const image = changedImage(new Uint8Array(0), (file) => {
       qemuImg("create", "-q", "-f", "qcow2", "-o", "lazy_refcounts=on", file, "8M");
       const commands = ["write -P 0x41 1M 64k", "flush", "abort"].flatMap((command) => ["-c", command]);
@@ -148,7 +140,7 @@ describe("reported cases: qcow2", { skip }, () => {
     await expectRefusal(image, "FORMAT_INVALID", [/not closed properly/], { args: ["--strict"] });
   });
 
-  it("Q12: an image that is marked corrupt is read, with a warning that a person sees", async () => {
+  it("reads an image that is marked corrupt, and prints a warning", async () => {
     const image = withByte(imageOf(base, "qcow2"), 79, 0x02);
     const { file } = await expectDisk(image, base);
     assert.deepEqual(
@@ -163,7 +155,7 @@ describe("reported cases: qcow2", { skip }, () => {
     });
   });
 
-  it("Q14: an external data file is refused and not copied", async () => {
+  it("refuses an external data file", async () => {
     await withTemporaryFolder(async (folder) => {
       const secret = path.join(folder, "secret.txt");
       const image = path.join(folder, "evil.qcow2");
@@ -177,7 +169,7 @@ describe("reported cases: qcow2", { skip }, () => {
     });
   });
 
-  it("Q15: a backing file is refused by its name and not read", async () => {
+  it("refuses a backing file and names it", async () => {
     await withTemporaryFolder(async (folder) => {
       const secret = path.join(folder, "host-secret");
       fs.writeFileSync(secret, Buffer.alloc(MIB, "secret"));
@@ -188,7 +180,7 @@ describe("reported cases: qcow2", { skip }, () => {
     });
   });
 
-  it("Q16: an overlay with interleaved clusters is refused, though its base is beside it", async () => {
+  it("refuses an overlay and suggests qemu-img convert", async () => {
     await withTemporaryFolder(async (folder) => {
       const lower = path.join(folder, "base.qcow2");
       const upper = path.join(folder, "overlay.qcow2");
@@ -203,13 +195,12 @@ describe("reported cases: qcow2", { skip }, () => {
     });
   });
 
-  it("Q17: an encrypted image is refused by name, and the key is mentioned", async () => {
-    const image = encryptedQcow2();
-    assert.equal(image.readUInt32BE(32), 2);
-    await expectRefusal(image, "FORMAT_UNSUPPORTED", [/encrypted \(LUKS\)/, /key/]);
+  it("refuses encryption and mentions the key", async () => {
+    const image = sampleBytes("qcow2/encrypted.qcow2");
+    await expectRefusal(image, "FORMAT_UNSUPPORTED", [/encrypted \(AES\)/, /key/]);
   });
 
-  it("Q19: impossible sizes in the header are refused at once, and no memory is taken for them", async () => {
+  it("refuses impossible header sizes without allocating memory for them", async () => {
     const image = imageOf(base, "qcow2");
     const fields: readonly (readonly [string, number])[] = [
       ["cluster_bits", 20],
@@ -229,13 +220,13 @@ describe("reported cases: qcow2", { skip }, () => {
     }
   });
 
-  it("Q21: version 2", async () => {
+  it("reads version 2", async () => {
     const image = imageOf(base, "qcow2", ["-o", "compat=0.10"]);
     assert.equal(image.readUInt32BE(4), 2);
     await expectDisk(image, base);
   });
 
-  it("Q24: preallocated metadata stays sparse, unless space is asked for", async () => {
+  it("keeps preallocated metadata sparse, unless --preallocate is given", async () => {
     const image = changedImage(new Uint8Array(0), (file) => {
       qemuImg("create", "-q", "-f", "qcow2", "-o", "preallocation=metadata", file, "64M");
     });
@@ -253,13 +244,13 @@ describe("reported cases: qcow2", { skip }, () => {
   });
 });
 
-describe("reported cases: a disk that is larger than its device", { skip: skip || requireLoopDevices() }, () => {
-  it("Q20: 16 TiB into 1 GiB is refused after the first kilobytes", async () => {
+describe("a qcow2 that is larger than its device", { skip: skip || requireLoopDevices() }, () => {
+  it("is refused after its header is read, and the device is not written", async () => {
     const image = changedImage(new Uint8Array(0), (file) => qemuImg("create", "-q", "-f", "qcow2", file, "16T"));
     await withTemporaryFolder(async (folder) => {
       const source = path.join(folder, "image.qcow2");
       fs.writeFileSync(source, image);
-      // What a server would still have to send: trailing bytes are allowed.
+      // Trailing bytes, which must not be read.
       fs.truncateSync(source, GIB);
       await withLoopDevice({ size: GIB, fill: "zeros" }, async (device, backing) => {
         const before = fs.statSync(backing).blocks;

@@ -1,6 +1,5 @@
 /**
- * Faults of reading registries that users of image importers have reported, each with its input, on the command line and as a
- * pod. Those of the images themselves are in test/e2e/container-images.test.ts.
+ * Registry faults that users of image importers have reported, through the command line and the worker.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -18,8 +17,8 @@ import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 const disk = baseDisk(1024 * 1024);
 const image = buildImage([buildLayer([file("disk/disk.img", disk)])], { architecture: "amd64" });
 
-describe("reported cases of registries", { concurrency: 2 }, () => {
-  it("R09 (go-containerregistry#296): a manifest of schema 1 is refused by name, as text too", async () => {
+describe("decant convert and the worker with a registry", { concurrency: 2 }, () => {
+  it("refuse a Docker schema 1 manifest, also when it is served as text/plain (go-containerregistry#296)", async () => {
     const manifest = Buffer.from(
       JSON.stringify({ schemaVersion: 1, name: "old", tag: "1", fsLayers: [], history: [] }),
     );
@@ -44,7 +43,7 @@ describe("reported cases of registries", { concurrency: 2 }, () => {
     }
   });
 
-  it("R11 (CDI#1992, CDI#2105): a pull secret is taken as it is", async () => {
+  it("accept a dockerconfigjson pull secret unchanged (CDI#1992, CDI#2105)", async () => {
     const basic = `Basic ${Buffer.from("me:hunter2").toString("base64")}`;
     const misdeed = (_: string, __: number, { headers }: IncomingMessage): Misdeed | undefined =>
       headers.authorization === basic ? undefined : challenge('Basic realm="images"');
@@ -56,8 +55,8 @@ describe("reported cases of registries", { concurrency: 2 }, () => {
         fs.writeFileSync(path.join(folder, ".docker", "config.json"), secret);
         const target = path.join(folder, "disk.raw");
         const env = { HOME: folder, REGISTRY_AUTH_FILE: "", XDG_RUNTIME_DIR: "" };
-        const poured = await runDecant(["convert", `docker://${host}/disk:1`, target], { env });
-        assert.equal(poured.status, 0, poured.stderr);
+        const converted = await runDecant(["convert", `docker://${host}/disk:1`, target], { env });
+        assert.equal(converted.status, 0, converted.stderr);
         assert.ok(fs.readFileSync(target).equals(disk));
         fs.rmSync(path.join(folder, ".docker"), { recursive: true });
         const imported = await runWorker(workerPlace(folder), {
@@ -70,7 +69,7 @@ describe("reported cases of registries", { concurrency: 2 }, () => {
         });
         assert.equal(imported.status, 0, imported.log);
         assert.ok(fs.readFileSync(path.join(folder, "data", "disk.img")).equals(disk));
-        assert.ok(!(imported.log + poured.stderr).includes(auth), "the secret is told");
+        assert.ok(!(imported.log + converted.stderr).includes(auth), "the secret was printed");
       });
     });
   });

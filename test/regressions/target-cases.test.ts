@@ -19,10 +19,10 @@ import { requireLoopDevices, requireTools } from "../support/tools.ts";
 const MIB = 1024 * 1024;
 
 describe(
-  "reported cases of targets",
+  "decant convert to files and devices",
   { skip: requireLoopDevices() || requireTools("qemu-img", "mke2fs", "strace") },
   () => {
-    it("T01 (CDI#4175): a device with sectors of 4096 bytes takes any image, the empty one too", async () => {
+    it("writes empty and unaligned images to a 4Kn device (CDI#4175)", async () => {
       const inputs: readonly (readonly [name: string, image: Uint8Array, disk: Buffer])[] = [
         ["empty qcow2", emptyQcow2(MIB), Buffer.alloc(MIB)],
         ["qcow2 that ends within a sector", imageOf(baseDisk(MIB + 512), "qcow2"), baseDisk(MIB + 512)],
@@ -38,7 +38,7 @@ describe(
       }
     });
 
-    it("T03 (CDI#3567): a disk that fits the measured free space is not refused by a percentage", async () => {
+    it("accepts a disk that only just fits the free space (CDI#3567)", async () => {
       await withExt4(48 * MIB, async (folder) => {
         const { bavail, bsize } = fs.statfsSync(folder);
         const disk = dense(bavail * bsize - 256 * 1024);
@@ -47,7 +47,7 @@ describe(
       });
     });
 
-    it("T04 (HV#11696): what does not fit is said with both figures, and a sparse disk needs only its data", async () => {
+    it("exits 4 when the data does not fit, but accepts a larger sparse disk (HV#11696)", async () => {
       await withExt4(48 * MIB, async (folder) => {
         const target = path.join(folder, "disk.raw");
         const { bavail, bsize } = fs.statfsSync(folder);
@@ -64,7 +64,7 @@ describe(
       });
     });
 
-    it("T06 (CDI#779): stale bytes of a device or a file do not shine through", async () => {
+    it("leaves no stale bytes of a device or file in the disk's holes (CDI#779)", async () => {
       const disk = baseDisk(4 * MIB);
       for (const [format, ...options] of [["raw"], ["qcow2"], ["vhdx"], ["qcow2", "-c"]] as const) {
         const image = imageOf(disk, format, options);
@@ -83,7 +83,7 @@ describe(
       }
     });
 
-    it("T07 (CDI#3614): a thin device gives back what the disk does not use", async () => {
+    it("discards the unused blocks of a thin device (CDI#3614)", async () => {
       const size = 64 * MIB;
       const disk = Buffer.alloc(size);
       baseDisk(2 * MIB).copy(disk);
@@ -98,7 +98,7 @@ describe(
       }
     });
 
-    it("T08 (HV#10056): what a killed run left is removed before free space is measured", async () => {
+    it("removes a killed run's partial file before it measures the free space (HV#10056)", async () => {
       const disk = dense(16 * MIB);
       await withTmpfs(24 * MIB, async (folder) => {
         const first = startDecant(["convert", "-", "disk.raw"], { cwd: folder, stdin: "pipe" });
@@ -112,7 +112,7 @@ describe(
       });
     });
 
-    it("T11 (CDI#1311): a filesystem without O_DIRECT is written through the cache, and that is said once", async () => {
+    it("falls back from O_DIRECT to buffered writes with one warning (CDI#1311)", async () => {
       await withRamfs(async (folder) => {
         const disk = baseDisk(MIB);
         const { status, stderr, stdout } = await convert(path.join(folder, "disk.raw"), disk, ["--direct", "--json"]);
@@ -120,7 +120,7 @@ describe(
         assert.ok(fs.readFileSync(path.join(folder, "disk.raw")).equals(disk));
         const { warnings } = JSON.parse(stdout) as { readonly warnings: readonly { readonly message: string }[] };
         assert.equal(warnings.length, 1);
-        // Without a compiler the package for aligned memory is not there, and nothing is tried.
+        // The optional direct-io addon is missing where there is no compiler.
         const note = canAlignBuffers()
           ? /does not support O_DIRECT; writing through/
           : /needs the package @ronomon\/direct-io/;
@@ -128,7 +128,7 @@ describe(
       });
     });
 
-    it("T12 (CDI#2419): a disk above the filesystem's largest file is refused by that name", async () => {
+    it("reports a disk above the filesystem's maximum file size (CDI#2419)", async () => {
       await withExt4(16 * MIB, async (folder) => {
         for (const stdin of [false, true]) {
           const { status, stderr } = await convert(path.join(folder, "disk.raw"), emptyQcow2("20T"), [], stdin);
@@ -139,7 +139,7 @@ describe(
       });
     });
 
-    it("T13 (CDI#3212): zeros that a raw image spells out take no space", async () => {
+    it("writes the zeros of a raw image as holes (CDI#3212)", async () => {
       const disk = Buffer.alloc(64 * MIB);
       baseDisk(2 * MIB).copy(disk, 16 * MIB);
       for (const [image, stdin] of [
@@ -156,7 +156,7 @@ describe(
       }
     });
 
-    it("T14 (CDI#2638, LH#8527): a device of root's, run as another user: one line with the remedy", async () => {
+    it("names the owner of a device that the user may not write (CDI#2638, LH#8527)", async () => {
       await withLoopDevice({ size: MIB }, async (device) => {
         await withFolder(async (folder) => {
           fs.chmodSync(folder, 0o755);
@@ -174,7 +174,7 @@ describe(
       });
     });
 
-    it("T15 (CDI#1102): success is said only after file and folder, or the device, are on stable storage", async () => {
+    it("reports success only after fsync of the file and its directory, or of the device (CDI#1102)", async () => {
       await withLoopDevice({ size: 4 * MIB }, async (device) => {
         await withFolder(async (folder) => {
           fs.writeFileSync(path.join(folder, "image"), imageOf(baseDisk(4 * MIB), "qcow2"));
@@ -203,7 +203,7 @@ describe(
       });
     });
 
-    it("T17 (CDI#3457): the source is read once, raw too", async () => {
+    it("reads the source only once (CDI#3457)", async () => {
       for (const [format, stdin] of [
         ["raw", false],
         ["qcow2", false],
@@ -227,7 +227,7 @@ describe(
       }
     });
 
-    it("T18 (CDI#3808): --preallocate reserves or writes all of the disk, on a device as in a file", async () => {
+    it("allocates the whole disk with --preallocate, on a device and in a file (CDI#3808)", async () => {
       const disk = Buffer.alloc(32 * MIB);
       baseDisk(2 * MIB).copy(disk);
       const image = imageOf(disk, "qcow2");
@@ -274,7 +274,7 @@ async function convert(
   });
 }
 
-/** And succeeds. */
+/** Converts, and asserts success. */
 async function convertTo(
   target: string,
   image: Uint8Array,
@@ -313,7 +313,7 @@ function inOrder(trace: readonly string[], steps: readonly RegExp[]): void {
   }
 }
 
-/** Bytes that the calls on `file` returned. A call's end may stand lines after its start, with the thread's number. */
+/** The bytes that calls on `file` returned. strace splits a call into two lines when another thread intervenes. */
 function bytesRead(trace: readonly string[], file: string): number {
   const unfinished = new Set<string>();
   let bytes = 0;

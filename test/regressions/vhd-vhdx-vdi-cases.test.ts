@@ -1,6 +1,5 @@
 /**
- * VHD, VHDX and VDI images that programs of this kind are reported to have failed on, through the whole program. The ids are
- * those of the list of reported cases.
+ * VHD, VHDX and VDI images on which other importers are reported to have failed.
  */
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -21,8 +20,8 @@ import { requireTools } from "../support/tools.ts";
 const skip = requireTools("qemu-img");
 const base = baseDisk();
 
-describe("reported cases: VHD", { skip }, () => {
-  it("H01: a fixed VHD is known by its footer, at the end of a file and of a stream", async () => {
+describe("decant convert of a VHD", { skip }, () => {
+  it("detects a fixed VHD by its footer, in a file and in a stream", async () => {
     const image = imageOf(base, "vpc", ["-o", "subformat=fixed,force_size=on"]);
     assert.equal(image.length, base.length + 512);
     const { file } = await expectDisk(image, base);
@@ -35,7 +34,7 @@ describe("reported cases: VHD", { skip }, () => {
     });
   });
 
-  it("H03: the size is what the footer says, whole MiB or not", async () => {
+  it("takes the size from the footer, also when it is not a whole number of MiB", async () => {
     const image = imageOf(base, "vpc");
     const disk = Buffer.concat([base, Buffer.alloc(8_390_656 - base.length)]);
     const { file } = await expectDisk(image, disk);
@@ -45,15 +44,15 @@ describe("reported cases: VHD", { skip }, () => {
     await expectDisk(fixed, disk);
   });
 
-  it("H06: a raw disk that is named .vhd is raw", async () => {
+  it("treats a raw disk named .vhd as raw", async () => {
     const { file, stream } = await expectDisk(base, base, { name: "disk.vhd" });
     assert.equal(file.result?.format, "raw");
     assert.equal(stream.result?.format, "raw");
   });
 });
 
-describe("reported cases: VHDX", { skip }, () => {
-  it("H07: a block table that exists in the log only is replayed in memory", async () => {
+describe("decant convert of a VHDX", { skip }, () => {
+  it("replays a BAT that exists only in the log, without changing the source", async () => {
     const image = withTableInLog(imageOf(base, "vhdx"));
     await withTemporaryFolder(async (folder) => {
       const source = path.join(folder, "dirty.vhdx");
@@ -73,19 +72,19 @@ describe("reported cases: VHDX", { skip }, () => {
     await expectDisk(image, base);
   });
 
-  it("H08: logical sectors of 4096 bytes", async () => {
+  it("reads 4096-byte logical sectors", async () => {
     const disk = baseDisk(6 * MIB);
     const image = buildVhdx({ disk, logicalSectorSize: 4096 });
     await expectDisk(image, disk);
     await expectDisk(buildVhdx({ disk, logicalSectorSize: 4096, reversed: true, blockSize: 2 * MIB }), disk);
   });
 
-  it("H10: a differencing VHDX is refused by name", async () => {
+  it("refuses a differencing disk", async () => {
     const image = buildVhdx({ disk: baseDisk(2 * MIB), hasParent: true });
     await expectRefusal(image, "FORMAT_UNSUPPORTED", [/differencing/, /parent/]);
   });
 
-  it("H11: reading writes nothing to the source, whatever the command", async () => {
+  it("never writes to the source, nor do inspect, map and compare", async () => {
     await withTemporaryFolder(async (folder) => {
       for (const [name, image] of [
         ["clean.vhdx", imageOf(base, "vhdx")],
@@ -110,9 +109,9 @@ describe("reported cases: VHDX", { skip }, () => {
   });
 });
 
-describe("reported cases: VDI", { skip }, () => {
+describe("decant convert of a VDI", { skip }, () => {
   for (const options of [[], ["-o", "static=on"]]) {
-    it(`H12: VDI ${options.join(" ")}`, async () => {
+    it(`reads a ${options.length === 0 ? "dynamic" : "static"} image`, async () => {
       const image = imageOf(base, "vdi", options);
       assert.equal(image.readUInt32LE(64), 0xbeda107f);
       const { file } = await expectDisk(image, base);

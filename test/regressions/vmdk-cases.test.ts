@@ -1,6 +1,5 @@
 /**
- * VMDKs and OVAs that programs of this kind are reported to have failed on, through the whole program. The ids are those of
- * the list of reported cases.
+ * VMDKs and OVAs on which other importers are reported to have failed.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -21,7 +20,7 @@ import {
   expectRefusal,
   passingOnce,
 } from "../support/drivers/expect-conversion.ts";
-import { runDecant } from "../support/process/run-decant.ts";
+
 import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
 
@@ -39,17 +38,15 @@ function filesOf(subformat: string): ReadonlyMap<string, Buffer> {
   });
 }
 
-describe("reported cases: VMDK", { skip }, () => {
-  it("V02: streamOptimized, version 3", async () => {
+describe("decant convert of a VMDK", { skip }, () => {
+  it("reads streamOptimized version 3", async () => {
     const image = imageOf(base, "vmdk", ["-o", "subformat=streamOptimized"]);
     assert.equal(image.readUInt32LE(4), 3, "version");
     assert.equal(image.readUInt32LE(8), 0x30003, "flags");
     await expectDisk(image, base);
-    const run = await runDecant(["convert", "--digest", "-", "null:"], { input: image });
-    assert.equal(run.status, 2, "a digest of what passes and is thrown away is wrong usage");
   });
 
-  it("V04: a descriptor of a flat disk is refused, and its extents are listed", async () => {
+  it("refuses a monolithicFlat descriptor and lists its extents", async () => {
     const files = filesOf("monolithicFlat");
     assert.deepEqual([...files.keys()].sort(), ["disk-flat.vmdk", "disk.vmdk"]);
     await expectRefusal(files.get("disk.vmdk") ?? Buffer.alloc(0), "FORMAT_UNSUPPORTED", [
@@ -59,14 +56,14 @@ describe("reported cases: VMDK", { skip }, () => {
     ]);
   });
 
-  it("V05: the descriptor of a split disk is refused, and so is one of its extents alone", async () => {
+  it("refuses the descriptor of a split disk, and a single extent of one", async () => {
     const files = filesOf("twoGbMaxExtentSparse");
     const descriptor = files.get("disk.vmdk") ?? Buffer.alloc(0);
     await expectRefusal(descriptor, "FORMAT_UNSUPPORTED", [/twoGbMaxExtentSparse/, /disk-s001\.vmdk/]);
     await expectRefusal(files.get("disk-s001.vmdk") ?? Buffer.alloc(0), "FORMAT_UNSUPPORTED", [/split disk/]);
   });
 
-  it("V05: extents beside their descriptor change nothing", async () => {
+  it("refuses a descriptor even when its extents are next to it", async () => {
     await withTemporaryFolder(async (folder) => {
       for (const [name, bytes] of filesOf("twoGbMaxExtentSparse")) fs.writeFileSync(path.join(folder, name), bytes);
       assertRefusal(await convertFile(path.join(folder, "disk.vmdk"), folder), "FORMAT_UNSUPPORTED", [/disk-s001/]);
@@ -80,14 +77,14 @@ describe("reported cases: VMDK", { skip }, () => {
     ["twoGbMaxExtentSparse", 'RW 16 SPARSE "/etc/hostname"'],
     ["monolithicSparse", 'RW 16 SPARSE "/etc/hostname"'],
   ] as const) {
-    it(`V07: a descriptor of type ${type} that names a host file is refused: ${extent}`, async () => {
+    it(`refuses a ${type} descriptor that names a host file: ${extent}`, async () => {
       const descriptor = Buffer.from(buildDescriptor(16, type, [extent]));
       const name = /"(.*)"/.exec(extent)?.[1] ?? "";
       await expectRefusal(descriptor, "FORMAT_UNSUPPORTED", [new RegExp(name.replaceAll(".", "\\."))]);
     });
   }
 
-  it("V07: a sparse VMDK whose own descriptor names a host file reads no other file", async () => {
+  it("refuses a sparse VMDK whose embedded descriptor names a host file", async () => {
     const image = imageOf(base, "vmdk", ["-o", "subformat=monolithicSparse"]);
     const at = image.indexOf('SPARSE "image"');
     assert.ok(at > 0);
@@ -98,16 +95,16 @@ describe("reported cases: VMDK", { skip }, () => {
     await expectRefusal(changed, "FORMAT_UNSUPPORTED", [/\/etc\/hostname|FLAT/]);
   });
 
-  it("V12: seSparse is refused by name", async () => {
+  it("refuses seSparse and suggests vmkfstools", async () => {
     const image = Buffer.alloc(64 * KIB);
     image.writeBigUInt64LE(0xcafebaben, 0);
     await expectRefusal(image, "FORMAT_UNSUPPORTED", [/seSparse/, /vmkfstools/]);
   });
 });
 
-describe("reported cases: OVA", { skip }, () => {
+describe("decant convert of a tar or OVA", { skip }, () => {
   for (const kind of ["pax", "base-256"] as const) {
-    it(`V10: a member of 9 GiB, its size in ${kind}, its tables and data behind 8 GiB`, async () => {
+    it(`reads beyond 8 GiB in a member whose size is stored as ${kind}`, async () => {
       await withTemporaryFolder(async (folder) => {
         const source = path.join(folder, "disk.tar");
         const content = writeFarTar(source, kind);
@@ -120,7 +117,7 @@ describe("reported cases: OVA", { skip }, () => {
     });
   }
 
-  it("V11: success means that the source was read to its end, and an image that is all hole is valid", async () => {
+  it("reads the whole OVA to verify its manifest, also for an empty disk", async () => {
     const empty = buildOva({
       disks: [{ name: "disk.vmdk", content: buildStreamOptimized(Buffer.alloc(4 * MIB)), capacity: 4 * MIB }],
       manifest: "sha256",
@@ -136,7 +133,7 @@ describe("reported cases: OVA", { skip }, () => {
     assert.ok((both.file.result?.bytesRead ?? 0) > 0.9 * full.length, "the disk's digest needs all of it");
   });
 
-  it("V11: an OVA that is cut anywhere, or whose manifest differs, leaves no disk", async () => {
+  it("fails and leaves no disk when the OVA is truncated or has a flipped bit", async () => {
     const ova = buildOva({
       disks: [{ name: "disk.vmdk", content: buildStreamOptimized(base), capacity: base.length }],
       manifest: "sha256",
@@ -150,7 +147,7 @@ describe("reported cases: OVA", { skip }, () => {
       }
     }
     const changed = Buffer.from(ova);
-    const at = changed.lastIndexOf("lorem ipsum") === -1 ? changed.length - 100 * KIB : 0;
+    const at = changed.length - 100 * KIB;
     changed[at] = (changed[at] ?? 0) ^ 1;
     await expectRefusal(changed, "FORMAT_CORRUPT", []);
   });

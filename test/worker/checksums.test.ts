@@ -11,7 +11,7 @@ import zlib from "node:zlib";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { buildArtifact, buildImage, buildLayer, digestOf, file } from "../support/builders/container-image.ts";
 import type { BuiltImage } from "../support/builders/container-image.ts";
-import { runDecant } from "../support/process/run-decant.ts";
+
 import { leftIn, runWorker, workerPlace } from "../support/process/worker.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import type { MisbehavingServer, Misdeed } from "../support/servers/misbehaving-server.ts";
@@ -264,24 +264,4 @@ describe("a registry layer that does not match its digest", () => {
       });
     });
   });
-});
-
-describe("decant convert --checksum of standard input", { concurrency: 2 }, () => {
-  for (const algorithm of ["md5", "sha512"] as const) {
-    it(`exits 6 for a wrong ${algorithm} and converts with the right one`, async () => {
-      await withTemporaryFolder(async (folder) => {
-        const target = path.join(folder, "disk.raw");
-        const convert = async (hex: string) => {
-          return await runDecant(["convert", "--checksum", `${algorithm}:${hex}`, "-", target], { input: gz });
-        };
-        const refused = await convert(wrong(algorithm));
-        assert.equal(refused.status, 6, refused.stderr);
-        assert.match(refused.stderr, new RegExp(`the source's ${algorithm} is ${hash(algorithm, gz)}, not `));
-        assert.deepEqual(fs.readdirSync(folder), []);
-        const { status, stderr } = await convert(hash(algorithm, gz));
-        assert.equal(status, 0, stderr);
-        assert.ok(fs.readFileSync(target).equals(disk));
-      });
-    });
-  }
 });

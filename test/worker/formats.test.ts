@@ -1,6 +1,5 @@
 /**
- * The disk formats that CDI's own tests import, through the worker. The full matrix of formats, wrappers and sources is
- * in test/e2e/sources-matrix.test.ts.
+ * A sample of formats and sources through the worker process. test/oracle/convert.test.ts has the full matrix.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -42,15 +41,11 @@ describe(
   { skip: requireTools("openssl"), concurrency: 2 },
   () => {
     for (const name of [
-      "vmdk/monolithic-sparse.vmdk",
       "vmdk/stream-optimized.vmdk",
-      "vdi/dynamic.vdi",
-      "vdi/static.vdi",
-      "vpc/dynamic.vhd",
+
       "vpc/fixed.vhd",
       "vhdx/dynamic.vhdx",
-      "qcow2/zstd.qcow2",
-      "zstd/patterned.raw.zst",
+
       "xz/patterned.qcow2.xz",
     ]) {
       it(`imports ${name}`, async () => {

@@ -96,7 +96,10 @@ describe("an unhandled rejection in the worker", () => {
       const preload = path.join(folder, "preload.mjs");
       const bug = "Promise.reject(new Error('GET http://host/?sig=hunter2'))";
       fs.writeFileSync(preload, `setTimeout(() => ${bug}, 1500);`);
-      return { IMPORTER_ENDPOINT: `${origin}/disk?sig=hunter2`, NODE_OPTIONS: `--import=${preload}` };
+      return {
+        IMPORTER_ENDPOINT: `${origin}/disk?sig=hunter2`,
+        NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --import=${preload}`,
+      };
     };
     await importFrom({ misdeed: () => ({ stallAfter: 0 }) }, env, ({ status, lines, log }) => {
       assert.equal(status, 1, log);

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { isolatedEnv } from "../../support/isolation.ts";
-import { ROOT } from "../../support/process/run-decant.ts";
+import { DECANT_ENTRY, ROOT } from "../../support/process/run-decant.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 /** Emits two warnings when the command first looks at the missing file. */
@@ -24,7 +24,7 @@ describe("a Node.js warning", () => {
       await withTemporaryFolder(async (folder) => {
         const flags = ["--disable-warning=Hidden", `--import=data:text/javascript,${encodeURIComponent(WARNER)}`];
         const env = { ...isolatedEnv(), DECANT_DATA_DIR: folder, DECANT_TERMINATION_LOG: path.join(folder, "message") };
-        const { stderr } = spawnSync(process.execPath, [...flags, path.join(ROOT, "cmd/decant.ts"), ...args], {
+        const { stderr } = spawnSync(process.execPath, [...flags, path.join(ROOT, DECANT_ENTRY), ...args], {
           env,
           encoding: "utf8",
         });

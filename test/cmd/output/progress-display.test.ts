@@ -6,7 +6,7 @@ import type { CommandIo } from "../../../cmd/output/command-io.ts";
 import { progressDisplay } from "../../../cmd/output/progress-display.ts";
 import type { ProgressStyle } from "../../../cmd/output/progress-display.ts";
 import type { Progress } from "../../../importer/phases.ts";
-import { ROOT } from "../../support/process/run-decant.ts";
+import { DECANT_ENTRY, ROOT } from "../../support/process/run-decant.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const MIB = 1024 * 1024;
@@ -74,7 +74,7 @@ describe("progressDisplay", () => {
   it("draws a bar on a terminal, then clears it and restores the cursor", { skip: requireTools("script") }, () => {
     // The image's contents do not matter: a bar is drawn at the start.
     const image = path.join(ROOT, "images", "qcow2", "two-partitions.qcow2");
-    const command = `'${process.execPath}' cmd/decant.ts convert '${image}' null:`;
+    const command = `'${process.execPath}' ${DECANT_ENTRY} convert '${image}' null:`;
     const shown = execFileSync("script", ["-qec", command, "/dev/null"], { cwd: ROOT, encoding: "latin1" });
     assert.match(shown, /Info \[-{30}\]/);
     const [, end = ""] =

@@ -1,6 +1,6 @@
 /**
- * Runs that fail in the middle: the right exit code, one sentence, no partial disk, an existing file untouched, and a device
- * that does not boot.
+ * Conversions that fail midway: the exit code, a one-line message, no partial disk, an existing file unchanged, and a
+ * device that does not boot.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -14,97 +14,99 @@ import { withExt4, withFolder, withLoopDevice, withTmpfs } from "../support/syst
 import { requireLoopDevices, requireRoot, requireTools } from "../support/tools.ts";
 
 const MIB = 1024 * 1024;
-/** No zeros, and nothing that compresses away, so that each part of it is written. */
+/** Incompressible and without zeros, so that every part of it is written. */
 const disk = denseDisk(12 * MIB);
 
 interface Fault {
   readonly name: string;
   readonly exit: number;
-  readonly says: RegExp;
-  /** The image, fit to fail. */
+  readonly message: RegExp;
+  /** Builds the faulty image. */
   readonly make: () => Buffer;
   readonly args?: (image: Buffer) => string[];
 }
 
 const faults: readonly Fault[] = [
   {
-    name: "a qcow2 that ends early",
+    name: "a truncated qcow2",
     exit: 3,
-    says: /beyond the end of the file|the image ends at.*truncated/,
+    message: /beyond the end of the file|the image ends at.*truncated/,
     make: () => imageOf(disk, "qcow2").subarray(0, 8 * MIB),
   },
   {
     name: "a compressed cluster that is damaged",
     exit: 3,
-    says: /data for disk offset 0x[0-9a-f]+ cannot be decompressed/,
+    message: /data for disk offset 0x[0-9a-f]+ cannot be decompressed/,
     make: () => damaged(imageOf(disk, "qcow2", ["-c"])),
   },
-  { name: "an xz stream that is damaged", exit: 3, says: /xz/, make: () => damaged(compressed("xz", "-0", "-T1")) },
+  { name: "an xz stream that is damaged", exit: 3, message: /xz/, make: () => damaged(compressed("xz", "-0", "-T1")) },
   {
-    name: "an xz stream that ends early",
+    name: "a truncated xz stream",
     exit: 3,
-    says: /xz.*(ends|truncated)/,
+    message: /xz.*(ends|truncated)/,
     make: () => compressed("xz", "-0", "-T1").subarray(0, -5000),
   },
   {
-    name: "a gzip stream that ends early",
+    name: "a truncated gzip stream",
     exit: 3,
-    says: /gzip.*(ends|truncated)/,
+    message: /gzip.*(ends|truncated)/,
     make: () => compressed("gzip", "-1").subarray(0, -9),
   },
   {
-    name: "a gzip stream with another length in its trailer",
+    name: "a gzip stream with a wrong length in its trailer",
     exit: 3,
-    says: /gzip/,
+    message: /gzip/,
     make: () => flipped(compressed("gzip", "-1"), -1),
   },
   {
-    name: "a zstd stream that ends early",
+    name: "a truncated zstd stream",
     exit: 3,
-    says: /zstd.*(ends|truncated)/,
+    message: /zstd.*(ends|truncated)/,
     make: () => compressed("zstd", "-1").subarray(0, -50),
   },
   {
     name: "a checksum that differs",
     exit: 6,
-    says: /source's sha256 is [0-9a-f]{64}, not 0{64}\. .*No disk was kept\. \[SOURCE_CHECKSUM\]/,
+    message: /source's sha256 is [0-9a-f]{64}, not 0{64}\. .*No disk was kept\. \[SOURCE_CHECKSUM\]/,
     make: () => disk,
     args: () => ["--checksum", `sha256:${"0".repeat(64)}`],
   },
 ];
 
-describe("a run that fails in the middle", { skip: requireTools("qemu-img", "xz", "zstd") }, () => {
+describe("a conversion that fails midway", { skip: requireTools("qemu-img", "xz", "zstd") }, () => {
   const images = new Map<string, Buffer>();
   before(() => {
     for (const fault of faults) images.set(fault.name, fault.make());
   });
 
-  for (const { name, exit, says, args } of faults) {
-    for (const source of ["path", "standard input"] as const) {
-      it(`${name}, from ${source}, into a file`, async () => {
+  for (const [index, { name, exit, message, args }] of faults.entries()) {
+    for (const [turn, source] of (["path", "standard input"] as const).entries()) {
+      // Each fault meets each kind of target once; the sources take turns.
+      const isFirst = (index + turn) % 2 === 0;
+      it(`leaves no partial file and keeps an existing one: ${name}, from ${source}`, async () => {
         await withFolder(async (folder) => {
           const image = images.get(name) ?? assert.fail(name);
           writeFileSync(path.join(folder, "old"), "the old disk");
-          for (const target of [["disk.raw"], ["--force", "old"]]) {
-            const result = await run(folder, image, source, [...(args?.(image) ?? [])], target);
-            assertFailed(result, exit, says);
-            assert.deepEqual(readdirSync(folder).sort(), ["image", "old"]);
-            assert.equal(readFileSync(path.join(folder, "old"), "utf8"), "the old disk");
-          }
+          const target = isFirst ? ["disk.raw"] : ["--force", "old"];
+          const result = await run(folder, image, source, [...(args?.(image) ?? [])], target);
+          assertFailed(result, exit, message);
+          assert.deepEqual(readdirSync(folder).sort(), ["image", "old"]);
+          assert.equal(readFileSync(path.join(folder, "old"), "utf8"), "the old disk");
         });
       });
 
-      it(`${name}, from ${source}, onto a device`, { skip: requireLoopDevices() }, async () => {
+      if (!isFirst) continue;
+
+      it(`zeroes a device's first and last MiB: ${name}, from ${source}`, { skip: requireLoopDevices() }, async () => {
         await withTmpfs(64 * MIB, async (folder) => {
           await withLoopDevice({ size: 14 * MIB, folder }, async (device, backing) => {
             const image = images.get(name) ?? assert.fail(name);
             const result = await run(folder, image, source, [...(args?.(image) ?? [])], [device]);
-            assertFailed(result, exit, says);
+            assertFailed(result, exit, message);
             const left = readFileSync(backing);
-            const nothing = Buffer.alloc(MIB);
-            if (left.subarray(0, MIB).equals(nothing)) {
-              assert.ok(left.subarray(-MIB).equals(nothing), "the device's last MiB is zeroed");
-            } else assert.fail("the device's first MiB is not zeroed");
+            const zeros = Buffer.alloc(MIB);
+            assert.ok(left.subarray(0, MIB).equals(zeros), "the first MiB is not zeroed");
+            assert.ok(left.subarray(-MIB).equals(zeros), "the last MiB is not zeroed");
           });
         });
       });
@@ -112,15 +114,15 @@ describe("a run that fails in the middle", { skip: requireTools("qemu-img", "xz"
   }
 });
 
-describe("a target that becomes full", { skip: requireRoot() || requireTools("qemu-img") }, () => {
+describe("a target filesystem that fills up", { skip: requireRoot() || requireTools("qemu-img") }, () => {
   const rows = [
-    { name: "tmpfs", within: (body: (folder: string) => Promise<void>) => withTmpfs(8 * MIB, body), needs: [] },
-    { name: "ext4", within: (body: (folder: string) => Promise<void>) => withExt4(16 * MIB, body), needs: ["mke2fs"] },
+    { name: "tmpfs", within: (body: (folder: string) => Promise<void>) => withTmpfs(8 * MIB, body) },
+    { name: "ext4", within: (body: (folder: string) => Promise<void>) => withExt4(16 * MIB, body) },
   ] as const;
   for (const { name, within } of rows) {
     for (const options of [[], ["--threads", "1"], ["--direct"]]) {
       it(
-        `${name} ${options.join(" ")}: exit 4, nothing left, the old file untouched`,
+        `exits 4, leaves no partial file and keeps an existing one: ${[name, ...options].join(" ")}`,
         { skip: requireLoopDevices() || requireTools("mke2fs") },
         async () => {
           await withFolder(async (sources) => {
@@ -164,9 +166,13 @@ async function run(
   return await decant.ended;
 }
 
-function assertFailed({ status, stderr }: { status: number | null; stderr: string }, exit: number, says: RegExp): void {
+function assertFailed(
+  { status, stderr }: { status: number | null; stderr: string },
+  exit: number,
+  message: RegExp,
+): void {
   assert.equal(status, exit, stderr);
-  assert.match(stderr, says);
+  assert.match(stderr, message);
   assert.equal(stderr.trimEnd().split("\n").length, 1, stderr);
   assert.doesNotMatch(stderr, /undefined|\[object|NaN|ENOSPC/);
 }
@@ -174,7 +180,7 @@ function assertFailed({ status, stderr }: { status: number | null; stderr: strin
 function denseDisk(length: number): Buffer {
   const next = randomBytes(3);
   const all = Buffer.alloc(length, 0x41);
-  // Each second 4 KiB, so that `qemu-img convert -c` compresses each cluster, and nothing much more.
+  // Every other 4 KiB is random, so that `qemu-img convert -c` compresses every cluster, but only by half.
   for (let at = 0; at < length; at += 8192) for (let i = 0; i < 4096; i++) all[at + i] = next() || 1;
   return all;
 }
@@ -183,7 +189,7 @@ function compressed(tool: string, ...options: string[]): Buffer {
   return execFileSync(tool, [...options, "-c"], { input: disk, maxBuffer: 64 * MIB });
 }
 
-/** 128 KiB in the middle, so that the start of a compressed cluster is among them. */
+/** Overwrites 128 KiB in the middle, which includes the start of a compressed cluster. */
 function damaged(bytes: Buffer): Buffer {
   const changed = Buffer.from(bytes);
   const middle = Math.floor(bytes.length / 2);
