@@ -1,21 +1,21 @@
 /**
- * Secrets that can be found again, however they are written: each holds one word, which is looked for as it is, in base64 at
- * any place of a longer text, in hexadecimal, and in what is cut off in the middle.
+ * Test secrets that can be detected in any encoding. Each contains one marker word, which is searched for as text, as
+ * hex, and as base64 at each alignment.
  */
 import fs from "node:fs";
 import path from "node:path";
 
-/** In every secret of a test's own. Letters and digits: no encoding of URLs changes it. */
+/** Only letters and digits, so that URL encoding leaves it unchanged. */
 const WORD = "hunter2";
 
 const FORMS: readonly string[] = [WORD, Buffer.from(WORD).toString("hex"), ...[0, 1, 2].map(inBase64)];
 
-/** With all that URLs, headers and JSON write otherwise, and no blank. */
+/** A secret with characters that URLs, headers and JSON each escape. */
 export function secretFor(what: string): string {
   return `${WORD}/${what}+&="%41`;
 }
 
-/** The characters of base64 that the word alone decides where `before` bytes precede it. */
+/** The base64 characters that depend only on the word, when `before` bytes precede it. */
 function inBase64(before: number): string {
   const whole = Buffer.from("x".repeat(before) + WORD).toString("base64");
   const end = Math.floor(((before + WORD.length) * 8) / 6);

@@ -63,7 +63,7 @@ const PACKAGES: Readonly<Record<string, string>> = {
   zstd: "zstd",
 };
 
-/** What is no program on the PATH: Debian's package, and the file that is looked for in the machine's library folders. */
+/** Packages without a program on PATH, each with a file to look for in the library folders. */
 const LIBRARIES: Readonly<Record<string, string>> = {
   "containernetworking-plugins": "cni/bridge",
   libdeflate0: "libdeflate.so.0",

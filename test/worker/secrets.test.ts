@@ -16,8 +16,8 @@ import { baseDisk } from "../support/builders/base-disk.ts";
 import { startDecant, until } from "../support/process/start-decant.ts";
 import { startWorker, workerPlace } from "../support/process/worker.ts";
 import { allTextIn, secretFor, secretsIn } from "../support/secrets.ts";
-import { CARRIERS, isConvert, makeCertificates, SIGNED } from "../support/servers/secret-channels.ts";
-import type { Carrier, Certificates, Env, Failure, Served } from "../support/servers/secret-channels.ts";
+import { CHANNELS, isConvert, makeCertificates, SIGNED } from "../support/servers/secret-channels.ts";
+import type { Channel, Certificates, Env, Failure, Served } from "../support/servers/secret-channels.ts";
 import { freePort } from "../support/servers/server-process.ts";
 import { withTmpfs } from "../support/system/loop-device.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
@@ -45,9 +45,9 @@ const FAILURES: readonly Failure[] = [
   { name: "401", codes: ["SOURCE_DENIED", "SOURCE_UNAVAILABLE"], misdeed: refusal(401), args: [] },
   { name: "403", codes: ["SOURCE_DENIED", "SOURCE_UNAVAILABLE"], misdeed: refusal(403), args: [] },
   { name: "500", codes: ["SOURCE_UNAVAILABLE"], misdeed: refusal(500), args: [] },
-  { name: "a stranger's certificate", codes: ["SOURCE_TLS"], hasStrangersCertificate: true, args: [] },
+  { name: "an untrusted certificate", codes: ["SOURCE_TLS"], hasUntrustedCertificate: true, args: [] },
   {
-    name: "redirects in a circle",
+    name: "a redirect loop",
     codes: ["SOURCE_UNAVAILABLE"],
     misdeed: () => ({ status: 302, headers: { location: `/elsewhere${SIGNED}` } }),
     args: [],
@@ -64,7 +64,7 @@ const FAILURES: readonly Failure[] = [
     args: [],
   },
   {
-    name: "a cut, and then it is gone",
+    name: "a reset followed by 404",
     codes: ["SOURCE_NOT_FOUND", "SOURCE_TRUNCATED", "SOURCE_UNAVAILABLE"],
     misdeed: (number, request) => (number === 1 ? { cutAfter: 50_000, resets: true } : refusal(404)(number, request)),
     args: [],
@@ -92,21 +92,21 @@ const FAILURES: readonly Failure[] = [
     isKilled: true,
     args: [],
   },
-  { name: "another password of the proxy", codes: ["SOURCE_DENIED"], proxyPassword: "another", args: [] },
+  { name: "a wrong proxy password", codes: ["SOURCE_DENIED"], proxyPassword: "another", args: [] },
 ];
 
-/** For each carrier. */
+/** For each channel. */
 const FAILURES_EACH = 4;
 
 /** Four failures per channel, rotating through the list, plus the proxy failure wherever it applies. */
-const PAIRS = CARRIERS.flatMap((carrier, c) => {
+const PAIRS = CHANNELS.flatMap((channel, c) => {
   const possible = FAILURES.filter(({ name, args }) => {
-    return carrier.without?.includes(name) !== true && (args !== undefined || !isConvert(carrier));
+    return channel.without?.includes(name) !== true && (args !== undefined || !isConvert(channel));
   });
   return possible.flatMap((failure, f) => {
     const turn = (f - c * FAILURES_EACH + possible.length * c) % possible.length;
     const isChosen = turn < FAILURES_EACH || failure.proxyPassword !== undefined;
-    return isChosen ? [{ carrier, failure, own: (c + f) % 2 === 1 }] : [];
+    return isChosen ? [{ channel, failure, own: (c + f) % 2 === 1 }] : [];
   });
 });
 
@@ -119,12 +119,12 @@ before(() => {
 after(() => fs.rmSync(keys, { recursive: true, force: true }));
 
 describe("secret redaction", { skip: requireTools("openssl"), concurrency: 6 }, () => {
-  for (const { carrier, failure, own } of PAIRS) {
+  for (const { channel, failure, own } of PAIRS) {
     const skip = failure.hasFullVolume === true && requireRoot();
     it(
-      `leaks no secret from ${carrier.name} on ${failure.name}`,
+      `leaks no secret from ${channel.name} on ${failure.name}`,
       { skip },
-      async () => await check(carrier, failure, own),
+      async () => await check(channel, failure, own),
     );
   }
 
@@ -141,8 +141,8 @@ describe("secret redaction", { skip: requireTools("openssl"), concurrency: 6 }, 
   });
 
   it("the matrix has at least four failures per channel and two channels per failure", () => {
-    for (const carrier of CARRIERS) {
-      assert.ok(PAIRS.filter((pair) => pair.carrier === carrier).length >= FAILURES_EACH, carrier.name);
+    for (const channel of CHANNELS) {
+      assert.ok(PAIRS.filter((pair) => pair.channel === channel).length >= FAILURES_EACH, channel.name);
     }
     for (const failure of FAILURES) {
       assert.ok(PAIRS.filter((pair) => pair.failure === failure).length >= 2, failure.name);
@@ -150,13 +150,13 @@ describe("secret redaction", { skip: requireTools("openssl"), concurrency: 6 }, 
   });
 });
 
-async function check(carrier: Carrier, failure: Failure, own: boolean): Promise<void> {
+async function check(channel: Channel, failure: Failure, own: boolean): Promise<void> {
   await withTemporaryFolder(async (folder) => {
     const [inputs, work] = ["inputs", "work"].map((name) => path.join(folder, name)) as [string, string];
     for (const place of [inputs, work]) fs.mkdirSync(place);
     const onVolume = async (data: string): Promise<void> => {
       assert.ok(certificates !== undefined);
-      await carrier.serve(filling(failure, data), { folder: inputs, certificates }, async (served) => {
+      await channel.serve(filling(failure, data), { folder: inputs, certificates }, async (served) => {
         const controller: Env = own ? { DECANT_CONTROLLER: "1" } : {};
         const { output, status } = await runProgram(
           { ...served, env: { ...served.env, ...failure.env, ...controller } },
@@ -174,10 +174,10 @@ async function check(carrier: Carrier, failure: Failure, own: boolean): Promise<
         assert.deepEqual(secretsIn(output, others), [], "in the output");
         assert.doesNotMatch(output, /\*\*\*/, "only the log's fallback redaction caught a secret");
         assert.deepEqual(secretsIn(allTextIn(work) + allTextIn(data), others), [], "in the files left behind");
-        if (failure.hasStrangersCertificate === true && failure.proxyPassword === undefined) return;
+        if (failure.hasUntrustedCertificate === true && failure.proxyPassword === undefined) return;
         const seen = served.seen();
         assert.ok(secretsIn(seen, others).length > 0, "no secret was used");
-        if (failure.proxyPassword === undefined) assert.match(seen, carrier.sends ?? /./);
+        if (failure.proxyPassword === undefined) assert.match(seen, channel.sends ?? /./);
       });
     };
     if (failure.hasFullVolume === true) await withTmpfs(12 * MIB, onVolume);

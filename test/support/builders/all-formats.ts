@@ -25,7 +25,7 @@ export const EVERY_FORMAT: readonly ImageFormat[] = [
   { name: "vdi", format: "vdi", options: [] },
 ];
 
-/** By the ending of their files. Quick ones. */
+/** By file extension, at their fastest level. */
 export const EVERY_COMPRESSION: Readonly<Record<"gz" | "zst" | "xz", (plain: Uint8Array) => Buffer>> = {
   gz: (plain) => zlib.gzipSync(plain, { level: 1 }),
   zst: compressWith("zstd", "-1"),

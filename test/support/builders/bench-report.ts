@@ -1,6 +1,6 @@
 /**
- * A benchmark's result with everything that one can have: several threads, peers that fail, write something else or only
- * decode, and names that would break a terminal or a page.
+ * A benchmark report with every kind of entry: several thread counts, failing and wrong peers, and names that need
+ * escaping.
  */
 import { figuresOf } from "../../../cmd/bench/bench-report.ts";
 import type { BenchReport, Entry, Run, Work } from "../../../cmd/bench/bench-report.ts";
@@ -43,7 +43,6 @@ const LEFT_OUT = [
   { peer: "xz", reason: "local files and HTTP sources only" },
 ];
 
-/** @param source its name: from outside */
 function work(source: string, entries: readonly Entry[]): Work {
   return { source, wrappers: ["xz"], format: "qcow2", ...SIZE, entries, leftOut: LEFT_OUT };
 }

@@ -1,5 +1,5 @@
 /**
- * Builds images that are small, consistent, and name a great deal of disk.
+ * Builds small, consistent images that describe a huge disk.
  */
 import zlib from "node:zlib";
 

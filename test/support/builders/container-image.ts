@@ -31,9 +31,9 @@ export interface ImageFields {
   readonly architecture?: string;
   readonly environment?: readonly string[];
   readonly labels?: Readonly<Record<string, string>>;
-  /** Over those of the manifest. */
+  /** Overrides fields of the manifest. */
   readonly manifest?: Readonly<Record<string, unknown>>;
-  /** Over those of the config. */
+  /** Overrides fields of the config. */
   readonly config?: Readonly<Record<string, unknown>>;
 }
 
@@ -41,7 +41,7 @@ export function digestOf(bytes: Uint8Array): string {
   return `sha256:${createHash("sha256").update(bytes).digest("hex")}`;
 }
 
-/** The base first, as manifests have it. */
+/** @param layers base layer first */
 export function buildImage(layers: readonly BuiltLayer[], fields: ImageFields = {}): BuiltImage {
   const config = json({
     architecture: fields.architecture ?? "amd64",

@@ -1,6 +1,6 @@
 /**
- * Images on which calls and requests are counted: the samples, an empty disk of 15 TiB, and disks that a guest wrote in an
- * order of its own.
+ * The images whose system calls and requests are counted: the samples, an empty 15 TiB disk, and disks written out of
+ * order.
  */
 import { guestImage, writesOf } from "./qcow2.ts";
 import { sampleBytes } from "./sample-images.ts";

@@ -103,7 +103,7 @@ function inDownloadFolder(use: (downloads: string) => void): void {
   }
 }
 
-/** Runs apt-get in `downloads`, with nothing of the machine's but its keys and its proxy. */
+/** Runs apt-get in `downloads` with its own lists, using only the machine's keys and proxy. */
 function aptGet(args: readonly string[], downloads: string): void {
   const state = path.join(downloads, "apt");
   fs.mkdirSync(path.join(state, "lists", "partial"), { recursive: true });

@@ -1,13 +1,13 @@
 /**
- * Makes hostile inputs from samples, each from nothing but a seed: damaged, cut, spliced, and wrapped again, so that what is
- * behind a codec or an archive is hostile too.
+ * Makes fuzzing inputs from the samples and a seed: mutated, truncated, spliced and rewrapped, so that the content
+ * behind a codec or archive is damaged too.
  */
 import zlib from "node:zlib";
 import { KIB } from "../../../formats/bytes.ts";
 import { buildTar } from "./tar.ts";
 
 export interface Damaged {
-  /** What was done, for a person. */
+  /** The mutations, for a failure report. */
   readonly what: string;
   readonly bytes: Buffer;
 }
@@ -16,7 +16,7 @@ export interface Damaged {
 const HEAD = 8 * KIB;
 const EDGE = 1 * KIB;
 
-/** Words that sizes, counts and offsets break at. */
+/** Boundary values for sizes, counts and offsets. */
 const WORDS = [0, 1, 2, 0x1ff, 0x200, 0xffff, 0x1_0000, 0x10_0000, 0x7fff_ffff, 0x8000_0000, 0xffff_fe00, 0xffff_ffff];
 
 /** A generator of whole numbers in [0, below). */

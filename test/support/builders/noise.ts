@@ -1,6 +1,5 @@
 /**
- * Bytes without end that have no pattern and no zeros, and are the same at the same offset each time: a disk full of data,
- * of any size, that takes no space.
+ * Deterministic pseudo-random bytes at any offset: a full disk of any size that takes no storage.
  */
 import { createCipheriv } from "node:crypto";
 import http from "node:http";

@@ -18,7 +18,7 @@ export interface Qcow2Fields {
   readonly headerLength?: number;
   /** Byte 104. */
   readonly compressionType?: number;
-  /** Put behind the header as they are. */
+  /** Written verbatim after the header. */
   readonly extensions?: Uint8Array;
   /** L2 entries by cluster of the disk (with extended L2, entry and bitmap), given where `content` starts in the file. */
   readonly entries?: (contentOffset: number) => ReadonlyMap<number, bigint | readonly [bigint, bigint]>;
@@ -71,7 +71,7 @@ function writeHeader(
   if (fields.extensions !== undefined) file.set(fields.extensions, headerLength);
 }
 
-/** A qcow2 whose tables lie behind all of its data. */
+/** A qcow2 whose tables follow all of its data. */
 export function dataFirst(clusters: number): Buffer {
   const size = 65_536;
   const file = Buffer.alloc((clusters + 3) * size);
@@ -122,7 +122,7 @@ export function writesOf(clusters: readonly number[]): string[] {
   return clusters.map((cluster) => `write -P ${1 + (cluster % 255)} ${cluster * 64}k 64k`);
 }
 
-/** `image` after `change` did to the file what it likes. */
+/** Writes `image` to a file, calls `change` on it, and returns the result. */
 export function changedImage(image: Uint8Array, change: (file: string) => void): Buffer {
   return inTemporaryFolder((folder) => {
     const file = path.join(folder, "disk.qcow2");
@@ -133,9 +133,8 @@ export function changedImage(image: Uint8Array, change: (file: string) => void):
 }
 
 /**
- * An image of 1 MiB, encrypted with LUKS. qemu-img measures how many rounds its key takes, and gives up where the clock of
- * the processor says that a trial took no time at all (one time in 15 on a fast machine, more on a busy one): it is asked
- * again then.
+ * A 1 MiB image encrypted with LUKS. qemu-img calibrates the key derivation by CPU time and gives up when a trial
+ * measures zero, so the call is repeated.
  */
 export function encryptedQcow2(): Buffer {
   const secret = ["--object", "secret,id=key,data=abc123"];
@@ -155,7 +154,7 @@ export function qemuImg(...args: readonly string[]): void {
   execFileSync("qemu-img", args, { stdio: ["ignore", "ignore", "inherit"] });
 }
 
-/** Writes as a guest does. A command that QEMU refuses (a compressed write over an allocated cluster) is passed over. */
+/** Writes as a guest does. A command that QEMU refuses (a compressed write over an allocated cluster) is ignored. */
 export function qemuIo(file: string, commands: readonly string[]): void {
   const args = commands.flatMap((command) => ["-c", command]);
   spawnSync("qemu-io", ["-t", "unsafe", "-f", "qcow2", ...args, file], { stdio: "ignore" });

@@ -1,6 +1,5 @@
 /**
- * Converts an image that is held in memory, through the whole program: `decant convert --json` on a file of its bytes, in
- * this process. Says how it ended, and what it left in the folder.
+ * Runs `decant convert --json` in this process on an image held in memory, and returns the outcome and the files left.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -14,7 +13,7 @@ export interface ConvertImageOptions {
   readonly name?: string;
   /** Options of `decant convert`. */
   readonly args?: readonly string[];
-  /** Jobs in the caller's own thread (1, the default), or in so many workers. */
+  /** The value of --threads; the default, 1, starts no worker thread. */
   readonly threads?: number;
   readonly env?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal;
@@ -25,23 +24,23 @@ export interface ConvertImageOptions {
 export interface ConvertedImage {
   /** Exit status. */
   readonly status: number;
-  /** The error's code and sentence, as `--json` prints them; without one the run succeeded. */
+  /** The error code that `--json` prints; undefined on success. */
   readonly code: string | undefined;
   readonly message: string;
   readonly result: ConvertJson | undefined;
-  /** The disk, if it is no longer than MOST_LOADED. */
+  /** The disk, if it is no longer than MAX_LOADED_BYTES. */
   readonly disk: Buffer | undefined;
   /** Length of the disk's file; undefined: there is none. */
   readonly size: number | undefined;
   /** Bytes that the file takes on its filesystem. */
   readonly allocated: number | undefined;
-  /** What came into the folder and is not the disk. */
+  /** New files in the folder other than the disk. */
   readonly leftovers: readonly string[];
   readonly stderr: string;
 }
 
 /** Longer disks are measured, not read. */
-const MOST_LOADED = 64 * 1024 * 1024;
+const MAX_LOADED_BYTES = 64 * 1024 * 1024;
 
 export async function convertImage(image: Uint8Array, options: ConvertImageOptions = {}): Promise<ConvertedImage> {
   return await withTemporaryFolder(async (folder) => {
@@ -73,7 +72,7 @@ export async function convertFile(
     code: "error" in printed ? printed.error.code : undefined,
     message: "error" in printed ? printed.error.message : "",
     result: "error" in printed ? undefined : printed,
-    disk: isFile && stat.size <= MOST_LOADED ? fs.readFileSync(target) : undefined,
+    disk: isFile && stat.size <= MAX_LOADED_BYTES ? fs.readFileSync(target) : undefined,
     size: isFile ? stat.size : undefined,
     allocated: isFile ? stat.blocks * 512 : undefined,
     leftovers: fs.readdirSync(folder).filter((name) => !before.has(name)),

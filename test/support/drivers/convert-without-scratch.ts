@@ -1,5 +1,6 @@
 /**
- * A conversion in the test's own process, in folders that are watched: nothing but the disk may be there, not for a moment.
+ * Converts in this process while watching the target and temporary folders, to prove that no other file is ever
+ * created.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -10,7 +11,7 @@ import { runCommand } from "../process/command-io.ts";
 import { until } from "../process/start-decant.ts";
 import { withFolder } from "../system/loop-device.ts";
 
-/** Runs one at a time: the folder for temporary files is the process's. */
+/** Calls must not overlap, because TMPDIR is set for the whole process. */
 export async function convertAlone(
   args: readonly string[],
   expected: Buffer,
@@ -29,7 +30,7 @@ export async function convertAlone(
       assert.equal(status, 0, stderr + stdout);
       assert.ok(fs.readFileSync(target).equals(expected), "the disk");
       await until(() => seen.has("disk.raw"));
-      assert.deepEqual([...seen].sort(), [".disk.raw.decant-partial", "disk.raw"], "what was there meanwhile");
+      assert.deepEqual([...seen].sort(), [".disk.raw.decant-partial", "disk.raw"], "files seen during the conversion");
       const result = JSON.parse(stdout) as ConvertJson;
       assert.equal(result.spilled, false);
       return result;

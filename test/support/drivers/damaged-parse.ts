@@ -8,11 +8,11 @@ import { FormatError } from "../../../formats/errors.ts";
 import { randomBytes } from "../builders/base-disk.ts";
 import { answer, openImage, parse } from "./parse.ts";
 
-/** More than the sizes of the small images that are damaged; a header that claims more is asked for its start only. */
-const MOST_READ = 64 * 1024 * 1024;
-const MOST_STEPS = 20_000;
+/** Larger than any undamaged test image; only this much of a larger virtual size is walked. */
+const MAX_WALKED_BYTES = 64 * 1024 * 1024;
+const MAX_STEPS = 20_000;
 
-/** Opens `file` and walks its extents and its scan; throws only what is not a FormatError. Returns the error's code. */
+/** Walks the extents and the scan of `file`. Returns the code of a FormatError, and rethrows any other error. */
 export function survive(format: DiskFormat, file: Uint8Array): string | undefined {
   let code: string | undefined;
   for (const use of [walkExtents, walkScan]) {
@@ -29,19 +29,19 @@ export function survive(format: DiskFormat, file: Uint8Array): string | undefine
 
 function walkExtents(format: DiskFormat, file: Uint8Array): void {
   const image = openImage(format, file);
-  const size = Math.min(image.virtualSize ?? 0, MOST_READ);
+  const size = Math.min(image.virtualSize ?? 0, MAX_WALKED_BYTES);
   for (let offset = 0; offset < size;) {
     for (const extent of parse(file, image.extents(offset, size - offset))) offset = extent.offset + extent.length;
   }
 }
 
-/** Extents are looked at and not decoded: that their bytes are damaged, or missing, is the engine's to report. */
+/** Does not decode the extents: damaged or missing data is for the engine to report. */
 function walkScan(format: DiskFormat, file: Uint8Array): void {
   const image = openImage(format, file);
   const size = image.virtualSize ?? Infinity;
   const scan = image.scan();
   let step = scan.next();
-  for (let i = 0; i < MOST_STEPS && step.done !== true; i++) {
+  for (let i = 0; i < MAX_STEPS && step.done !== true; i++) {
     if ("length" in step.value && "offset" in step.value) {
       step = scan.next(answer(file, step.value));
       continue;

@@ -1,6 +1,5 @@
 /**
- * What a whole conversion must come to: this disk, or that refusal. Each image goes both ways, as a file that is read in any
- * order and as bytes that pass once.
+ * Assertions on a whole conversion. Each image is converted twice: as a file with random access, and as a stream.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -9,7 +8,7 @@ import type { ErrorCode } from "../../../importer/contract/outcome.ts";
 import { convertImage } from "./convert-image.ts";
 import type { ConvertedImage, ConvertImageOptions } from "./convert-image.ts";
 
-/** The right checksum makes a file pass as a stream, because it is over the bytes as they come. */
+/** Options that make decant read a file as a stream, because a checksum needs the bytes in order. */
 export function passingOnce(image: Uint8Array): string[] {
   return ["--checksum", `sha256:${createHash("sha256").update(image).digest("hex")}`];
 }
@@ -26,7 +25,7 @@ async function convertBothWays(
   };
 }
 
-/** Both ways give `disk`, and nothing else. */
+/** Asserts that both conversions give `disk` without spilling or leaving other files. */
 export async function expectDisk(
   image: Uint8Array,
   disk: Uint8Array,
@@ -48,7 +47,7 @@ export function assertDisk(converted: ConvertedImage, disk: Uint8Array, way = "f
   assert.deepEqual(converted.leftovers, [], `${way}: leftovers`);
 }
 
-/** Both ways refuse: the code and its exit status, every phrase in the sentence, and nothing left. */
+/** Asserts that both conversions fail with `code` and a message that matches every phrase, and leave no file. */
 export async function expectRefusal(
   image: Uint8Array,
   code: ErrorCode,

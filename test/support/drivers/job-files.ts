@@ -1,5 +1,5 @@
 /**
- * What a job runs between: an image file and a target file, both without names, and rows built by hand.
+ * Fixtures for engine jobs: an unnamed image file, an unnamed target file, and hand-built jobs.
  */
 import fs from "node:fs";
 import type { DecoderChoice } from "../../../formats/codecs/codec.ts";
@@ -25,7 +25,7 @@ export async function withStored<T>(bytes: Uint8Array, body: (file: LocalAccess)
   }
 }
 
-/** What is written with to a file as it is, its dirty pages nobody's. */
+/** A writer for a plain file, without write-behind. */
 export function fileWriter(fd: number): WriterSpec {
   return {
     fd,
@@ -82,7 +82,7 @@ export async function withJobPlaces<T>(
   );
 }
 
-/** A job of `extents`; their stored offsets count as `input` counts. */
+/** A job of `extents`, whose stored offsets are relative to `input`. */
 export function jobOf(input: JobInput, ...extents: readonly DataExtent[]): Job {
   const items = new Float64Array(extents.length * ITEM_FIELDS);
   for (const [row, extent] of extents.entries()) setItem(items, row, extent, extent.stored.offset);

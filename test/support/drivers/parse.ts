@@ -18,7 +18,7 @@ export function answer(file: Uint8Array, need: Need): Uint8Array {
   if (bytes.length < need.length && need.shortAtEnd !== true) {
     throw new FormatError("FORMAT_INVALID", `the file ends at ${file.length}, inside a structure at ${need.offset}`);
   }
-  // A copy that is wiped afterwards would show a parser that keeps what is only lent.
+  // A copy, which callers overwrite afterwards to expose a parser that keeps a borrowed buffer.
   return Uint8Array.from(bytes);
 }
 
@@ -96,11 +96,11 @@ export function readDisk(format: DiskFormat, file: Uint8Array, step?: number): U
 export interface Scanned {
   readonly disk: Uint8Array;
   readonly needs: readonly Need[];
-  /** Host offsets below the highest one delivered so far that were asked for, or announced, later: what a stream would have to hold. */
+  /** Bytes that were needed after the stream had passed them, and so would have to be buffered. */
   readonly lateBytes: number;
 }
 
-/** The whole disk through a single pass, with the bytes that a stream's driver would have had to hold counted. */
+/** Reads the whole disk in a single pass. */
 export function scanDisk(format: DiskFormat, file: Uint8Array, ...hostSize: [number | undefined] | []): Scanned {
   const image = parse(file, format.open(hostSize.length === 0 ? file.length : hostSize[0]));
   const scan = image.scan();

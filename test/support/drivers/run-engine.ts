@@ -1,6 +1,5 @@
 /**
- * Pours an image that is held in memory through the real engine, in the two ways there are: as a file with random access,
- * and as a stream in whatever pieces a test wants.
+ * Runs an in-memory image through the real engine, as a file with random access or as a stream in chosen chunks.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -25,7 +24,7 @@ export interface PourOptions {
   /** False: decode and throw away. */
   readonly keep?: boolean;
   readonly signal?: AbortSignal;
-  /** Where image, disk and spill file lie. */
+  /** Holds the image, the disk and the spill file. */
   readonly folder: string;
 }
 
@@ -34,19 +33,19 @@ export interface Poured {
   readonly code: ErrorCode | undefined;
   readonly error: unknown;
   readonly report: Report | undefined;
-  /** The disk, if it was kept and is no longer than MOST_LOADED. */
+  /** The disk, if it was kept and is no longer than MAX_LOADED_BYTES. */
   readonly disk: Buffer | undefined;
 }
 
 /** Longer disks are not read. */
-const MOST_LOADED = 64 * 1024 * 1024;
+const MAX_LOADED_BYTES = 64 * 1024 * 1024;
 
 export async function pour(bytes: Uint8Array, way: Way, options: PourOptions): Promise<Poured> {
   const source = way === "stream" ? passingSource(bytes, options) : fileSource(bytes, options.folder);
   return await pourSource(source, options);
 }
 
-/** To the file disk.raw in the folder. */
+/** Writes disk.raw in the folder. */
 export async function pourSource(source: Source, options: PourOptions): Promise<Poured> {
   const target = options.keep === false ? NULL_TARGET : path.join(options.folder, "disk.raw");
   const processor = new DataProcessor(
@@ -57,7 +56,7 @@ export async function pourSource(source: Source, options: PourOptions): Promise<
   );
   try {
     const report = await processor.run();
-    const kept = options.keep !== false && report.virtualSize <= MOST_LOADED;
+    const kept = options.keep !== false && report.virtualSize <= MAX_LOADED_BYTES;
     return { code: undefined, error: undefined, report, disk: kept ? fs.readFileSync(target) : undefined };
   } catch (error) {
     return { code: errorCode(error), error, report: undefined, disk: undefined };

@@ -1,5 +1,5 @@
 /**
- * A run as most tests have it: what is in the image goes into the target, by the caller's own thread, and nothing more.
+ * The default run for tests: a plain conversion on one thread.
  */
 import { DEFAULT_MEMORY_LIMIT } from "../../../formats/codecs/codec.ts";
 import type { RunOptions } from "../../../importer/processor/run-options.ts";

@@ -1,5 +1,5 @@
 /**
- * What a source says of itself, and what it gives.
+ * Summarises a source's metadata and content, for comparison.
  */
 import { createHash } from "node:crypto";
 import type { Source } from "../../../importer/sources/source.ts";
@@ -11,7 +11,7 @@ export interface SourceFacts {
   /** Of the stream: SHA-256 and length. */
   readonly streamed: string;
   readonly length: number;
-  /** What a read after the end answered. */
+  /** The result of a read after the end. */
   readonly afterEnd: number;
   /** SHA-256 of what random access gives, read from the end to the start; null: there is none. */
   readonly atRandom: string | null;

@@ -1,13 +1,13 @@
 /**
- * Bytes in memory that are read as if over the network: every answer comes later, those under way in an order of chance.
+ * In-memory random access that answers asynchronously and in random order, like a network.
  */
 import { SourceError } from "../../../importer/errors.ts";
 import type { RandomAccess } from "../../../importer/io/random-access.ts";
 
 export interface LateAccess extends RandomAccess {
-  /** What was asked for so far. */
+  /** The reads so far. */
   readonly asked: readonly { readonly offset: number; readonly length: number }[];
-  /** Reads under way, and the most that there were. */
+  /** The number of pending reads, now and at its peak. */
   readonly inFlight: () => number;
   readonly mostInFlight: () => number;
 }
@@ -41,7 +41,7 @@ export function lateAccess(
       return new Promise<number>((resolve, reject) => {
         waiting.push(() => {
           if (fails({ number, offset, length })) {
-            into.fill(0xa5, 0, length >> 1); // it broke off on the way
+            into.fill(0xa5, 0, length >> 1); // a partial read
             reject(new SourceError("SOURCE_UNAVAILABLE", `read ${number} at ${offset} failed`));
             return;
           }

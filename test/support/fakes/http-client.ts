@@ -1,5 +1,5 @@
 /**
- * A client for tests: it waits for nothing, and tells how long it would have waited.
+ * An HTTP client that records its retry delays instead of sleeping.
  */
 import type { ByteStream } from "../../../formats/byte-stream.ts";
 import { HttpClient } from "../../../importer/http/http-client.ts";
@@ -30,7 +30,7 @@ export async function withClient<T>(
   }
 }
 
-/** Everything that still comes, read in pieces of an odd size. */
+/** Reads the rest of a stream in odd-sized chunks. */
 export async function readAll(stream: ByteStream): Promise<Buffer> {
   const pieces: Buffer[] = [];
   for (;;) {

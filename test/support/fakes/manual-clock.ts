@@ -1,12 +1,12 @@
 /**
- * A clock that a test moves by hand: what waits for a time runs when the test gets there, however slow the machine is.
+ * A clock that only advances when the test says so.
  */
 import type { Clock } from "../../../controller/kube/queue.ts";
 
 export interface HandClock extends Clock {
-  /** What is due by then runs, in its order. */
+  /** Runs the timers that become due, in order. */
   advance(ms: number): void;
-  /** To what is due next. @returns how long that was away; undefined: nothing waits */
+  /** Advances to the next timer, and returns the time skipped; undefined if there is none. */
   advanceToNext(): number | undefined;
 }
 

@@ -1,12 +1,12 @@
 /**
- * A pace that waits for nothing but for what a test holds back, and tells how long it would have waited.
+ * A Pace that records its delays instead of sleeping, and can block those of one length.
  */
 import { setImmediate as soon } from "node:timers/promises";
 import type { Pace } from "../../../importer/http/pace.ts";
 
 export interface HandPace extends Pace {
   readonly delays: readonly number[];
-  /** Lets those who wait for a delay that is held back go on. */
+  /** Ends the blocked delays. */
   release(): void;
 }
 

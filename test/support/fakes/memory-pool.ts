@@ -1,6 +1,5 @@
 /**
- * A job pool that runs jobs in memory, some turns later and out of order, onto a disk in memory: what the stream's driver is
- * tested with.
+ * A job pool that runs jobs late and out of order onto an in-memory disk, for testing the stream driver.
  */
 import { FormatError } from "../../../formats/errors.ts";
 import type { DiskOutlet } from "../../../importer/engine/disk-outlet.ts";
@@ -12,7 +11,7 @@ import { extentBytes } from "../drivers/parse.ts";
 export interface MemoryDisk {
   readonly outlet: DiskOutlet;
   readonly jobs: Job[];
-  /** [offset, length] of what was said to be zero. */
+  /** [offset, length] of each range that was zeroed. */
   readonly zeros: (readonly [number, number])[];
   /** What was written so far. */
   bytes(size: number): Buffer;

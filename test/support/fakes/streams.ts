@@ -3,7 +3,7 @@
  */
 import type { ByteStream } from "../../../formats/byte-stream.ts";
 
-/** Serves `bytes` in pieces of `length(i)` bytes, every other one later. */
+/** Serves `bytes` in chunks of `length(i)` bytes, every other one asynchronously. */
 export function streamOf(bytes: Uint8Array, length: (piece: number) => number = () => bytes.length): ByteStream {
   let at = 0;
   let piece = 0;
@@ -19,7 +19,7 @@ export function streamOf(bytes: Uint8Array, length: (piece: number) => number = 
   };
 }
 
-/** The same, and tells of pieces that are zeros instead of writing them. */
+/** Like streamOf, but reports chunks of zeros as holes. */
 export function sparseStreamOf(bytes: Uint8Array, length?: (piece: number) => number): Required<ByteStream> {
   const inner = streamOf(bytes, length);
   return {

@@ -1,6 +1,5 @@
 /**
- * Chromium without a window, driven through a pipe (the DevTools protocol), for pages that people look at: what it lays out
- * can be asked, and what it paints is a picture.
+ * Headless Chromium, driven over a pipe with the DevTools protocol, for checking layout and taking screenshots.
  */
 import { spawn } from "node:child_process";
 import type { Readable, Writable } from "node:stream";
@@ -142,7 +141,7 @@ class Connection {
     return new Promise((resolve) => this.#events.push({ name: `${sessionId} ${method}`, resolve }));
   }
 
-  /** It has ended: nobody answers any more. */
+  /** Rejects all pending requests after Chromium has exited. */
   fail(): void {
     for (const { reject } of this.#waiting.values()) reject(new Error("chromium has ended"));
     this.#waiting.clear();

@@ -66,7 +66,7 @@ export async function runContainer(container: Container): Promise<ContainerResul
   });
 }
 
-/** The OCI runtime's, on top of what runc itself takes for usual. */
+/** The OCI runtime specification, based on runc's default. */
 function specification(container: Container, bundle: string, terminationLog: string): object {
   execFileSync("runc", ["spec", "--bundle", bundle]);
   const spec = JSON.parse(fs.readFileSync(path.join(bundle, "config.json"), "utf8")) as Specification;
@@ -101,7 +101,7 @@ function specification(container: Container, bundle: string, terminationLog: str
     linux: {
       ...spec.linux,
       namespaces: spec.linux.namespaces.filter(({ type }) => type !== "network"),
-      // Beside this process's own group: where that is, other processes may be forbidden.
+      // At the root, because cgroup v2 may forbid children under this process's own group.
       cgroupsPath: `/${path.basename(bundle)}`,
       devices,
       resources: {

@@ -69,7 +69,7 @@ export async function requireImageBase(): Promise<false | string> {
 /** @throws Error with the end of what the command wrote, if one fails */
 export async function buildDecantImage(): Promise<BuiltDecantImage> {
   const buildah = await openStore();
-  // Another checkout may give the name to an image of its own meanwhile.
+  // Addressed by id, because another checkout may reuse the name meanwhile.
   let id = IMAGE;
   await withTemporaryFolder(async (folder) => {
     const common = ["--layers", "--force-rm", "--build-arg", `BASE=${BASE}`, ...(await writeSecrets(folder)), "."];
@@ -78,7 +78,7 @@ export async function buildDecantImage(): Promise<BuiltDecantImage> {
     await buildah("bud", "-t", IMAGE, "--iidfile", iidFile, ...common);
     id = readFileSync(iidFile, "utf8");
   });
-  // Layers of earlier sources: hundreds of megabytes each time. Those of a run that was killed are in use for ever.
+  // Old layers take hundreds of megabytes each. Pruning may fail on those that a killed run left in use.
   await succeeds(buildah, ["rmi", "--prune"]);
   const { Docker } = JSON.parse(await buildah("inspect", "--type", "image", id)) as {
     readonly Docker: { readonly config: ImageConfig };

@@ -1,5 +1,5 @@
 /**
- * The container image as a file that a node can be given, kept until something changes that it is made of.
+ * The container image as a tarball for the cluster's nodes, cached by the hash of its inputs.
  */
 import { createHash } from "node:crypto";
 import fs from "node:fs";
@@ -7,10 +7,10 @@ import path from "node:path";
 import { BASE, CACHE, buildDecantImage, requireImageBase } from "./decant-image.ts";
 import { ROOT } from "./run-decant.ts";
 
-/** By which pods ask for it; `imagePullPolicy: Never`, or another registry would be asked. */
+/** Pods must use it with `imagePullPolicy: Never`, or the node would ask Docker Hub. */
 export const DECANT_IMAGE = "decant:test";
 
-/** Whoever goes between two states of the sources finds both. */
+/** Several are kept, so that switching branches does not rebuild. */
 const KEPT = 3;
 
 /**
@@ -32,7 +32,7 @@ export async function decantTarball(): Promise<string> {
   return tarball;
 }
 
-/** Greater for an older one. One that another process has removed meanwhile is the oldest. */
+/** A sort key; a file that another process has removed counts as the oldest. */
 function ageOf(file: string): number {
   return -(fs.statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0);
 }
@@ -50,7 +50,7 @@ function hashOfSources(): string {
   return hash.digest("hex").slice(0, 16);
 }
 
-/** Itself, or what is in it. */
+/** The file itself, or all files under the directory. */
 function filesIn(place: string): string[] {
   if (!fs.statSync(path.join(ROOT, place)).isDirectory()) return [place];
   const entries = fs.readdirSync(path.join(ROOT, place), { recursive: true, withFileTypes: true });

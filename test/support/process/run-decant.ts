@@ -7,7 +7,7 @@ import { NO_CLOUD_METADATA } from "../isolation.ts";
 
 export const ROOT = path.join(import.meta.dirname, "..", "..", "..");
 
-/** Relative to ROOT. Coverage is measured on the sources, which take 0.3 s longer to start. */
+/** The entry point of a program, relative to ROOT. Coverage needs the sources, which take 0.3 s longer to start. */
 export function entryOf(program: string): string {
   return process.env["NODE_V8_COVERAGE"] === undefined ? `dist/${program}.js` : `cmd/${program}.ts`;
 }

@@ -1,6 +1,5 @@
 /**
- * decant as a process that a test can hold on to: to feed its standard input slowly, to interrupt it, to run it as another
- * user, or to see its system calls.
+ * decant as a child process that a test can feed slowly, signal, run as another user or trace.
  */
 import { execFileSync, spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
@@ -21,7 +20,7 @@ export interface StartOptions {
   readonly cwd?: string;
   /** Run as this user and group; see runDecantAs. */
   readonly user?: number;
-  /** Where the project is seen; default: where it is. */
+  /** The project's root; default: ROOT. */
   readonly root?: string;
   readonly env?: Readonly<Record<string, string>>;
   /** A command that starts the program, such as strace with its options. */
@@ -35,7 +34,7 @@ export interface StartedDecant {
   feed(bytes: Uint8Array): Promise<void>;
 }
 
-/** A run that hangs does not take the tests with it. */
+/** Kills a run that hangs. */
 const MAX_RUN_MS = 60_000;
 
 /** Debian's user and group of nobody. */
@@ -60,7 +59,7 @@ export function startDecant(args: readonly string[], options: StartOptions = {})
     stdio: [options.stdin ?? "ignore", "pipe", "pipe"],
     ...(options.user === undefined ? {} : { uid: options.user, gid: options.user }),
   });
-  child.stdin?.on("error", () => undefined); // whoever refuses its input does not read it to the end
+  child.stdin?.on("error", () => undefined); // EPIPE when it refuses its input
   const output = { stdout: "", stderr: "" };
   for (const name of ["stdout", "stderr"] as const) {
     child[name]?.setEncoding("utf8").on("data", (text: string) => (output[name] += text));
@@ -75,10 +74,7 @@ export function startDecant(args: readonly string[], options: StartOptions = {})
   return { child, ended, feed };
 }
 
-/**
- * Runs it to its end as another user. The project may lie where that user may not look (in root's home), so it is mounted
- * once more in a folder that everybody may search. Needs root.
- */
+/** Runs decant to its end as another user. Needs root. */
 export async function runDecantAs(
   user: number,
   args: readonly string[],
@@ -87,7 +83,7 @@ export async function runDecantAs(
   return await withProjectFor(async (root) => await startDecant(args, { ...options, user, root }).ended);
 }
 
-/** Calls `body` with the project where every user may run it. Needs root. */
+/** Bind-mounts the project where every user can read it, since the checkout may be under /root. Needs root. */
 export async function withProjectFor<T>(body: (root: string) => Promise<T>): Promise<T> {
   return await withFolder(async (folder) => {
     chmodSync(folder, 0o755);
@@ -121,11 +117,11 @@ export async function traceDecant(
   }
 }
 
-/** Waits until `claim` holds. @throws Error after ten seconds */
-export async function until(claim: () => boolean): Promise<void> {
+/** Polls until `condition` holds. @throws Error after ten seconds */
+export async function until(condition: () => boolean): Promise<void> {
   for (let tries = 0; tries < 500; tries++) {
-    if (claim()) return;
+    if (condition()) return;
     await sleep(20);
   }
-  throw new Error(`waited for ${String(claim)} in vain`);
+  throw new Error(`timed out waiting for ${String(condition)}`);
 }

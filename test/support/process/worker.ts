@@ -25,16 +25,16 @@ export interface WorkerResult {
   /** What the termination log holds; undefined: nothing was written. */
   readonly message: string | undefined;
   readonly stdout: string;
-  /** All of it, as it was written. */
+  /** All of stderr. */
   readonly log: string;
-  /** The texts of its lines. */
+  /** The `msg` of each log line. */
   readonly lines: readonly string[];
 }
 
 export interface StartedWorker {
   readonly child: ChildProcess;
   readonly ended: Promise<WorkerResult>;
-  /** What the log says so far. */
+  /** The log so far. */
   readonly log: () => string;
 }
 
@@ -51,17 +51,17 @@ export interface WorkerStart {
   readonly maxMs?: number;
 }
 
-/** A run that hangs does not take the tests with it. */
+/** Kills a run that hangs. */
 const MAX_RUN_MS = 60_000;
 
-/** A folder of `folder` is the volume. */
+/** The volume is `folder`/data unless given. */
 export function workerPlace(folder: string, more: Partial<WorkerPlace> = {}): WorkerPlace {
   const data = more.data ?? path.join(folder, "data");
   if (more.device === undefined) fs.mkdirSync(data, { recursive: true });
   return { folder, ...more, data };
 }
 
-/** Everything that CDI's controller sets whatever the source, then `env`. */
+/** Starts the worker with the variables that CDI's controller always sets, overridden by `start.env`. */
 export function startWorker(place: WorkerPlace, start: WorkerStart = {}): StartedWorker {
   const nothing = path.join(place.folder, "nothing");
   const terminationLog = path.join(place.folder, "termination-log");
@@ -117,7 +117,7 @@ export async function runWorker(place: WorkerPlace, start: WorkerStart = {}): Pr
   return await startWorker(place, start).ended;
 }
 
-/** Everything under the volume, hidden names too. */
+/** The names in the volume, including hidden ones. */
 export function leftIn(place: WorkerPlace): string[] {
   return fs.readdirSync(place.data).sort();
 }

@@ -14,7 +14,7 @@ export interface WriteWork {
   /** Writes piece `first`, `first + step`, … each filled with its index. */
   readonly first: number;
   readonly step: number;
-  /** One Int32: how many threads have yet to come; nobody starts before that. */
+  /** One Int32: a barrier that counts the threads yet to arrive. */
   readonly toCome: SharedArrayBuffer;
 }
 

@@ -14,7 +14,7 @@ export interface Authority {
 
 const KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];
 
-/** An authority that another one has signed. That root's certificate is given to nobody. */
+/** An intermediate CA whose root certificate is not exposed. */
 export function makeIntermediateAuthority(folder: string): Authority {
   const root = fs.mkdtempSync(path.join(folder, "root-"));
   makeAuthority(root, "decant test root");

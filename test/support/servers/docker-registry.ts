@@ -1,6 +1,6 @@
 /**
- * Debian's docker-registry (CNCF distribution) on the loopback interface, over a folder that outlives it: images are pushed
- * while it is open to everybody, and read while it is guarded.
+ * Debian's docker-registry on loopback. Its storage folder outlives it, so that images can be pushed without
+ * authentication and then served with it.
  */
 import assert from "node:assert/strict";
 import { createSign, randomUUID } from "node:crypto";
@@ -69,7 +69,7 @@ export async function withDockerRegistry<T>(
   });
 }
 
-/** Pushes as the distribution specification has it: blobs, then manifests, the one to begin with last and by its tag. */
+/** Pushes the blobs, then the manifests, and tags the top-level one. */
 export async function pushImage(host: string, repository: string, tag: string, image: BuiltImage): Promise<void> {
   const base = `http://${host}/v2/${repository}`;
   for (const [digest, bytes] of image.blobs) {

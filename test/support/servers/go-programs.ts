@@ -31,7 +31,7 @@ const DEFAULT_PROXY = "https://proxy.golang.org";
 const DOWNLOAD_TIMEOUT_MS = 5 * 60 * 1000;
 const BUILD_TIMEOUT_MS = 30 * 60 * 1000;
 
-/** As this file is loaded: a test may take its own away, and Go makes a folder wherever it is told that home is. */
+/** Read at load time, because tests change HOME and Go would create its cache there. */
 const HOME = os.homedir();
 const FOLDER = path.join(TEST_CACHE, "go");
 
@@ -168,7 +168,7 @@ async function download(file: string, sha256: string): Promise<Buffer> {
   return bytes;
 }
 
-/** Under a lock that the kernel takes back from a process that ends: whoever waited for it finds the program there. */
+/** Holds a flock, so that concurrent test processes build the program only once. */
 async function build(go: string, { script, args, cwd }: Recipe, program: string): Promise<void> {
   await inTemporaryFolder(async (temporary) => {
     const unfinished = path.join(temporary, "unfinished");

@@ -1,5 +1,5 @@
 /**
- * A service account's JSON with a key of a test's own, and a server that gives tokens for it in the place of Google's.
+ * A generated Google service account, and a stub of the OAuth token endpoint.
  */
 import { generateKeyPairSync } from "node:crypto";
 import fs from "node:fs";
@@ -14,7 +14,7 @@ import type { Misdeed } from "./misbehaving-server.ts";
 export interface GoogleAccount {
   /** Path of the JSON. */
   readonly file: string;
-  /** How the server is reached that answers in Google's place: by a proxy, and with a certificate of its own authority. */
+  /** HTTP options that reach the stub through a proxy and trust its certificate. */
   readonly http: HttpOptions;
   /** How many tokens were asked for. */
   readonly asked: () => number;

@@ -1,6 +1,5 @@
 /**
- * A forwarding proxy that can be made to lie: absolute URLs for http, CONNECT for https. What a good proxy does is asked of
- * squid (squid.ts).
+ * A forward proxy with scripted faults: absolute URLs for HTTP, CONNECT for HTTPS. squid.ts runs a real one.
  */
 import http from "node:http";
 import net from "node:net";

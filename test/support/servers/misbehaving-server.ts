@@ -1,7 +1,6 @@
 /**
- * An HTTP server that does on demand what no real server does: cuts, stalls, lies about ranges, redirects in circles.
- *
- * Without a misdeed it serves `bytes` as a good server would, with ranges, If-Range and an ETag, at any path.
+ * An HTTP server with scripted faults: dropped connections, stalls, wrong ranges and redirects. Without a fault it
+ * serves `bytes` at any path, with ranges, If-Range and an ETag.
  */
 import http from "node:http";
 import https from "node:https";
@@ -13,17 +12,17 @@ export interface ServerSettings {
   /** Undefined: none is sent. */
   readonly etag?: string | undefined;
   readonly lastModified?: string;
-  /** What is done wrong with the request of this number, from 1 on. */
+  /** The fault for the request with this 1-based number. */
   readonly misdeed?: (number: number, request: http.IncomingMessage) => Misdeed | undefined;
   readonly tls?: { readonly key: string; readonly cert: string };
 }
 
 export interface Misdeed {
-  /** An answer without the image: nothing, or `bytes`. */
+  /** Answers with this status, and `bytes` or no body. */
   readonly status?: number;
-  /** Over those that would be sent; undefined takes one out. */
+  /** Overrides response headers; undefined removes one. */
   readonly headers?: Readonly<Record<string, string | undefined>>;
-  /** Served in the place of the image. */
+  /** Served instead of the image. */
   readonly bytes?: Buffer;
   readonly ignoresRange?: boolean;
   /** Sends 206 even if it has not applied a range itself. */
@@ -32,9 +31,9 @@ export interface Misdeed {
   readonly ignoresIfRange?: boolean;
   /** Bytes of the body after which the connection ends. */
   readonly cutAfter?: number;
-  /** It is reset then: what the kernels still hold of the body is lost. */
+  /** Ends it with a TCP reset, which discards buffered data. */
   readonly resets?: boolean;
-  /** Bytes of the body after which nothing comes any more, the connection stays open. */
+  /** Stops sending after this many body bytes, and keeps the connection open. */
   readonly stallAfter?: number;
   /** Resets the connection before any answer. */
   readonly hangsUp?: boolean;
@@ -71,7 +70,7 @@ export async function withServer<T>(
   const onRequest = (request: http.IncomingMessage, response: http.ServerResponse): void => {
     requests.push({ method: request.method ?? "", path: request.url ?? "", headers: request.headers });
     const misdeed = settings.misdeed?.(requests.length, request) ?? {};
-    // Whoever hangs up first is no fault of the server.
+    // The client may disconnect first.
     answer(settings, misdeed, request, response, count).catch(() => response.destroy());
   };
   const server =

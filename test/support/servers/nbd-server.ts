@@ -22,13 +22,13 @@ export async function withNbdServer<T>(
   const socket = path.join(folder, "nbd.sock");
   const own = program === "nbdkit" ? ["--foreground", "--readonly", "--unix", socket] : ["--socket", socket];
   const child = spawn(program, [...own, ...args], { stdio: ["ignore", "ignore", "pipe"] });
-  let words = "";
-  child.stderr.on("data", (piece: Buffer) => (words += piece.toString()));
+  let stderr = "";
+  child.stderr.on("data", (piece: Buffer) => (stderr += piece.toString()));
   try {
     const started = performance.now();
     while (!(await listens(socket))) {
       const isOver = child.exitCode !== null || performance.now() - started > START_TIMEOUT_MS;
-      if (isOver) throw new Error(`${program} did not start: ${words}`);
+      if (isOver) throw new Error(`${program} did not start: ${stderr}`);
       await sleep(5);
     }
     return await use(socket);
@@ -41,7 +41,7 @@ export async function withNbdServer<T>(
   }
 }
 
-/** The socket's file is there a moment before anybody listens. */
+/** The socket file appears shortly before the server listens. */
 async function listens(socket: string): Promise<boolean> {
   const probe = net.connect(socket);
   try {

@@ -1,8 +1,7 @@
 /**
- * An oVirt engine and the host that serves its image transfers, in one: as much of both as a download sees.
- *
- * The host's half answers as ovirt-imageio 2.5 does over a qemu-nbd export (headers, texts, statuses seen with it); the
- * engine's half answers in the XML of its REST API and looks closely at what it is asked: `complaints` has to stay empty.
+ * A stub of an oVirt engine and its imageio host, as far as a download uses them.
+ * The host answers as ovirt-imageio 2.5 was seen to over qemu-nbd. The engine answers in its REST API's XML and
+ * validates each request: `complaints` must stay empty.
  */
 import http from "node:http";
 import https from "node:https";
@@ -12,19 +11,19 @@ export interface EngineSettings {
   readonly disk: Buffer;
   /** Of the ticket; the host's volume may be longer. */
   readonly ticketSize?: number;
-  /** What OPTIONS tells; undefined: checksum and extents. */
+  /** The features that OPTIONS reports; default: checksum and extents. */
   readonly features?: readonly string[];
   readonly maxReaders?: number | undefined;
   /** Body of `/extents`; undefined: what is in the disk. */
   readonly extents?: string;
   /** How often the disk is locked before a transfer can be made. */
   readonly lockedTimes?: number;
-  /** Phases of the transfer as they are asked for, the last one for good. Default: `transferring`. */
+  /** The transfer's phase at each poll; the last one repeats. Default: `transferring`. */
   readonly phases?: readonly string[];
   /** Replaces an answer. */
   readonly misdeed?: (call: Call) => EngineMisdeed | undefined;
   readonly tls?: { readonly key: string; readonly cert: string };
-  /** What is inside of the transfer's answer where its URLs are; undefined: a transfer_url. */
+  /** The XML for the transfer's URLs; default: a transfer_url. */
   readonly urls?: (origin: string) => string;
 }
 
@@ -34,14 +33,14 @@ export interface EngineMisdeed {
   readonly body?: string;
   /** Bytes of an image's body after which the connection is reset. */
   readonly cutAfter?: number;
-  /** Forgets all tokens, then answers as ever. */
+  /** Invalidates all tokens before answering. */
   readonly expires?: true;
 }
 
 export interface Call {
   /** `POST /ovirt-engine/api/imagetransfers` */
   readonly what: string;
-  /** Of those with the same words, from 1 on. */
+  /** Counts from 1 among the calls with the same method and path. */
   readonly number: number;
   readonly range: string | undefined;
   readonly body: string;
@@ -52,9 +51,9 @@ export interface OvirtStub {
   /** What a user gives. */
   readonly endpoint: string;
   readonly calls: readonly Call[];
-  /** What a real engine would not have liked. */
+  /** Requests that a real engine would have rejected. */
   readonly complaints: readonly string[];
-  /** Everything that must be shown nowhere. */
+  /** Values that must never be printed. */
   readonly secrets: readonly string[];
   /** `finalize` or `cancel`, once it was asked for. */
   readonly ended: () => string | undefined;
@@ -64,7 +63,7 @@ export interface OvirtStub {
 export const USER = "admin@internal";
 export const PASSWORD = "pass&word<1>";
 export const DISK_ID = "0b3c6f6a-3c52-4b0e-9d0e-7d4b8f3f5d11";
-/** What asks the worker for the disk. */
+/** The worker's environment for importing the disk. */
 export function importEnvironment(endpoint: string) {
   return {
     IMPORTER_SOURCE: "imageio",

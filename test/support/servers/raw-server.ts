@@ -17,7 +17,7 @@ export interface RawServer {
 }
 
 export interface RawServerSettings {
-  /** Answers the request of this number, from 1 on. What it throws is a socket's end. */
+  /** Answers the request with this 1-based number. An exception destroys the socket. */
   readonly answer: (socket: Socket, number: number, request: string) => void | Promise<void>;
   readonly tls?: { readonly key: string; readonly cert: string };
   /** Sent before any request. */

@@ -1,6 +1,6 @@
 /**
- * The ways that a secret comes in by: of each a server that is sent it, and how a program is told. What goes wrong is the
- * test's to say.
+ * The channels through which decant receives a secret. Each starts a server that is sent the secret and configures
+ * decant for it; the test supplies the failure.
  */
 import fs from "node:fs";
 import type http from "node:http";
@@ -21,16 +21,16 @@ type Request = Pick<http.IncomingMessage, "url" | "headers">;
 
 export interface Failure {
   readonly name: string;
-  /** One of these ends the run, or a signal. */
+  /** The run must end with one of these error codes, unless it is killed. */
   readonly codes: readonly string[];
-  /** In the place of the disk. */
+  /** Served instead of the disk. */
   readonly bytes?: Buffer;
   /** What the server does with the request of this number for the image. */
   readonly misdeed?: (number: number, request: Request) => Misdeed | undefined;
   readonly env?: Env;
-  /** Of `convert`; undefined: it cannot fail so. */
+  /** Options of `convert`; undefined: the failure applies to the worker only. */
   readonly args?: readonly string[] | undefined;
-  readonly hasStrangersCertificate?: true;
+  readonly hasUntrustedCertificate?: true;
   readonly hasFullVolume?: true;
   readonly isKilled?: true;
   readonly proxyPassword?: string;
@@ -40,11 +40,11 @@ export interface Certificates {
   /** A folder with the authority of `ours`, in `ca.pem`. */
   readonly trusted: string;
   readonly ours: NonNullable<ServerSettings["tls"]>;
-  readonly strangers: NonNullable<ServerSettings["tls"]>;
+  readonly untrusted: NonNullable<ServerSettings["tls"]>;
 }
 
-/** What a carrier may use. */
-export interface CarrierPlace {
+/** The resources that a channel may use. */
+export interface ChannelContext {
   /** For files that hold secrets. */
   readonly folder: string;
   readonly certificates: Certificates;
@@ -57,17 +57,17 @@ export interface Served {
   readonly args?: readonly string[];
   /** All that the servers were sent so far. */
   readonly seen: () => string;
-  /** Texts that servers gave out, and that files hold. */
+  /** Further secrets, without the marker word. */
   readonly secrets?: () => readonly string[];
 }
 
-export interface Carrier {
+export interface Channel {
   readonly name: string;
-  /** What of the secrets the servers have to be sent as it is, or in base64; undefined: only what is made with them. */
+  /** Must match the servers' requests, to prove that the secret was sent. */
   readonly sends?: RegExp;
-  /** The kinds of failure that it does not come to. */
+  /** The names of failures that do not apply. */
   readonly without?: readonly string[];
-  readonly serve: (failure: Failure, place: CarrierPlace, use: (served: Served) => Promise<void>) => Promise<void>;
+  readonly serve: (failure: Failure, place: ChannelContext, use: (served: Served) => Promise<void>) => Promise<void>;
 }
 
 const disk = baseDisk(8 * 1024 * 1024);
@@ -86,12 +86,12 @@ export function makeCertificates(folder: string): Certificates {
   const trusted = path.join(folder, "trusted");
   fs.mkdirSync(trusted);
   fs.writeFileSync(path.join(trusted, "ca.pem"), own.certificate);
-  return { trusted, ours: own.issue("DNS:images.test"), strangers: other.issue("DNS:images.test", "IP:127.0.0.1") };
+  return { trusted, ours: own.issue("DNS:images.test"), untrusted: other.issue("DNS:images.test", "IP:127.0.0.1") };
 }
 
-const NO_PROXY = ["another password of the proxy"];
+const NO_PROXY = ["a wrong proxy password"];
 
-export const CARRIERS: readonly Carrier[] = [
+export const CHANNELS: readonly Channel[] = [
   {
     name: "user and password, a header from a file, a signed URL",
     sends: /Basic .*X-Amz-Signature|X-Amz-Signature.*Basic /,
@@ -142,7 +142,7 @@ export const CARRIERS: readonly Carrier[] = [
     },
   },
   {
-    name: "a service account of Google's, and its token",
+    name: "a Google service account and its token",
     without: NO_PROXY,
     serve: async (failure, { folder, certificates }, use) => {
       await withGoogleAccount(folder, async (account) => {
@@ -166,17 +166,17 @@ export const CARRIERS: readonly Carrier[] = [
     serve: async (failure, { certificates }, use) => {
       await registry(failure, certificates, async (host, seen) => {
         const secret = { IMPORTER_ACCESS_KEY_ID: "", IMPORTER_SECRET_KEY: dockerConfig(host) };
-        const insecure = failure.hasStrangersCertificate === true ? "false" : "true";
+        const insecure = failure.hasUntrustedCertificate === true ? "false" : "true";
         await use({ env: worker("registry", `docker://${host}/a:v1`, { ...secret, INSECURE_TLS: insecure }), seen });
       });
     },
   },
   {
     name: "an oVirt engine's password, token and ticket",
-    without: [...NO_PROXY, "redirects in a circle", "a signed redirect that has expired", "a stall", "a damaged image"],
+    without: [...NO_PROXY, "a redirect loop", "a signed redirect that has expired", "a stall", "a damaged image"],
     serve: async (failure, { certificates }, use) => {
       const { bytes = disk, misdeed, isKilled } = failure;
-      const tls = strangersOnly(failure, certificates);
+      const tls = untrustedTls(failure, certificates);
       const settings = {
         disk: bytes,
         ...(tls === undefined ? {} : { tls }),
@@ -241,7 +241,7 @@ export const CARRIERS: readonly Carrier[] = [
     },
   },
   {
-    name: "convert: docker's file, and a registry's token",
+    name: "convert: a Docker config file and a registry's token",
     sends: /Basic .*Bearer /,
     without: NO_PROXY,
     serve: async (failure, { folder, certificates }, use) => {
@@ -253,7 +253,7 @@ export const CARRIERS: readonly Carrier[] = [
   },
 ];
 
-/** An http server, or one with a stranger's certificate. */
+/** An HTTP server, or an HTTPS one where the failure or the caller needs it. */
 function web(
   failure: Failure,
   certificates: Certificates,
@@ -261,7 +261,7 @@ function web(
   isEncrypted = false,
 ): Promise<void> {
   const { bytes = disk, misdeed } = failure;
-  const certificate = strangersOnly(failure, certificates) ?? (isEncrypted ? certificates.ours : undefined);
+  const certificate = untrustedTls(failure, certificates) ?? (isEncrypted ? certificates.ours : undefined);
   return withServer(
     {
       bytes,
@@ -273,7 +273,7 @@ function web(
   );
 }
 
-/** Behind a proxy with a password, where alone the server's name is known. */
+/** An HTTPS server that is reachable only through a proxy with a password. */
 function webBehindProxy(
   failure: Failure,
   certificates: Certificates,
@@ -294,7 +294,7 @@ function webBehindProxy(
   );
 }
 
-/** A registry that gives tokens to who knows the password. */
+/** A registry with bearer token authentication. */
 async function registry(
   failure: Failure,
   certificates: Certificates,
@@ -311,15 +311,15 @@ async function registry(
     }
     return name.endsWith(digestOf(layer.bytes)) ? failure.misdeed?.((asked += 1), request) : undefined;
   };
-  const tls = strangersOnly(failure, certificates);
+  const tls = untrustedTls(failure, certificates);
   const images = { "a:v1": buildImage([layer]) };
   await withStubRegistry({ images, misdeed, ...(tls === undefined ? {} : { tls }) }, async ({ host, requests }) => {
     await use(host, () => JSON.stringify(requests));
   });
 }
 
-function strangersOnly(failure: Failure, { strangers }: Certificates): Certificates["strangers"] | undefined {
-  return failure.hasStrangersCertificate === true ? strangers : undefined;
+function untrustedTls(failure: Failure, { untrusted }: Certificates): Certificates["untrusted"] | undefined {
+  return failure.hasUntrustedCertificate === true ? untrusted : undefined;
 }
 
 function write(folder: string, name: string, text: string): string {
@@ -339,12 +339,12 @@ function dockerConfig(host: string): string {
   return JSON.stringify({ auths: { [host]: { auth: Buffer.from(`me:${password}`).toString("base64") } } });
 }
 
-/** Who sees one can ask for the same for some minutes. */
+/** A signature is a secret too, because it can be replayed for some minutes. */
 function signaturesIn(requests: MisbehavingServer["requests"]): string[] {
   return requests.flatMap(({ headers }) => /Signature=(\w+)/.exec(headers.authorization ?? "")?.[1] ?? []);
 }
 
-/** The command line, and not the worker. */
-export function isConvert({ name }: Carrier): boolean {
+/** Whether the channel belongs to the command line rather than the worker. */
+export function isConvert({ name }: Channel): boolean {
   return name.startsWith("convert: ");
 }

@@ -53,7 +53,7 @@ async function untilOpen(port: number, output: () => string): Promise<void> {
   throw new Error(`the server does not listen: ${output()}`);
 }
 
-/** Somebody takes connections on it. */
+/** Whether the port accepts connections. */
 export async function isListening(port: number): Promise<boolean> {
   return await new Promise((resolve) => {
     const socket = net.connect(port, "127.0.0.1", () => {
@@ -64,7 +64,7 @@ export async function isListening(port: number): Promise<boolean> {
   });
 }
 
-/** One on which nobody listens, for a moment at least. */
+/** A port that is free now; another process may still take it. */
 export async function freePort(): Promise<number> {
   const server = net.createServer();
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));

@@ -1,7 +1,6 @@
 /**
- * squid on the loopback interface, started for one test and stopped after it: the proxy that many networks have.
- *
- * It alone knows the names in `hosts`, so who reaches such a name went through it.
+ * squid on loopback, for one test. Only it can resolve the names in `hosts`, so reaching one proves that the proxy was
+ * used.
  */
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -27,7 +26,7 @@ export interface SquidSettings {
 
 export async function withSquid<T>(settings: SquidSettings, use: (squid: Squid) => Promise<T>): Promise<T> {
   return await withTemporaryFolder(async (folder) => {
-    fs.chmodSync(folder, 0o777); // squid that was started by root is another user
+    fs.chmodSync(folder, 0o777); // squid drops root
     const log = path.join(folder, "access.log");
     fs.writeFileSync(path.join(folder, "hosts"), `127.0.0.1 ${settings.hosts.join(" ")}\n`);
     const command = (port: number): string[] => {

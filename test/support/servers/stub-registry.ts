@@ -1,6 +1,6 @@
 /**
- * A registry in this process that serves the images it is given, and does on demand what real ones do only at times: tokens
- * that expire, blobs on another host, cuts, wrong types.
+ * An in-process registry that serves the given images, with scripted faults: expiring tokens, redirected blobs, dropped
+ * connections and wrong content types.
  */
 import type http from "node:http";
 import type { BuiltImage } from "../builders/container-image.ts";
@@ -10,7 +10,7 @@ import type { MisbehavingServer, Misdeed } from "./misbehaving-server.ts";
 export interface StubSettings {
   /** By `repository:tag`. */
   readonly images: Readonly<Record<string, BuiltImage>>;
-  /** Comes before what a registry would answer. */
+  /** Overrides the normal response. */
   readonly misdeed?: (path: string, number: number, request: http.IncomingMessage) => Misdeed | undefined;
   readonly tls?: { readonly key: string; readonly cert: string };
 }

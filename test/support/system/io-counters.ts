@@ -1,5 +1,5 @@
 /**
- * How much this process does, as the kernel counts it: so that "refused after the first kilobytes" is a number.
+ * Reads this process's I/O counter, so that a test can assert how much was read.
  */
 import fs from "node:fs";
 

@@ -1,6 +1,6 @@
 /**
- * Real devices and filesystems for a test: a loop device with sectors of 512 or 4096 bytes, a small tmpfs, a small ext4, ext2
- * or XFS. Needs root. Whatever the test does, the device is detached by its exact name and the mount is taken away.
+ * Real devices and filesystems for a test: loop devices, and small tmpfs, ext4, ext2 and XFS mounts. Needs root. They
+ * are detached and unmounted however the test ends.
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import { randomFillSync } from "node:crypto";
@@ -67,7 +67,7 @@ async function withMount<T>(what: readonly string[], body: (folder: string) => T
   });
 }
 
-/** The kernel lets go of a file behind a loop device a moment after that was detached; until then its filesystem is busy. */
+/** Retries, because a filesystem stays busy for a moment after a loop device on it is detached. */
 export async function unmount(folder: string): Promise<void> {
   for (let tries = 0; ; tries++) {
     const { status, stderr } = spawnSync("umount", [folder], { encoding: "utf8" });

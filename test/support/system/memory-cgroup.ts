@@ -1,6 +1,6 @@
 /**
- * A control group with a limit of memory, as a container has one: cgroup v1 or v2. Needs root. What it counts is what gets a
- * container killed: the memory of its processes, and the pages of files that are dirty because of them.
+ * A cgroup (v1 or v2) with a memory limit, as a container has. It counts dirty file pages too, which can get a
+ * container killed. Needs root.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -15,7 +15,7 @@ export interface MemoryCgroup {
   readonly under: readonly string[];
   /** Bytes of dirty pages, and of those that are being written, now. */
   readonly dirty: () => number;
-  /** How often a process was killed for want of memory. */
+  /** The number of OOM kills. */
   readonly kills: () => number;
 }
 

@@ -1,10 +1,10 @@
 /**
- * Notices a hang that nothing in the hanging thread could notice, says which input it was, and ends the process.
+ * A thread that detects a hang in the main thread, prints the current input, and kills the process.
  */
 import { Worker } from "node:worker_threads";
 
 export interface Watchdog {
-  /** A new input is at work; `what` is enough to make it again. */
+  /** Reports progress; `what` must be enough to reproduce the input. */
   feed(what: string): void;
   close(): Promise<void>;
 }
