@@ -8,7 +8,7 @@ import { DISKS, RECIPES } from "../../bench/recipes.ts";
 import { digestContent } from "../../cmd/bench/content-digest.ts";
 import { openFile } from "../../importer/sources/file.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
-import { pourSource } from "../support/drivers/run-engine.ts";
+import { runEngineOnSource } from "../support/drivers/run-engine.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
 
@@ -97,7 +97,7 @@ function tinyCorpus(folder: string, messages: string[]): Corpus {
 
 /** Returns the path of the disk, which the next call overwrites. */
 async function convertInto(folder: string, image: string): Promise<string> {
-  const { error } = await pourSource(openFile(image), { folder });
+  const { error } = await runEngineOnSource(openFile(image), { folder });
   assert.equal(error, undefined, image);
   return path.join(folder, "disk.raw");
 }

@@ -8,7 +8,7 @@ import type { FakeApiServer, Stored } from "../support/cluster/fake-api-server.t
 import { IMMEDIATE, storageDataVolume, untilSucceeded, withFakeCluster } from "../support/cluster/fake-cluster.ts";
 import { CSI_CLASS, LOCAL_CLASS, NAME, NAMESPACE } from "../support/cluster/objects.ts";
 import { startController, until } from "../support/cluster/run-controller.ts";
-import { handClock } from "../support/fakes/manual-clock.ts";
+import { manualClock } from "../support/fakes/manual-clock.ts";
 
 const MESSAGE = 'MountVolume.SetUp failed for volume "cdi-cert-vol" : configmap "ca" not found';
 
@@ -20,7 +20,7 @@ describe("a worker whose ConfigMap is missing", () => {
     it(`has its FailedMount event listed only after a grace period, and shown on the DataVolume: ${storageClass}`, async () => {
       let isThere = false;
       const useCluster = async ({ server }: { readonly server: FakeApiServer }): Promise<void> => {
-        const clock = handClock();
+        const clock = manualClock();
         const controller = startController(server.connect(), { clock });
         await controller.started;
         server.create(storageDataVolume(storageClass, IMMEDIATE));

@@ -13,7 +13,7 @@ import type { ConvertJson } from "../../cmd/convert.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { runCommand } from "../support/process/command-io.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed, ServerSettings } from "../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Fault, ServerSettings } from "../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
 const MIB = 1024 * 1024;
@@ -34,21 +34,21 @@ interface Row {
 
 const LENGTH = BODIES.stream.length;
 
-const OTHER_RANGE: Misdeed = { headers: { "content-range": `bytes 5-${LENGTH - 1}/${LENGTH}` } };
+const OTHER_RANGE: Fault = { headers: { "content-range": `bytes 5-${LENGTH - 1}/${LENGTH}` } };
 
 /** Applies the fault to the requests whose 1-based number matches. */
-function inRequest(wrong: (number: number) => boolean, misdeed: Misdeed): Pick<ServerSettings, "misdeed"> {
-  return { misdeed: (number) => (wrong(number) ? misdeed : undefined) };
+function inRequest(wrong: (number: number) => boolean, fault: Fault): Pick<ServerSettings, "fault"> {
+  return { fault: (number) => (wrong(number) ? fault : undefined) };
 }
 
 const inRanges =
-  (misdeed: Misdeed) =>
+  (fault: Fault) =>
   (_: number, { headers }: IncomingMessage) =>
-    headers.range === undefined ? undefined : misdeed;
+    headers.range === undefined ? undefined : fault;
 
 /** The first response is cut, and all later ones have the fault. */
-const afterCut = (misdeed: Misdeed, first: Misdeed = { cutAfter: MIB }) => ({
-  misdeed: (number: number) => (number === 1 ? first : misdeed),
+const afterCut = (fault: Fault, first: Fault = { cutAfter: MIB }) => ({
+  fault: (number: number) => (number === 1 ? first : fault),
 });
 
 const unavailable = (message: RegExp) => ({ exit: 5, code: "SOURCE_UNAVAILABLE", message });
@@ -56,12 +56,12 @@ const unavailable = (message: RegExp) => ({ exit: 5, code: "SOURCE_UNAVAILABLE",
 const rows: readonly Row[] = [
   {
     what: "drops every response after 700 kB",
-    server: () => ({ misdeed: () => ({ cutAfter: 700_000 }) }),
+    server: () => ({ fault: () => ({ cutAfter: 700_000 }) }),
     check: (_, result) => assert.ok((result?.resumes ?? 0) >= 3, String(result?.resumes)),
   },
   {
     what: "drops every response before its first body byte",
-    server: () => ({ misdeed: () => ({ cutAfter: 0 }) }),
+    server: () => ({ fault: () => ({ cutAfter: 0 }) }),
     fails: { exit: 5, code: "SOURCE_TRUNCATED", message: /was truncated/ },
   },
   {
@@ -74,7 +74,7 @@ const rows: readonly Row[] = [
   {
     what: "never sends a body byte",
     transfers: ["stream"],
-    server: () => ({ misdeed: () => ({ stallAfter: 0 }) }),
+    server: () => ({ fault: () => ({ stallAfter: 0 }) }),
     args: ["--stall-timeout", "0.2"],
     fails: unavailable(/timed out: no data for 0\.2 seconds/),
   },
@@ -85,25 +85,25 @@ const rows: readonly Row[] = [
   {
     what: "always answers 503",
     transfers: ["stream"],
-    server: () => ({ misdeed: () => ({ status: 503, headers: { "retry-after": "0" } }) }),
+    server: () => ({ fault: () => ({ status: 503, headers: { "retry-after": "0" } }) }),
     fails: unavailable(/returned 503 Service Unavailable/),
     check: (server) => assert.equal(server.requests.length, 6),
   },
   {
     what: "answers 416 to every range request",
     transfers: ["ranges"],
-    server: () => ({ misdeed: inRanges({ status: 416 }) }),
+    server: () => ({ fault: inRanges({ status: 416 }) }),
   },
   {
     what: "answers 416 to the request that resumes",
     transfers: ["stream"],
-    server: () => ({ misdeed: (number) => (number % 2 === 1 ? { cutAfter: MIB } : { status: 416 }) }),
+    server: () => ({ fault: (number) => (number % 2 === 1 ? { cutAfter: MIB } : { status: 416 }) }),
     fails: { exit: 5, code: "SOURCE_CHANGED", message: /now ends before byte \d+/ },
   },
   {
     what: "ignores Range",
     transfers: ["ranges"],
-    server: () => ({ misdeed: inRanges({ ignoresRange: true }) }),
+    server: () => ({ fault: inRanges({ ignoresRange: true }) }),
   },
   {
     what: "drops the first response and then ignores Range",
@@ -114,7 +114,7 @@ const rows: readonly Row[] = [
   {
     what: "ignores Range and drops every response",
     transfers: ["stream"],
-    server: () => ({ misdeed: () => ({ ignoresRange: true, cutAfter: MIB }) }),
+    server: () => ({ fault: () => ({ ignoresRange: true, cutAfter: MIB }) }),
     fails: {
       exit: 5,
       code: "SOURCE_TRUNCATED",
@@ -126,29 +126,29 @@ const rows: readonly Row[] = [
     what: "changes the ETag once",
     server: () => ({
       etag: '"new"',
-      misdeed: (number: number) => (number === 1 ? { headers: { etag: '"old"' }, cutAfter: MIB } : undefined),
+      fault: (number: number) => (number === 1 ? { headers: { etag: '"old"' }, cutAfter: MIB } : undefined),
     }),
   },
   {
     what: "changes the ETag on every request",
-    server: () => ({ misdeed: (number) => ({ headers: { etag: `"${number}"` }, cutAfter: MIB }) }),
+    server: () => ({ fault: (number) => ({ headers: { etag: `"${number}"` }, cutAfter: MIB }) }),
     fails: {
       exit: 5,
       code: "SOURCE_CHANGED",
       message: /changed during the download: its ETag or Last-Modified date differs/,
     },
   },
-  { what: "uses chunked encoding", server: () => ({ misdeed: () => ({ framing: "chunked" }) }) },
+  { what: "uses chunked encoding", server: () => ({ fault: () => ({ framing: "chunked" }) }) },
   {
     what: "ends the body by closing the connection",
     transfers: ["stream"],
-    server: () => ({ misdeed: () => ({ framing: "until-closed" }) }),
+    server: () => ({ fault: () => ({ framing: "until-closed" }) }),
   },
   {
     what: "has a redirect loop",
     transfers: ["stream"],
     server: () => ({
-      misdeed: (_, { url }) => ({ status: 302, headers: { location: url === "/a" ? "/disk?sig=hunter2" : "/a" } }),
+      fault: (_, { url }) => ({ status: 302, headers: { location: url === "/a" ? "/disk?sig=hunter2" : "/a" } }),
     }),
     fails: unavailable(/has a redirect loop through http:\/\/127\.0\.0\.1:\d+\/disk/),
     check: (server) => assert.equal(server.requests.length, 2),
@@ -156,7 +156,7 @@ const rows: readonly Row[] = [
   {
     what: "redirects more than 10 times",
     transfers: ["stream"],
-    server: () => ({ misdeed: (number) => ({ status: 307, headers: { location: `/${number}` } }) }),
+    server: () => ({ fault: (number) => ({ status: 307, headers: { location: `/${number}` } }) }),
     fails: unavailable(/redirects more than 10 times/),
     check: (server) => assert.equal(server.requests.length, 11),
   },
@@ -164,20 +164,20 @@ const rows: readonly Row[] = [
   {
     what: "sends the body slowly in small chunks",
     transfers: ["stream"],
-    server: () => ({ misdeed: () => ({ drip: 16_000 }) }),
+    server: () => ({ fault: () => ({ drip: 16_000 }) }),
     check: (server) => assert.equal(server.requests.length, 1),
   },
   {
     what: "answers range requests with a wrong Content-Range",
     transfers: ["ranges"],
     server: () => ({
-      misdeed: inRanges({ headers: { "content-range": `bytes 5-${disk.length - 1}/${disk.length}` } }),
+      fault: inRanges({ headers: { "content-range": `bytes 5-${disk.length - 1}/${disk.length}` } }),
     }),
   },
   {
     what: "resumes at a wrong offset",
     transfers: ["stream"],
-    server: () => ({ misdeed: (number) => ({ cutAfter: MIB, ...(number % 2 === 0 ? OTHER_RANGE : {}) }) }),
+    server: () => ({ fault: (number) => ({ cutAfter: MIB, ...(number % 2 === 0 ? OTHER_RANGE : {}) }) }),
     fails: unavailable(/returned a different range than requested/),
   },
   {
@@ -193,7 +193,7 @@ const rows: readonly Row[] = [
   {
     what: "answers 404",
     transfers: ["stream"],
-    server: () => ({ misdeed: () => ({ status: 404 }) }),
+    server: () => ({ fault: () => ({ status: 404 }) }),
     fails: { exit: 5, code: "SOURCE_NOT_FOUND", message: /returned 404 Not Found/ },
     check: (server) => assert.equal(server.requests.length, 1),
   },

@@ -14,7 +14,7 @@ import { baseDisk } from "../support/builders/base-disk.ts";
 import { runCommand } from "../support/process/command-io.ts";
 import { runDecant } from "../support/process/run-decant.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
-import type { Misdeed } from "../support/servers/misbehaving-server.ts";
+import type { Fault } from "../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import * as inspect from "../../cmd/inspect.ts";
 import * as map from "../../cmd/map.ts";
@@ -161,7 +161,7 @@ describe("network options", () => {
   });
 
   it("no secret is printed on success or failure, in text or JSON", async () => {
-    const misdeeds: readonly (Misdeed | undefined)[] = [
+    const faults: readonly (Fault | undefined)[] = [
       undefined,
       { status: 401, headers: { "www-authenticate": `Basic realm="${SECRET}"` } },
       { status: 404, headers: { "x-echo": SECRET } },
@@ -175,8 +175,8 @@ describe("network options", () => {
         https_proxy: `http://${SECRET}:${SECRET}@127.0.0.1:9`,
         HOME: folder,
       };
-      for (const misdeed of misdeeds) {
-        await withServer({ bytes: disk, etag: '"v1"', misdeed: () => misdeed }, async ({ origin }) => {
+      for (const fault of faults) {
+        await withServer({ bytes: disk, etag: '"v1"', fault: () => fault }, async ({ origin }) => {
           const url = `${origin.replace("//", `//${SECRET}:${SECRET}@`)}/disk?sig=${SECRET}#${SECRET}`;
           for (const verbosity of [["--progress", "plain"], ["--json"]]) {
             const args = [
@@ -189,7 +189,7 @@ describe("network options", () => {
               "--force",
             ];
             const { status, stdout, stderr } = await runDecant(args, { env });
-            assert.ok(misdeed === undefined ? status === 0 : status !== 0 && status !== 70, stdout + stderr);
+            assert.ok(fault === undefined ? status === 0 : status !== 0 && status !== 70, stdout + stderr);
             assert.doesNotMatch(stdout + stderr, new RegExp(SECRET), stdout + stderr);
           }
         });

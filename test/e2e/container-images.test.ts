@@ -238,8 +238,8 @@ describe("decant convert docker://", { skip }, () => {
     await withTemporaryFolder(async (keys) => {
       const authority = makeAuthority(keys);
       const signer = authority.issue("DNS:localhost");
-      const misdeed = () => ({ bytes: Buffer.from(JSON.stringify({ token: signToken("a", signer) })) });
-      await withServer({ bytes: Buffer.alloc(0), misdeed }, async (tokens) => {
+      const fault = () => ({ bytes: Buffer.from(JSON.stringify({ token: signToken("a", signer) })) });
+      await withServer({ bytes: Buffer.alloc(0), fault }, async (tokens) => {
         const token = { realm: `${tokens.origin}/token`, authority: authority.certificate };
         await withImages({ "a:v1": image, "b:v1": image }, { token }, async ({ host }) => {
           await assertConverts(`docker://${host}/a:v1`);

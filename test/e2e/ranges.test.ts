@@ -14,12 +14,12 @@ import { OVERLAP_LENGTH } from "../../importer/download/overlap.ts";
 import { EVERY_COMPRESSION, EVERY_FORMAT, imageIn } from "../support/builders/all-formats.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { imageOf } from "../support/builders/qemu-images.ts";
-import { convertAlone } from "../support/drivers/convert-without-scratch.ts";
+import { convertWithoutScratch } from "../support/drivers/convert-without-scratch.ts";
 import { randomNumbers } from "../support/fakes/delayed-access.ts";
 import { runDecant } from "../support/process/run-decant.ts";
 import { startDecant, until } from "../support/process/start-decant.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed, ServerSettings } from "../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Fault, ServerSettings } from "../support/servers/misbehaving-server.ts";
 import { withNginx } from "../support/servers/nginx.ts";
 import { withRawServer } from "../support/servers/raw-server.ts";
 import { withFolder, withLoopDevice } from "../support/system/loop-device.ts";
@@ -41,7 +41,7 @@ const TUNING = 3 * SOCKET_BUFFERS;
 const STRICT = { NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --unhandled-rejections=strict` };
 
 interface Cutting {
-  readonly settings: Pick<ServerSettings, "misdeed">;
+  readonly settings: Pick<ServerSettings, "fault">;
   /** The number of drops still to come. */
   readonly left: () => number;
 }
@@ -50,7 +50,7 @@ interface Cutting {
 function cutting(size: number, seed: number, resets: boolean): Cutting {
   const random = randomNumbers(seed);
   const places = new Set(Array.from({ length: CUTS }, () => Math.floor(random() * size)));
-  const misdeed = (_: number, request: IncomingMessage): Misdeed | undefined => {
+  const fault = (_: number, request: IncomingMessage): Fault | undefined => {
     const [start = 0, last = size - 1] = (/(\d+)-(\d*)/.exec(request.headers.range ?? "")?.slice(1) ?? [])
       .filter((text) => text !== "")
       .map(Number);
@@ -59,7 +59,7 @@ function cutting(size: number, seed: number, resets: boolean): Cutting {
     places.delete(place);
     return { cutAfter: place - start, resets };
   };
-  return { settings: { misdeed }, left: () => places.size };
+  return { settings: { fault }, left: () => places.size };
 }
 
 interface Converted {
@@ -281,7 +281,7 @@ async function convertFromServer(
   use: (converted: Converted) => void,
 ): Promise<void> {
   await withServer({ bytes: image, etag: '"v1"' }, async (server) => {
-    use({ result: await convertAlone([...args, `${server.origin}/image`], expected), server });
+    use({ result: await convertWithoutScratch([...args, `${server.origin}/image`], expected), server });
   });
 }
 
@@ -303,12 +303,12 @@ describe("a stalled server", () => {
 
   for (const threads of ["1", "2"]) {
     it(`during range requests: one SIGTERM ends the conversion, with ${threads} thread(s)`, async () => {
-      const misdeed = (number: number): Misdeed | undefined => ({
+      const fault = (number: number): Fault | undefined => ({
         ...(number === 1 && { cutAfter: 3 * MIB }),
         ...(number > 2 && { stallAfter: 1000 }),
       });
       await withFolder(async (folder) => {
-        await withServer({ bytes, etag: '"v1"', misdeed }, async (server) => {
+        await withServer({ bytes, etag: '"v1"', fault }, async (server) => {
           const args = ["convert", "--threads", threads, `${server.origin}/disk`, "disk.raw"];
           const decant = startDecant(args, { cwd: folder, env: STRICT });
           await until(() => server.requests.length >= 3);
@@ -322,8 +322,8 @@ describe("a stalled server", () => {
   }
 
   it("is abandoned after --stall-timeout, and the download resumes on a new connection", async () => {
-    const misdeed = (number: number): Misdeed | undefined => (number === 1 ? { stallAfter: 3 * MIB } : undefined);
-    await converting({ bytes, etag: '"v1"', misdeed }, ["--stall-timeout", "1"], sha256(bytes), ({ result }) => {
+    const fault = (number: number): Fault | undefined => (number === 1 ? { stallAfter: 3 * MIB } : undefined);
+    await converting({ bytes, etag: '"v1"', fault }, ["--stall-timeout", "1"], sha256(bytes), ({ result }) => {
       assert.ok(result.resumes >= 1);
     });
   });
@@ -335,10 +335,10 @@ describe("--assume-zero", { skip: requireLoopDevices() }, () => {
     const next = baseDisk(8 * MIB);
     const [oldGz, nextGz] = [zlib.gzipSync(old, { level: 0 }), zlib.gzipSync(next, { level: 0 })];
     await withLoopDevice({ size: 8 * MIB, fill: "zeros" }, async (device, backing) => {
-      const misdeed = (number: number): Misdeed => {
+      const fault = (number: number): Fault => {
         return number === 1 ? { bytes: oldGz, cutAfter: 6 * MIB } : { bytes: nextGz, headers: { etag: '"v2"' } };
       };
-      await withServer({ bytes: oldGz, etag: '"v1"', misdeed }, async (server) => {
+      await withServer({ bytes: oldGz, etag: '"v1"', fault }, async (server) => {
         const { status, stdout } = await runDecant([
           "convert",
           "--json",

@@ -15,7 +15,7 @@ import { withProfileSettings } from "../../importer/sources/s3/aws-profile.ts";
 import { parseS3Object, urlOf } from "../../importer/sources/s3/s3-object.ts";
 import { makeAuthority } from "../support/servers/certificates.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed } from "../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Fault } from "../support/servers/misbehaving-server.ts";
 import { withRawServer } from "../support/servers/raw-server.ts";
 import { requireTools } from "../support/tools.ts";
 
@@ -30,11 +30,11 @@ const CUT = { cutAfter: 4 << 20 };
 const redirect = (location: string) => ({ status: 302, headers: { location } });
 
 function serve(
-  respond: (url: string, number: number) => Misdeed | undefined,
+  respond: (url: string, number: number) => Fault | undefined,
   use: (server: MisbehavingServer) => Promise<unknown>,
   bytes = DISK,
 ) {
-  return withServer({ bytes, etag: '"1"', misdeed: (number, { url = "" }) => respond(url, number) }, use);
+  return withServer({ bytes, etag: '"1"', fault: (number, { url = "" }) => respond(url, number) }, use);
 }
 
 function saved(name: string, text: string) {
@@ -200,8 +200,8 @@ it("a registry given as http:// is not tried with HTTPS first", async () => {
 describe("https", { skip: requireTools("openssl") }, () => {
   function withTls(use: (origin: string, cacert: string) => Promise<unknown>) {
     const authority = makeAuthority(folder);
-    const misdeed = (_: number, { headers }: IncomingMessage) => (headers.authorization ? undefined : { status: 401 });
-    return withServer({ bytes: DISK, tls: authority.issue("IP:127.0.0.1"), misdeed }, ({ origin }) =>
+    const fault = (_: number, { headers }: IncomingMessage) => (headers.authorization ? undefined : { status: 401 });
+    return withServer({ bytes: DISK, tls: authority.issue("IP:127.0.0.1"), fault }, ({ origin }) =>
       use(origin, saved("ca.crt", authority.certificate)),
     );
   }

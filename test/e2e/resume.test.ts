@@ -16,7 +16,7 @@ import { isolatedEnv } from "../support/isolation.ts";
 import { startDecant } from "../support/process/start-decant.ts";
 import { startWorker, workerPlace } from "../support/process/worker.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed } from "../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Fault } from "../support/servers/misbehaving-server.ts";
 import { withLoopDevice } from "../support/system/loop-device.ts";
 import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
@@ -46,15 +46,15 @@ interface Fixture {
   readonly folder: string;
   readonly server: MisbehavingServer;
   /** Changes the server's behaviour. */
-  readonly serve: (misdeed: Misdeed) => void;
+  readonly serve: (fault: Fault) => void;
 }
 
 /** The server stalls at 40 MiB until it is told otherwise. */
 function withFixture(use: (fixture: Fixture) => Promise<void>): Promise<void> {
-  let misdeed: Misdeed = { stallAfter: 40 * MIB };
-  const settings = { bytes: DISK, etag: '"1"', misdeed: () => misdeed };
+  let fault: Fault = { stallAfter: 40 * MIB };
+  const settings = { bytes: DISK, etag: '"1"', fault: () => fault };
   return inFolder((folder) =>
-    withServer(settings, (server) => use({ folder, server, serve: (next) => (misdeed = next) })),
+    withServer(settings, (server) => use({ folder, server, serve: (next) => (fault = next) })),
   );
 }
 
@@ -158,12 +158,12 @@ describe("--resume", () => {
     ["/v1?signature=2", DISK, ["RESUMED"]],
   ] as const) {
     it(`${notes.length === 0 ? "starts from zero" : "continues"} if a redirect to /v1 now leads to ${location}`, async () => {
-      let [now, misdeed]: [string, Misdeed] = ["/v1", { stallAfter: 40 * MIB }];
+      let [now, fault]: [string, Fault] = ["/v1", { stallAfter: 40 * MIB }];
       const respond = (_: number, { url = "" }) =>
-        url.startsWith("/disk") ? { status: 302, headers: { location: now } } : misdeed;
+        url.startsWith("/disk") ? { status: 302, headers: { location: now } } : fault;
       await inFolder((folder) =>
-        withServer({ bytes: DISK, etag: '"1"', misdeed: respond }, async (server) => {
-          const fixture = { folder, server, serve: () => ([now, misdeed] = [location, { bytes }]) };
+        withServer({ bytes: DISK, etag: '"1"', fault: respond }, async (server) => {
+          const fixture = { folder, server, serve: () => ([now, fault] = [location, { bytes }]) };
           const target = path.join(folder, "disk.raw");
           await interrupt(fixture, target);
           assert.deepEqual(codesOf(await run(fixture, target)), notes);

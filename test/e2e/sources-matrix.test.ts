@@ -15,7 +15,7 @@ import type { ImageFormat } from "../support/builders/all-formats.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { buildArtifact, buildImage, buildLayer, file, ociArchive } from "../support/builders/container-image.ts";
 import type { BuiltImage, Compression } from "../support/builders/container-image.ts";
-import { convertAlone } from "../support/drivers/convert-without-scratch.ts";
+import { convertWithoutScratch } from "../support/drivers/convert-without-scratch.ts";
 import { runCommand } from "../support/process/command-io.ts";
 import type { Command } from "../support/process/command-io.ts";
 import { pushImage, withDockerRegistry } from "../support/servers/docker-registry.ts";
@@ -126,7 +126,7 @@ async function assertConverts(
   expected: Buffer,
   row: ImageFormat,
 ): Promise<ConvertJson> {
-  const result = await convertAlone(["--threads", "2", source], expected, env);
+  const result = await convertWithoutScratch(["--threads", "2", source], expected, env);
   assert.equal(result.format, row.format);
   assert.deepEqual(result.warnings, []);
   return result;

@@ -18,7 +18,7 @@ import { NAME, withUploadCluster } from "../support/cluster/upload-cluster.ts";
 import type { UploadCluster } from "../support/cluster/upload-cluster.ts";
 import { until } from "../support/process/start-decant.ts";
 import { assertUploaded } from "../support/process/transfer-workers.ts";
-import { leftIn } from "../support/process/worker.ts";
+import { volumeFiles } from "../support/process/worker.ts";
 import { makeIntermediateAuthority } from "../support/servers/certificates.ts";
 import { withRelay } from "../support/servers/tcp-relay.ts";
 import type { Relay, RelayOptions } from "../support/servers/tcp-relay.ts";
@@ -141,7 +141,7 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
       ];
       for (const [args, exit, cause] of failures) {
         await fails(cluster, args, exit, cause);
-        assert.deepEqual(leftIn(worker.place), []);
+        assert.deepEqual(volumeFiles(worker.place), []);
       }
       await uploaded(cluster, fileOf(cluster, good));
       await assertUploaded(worker, good);
@@ -167,7 +167,7 @@ describe("decant upload", { skip: requireTools("openssl"), concurrency: 2 }, () 
       await interrupt();
       rewrite(disk);
       await fails(cluster, [file], 5, /changed in transit/);
-      assert.deepEqual(leftIn(worker.place), []);
+      assert.deepEqual(volumeFiles(worker.place), []);
       await interrupt();
       assert.ok((await uploaded(cluster, file)).bytesSent < 16 * MIB);
       await assertUploaded(worker, disk);

@@ -20,7 +20,7 @@ import { withUploadCluster } from "../support/cluster/upload-cluster.ts";
 import type { UploadCluster } from "../support/cluster/upload-cluster.ts";
 import { until } from "../support/process/start-decant.ts";
 import { assertUploaded, loggedNumber, openRequest, send, write } from "../support/process/transfer-workers.ts";
-import { leftIn } from "../support/process/worker.ts";
+import { volumeFiles } from "../support/process/worker.ts";
 import { makeAuthority } from "../support/servers/certificates.ts";
 import { openIdle } from "../support/servers/idle-connections.ts";
 import { requireTools } from "../support/tools.ts";
@@ -106,11 +106,11 @@ describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, 
       for (const [index, headers] of [{}, { "content-length": raw.length }].entries()) {
         const { request } = openRequest(post(cluster, token, headers));
         await write(request, raw.subarray(0, 3 * MIB));
-        await until(() => leftIn(worker.place).length > 0);
+        await until(() => volumeFiles(worker.place).length > 0);
         assert.equal((await send(post(cluster, token), raw)).status, 503);
         request.destroy();
         await until(() => worker.log().split("was interrupted").length > index + 1);
-        assert.deepEqual(leftIn(worker.place), []);
+        assert.deepEqual(volumeFiles(worker.place), []);
       }
       const large = openRequest(post(cluster, token, { "content-length": 1024 * MIB }));
       large.request.write(noise(0, 32 * MIB));

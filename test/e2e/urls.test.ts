@@ -41,8 +41,8 @@ describe("an HTTP source", () => {
 
   it("is resumed after dropped connections, which the result counts", async () => {
     await withFolder(async (folder) => {
-      const misdeed = (number: number) => (number <= 3 ? { cutAfter: 300_000 } : undefined);
-      await withServer({ bytes: disk, etag: '"v1"', misdeed }, async (server) => {
+      const fault = (number: number) => (number <= 3 ? { cutAfter: 300_000 } : undefined);
+      await withServer({ bytes: disk, etag: '"v1"', fault }, async (server) => {
         const target = path.join(folder, "disk.raw");
         const { status, stdout, stderr } = await runDecant(["convert", "--json", `${server.origin}/disk`, target]);
         assert.equal(status, 0, stderr);
@@ -56,8 +56,8 @@ describe("an HTTP source", () => {
 
   it("fails with SOURCE_CHANGED and leaves no file when its ETag keeps changing", async () => {
     await withFolder(async (folder) => {
-      const misdeed = (number: number): object => ({ headers: { etag: `"v${number}"` }, cutAfter: 1_500_000 });
-      await withServer({ bytes: disk, misdeed }, async (server) => {
+      const fault = (number: number): object => ({ headers: { etag: `"v${number}"` }, cutAfter: 1_500_000 });
+      await withServer({ bytes: disk, fault }, async (server) => {
         const target = path.join(folder, "disk.raw");
         const { status, stderr } = await runDecant(["convert", `${server.origin}/disk.raw`, target]);
         assert.equal(status, 5);
@@ -68,7 +68,7 @@ describe("an HTTP source", () => {
   });
 
   it("is reported without its credentials and query in an error", async () => {
-    await withServer({ bytes: sampleBytes("qcow2/zlib.qcow2"), misdeed: () => ({ status: 404 }) }, async (server) => {
+    await withServer({ bytes: sampleBytes("qcow2/zlib.qcow2"), fault: () => ({ status: 404 }) }, async (server) => {
       const url = server.origin.replace("//", "//me:hunter2@");
       const { status, stdout, stderr } = await runDecant(["convert", `${url}/disk.qcow2?token=hunter3`, "null:"]);
       assert.equal(status, 5);

@@ -5,7 +5,7 @@ import { vdi } from "../../formats/vdi.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { assertSameMap, imageOf, mapOf, rawOf } from "../support/builders/qemu-images.ts";
 import { buildVdi } from "../support/builders/vdi.ts";
-import { mutations, survive, survivePrefixes } from "../support/drivers/damaged-parse.ts";
+import { mutations, parseDamaged, parsePrefixes } from "../support/drivers/damaged-parse.ts";
 import { allExtents, openImage, readDisk, scanDisk } from "../support/drivers/parse.ts";
 import { asStream } from "../support/drivers/stream-format.ts";
 import { requireTools } from "../support/tools.ts";
@@ -176,13 +176,13 @@ describe("vdi", () => {
   });
 
   it("returns a disk or a FormatError for a truncated file", () => {
-    survivePrefixes(vdi, mixedImage(4096), 600, 97);
+    parsePrefixes(vdi, mixedImage(4096), 600, 97);
   });
 
   it("returns a disk or a FormatError for a mutated header or block map", () => {
     const image = mixedImage(4096);
     const codes = new Set<string | undefined>();
-    for (const damaged of mutations(image, [[0x40, 0x220]], 300, 11)) codes.add(survive(vdi, damaged));
+    for (const damaged of mutations(image, [[0x40, 0x220]], 300, 11)) codes.add(parseDamaged(vdi, damaged));
     assert.ok(codes.has(undefined) && codes.has("FORMAT_UNSUPPORTED") && codes.has("FORMAT_CORRUPT"));
   });
 });

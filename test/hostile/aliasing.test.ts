@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import { compare, map } from "../../importer/index.ts";
-import { skip, workshop } from "../inputs/workshop.ts";
+import { skip, inputBuilder } from "../inputs/input-builder.ts";
 import { buildTableBomb } from "../support/builders/bombs.ts";
 import { expectRefusal } from "../support/drivers/expect-conversion.ts";
 
-const make = workshop(Buffer.alloc(4 << 20, 1));
+const make = inputBuilder(Buffer.alloc(4 << 20, 1));
 
 const vmdkDirectory = (image: Buffer) => image.readUInt32LE(56) * 512;
 const vmdkTable = (image: Buffer) => image.readUInt32LE(vmdkDirectory(image)) * 512;

@@ -8,8 +8,8 @@ import { describe, it } from "node:test";
 import { MIB } from "../../formats/bytes.ts";
 import { damaged, dice } from "../support/builders/mutated-images.ts";
 import { sampleBytes, samples } from "../support/builders/sample-images.ts";
-import { pour } from "../support/drivers/run-engine.ts";
-import type { Poured, PourOptions } from "../support/drivers/run-engine.ts";
+import { runEngine } from "../support/drivers/run-engine.ts";
+import type { EngineResult, EngineOptions } from "../support/drivers/run-engine.ts";
 import { bytesReadBy } from "../support/system/io-counters.ts";
 import { MemoryBound } from "../support/system/memory-bound.ts";
 import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
@@ -62,22 +62,24 @@ describe("randomly damaged sample images", () => {
 });
 
 /** True if both the file and the stream gave a disk. */
-async function tryInput(name: string, bytes: Buffer, options: PourOptions): Promise<boolean> {
+async function tryInput(name: string, bytes: Buffer, options: EngineOptions): Promise<boolean> {
   const pieces = (piece: number): number => 1 + ((piece * 7919) % 70_001);
-  const file = await bounded(name, () => memory.pour(name, bytes, "file", { ...options, keep: false }));
-  const stream = await bounded(name, () => memory.pour(name, bytes, "stream", { ...options, keep: false, pieces }));
+  const file = await bounded(name, () => memory.runEngine(name, bytes, "file", { ...options, keep: false }));
+  const stream = await bounded(name, () =>
+    memory.runEngine(name, bytes, "stream", { ...options, keep: false, pieces }),
+  );
   for (const { code, error } of [file, stream]) {
     assert.notEqual(code, "INTERNAL", `${name}: ${error instanceof Error ? error.stack : String(error)}`);
   }
   if (file.report === undefined || stream.report === undefined) return false;
   assert.equal(stream.report.virtualSize, file.report.virtualSize, `${name}: virtual size`);
-  const [one, other] = [await pour(bytes, "file", options), await pour(bytes, "stream", options)];
+  const [one, other] = [await runEngine(bytes, "file", options), await runEngine(bytes, "stream", options)];
   if (one.disk === undefined || other.disk === undefined) return one.code === other.code;
   assert.ok(one.disk.equals(other.disk), `${name}: the stream gives another disk than the file`);
   return true;
 }
 
-async function bounded(name: string, work: () => Promise<Poured>): Promise<Poured> {
+async function bounded(name: string, work: () => Promise<EngineResult>): Promise<EngineResult> {
   const { result, bytes } = await bytesReadBy(work);
   assert.ok(bytes < MAX_BYTES_READ, `${name}: ${bytes} bytes were read`);
   return result;

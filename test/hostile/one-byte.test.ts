@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { describe, it } from "node:test";
 import { KIB } from "../../formats/bytes.ts";
 import { sampleBytes, samples } from "../support/builders/sample-images.ts";
-import { pour } from "../support/drivers/run-engine.ts";
+import { runEngine } from "../support/drivers/run-engine.ts";
 import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
 /** The number of leading bytes that arrive singly; the rest come in odd-sized chunks. FULL=1 sends all singly. */
@@ -21,8 +21,8 @@ describe("a stream that delivers one byte at a time", () => {
       it(`gives the same result as the file: ${sample.name}, ${decoders} decoders`, async () => {
         await withTemporaryFolder(async (folder) => {
           const bytes = sampleBytes(sample.name);
-          const file = await pour(bytes, "file", { folder, decoders });
-          const stream = await pour(bytes, "stream", { folder, decoders, pieces });
+          const file = await runEngine(bytes, "file", { folder, decoders });
+          const stream = await runEngine(bytes, "stream", { folder, decoders, pieces });
           assert.notEqual(file.code, "INTERNAL", String(file.error));
           assert.equal(stream.code, file.code, String(stream.error ?? file.error));
           if (file.code !== undefined) return;

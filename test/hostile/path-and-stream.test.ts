@@ -8,15 +8,15 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { crc32 } from "node:zlib";
 import { exportedVmdk } from "../inputs/cases.ts";
-import { partitionedDisk, skip, workshop } from "../inputs/workshop.ts";
+import { partitionedDisk, skip, inputBuilder } from "../inputs/input-builder.ts";
 import { dice } from "../support/builders/mutated-images.ts";
 import type { Dice } from "../support/builders/mutated-images.ts";
-import { pour } from "../support/drivers/run-engine.ts";
+import { runEngine } from "../support/drivers/run-engine.ts";
 import { MemoryBound } from "../support/system/memory-bound.ts";
 import { watchdog } from "../support/system/watchdog.ts";
 
 const DISK = partitionedDisk(1280 << 10, 2000);
-const make = workshop(DISK);
+const make = inputBuilder(DISK);
 const MIN_INPUTS = 30;
 
 const IMAGES = [
@@ -56,8 +56,8 @@ describe("a mutated image never converts to different disks from a file and a st
         const name = `FUZZ_SEED=${seed}: ${line}`;
         dog.feed(name);
         const bytes = mutated(intact, fields, dice(seed));
-        const byPath = await memory.pour(name, bytes, "file", { folder });
-        const streamed = await memory.pour(name, bytes, "stream", { folder });
+        const byPath = await memory.runEngine(name, bytes, "file", { folder });
+        const streamed = await memory.runEngine(name, bytes, "stream", { folder });
         for (const { code, error } of [byPath, streamed])
           if (code === "INTERNAL") throw new Error(name, { cause: error });
         if (byPath.report === undefined || streamed.report === undefined) continue;
@@ -71,7 +71,7 @@ describe("a mutated image never converts to different disks from a file and a st
   it("a streamed VMDK with any one sector zeroed fails or gives the original disk", async () => {
     const [intact, folder] = [exportedVmdk(DISK), path.dirname(make(""))];
     for (let at = 512; at < intact.length; at += 512) {
-      const { code, disk } = await pour(Buffer.from(intact).fill(0, at, at + 512), "stream", { folder });
+      const { code, disk } = await runEngine(Buffer.from(intact).fill(0, at, at + 512), "stream", { folder });
       assert.ok(code?.startsWith("FORMAT_") ?? disk?.equals(DISK), `at ${at}`);
     }
   });

@@ -8,8 +8,8 @@ import type { DiskFormat, Need } from "../../formats/disk-format.ts";
 import { diskFormats } from "../../formats/registry.ts";
 import { sampleBytes, samples } from "../support/builders/sample-images.ts";
 import { allExtents, parse, scanDisk } from "../support/drivers/parse.ts";
-import { pour } from "../support/drivers/run-engine.ts";
-import type { PourOptions, Way } from "../support/drivers/run-engine.ts";
+import { runEngine } from "../support/drivers/run-engine.ts";
+import type { EngineOptions, AccessKind } from "../support/drivers/run-engine.ts";
 import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { watchdog } from "../support/system/watchdog.ts";
 
@@ -36,13 +36,13 @@ describe("a truncated image gives a coded error or the right disk", () => {
       const dog = watchdog(SECONDS_PER_PREFIX);
       try {
         await withTemporaryFolder(async (folder) => {
-          for (const way of ["file", "stream"] as const) {
-            const whole = await pour(bytes, way, { folder });
+          for (const access of ["file", "stream"] as const) {
+            const whole = await runEngine(bytes, access, { folder });
             for (const length of lengthsOf(sample.name, bytes)) {
-              dog.feed(`${sample.name} cut to ${length}, as a ${way}`);
+              dog.feed(`${sample.name} cut to ${length}, as a ${access}`);
               const prefix = bytes.subarray(0, length);
               const mayBeShorter = CONCATENATED.includes(sample.name);
-              await tryPrefix(prefix, { disk: whole.disk, mayBeShorter }, way, { folder });
+              await tryPrefix(prefix, { disk: whole.disk, mayBeShorter }, access, { folder });
             }
           }
         }, memoryFolder());
@@ -56,16 +56,16 @@ describe("a truncated image gives a coded error or the right disk", () => {
 async function tryPrefix(
   prefix: Uint8Array,
   expected: { readonly disk: Buffer | undefined; readonly mayBeShorter: boolean },
-  way: Way,
-  options: PourOptions,
+  access: AccessKind,
+  options: EngineOptions,
 ): Promise<void> {
-  const name = `${prefix.length} bytes as a ${way}`;
-  const { code, error, report } = await pour(prefix, way, { ...options, keep: false });
+  const name = `${prefix.length} bytes as a ${access}`;
+  const { code, error, report } = await runEngine(prefix, access, { ...options, keep: false });
   assert.notEqual(code, "INTERNAL", `${name}: ${error instanceof Error ? error.stack : String(error)}`);
   if (report === undefined || expected.disk === undefined) return;
   // A truncated raw disk, fixed VHD or header is a valid smaller raw disk.
   if (report.format === "raw" && report.wrappers.length === 0) return;
-  const again = await pour(prefix, way, options);
+  const again = await runEngine(prefix, access, options);
   const disk = expected.mayBeShorter ? expected.disk.subarray(0, again.disk?.length) : expected.disk;
   assert.ok(again.disk?.equals(disk) === true, `${name}: a wrong disk without an error`);
 }

@@ -10,12 +10,12 @@ import { DEFAULT_DECODING } from "../../formats/codecs/codec.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { unwrapStream } from "../../importer/unwrap/unwrap.ts";
 import { signedGzip } from "../inputs/cases.ts";
-import { partitionedDisk, skip, workshop } from "../inputs/workshop.ts";
+import { partitionedDisk, skip, inputBuilder } from "../inputs/input-builder.ts";
 import { readAll } from "../suites/codec.ts";
 import { expectRefusal } from "../support/drivers/expect-conversion.ts";
 
 const DISK = partitionedDisk(80 << 10, 16);
-const make = workshop(DISK);
+const make = inputBuilder(DISK);
 
 async function contentOf(bytes: Buffer): Promise<Buffer | undefined> {
   try {

@@ -4,11 +4,11 @@
 import zlib from "node:zlib";
 import { noise } from "../support/builders/noise.ts";
 import { buildOvf } from "../support/builders/ova.ts";
-import { partitionedDisk } from "./workshop.ts";
+import { partitionedDisk } from "./input-builder.ts";
 
 export const DISK = partitionedDisk(2 << 20);
 
-/** Made by a shell line (see workshop.ts) or given as bytes. Without `refusal` it must give DISK. */
+/** Made by a shell line (see input-builder.ts) or given as bytes. Without `refusal` it must give DISK. */
 export type Case = readonly [name: string, input: string | Buffer, refusal?: RegExp];
 
 export const FILES = {

@@ -8,10 +8,10 @@ import { buildOvf } from "../support/builders/ova.ts";
 import { convertImage } from "../support/drivers/convert-image.ts";
 import { assertDisk } from "../support/drivers/expect-conversion.ts";
 import { splitVmdk } from "./split-vmdk.ts";
-import { partitionedDisk, skip, workshop } from "./workshop.ts";
+import { partitionedDisk, skip, inputBuilder } from "./input-builder.ts";
 
 const DISK = partitionedDisk(2 << 20, 4096);
-const make = workshop(DISK);
+const make = inputBuilder(DISK);
 const STEPS = 24;
 
 const chunked = buildOvf({ disks: [{ name: "d", content: DISK, chunkSize: 900_000 }] });

@@ -3,10 +3,10 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import { compare, convert, inspect, map } from "../../importer/index.ts";
-import { partitionedDisk, skip, workshop } from "./workshop.ts";
+import { partitionedDisk, skip, inputBuilder } from "./input-builder.ts";
 
 const DISK = partitionedDisk(8 << 20);
-const make = workshop(DISK);
+const make = inputBuilder(DISK);
 const follow = { follow: true };
 
 const overlay = (name: string, backing: string, format: string, more = "") =>

@@ -13,10 +13,10 @@ import { assertDisk, assertRefusal, expectDisk } from "../support/drivers/expect
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { splitVmdk } from "./split-vmdk.ts";
-import { partitionedDisk, skip, workshop } from "./workshop.ts";
+import { partitionedDisk, skip, inputBuilder } from "./input-builder.ts";
 
 const DISK = partitionedDisk(2 << 20, 600_000);
-const make = workshop(DISK);
+const make = inputBuilder(DISK);
 const build = (line: string, files = {}) => fs.readFileSync(make(line, files));
 
 const PACKERS = {
@@ -26,8 +26,8 @@ const PACKERS = {
   "7z": "sevenzip -mx1",
 };
 
-async function download(bytes: Buffer, misdeed = (_number: number) => undefined) {
-  return await withServer({ bytes, etag: '"1"', misdeed }, ({ origin }) =>
+async function download(bytes: Buffer, fault = (_number: number) => undefined) {
+  return await withServer({ bytes, etag: '"1"', fault }, ({ origin }) =>
     withTemporaryFolder((folder) => convertFile(`${origin}/vm`, folder)),
   );
 }

@@ -22,11 +22,11 @@ import { convertFile, convertImage } from "../support/drivers/convert-image.ts";
 import type { ConvertedImage } from "../support/drivers/convert-image.ts";
 import { assertDisk, assertRefusal, expectDisk, expectRefusal } from "../support/drivers/expect-conversion.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
-import { partitionedDisk, skip, workshop } from "./workshop.ts";
+import { partitionedDisk, skip, inputBuilder } from "./input-builder.ts";
 
 const DISK = partitionedDisk(256 << 10);
 const OTHER = partitionedDisk(128 << 10);
-const make = workshop(DISK);
+const make = inputBuilder(DISK);
 
 const SEED = Buffer.alloc(64 << 10);
 SEED.write("\x01CD001", 32_768, "latin1");

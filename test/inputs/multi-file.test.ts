@@ -8,10 +8,10 @@ import { describe, it } from "node:test";
 import { convert, inspect } from "../../importer/index.ts";
 import { buildImage, buildLayer, file, ociArchive } from "../support/builders/container-image.ts";
 import { buildOvf, manifestOf } from "../support/builders/ova.ts";
-import { partitionedDisk, skip, workshop } from "./workshop.ts";
+import { partitionedDisk, skip, inputBuilder } from "./input-builder.ts";
 
 const DISK = partitionedDisk(2 << 20, 600_000);
-const make = workshop(DISK);
+const make = inputBuilder(DISK);
 
 /** Builds the files, and returns the path of the one that is named. */
 const buildFile = (name: string, line: string, files = {}) => path.join(path.dirname(make(line, files)), name);

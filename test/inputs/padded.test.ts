@@ -8,10 +8,10 @@ import { buildOva, buildOvf, manifestOf } from "../support/builders/ova.ts";
 import { buildTar } from "../support/builders/tar.ts";
 import type { TarEntry } from "../support/builders/tar.ts";
 import { expectDisk, expectRefusal } from "../support/drivers/expect-conversion.ts";
-import { partitionedDisk, skip, workshop } from "./workshop.ts";
+import { partitionedDisk, skip, inputBuilder } from "./input-builder.ts";
 
 const DISK = partitionedDisk(256 << 10);
-const make = workshop(DISK);
+const make = inputBuilder(DISK);
 const packed = (tool: string): Buffer => fs.readFileSync(make(`${tool} < disk.img > out`));
 
 describe("zero padding", { skip }, () => {

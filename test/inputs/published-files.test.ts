@@ -7,13 +7,13 @@ import * as convert from "../../cmd/convert.ts";
 import { compare } from "../../importer/index.ts";
 import { noise } from "../support/builders/noise.ts";
 import { convertImage } from "../support/drivers/convert-image.ts";
-import { expectDisk, expectRefusal, passingOnce } from "../support/drivers/expect-conversion.ts";
+import { expectDisk, expectRefusal, forceStreaming } from "../support/drivers/expect-conversion.ts";
 import { runCommand } from "../support/process/command-io.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { DISK, FILES, KINDS, signedGzip, VARIANTS } from "./cases.ts";
-import { partitionedDisk, skip, workshop } from "./workshop.ts";
+import { partitionedDisk, skip, inputBuilder } from "./input-builder.ts";
 
-const make = workshop(DISK);
+const make = inputBuilder(DISK);
 
 async function expectFrom(source: string, file: string, expected: Buffer | RegExp, args: string[] = []): Promise<void> {
   const target = path.join(fs.mkdtempSync(`${file}-`), "disk.raw");
@@ -42,7 +42,7 @@ describe("decant convert from a file, stdin and HTTP", { skip }, () => {
     const bytes = fs.readFileSync(file);
     await expectFrom("-", file, /7z.*index at the end/);
     await withServer({ bytes, etag: '"a"' }, async ({ origin }) => {
-      for (const args of [[], passingOnce(bytes), ["--limit-rate=10G"]]) {
+      for (const args of [[], forceStreaming(bytes), ["--limit-rate=10G"]]) {
         for (const source of [file, `${origin}/image`]) await expectFrom(source, file, disk, args);
       }
     });

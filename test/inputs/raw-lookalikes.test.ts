@@ -10,11 +10,11 @@ import { buildQcow2 } from "../support/builders/qcow2.ts";
 import { buildFooter } from "../support/builders/vhd.ts";
 import { convertImage } from "../support/drivers/convert-image.ts";
 import { expectDisk, expectRefusal } from "../support/drivers/expect-conversion.ts";
-import { partitionedDisk, skip, workshop } from "./workshop.ts";
+import { partitionedDisk, skip, inputBuilder } from "./input-builder.ts";
 
 const DISK = partitionedDisk(128 << 10);
 const QCOW2 = buildQcow2({ content: DISK });
-const make = workshop(DISK);
+const make = inputBuilder(DISK);
 const prefixed = (start: string, rest: Uint8Array): Buffer => Buffer.concat([Buffer.from(start, "latin1"), rest]);
 
 describe("an image preceded by stray bytes", () => {

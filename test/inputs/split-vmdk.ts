@@ -1,5 +1,5 @@
 /**
- * Shell lines (see workshop.ts) that turn a `disk.img` of 2 MiB into a VMDK of three extents in `vm/`.
+ * Shell lines (see input-builder.ts) that turn a `disk.img` of 2 MiB into a VMDK of three extents in `vm/`.
  */
 
 /** `b` is listed before `a`, so that the order in an archive differs from the order on the disk. */

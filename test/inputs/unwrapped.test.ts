@@ -11,10 +11,10 @@ import { convertFile, convertImage } from "../support/drivers/convert-image.ts";
 import type { ConvertedImage } from "../support/drivers/convert-image.ts";
 import { assertDisk, assertRefusal, expectDisk } from "../support/drivers/expect-conversion.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
-import { partitionedDisk, skip, workshop } from "./workshop.ts";
+import { partitionedDisk, skip, inputBuilder } from "./input-builder.ts";
 
 const DISK = partitionedDisk(1 << 20);
-const make = workshop(DISK);
+const make = inputBuilder(DISK);
 
 describe("--no-unwrap", () => {
   const args = ["--no-unwrap"];

@@ -13,9 +13,9 @@ import { makeAuthority } from "../support/servers/certificates.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { requireTools } from "../support/tools.ts";
 import { DISK, exportedVmdk, FILES, signedGzip } from "./cases.ts";
-import { skip, workshop } from "./workshop.ts";
+import { skip, inputBuilder } from "./input-builder.ts";
 
-const make = workshop(DISK);
+const make = inputBuilder(DISK);
 const codes = (list: readonly { code: string }[] = []) => list.map(({ code }) => code);
 
 describe("decant convert arguments", { skip }, () => {

@@ -15,7 +15,7 @@ import { runDecant } from "../support/process/run-decant.ts";
 import type { RunResult } from "../support/process/run-decant.ts";
 import { makeAuthority } from "../support/servers/certificates.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
-import type { Misdeed } from "../support/servers/misbehaving-server.ts";
+import type { Fault } from "../support/servers/misbehaving-server.ts";
 import { tlsDirectives, withNginx } from "../support/servers/nginx.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
@@ -56,9 +56,9 @@ function assertFails(run: RunResult, status: number, code: string, words: RegExp
 
 describe("decant convert over HTTP", { skip: requireTools("nginx", "openssl", "qemu-img"), concurrency: 4 }, () => {
   it("sends no HEAD request, which presigned URLs forbid (CDI#2737, CDI#1122)", async () => {
-    const misdeed = (_: number, { method }: IncomingMessage): Misdeed | undefined =>
+    const fault = (_: number, { method }: IncomingMessage): Fault | undefined =>
       method === "HEAD" ? { status: 403 } : undefined;
-    await withServer({ bytes: imageOf(disk, "qcow2"), etag: '"v1"', misdeed }, async (server) => {
+    await withServer({ bytes: imageOf(disk, "qcow2"), etag: '"v1"', fault }, async (server) => {
       assertSame(await convertUrl(`${server.origin}/disk.qcow2?X-Amz-Signature=abc`));
       assert.ok(server.requests.every(({ method, path: asked }) => method === "GET" && asked.endsWith("=abc")));
     });
@@ -79,9 +79,9 @@ describe("decant convert over HTTP", { skip: requireTools("nginx", "openssl", "q
   });
 
   it("follows a redirect once, not for every range (CDI#2809, CDI#1981)", async () => {
-    const misdeed = (_: number, { url }: IncomingMessage): Misdeed | undefined =>
+    const fault = (_: number, { url }: IncomingMessage): Fault | undefined =>
       url === "/latest" ? { status: 302, headers: { location: "/disk.raw" } } : undefined;
-    await withServer({ bytes: disk, etag: '"v1"', misdeed }, async (server) => {
+    await withServer({ bytes: disk, etag: '"v1"', fault }, async (server) => {
       assertSame(await convertUrl(`${server.origin}/latest`));
       const asked = server.requests.map(({ path: name }) => name);
       assert.equal(asked.filter((name) => name === "/latest").length, 1);
@@ -92,8 +92,8 @@ describe("decant convert over HTTP", { skip: requireTools("nginx", "openssl", "q
   it("resumes a dropped download at the exact byte, and counts the resumes (HV#2535, LH#5307)", async () => {
     const bytes = gzipSync(disk, { level: 0 });
     // Below the client's buffer size, so that the drop loses no received bytes.
-    const misdeed = (number: number): Misdeed | undefined => (number <= 3 ? { cutAfter: 100_000 } : undefined);
-    await withServer({ bytes, etag: '"v1"', misdeed }, async (server) => {
+    const fault = (number: number): Fault | undefined => (number <= 3 ? { cutAfter: 100_000 } : undefined);
+    await withServer({ bytes, etag: '"v1"', fault }, async (server) => {
       const converted = await convertUrl(`${server.origin}/disk.raw.gz`, ["--limit-rate", "100G"]); // forces a single GET
       assertSame(converted);
       assert.equal(converted.result?.resumes, 3);
@@ -103,8 +103,8 @@ describe("decant convert over HTTP", { skip: requireTools("nginx", "openssl", "q
       );
       assert.equal(server.served(), bytes.length, "no byte twice");
     });
-    const inRanges = (number: number): Misdeed | undefined => (number <= 3 ? { cutAfter: 300_000 } : undefined);
-    await withServer({ bytes, etag: '"v1"', misdeed: inRanges }, async ({ origin }) => {
+    const inRanges = (number: number): Fault | undefined => (number <= 3 ? { cutAfter: 300_000 } : undefined);
+    await withServer({ bytes, etag: '"v1"', fault: inRanges }, async ({ origin }) => {
       const converted = await convertUrl(`${origin}/disk.raw.gz`);
       assertSame(converted);
       assert.equal(converted.result?.resumes, 3);
@@ -130,10 +130,8 @@ describe("decant convert over HTTP", { skip: requireTools("nginx", "openssl", "q
       const forced = await convertUrl(`${origin}/disk.img`, ["--format", "raw"]);
       assert.ok(forced.disk?.subarray(0, page.length).equals(page));
     });
-    const misdeed = (): Misdeed => ({ headers: { "content-type": "text/html" } });
-    await withServer({ bytes: disk, misdeed }, async ({ origin }) =>
-      assertSame(await convertUrl(`${origin}/disk.img`)),
-    );
+    const fault = (): Fault => ({ headers: { "content-type": "text/html" } });
+    await withServer({ bytes: disk, fault }, async ({ origin }) => assertSame(await convertUrl(`${origin}/disk.img`)));
   });
 
   it("sends no credentials or headers after a redirect to another origin (whatwg/fetch#944)", async () => {
@@ -142,8 +140,8 @@ describe("decant convert over HTTP", { skip: requireTools("nginx", "openssl", "q
       fs.writeFileSync(headers, "X-Token: hunter2\n");
       fs.writeFileSync(netrc, "machine 127.0.0.1 login me password hunter3\n", { mode: 0o600 });
       await withServer({ bytes: disk, etag: '"v1"' }, async (other) => {
-        const misdeed = (): Misdeed => ({ status: 302, headers: { location: `${other.origin}/disk.raw` } });
-        await withServer({ bytes: disk, misdeed }, async (server) => {
+        const fault = (): Fault => ({ status: 302, headers: { location: `${other.origin}/disk.raw` } });
+        await withServer({ bytes: disk, fault }, async (server) => {
           assertSame(await convertUrl(`${server.origin}/disk`, ["--header-file", headers, "--netrc-file", netrc]));
           const basic = `Basic ${Buffer.from("me:hunter3").toString("base64")}`;
           const [asked] = server.requests;
@@ -220,8 +218,8 @@ describe("decant convert over HTTP", { skip: requireTools("nginx", "openssl", "q
   it("suggests docker:// when the URL is a registry's manifest (CDI#3612)", async () => {
     const challenge = 'Bearer realm="https://auth.example/token",service="registry.example"';
     for (const status of [401, 403]) {
-      const misdeed = (): Misdeed => ({ status, headers: status === 401 ? { "www-authenticate": challenge } : {} });
-      await withServer({ bytes: disk, misdeed }, async ({ origin }) => {
+      const fault = (): Fault => ({ status, headers: status === 401 ? { "www-authenticate": challenge } : {} });
+      await withServer({ bytes: disk, fault }, async ({ origin }) => {
         const host = origin.slice("http://".length);
         const words = new RegExp(`looks like a container registry: specify the image as docker://${host}/NAME:TAG`);
         assertFails(await convertUrl(`${origin}/v2/fedora/manifests/latest`), 5, "SOURCE_DENIED", words);

@@ -12,7 +12,7 @@ import { baseDisk, randomBytes } from "../support/builders/base-disk.ts";
 import { buildQcow2, changedImage, extension, featureNames, guestImage, qemuImg } from "../support/builders/qcow2.ts";
 import { imageOf, rawOf } from "../support/builders/qemu-images.ts";
 import { convertFile, convertImage } from "../support/drivers/convert-image.ts";
-import { assertRefusal, expectDisk, expectRefusal, passingOnce } from "../support/drivers/expect-conversion.ts";
+import { assertRefusal, expectDisk, expectRefusal, forceStreaming } from "../support/drivers/expect-conversion.ts";
 import { allExtents, openImage } from "../support/drivers/parse.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
 import { runDecant } from "../support/process/run-decant.ts";
@@ -92,7 +92,7 @@ describe("decant convert of a qcow2", { skip }, () => {
   it("gives an empty image its virtual size, although the file is not a multiple of 512 bytes", async () => {
     const image = changedImage(new Uint8Array(0), (file) => qemuImg("create", "-q", "-f", "qcow2", file, "1G"));
     assert.notEqual(image.length % 512, 0);
-    for (const args of [[], passingOnce(image)]) {
+    for (const args of [[], forceStreaming(image)]) {
       const converted = await convertImage(image, { args });
       assert.equal(converted.status, 0, converted.message);
       assert.equal(converted.size, GIB);
@@ -230,7 +230,7 @@ describe("decant convert of a qcow2", { skip }, () => {
     const image = changedImage(new Uint8Array(0), (file) => {
       qemuImg("create", "-q", "-f", "qcow2", "-o", "preallocation=metadata", file, "64M");
     });
-    for (const args of [[], passingOnce(image)]) {
+    for (const args of [[], forceStreaming(image)]) {
       const converted = await convertImage(image, { args });
       assert.equal(converted.status, 0, converted.message);
       assert.equal(converted.size, 64 * MIB);

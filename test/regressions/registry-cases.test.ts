@@ -9,8 +9,8 @@ import { describe, it } from "node:test";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { buildImage, buildLayer, digestOf, file } from "../support/builders/container-image.ts";
 import { runDecant } from "../support/process/run-decant.ts";
-import { leftIn, runWorker, workerPlace } from "../support/process/worker.ts";
-import type { Misdeed } from "../support/servers/misbehaving-server.ts";
+import { volumeFiles, runWorker, workerPlace } from "../support/process/worker.ts";
+import type { Fault } from "../support/servers/misbehaving-server.ts";
 import { challenge, withStubRegistry } from "../support/servers/stub-registry.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
@@ -25,8 +25,8 @@ describe("decant convert and the worker with a registry", { concurrency: 2 }, ()
     const digest = digestOf(manifest);
     const old = { blobs: new Map(), manifests: new Map([[digest, manifest]]), digest };
     for (const type of ["application/vnd.docker.distribution.manifest.v1+prettyjws", "text/plain"]) {
-      const misdeed = (): Misdeed => ({ headers: { "content-type": type } });
-      await withStubRegistry({ images: { "old:1": old }, misdeed }, async ({ host }) => {
+      const fault = (): Fault => ({ headers: { "content-type": type } });
+      await withStubRegistry({ images: { "old:1": old }, fault }, async ({ host }) => {
         const words = /the image has a Docker schema 1 manifest, which is not supported\. .* \[FORMAT_UNSUPPORTED\]/;
         await withTemporaryFolder(async (folder) => {
           const { status, stderr } = await runDecant(["convert", `docker://${host}/old:1`, path.join(folder, "disk")]);
@@ -37,7 +37,7 @@ describe("decant convert and the worker with a registry", { concurrency: 2 }, ()
           const result = await runWorker(place, { env });
           assert.equal(result.status, 1);
           assert.match(result.message ?? "", words);
-          assert.deepEqual(leftIn(place), []);
+          assert.deepEqual(volumeFiles(place), []);
         });
       });
     }
@@ -45,9 +45,9 @@ describe("decant convert and the worker with a registry", { concurrency: 2 }, ()
 
   it("accept a dockerconfigjson pull secret unchanged (CDI#1992, CDI#2105)", async () => {
     const basic = `Basic ${Buffer.from("me:hunter2").toString("base64")}`;
-    const misdeed = (_: string, __: number, { headers }: IncomingMessage): Misdeed | undefined =>
+    const fault = (_: string, __: number, { headers }: IncomingMessage): Fault | undefined =>
       headers.authorization === basic ? undefined : challenge('Basic realm="images"');
-    await withStubRegistry({ images: { "disk:1": image }, misdeed }, async ({ host }) => {
+    await withStubRegistry({ images: { "disk:1": image }, fault }, async ({ host }) => {
       const auth = Buffer.from("me:hunter2").toString("base64");
       const secret = JSON.stringify({ auths: { [host]: { auth }, "other.example": { auth: "bmE6bmE=" } } });
       await withTemporaryFolder(async (folder) => {

@@ -12,7 +12,7 @@ import { baseDisk } from "../support/builders/base-disk.ts";
 import { imageOf, rawOf } from "../support/builders/qemu-images.ts";
 import { buildVhdx, guidBytes, slowCrc32c } from "../support/builders/vhdx.ts";
 import { convertFile } from "../support/drivers/convert-image.ts";
-import { assertDisk, expectDisk, expectRefusal, passingOnce } from "../support/drivers/expect-conversion.ts";
+import { assertDisk, expectDisk, expectRefusal, forceStreaming } from "../support/drivers/expect-conversion.ts";
 import { runDecant } from "../support/process/run-decant.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
@@ -94,7 +94,7 @@ describe("decant convert of a VHDX", { skip }, () => {
         fs.writeFileSync(source, image);
         const before = [digestOf(source), fs.statSync(source).mtimeMs];
         assertDisk(await convertFile(source, folder, { args: ["--force", "--verify"] }), base);
-        await convertFile(source, folder, { args: ["--force", ...passingOnce(image)] });
+        await convertFile(source, folder, { args: ["--force", ...forceStreaming(image)] });
         for (const args of [
           ["inspect", source],
           ["map", source],

@@ -18,7 +18,7 @@ import {
   assertRefusal,
   expectDisk,
   expectRefusal,
-  passingOnce,
+  forceStreaming,
 } from "../support/drivers/expect-conversion.ts";
 
 import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
@@ -140,7 +140,7 @@ describe("decant convert of a tar or OVA", { skip }, () => {
     });
     for (const length of [600, 3000, 8000, Math.floor(ova.length / 2), ova.length - 3000]) {
       const cut = ova.subarray(0, length);
-      for (const args of [[], passingOnce(cut)]) {
+      for (const args of [[], forceStreaming(cut)]) {
         const converted = await convertImage(cut, { args });
         assert.equal(converted.status, 3, `${length}: ${converted.message}`);
         assert.equal(converted.size, undefined, "a disk was left");

@@ -10,11 +10,11 @@ import { describe, it } from "node:test";
 import zlib from "node:zlib";
 import { sampleBytes } from "../support/builders/sample-images.ts";
 import { buildTar } from "../support/builders/tar.ts";
-import { withProjectFor } from "../support/process/start-decant.ts";
-import { leftIn, runWorker, workerPlace } from "../support/process/worker.ts";
+import { withReadableProject } from "../support/process/start-decant.ts";
+import { volumeFiles, runWorker, workerPlace } from "../support/process/worker.ts";
 import type { WorkerPlace, WorkerResult, WorkerStart } from "../support/process/worker.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
-import type { Misdeed } from "../support/servers/misbehaving-server.ts";
+import type { Fault } from "../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { treeOf } from "../support/system/tree.ts";
 import { requireRoot, requireTools } from "../support/tools.ts";
@@ -42,15 +42,12 @@ async function importArchive(
   place: WorkerPlace,
   bytes: Buffer,
   env: Readonly<Record<string, string>> = {},
-  { misdeed, start }: { readonly misdeed?: (number: number) => Misdeed | undefined; readonly start?: WorkerStart } = {},
+  { fault, start }: { readonly fault?: (number: number) => Fault | undefined; readonly start?: WorkerStart } = {},
 ): Promise<WorkerResult> {
-  return await withServer(
-    { bytes, etag: '"v1"', ...(misdeed === undefined ? {} : { misdeed }) },
-    async ({ origin }) => {
-      const source = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: `${origin}/x`, IMPORTER_CONTENTTYPE: "archive" };
-      return await runWorker(place, { ...start, env: { ...source, ...env } });
-    },
-  );
+  return await withServer({ bytes, etag: '"v1"', ...(fault === undefined ? {} : { fault }) }, async ({ origin }) => {
+    const source = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: `${origin}/x`, IMPORTER_CONTENTTYPE: "archive" };
+    return await runWorker(place, { ...start, env: { ...source, ...env } });
+  });
 }
 
 describe("importing an archive", { concurrency: 2 }, () => {
@@ -61,7 +58,7 @@ describe("importing an archive", { concurrency: 2 }, () => {
       const env = { IMPORTER_CHECKSUM: checksum, PREALLOCATION: "true", IMPORTER_IMAGE_SIZE: "1Gi" };
       const { status, message, lines } = await importArchive(place, gzip, env);
       assert.deepEqual([status, message], [0, COMPLETE]);
-      assert.deepEqual(leftIn(place), ["disk.img", "folder"]);
+      assert.deepEqual(volumeFiles(place), ["disk.img", "folder"]);
       assert.equal(fs.readFileSync(path.join(place.data, "folder", "file"), "utf8"), "the content\n");
       assert.ok(lines.includes(`Successfully completed fsync(${place.data}) syscall, committed to disk`));
       assert.ok(lines.includes(`Checksum verification passed: ${checksum}`));
@@ -77,7 +74,7 @@ describe("importing an archive", { concurrency: 2 }, () => {
         place,
         archive,
         {},
-        { misdeed: (number) => (number === 1 ? { cutAfter: 70_000 } : undefined) },
+        { fault: (number) => (number === 1 ? { cutAfter: 70_000 } : undefined) },
       );
       assert.equal(status, 0);
       assert.equal(fs.statSync(path.join(place.data, "disk.img")).size, 100_000);
@@ -94,7 +91,7 @@ describe("importing an archive", { concurrency: 2 }, () => {
         message ?? "",
         /^\{"message":"Unable to process data: .*target directory: .*checksum mismatch: expected md5:000/,
       );
-      assert.deepEqual(leftIn(place), []);
+      assert.deepEqual(volumeFiles(place), []);
     });
   });
 
@@ -104,7 +101,7 @@ describe("importing an archive", { concurrency: 2 }, () => {
       assert.equal(status, 1);
       assert.ok(message?.startsWith(`${UNTAR}exit status 2: this does not look like a tar archive`), message);
       assert.ok(message?.endsWith(" [FORMAT_UNRECOGNISED]"), message);
-      assert.deepEqual(leftIn(place), []);
+      assert.deepEqual(volumeFiles(place), []);
     });
   });
 
@@ -142,7 +139,7 @@ describe("importing an archive as the non-root importer user", { skip: requireRo
         fs.utimesSync(data, 1e9, 1e9);
       }
       const [ours, theirs] = places as [WorkerPlace, WorkerPlace];
-      const { status, log } = await withProjectFor(
+      const { status, log } = await withReadableProject(
         async (root) => await importArchive(ours, bytes, {}, { start: { user: QEMU, root } }),
       );
       assert.equal(status, 0, log);
@@ -160,7 +157,7 @@ describe("importing an archive as the non-root importer user", { skip: requireRo
           { name: "./new", content: Buffer.from("n") },
         ]),
       );
-      const again = await withProjectFor(
+      const again = await withReadableProject(
         async (root) => await importArchive(ours, withDot, {}, { start: { user: QEMU, root } }),
       );
       assert.equal(again.status, 0, again.log);

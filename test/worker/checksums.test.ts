@@ -12,9 +12,9 @@ import { baseDisk } from "../support/builders/base-disk.ts";
 import { buildArtifact, buildImage, buildLayer, digestOf, file } from "../support/builders/container-image.ts";
 import type { BuiltImage } from "../support/builders/container-image.ts";
 
-import { leftIn, runWorker, workerPlace } from "../support/process/worker.ts";
+import { volumeFiles, runWorker, workerPlace } from "../support/process/worker.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed } from "../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Fault } from "../support/servers/misbehaving-server.ts";
 import { withNbdServer } from "../support/servers/nbd-server.ts";
 import { importEnvironment, withOvirt } from "../support/servers/ovirt-engine.ts";
 import { withStubRegistry } from "../support/servers/stub-registry.ts";
@@ -47,9 +47,9 @@ interface Row {
 }
 
 /** @param check asserts on the requests that the server received */
-function web(env: (origin: string) => Env, bytes: Buffer, misdeed: Misdeed = {}, check = assertOneGet): Row["serve"] {
+function web(env: (origin: string) => Env, bytes: Buffer, fault: Fault = {}, check = assertOneGet): Row["serve"] {
   return async (use) => {
-    await withServer({ bytes, etag: '"v1"', misdeed: () => misdeed }, async (server) => {
+    await withServer({ bytes, etag: '"v1"', fault: () => fault }, async (server) => {
       await use(env(server.origin));
       check(server);
     });
@@ -194,7 +194,7 @@ async function assertPasses(env: Env, checksum: string): Promise<void> {
     const { status, message, lines, log } = await runWorker(place, { env: { ...env, IMPORTER_CHECKSUM: checksum } });
     assert.deepEqual([status, message], [0, COMPLETE], log);
     assert.ok(lines.includes(`Checksum verification passed: ${checksum}`), log);
-    assert.deepEqual(leftIn(place), ["disk.img"]);
+    assert.deepEqual(volumeFiles(place), ["disk.img"]);
     assert.ok(fs.readFileSync(path.join(place.data, "disk.img")).equals(disk));
   });
 }
@@ -208,7 +208,7 @@ async function assertMismatch(env: Env, algorithm: Algorithm, actual: string): P
     const text = `${MISMATCH}expected ${algorithm}:${expected}, calculated ${algorithm}:${actual} [SOURCE_CHECKSUM]`;
     assert.deepEqual(JSON.parse(result.message ?? ""), { message: `Unable to process data: ${text}` });
     assert.doesNotMatch(result.log, /Checksum verification passed/);
-    assert.deepEqual(leftIn(place), []);
+    assert.deepEqual(volumeFiles(place), []);
   });
 }
 
@@ -260,7 +260,7 @@ describe("a registry layer that does not match its digest", () => {
         const both = `expected ${digest}, calculated ${digestOf(damaged)}`;
         const own = `layer ${digest} has the digest ${digestOf(damaged)}, not ${digest}`;
         assert.ok(message?.includes(`checksum mismatch: ${both}: ${own}`), message);
-        assert.deepEqual(leftIn(place), []);
+        assert.deepEqual(volumeFiles(place), []);
       });
     });
   });

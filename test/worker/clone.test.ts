@@ -21,7 +21,7 @@ import {
   withTransferSite,
 } from "../support/process/transfer-workers.ts";
 import type { TransferSite } from "../support/process/transfer-workers.ts";
-import { leftIn } from "../support/process/worker.ts";
+import { volumeFiles } from "../support/process/worker.ts";
 import type { WorkerPlace, WorkerResult, WorkerStart } from "../support/process/worker.ts";
 import { openIdle } from "../support/servers/idle-connections.ts";
 import { withRelay } from "../support/servers/tcp-relay.ts";
@@ -93,7 +93,7 @@ for (const [how, clone] of [
         ];
         const start = { env: { IMPORTER_IMAGE_SIZE: "1Gi" } };
         assertEnding(await clone(site, volumeWith(site, bytes), "all", place, start), CLONE_COMPLETE);
-        assert.deepEqual(leftIn(place), ["disk.img"]);
+        assert.deepEqual(volumeFiles(place), ["disk.img"]);
         assert.ok(diskIn(place).equals(bytes));
       });
     });
@@ -134,7 +134,7 @@ for (const [how, clone] of [
         const { status, message } = await clone(site, site.directory(), "disk", place);
         assert.equal(status, 1);
         assert.match(message ?? "", /cannot read the source volume: it has no file disk\.img/);
-        assert.deepEqual(leftIn(place), []);
+        assert.deepEqual(volumeFiles(place), []);
       });
     });
   });
@@ -181,7 +181,7 @@ describe("a clone", { skip: requireTools("openssl"), concurrency: 2 }, () => {
       const [source, place] = [site.directory(), site.place()];
       fs.symlinkSync(path.join(volumeWith(site, disk), "disk.img"), path.join(source, "disk.img"));
       assert.equal((await locally(site, source, "disk", place)).status, 1);
-      assert.deepEqual(leftIn(place), []);
+      assert.deepEqual(volumeFiles(place), []);
     });
   });
 
@@ -216,7 +216,7 @@ describe("a clone", { skip: requireTools("openssl"), concurrency: 2 }, () => {
       await withRelay({ port: () => port, counts: "to-client", cuts: [MIB / 2, 3 * MIB] }, async (relay) => {
         for (const cuts of [1, 2]) {
           const { status, log } = await site.receiver(place, relay.port).ended;
-          assert.deepEqual([status, relay.cuts(), leftIn(place)], [1, cuts, []], log);
+          assert.deepEqual([status, relay.cuts(), volumeFiles(place)], [1, cuts, []], log);
         }
         assertEnding(await site.receiver(place, relay.port).ended, CLONE_COMPLETE);
       });
@@ -230,7 +230,7 @@ describe("a clone", { skip: requireTools("openssl"), concurrency: 2 }, () => {
       const place = site.place();
       for (const name of [".decant-incomplete", "half"]) fs.writeFileSync(path.join(place.data, name), "");
       assertEnding(await locally(site, volumeWith(site, disk), "all", place), CLONE_COMPLETE);
-      assert.deepEqual(leftIn(place), ["disk.img"]);
+      assert.deepEqual(volumeFiles(place), ["disk.img"]);
     });
   });
 
@@ -250,7 +250,7 @@ describe("a clone", { skip: requireTools("openssl"), concurrency: 2 }, () => {
       const [sender, place] = [await site.sender(volumeWith(site, disk), "disk"), site.place()];
       for (const identity of [workerIdentity("receiver", "another"), workerIdentity("sender", TARGET_UID)]) {
         const { status } = await site.receiver(place, sender.port, { identity }).ended;
-        assert.deepEqual([status, leftIn(place)], [1, []]);
+        assert.deepEqual([status, volumeFiles(place)], [1, []]);
       }
       assert.equal(sender.log().match(/refused a client/g)?.length, 2);
     });

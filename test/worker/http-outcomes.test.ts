@@ -12,10 +12,10 @@ import { baseDisk } from "../support/builders/base-disk.ts";
 import { buildQcow2 } from "../support/builders/qcow2.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
 import { buildTar } from "../support/builders/tar.ts";
-import { leftIn, runWorker, workerPlace } from "../support/process/worker.ts";
+import { volumeFiles, runWorker, workerPlace } from "../support/process/worker.ts";
 import type { WorkerResult } from "../support/process/worker.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
-import type { Misdeed } from "../support/servers/misbehaving-server.ts";
+import type { Fault } from "../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
 const MIB = 1024 * 1024;
@@ -38,7 +38,7 @@ const SCRATCH = "Unable to process data: Unable to transfer source data to scrat
 interface Row {
   readonly name: string;
   readonly serve?: Buffer;
-  readonly misdeed?: Misdeed;
+  readonly fault?: Fault;
   readonly env?: Readonly<Record<string, string>>;
   /** The termination message without its [CODE] suffix, or the whole JSON on success. Undefined: no message. */
   readonly text: string | RegExp | undefined;
@@ -101,7 +101,7 @@ const ROWS: readonly Row[] = [
   {
     name: "an image served as text/plain, with a warning",
     serve: image,
-    misdeed: { headers: { "content-type": "text/plain; charset=utf-8" } },
+    fault: { headers: { "content-type": "text/plain; charset=utf-8" } },
     text: COMPLETE,
     disk: { size: GROWN, starts: imageDisk },
     log: /Unexpected content type 'text\/plain; charset=utf-8'\. Content might not be a KubeVirt image\./,
@@ -116,20 +116,20 @@ const ROWS: readonly Row[] = [
   },
   {
     name: "404",
-    misdeed: { status: 404 },
+    fault: { status: 404 },
     text: `${CONNECT}expected status code 200, got 404. Status: 404 Not Found`,
     code: "SOURCE_NOT_FOUND",
   },
   {
     name: "401 with a wrong password",
-    misdeed: { status: 401, headers: { "www-authenticate": 'Basic realm="images"' } },
+    fault: { status: 401, headers: { "www-authenticate": 'Basic realm="images"' } },
     env: { IMPORTER_ACCESS_KEY_ID: "me", IMPORTER_SECRET_KEY: "hunter2" },
     text: `${CONNECT}expected status code 200, got 401. Status: 401 Unauthorized`,
     code: "SOURCE_DENIED",
   },
   {
     name: "403",
-    misdeed: { status: 403 },
+    fault: { status: 403 },
     text: `${CONNECT}expected status code 200, got 403. Status: 403 Forbidden`,
     code: "SOURCE_DENIED",
   },
@@ -307,8 +307,8 @@ describe("the worker over HTTP", { concurrency: 3 }, () => {
 async function check(row: Row, own: boolean): Promise<void> {
   await withTemporaryFolder(async (folder) => {
     const place = workerPlace(folder);
-    const { serve = image, misdeed } = row;
-    const result = await withServer({ bytes: serve, etag: '"v1"', misdeed: () => misdeed }, async ({ origin }) => {
+    const { serve = image, fault } = row;
+    const result = await withServer({ bytes: serve, etag: '"v1"', fault: () => fault }, async ({ origin }) => {
       const endpoint = `${origin}/image?signature=hunter2`;
       const env = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: endpoint, IMPORTER_IMAGE_SIZE: "100Mi", ...row.env };
       return await runWorker(place, { env: { ...env, ...(own ? { DECANT_CONTROLLER: "1" } : {}) } });
@@ -317,10 +317,10 @@ async function check(row: Row, own: boolean): Promise<void> {
     checkOutcome(row, own, result);
     if (row.log !== undefined) assert.match(result.lines.join("\n"), row.log);
     if (row.disk === undefined) {
-      assert.deepEqual(leftIn(place), []);
+      assert.deepEqual(volumeFiles(place), []);
       return;
     }
-    assert.deepEqual(leftIn(place), ["disk.img"]);
+    assert.deepEqual(volumeFiles(place), ["disk.img"]);
     const file = path.join(place.data, "disk.img");
     const stat = statSync(file);
     assert.equal(stat.size, row.disk.size);

@@ -10,10 +10,10 @@ import { baseDisk } from "../support/builders/base-disk.ts";
 import { buildImage, buildLayer, file } from "../support/builders/container-image.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
 import { buildTar } from "../support/builders/tar.ts";
-import { leftIn, runWorker, workerPlace } from "../support/process/worker.ts";
+import { volumeFiles, runWorker, workerPlace } from "../support/process/worker.ts";
 import type { WorkerPlace, WorkerResult } from "../support/process/worker.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
-import type { Misdeed } from "../support/servers/misbehaving-server.ts";
+import type { Fault } from "../support/servers/misbehaving-server.ts";
 import { withStubRegistry } from "../support/servers/stub-registry.ts";
 import { withTmpfs } from "../support/system/loop-device.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
@@ -61,7 +61,7 @@ describe("a disk larger than its volume", { concurrency: 2 }, () => {
             if (own) assert.match(message, /,"code":"TARGET_TOO_SMALL","terminal":true\}$/);
             else if (name.startsWith("raw.xz")) assert.match(message, / plus the overhead \[TARGET_TOO_SMALL\]$/);
             else assert.match(message, / would work \[TARGET_TOO_SMALL\]$/);
-            assert.deepEqual(leftIn(place), []);
+            assert.deepEqual(volumeFiles(place), []);
           });
         });
       });
@@ -123,11 +123,11 @@ describe("image labels that overflow the termination message", () => {
 describe("a source file that is removed during the import and then restored", () => {
   it("fails one attempt, and the next one succeeds", async () => {
     let isGone = false;
-    const misdeed = (number: number): Misdeed | undefined => {
+    const fault = (number: number): Fault | undefined => {
       if (number === 1) return { cutAfter: MIB, ignoresRange: true };
       return isGone ? { status: 404 } : undefined;
     };
-    await withServer({ bytes: zlib.gzipSync(disk, { level: 0 }), etag: '"v1"', misdeed }, async ({ origin }) => {
+    await withServer({ bytes: zlib.gzipSync(disk, { level: 0 }), etag: '"v1"', fault }, async ({ origin }) => {
       await withTemporaryFolder(async (folder) => {
         const place = workerPlace(folder);
         const env = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: `${origin}/disk.raw.gz` };
@@ -135,7 +135,7 @@ describe("a source file that is removed during the import and then restored", ()
         const failed = await runWorker(place, { env });
         assert.equal(failed.status, 1);
         assert.match(failed.message ?? "", /failed to pull image: .* returned 404 Not Found \[SOURCE_NOT_FOUND\]$/);
-        assert.deepEqual(leftIn(place), []);
+        assert.deepEqual(volumeFiles(place), []);
         isGone = false;
         const { status, log } = await runWorker(place, { env });
         assert.equal(status, 0, log);

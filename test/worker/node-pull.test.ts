@@ -7,7 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { sampleBytes } from "../support/builders/sample-images.ts";
-import { leftIn, runWorker, workerPlace } from "../support/process/worker.ts";
+import { volumeFiles, runWorker, workerPlace } from "../support/process/worker.ts";
 import { buildImageServer, withImageServer } from "../support/servers/image-server.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
@@ -42,7 +42,7 @@ describe("node pull", { skip: server.skip, concurrency: 2 }, () => {
           });
           assert.equal(status, 0, log);
           assert.match(message ?? "", /"labels":\{"instancetype\.kubevirt\.io\/default-preference":"fedora"\}/);
-          assert.deepEqual(leftIn(place), ["disk.img"]);
+          assert.deepEqual(volumeFiles(place), ["disk.img"]);
           assert.ok(fs.readFileSync(path.join(place.data, "disk.img")).equals(disk));
           assert.equal(await running.ended, 0);
           assert.deepEqual(fs.readdirSync(shared), []);

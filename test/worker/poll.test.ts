@@ -28,7 +28,7 @@ function digestOf({ status, message = "", log }: WorkerResult): string {
 describe("a DataImportCron poll", { concurrency: 2 }, () => {
   it("reports a digest that changes only with the ETag", async () => {
     let etag = '"1"';
-    await withServer({ bytes, misdeed: () => ({ headers: { etag } }) }, async ({ origin }) => {
+    await withServer({ bytes, fault: () => ({ headers: { etag } }) }, async ({ origin }) => {
       const first = digestOf(await poll("http", `${origin}/disk`));
       assert.equal(digestOf(await poll("http", `${origin}/disk`)), first);
       etag = '"2"';

@@ -10,7 +10,7 @@ import { baseDisk } from "../support/builders/base-disk.ts";
 import { buildImage, buildLayer, file } from "../support/builders/container-image.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
 import { buildTar } from "../support/builders/tar.ts";
-import { leftIn, runWorker, workerPlace } from "../support/process/worker.ts";
+import { volumeFiles, runWorker, workerPlace } from "../support/process/worker.ts";
 import type { WorkerPlace, WorkerResult } from "../support/process/worker.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { importEnvironment, withOvirt } from "../support/servers/ovirt-engine.ts";
@@ -63,7 +63,7 @@ const node =
   (bytes: Buffer): Serve =>
   async (use) => {
     await withServer(
-      { bytes, misdeed: (_, { url }) => (url === "/info" ? { status: 404 } : undefined) },
+      { bytes, fault: (_, { url }) => (url === "/info" ? { status: 404 } : undefined) },
       async ({ origin }) => {
         const endpoint = `${origin}/disk.img`;
         await use({ IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: endpoint, IMPORTER_PULL_METHOD: "node" });
@@ -144,7 +144,7 @@ describe("PREALLOCATION=true on a filesystem volume", { concurrency: 2 }, () => 
       const env = { PREALLOCATION: "true", IMPORTER_CONTENTTYPE: "archive" };
       const { status, message, log } = await runImport({ serve: web(tar) }, place, env);
       assert.deepEqual([status, message], [0, messageFor(false)], log);
-      assert.deepEqual(leftIn(place), ["disk.raw"]);
+      assert.deepEqual(volumeFiles(place), ["disk.raw"]);
     });
   });
 });

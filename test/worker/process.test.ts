@@ -11,11 +11,11 @@ import { baseDisk } from "../support/builders/base-disk.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
 import { runDecant } from "../support/process/run-decant.ts";
 import { until } from "../support/process/start-decant.ts";
-import { leftIn, runWorker, startWorker, workerPlace } from "../support/process/worker.ts";
+import { volumeFiles, runWorker, startWorker, workerPlace } from "../support/process/worker.ts";
 import type { WorkerPlace, WorkerResult } from "../support/process/worker.ts";
 import { makeAuthority } from "../support/servers/certificates.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed, ServerSettings } from "../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Fault, ServerSettings } from "../support/servers/misbehaving-server.ts";
 import { withNginx } from "../support/servers/nginx.ts";
 import { freePort } from "../support/servers/server-process.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
@@ -47,7 +47,7 @@ async function importFrom(
 }
 
 function checkDisk(place: WorkerPlace, expected: Buffer): void {
-  assert.deepEqual(leftIn(place), ["disk.img"]);
+  assert.deepEqual(volumeFiles(place), ["disk.img"]);
   assert.ok(fs.readFileSync(path.join(place.data, "disk.img")).equals(expected), "the disk differs");
 }
 
@@ -101,7 +101,7 @@ describe("an unhandled rejection in the worker", () => {
         NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --import=${preload}`,
       };
     };
-    await importFrom({ misdeed: () => ({ stallAfter: 0 }) }, env, ({ status, lines, log }) => {
+    await importFrom({ fault: () => ({ stallAfter: 0 }) }, env, ({ status, lines, log }) => {
       assert.equal(status, 1, log);
       assert.ok(lines.includes("uncaught exception"), log);
       assert.doesNotMatch(log, /hunter2/);
@@ -135,24 +135,24 @@ describe("the termination log", () => {
 });
 
 describe("SIGTERM to the worker", { concurrency: 2 }, () => {
-  for (const [name, misdeed] of [
+  for (const [name, fault] of [
     ["during the transfer", { stallAfter: 3 * MIB }],
     ["before the first byte", { stallAfter: 0 }],
   ] as const) {
     it(`${name}: exits 143 with an empty volume and no termination message`, async () => {
       await withPlace(async (place) => {
         await withServer(
-          { bytes: disk, etag: '"v1"', misdeed: () => ({ ...misdeed, ignoresRange: true }) },
+          { bytes: disk, etag: '"v1"', fault: () => ({ ...fault, ignoresRange: true }) },
           async (server) => {
             const env = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: `${server.origin}/disk` };
             const { child, ended } = startWorker(place, { env });
             const partial = path.join(place.data, ".disk.img.decant-partial");
             await until(() => server.requests.length > 0);
-            if (misdeed.stallAfter > 0) await until(() => fs.existsSync(partial) && fs.statSync(partial).blocks > 0);
+            if (fault.stallAfter > 0) await until(() => fs.existsSync(partial) && fs.statSync(partial).blocks > 0);
             child.kill("SIGTERM");
             const { status, signal, message, log } = await ended;
             assert.deepEqual([status, signal, message], [143, null, undefined], log);
-            assert.deepEqual(leftIn(place), []);
+            assert.deepEqual(volumeFiles(place), []);
           },
         );
       });
@@ -163,18 +163,18 @@ describe("SIGTERM to the worker", { concurrency: 2 }, () => {
 describe("SIGKILL to the worker", () => {
   it("leaves a partial disk that the next attempt removes", async () => {
     await withPlace(async (place) => {
-      const misdeed = (number: number): Misdeed => ({
+      const fault = (number: number): Fault => ({
         ignoresRange: true,
         ...(number === 1 ? { stallAfter: 3 * MIB } : {}),
       });
-      await withServer({ bytes: disk, etag: '"v1"', misdeed }, async (server) => {
+      await withServer({ bytes: disk, etag: '"v1"', fault }, async (server) => {
         const env = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: `${server.origin}/disk` };
         const { child, ended } = startWorker(place, { env });
         const partial = path.join(place.data, ".disk.img.decant-partial");
         await until(() => fs.existsSync(partial) && fs.statSync(partial).blocks > 0);
         child.kill("SIGKILL");
         assert.equal((await ended).signal, "SIGKILL");
-        assert.deepEqual(leftIn(place), [".disk.img.decant-partial"]);
+        assert.deepEqual(volumeFiles(place), [".disk.img.decant-partial"]);
         const { status, lines, log } = await runWorker(place, { env });
         assert.equal(status, 0, log);
         assert.ok(lines.includes("removed a leftover of an earlier attempt"));
@@ -188,7 +188,7 @@ describe("the worker's metrics endpoint", () => {
   it("reports progress labelled with the owner's UID during the transfer", async () => {
     await withPlace(async (place) => {
       await withServer(
-        { bytes: disk, etag: '"v1"', misdeed: () => ({ stallAfter: 4 * MIB, ignoresRange: true }) },
+        { bytes: disk, etag: '"v1"', fault: () => ({ stallAfter: 4 * MIB, ignoresRange: true }) },
         async (server) => {
           const port = await freePort();
           const env = {
@@ -212,7 +212,7 @@ describe("the worker's metrics endpoint", () => {
 
   it("logs an error but does not fail the import when its port is taken", async () => {
     await withServer(
-      { bytes: disk, misdeed: (number) => (number === 1 ? { stallAfter: MIB } : {}) },
+      { bytes: disk, fault: (number) => (number === 1 ? { stallAfter: MIB } : {}) },
       async ({ origin }) => {
         await withPlace(async (place) => {
           const env = {
@@ -293,12 +293,12 @@ describe("the worker as an HTTP client", { concurrency: 2 }, () => {
   });
 
   it("imports from a server that forbids HEAD, has no ranges and answers 503 three times out of four", async () => {
-    const misdeed: ServerSettings["misdeed"] = (number, { method }) => {
+    const fault: ServerSettings["fault"] = (number, { method }) => {
       if (method === "HEAD") return { status: 403 };
       return number % 4 === 0 ? { ignoresRange: true, headers: { "accept-ranges": undefined } } : { status: 503 };
     };
     await importFrom(
-      { misdeed },
+      { fault },
       () => ({}),
       ({ status, log }, { requests }, place) => {
         assert.equal(status, 0, log);
@@ -309,9 +309,9 @@ describe("the worker as an HTTP client", { concurrency: 2 }, () => {
   });
 
   it("resumes after the connection drops", async () => {
-    const misdeed = (number: number): object => (number <= 2 ? { cutAfter: 100_000 } : {});
+    const fault = (number: number): object => (number <= 2 ? { cutAfter: 100_000 } : {});
     await importFrom(
-      { misdeed },
+      { fault },
       () => ({}),
       ({ status, lines }, { requests }, place) => {
         assert.equal(status, 0);
@@ -323,27 +323,27 @@ describe("the worker as an HTTP client", { concurrency: 2 }, () => {
   });
 
   it("fails and empties the volume when the file disappears during the transfer", async () => {
-    const misdeed = (number: number): object => (number === 1 ? { cutAfter: 100_000 } : { status: 404 });
+    const fault = (number: number): object => (number === 1 ? { cutAfter: 100_000 } : { status: 404 });
     await importFrom(
-      { misdeed },
+      { fault },
       () => ({}),
       ({ status, message }, _, place) => {
         assert.equal(status, 1);
         assert.match(message ?? "", /^Unable to process data: .*failed to pull image: .* \[SOURCE_NOT_FOUND\]$/);
-        assert.deepEqual(leftIn(place), []);
+        assert.deepEqual(volumeFiles(place), []);
       },
     );
   });
 
   it("fails after DECANT_STALL_SECONDS when the server stalls", async () => {
-    const misdeed = (): object => ({ stallAfter: 100_000, ignoresRange: true });
+    const fault = (): object => ({ stallAfter: 100_000, ignoresRange: true });
     await importFrom(
-      { misdeed },
+      { fault },
       () => ({ DECANT_STALL_SECONDS: "0.2" }),
       ({ status, message }, _, place) => {
         assert.equal(status, 1);
         assert.match(message ?? "", /failed to pull image: /);
-        assert.deepEqual(leftIn(place), []);
+        assert.deepEqual(volumeFiles(place), []);
       },
     );
   });
@@ -412,7 +412,7 @@ describe("the worker with nginx", { skip: requireTools("nginx") }, () => {
 describe("node pull", { concurrency: 2 }, () => {
   const served = (files: Readonly<Record<string, Buffer>>): Partial<ServerSettings> => ({
     bytes: Buffer.alloc(0),
-    misdeed: (_, { url }) => {
+    fault: (_, { url }) => {
       const bytes = files[url ?? ""];
       return bytes === undefined ? { status: 404 } : { bytes };
     },

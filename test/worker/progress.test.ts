@@ -9,16 +9,16 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { buildImage, buildLayer, file } from "../support/builders/container-image.ts";
 import { buildTar } from "../support/builders/tar.ts";
-import { leftIn, startWorker, workerPlace } from "../support/process/worker.ts";
+import { volumeFiles, startWorker, workerPlace } from "../support/process/worker.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
-import type { Misdeed } from "../support/servers/misbehaving-server.ts";
+import type { Fault } from "../support/servers/misbehaving-server.ts";
 import { freePort } from "../support/servers/server-process.ts";
 import { withStubRegistry } from "../support/servers/stub-registry.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
 const MIB = 1024 * 1024;
 const disk = baseDisk(8 * MIB);
-const half = (): Misdeed => ({ stallAfter: 4 * MIB, ignoresRange: true });
+const half = (): Fault => ({ stallAfter: 4 * MIB, ignoresRange: true });
 
 type Env = Readonly<Record<string, string>>;
 type Serve = (use: (env: Env) => Promise<void>) => Promise<void>;
@@ -26,19 +26,19 @@ type Serve = (use: (env: Env) => Promise<void>) => Promise<void>;
 const over =
   (source: string, bytes: Buffer, more: Env = {}): Serve =>
   async (use) => {
-    await withServer({ bytes, etag: '"v1"', misdeed: half }, async ({ origin }) => {
+    await withServer({ bytes, etag: '"v1"', fault: half }, async ({ origin }) => {
       await use({ IMPORTER_SOURCE: source, IMPORTER_ENDPOINT: `${origin}/bucket/disk`, ...more });
     });
   };
 
 const registry: Serve = async (use) => {
   const image = buildImage([buildLayer([file("disk/disk.img", disk)], "none")], { architecture: "amd64" });
-  const misdeed = (asked: string): Misdeed | undefined => {
+  const fault = (asked: string): Fault | undefined => {
     return asked.includes("/blobs/") && (image.blobs.get(asked.split("/").at(-1) ?? "")?.length ?? 0) > MIB
       ? half()
       : undefined;
   };
-  await withStubRegistry({ images: { "disk:1": image }, misdeed }, async ({ host }) => {
+  await withStubRegistry({ images: { "disk:1": image }, fault }, async ({ host }) => {
     await use({ IMPORTER_SOURCE: "registry", IMPORTER_ENDPOINT: `docker://${host}/disk:1`, INSECURE_TLS: "true" });
   });
 };
@@ -71,7 +71,7 @@ describe("the worker's progress metric", { concurrency: 2 }, () => {
             seen,
             seen.toSorted((a, b) => a - b),
           );
-          assert.equal(fs.existsSync(`${place.data}/disk.img`), false, String(leftIn(place)));
+          assert.equal(fs.existsSync(`${place.data}/disk.img`), false, String(volumeFiles(place)));
         });
       });
     });

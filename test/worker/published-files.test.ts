@@ -3,11 +3,11 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { DISK, FILES, KINDS } from "../inputs/cases.ts";
-import { skip, workshop } from "../inputs/workshop.ts";
-import { leftIn, runWorker, workerPlace } from "../support/process/worker.ts";
+import { skip, inputBuilder } from "../inputs/input-builder.ts";
+import { volumeFiles, runWorker, workerPlace } from "../support/process/worker.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 
-const make = workshop(DISK);
+const make = inputBuilder(DISK);
 
 async function expectImport(file: string, expected: Buffer | RegExp, more: Record<string, string> = {}) {
   const place = workerPlace(fs.mkdtempSync(`${file}-`));
@@ -15,7 +15,7 @@ async function expectImport(file: string, expected: Buffer | RegExp, more: Recor
     const env = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: `${origin}/image`, DECANT_CONTROLLER: "1", ...more };
     const { message = "" } = await runWorker(place, { env });
     assert.match(message, expected instanceof RegExp ? expected : /Import Complete/);
-    if (expected instanceof RegExp) assert.deepEqual(leftIn(place), []);
+    if (expected instanceof RegExp) assert.deepEqual(volumeFiles(place), []);
     else assert.ok(fs.readFileSync(path.join(place.data, "disk.img")).equals(expected));
     return requests;
   });

@@ -11,7 +11,7 @@ import { buildImage, buildIndex, buildLayer, file } from "../support/builders/co
 import type { BuiltImage, BuiltLayer } from "../support/builders/container-image.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
 import { buildTar } from "../support/builders/tar.ts";
-import { leftIn, runWorker, workerPlace } from "../support/process/worker.ts";
+import { volumeFiles, runWorker, workerPlace } from "../support/process/worker.ts";
 import type { WorkerPlace, WorkerResult } from "../support/process/worker.ts";
 import { makeAuthority } from "../support/servers/certificates.ts";
 import { HTPASSWD, pushImage, withDockerRegistry } from "../support/servers/docker-registry.ts";
@@ -49,7 +49,7 @@ async function assertFails(env: Env, text: RegExp): Promise<void> {
   await runImport(env, ({ status, message, log }, place) => {
     assert.equal(status, 1, log);
     assert.match(message ?? "", text);
-    assert.deepEqual(leftIn(place), []);
+    assert.deepEqual(volumeFiles(place), []);
   });
 }
 
@@ -195,7 +195,7 @@ describe("a container image that cannot be pulled", { concurrency: 2 }, () => {
     await withStubRegistry(
       {
         images,
-        misdeed: (asked, number) => {
+        fault: (asked, number) => {
           if (!asked.includes("/blobs/")) return undefined;
           return number > 6 ? { status: 404 } : { cutAfter: 1000 };
         },

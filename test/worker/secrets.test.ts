@@ -31,7 +31,7 @@ damaged.writeUInt32LE(0, damaged.length - 8);
 const wrong = createHash("sha256").update("another image").digest("hex");
 
 /** An error response that echoes the request, as some services do. */
-function refusal(status: number): NonNullable<Failure["misdeed"]> {
+function refusal(status: number): NonNullable<Failure["fault"]> {
   return (_, { url, headers }) => {
     const sent = `${url} ${headers.authorization} ${JSON.stringify(headers)}`;
     const xml = `<Error><Code>E${status}</Code><Message>${sent.replaceAll(/[<&]/g, "")}</Message></Error>`;
@@ -41,22 +41,22 @@ function refusal(status: number): NonNullable<Failure["misdeed"]> {
 }
 
 const FAILURES: readonly Failure[] = [
-  { name: "404", codes: ["SOURCE_NOT_FOUND", "SOURCE_UNAVAILABLE"], misdeed: refusal(404), args: [] },
-  { name: "401", codes: ["SOURCE_DENIED", "SOURCE_UNAVAILABLE"], misdeed: refusal(401), args: [] },
-  { name: "403", codes: ["SOURCE_DENIED", "SOURCE_UNAVAILABLE"], misdeed: refusal(403), args: [] },
-  { name: "500", codes: ["SOURCE_UNAVAILABLE"], misdeed: refusal(500), args: [] },
+  { name: "404", codes: ["SOURCE_NOT_FOUND", "SOURCE_UNAVAILABLE"], fault: refusal(404), args: [] },
+  { name: "401", codes: ["SOURCE_DENIED", "SOURCE_UNAVAILABLE"], fault: refusal(401), args: [] },
+  { name: "403", codes: ["SOURCE_DENIED", "SOURCE_UNAVAILABLE"], fault: refusal(403), args: [] },
+  { name: "500", codes: ["SOURCE_UNAVAILABLE"], fault: refusal(500), args: [] },
   { name: "an untrusted certificate", codes: ["SOURCE_TLS"], hasUntrustedCertificate: true, args: [] },
   {
     name: "a redirect loop",
     codes: ["SOURCE_UNAVAILABLE"],
-    misdeed: () => ({ status: 302, headers: { location: `/elsewhere${SIGNED}` } }),
+    fault: () => ({ status: 302, headers: { location: `/elsewhere${SIGNED}` } }),
     args: [],
   },
   {
     name: "a signed redirect that has expired",
     // SOURCE_TLS: through the proxy, the redirect goes from HTTPS to HTTP.
     codes: ["SOURCE_DENIED", "SOURCE_UNAVAILABLE", "SOURCE_TLS"],
-    misdeed: (number, request) => {
+    fault: (number, request) => {
       if (request.url?.startsWith("/elsewhere") === true) return refusal(403)(number, request);
       const { port } = new URL(`http://${request.headers.host}`);
       return { status: 307, headers: { location: `http://localhost:${port}/elsewhere${SIGNED}` } };
@@ -66,13 +66,13 @@ const FAILURES: readonly Failure[] = [
   {
     name: "a reset followed by 404",
     codes: ["SOURCE_NOT_FOUND", "SOURCE_TRUNCATED", "SOURCE_UNAVAILABLE"],
-    misdeed: (number, request) => (number === 1 ? { cutAfter: 50_000, resets: true } : refusal(404)(number, request)),
+    fault: (number, request) => (number === 1 ? { cutAfter: 50_000, resets: true } : refusal(404)(number, request)),
     args: [],
   },
   {
     name: "a stall",
     codes: ["SOURCE_UNAVAILABLE"],
-    misdeed: () => ({ stallAfter: 20_000 }),
+    fault: () => ({ stallAfter: 20_000 }),
     env: { DECANT_STALL_SECONDS: "0.1" },
     args: ["--stall-timeout", "0.1"],
   },
@@ -88,7 +88,7 @@ const FAILURES: readonly Failure[] = [
   {
     name: "SIGTERM",
     codes: [],
-    misdeed: () => ({ stallAfter: 3 * MIB, ignoresRange: true }),
+    fault: () => ({ stallAfter: 3 * MIB, ignoresRange: true }),
     isKilled: true,
     args: [],
   },
@@ -188,10 +188,10 @@ async function check(channel: Channel, failure: Failure, own: boolean): Promise<
 /** Fills the volume on the first request, after the worker has measured its free space. */
 function filling(failure: Failure, data: string): Failure {
   if (failure.hasFullVolume !== true) return failure;
-  const misdeed = (number: number): undefined => {
+  const fault = (number: number): undefined => {
     if (number === 1) fs.writeFileSync(path.join(data, "filler"), Buffer.alloc(8 * MIB, 2));
   };
-  return { ...failure, misdeed };
+  return { ...failure, fault };
 }
 
 interface RunOutput {

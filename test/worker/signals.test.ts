@@ -11,10 +11,10 @@ import { baseDisk } from "../support/builders/base-disk.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
 import { buildTar } from "../support/builders/tar.ts";
 import { until } from "../support/process/start-decant.ts";
-import { leftIn, startWorker, workerPlace } from "../support/process/worker.ts";
+import { volumeFiles, startWorker, workerPlace } from "../support/process/worker.ts";
 import type { StartedWorker, WorkerPlace, WorkerResult } from "../support/process/worker.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed, ServerSettings } from "../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Fault, ServerSettings } from "../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
 const MIB = 1024 * 1024;
@@ -37,19 +37,19 @@ const web = ({ origin }: MisbehavingServer): Readonly<Record<string, string>> =>
   IMPORTER_ENDPOINT: `${origin}/disk.img`,
 });
 
-const silent = (): Misdeed => ({ stallAfter: 0 });
+const silent = (): Fault => ({ stallAfter: 0 });
 const wasAsked = ({ requests }: MisbehavingServer): boolean => requests.length > 0;
 
 const STAGES: readonly Stage[] = [
   {
     name: "while it waits for Retry-After",
-    server: { misdeed: () => ({ status: 503, headers: { "retry-after": "60" } }) },
+    server: { fault: () => ({ status: 503, headers: { "retry-after": "60" } }) },
     env: web,
     reached: wasAsked,
   },
   {
     name: "while it probes for range support",
-    server: { bytes: disk, misdeed: (number) => (number > 1 ? { stallAfter: 0 } : undefined) },
+    server: { bytes: disk, fault: (number) => (number > 1 ? { stallAfter: 0 } : undefined) },
     env: web,
     reached: ({ requests }) => requests.length > 1,
   },
@@ -57,14 +57,14 @@ const STAGES: readonly Stage[] = [
     name: "during range requests",
     server: {
       bytes: disk,
-      misdeed: (number) => (number === 1 ? { cutAfter: 2 * MIB } : number > 2 ? { stallAfter: 1000 } : undefined),
+      fault: (number) => (number === 1 ? { cutAfter: 2 * MIB } : number > 2 ? { stallAfter: 1000 } : undefined),
     },
     env: web,
     reached: ({ requests }) => requests.length > 2,
   },
   {
     name: "while it waits for a registry",
-    server: { misdeed: silent },
+    server: { fault: silent },
     env: ({ origin }) => ({
       IMPORTER_SOURCE: "registry",
       IMPORTER_ENDPOINT: `${origin.replace("http", "docker")}/disks/fedora:41`,
@@ -73,7 +73,7 @@ const STAGES: readonly Stage[] = [
   },
   {
     name: "while it waits for S3",
-    server: { misdeed: silent },
+    server: { fault: silent },
     env: ({ origin }) => ({
       IMPORTER_SOURCE: "s3",
       IMPORTER_ENDPOINT: `${origin}/bucket/key`,
@@ -84,7 +84,7 @@ const STAGES: readonly Stage[] = [
   },
   {
     name: "while it waits for oVirt",
-    server: { misdeed: silent },
+    server: { fault: silent },
     env: ({ origin }) => ({
       IMPORTER_SOURCE: "imageio",
       IMPORTER_ENDPOINT: `${origin}/ovirt-engine/api`,
@@ -130,7 +130,7 @@ describe("SIGTERM to the worker", { concurrency: 2 }, () => {
     it(`${name}: exits 143 with an empty volume and no termination message`, async () => {
       await atStage(stage, terminate, (result, place) => {
         checkStopped(result);
-        assert.deepEqual(leftIn(place), []);
+        assert.deepEqual(volumeFiles(place), []);
       });
     });
   }
@@ -144,11 +144,11 @@ describe("SIGTERM to the worker", { concurrency: 2 }, () => {
         const env = { ...web(server), IMPORTER_READY_FILE: ready, IMPORTER_DONE_FILE: done };
         const { child, ended } = startWorker(place, { env });
         // The old disk is removed just before the wait.
-        await until(() => leftIn(place).length === 0);
+        await until(() => volumeFiles(place).length === 0);
         await sleep(100);
         child.kill("SIGTERM");
         checkStopped(await ended);
-        assert.deepEqual(leftIn(place), []);
+        assert.deepEqual(volumeFiles(place), []);
         assert.equal(fs.existsSync(done), false);
       });
     });
@@ -162,28 +162,28 @@ describe("SIGTERM to the worker", { concurrency: 2 }, () => {
       ]),
     );
     const stage = {
-      server: { bytes, misdeed: () => ({ stallAfter: 3 * MIB, ignoresRange: true }) },
+      server: { bytes, fault: () => ({ stallAfter: 3 * MIB, ignoresRange: true }) },
       env: (server: MisbehavingServer) => ({ ...web(server), IMPORTER_CONTENTTYPE: "archive" }),
-      reached: (_: MisbehavingServer, place: WorkerPlace) => leftIn(place).includes("first"),
+      reached: (_: MisbehavingServer, place: WorkerPlace) => volumeFiles(place).includes("first"),
     };
     await atStage(stage, terminate, checkStopped);
   });
 
   it("while it fetches the image's labels: reports success, because the disk is complete", async () => {
     const stage = {
-      server: { misdeed: (_: number, { url }: IncomingMessage) => (url === "/info" ? { stallAfter: 0 } : undefined) },
+      server: { fault: (_: number, { url }: IncomingMessage) => (url === "/info" ? { stallAfter: 0 } : undefined) },
       env: (server: MisbehavingServer) => ({ ...web(server), IMPORTER_PULL_METHOD: "node" }),
       reached: ({ requests }: MisbehavingServer) => requests.some(({ path: asked }) => asked === "/info"),
     };
     await atStage(stage, terminate, ({ status, message, log }, place) => {
       assert.equal(status, 0, log);
       assert.match(message ?? "", /"message":"Import Complete"/);
-      assert.deepEqual(leftIn(place), ["disk.img"]);
+      assert.deepEqual(volumeFiles(place), ["disk.img"]);
     });
   });
 
   it("sent twice: exits 143", async () => {
-    const stage = { server: { misdeed: silent }, env: web, reached: wasAsked };
+    const stage = { server: { fault: silent }, env: web, reached: wasAsked };
     const twice = async (worker: StartedWorker): Promise<void> => {
       terminate(worker);
       await sleep(5); // or the kernel merges the two signals

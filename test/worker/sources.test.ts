@@ -9,7 +9,7 @@ import { describe, it } from "node:test";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { buildImage, buildLayer } from "../support/builders/container-image.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
-import { leftIn, runWorker, workerPlace } from "../support/process/worker.ts";
+import { volumeFiles, runWorker, workerPlace } from "../support/process/worker.ts";
 import type { WorkerPlace, WorkerResult } from "../support/process/worker.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { withStubRegistry } from "../support/servers/stub-registry.ts";
@@ -39,7 +39,7 @@ function checkFailure(text: RegExp): (result: WorkerResult, place: WorkerPlace) 
   return ({ status, message, log }, place) => {
     assert.equal(status, 1, log);
     assert.match(message ?? "", text);
-    assert.deepEqual(leftIn(place), []);
+    assert.deepEqual(volumeFiles(place), []);
     assert.doesNotMatch(log + (message ?? ""), /hunter2/);
   };
 }
@@ -110,7 +110,7 @@ describe("the worker with S3", { concurrency: 2 }, () => {
   });
 
   it("fails with CDI's message for a missing object", async () => {
-    await withServer({ bytes: disk, misdeed: () => ({ status: 404 }) }, async ({ origin }) => {
+    await withServer({ bytes: disk, fault: () => ({ status: 404 }) }, async ({ origin }) => {
       const env = { IMPORTER_SOURCE: "s3", IMPORTER_ENDPOINT: `${origin}/bucket/disk.raw`, ...keys };
       await runImport(
         env,
@@ -122,7 +122,7 @@ describe("the worker with S3", { concurrency: 2 }, () => {
 
 describe("the worker with Google Cloud Storage", { concurrency: 2 }, () => {
   it("fails with CDI's message for a missing object", async () => {
-    await withServer({ bytes: disk, misdeed: () => ({ status: 404 }) }, async ({ origin }) => {
+    await withServer({ bytes: disk, fault: () => ({ status: 404 }) }, async ({ origin }) => {
       const env = { IMPORTER_SOURCE: "gcs", IMPORTER_ENDPOINT: `${origin}/bucket/a/disk.raw` };
       await runImport(
         env,
@@ -134,7 +134,7 @@ describe("the worker with Google Cloud Storage", { concurrency: 2 }, () => {
 
 describe("the worker with a hypervisor", { concurrency: 2 }, () => {
   it("fails with SOURCE_DENIED when oVirt answers 401", async () => {
-    await withServer({ bytes: disk, misdeed: () => ({ status: 401 }) }, async ({ origin }) => {
+    await withServer({ bytes: disk, fault: () => ({ status: 401 }) }, async ({ origin }) => {
       const env = {
         IMPORTER_SOURCE: "imageio",
         IMPORTER_ENDPOINT: `${origin}/ovirt-engine/api`,

@@ -12,7 +12,7 @@ import { runWorker, workerPlace } from "../support/process/worker.ts";
 import type { WorkerPlace, WorkerResult } from "../support/process/worker.ts";
 import { makeAuthority } from "../support/servers/certificates.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed, ServerSettings } from "../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Fault, ServerSettings } from "../support/servers/misbehaving-server.ts";
 import { withRawServer, write } from "../support/servers/raw-server.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
@@ -184,7 +184,7 @@ describe("the worker with an unusual HTTP response", { concurrency: 2 }, () => {
     const short = Buffer.alloc(511, "\0binary");
     await succeeds({ server: { bytes: short } }, Buffer.concat([short, Buffer.alloc(1)]));
     await succeeds({ server: { bytes: zlib.gzipSync(zlib.gzipSync(image)) } });
-    await succeeds({ server: { misdeed: () => ({ headers: { "x-long": "x".repeat(12_000) } }) } });
+    await succeeds({ server: { fault: () => ({ headers: { "x-long": "x".repeat(12_000) } }) } });
   });
 
   it("fails on an empty body, gzipped or not", async () => {
@@ -195,13 +195,13 @@ describe("the worker with an unusual HTTP response", { concurrency: 2 }, () => {
 
   it("does not send credentials or extra headers after a redirect to another origin", async () => {
     await withServer({ bytes: image }, async (other) => {
-      const misdeed = (): Misdeed => ({ status: 302, headers: { location: `${other.origin}/disk` } });
+      const fault = (): Fault => ({ status: 302, headers: { location: `${other.origin}/disk` } });
       const env = (): Env => ({
         IMPORTER_ACCESS_KEY_ID: "me",
         IMPORTER_SECRET_KEY: "hunter2",
         IMPORTER_EXTRA_HEADER_0: "X-Token: hunter3",
       });
-      await withResult({ server: { misdeed }, env }, ({ status, log }, _, { requests }) => {
+      await withResult({ server: { fault }, env }, ({ status, log }, _, { requests }) => {
         assert.equal(status, 0, log);
         const basic = `Basic ${Buffer.from("me:hunter2").toString("base64")}`;
         assert.deepEqual([requests[0]?.headers.authorization, requests[0]?.headers["x-token"]], [basic, "hunter3"]);
@@ -212,8 +212,8 @@ describe("the worker with an unusual HTTP response", { concurrency: 2 }, () => {
   });
 
   it("fails on headers longer than 128 KiB", async () => {
-    const misdeed = () => ({ headers: { "x-long": "x".repeat(200_000) } });
-    await fails({ server: { misdeed } }, /its headers are longer than 131072 bytes \[SOURCE_UNAVAILABLE\]$/);
+    const fault = () => ({ headers: { "x-long": "x".repeat(200_000) } });
+    await fails({ server: { fault } }, /its headers are longer than 131072 bytes \[SOURCE_UNAVAILABLE\]$/);
   });
 
   it("fails on a redirect to file://, an empty Location or a redirect loop", async () => {
@@ -222,7 +222,7 @@ describe("the worker with an unusual HTTP response", { concurrency: 2 }, () => {
       ["", /has a redirect loop/],
       ["/disk?again=hunter2", /has a redirect loop|redirects more than 10 times/],
     ] as const) {
-      await fails({ server: { misdeed: () => ({ status: 302, headers: { location } }) } }, text);
+      await fails({ server: { fault: () => ({ status: 302, headers: { location } }) } }, text);
     }
   });
 
@@ -233,14 +233,14 @@ describe("the worker with an unusual HTTP response", { concurrency: 2 }, () => {
       await withTemporaryFolder(async (keys) => {
         const tls = makeAuthority(keys).issue("IP:127.0.0.1");
         await withServer({ bytes: image }, async (plain) => {
-          const misdeed = () => ({ status: 302, headers: { location: `${plain.origin}/disk` } });
+          const fault = () => ({ status: 302, headers: { location: `${plain.origin}/disk` } });
           const env = (checksum: string) => (): Env => ({ INSECURE_TLS: "true", IMPORTER_CHECKSUM: checksum });
           await fails(
-            { server: { tls, misdeed }, env: env("") },
+            { server: { tls, fault }, env: env("") },
             /redirects from https to .*, which is not encrypted.* \[SOURCE_TLS\]$/,
           );
           const hex = createHash("sha256").update(image).digest("hex");
-          await succeeds({ server: { tls, misdeed }, env: env(`sha256:${hex}`) });
+          await succeeds({ server: { tls, fault }, env: env(`sha256:${hex}`) });
         });
       });
     },

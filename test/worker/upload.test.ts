@@ -27,7 +27,7 @@ import {
   write,
 } from "../support/process/transfer-workers.ts";
 import type { Reply, UploadWorker } from "../support/process/transfer-workers.ts";
-import { leftIn } from "../support/process/worker.ts";
+import { volumeFiles } from "../support/process/worker.ts";
 import { withLoopDevice } from "../support/system/loop-device.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
 
@@ -103,7 +103,7 @@ describe("a POST to the upload worker", options, () => {
       for (const [body, headers, code, cause] of refusals) {
         const reply = await send({ ...worker.endpoint, headers }, body);
         assert.deepEqual(
-          [reply.status, reply.headers["x-decant-error"], leftIn(worker.place)],
+          [reply.status, reply.headers["x-decant-error"], volumeFiles(worker.place)],
           [400, code, []],
           reply.text,
         );
@@ -140,7 +140,7 @@ describe("a POST to the upload worker", options, () => {
         await untilLogged(worker, "upload started", index + 1);
         request.destroy();
         await untilLogged(worker, "the upload failed", index + 1);
-        assert.deepEqual(leftIn(worker.place), []);
+        assert.deepEqual(volumeFiles(worker.place), []);
       }
       const idle = openRequest(post);
       await write(idle.request, raw);
@@ -160,7 +160,7 @@ describe("a POST to the upload worker", options, () => {
       assert.match((await send(post, formOf("other", raw))).text, /no part named "file"/);
       assert.equal((await send({ ...post, headers: {} }, raw)).status, 400);
       assert.equal((await send(post, formOf("file", raw, ""))).status, 400);
-      assert.deepEqual(leftIn(worker.place), []);
+      assert.deepEqual(volumeFiles(worker.place), []);
       assert.equal((await send(post, formOf("file", raw))).status, 200);
       await assertUploaded(worker, raw);
     });
@@ -177,7 +177,7 @@ describe("a POST to the upload worker", options, () => {
       assert.match((await send(post, broken)).text, /outside/);
       assert.equal((await send(post, zlib.gzipSync(buildTar([{ name: "second", content: image }])))).text, "");
       assertEnding(await worker.ended, UPLOAD_COMPLETE);
-      assert.deepEqual(leftIn(worker.place), ["second"]);
+      assert.deepEqual(volumeFiles(worker.place), ["second"]);
       assert.ok(fs.readFileSync(path.join(worker.place.data, "second")).equals(image));
     });
   });
@@ -209,7 +209,7 @@ describe("a POST to the upload worker", options, () => {
       assert.equal(await statusOf({ ...endpoint, method: "GET" }), 404);
       assert.equal(await statusOf({ ...endpoint, path: "/v1beta1/upload-archive" }), 400);
       assert.equal(await statusOf({ ...endpoint, headers: { long: "x".repeat(17_000) } }), 431);
-      assert.deepEqual(leftIn(place), []);
+      assert.deepEqual(volumeFiles(place), []);
     });
   });
 
@@ -217,10 +217,10 @@ describe("a POST to the upload worker", options, () => {
     await withTransferSite(async (site) => {
       const worker = await site.upload();
       await write(openRequest({ ...worker.endpoint, method: "POST", path: "/v1beta1/upload" }).request, raw);
-      await until(() => leftIn(worker.place).length > 0);
+      await until(() => volumeFiles(worker.place).length > 0);
       worker.child.kill();
       const { status, message } = await worker.ended;
-      assert.deepEqual([status, message, leftIn(worker.place)], [143, undefined, []]);
+      assert.deepEqual([status, message, volumeFiles(worker.place)], [143, undefined, []]);
     });
   });
 });
@@ -243,7 +243,7 @@ describe("a tus upload", options, () => {
       };
       const { request } = openRequest({ ...worker.endpoint, method: "PATCH", path: BASE + id, headers });
       await write(request, raw.subarray(0, 3 * MIB));
-      await until(() => leftIn(worker.place).length > 0);
+      await until(() => volumeFiles(worker.place).length > 0);
       // The first connection stays half open.
       const offset = Number((await tus(worker, "HEAD", id)).headers["upload-offset"]);
       assert.ok(offset > 0 && offset <= 3 * MIB);
@@ -277,7 +277,7 @@ describe("a tus upload", options, () => {
       assert.equal((await tus(worker, "POST", "", { "upload-length": 1 })).status, 503);
       assert.equal((await tus(worker, "DELETE", cancelled)).status, 204);
       assert.equal((await tus(worker, "HEAD", cancelled)).status, 404);
-      assert.deepEqual(leftIn(worker.place), []);
+      assert.deepEqual(volumeFiles(worker.place), []);
 
       for (const headers of [
         {},

@@ -11,11 +11,11 @@ import { partialPath } from "../../importer/targets/partial-file.ts";
 import { baseDisk } from "../support/builders/base-disk.ts";
 import { buildQcow2, dataFirst } from "../support/builders/qcow2.ts";
 import { sampleBytes } from "../support/builders/sample-images.ts";
-import { withProjectFor } from "../support/process/start-decant.ts";
-import { leftIn, runWorker, workerPlace } from "../support/process/worker.ts";
+import { withReadableProject } from "../support/process/start-decant.ts";
+import { volumeFiles, runWorker, workerPlace } from "../support/process/worker.ts";
 import type { WorkerPlace, WorkerResult, WorkerStart } from "../support/process/worker.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
-import type { Misdeed } from "../support/servers/misbehaving-server.ts";
+import type { Fault } from "../support/servers/misbehaving-server.ts";
 import { withExt2, withExt4, withFolder, withLoopDevice, withTmpfs } from "../support/system/loop-device.ts";
 import { requireLoopDevices, requireRoot } from "../support/tools.ts";
 
@@ -29,14 +29,14 @@ const smallDisk = sampleBytes("raw/patterned.raw");
 
 interface Served {
   readonly bytes: Buffer;
-  readonly misdeed?: Misdeed;
+  readonly fault?: Fault;
   readonly env?: Readonly<Record<string, string>>;
   readonly start?: WorkerStart;
 }
 
 /** Imports `bytes` over http into `place`. */
-async function importInto(place: WorkerPlace, { bytes, misdeed, env, start }: Served): Promise<WorkerResult> {
-  return await withServer({ bytes, etag: '"v1"', misdeed: () => misdeed }, async ({ origin }) => {
+async function importInto(place: WorkerPlace, { bytes, fault, env, start }: Served): Promise<WorkerResult> {
+  return await withServer({ bytes, etag: '"v1"', fault: () => fault }, async ({ origin }) => {
     const source = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: `${origin}/disk` };
     return await runWorker(place, { ...start, env: { ...source, ...env } });
   });
@@ -83,7 +83,7 @@ describe("the worker on a filesystem volume", { skip: requireRoot(), concurrency
           const place = workerPlace(folder, { data });
           const { status, lines, log } = await importInto(place, { bytes, env });
           assert.equal(status, 0, log);
-          assert.deepEqual(leftIn(place), ["disk.img"]);
+          assert.deepEqual(volumeFiles(place), ["disk.img"]);
           assert.equal(fs.statSync(path.join(data, "disk.img")).size, size);
           assert.equal(
             lines.some((line) => /^available space \d+ is less than the requested size/.test(line)),
@@ -105,7 +105,7 @@ describe("the worker on a filesystem volume", { skip: requireRoot(), concurrency
         for (const name of others) fs.writeFileSync(path.join(data, name), "kept");
         const { status, log, lines } = await importInto(place, { bytes: Buffer.alloc(12 * MIB, 1) });
         assert.equal(status, 0, log);
-        assert.deepEqual(leftIn(place), [...others, "disk.img"].sort());
+        assert.deepEqual(volumeFiles(place), [...others, "disk.img"].sort());
         assert.equal(lines.filter((line) => line === "removed a leftover of an earlier attempt").length, 3);
       });
     });
@@ -133,14 +133,14 @@ describe("the worker on a filesystem volume", { skip: requireRoot(), concurrency
         await withTmpfs(20 * MIB, async (data) => {
           const place = workerPlace(folder, { data });
           const bytes = Buffer.alloc(18 * MIB, 1);
-          const served = { bytes, etag: '"v1"', misdeed: (number: number) => fill(number, path.join(data, "filler")) };
+          const served = { bytes, etag: '"v1"', fault: (number: number) => fill(number, path.join(data, "filler")) };
           const { status, message, log } = await withServer(served, async ({ origin }) => {
             const source = { IMPORTER_SOURCE: "http", IMPORTER_ENDPOINT: `${origin}/disk` };
             return await runWorker(place, { env: { ...source, ...(own ? { DECANT_CONTROLLER: "1" } : {}) } });
           });
           assert.equal(status, 1, log);
           assert.match(message ?? "", /^Unable to process data: .*no space left on device: .* \[TARGET_NO_SPACE\]$/);
-          assert.deepEqual(leftIn(place), ["filler"]);
+          assert.deepEqual(volumeFiles(place), ["filler"]);
         });
       });
     });
@@ -157,10 +157,10 @@ describe("the worker on a filesystem volume", { skip: requireRoot(), concurrency
         [qcow2, true],
         [qcow2, false],
       ] as const) {
-        const misdeed = { stallAfter: 900_000, ignoresRange };
+        const fault = { stallAfter: 900_000, ignoresRange };
         const { status, message, log } = await importInto(place, {
           bytes,
-          misdeed,
+          fault,
           env: { IMPORTER_IMAGE_SIZE: "32Mi" },
         });
         assert.equal(status, 1, log);
@@ -172,14 +172,14 @@ describe("the worker on a filesystem volume", { skip: requireRoot(), concurrency
           message ?? "",
           /\d+ bytes free of 33554432 requested, 31457280 usable .* more are needed, and a PVC of .*\dMi would work/,
         );
-        assert.deepEqual(leftIn(place), []);
+        assert.deepEqual(volumeFiles(place), []);
       }
     });
   });
 });
 
 /** Fills the volume on the first request, after the worker has measured its free space. */
-function fill(number: number, filler: string): Misdeed | undefined {
+function fill(number: number, filler: string): Fault | undefined {
   if (number === 1) fs.writeFileSync(filler, Buffer.alloc(8 * MIB, 2));
   return undefined;
 }
@@ -219,7 +219,7 @@ describe("the worker on a block volume", { skip: requireLoopDevices(), concurren
         for (const bytes of [buildQcow2({ size: 10 * GIB }), Buffer.alloc(17 * MIB, 1)]) {
           const { status, message, log } = await importInto(place, {
             bytes,
-            misdeed: { stallAfter: 900_000, ignoresRange: true },
+            fault: { stallAfter: 900_000, ignoresRange: true },
           });
           assert.equal(status, 1, log);
           assert.match(
@@ -258,7 +258,7 @@ describe("the worker on a block volume", { skip: requireLoopDevices(), concurren
     await withLoopDevice({ size: 16 * MIB }, async (device) => {
       await withFolder(async (folder) => {
         fs.chmodSync(folder, 0o755);
-        const result = await withProjectFor((root) => {
+        const result = await withReadableProject((root) => {
           return importInto(workerPlace(folder, { device }), { bytes: small, start: { user: 107, root } });
         });
         assert.deepEqual([result.status, result.message], [1, undefined], result.log);
@@ -288,7 +288,7 @@ describe(
           const scratch = path.join(folder, "scratch");
           fs.mkdirSync(scratch);
           const place = workerPlace(folder, { data, scratch });
-          const { status, message, log } = await importInto(place, { bytes: image, misdeed: asStream });
+          const { status, message, log } = await importInto(place, { bytes: image, fault: asStream });
           assert.deepEqual([status, message], [0, COMPLETE], log);
           assert.match(log, /spilling to the scratch volume/);
           assert.ok(fs.readFileSync(path.join(data, "disk.img")).subarray(0, content.length).equals(content));
@@ -301,11 +301,11 @@ describe(
       await withFolder(async (folder) => {
         await withTmpfs(80 * MIB, async (data) => {
           const place = workerPlace(folder, { data });
-          const { status, message, log } = await importInto(place, { bytes: image, misdeed: asStream });
+          const { status, message, log } = await importInto(place, { bytes: image, fault: asStream });
           assert.deepEqual([status, message], [0, COMPLETE], log);
           assert.match(log, /spilling to the target volume/);
           assert.ok(fs.readFileSync(path.join(data, "disk.img")).subarray(0, content.length).equals(content));
-          assert.deepEqual(leftIn(place), ["disk.img"]);
+          assert.deepEqual(volumeFiles(place), ["disk.img"]);
         });
       });
     });
@@ -319,13 +319,13 @@ describe(
             const env = own ? { DECANT_CONTROLLER: "1" } : {};
             const { status, message, log, stdout } = await importInto(place, {
               bytes: image,
-              misdeed: asStream,
+              fault: asStream,
               env,
               start,
             });
             const asks = '{"scratchSpaceRequired":true,"preallocationApplied":false,"message":"Import Complete"}';
             assert.deepEqual([status, message], [0, asks], log);
-            assert.deepEqual(leftIn(place), []);
+            assert.deepEqual(volumeFiles(place), []);
             assert.match(stdout, /\* Transfer {2}.*\[needs-scratch → Complete\]/);
           });
         });

@@ -10,8 +10,8 @@ import type { FakeApiServer } from "../../support/cluster/fake-api-server.ts";
 import { isWrite, shownCall, withFakeCluster } from "../../support/cluster/fake-cluster.ts";
 import { cdiConfig } from "../../support/cluster/objects.ts";
 import { startController, until } from "../../support/cluster/run-controller.ts";
-import { handClock } from "../../support/fakes/manual-clock.ts";
-import type { HandClock } from "../../support/fakes/manual-clock.ts";
+import { manualClock } from "../../support/fakes/manual-clock.ts";
+import type { ManualClock } from "../../support/fakes/manual-clock.ts";
 
 /** Small enough that a call is answered before it times out. */
 const STEP_MS = 200;
@@ -23,7 +23,7 @@ describe("a controller whose cache has not synced", () => {
       await withFakeCluster(async ({ server }) => {
         const { promise: released, resolve: release } = Promise.withResolvers<void>();
         server.hold = async (_, kind) => (kind === slow ? await released : undefined);
-        const clock = handClock();
+        const clock = manualClock();
         const controller = startController(server.connect(), { clock });
         await passTime(server, clock, () => renewals(server) >= RENEWALS);
         release();
@@ -54,7 +54,7 @@ describe("a controller whose cache has not synced", () => {
   it("exits when another replica takes the Lease", async () => {
     await withFakeCluster(async ({ server }) => {
       server.hold = async (_, kind) => (kind === "Pod" ? await new Promise(() => undefined) : undefined);
-      const clock = handClock();
+      const clock = manualClock();
       const controller = startController(server.connect(), { clock });
       await passTime(server, clock, () => holder(server) === "replica");
       server.update(lease(server), { spec: { holderIdentity: "another" } });
@@ -68,7 +68,7 @@ describe("a controller whose cache has not synced", () => {
 describe("a controller that holds the Lease", () => {
   it("keeps it when one request is not answered", async () => {
     await withFakeCluster(async ({ server }) => {
-      const clock = handClock();
+      const clock = manualClock();
       const controller = startController(server.connect(), { clock });
       await controller.started;
       let held = 0;
@@ -81,7 +81,7 @@ describe("a controller that holds the Lease", () => {
 
   it("exits when its Lease renewals time out", async () => {
     await withFakeCluster(async ({ server }) => {
-      const clock = handClock();
+      const clock = manualClock();
       const controller = startController(server.connect(), { clock });
       await controller.started;
       server.hold = async (_, kind) => (kind === "Lease" ? await new Promise(() => undefined) : undefined);
@@ -125,7 +125,7 @@ describe("a controller beside another controller", () => {
 
   it("stops when CDI is started later", async () => {
     await withFakeCluster(async ({ server }) => {
-      const clock = handClock();
+      const clock = manualClock();
       const controller = startController(server.connect(), { clock });
       await controller.started;
       server.create(leaseOf("cdi", "cdi-controller-leader-election-helper", new Date("2099-01-01")));
@@ -149,7 +149,7 @@ describe("a controller beside another controller", () => {
 
   it("waits for another replica to release the Lease, and logs the holder once", async () => {
     await withFakeCluster(async ({ server }) => {
-      const clock = handClock();
+      const clock = manualClock();
       const first = startController(server.connect(), { identity: "first", clock });
       await first.started;
       const second = startController(server.connect(), { identity: "second", clock });
@@ -169,7 +169,7 @@ describe("a controller beside another controller", () => {
   });
 });
 
-async function passTime(server: FakeApiServer, clock: HandClock, isTrue: () => boolean): Promise<void> {
+async function passTime(server: FakeApiServer, clock: ManualClock, isTrue: () => boolean): Promise<void> {
   await until(
     () => {
       clock.advance(STEP_MS);
@@ -179,7 +179,7 @@ async function passTime(server: FakeApiServer, clock: HandClock, isTrue: () => b
   );
 }
 
-async function passTimeUntil(promise: Promise<unknown>, server: FakeApiServer, clock: HandClock): Promise<void> {
+async function passTimeUntil(promise: Promise<unknown>, server: FakeApiServer, clock: ManualClock): Promise<void> {
   let isSettled = false;
   void promise.finally(() => (isSettled = true));
   await passTime(server, clock, () => isSettled);

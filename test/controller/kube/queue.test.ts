@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { WorkQueue, systemClock } from "../../../controller/kube/queue.ts";
 import type { QueueOptions, WorkResult } from "../../../controller/kube/queue.ts";
-import { handClock } from "../../support/fakes/manual-clock.ts";
+import { manualClock } from "../../support/fakes/manual-clock.ts";
 
 describe("systemClock", () => {
   it("runs an overdue timer without a Node.js warning", async () => {
@@ -141,7 +141,7 @@ function start(
   concurrency: number,
   begin: Partial<Pick<QueueOptions, "concurrencyOfNew" | "mayBegin">> = {},
 ) {
-  const clock = handClock();
+  const clock = manualClock();
   const worked: string[] = [];
   const errors: string[] = [];
   const queue = new WorkQueue({

@@ -6,8 +6,8 @@ import { FormatError } from "../../../formats/errors.ts";
 import type { FormatErrorCode } from "../../../formats/errors.ts";
 import { buildTar } from "../../support/builders/tar.ts";
 import type { TarEntry } from "../../support/builders/tar.ts";
-import { hash, pourFile, pourStream } from "../../support/drivers/choose-member.ts";
-import type { Poured } from "../../support/drivers/choose-member.ts";
+import { hash, extractFromFile, extractFromStream } from "../../support/drivers/choose-member.ts";
+import type { Extracted } from "../../support/drivers/choose-member.ts";
 
 const text = Buffer.from("Read me first.\n".repeat(80));
 const disk = withBootSector(1);
@@ -20,10 +20,10 @@ function withBootSector(seed: number): Buffer {
 }
 
 /** Asserts that random access and a single pass agree, and returns the single pass's result. */
-function extractDisk(entries: readonly TarEntry[], member?: string): Poured {
+function extractDisk(entries: readonly TarEntry[], member?: string): Extracted {
   const file = buildTar(entries);
-  const atRandom = pourFile(tar, file, member);
-  const inOnePass = pourStream(tar, file, member);
+  const atRandom = extractFromFile(tar, file, member);
+  const inOnePass = extractFromStream(tar, file, member);
   assert.equal(atRandom.chosen.name, inOnePass.chosen.name);
   assert.ok(Buffer.from(atRandom.content).equals(inOnePass.content));
   return inOnePass;
@@ -31,7 +31,7 @@ function extractDisk(entries: readonly TarEntry[], member?: string): Poured {
 
 function assertRefused(entries: readonly TarEntry[], code: FormatErrorCode, message: RegExp, member?: string): void {
   const file = buildTar(entries);
-  for (const extract of [pourFile, pourStream]) {
+  for (const extract of [extractFromFile, extractFromStream]) {
     assert.throws(
       () => extract(tar, file, member),
       (error) => error instanceof FormatError && error.code === code && message.test(error.message),
@@ -40,7 +40,7 @@ function assertRefused(entries: readonly TarEntry[], code: FormatErrorCode, mess
   }
 }
 
-function assertContent(result: Poured, content: Uint8Array): void {
+function assertContent(result: Extracted, content: Uint8Array): void {
   assert.ok(Buffer.from(content).equals(result.content), `got ${result.chosen.name}`);
 }
 

@@ -12,7 +12,7 @@ import { buildOva, manifestOf, ovaEntries } from "../../support/builders/ova.ts"
 import type { OvaDisk } from "../../support/builders/ova.ts";
 import { buildTar } from "../../support/builders/tar.ts";
 import type { TarEntry } from "../../support/builders/tar.ts";
-import { pourFile, pourStream } from "../../support/drivers/choose-member.ts";
+import { extractFromFile, extractFromStream } from "../../support/drivers/choose-member.ts";
 import { requireTools } from "../../support/tools.ts";
 
 const content = Buffer.alloc(70_000, "disk");
@@ -23,7 +23,7 @@ const twoDisks: OvaDisk[] = [...oneDisk, { name: "disk2.vmdk", content: boot }];
 const iso: TarEntry = { name: "tools.iso", content: boot };
 
 function assertRefused(file: Uint8Array, code: FormatErrorCode, message: RegExp, member?: string): void {
-  for (const extract of [pourFile, pourStream]) {
+  for (const extract of [extractFromFile, extractFromStream]) {
     assert.throws(
       () => extract(tar, file, member),
       (error) => error instanceof FormatError && error.code === code && message.test(error.message),
@@ -33,7 +33,7 @@ function assertRefused(file: Uint8Array, code: FormatErrorCode, message: RegExp,
 }
 
 function assertExtracts(file: Uint8Array, expected: Uint8Array, member?: string): void {
-  for (const extract of [pourFile, pourStream])
+  for (const extract of [extractFromFile, extractFromStream])
     assert.ok(Buffer.from(expected).equals(extract(tar, file, member).content), extract.name);
 }
 
@@ -47,10 +47,10 @@ describe("disk selection in an OVA", () => {
     ] as const) {
       it(`extracts the disk that the descriptor names (order: ${order.join(", ")}; ${manifest ?? "no"} digests)`, () => {
         const file = buildOva({ disks: oneDisk, order, ...(manifest === undefined ? {} : { manifest }) });
-        assert.ok(content.equals(pourFile(tar, file).content));
+        assert.ok(content.equals(extractFromFile(tar, file).content));
         const late = manifest === "sha512" && !(order[0] === "ovf" && order[1] === "mf");
-        if (late) assert.throws(() => pourStream(tar, file), /follows the disk and uses sha512/);
-        else assert.ok(content.equals(pourStream(tar, file).content));
+        if (late) assert.throws(() => extractFromStream(tar, file), /follows the disk and uses sha512/);
+        else assert.ok(content.equals(extractFromStream(tar, file).content));
       });
     }
   }
@@ -62,16 +62,16 @@ describe("disk selection in an OVA", () => {
       iso,
       ...ovaEntries({ disks: oneDisk, order: ["disks", "ovf"] }),
     ]);
-    assert.ok(content.equals(pourFile(tar, descriptorLast).content));
+    assert.ok(content.equals(extractFromFile(tar, descriptorLast).content));
     assert.throws(
-      () => pourStream(tar, descriptorLast),
+      () => extractFromStream(tar, descriptorLast),
       /the disk "disk1.vmdk" was identified only after the stream had passed it/,
     );
   });
 
   it("discards a wrongly selected member if the descriptor precedes the real disk", () => {
     const entries = [iso, ...ovaEntries({ disks: oneDisk })];
-    const extracted = pourStream(tar, buildTar(entries));
+    const extracted = extractFromStream(tar, buildTar(entries));
     assert.deepEqual([extracted.verdicts, extracted.undone], [["take", "read", "take"], 1]);
     assert.ok(content.equals(extracted.content));
   });
@@ -119,8 +119,8 @@ describe("disk selection in an OVA", () => {
       name: `vm/${entry.name}`,
     }));
     assertExtracts(buildTar(inFolder), content);
-    assert.equal(pourFile(tar, buildTar(inFolder)).chosen.digest?.algorithm, "sha256");
-    const gzipped = pourStream(tar, buildOva({ disks: oneDisk, gzip: true, manifest: "sha1" }));
+    assert.equal(extractFromFile(tar, buildTar(inFolder)).chosen.digest?.algorithm, "sha256");
+    const gzipped = extractFromStream(tar, buildOva({ disks: oneDisk, gzip: true, manifest: "sha1" }));
     assert.deepEqual([...gzipped.content.subarray(0, 2)], [0x1f, 0x8b]);
   });
 
@@ -155,14 +155,14 @@ describe("disk selection in an OVA", () => {
   });
 
   it("hashes the disk with the manifest's algorithm if the manifest comes first", () => {
-    const before = pourStream(tar, buildOva({ disks: oneDisk, manifest: "sha512" }));
+    const before = extractFromStream(tar, buildOva({ disks: oneDisk, manifest: "sha512" }));
     assert.deepEqual([before.chosen.digest?.algorithm, before.chosen.warnings], ["sha512", []]);
   });
 
   it("warns if the manifest omits the disk or its size differs from the descriptor", () => {
     const entries = ovaEntries({ disks: oneDisk });
     const manifest = { name: "vm.mf", content: Buffer.from(manifestOf(entries.slice(0, 1), "sha256")) };
-    const codes = (file: Uint8Array): string[] => pourStream(tar, file).chosen.warnings.map(({ code }) => code);
+    const codes = (file: Uint8Array): string[] => extractFromStream(tar, file).chosen.warnings.map(({ code }) => code);
     assert.deepEqual(codes(buildTar([...entries, manifest])), ["OVA_DISK_NOT_IN_MANIFEST"]);
     const longer = entries.map((entry) =>
       entry.name === "vm.ovf" ? entry : { ...entry, content: Buffer.concat([content, boot]) },
@@ -204,7 +204,7 @@ describe("disk selection in an OVA", () => {
     }
     let extracted = 0;
     for (const each of broken) {
-      for (const extract of [pourFile, pourStream]) {
+      for (const extract of [extractFromFile, extractFromStream]) {
         try {
           const result = extract(tar, each);
           if (result.chosen.digest !== undefined) assert.ok(boot.equals(result.content));

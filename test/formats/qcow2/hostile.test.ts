@@ -5,7 +5,7 @@ import { qcow2 } from "../../../formats/qcow2/qcow2.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
 import { guestImage } from "../../support/builders/qcow2.ts";
 import { imageOf } from "../../support/builders/qemu-images.ts";
-import { mutations, survive } from "../../support/drivers/damaged-parse.ts";
+import { mutations, parseDamaged } from "../../support/drivers/damaged-parse.ts";
 import { readDisk, scanDisk } from "../../support/drivers/parse.ts";
 import { requireTools } from "../../support/tools.ts";
 
@@ -66,7 +66,7 @@ describe("hostile qcow2", { skip: requireTools("qemu-img", "qemu-io") }, () => {
       ] as const;
       const outcomes = new Set<string | undefined>();
 
-      for (const damaged of mutations(image, ranges, 300, 99)) outcomes.add(survive(qcow2, damaged));
+      for (const damaged of mutations(image, ranges, 300, 99)) outcomes.add(parseDamaged(qcow2, damaged));
       assert.ok(outcomes.has(undefined) && outcomes.has("FORMAT_CORRUPT") && outcomes.has("FORMAT_OUT_OF_BOUNDS"));
     });
   }

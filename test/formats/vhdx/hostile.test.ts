@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { vhdx } from "../../../formats/vhdx/vhdx.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
-import { mutations, survive } from "../../support/drivers/damaged-parse.ts";
+import { mutations, parseDamaged } from "../../support/drivers/damaged-parse.ts";
 import * as build from "../../support/builders/vhdx.ts";
 
 const KIB = 1024;
@@ -36,13 +36,13 @@ const USED = [
 describe("corrupt vhdx", () => {
   it("fails with a FormatError when truncated", () => {
     const file = small();
-    assert.equal(survive(vhdx, file), undefined);
+    assert.equal(parseDamaged(vhdx, file), undefined);
     const lengths = new Set<number>();
     for (const [start, end] of USED) for (let at = start; at <= end; at++) lengths.add(at);
     for (let at = 0; at < file.length; at += 64 * KIB - 1) lengths.add(at);
     for (const length of lengths) {
       if (length < file.length)
-        assert.notEqual(survive(vhdx, file.subarray(0, length)), undefined, `prefix of ${length}`);
+        assert.notEqual(parseDamaged(vhdx, file.subarray(0, length)), undefined, `prefix of ${length}`);
     }
   });
 
@@ -59,7 +59,7 @@ describe("corrupt vhdx", () => {
           bytes.writeUInt32LE(build.slowCrc32c(bytes), 4);
         }
       }
-      const code = survive(vhdx, file) ?? "read";
+      const code = parseDamaged(vhdx, file) ?? "read";
       codes.set(code, (codes.get(code) ?? 0) + 1);
     }
     // Every kind of failure occurred, so the mutations do reach the checks.

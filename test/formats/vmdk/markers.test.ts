@@ -8,7 +8,7 @@ import { vmdk } from "../../../formats/vmdk/vmdk.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
 import { assertSameMap, imageOf, inTemporaryFolder, mapOf, rawOf } from "../../support/builders/qemu-images.ts";
 import { buildStreamOptimized } from "../../support/builders/vmdk.ts";
-import { mutations, survive, survivePrefixes } from "../../support/drivers/damaged-parse.ts";
+import { mutations, parseDamaged, parsePrefixes } from "../../support/drivers/damaged-parse.ts";
 import { allExtents, openImage, parse, readDisk, scanDisk } from "../../support/drivers/parse.ts";
 import { asStream } from "../../support/drivers/stream-format.ts";
 import { requireTools } from "../../support/tools.ts";
@@ -199,20 +199,20 @@ describe("a VMDK marker stream", () => {
   });
 
   it("gives a disk or a FormatError when truncated", () => {
-    survivePrefixes(vmdk, smallStream, 600, 61);
+    parsePrefixes(vmdk, smallStream, 600, 61);
   });
 
   it("always fails when truncated before its last sector", () => {
     for (let length = 1; length < smallStream.length - 512; length += 37) {
-      assert.notEqual(survive(vmdk, smallStream.subarray(0, length)), undefined, `${length} bytes`);
+      assert.notEqual(parseDamaged(vmdk, smallStream.subarray(0, length)), undefined, `${length} bytes`);
     }
   });
 
   it("gives a disk or a FormatError when mutated", () => {
     const codes = new Set<string | undefined>();
     for (const damaged of mutations(smallStream, [[8 * 512, smallStream.length]], 250, 21))
-      codes.add(survive(vmdk, damaged));
-    for (const damaged of mutations(smallStream, [[0, 80]], 150, 22)) codes.add(survive(vmdk, damaged));
+      codes.add(parseDamaged(vmdk, damaged));
+    for (const damaged of mutations(smallStream, [[0, 80]], 150, 22)) codes.add(parseDamaged(vmdk, damaged));
     assert.ok(codes.has(undefined) && codes.has("FORMAT_CORRUPT") && codes.has("FORMAT_OUT_OF_BOUNDS"));
   });
 });

@@ -5,7 +5,7 @@ import { vmdk } from "../../../formats/vmdk/vmdk.ts";
 import { assertSameMap, mapOf, rawOf } from "../../support/builders/qemu-images.ts";
 import { buildDescriptor, buildExtent, entries } from "../../support/builders/vmdk.ts";
 import type { HeaderFields } from "../../support/builders/vmdk.ts";
-import { mutations, survive, survivePrefixes } from "../../support/drivers/damaged-parse.ts";
+import { mutations, parseDamaged, parsePrefixes } from "../../support/drivers/damaged-parse.ts";
 import { allExtents, openImage, readDisk, scanDisk } from "../../support/drivers/parse.ts";
 import { asStream } from "../../support/drivers/stream-format.ts";
 import { requireTools } from "../../support/tools.ts";
@@ -128,14 +128,14 @@ describe("a sparse VMDK", () => {
   });
 
   it("gives a disk or a FormatError when truncated", () => {
-    survivePrefixes(vmdk, image(), 600, 97);
+    parsePrefixes(vmdk, image(), 600, 97);
   });
 
   it("gives a disk or a FormatError for a mutated header, descriptor or table", () => {
     const codes = new Set<string | undefined>();
-    for (const damaged of mutations(image(), [[0, 80]], 150, 31)) codes.add(survive(vmdk, damaged));
-    for (const damaged of mutations(image(), [[512, 700]], 50, 32)) codes.add(survive(vmdk, damaged));
-    for (const damaged of mutations(image(), [[2048, 2576]], 150, 33)) codes.add(survive(vmdk, damaged));
+    for (const damaged of mutations(image(), [[0, 80]], 150, 31)) codes.add(parseDamaged(vmdk, damaged));
+    for (const damaged of mutations(image(), [[512, 700]], 50, 32)) codes.add(parseDamaged(vmdk, damaged));
+    for (const damaged of mutations(image(), [[2048, 2576]], 150, 33)) codes.add(parseDamaged(vmdk, damaged));
     assert.ok(codes.has(undefined) && codes.has("FORMAT_CORRUPT") && codes.has("FORMAT_INVALID"));
   });
 });

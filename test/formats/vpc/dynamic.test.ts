@@ -5,7 +5,7 @@ import { baseDisk } from "../../support/builders/base-disk.ts";
 import { assertSameMap, imageOf, mapOf, rawOf } from "../../support/builders/qemu-images.ts";
 import { buildDynamicVhd, TABLE_AT } from "../../support/builders/vhd.ts";
 import type { VhdParts } from "../../support/builders/vhd.ts";
-import { mutations, survive, survivePrefixes } from "../../support/drivers/damaged-parse.ts";
+import { mutations, parseDamaged, parsePrefixes } from "../../support/drivers/damaged-parse.ts";
 import { allExtents, openImage, readDisk, scanDisk } from "../../support/drivers/parse.ts";
 import { asStream } from "../../support/drivers/stream-format.ts";
 import { requireTools } from "../../support/tools.ts";
@@ -128,15 +128,15 @@ describe("a dynamic VHD", () => {
   });
 
   it("gives a disk or a FormatError when truncated", () => {
-    survivePrefixes(vpc, mixed(4096), 1700, 97);
+    parsePrefixes(vpc, mixed(4096), 1700, 97);
   });
 
   it("gives a disk or a FormatError for a mutated header or table", () => {
     const image = mixed(4096);
     const codes = new Set<string | undefined>();
     // The checksum catches most header mutations; dynamic-header.test.ts covers the fields.
-    for (const damaged of mutations(image, [[TABLE_AT, TABLE_AT + 32]], 200, 5)) codes.add(survive(vpc, damaged));
-    for (const damaged of mutations(image, [[0, 1600]], 150, 6)) codes.add(survive(vpc, damaged));
+    for (const damaged of mutations(image, [[TABLE_AT, TABLE_AT + 32]], 200, 5)) codes.add(parseDamaged(vpc, damaged));
+    for (const damaged of mutations(image, [[0, 1600]], 150, 6)) codes.add(parseDamaged(vpc, damaged));
     assert.deepEqual(codes, new Set(["FORMAT_CORRUPT", "FORMAT_INVALID", undefined]));
   });
 });

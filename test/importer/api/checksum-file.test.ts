@@ -38,7 +38,7 @@ describe("--checksum with a list", () => {
   it("finds a URL's name in a remote list, and sends headers to the source's server only", async () => {
     const bytes = Buffer.from(`${"0".repeat(64)}  other\n${line}`);
     await withServer({ bytes }, (other) =>
-      withServer({ bytes: image, misdeed: (_, { url }) => (url === "/SUMS" ? { bytes } : undefined) }, async (own) => {
+      withServer({ bytes: image, fault: (_, { url }) => (url === "/SUMS" ? { bytes } : undefined) }, async (own) => {
         const options = { env: isolatedEnv(), threads: 1, headers: { "x-token": "secret" } };
         for (const { origin } of [own, other]) {
           await convert(`${own.origin}/my%20disk?a=b`, "null:", { ...options, checksumFile: `${origin}/SUMS` });

@@ -70,14 +70,14 @@ describe("the library in a long-lived process", () => {
     async () => {
       const { image, disk } = threadedImage();
       const small = execFileSync("xz", ["-0", "-T2", "--block-size=128KiB"], { input: disk.subarray(512, 1 << 19) });
-      const misdeed = (_: number, { url = "" }: { url?: string | undefined }) =>
+      const fault = (_: number, { url = "" }: { url?: string | undefined }) =>
         ({ "/small": { bytes: small }, "/missing": { status: 404 } })[url];
       await withTemporaryFolder(
         async (folder) => {
           for (const [name, bytes] of Object.entries({ image, "small.xz": small, "cut.xz": small.subarray(0, -99) })) {
             fs.writeFileSync(path.join(folder, name), bytes);
           }
-          await withServer({ bytes: image, etag: '"a"', misdeed }, async ({ origin }) => {
+          await withServer({ bytes: image, etag: '"a"', fault }, async ({ origin }) => {
             await runHost(REPEATED_CONVERSIONS, folder, origin, createHash("sha256").update(disk).digest("hex"));
           });
           assert.deepEqual(fs.readdirSync(folder).sort(), ["1", "2", "3", "4", "5", "cut.xz", "image", "small.xz"]);

@@ -5,8 +5,8 @@ import fc from "fast-check";
 import { CachedAccess } from "../../../importer/download/cached-access.ts";
 import { SourceError } from "../../../importer/errors.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
-import { lateAccess } from "../../support/fakes/delayed-access.ts";
-import type { LateAccess } from "../../support/fakes/delayed-access.ts";
+import { delayedAccess } from "../../support/fakes/delayed-access.ts";
+import type { DelayedAccess } from "../../support/fakes/delayed-access.ts";
 
 const KIB = 1024;
 const BLOCK = 16 * KIB;
@@ -19,8 +19,8 @@ const UNTOUCHED = 0xa5;
 function open(
   headLength = 1000,
   bytes: Uint8Array = BYTES,
-): { readonly file: LateAccess; readonly cached: CachedAccess } {
-  const file = lateAccess(bytes, 1);
+): { readonly file: DelayedAccess; readonly cached: CachedAccess } {
+  const file = delayedAccess(bytes, 1);
   return { file, cached: new CachedAccess(file, bytes.slice(0, headLength)) };
 }
 
@@ -46,7 +46,7 @@ describe("CachedAccess", () => {
     );
     await fc.assert(
       fc.asyncProperty(reads, fc.nat(), fc.nat(3 * BLOCK), fc.boolean(), async (asked, seed, headLength, atOnce) => {
-        const file = lateAccess(BYTES, seed);
+        const file = delayedAccess(BYTES, seed);
         const cached = new CachedAccess(file, BYTES.slice(0, headLength));
         if (atOnce) await Promise.all(asked.map(({ offset, length }) => read(cached, offset, length)));
         else for (const { offset, length } of asked) await read(cached, offset, length);
@@ -132,7 +132,7 @@ describe("CachedAccess", () => {
   });
 
   it("fails only the reads of a failed fetch, and fetches those blocks again later", async () => {
-    const file = lateAccess(BYTES, 1, ({ number }) => number === 0);
+    const file = delayedAccess(BYTES, 1, ({ number }) => number === 0);
     const cached = new CachedAccess(file, new Uint8Array(0));
     const outcomes = await Promise.allSettled([
       read(cached, 5, 2 * BLOCK),
@@ -152,7 +152,7 @@ describe("CachedAccess", () => {
 
   it("forwards size, spec and close to the file", () => {
     let closed = 0;
-    const file = { ...lateAccess(BYTES, 1), close: () => void (closed += 1) };
+    const file = { ...delayedAccess(BYTES, 1), close: () => void (closed += 1) };
     const cached = new CachedAccess(file, new Uint8Array(0));
     assert.equal(cached.size, BYTES.length);
     assert.equal(cached.spec, file.spec);
@@ -162,7 +162,7 @@ describe("CachedAccess", () => {
 });
 
 /** Long reads bypass the cache. The others all fit in it, so no block may be fetched twice. */
-function assertNoByteTwice(file: LateAccess): void {
+function assertNoByteTwice(file: DelayedAccess): void {
   const seen = new Set<number>();
   for (const { offset, length } of file.asked) {
     const isBlocks = offset % BLOCK === 0 && (length % BLOCK === 0 || offset + length === BYTES.length);

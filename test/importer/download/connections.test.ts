@@ -14,7 +14,7 @@ import { withClient } from "../../support/fakes/http-client.ts";
 import { remoteFile } from "../../support/fakes/remote-file.ts";
 import { until } from "../../support/process/start-decant.ts";
 import { withServer } from "../../support/servers/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed, ServerSettings } from "../../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Fault, ServerSettings } from "../../support/servers/misbehaving-server.ts";
 
 const BYTES = baseDisk(1_000_003);
 
@@ -54,8 +54,8 @@ describe("Connections.readAt", () => {
 
   for (const status of [403, 429, 503]) {
     it(`uses fewer connections after ${status}, and repeats only the refused requests`, async () => {
-      const misdeed = (number: number): Misdeed | undefined => (number > 4 && number <= 16 ? { status } : undefined);
-      await withFile({ misdeed }, async (file, server) => {
+      const fault = (number: number): Fault | undefined => (number > 4 && number <= 16 ? { status } : undefined);
+      await withFile({ fault }, async (file, server) => {
         await Promise.all(Array.from({ length: 16 }, (_, i) => read(file, i * 50_000, 50_000)));
         await Promise.all(Array.from({ length: 16 }, (_, i) => read(file, i * 50_000, 50_000)));
         assert.equal(server.requests.length, 16 + 12 + 16);
@@ -65,9 +65,9 @@ describe("Connections.readAt", () => {
 
   for (const status of [403, 503, undefined]) {
     it(`marks ranges as unusable if the first range request gets ${status ?? "a reset"}`, async () => {
-      const misdeed = (number: number): Misdeed | undefined =>
+      const fault = (number: number): Fault | undefined =>
         number === 1 ? undefined : status === undefined ? { hangsUp: true } : { status };
-      await withServer({ bytes: BYTES, etag: '"one"', misdeed }, ({ origin }) =>
+      await withServer({ bytes: BYTES, etag: '"one"', fault }, ({ origin }) =>
         withClient({}, async (client) => {
           const first = await ResumingReader.open(client, Place.parse(origin));
           await assert.rejects(
@@ -91,8 +91,8 @@ describe("Connections.readAt", () => {
   });
 
   it("requests only the missing bytes after a dropped connection, and counts the resume", async () => {
-    const misdeed = (number: number): Misdeed | undefined => (number === 2 ? { cutAfter: 70_000 } : undefined);
-    await withFile({ misdeed }, async (file, server) => {
+    const fault = (number: number): Fault | undefined => (number === 2 ? { cutAfter: 70_000 } : undefined);
+    await withFile({ fault }, async (file, server) => {
       await read(file, 0, 10);
       await read(file, 1000, 200_000);
       await read(file, 5, 10);
@@ -105,8 +105,8 @@ describe("Connections.readAt", () => {
   });
 
   it("reads responses without a Content-Length", async () => {
-    for (const misdeed of [{ framing: "chunked" }, { framing: "until-closed" }] as const) {
-      await withFile({ misdeed: () => misdeed }, async (file, server) => {
+    for (const fault of [{ framing: "chunked" }, { framing: "until-closed" }] as const) {
+      await withFile({ fault: () => fault }, async (file, server) => {
         for (let i = 0; i < 6; i++) await read(file, i * 1000, 100_000);
         assert.equal(server.requests.length, 6);
         assert.equal(file.resumes(), 0);
@@ -122,12 +122,12 @@ describe("Connections.readAt", () => {
   });
 
   it("fails with a distinct code for a 404, an ignored Range and a changed ETag", async () => {
-    for (const [misdeed, code] of [
+    for (const [fault, code] of [
       [{ status: 404 }, "SOURCE_NOT_FOUND"],
       [{ ignoresRange: true }, "SOURCE_TRUNCATED"],
       [{ headers: { etag: '"two"' }, ignoresIfRange: true }, "SOURCE_CHANGED"],
     ] as const) {
-      await withFile({ misdeed: () => misdeed }, async (file) => {
+      await withFile({ fault: () => fault }, async (file) => {
         await assert.rejects(
           async () => await file.readAt(new Uint8Array(10), 0),
           (error) => error instanceof SourceError && error.code === code,
@@ -137,7 +137,7 @@ describe("Connections.readAt", () => {
   });
 
   it("rejects pending and later reads on close", async () => {
-    await withFile({ misdeed: () => ({ stallAfter: 1000 }) }, async (file, server) => {
+    await withFile({ fault: () => ({ stallAfter: 1000 }) }, async (file, server) => {
       const buffers = [0, 1, 2].map(() => Buffer.alloc(100_000, 0));
       const reads = buffers.map(async (buffer, i) => await file.readAt(buffer, i * 100_000));
       const outcomes = Promise.allSettled(reads);

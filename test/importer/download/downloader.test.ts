@@ -109,7 +109,7 @@ describe("Downloader", () => {
     for (const accepted of [0, 4]) {
       it(`finishes on the first GET if ranges get ${what} after ${accepted} have worked`, () =>
         withRemote(
-          { misdeed: (number) => (number > 1 + accepted ? refusal : undefined) },
+          { fault: (number) => (number > 1 + accepted ? refusal : undefined) },
           async ({ downloader, requests }) => {
             downloader.connections = 4;
             await assertDownloads(downloader, [...mebibytes(0, 14), ...mebibytes(18, 20)]);
@@ -122,7 +122,7 @@ describe("Downloader", () => {
 
   it("uses extra connections again a while after a refusal", () =>
     withRemote(
-      { misdeed: (number) => (number === 2 ? { status: 503 } : undefined) },
+      { fault: (number) => (number === 2 ? { status: 503 } : undefined) },
       async ({ downloader, requests, advanceClock }) => {
         await assertDownloads(downloader, [span(3 * MIB, MIB), span(7 * MIB, MIB)]);
         await advanceClock(5000);
@@ -133,7 +133,7 @@ describe("Downloader", () => {
 
   it("replaces an idle main connection with an open-ended range that survives the URL's expiry", () =>
     withRemote(
-      { misdeed: (number) => [{ cutAfter: MIB }, {}, {}][number - 1] ?? { status: 403 } },
+      { fault: (number) => [{ cutAfter: MIB }, {}, {}][number - 1] ?? { status: 403 } },
       async ({ downloader, requests, advanceClock }) => {
         await assertDownloads(downloader, [span(5 * MIB, MIB)]);
         await advanceClock(20_000);
@@ -155,10 +155,9 @@ describe("Downloader", () => {
         offset = (start % (19 * MIB)) + length;
         return span(offset - length, length);
       });
-      const misdeed = (number: number) =>
-        seed % 2 === 0 && number > 1 && roll(10) === 0 ? { status: 503 } : undefined;
-      await withRemote({ misdeed }, ({ downloader }) => assertDownloads(downloader, pieces, () => change(downloader)));
-      await withRemote({ misdeed }, async ({ downloader }) => {
+      const fault = (number: number) => (seed % 2 === 0 && number > 1 && roll(10) === 0 ? { status: 503 } : undefined);
+      await withRemote({ fault }, ({ downloader }) => assertDownloads(downloader, pieces, () => change(downloader)));
+      await withRemote({ fault }, async ({ downloader }) => {
         const stream = new DownloadStream(downloader);
         const read = (into: Uint8Array) => {
           if (roll(8) === 0) change(downloader);
@@ -183,7 +182,7 @@ describe("DownloadStream", () => {
     }));
 
   it("fails with SOURCE_NOT_FOUND if resuming gets a 404", () =>
-    withRemote({ misdeed: (number) => (number === 1 ? { cutAfter: 3 * MIB } : { status: 404 }) }, ({ downloader }) =>
+    withRemote({ fault: (number) => (number === 1 ? { cutAfter: 3 * MIB } : { status: 404 }) }, ({ downloader }) =>
       assert.rejects(readAll(new DownloadStream(downloader)), { code: "SOURCE_NOT_FOUND" }),
     ));
 });

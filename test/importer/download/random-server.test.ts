@@ -20,7 +20,7 @@ import { buildQcow2 } from "../../support/builders/qcow2.ts";
 import { plainRun } from "../../support/drivers/run-options.ts";
 import { withClient } from "../../support/fakes/http-client.ts";
 import { withServer } from "../../support/servers/misbehaving-server.ts";
-import { drawBehaviour, misdeedsOf, pick, servesPlainGets } from "../../support/servers/random-server.ts";
+import { drawBehaviour, faultsOf, pick, servesPlainGets } from "../../support/servers/random-server.ts";
 import { memoryFolder, withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 
 const SEEDS = 60;
@@ -90,7 +90,7 @@ async function check(seed: number, folder: string): Promise<boolean> {
   const queues = behaviour.refuses !== "nothing" && behaviour.refusal.stallAfter !== undefined;
   const what = `FUZZ_SEED=${seed}: ${kind} ${JSON.stringify(behaviour)}`;
   const target = path.join(fs.mkdtempSync(path.join(folder, "run-")), "disk.raw");
-  const settings = { bytes: IMAGES[kind][0], misdeed: misdeedsOf(behaviour, IMAGES[kind], roll) };
+  const settings = { bytes: IMAGES[kind][0], fault: faultsOf(behaviour, IMAGES[kind], roll) };
   let mustSucceed = servesPlainGets(behaviour);
   const error = await withServer(settings, async ({ origin }) => {
     const url = `${origin}/disk${expires || roll(4) === 0 ? "?token=1" : ""}`;

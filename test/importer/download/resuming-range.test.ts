@@ -8,7 +8,7 @@ import { baseDisk } from "../../support/builders/base-disk.ts";
 import { withClient } from "../../support/fakes/http-client.ts";
 import { readRange, remoteFile } from "../../support/fakes/remote-file.ts";
 import { withServer } from "../../support/servers/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed, ServerSettings } from "../../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Fault, ServerSettings } from "../../support/servers/misbehaving-server.ts";
 
 const BYTES = baseDisk(1_000_003);
 
@@ -28,8 +28,8 @@ async function withReader<T>(
 }
 
 /** Applies the faults to the first responses only. */
-function first(...misdeeds: readonly Misdeed[]): Pick<ServerSettings, "misdeed"> {
-  return { misdeed: (number) => misdeeds[number - 1] };
+function first(...faults: readonly Fault[]): Pick<ServerSettings, "fault"> {
+  return { fault: (number) => faults[number - 1] };
 }
 
 function fails(code: string, unusable: boolean) {
@@ -98,25 +98,22 @@ describe("ResumingReader of a range", () => {
   });
 
   it("succeeds if three of four requests get a 503", async () => {
-    await withReader(
-      { misdeed: (number) => (number % 4 === 0 ? undefined : { status: 503 }) },
-      async (file, server) => {
-        for (let i = 0; i < 5; i++) assert.equal((await readRange(file, i * 100, 100)).length, 100);
-        assert.equal(server.requests.length, 20);
-      },
-    );
+    await withReader({ fault: (number) => (number % 4 === 0 ? undefined : { status: 503 }) }, async (file, server) => {
+      for (let i = 0; i < 5; i++) assert.equal((await readRange(file, i * 100, 100)).length, 100);
+      assert.equal(server.requests.length, 20);
+    });
   });
 
   it("gives up after six attempts that make almost no progress", async () => {
     for (const cutAfter of [0, 1]) {
-      await withReader({ misdeed: () => ({ cutAfter }) }, async (file, server) => {
+      await withReader({ fault: () => ({ cutAfter }) }, async (file, server) => {
         await assert.rejects(readRange(file, 5, 100), fails("SOURCE_TRUNCATED", false));
         assert.equal(server.requests.length, 6);
       });
     }
   });
 
-  for (const [what, misdeed, code] of [
+  for (const [what, fault, code] of [
     ["a 200", { ignoresRange: true }, "SOURCE_TRUNCATED"],
     ["a 200 with a new ETag", { headers: { etag: '"two"' } }, "SOURCE_CHANGED"],
     ["a range with a new ETag", { headers: { etag: '"two"' }, ignoresIfRange: true }, "SOURCE_CHANGED"],
@@ -133,8 +130,8 @@ describe("ResumingReader of a range", () => {
     ],
   ] as const) {
     it(`fails without a retry after ${what}`, async () => {
-      const { extra, ...fault } = { extra: false, ...misdeed };
-      const settings: Settings = { misdeed: (_, request) => (extra ? { ...fault, ...widen(request) } : fault) };
+      const { extra, ...injected } = { extra: false, ...fault };
+      const settings: Settings = { fault: (_, request) => (extra ? { ...injected, ...widen(request) } : injected) };
       await withReader(settings, async (file, server) => {
         await assert.rejects(readRange(file, 50, 50), fails(code, true));
         assert.equal(server.requests.length, 1, "asked once");
@@ -143,7 +140,7 @@ describe("ResumingReader of a range", () => {
   }
 
   it("is interrupted by a signal", async () => {
-    await withReader({ misdeed: () => ({ stallAfter: 10 }) }, async (file) => {
+    await withReader({ fault: () => ({ stallAfter: 10 }) }, async (file) => {
       const abort = new AbortController();
       const answer = readRange(file, 0, 100, abort.signal);
       setTimeout(() => abort.abort(), 50);
@@ -153,7 +150,7 @@ describe("ResumingReader of a range", () => {
 });
 
 /** Makes the server ignore the end of the range. */
-function widen(request: { headers: { range?: string | undefined } }): Misdeed {
+function widen(request: { headers: { range?: string | undefined } }): Fault {
   request.headers.range = "bytes=50-";
   return {};
 }

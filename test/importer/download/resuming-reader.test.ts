@@ -13,7 +13,7 @@ import { readAll, withClient } from "../../support/fakes/http-client.ts";
 import { readRange } from "../../support/fakes/remote-file.ts";
 import { makeAuthority } from "../../support/servers/certificates.ts";
 import { withServer } from "../../support/servers/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed, ServerSettings } from "../../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Fault, ServerSettings } from "../../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireTools } from "../../support/tools.ts";
 
@@ -41,8 +41,8 @@ async function read(settings: Partial<ServerSettings>, stallMs = 60_000): Promis
 }
 
 /** Drops every connection after `cutAfter` bytes. */
-function cutting(cutAfter: number): Pick<ServerSettings, "misdeed"> {
-  return { misdeed: () => ({ cutAfter }) };
+function cutting(cutAfter: number): Pick<ServerSettings, "fault"> {
+  return { fault: () => ({ cutAfter }) };
 }
 
 function isSourceError(code: string, restart: boolean, words: RegExp) {
@@ -58,7 +58,7 @@ function isSourceError(code: string, restart: boolean, words: RegExp) {
 describe("ResumingReader", () => {
   it("reads a body with one request and no HEAD", async () => {
     const { bytes, resumes, size, server } = await read({
-      misdeed: (_, request) => (request.method === "HEAD" ? { status: 403 } : undefined),
+      fault: (_, request) => (request.method === "HEAD" ? { status: 403 } : undefined),
     });
     assert.ok(bytes.equals(BYTES));
     assert.deepEqual([resumes, size], [0, BYTES.length]);
@@ -82,7 +82,7 @@ describe("ResumingReader", () => {
 
   it("resumes after a stall", async () => {
     const { bytes, resumes } = await read(
-      { misdeed: (number) => (number === 1 ? { stallAfter: 70_000 } : undefined) },
+      { fault: (number) => (number === 1 ? { stallAfter: 70_000 } : undefined) },
       1000,
     );
     assert.ok(bytes.equals(BYTES));
@@ -90,7 +90,7 @@ describe("ResumingReader", () => {
   });
 
   it("does not time out on a slow but steady response", async () => {
-    const { bytes, resumes } = await read({ bytes: BYTES.subarray(0, 3000), misdeed: () => ({ drip: 2 }) }, 1000);
+    const { bytes, resumes } = await read({ bytes: BYTES.subarray(0, 3000), fault: () => ({ drip: 2 }) }, 1000);
     assert.ok(bytes.equals(BYTES.subarray(0, 3000)));
     assert.equal(resumes, 0);
   });
@@ -109,7 +109,7 @@ describe("ResumingReader", () => {
 
   it("gives up after repeated resumes without progress, and resets its backoff after progress", async () => {
     await assert.rejects(
-      read({ misdeed: (number) => (number === 1 ? { cutAfter: 100_000 } : { cutAfter: 10 }) }),
+      read({ fault: (number) => (number === 1 ? { cutAfter: 100_000 } : { cutAfter: 10 }) }),
       isSourceError("SOURCE_TRUNCATED", false, /was truncated after 100050 of 1000003 bytes$/),
     );
     const { delays } = await read(cutting(200_000));
@@ -118,7 +118,7 @@ describe("ResumingReader", () => {
 
   it("repeats the plain GET if no byte was received", async () => {
     const { bytes, server } = await read({
-      misdeed: (number) => (number === 1 ? { cutAfter: 0 } : { headers: { etag: '"two"' } }),
+      fault: (number) => (number === 1 ? { cutAfter: 0 } : { headers: { etag: '"two"' } }),
     });
     assert.ok(bytes.equals(BYTES));
     assert.deepEqual(
@@ -127,7 +127,7 @@ describe("ResumingReader", () => {
     );
   });
 
-  for (const [what, misdeed] of [
+  for (const [what, fault] of [
     ["sends a whole new file", { headers: { etag: '"two"' }, bytes: OTHER }],
     ["sends a range with a new ETag", { headers: { etag: '"two"' }, ignoresIfRange: true }],
     ["has a file of another length", { bytes: OTHER.subarray(0, 900_000) }],
@@ -136,7 +136,7 @@ describe("ResumingReader", () => {
   ] as const) {
     it(`fails with SOURCE_CHANGED if, on resuming, the server ${what}`, async () => {
       await assert.rejects(
-        read({ misdeed: (number) => (number === 1 ? { cutAfter: 300_000 } : misdeed) }),
+        read({ fault: (number) => (number === 1 ? { cutAfter: 300_000 } : fault) }),
         isSourceError("SOURCE_CHANGED", true, /changed during the download/),
       );
     });
@@ -150,7 +150,7 @@ describe("ResumingReader", () => {
       undefined,
     ]) {
       await assert.rejects(
-        read({ misdeed: (number) => (number === 1 ? { cutAfter: 300_000 } : { headers: { "content-range": range } }) }),
+        read({ fault: (number) => (number === 1 ? { cutAfter: 300_000 } : { headers: { "content-range": range } }) }),
         isSourceError("SOURCE_UNAVAILABLE", true, /a different range than requested/),
       );
     }
@@ -159,13 +159,13 @@ describe("ResumingReader", () => {
   it("fails with SOURCE_TRUNCATED if the server cannot resume with a range", async () => {
     const cut = (number: number) => (number === 1 ? { cutAfter: 300_000 } : { ignoresRange: true });
     await assert.rejects(
-      read({ misdeed: cut }),
+      read({ fault: cut }),
       isSourceError("SOURCE_TRUNCATED", true, /does not support range requests/),
     );
     let requests = 0;
     await assert.rejects(
       read({
-        misdeed: () => {
+        fault: () => {
           requests += 1;
           return { headers: { "accept-ranges": "none" }, cutAfter: 300_000 };
         },
@@ -190,20 +190,20 @@ describe("ResumingReader", () => {
       assert.ok(resumes >= 3);
       assert.equal(server.requests[1]?.headers.range, `bytes=${300_000 - 65_536}-1000002`);
     }
-    const early = await read({ etag: undefined, misdeed: (number) => (number === 1 ? { cutAfter: 1000 } : undefined) });
+    const early = await read({ etag: undefined, fault: (number) => (number === 1 ? { cutAfter: 1000 } : undefined) });
     assert.equal(early.server.requests[1]?.headers.range, "bytes=0-1000002");
     assert.ok(early.bytes.equals(BYTES));
   });
 
   it("fails if the refetched bytes differ, and resumes if the connection drops among them", async () => {
     await assert.rejects(
-      read({ etag: undefined, misdeed: (number) => (number === 1 ? { cutAfter: 300_000 } : { bytes: OTHER }) }),
+      read({ etag: undefined, fault: (number) => (number === 1 ? { cutAfter: 300_000 } : { bytes: OTHER }) }),
       isSourceError("SOURCE_CHANGED", true, /the data before byte 300000 differs/),
     );
     const cuts = [300_000, 5, 60_000];
     const { bytes } = await read({
       etag: undefined,
-      misdeed: (number) => (number <= cuts.length ? { cutAfter: cuts[number - 1] ?? 0 } : undefined),
+      fault: (number) => (number <= cuts.length ? { cutAfter: cuts[number - 1] ?? 0 } : undefined),
     });
     assert.ok(bytes.equals(BYTES));
   });
@@ -213,7 +213,7 @@ describe("ResumingReader", () => {
     const changingTo = (bytes: Buffer) =>
       read({
         etag: undefined,
-        misdeed: (number) => (number === 1 ? { bytes: holed(1), cutAfter: 500_000 } : { bytes }),
+        fault: (number) => (number === 1 ? { bytes: holed(1), cutAfter: 500_000 } : { bytes }),
       });
     assert.ok((await changingTo(holed(1))).bytes.equals(holed(1)));
     await assert.rejects(changingTo(holed(2)), isSourceError("SOURCE_CHANGED", true, /differs from what was received/));
@@ -221,7 +221,7 @@ describe("ResumingReader", () => {
 
   it("reads bodies without a Content-Length", async () => {
     for (const framing of ["chunked", "until-closed"] as const) {
-      const { bytes, size } = await read({ misdeed: () => ({ framing }) });
+      const { bytes, size } = await read({ fault: () => ({ framing }) });
       assert.ok(bytes.equals(BYTES), framing);
       assert.equal(size, undefined);
     }
@@ -229,11 +229,11 @@ describe("ResumingReader", () => {
 
   it("resumes a truncated chunked body, and treats a 416 at its full length as EOF", async () => {
     const cut = (number: number) => (number === 1 ? { framing: "chunked" as const, cutAfter: 400_000 } : undefined);
-    const { bytes, resumes } = await read({ misdeed: cut });
+    const { bytes, resumes } = await read({ fault: cut });
     assert.ok(bytes.equals(BYTES));
     assert.equal(resumes, 1);
     const atEnd = await read({
-      misdeed: (number) =>
+      fault: (number) =>
         number === 1
           ? { framing: "chunked", cutAfter: BYTES.length }
           : { status: 416, headers: { "content-range": `bytes */${BYTES.length}` } },
@@ -242,9 +242,9 @@ describe("ResumingReader", () => {
   });
 
   /** A server that never states the size, and sends at most `most` bytes for a range. */
-  function withoutSize(most: number, end: Misdeed): Pick<ServerSettings, "misdeed"> {
+  function withoutSize(most: number, end: Fault): Pick<ServerSettings, "fault"> {
     return {
-      misdeed(_, { headers }) {
+      fault(_, { headers }) {
         if (headers.range === undefined) return { framing: "chunked", cutAfter: 400_000 };
         const [start = 0, last = Infinity] = headers.range.match(/\d+/g)?.map(Number) ?? [];
         const bytes = BYTES.subarray(start, Math.min(last + 1, start + most));
@@ -277,15 +277,15 @@ describe("ResumingReader", () => {
 
   it("checks with a range request whether a close-delimited body is complete", async () => {
     const cut = { framing: "until-closed", cutAfter: 400_000 } as const;
-    assert.ok((await read({ misdeed: (number) => (number === 1 ? cut : undefined) })).bytes.equals(BYTES));
+    assert.ok((await read({ fault: (number) => (number === 1 ? cut : undefined) })).bytes.equals(BYTES));
   });
 
   it("accepts a close-delimited body if that check gets a 403 midway", async () => {
-    const { misdeed } = withoutSize(30_000, { status: 416 });
+    const { fault } = withoutSize(30_000, { status: 416 });
     const { bytes } = await read({
       etag: undefined,
-      misdeed: (number, request) =>
-        number === 1 ? { framing: "until-closed" } : number === 2 ? misdeed?.(number, request) : { status: 403 },
+      fault: (number, request) =>
+        number === 1 ? { framing: "until-closed" } : number === 2 ? fault?.(number, request) : { status: 403 },
     });
     assert.ok(bytes.equals(BYTES));
   });
@@ -295,16 +295,16 @@ describe("ResumingReader", () => {
       number === 1
         ? { status: 206, bytes: BYTES.subarray(0, 1000), headers: { "content-range": range, etag: '"one"' } }
         : undefined;
-    assert.ok((await read({ misdeed: partial(`bytes 0-999/${BYTES.length}`) })).bytes.equals(BYTES));
-    assert.ok((await read({ misdeed: partial("bytes 0-999/*") })).bytes.equals(BYTES));
+    assert.ok((await read({ fault: partial(`bytes 0-999/${BYTES.length}`) })).bytes.equals(BYTES));
+    assert.ok((await read({ fault: partial("bytes 0-999/*") })).bytes.equals(BYTES));
     await assert.rejects(
-      read({ misdeed: partial("bytes 1-1000/2000") }),
+      read({ fault: partial("bytes 1-1000/2000") }),
       isSourceError("SOURCE_UNAVAILABLE", false, /206/),
     );
   });
 
   it("retries a 403 on resuming, as from a server that still counts the old connection", async () => {
-    const { bytes } = await read({ misdeed: (number) => [{ cutAfter: 300_000 }, { status: 403 }][number - 1] });
+    const { bytes } = await read({ fault: (number) => [{ cutAfter: 300_000 }, { status: 403 }][number - 1] });
     assert.ok(bytes.equals(BYTES));
   });
 
@@ -335,9 +335,9 @@ describe("ResumingReader", () => {
 
   describe("after a redirect's target starts to return 404", () => {
     /** Every target has the same size and ETag. */
-    function redirecting(location: string, bytes: Buffer, first: Misdeed): Pick<ServerSettings, "misdeed"> {
+    function redirecting(location: string, bytes: Buffer, first: Fault): Pick<ServerSettings, "fault"> {
       return {
-        misdeed(number, { url }) {
+        fault(number, { url }) {
           if (url === "/disk") return { status: 302, headers: { location: number === 1 ? "/v1" : location } };
           return url === "/v1" ? (number === 2 ? first : { status: 404 }) : { bytes };
         },
@@ -371,7 +371,7 @@ describe("ResumingReader", () => {
   it("detects a body that is shorter or longer than announced", async () => {
     await assert.rejects(
       read({
-        misdeed: () => ({
+        fault: () => ({
           bytes: BYTES.subarray(0, 5000),
           headers: { "content-length": "6000" },
           cutAfter: 5000,
@@ -389,13 +389,13 @@ describe("ResumingReader", () => {
             headers: { "content-range": "bytes 300000-1000002/1000003", "content-length": undefined },
           };
     await assert.rejects(
-      read({ misdeed: longer }),
+      read({ fault: longer }),
       isSourceError("SOURCE_CHANGED", true, /more than the expected 1000003 bytes/),
     );
   });
 
   it("rejects pending and later reads on close instead of returning EOF", async () => {
-    await withServer({ bytes: BYTES, misdeed: () => ({ stallAfter: 0 }) }, async (server) => {
+    await withServer({ bytes: BYTES, fault: () => ({ stallAfter: 0 }) }, async (server) => {
       await withClient({}, async (client) => {
         const stream = await ResumingReader.open(client, Place.parse(`${server.origin}/disk`));
         const answer = stream.read(new Uint8Array(10));
@@ -446,14 +446,14 @@ describe("ResumingReader with firstLength", () => {
   });
 
   it("resumes after a connection drops inside a range", async () => {
-    const reading = await readPart({ misdeed: (number) => (number === 2 ? { cutAfter: 70_000 } : undefined) });
+    const reading = await readPart({ fault: (number) => (number === 2 ? { cutAfter: 70_000 } : undefined) });
     assert.ok(reading.bytes.equals(BYTES));
     assert.deepEqual([reading.resumes, rangesOf(reading)[2]], [1, "170000-369999"]);
   });
 
   it("falls back to the whole file if the server ignores or mishandles the range", async () => {
     const wrong = { status: 206, headers: { "content-range": "bytes 5-9/10" } };
-    for (const [misdeed, requests] of [
+    for (const [fault, requests] of [
       [{ ignoresRange: true }, 1],
       [{ status: 416 }, 2],
       [{ status: 206 }, 2],
@@ -461,7 +461,7 @@ describe("ResumingReader with firstLength", () => {
       [{ headers: { "content-range": "bytes 0-99999/*" } }, 2],
     ] as const) {
       const reading = await readPart({
-        misdeed: (_, request) => (request.headers.range === undefined ? undefined : misdeed),
+        fault: (_, request) => (request.headers.range === undefined ? undefined : fault),
       });
       assert.ok(reading.bytes.equals(BYTES));
       assert.equal(reading.server.requests.length, requests);
@@ -469,9 +469,9 @@ describe("ResumingReader with firstLength", () => {
   });
 
   it("fails with SOURCE_CHANGED if the ETag changes between ranges", async () => {
-    const misdeed = (number: number) => (number === 2 ? { headers: { etag: '"two"' } } : undefined);
+    const fault = (number: number) => (number === 2 ? { headers: { etag: '"two"' } } : undefined);
     await assert.rejects(
-      readPart({ misdeed }),
+      readPart({ fault }),
       isSourceError("SOURCE_CHANGED", true, /ETag or Last-Modified date differs/),
     );
   });

@@ -12,8 +12,8 @@ import { ZeroRanges } from "../../../importer/engine/zero-ranges.ts";
 import { openLocalAccess } from "../../../importer/io/random-access.ts";
 import { openUnnamed } from "../../../importer/io/temporary-file.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
-import { withJobPlaces } from "../../support/drivers/job-files.ts";
-import { lateAccess } from "../../support/fakes/delayed-access.ts";
+import { withJobFiles } from "../../support/drivers/job-files.ts";
+import { delayedAccess } from "../../support/fakes/delayed-access.ts";
 import { memoryDisk } from "../../support/fakes/memory-pool.ts";
 import { recordingTarget } from "../../support/fakes/recording-target.ts";
 import { memoryFolder } from "../../support/system/temporary-folder.ts";
@@ -44,7 +44,7 @@ function plainExtent(offset: number, length: number, hostOffset: number): Extent
 /** Copies `image` over a target filled with 0xee, and returns the result. */
 function copy(image: DiskImage, bytes: Uint8Array, threads: number): Promise<Buffer> {
   const size = image.virtualSize ?? 0;
-  return withJobPlaces(bytes, { startsZeroed: false, target: Buffer.alloc(size, 0xee) }, async (places) => {
+  return withJobFiles(bytes, { startsZeroed: false, target: Buffer.alloc(size, 0xee) }, async (places) => {
     const { file, spec, target } = places;
     const pool = openJobPool(spec, threads);
     try {
@@ -118,7 +118,7 @@ describe("copyDisk", () => {
       fs.writeSync(fd, Buffer.alloc(4096, 2), 0, 4096, size / 2);
       const file = openLocalAccess({ fd, name: "sparse", size });
       const image = fakeImage(size, () => [plainExtent(0, size, 0)]);
-      await withJobPlaces(new Uint8Array(0), {}, async ({ spec }) => {
+      await withJobFiles(new Uint8Array(0), {}, async ({ spec }) => {
         const pool = openJobPool({ ...spec, read: file.spec }, 1);
         const target = recordingTarget({ startsZeroed: true });
         await copyDisk(image, file, diskOutlet(target, pool, new ZeroRanges(target)));
@@ -140,7 +140,7 @@ describe("copyDisk", () => {
       jobsBefore.push(target.jobs.length);
       return [plainExtent(offset, KIB, 0), { kind: "hole", offset: offset + KIB, length: GIB / 4 - KIB }];
     });
-    await copyDisk(image, lateAccess(new Uint8Array(KIB), 1), target.outlet);
+    await copyDisk(image, delayedAccess(new Uint8Array(KIB), 1), target.outlet);
     assert.deepEqual(jobsBefore, [0, 1, 1, 1]);
   });
 

@@ -3,14 +3,14 @@ import { describe, it } from "node:test";
 import { diskOutlet } from "../../../importer/engine/disk-outlet.ts";
 import { openJobPool } from "../../../importer/engine/open-job-pool.ts";
 import { ZeroRanges } from "../../../importer/engine/zero-ranges.ts";
-import { withJobPlaces } from "../../support/drivers/job-files.ts";
+import { withJobFiles } from "../../support/drivers/job-files.ts";
 import { recordingTarget } from "../../support/fakes/recording-target.ts";
 
 describe("diskOutlet", () => {
   it("writes inline data at once, and merges zero ranges from extents and jobs", async () => {
     const target = recordingTarget({ size: 4096 });
     const zeros = new ZeroRanges(target);
-    await withJobPlaces(new Uint8Array(0), {}, async ({ spec }) => {
+    await withJobFiles(new Uint8Array(0), {}, async ({ spec }) => {
       const pool = openJobPool(spec, 1);
       const outlet = diskOutlet(target, pool, zeros);
       outlet.inline(Buffer.from("log"), 1000);
@@ -29,7 +29,7 @@ describe("diskOutlet", () => {
 
   it("fails with TARGET_TOO_SMALL past the target's capacity", async () => {
     const target = { ...recordingTarget({ size: 4096 }), name: "a device", capacity: 4096 };
-    await withJobPlaces(new Uint8Array(0), {}, async ({ spec }) => {
+    await withJobFiles(new Uint8Array(0), {}, async ({ spec }) => {
       const pool = openJobPool(spec, 1);
       const outlet = diskOutlet(target, pool, new ZeroRanges(target));
       outlet.checkFits(4096);

@@ -7,8 +7,8 @@ import { JobExecutor } from "../../../importer/engine/executor.ts";
 import type { Job, JobResult } from "../../../importer/engine/job.ts";
 import type { DataExtent } from "../../../importer/engine/planner.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
-import { jobOf, plain, withJobPlaces } from "../../support/drivers/job-files.ts";
-import type { JobPlaces, PlacesOptions } from "../../support/drivers/job-files.ts";
+import { jobOf, plain, withJobFiles } from "../../support/drivers/job-files.ts";
+import type { JobFiles, JobFilesOptions } from "../../support/drivers/job-files.ts";
 
 const KIB = 1024;
 const CLUSTER = 64 * KIB;
@@ -20,8 +20,8 @@ interface Execution {
   readonly target: Buffer;
 }
 
-function execute(image: Uint8Array, job: Job, options: PlacesOptions = {}): Promise<Execution> {
-  return withJobPlaces(image, options, (places) => {
+function execute(image: Uint8Array, job: Job, options: JobFilesOptions = {}): Promise<Execution> {
+  return withJobFiles(image, options, (places) => {
     const executor = newExecutor(places);
     try {
       return { result: executor.run(job), totals: executor.counters.totals(), target: places.target() };
@@ -31,7 +31,7 @@ function execute(image: Uint8Array, job: Job, options: PlacesOptions = {}): Prom
   });
 }
 
-function newExecutor({ spec }: JobPlaces): JobExecutor {
+function newExecutor({ spec }: JobFiles): JobExecutor {
   return new JobExecutor({ ...spec, counters: new Counters().shared });
 }
 
@@ -174,7 +174,7 @@ describe("JobExecutor", () => {
 
   it("does not report the previous job's zero ranges", async () => {
     const image = Buffer.alloc(128 * KIB);
-    await withJobPlaces(image, { startsZeroed: false }, (places) => {
+    await withJobFiles(image, { startsZeroed: false }, (places) => {
       const executor = newExecutor(places);
       assert.equal(executor.run(whole(image, [plain(0, image.length, 0)])).zeroRanges.length, 2);
       assert.equal(executor.run(whole(image, [plain(0, 512, 0)])).zeroRanges.length, 0);
@@ -217,7 +217,7 @@ describe("JobExecutor", () => {
 
   it("decodes and discards the data if there is no writer", async () => {
     const { image, extents } = deflated(clusters(1));
-    await withJobPlaces(image, {}, ({ spec, target }) => {
+    await withJobFiles(image, {}, ({ spec, target }) => {
       const executor = new JobExecutor({ ...spec, writer: undefined, counters: new Counters().shared });
       executor.run(whole(image, extents));
       executor.close();

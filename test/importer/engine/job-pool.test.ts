@@ -8,8 +8,8 @@ import type { JobPool } from "../../../importer/engine/job-pool.ts";
 import { openJobPool } from "../../../importer/engine/open-job-pool.ts";
 import { Interrupted, SourceError, TargetError } from "../../../importer/errors.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
-import { jobOf, plain, withJobPlaces } from "../../support/drivers/job-files.ts";
-import type { JobPlaces, PlacesOptions } from "../../support/drivers/job-files.ts";
+import { jobOf, plain, withJobFiles } from "../../support/drivers/job-files.ts";
+import type { JobFiles, JobFilesOptions } from "../../support/drivers/job-files.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -18,10 +18,10 @@ const disk = baseDisk(4 * MIB).map((byte) => byte | 1);
 async function withPool(
   image: Uint8Array,
   threads: number,
-  body: (pool: JobPool, places: JobPlaces) => Promise<void>,
-  options: PlacesOptions = {},
+  body: (pool: JobPool, places: JobFiles) => Promise<void>,
+  options: JobFilesOptions = {},
 ): Promise<void> {
-  await withJobPlaces(image, options, async (places) => {
+  await withJobFiles(image, options, async (places) => {
     const pool = openJobPool(places.spec, threads);
     try {
       await body(pool, places);
@@ -57,7 +57,7 @@ for (const threads of [1, 2]) {
     it("runs jobs whose input is the slab or their own bytes", async () => {
       const slab = new SharedArrayBuffer(MIB);
       new Uint8Array(slab).set(disk.subarray(0, MIB));
-      const use = async (pool: JobPool, { target }: JobPlaces): Promise<void> => {
+      const use = async (pool: JobPool, { target }: JobFiles): Promise<void> => {
         await pool.submit(jobOf({ kind: "slab" }, plain(0, 64 * KIB, 512)));
         const bytes = Uint8Array.from(disk.subarray(MIB, MIB + 64 * KIB));
         await pool.submit(jobOf({ kind: "bytes", bytes }, plain(64 * KIB, 64 * KIB, 0)));
@@ -174,7 +174,7 @@ describe("job pool with workers", () => {
   });
 
   it("with a lazy start, runs jobs inline until decoding is expected", async () => {
-    await withJobPlaces(disk, {}, async ({ spec, target }) => {
+    await withJobFiles(disk, {}, async ({ spec, target }) => {
       const pool = openJobPool(spec, 2, true);
       try {
         let done = 0;
@@ -197,7 +197,7 @@ describe("job pool with workers", () => {
   it("with a lazy start, starts workers for the first compressed job", async () => {
     const cluster = disk.subarray(0, 64 * KIB);
     const stored = { encoding: "deflate", offset: 0, length: 64 * KIB, decodedLength: 64 * KIB, skip: 0 } as const;
-    await withJobPlaces(deflateRawSync(cluster), {}, async ({ spec, target }) => {
+    await withJobFiles(deflateRawSync(cluster), {}, async ({ spec, target }) => {
       const pool = openJobPool(spec, 2, true);
       try {
         let isDone = false;
@@ -213,7 +213,7 @@ describe("job pool with workers", () => {
   });
 
   it("never runs a stream's jobs inline", async () => {
-    await withJobPlaces(disk, { slab: new SharedArrayBuffer(MIB) }, async ({ spec }) => {
+    await withJobFiles(disk, { slab: new SharedArrayBuffer(MIB) }, async ({ spec }) => {
       const pool = openJobPool({ ...spec, read: undefined }, 2);
       try {
         let done = 0;
@@ -266,7 +266,7 @@ describe("job pool with workers", () => {
   });
 
   it("reports a worker's write error with its errno", async () => {
-    await withJobPlaces(disk, {}, async ({ spec }) => {
+    await withJobFiles(disk, {}, async ({ spec }) => {
       assert.ok(spec.writer !== undefined);
       const pool = openJobPool({ ...spec, writer: { ...spec.writer, fd: 1_000_000 } }, 2);
       try {

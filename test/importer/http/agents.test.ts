@@ -114,8 +114,8 @@ describe("TLS", { skip }, () => {
     await withTemporaryFolder(async (folder) => {
       const tls = makeAuthority(folder).issue("IP:127.0.0.1");
       await withServer({ bytes: BYTES }, async (plain) => {
-        const misdeed = () => ({ status: 302, headers: { location: `${plain.origin}/disk?sig=secret` } });
-        await withServer({ bytes: BYTES, tls, misdeed }, async (server) => {
+        const fault = () => ({ status: 302, headers: { location: `${plain.origin}/disk?sig=secret` } });
+        await withServer({ bytes: BYTES, tls, fault }, async (server) => {
           const trust = { folders: [], insecure: true };
           const place = () => Place.parse(`${server.origin}/disk`);
           await withClient({ trust }, async (client) => {

@@ -33,11 +33,11 @@ describe("CookieJar", () => {
 });
 
 it("HttpClient follows a redirect to the same URL if it sets a cookie, and sends that with the user's", async () => {
-  const misdeed = (_: number, { headers }: IncomingMessage) =>
+  const fault = (_: number, { headers }: IncomingMessage) =>
     headers.cookie === "own=1; seen=1"
       ? undefined
       : { status: 302, headers: { location: "/", "set-cookie": "seen=1" } };
-  await withServer({ bytes: Buffer.alloc(1), misdeed }, ({ origin, requests }) =>
+  await withServer({ bytes: Buffer.alloc(1), fault }, ({ origin, requests }) =>
     withClient({ headers: [["Cookie", "own=1"]] }, async (client) => {
       const place = Place.parse(origin);
       for (const isBulk of [true, false])

@@ -5,12 +5,12 @@ import { readDocument } from "../../../importer/http/document.ts";
 import { Place } from "../../../importer/http/place.ts";
 import { withClient } from "../../support/fakes/http-client.ts";
 import { withServer } from "../../support/servers/misbehaving-server.ts";
-import type { Misdeed } from "../../support/servers/misbehaving-server.ts";
+import type { Fault } from "../../support/servers/misbehaving-server.ts";
 
 const BYTES = Buffer.from("a small answer");
 
-async function read(misdeed: Misdeed | undefined, maxLength = 100, statuses: readonly number[] = [200]) {
-  return await withServer({ bytes: BYTES, misdeed: () => misdeed }, async (server) => {
+async function read(fault: Fault | undefined, maxLength = 100, statuses: readonly number[] = [200]) {
+  return await withServer({ bytes: BYTES, fault: () => fault }, async (server) => {
     return await withClient({ stallMs: 200 }, async (client) => {
       return await readDocument(client, Place.parse(`${server.origin}/list?secret`), { statuses }, maxLength);
     });
@@ -58,7 +58,7 @@ describe("readDocument", () => {
   });
 
   it("fails with Interrupted if the signal is aborted", async () => {
-    await withServer({ bytes: BYTES, misdeed: () => ({ stallAfter: 0 }) }, async (server) => {
+    await withServer({ bytes: BYTES, fault: () => ({ stallAfter: 0 }) }, async (server) => {
       await withClient({}, async (client) => {
         const request = { statuses: [200], signal: AbortSignal.abort() };
         await assert.rejects(readDocument(client, Place.parse(server.origin), request, 10), Interrupted);

@@ -11,7 +11,7 @@ import type { HttpOptions } from "../../../importer/http/http-options.ts";
 import { Place } from "../../../importer/http/place.ts";
 import { readAll, withClient } from "../../support/fakes/http-client.ts";
 import { withServer } from "../../support/servers/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed, SeenRequest } from "../../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Fault, SeenRequest } from "../../support/servers/misbehaving-server.ts";
 import { freePort } from "../../support/servers/server-process.ts";
 
 const BYTES = Buffer.from("the image");
@@ -19,12 +19,12 @@ const BYTES = Buffer.from("the image");
 /** One GET of `path`, with faults chosen by path and request number. */
 async function get(
   path: string,
-  misdeed: (path: string, number: number) => Misdeed | undefined,
+  fault: (path: string, number: number) => Fault | undefined,
   options: Partial<HttpOptions> = {},
 ): Promise<{ readonly body: string; readonly requests: readonly SeenRequest[]; readonly delays: readonly number[] }> {
   const settings = {
     bytes: BYTES,
-    misdeed: (number: number, request: { url?: string | undefined }) => misdeed(request.url ?? "", number),
+    fault: (number: number, request: { url?: string | undefined }) => fault(request.url ?? "", number),
   };
   return await withServer(settings, async (server) => {
     return await withClient(options, async (client, delays) => {
@@ -34,7 +34,7 @@ async function get(
   });
 }
 
-function redirect(location: string, status = 302): Misdeed {
+function redirect(location: string, status = 302): Fault {
   return { status, headers: { location } };
 }
 
@@ -51,10 +51,10 @@ function fails(code: string, words: RegExp, remedy?: RegExp) {
 /** Two origins: the first redirects everything under /to/ to the second. */
 async function withTwoOrigins<T>(use: (first: MisbehavingServer, second: MisbehavingServer) => Promise<T>): Promise<T> {
   return await withServer({ bytes: BYTES }, async (second) => {
-    const misdeed = (_: number, request: { url?: string | undefined }): Misdeed | undefined => {
+    const fault = (_: number, request: { url?: string | undefined }): Fault | undefined => {
       return request.url?.startsWith("/to/") === true ? redirect(`${second.origin}/blob?sig=secret`) : undefined;
     };
-    return await withServer({ bytes: BYTES, misdeed }, async (first) => await use(first, second));
+    return await withServer({ bytes: BYTES, fault }, async (first) => await use(first, second));
   });
 }
 
@@ -117,7 +117,7 @@ describe("HttpClient", () => {
   });
 
   it("returns a redirect whose status is among the accepted ones", async () => {
-    await withServer({ bytes: Buffer.alloc(1), misdeed: () => redirect("/elsewhere", 301) }, async (server) => {
+    await withServer({ bytes: Buffer.alloc(1), fault: () => redirect("/elsewhere", 301) }, async (server) => {
       await withClient({}, async (client) => {
         const answer = await client.get(Place.parse(`${server.origin}/a`), { statuses: [200, 301] });
         answer.body.close();
@@ -142,13 +142,13 @@ describe("HttpClient", () => {
 
   it("follows the redirects again when the cached target returns 403", async () => {
     let valid = 1;
-    const misdeed = (path: string): Misdeed | undefined => {
+    const fault = (path: string): Fault | undefined => {
       if (path === "/disk") return redirect(`/signed/${valid}`);
       return path === `/signed/${valid}` ? undefined : { status: 403 };
     };
     const settings = {
       bytes: BYTES,
-      misdeed: (_: number, request: { url?: string | undefined }) => misdeed(request.url ?? ""),
+      fault: (_: number, request: { url?: string | undefined }) => fault(request.url ?? ""),
     };
     await withServer(settings, async (server) => {
       await withClient({}, async (client) => {
@@ -289,14 +289,14 @@ describe("HttpClient", () => {
 
   it("neither retries nor redirects a POST, unless it is marked repeatable", async () => {
     const bodies: string[] = [];
-    const misdeed = (_: number, request: IncomingMessage): Misdeed | undefined => {
+    const fault = (_: number, request: IncomingMessage): Fault | undefined => {
       const pieces: Buffer[] = [];
       request.on("data", (piece: Buffer) => pieces.push(piece));
       request.on("end", () => bodies.push(`${request.method} ${Buffer.concat(pieces).toString()}`));
       if (request.url === "/busy") return { status: 503 };
       return request.url === "/moved" ? redirect("/else") : undefined;
     };
-    await withServer({ bytes: BYTES, misdeed }, async (server) => {
+    await withServer({ bytes: BYTES, fault }, async (server) => {
       await withClient({}, async (client, delays) => {
         const post = async (path: string, repeats?: true): Promise<string> => {
           const request = {
@@ -319,7 +319,7 @@ describe("HttpClient", () => {
   });
 
   it("neither follows a redirect from a secret URL nor reveals that URL", async () => {
-    await withServer({ bytes: BYTES, misdeed: () => redirect("/ticket-secret/again") }, async (server) => {
+    await withServer({ bytes: BYTES, fault: () => redirect("/ticket-secret/again") }, async (server) => {
       await withClient({}, async (client) => {
         const place = Place.parse(`${server.origin}/ticket-secret`, "disk 1");
         await assert.rejects(

@@ -4,21 +4,21 @@ import { isReconnecting, outagePolicy } from "../../../importer/http/outage.ts";
 import { openHttp } from "../../../importer/sources/http.ts";
 import { readAll, withClient } from "../../support/fakes/http-client.ts";
 import { withServer } from "../../support/servers/misbehaving-server.ts";
-import type { Misdeed } from "../../support/servers/misbehaving-server.ts";
+import type { Fault } from "../../support/servers/misbehaving-server.ts";
 
 const bytes = Buffer.alloc(300_000, "outage");
 
 /** The server fails until the client's simulated clock has passed `seconds`. */
-function download(failure: Misdeed, seconds: number, first: Misdeed = { cutAfter: 100_000 }) {
+function download(failure: Fault, seconds: number, first: Fault = { cutAfter: 100_000 }) {
   const outage = outagePolicy();
   return withClient({ outage }, (client) => {
     const waited = () => Number(client.pace.ticks()) / 1e9;
     let wasReported = false;
-    const misdeed = (number: number) => {
+    const fault = (number: number) => {
       wasReported ||= isReconnecting(outage);
       return number === 1 ? first : waited() < seconds ? failure : undefined;
     };
-    return withServer({ bytes, etag: '"1"', misdeed }, async ({ origin }) => {
+    return withServer({ bytes, etag: '"1"', fault }, async ({ origin }) => {
       const result = await openHttp(origin, client)
         .then((source) => readAll(source.stream()))
         .catch((error) => error.code);

@@ -12,7 +12,7 @@ import { readAll, withClient } from "../../support/fakes/http-client.ts";
 import { readRange, remoteFile } from "../../support/fakes/remote-file.ts";
 import { withProxy } from "../../support/servers/http-proxy.ts";
 import { withServer } from "../../support/servers/misbehaving-server.ts";
-import type { Misdeed } from "../../support/servers/misbehaving-server.ts";
+import type { Fault } from "../../support/servers/misbehaving-server.ts";
 
 /** Placed in user info, headers, query, fragment, redirects, the proxy URL and responses. */
 const SECRET = "hunter2";
@@ -31,7 +31,7 @@ function assertNoSecret(error: unknown): void {
   assert.ok(!shown.join().includes(Buffer.from(`:${SECRET}`).toString("base64").slice(4, -4)), "nor in base 64");
 }
 
-const FAULTS: Readonly<Record<string, (number: number, origin: string) => Misdeed | undefined>> = {
+const FAULTS: Readonly<Record<string, (number: number, origin: string) => Fault | undefined>> = {
   "a 400": () => ({ status: 400 }),
   "a 401": () => ({
     status: 401,
@@ -56,10 +56,10 @@ const FAULTS: Readonly<Record<string, (number: number, origin: string) => Misdee
 };
 
 describe("errors reveal no secret", () => {
-  for (const [what, misdeed] of Object.entries(FAULTS)) {
+  for (const [what, fault] of Object.entries(FAULTS)) {
     it(`after ${what}`, async () => {
       const origin = { name: "" };
-      const settings = { bytes: BYTES, etag: '"one"', misdeed: (number: number) => misdeed(number, origin.name) };
+      const settings = { bytes: BYTES, etag: '"one"', fault: (number: number) => fault(number, origin.name) };
       await withServer(settings, async (server) => {
         origin.name = server.origin;
         const url = `${server.origin.replace("//", `//${SECRET}:${SECRET}@`)}/disk?sig=${SECRET}#${SECRET}`;

@@ -11,7 +11,7 @@ import { buildQcow2 } from "../../support/builders/qcow2.ts";
 import { sampleBytes, samples } from "../../support/builders/sample-images.ts";
 import { withStored } from "../../support/drivers/job-files.ts";
 import { allExtents, openImage } from "../../support/drivers/parse.ts";
-import { lateAccess } from "../../support/fakes/delayed-access.ts";
+import { delayedAccess } from "../../support/fakes/delayed-access.ts";
 
 const WINDOWS = 8;
 const KIB = 1024;
@@ -73,7 +73,7 @@ describe("extentsAhead", () => {
       const bytes = sampleBytes(sample.name);
       const expected = merged(allExtents(openImage(format, bytes), bytes));
       for (let seed = 0; seed < 3; seed++) {
-        const file = lateAccess(bytes, seed);
+        const file = delayedAccess(bytes, seed);
         assert.deepEqual(merged(await collect(openImage(format, bytes), file)), expected);
         assert.ok(file.mostInFlight() <= WINDOWS, `${file.mostInFlight()} reads at once`);
         assert.equal(file.inFlight(), 0);
@@ -86,13 +86,13 @@ describe("extentsAhead", () => {
 
   it("maps at most eight windows concurrently, with few extra reads", async () => {
     const bytes = FRAGMENTED;
-    const alone = lateAccess(bytes, 1);
+    const alone = delayedAccess(bytes, 1);
     const local: RandomAccess = { ...alone, spec: { name: "local", size: bytes.length, fd: -1 } };
     const expected = merged(await collect(openImage(qcow2, bytes), local));
     assert.equal(alone.mostInFlight(), 1, "a local file answers at once");
     assert.deepEqual(expected, merged(allExtents(openImage(qcow2, bytes), bytes)));
     for (let seed = 0; seed < 3; seed++) {
-      const file = lateAccess(bytes, seed);
+      const file = delayedAccess(bytes, seed);
       assert.deepEqual(merged(await collect(openImage(qcow2, bytes), file)), expected);
       assert.equal(file.mostInFlight(), WINDOWS);
       assert.ok(file.asked.length <= alone.asked.length + 4 * WINDOWS, `${file.asked.length} of ${alone.asked.length}`);
@@ -104,7 +104,7 @@ describe("extentsAhead", () => {
     const image = openImage(qcow2, bytes);
     const all = allExtents(image, bytes);
     for (const failing of [0, 1, 60, 150, 200, 900]) {
-      const file = lateAccess(bytes, failing, ({ number }) => number >= failing);
+      const file = delayedAccess(bytes, failing, ({ number }) => number >= failing);
       const seen: Extent[] = [];
       const work = (async () => {
         for await (const extents of extentsAhead(openImage(qcow2, bytes), file, FIRST_LENGTH)) seen.push(...extents);
@@ -121,7 +121,7 @@ describe("extentsAhead", () => {
   it("leaves no unhandled rejection if the consumer stops early", async () => {
     let hasStopped = false;
     let failures = 0;
-    const file = lateAccess(FRAGMENTED, 3, () => {
+    const file = delayedAccess(FRAGMENTED, 3, () => {
       if (hasStopped) failures += 1;
       return hasStopped;
     });
@@ -141,7 +141,7 @@ describe("extentsAhead", () => {
     const bytes = FRAGMENTED;
     const image = openImage(qcow2, bytes);
     const empty: DiskImage = { ...image, virtualSize: 0 };
-    assert.deepEqual(await collect(empty, lateAccess(bytes, 1)), []);
+    assert.deepEqual(await collect(empty, delayedAccess(bytes, 1)), []);
     const still: DiskImage = {
       ...image,
       virtualSize: 1024,
@@ -151,7 +151,7 @@ describe("extentsAhead", () => {
       },
     };
     const work = (async () => {
-      for await (const _ of extentsAhead(still, lateAccess(bytes, 1)));
+      for await (const _ of extentsAhead(still, delayedAccess(bytes, 1)));
     })();
     await assert.rejects(work, /no extents at 0/);
   });

@@ -19,7 +19,7 @@ import { plainRun } from "../../support/drivers/run-options.ts";
 import { withClient } from "../../support/fakes/http-client.ts";
 import { until } from "../../support/process/start-decant.ts";
 import { withServer } from "../../support/servers/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed, ServerSettings } from "../../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Fault, ServerSettings } from "../../support/servers/misbehaving-server.ts";
 import { withFolder, withLoopDevice } from "../../support/system/loop-device.ts";
 import { requireLoopDevices } from "../../support/tools.ts";
 
@@ -104,12 +104,12 @@ function firstByte({ headers }: IncomingMessage): number | undefined {
 }
 
 /** Cuts the first GET halfway, and applies the fault to the range request that resumes it. */
-function failOnResume(misdeed: Misdeed): Pick<ServerSettings, "misdeed"> {
+function failOnResume(fault: Fault): Pick<ServerSettings, "fault"> {
   return {
-    misdeed: (number, request) => {
+    fault: (number, request) => {
       if (number === 1) return { cutAfter: 6 * MIB };
       const at = firstByte(request) ?? 0;
-      return at > 5 * MIB && at < 11 * MIB ? misdeed : undefined;
+      return at > 5 * MIB && at < 11 * MIB ? fault : undefined;
     },
   };
 }
@@ -133,14 +133,14 @@ describe("ImportAttempts", () => {
   });
 
   for (const threads of [1, 2]) {
-    for (const [what, misdeed] of [
+    for (const [what, fault] of [
       ["416", { status: 416 }],
       ["the whole file", { ignoresRange: true }],
       ["the wrong range", { headers: { "content-range": `bytes 0-1/${DISK.length}` } }],
       ["a changed ETag", { headers: { etag: '"two"' }, ignoresIfRange: true }],
     ] as const) {
       it(`restarts as a single stream if a range request gets ${what} (threads: ${threads})`, async () => {
-        const { report, disk, server } = await importToFile({ ...failOnResume(misdeed), options: { threads } });
+        const { report, disk, server } = await importToFile({ ...failOnResume(fault), options: { threads } });
         assert.ok(disk.equals(DISK));
         assert.equal(fullGets(server), 2);
         const [message, ...more] = restarts(report);
@@ -164,7 +164,7 @@ describe("ImportAttempts", () => {
   function replaced(...versions: readonly (readonly [bytes: Buffer, etag: string])[]): Partial<ServerSettings> {
     let version = 0;
     return {
-      misdeed: (_, request) => {
+      fault: (_, request) => {
         const isResumed = firstByte(request) !== undefined;
         if (isResumed) version = Math.min(version + 1, versions.length - 1);
         const [bytes = DISK, etag = ""] = versions[version] ?? [];
@@ -190,14 +190,14 @@ describe("ImportAttempts", () => {
       .fill(0, 2 * MIB, 2 * MIB + 1)
       .fill(0, 9 * MIB, 9 * MIB + 1);
     let isReleased = false;
-    const misdeed = (_: number, { url, headers }: IncomingMessage): Misdeed => {
+    const fault = (_: number, { url, headers }: IncomingMessage): Fault => {
       isReleased ||=
         headers.range?.startsWith(`bytes=${6 * MIB - 65_536}-`) === true ||
         headers.range?.startsWith(`bytes=${6 * MIB}-`) === true;
       if (url === "/disk") return { status: 302, headers: { location: isReleased ? "/v2" : "/v1" } };
       return url === "/v2" ? { bytes: released } : isReleased ? { status: 404 } : { cutAfter: 6 * MIB };
     };
-    const { report, disk } = await importToFile({ misdeed });
+    const { report, disk } = await importToFile({ fault });
     assert.ok(disk.equals(released));
     assert.match(restarts(report).join(), /redirects to another location$/);
   });
@@ -218,14 +218,14 @@ describe("ImportAttempts", () => {
 
   it("makes at most three attempts: ranges, a single stream, one restart", async () => {
     let whole = 0;
-    const misdeed = (_: number, request: IncomingMessage): Misdeed | undefined => {
+    const fault = (_: number, request: IncomingMessage): Fault | undefined => {
       const at = firstByte(request);
       if (at === undefined) whole += 1;
       if (whole === 1 && at !== undefined) return at > 5 * MIB && at < 11 * MIB ? { ignoresRange: true } : undefined;
       // The stream is cut, and the file has changed when it is resumed.
       return at === undefined ? { cutAfter: 6 * MIB } : { headers: { etag: '"two"' } };
     };
-    await assert.rejects(importToFile({ misdeed }), (error) => {
+    await assert.rejects(importToFile({ fault }), (error) => {
       return error instanceof SourceError && error.code === "SOURCE_CHANGED";
     });
     assert.equal(whole, 3);
@@ -263,11 +263,11 @@ describe("ImportAttempts", () => {
   });
 
   it("reports the error from reopening the source", async () => {
-    const misdeed = (number: number, request: IncomingMessage): Misdeed | undefined => {
+    const fault = (number: number, request: IncomingMessage): Fault | undefined => {
       if (firstByte(request) === undefined) return number === 1 ? { cutAfter: 6 * MIB } : { status: 403 };
-      return failOnResume({ status: 416 }).misdeed?.(number, request);
+      return failOnResume({ status: 416 }).fault?.(number, request);
     };
-    await assert.rejects(importToFile({ misdeed }), (error) => {
+    await assert.rejects(importToFile({ fault }), (error) => {
       return error instanceof SourceError && error.code === "SOURCE_DENIED";
     });
   });
@@ -297,7 +297,7 @@ describe("ImportAttempts", () => {
 
   for (const [what, stalled] of [
     ["a ranged download", failOnResume({ stallAfter: 1000 })],
-    ["a streamed download", { bytes: GZ, options: AS_STREAM, misdeed: () => ({ stallAfter: 5 * MIB }) }],
+    ["a streamed download", { bytes: GZ, options: AS_STREAM, fault: () => ({ stallAfter: 5 * MIB }) }],
     ["a resumed stream", { bytes: GZ, ...failOnResume({ stallAfter: 1000 }) }],
   ] as const satisfies readonly (readonly [string, Scenario])[]) {
     it(`stops without a restart when aborted during ${what}`, async () => {
@@ -325,15 +325,15 @@ describe("ImportAttempts", () => {
 
   it("stops when aborted while the source is being reopened", async () => {
     const stop = new AbortController();
-    const misdeed = (number: number, request: IncomingMessage): Misdeed | undefined => {
+    const fault = (number: number, request: IncomingMessage): Fault | undefined => {
       if (firstByte(request) === undefined) return number === 1 ? { cutAfter: 6 * MIB } : { stallAfter: 0 };
-      return failOnResume({ status: 416 }).misdeed?.(number, request);
+      return failOnResume({ status: 416 }).fault?.(number, request);
     };
     const whileRunning = async (_: ImportAttempts, server: MisbehavingServer): Promise<void> => {
       await until(() => fullGets(server) === 2);
       stop.abort();
     };
-    await assert.rejects(importToFile({ misdeed, signal: stop.signal, whileRunning }), Interrupted);
+    await assert.rejects(importToFile({ fault, signal: stop.signal, whileRunning }), Interrupted);
   });
 
   it("resets the progress on a restart", async () => {

@@ -19,7 +19,7 @@ import { buildTar } from "../../support/builders/tar.ts";
 import { withStored } from "../../support/drivers/job-files.ts";
 import { readAll, withClient } from "../../support/fakes/http-client.ts";
 import { withServer } from "../../support/servers/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed, ServerSettings } from "../../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Fault, ServerSettings } from "../../support/servers/misbehaving-server.ts";
 
 const MIB = 1024 * 1024;
 const DISK = baseDisk(5 * MIB);
@@ -89,8 +89,8 @@ async function assertOneGet(
 }
 
 /** Applies the fault to range requests only. */
-function onRanges(misdeed: Misdeed): Pick<ServerSettings, "misdeed"> {
-  return { misdeed: (_, { headers }) => (headers.range === undefined ? undefined : misdeed) };
+function onRanges(fault: Fault): Pick<ServerSettings, "fault"> {
+  return { fault: (_, { headers }) => (headers.range === undefined ? undefined : fault) };
 }
 
 describe("unwrapSource", () => {
@@ -112,7 +112,7 @@ describe("unwrapSource", () => {
     });
   });
 
-  for (const [what, misdeed, ranges] of [
+  for (const [what, fault, ranges] of [
     ["ignores ranges", { ignoresRange: true }, 1],
     ["answers a range with 416", { status: 416 }, 1],
     ["answers a range with a new ETag", { headers: { etag: '"two"' }, ignoresIfRange: true }, 1],
@@ -125,7 +125,7 @@ describe("unwrapSource", () => {
     ["resets an extra connection", { hangsUp: true }, 1],
   ] as const) {
     it(`streams the first response if the server ${what}`, async () => {
-      await withUnwrapped(onRanges(misdeed), async (result) => await assertOneGet(result, DISK, ranges));
+      await withUnwrapped(onRanges(fault), async (result) => await assertOneGet(result, DISK, ranges));
     });
   }
 
@@ -139,8 +139,8 @@ describe("unwrapSource", () => {
     ["is opened with asOneStream", { options: { asOneStream: true } }, DISK],
     ["has no validator", { etag: undefined }, DISK],
     ["has a weak ETag", { etag: 'W/"one"' }, DISK],
-    ["is served with Accept-Ranges: none", { misdeed: () => ({ headers: { "accept-ranges": "none" } }) }, DISK],
-    ["has no Content-Length", { misdeed: () => ({ framing: "chunked" }) }, DISK],
+    ["is served with Accept-Ranges: none", { fault: () => ({ headers: { "accept-ranges": "none" } }) }, DISK],
+    ["has no Content-Length", { fault: () => ({ framing: "chunked" }) }, DISK],
   ] as const satisfies readonly (readonly [string, Settings, Buffer])[]) {
     it(`sends a single request for an image that ${what}`, async () => {
       await withUnwrapped(settings, async (result) => await assertOneGet(result, expected, 0));
@@ -220,9 +220,9 @@ describe("unwrapSource", () => {
   });
 
   it("fails with SOURCE_NOT_FOUND if the first response is cut and the retry gets 404", async () => {
-    const misdeed = (number: number): Misdeed => (number === 1 ? { cutAfter: 10 } : { status: 404 });
+    const fault = (number: number): Fault => (number === 1 ? { cutAfter: 10 } : { status: 404 });
     await assert.rejects(
-      withUnwrapped({ misdeed }, async () => await Promise.resolve()),
+      withUnwrapped({ fault }, async () => await Promise.resolve()),
       (error) => error instanceof SourceError && error.code === "SOURCE_NOT_FOUND",
     );
   });

@@ -50,7 +50,7 @@ describe("source: http", () => {
   }
 
   it("resumes after dropped connections and counts the resumes", async () => {
-    await withSource({ bytes: BYTES, etag: '"one"', misdeed: () => ({ cutAfter: 150_000 }) }, async (source) => {
+    await withSource({ bytes: BYTES, etag: '"one"', fault: () => ({ cutAfter: 150_000 }) }, async (source) => {
       assert.ok((await readAll(source.stream())).equals(BYTES));
       assert.equal(source.resumes?.(), 4);
     });
@@ -63,22 +63,19 @@ describe("source: http", () => {
         async (source) => await Promise.resolve(source.download.hasRanges),
       );
     assert.equal(await offers({ etag: '"one"' }), true);
-    assert.equal(await offers({ etag: '"one"', misdeed: () => ({ headers: { "accept-ranges": undefined } }) }), true);
-    assert.equal(await offers({ etag: '"one"', misdeed: () => ({ headers: { "accept-ranges": "none" } }) }), false);
+    assert.equal(await offers({ etag: '"one"', fault: () => ({ headers: { "accept-ranges": undefined } }) }), true);
+    assert.equal(await offers({ etag: '"one"', fault: () => ({ headers: { "accept-ranges": "none" } }) }), false);
     assert.equal(await offers({ etag: 'W/"one"' }), false);
     assert.equal(await offers({ lastModified: "Wed, 21 Oct 2015 07:28:00 GMT" }), true);
     assert.equal(await offers({ lastModified: new Date().toUTCString() }), false);
-    assert.equal(await offers({ etag: '"one"', misdeed: () => ({ framing: "chunked" }) }), false);
+    assert.equal(await offers({ etag: '"one"', fault: () => ({ framing: "chunked" }) }), false);
   });
 
   it("ignores a Content-Type of text/html", async () => {
-    await withSource(
-      { bytes: BYTES, misdeed: () => ({ headers: { "content-type": "text/html" } }) },
-      async (source) => {
-        assert.equal(source.contentType, "text/html");
-        assert.ok((await readAll(source.stream())).equals(BYTES));
-      },
-    );
+    await withSource({ bytes: BYTES, fault: () => ({ headers: { "content-type": "text/html" } }) }, async (source) => {
+      assert.equal(source.contentType, "text/html");
+      assert.ok((await readAll(source.stream())).equals(BYTES));
+    });
   });
 
   it("rejects a malformed or non-HTTP URL without revealing its password", async () => {

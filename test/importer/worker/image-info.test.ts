@@ -9,7 +9,7 @@ import { withServer } from "../../support/servers/misbehaving-server.ts";
 /** The labels read from a server that sends `answer`, and the requested path. */
 async function labelsOf(answer: string | Buffer, status?: number): Promise<ImageLabels & { readonly path: string }> {
   return await withServer(
-    { bytes: Buffer.from(answer), misdeed: () => (status === undefined ? undefined : { status }) },
+    { bytes: Buffer.from(answer), fault: () => (status === undefined ? undefined : { status }) },
     async ({ origin, requests }) =>
       await withClient({}, async (client) => {
         const labels = await readImageLabels(`${origin}/folder/my%20disk.img?x=y`, client);

@@ -14,7 +14,7 @@ export function hash(algorithm: DigestAlgorithm, bytes: Uint8Array): string {
   return crypto.createHash(algorithm).update(bytes).digest("hex");
 }
 
-export interface Poured {
+export interface Extracted {
   readonly chosen: ChosenMember;
   readonly content: Uint8Array;
   /** One for each member. */
@@ -28,7 +28,7 @@ function newChoice(member: string | undefined): MemberChoice {
 }
 
 /** Random access: the whole archive is looked at before anything is read. */
-export function pourFile(archive: Archive, file: Uint8Array, member?: string): Poured {
+export function extractFromFile(archive: Archive, file: Uint8Array, member?: string): Extracted {
   const choice = newChoice(member);
   const verdicts: Verdict[] = [];
   walkArchive(archive, file, (each) => verdicts.push(consider(choice, each, file)));
@@ -43,7 +43,7 @@ export function pourFile(archive: Archive, file: Uint8Array, member?: string): P
 }
 
 /** A single pass; `tooLate` if the source would have to be read again. */
-export function pourStream(archive: Archive, file: Uint8Array, member?: string): Poured {
+export function extractFromStream(archive: Archive, file: Uint8Array, member?: string): Extracted {
   const choice = newChoice(member);
   const verdicts: Verdict[] = [];
   let content: Uint8Array | undefined;

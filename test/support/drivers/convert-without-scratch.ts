@@ -12,7 +12,7 @@ import { until } from "../process/start-decant.ts";
 import { withFolder } from "../system/loop-device.ts";
 
 /** Calls must not overlap, because TMPDIR is set for the whole process. */
-export async function convertAlone(
+export async function convertWithoutScratch(
   args: readonly string[],
   expected: Buffer,
   env: Readonly<Record<string, string>> = {},

@@ -13,7 +13,7 @@ const MAX_WALKED_BYTES = 64 * 1024 * 1024;
 const MAX_STEPS = 20_000;
 
 /** Walks the extents and the scan of `file`. Returns the code of a FormatError, and rethrows any other error. */
-export function survive(format: DiskFormat, file: Uint8Array): string | undefined {
+export function parseDamaged(format: DiskFormat, file: Uint8Array): string | undefined {
   let code: string | undefined;
   for (const use of [walkExtents, walkScan]) {
     try {
@@ -84,8 +84,8 @@ export function* mutations(
 }
 
 /** Every prefix of the first `dense` bytes and then one in `step`: each is an error, or a disk. */
-export function survivePrefixes(format: DiskFormat, file: Uint8Array, dense: number, step: number): void {
+export function parsePrefixes(format: DiskFormat, file: Uint8Array, dense: number, step: number): void {
   for (let length = 0; length < file.length; length += length < dense ? 1 : step) {
-    survive(format, file.subarray(0, length));
+    parseDamaged(format, file.subarray(0, length));
   }
 }

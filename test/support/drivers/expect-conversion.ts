@@ -9,7 +9,7 @@ import { convertImage } from "./convert-image.ts";
 import type { ConvertedImage, ConvertImageOptions } from "./convert-image.ts";
 
 /** Options that make decant read a file as a stream, because a checksum needs the bytes in order. */
-export function passingOnce(image: Uint8Array): string[] {
+export function forceStreaming(image: Uint8Array): string[] {
   return ["--checksum", `sha256:${createHash("sha256").update(image).digest("hex")}`];
 }
 
@@ -21,7 +21,7 @@ async function convertBothWays(
   const args = options.args ?? [];
   return {
     file: await convertImage(image, options),
-    stream: await convertImage(image, { ...options, args: [...args, ...passingOnce(image)] }),
+    stream: await convertImage(image, { ...options, args: [...args, ...forceStreaming(image)] }),
   };
 }
 

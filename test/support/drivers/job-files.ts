@@ -39,14 +39,14 @@ export function fileWriter(fd: number): WriterSpec {
   };
 }
 
-export interface JobPlaces {
+export interface JobFiles {
   readonly file: RandomAccess;
   readonly spec: PoolSpec;
   /** What the target holds now. */
   readonly target: () => Buffer;
 }
 
-export interface PlacesOptions {
+export interface JobFilesOptions {
   /** What the target holds before. */
   readonly target?: Uint8Array;
   readonly startsZeroed?: boolean;
@@ -54,10 +54,10 @@ export interface PlacesOptions {
   readonly decoders?: DecoderChoice;
 }
 
-export async function withJobPlaces<T>(
+export async function withJobFiles<T>(
   image: Uint8Array,
-  options: PlacesOptions,
-  body: (places: JobPlaces) => T | Promise<T>,
+  options: JobFilesOptions,
+  body: (places: JobFiles) => T | Promise<T>,
 ): Promise<T> {
   return await withStored(options.target ?? new Uint8Array(0), (target) =>
     withStored(image, (file) => {

@@ -15,9 +15,9 @@ import { openTarget } from "../../../importer/targets/open-target.ts";
 import { streamOf } from "../fakes/streams.ts";
 import { plainRun } from "./run-options.ts";
 
-export type Way = "file" | "stream";
+export type AccessKind = "file" | "stream";
 
-export interface PourOptions {
+export interface EngineOptions {
   /** Of a stream: the length of its i-th piece. Default: all at once. */
   readonly pieces?: (piece: number) => number;
   readonly decoders?: DecoderChoice;
@@ -28,7 +28,7 @@ export interface PourOptions {
   readonly folder: string;
 }
 
-export interface Poured {
+export interface EngineResult {
   /** Undefined: the disk is complete. */
   readonly code: ErrorCode | undefined;
   readonly error: unknown;
@@ -40,13 +40,13 @@ export interface Poured {
 /** Longer disks are not read. */
 const MAX_LOADED_BYTES = 64 * 1024 * 1024;
 
-export async function pour(bytes: Uint8Array, way: Way, options: PourOptions): Promise<Poured> {
-  const source = way === "stream" ? passingSource(bytes, options) : fileSource(bytes, options.folder);
-  return await pourSource(source, options);
+export async function runEngine(bytes: Uint8Array, access: AccessKind, options: EngineOptions): Promise<EngineResult> {
+  const source = access === "stream" ? passingSource(bytes, options) : fileSource(bytes, options.folder);
+  return await runEngineOnSource(source, options);
 }
 
 /** Writes disk.raw in the folder. */
-export async function pourSource(source: Source, options: PourOptions): Promise<Poured> {
+export async function runEngineOnSource(source: Source, options: EngineOptions): Promise<EngineResult> {
   const target = options.keep === false ? NULL_TARGET : path.join(options.folder, "disk.raw");
   const processor = new DataProcessor(
     source,
@@ -69,7 +69,7 @@ function fileSource(bytes: Uint8Array, folder: string): Source {
   return openFile(file);
 }
 
-function passingSource(bytes: Uint8Array, options: PourOptions): Source {
+function passingSource(bytes: Uint8Array, options: EngineOptions): Source {
   const stream = streamOf(bytes, options.pieces);
   return {
     name: "a stream",

@@ -4,7 +4,7 @@
 import { SourceError } from "../../../importer/errors.ts";
 import type { RandomAccess } from "../../../importer/io/random-access.ts";
 
-export interface LateAccess extends RandomAccess {
+export interface DelayedAccess extends RandomAccess {
   /** The reads so far. */
   readonly asked: readonly { readonly offset: number; readonly length: number }[];
   /** The number of pending reads, now and at its peak. */
@@ -16,11 +16,11 @@ export interface LateAccess extends RandomAccess {
  * @param seed decides the order
  * @param fails whether the read of this number, from 0 on, fails
  */
-export function lateAccess(
+export function delayedAccess(
   bytes: Uint8Array,
   seed: number,
   fails: (read: { readonly number: number; readonly offset: number; readonly length: number }) => boolean = () => false,
-): LateAccess {
+): DelayedAccess {
   const waiting: (() => void)[] = [];
   const asked: { offset: number; length: number }[] = [];
   const random = randomNumbers(seed);

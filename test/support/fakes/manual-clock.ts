@@ -3,14 +3,14 @@
  */
 import type { Clock } from "../../../controller/kube/queue.ts";
 
-export interface HandClock extends Clock {
+export interface ManualClock extends Clock {
   /** Runs the timers that become due, in order. */
   advance(ms: number): void;
   /** Advances to the next timer, and returns the time skipped; undefined if there is none. */
   advanceToNext(): number | undefined;
 }
 
-export function handClock(): HandClock {
+export function manualClock(): ManualClock {
   let time = Date.now();
   const timers = new Set<{ readonly at: number; readonly run: () => void }>();
   const advance = (ms: number): void => {

@@ -4,14 +4,14 @@
 import { setImmediate as soon } from "node:timers/promises";
 import type { Pace } from "../../../importer/http/pace.ts";
 
-export interface HandPace extends Pace {
+export interface ManualPace extends Pace {
   readonly delays: readonly number[];
   /** Ends the blocked delays. */
   release(): void;
 }
 
 /** @param held delays of this length last until they are released */
-export function handPace(held?: number): HandPace {
+export function manualPace(held?: number): ManualPace {
   const delays: number[] = [];
   const waiting = new Set<() => void>();
   return {

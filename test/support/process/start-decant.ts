@@ -80,11 +80,11 @@ export async function runDecantAs(
   args: readonly string[],
   options: Pick<StartOptions, "cwd"> = {},
 ): Promise<RunResult> {
-  return await withProjectFor(async (root) => await startDecant(args, { ...options, user, root }).ended);
+  return await withReadableProject(async (root) => await startDecant(args, { ...options, user, root }).ended);
 }
 
 /** Bind-mounts the project where every user can read it, since the checkout may be under /root. Needs root. */
-export async function withProjectFor<T>(body: (root: string) => Promise<T>): Promise<T> {
+export async function withReadableProject<T>(body: (root: string) => Promise<T>): Promise<T> {
   return await withFolder(async (folder) => {
     chmodSync(folder, 0o755);
     const root = path.join(folder, "decant");

@@ -118,7 +118,7 @@ export async function runWorker(place: WorkerPlace, start: WorkerStart = {}): Pr
 }
 
 /** The names in the volume, including hidden ones. */
-export function leftIn(place: WorkerPlace): string[] {
+export function volumeFiles(place: WorkerPlace): string[] {
   return fs.readdirSync(place.data).sort();
 }
 

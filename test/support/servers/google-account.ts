@@ -9,7 +9,7 @@ import type { HttpOptions } from "../../../importer/http/http-options.ts";
 import { makeAuthority } from "./certificates.ts";
 import { withProxy } from "./http-proxy.ts";
 import { withServer } from "./misbehaving-server.ts";
-import type { Misdeed } from "./misbehaving-server.ts";
+import type { Fault } from "./misbehaving-server.ts";
 
 export interface GoogleAccount {
   /** Path of the JSON. */
@@ -27,14 +27,14 @@ export interface GoogleAccount {
 export async function withGoogleAccount<T>(
   folder: string,
   use: (account: GoogleAccount) => Promise<T>,
-  answer: (number: number) => Misdeed = token,
+  answer: (number: number) => Fault = token,
 ): Promise<T> {
   const authority = makeAuthority(folder);
   const trusted = path.join(folder, "trusted");
   fs.mkdirSync(trusted, { recursive: true });
   fs.writeFileSync(path.join(trusted, "ca.crt"), authority.certificate);
   const tls = authority.issue("DNS:oauth2.googleapis.com");
-  return await withServer({ bytes: Buffer.alloc(0), misdeed: answer, tls }, async (server) => {
+  return await withServer({ bytes: Buffer.alloc(0), fault: answer, tls }, async (server) => {
     return await withProxy({ leadsTo: Number(new URL(server.origin).port) }, async (proxy) => {
       const http = {
         ...defaultHttpOptions,
@@ -66,7 +66,7 @@ function writeAccount(folder: string): string {
   return file;
 }
 
-function token(number: number): Misdeed {
+function token(number: number): Fault {
   const body = { access_token: `token-${number}`, expires_in: 3600, token_type: "Bearer" };
   return {
     status: 200,

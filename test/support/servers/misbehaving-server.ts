@@ -13,11 +13,11 @@ export interface ServerSettings {
   readonly etag?: string | undefined;
   readonly lastModified?: string;
   /** The fault for the request with this 1-based number. */
-  readonly misdeed?: (number: number, request: http.IncomingMessage) => Misdeed | undefined;
+  readonly fault?: (number: number, request: http.IncomingMessage) => Fault | undefined;
   readonly tls?: { readonly key: string; readonly cert: string };
 }
 
-export interface Misdeed {
+export interface Fault {
   /** Answers with this status, and `bytes` or no body. */
   readonly status?: number;
   /** Overrides response headers; undefined removes one. */
@@ -69,9 +69,9 @@ export async function withServer<T>(
   const count = { served: 0, connections: 0 };
   const onRequest = (request: http.IncomingMessage, response: http.ServerResponse): void => {
     requests.push({ method: request.method ?? "", path: request.url ?? "", headers: request.headers });
-    const misdeed = settings.misdeed?.(requests.length, request) ?? {};
+    const fault = settings.fault?.(requests.length, request) ?? {};
     // The client may disconnect first.
-    answer(settings, misdeed, request, response, count).catch(() => response.destroy());
+    answer(settings, fault, request, response, count).catch(() => response.destroy());
   };
   const server =
     settings.tls === undefined ? http.createServer(onRequest) : https.createServer(settings.tls, onRequest);
@@ -94,22 +94,22 @@ export async function withServer<T>(
 
 async function answer(
   settings: ServerSettings,
-  misdeed: Misdeed,
+  fault: Fault,
   request: http.IncomingMessage,
   response: http.ServerResponse,
   count: { served: number },
 ): Promise<void> {
-  if (misdeed.hangsUp === true) {
+  if (fault.hangsUp === true) {
     request.socket.resetAndDestroy();
     return;
   }
-  if (misdeed.status !== undefined) {
-    const length = String(misdeed.bytes?.length ?? 0);
-    response.writeHead(misdeed.status, present({ "content-length": length, ...misdeed.headers })).end(misdeed.bytes);
+  if (fault.status !== undefined) {
+    const length = String(fault.bytes?.length ?? 0);
+    response.writeHead(fault.status, present({ "content-length": length, ...fault.headers })).end(fault.bytes);
     return;
   }
-  const all = misdeed.bytes ?? settings.bytes;
-  const range = wantedRange(settings, misdeed, request, all.length);
+  const all = fault.bytes ?? settings.bytes;
+  const range = wantedRange(settings, fault, request, all.length);
   const body = range === undefined ? all : all.subarray(range.start, range.end);
   const headers: Record<string, string | undefined> = {
     "accept-ranges": "bytes",
@@ -117,25 +117,25 @@ async function answer(
     etag: settings.etag,
     "last-modified": settings.lastModified,
     ...(range === undefined ? {} : { "content-range": `bytes ${range.start}-${range.end - 1}/${all.length}` }),
-    ...misdeed.headers,
+    ...fault.headers,
   };
-  if (misdeed.framing !== undefined) delete headers["content-length"];
-  if (misdeed.framing === "until-closed") {
+  if (fault.framing !== undefined) delete headers["content-length"];
+  if (fault.framing === "until-closed") {
     response.useChunkedEncodingByDefault = false;
     response.shouldKeepAlive = false;
   }
-  response.writeHead(range === undefined && misdeed.isPartial !== true ? 200 : 206, present(headers));
-  await send(response, body, misdeed, count);
+  response.writeHead(range === undefined && fault.isPartial !== true ? 200 : 206, present(headers));
+  await send(response, body, fault, count);
 }
 
 async function send(
   response: http.ServerResponse,
   body: Buffer,
-  misdeed: Misdeed,
+  fault: Fault,
   count: { served: number },
 ): Promise<void> {
-  const end = Math.min(body.length, misdeed.cutAfter ?? Infinity, misdeed.stallAfter ?? Infinity);
-  const step = misdeed.drip ?? 256 * 1024;
+  const end = Math.min(body.length, fault.cutAfter ?? Infinity, fault.stallAfter ?? Infinity);
+  const step = fault.drip ?? 256 * 1024;
   response.flushHeaders();
   for (let at = 0; at < end; at += step) {
     const piece = body.subarray(at, Math.min(at + step, end));
@@ -143,26 +143,25 @@ async function send(
       response.write(piece, (error) => (error == null ? resolve() : reject(error)));
     });
     count.served += piece.length;
-    if (misdeed.drip !== undefined) await sleep(1);
+    if (fault.drip !== undefined) await sleep(1);
   }
-  if (misdeed.cutAfter !== undefined && misdeed.resets === true) response.socket?.resetAndDestroy();
-  else if (misdeed.cutAfter !== undefined) response.socket?.end();
-  else if (misdeed.stallAfter === undefined) response.end();
+  if (fault.cutAfter !== undefined && fault.resets === true) response.socket?.resetAndDestroy();
+  else if (fault.cutAfter !== undefined) response.socket?.end();
+  else if (fault.stallAfter === undefined) response.end();
 }
 
 function wantedRange(
   settings: ServerSettings,
-  misdeed: Misdeed,
+  fault: Fault,
   request: http.IncomingMessage,
   length: number,
 ): { readonly start: number; readonly end: number } | undefined {
   const parts = /^bytes=(\d+)-(\d*)$/.exec(request.headers.range ?? "");
-  if (parts === null || misdeed.ignoresRange === true) return undefined;
+  if (parts === null || fault.ignoresRange === true) return undefined;
   const condition = request.headers["if-range"];
-  const validator =
-    misdeed.headers !== undefined && "etag" in misdeed.headers ? misdeed.headers["etag"] : settings.etag;
+  const validator = fault.headers !== undefined && "etag" in fault.headers ? fault.headers["etag"] : settings.etag;
   const isMet = condition === undefined || condition === validator || condition === settings.lastModified;
-  if (!isMet && misdeed.ignoresIfRange !== true) return undefined;
+  if (!isMet && fault.ignoresIfRange !== true) return undefined;
   const start = Number(parts[1]);
   return { start, end: parts[2] === "" ? length : Math.min(length, Number(parts[2]) + 1) };
 }

@@ -21,13 +21,13 @@ export interface EngineSettings {
   /** The transfer's phase at each poll; the last one repeats. Default: `transferring`. */
   readonly phases?: readonly string[];
   /** Replaces an answer. */
-  readonly misdeed?: (call: Call) => EngineMisdeed | undefined;
+  readonly fault?: (call: Call) => EngineFault | undefined;
   readonly tls?: { readonly key: string; readonly cert: string };
   /** The XML for the transfer's URLs; default: a transfer_url. */
   readonly urls?: (origin: string) => string;
 }
 
-export interface EngineMisdeed {
+export interface EngineFault {
   readonly status?: number;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
@@ -151,22 +151,22 @@ class Stub implements OvirtStub {
     const number = this.calls.filter((call) => call.what === what).length + 1;
     const call = { what, number, body, range: request.headers.range };
     this.calls.push(call);
-    const misdeed = this.#settings.misdeed?.(call);
-    if (misdeed?.expires === true) this.#tokens.clear();
+    const fault = this.#settings.fault?.(call);
+    if (fault?.expires === true) this.#tokens.clear();
     const reply = this.#reply(call, request.headers);
     const changed = {
-      status: misdeed?.status ?? reply.status,
-      body: Buffer.from(misdeed?.body ?? (misdeed?.status === undefined ? (reply.body ?? "") : "")),
+      status: fault?.status ?? reply.status,
+      body: Buffer.from(fault?.body ?? (fault?.status === undefined ? (reply.body ?? "") : "")),
     };
-    const { "content-length": _, ...kept } = misdeed?.status === undefined ? (reply.headers ?? {}) : {};
+    const { "content-length": _, ...kept } = fault?.status === undefined ? (reply.headers ?? {}) : {};
     response.writeHead(changed.status, {
       server: "imageio/2.5.1",
       "content-length": changed.body.length,
       ...kept,
-      ...misdeed?.headers,
+      ...fault?.headers,
     });
-    if (misdeed?.cutAfter === undefined) response.end(changed.body);
-    else response.write(changed.body.subarray(0, misdeed.cutAfter), () => response.destroy());
+    if (fault?.cutAfter === undefined) response.end(changed.body);
+    else response.write(changed.body.subarray(0, fault.cutAfter), () => response.destroy());
   }
 
   #reply(call: Call, headers: http.IncomingHttpHeaders): Reply {
@@ -222,11 +222,11 @@ class Stub implements OvirtStub {
     if (method === "POST" && path === "imagetransfers") return this.#create(body, headers);
     const [transfer, action] = path.slice("imagetransfers/".length).split("/");
     if (!path.startsWith("imagetransfers/") || transfer !== TRANSFER_ID || this.#asked === 0)
-      return fault(404, "Not Found", "");
+      return faultReply(404, "Not Found", "");
     if (method === "GET" && action === undefined) return xml(200, this.#transfer());
     if (method !== "POST" || body !== "<action/>") this.#complain(`${path}: no action`);
     if (action === "extend") return xml(200, "<action><status>complete</status></action>");
-    if (action !== "finalize" && action !== "cancel") return fault(404, "Not Found", "");
+    if (action !== "finalize" && action !== "cancel") return faultReply(404, "Not Found", "");
     this.#ended ??= action;
     return xml(200, "<action><status>complete</status></action>");
   }
@@ -238,7 +238,11 @@ class Stub implements OvirtStub {
     if (body !== wanted || headers["content-type"] !== "application/xml") this.#complain(`a transfer of ${body}`);
     const tries = this.calls.filter(({ what }) => what === `POST ${API}/imagetransfers`).length;
     if (tries <= (this.#settings.lockedTimes ?? 0)) {
-      return fault(409, "Operation Failed", "[Cannot transfer Virtual Disk: Disk is locked. Please try again later.]");
+      return faultReply(
+        409,
+        "Operation Failed",
+        "[Cannot transfer Virtual Disk: Disk is locked. Please try again later.]",
+      );
     }
     return xml(202, this.#transfer());
   }
@@ -314,7 +318,7 @@ function xml(status: number, body: string): Reply {
   return { status, headers: { "content-type": "application/xml" }, body: declaration + body };
 }
 
-function fault(status: number, reason: string, detail: string): Reply {
+function faultReply(status: number, reason: string, detail: string): Reply {
   return xml(status, `<fault><detail>${detail}</detail><reason>${reason}</reason></fault>`);
 }
 

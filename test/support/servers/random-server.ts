@@ -4,7 +4,7 @@
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import type { Dice } from "../builders/mutated-images.ts";
-import type { Misdeed } from "./misbehaving-server.ts";
+import type { Fault } from "./misbehaving-server.ts";
 
 export function pick<T>(roll: Dice, choices: readonly T[]): T {
   return choices[roll(choices.length)] as T;
@@ -26,7 +26,7 @@ export function drawBehaviour(roll: Dice) {
       "an expired link",
       "a second connection",
     ] as const),
-    refusal: pick<Misdeed>(roll, [
+    refusal: pick<Fault>(roll, [
       { status: 403 },
       { status: 429 },
       { status: 503 },
@@ -63,11 +63,11 @@ export function servesPlainGets({ cuts }: Behaviour): boolean {
 }
 
 /** @param versions of equal length */
-export function misdeedsOf(
+export function faultsOf(
   behaviour: Behaviour,
   versions: readonly [Buffer, Buffer],
   roll: Dice,
-): (_: number, request: IncomingMessage) => Misdeed {
+): (_: number, request: IncomingMessage) => Fault {
   const { redirect, changesAfter, cuts, framing, ranges } = behaviour;
   const used = new Set<string>();
   let first: Socket | undefined;
@@ -108,7 +108,7 @@ export function misdeedsOf(
   };
 }
 
-function respond(behaviour: Behaviour, file: Buffer, version: number, asked: IncomingMessage["headers"]): Misdeed {
+function respond(behaviour: Behaviour, file: Buffer, version: number, asked: IncomingMessage["headers"]): Fault {
   const { validator, ranges, framing, cap } = behaviour;
   const date = `Wed, 0${1 + version} Jan 2020 00:00:00 GMT`;
   const etag = { strong: `"${version}"`, weak: `W/"${version}"`, date: undefined, none: undefined }[validator];

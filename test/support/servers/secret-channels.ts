@@ -12,7 +12,7 @@ import { makeAuthority } from "./certificates.ts";
 import { withGoogleAccount } from "./google-account.ts";
 import { withProxy } from "./http-proxy.ts";
 import { withServer } from "./misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed, ServerSettings } from "./misbehaving-server.ts";
+import type { MisbehavingServer, Fault, ServerSettings } from "./misbehaving-server.ts";
 import { DISK_ID, PASSWORD, USER, withOvirt } from "./ovirt-engine.ts";
 import { challenge, withStubRegistry } from "./stub-registry.ts";
 
@@ -26,7 +26,7 @@ export interface Failure {
   /** Served instead of the disk. */
   readonly bytes?: Buffer;
   /** What the server does with the request of this number for the image. */
-  readonly misdeed?: (number: number, request: Request) => Misdeed | undefined;
+  readonly fault?: (number: number, request: Request) => Fault | undefined;
   readonly env?: Env;
   /** Options of `convert`; undefined: the failure applies to the worker only. */
   readonly args?: readonly string[] | undefined;
@@ -175,15 +175,15 @@ export const CHANNELS: readonly Channel[] = [
     name: "an oVirt engine's password, token and ticket",
     without: [...NO_PROXY, "a redirect loop", "a signed redirect that has expired", "a stall", "a damaged image"],
     serve: async (failure, { certificates }, use) => {
-      const { bytes = disk, misdeed, isKilled } = failure;
+      const { bytes = disk, fault, isKilled } = failure;
       const tls = untrustedTls(failure, certificates);
       const settings = {
         disk: bytes,
         ...(tls === undefined ? {} : { tls }),
         lockedTimes: isKilled === true ? 100 : 0,
-        misdeed: ({ what, number }: { readonly what: string; readonly number: number }) => {
-          if (!/^GET \/images\/[^/]+$/.test(what) || misdeed === undefined) return undefined;
-          const { status, cutAfter, bytes: body } = misdeed(number, { url: what, headers: {} }) ?? {};
+        fault: ({ what, number }: { readonly what: string; readonly number: number }) => {
+          if (!/^GET \/images\/[^/]+$/.test(what) || fault === undefined) return undefined;
+          const { status, cutAfter, bytes: body } = fault(number, { url: what, headers: {} }) ?? {};
           return {
             ...(status === undefined ? {} : { status, body: `No such ticket ${what} ${body?.toString()}` }),
             ...(cutAfter === undefined ? {} : { cutAfter }),
@@ -260,13 +260,13 @@ function web(
   use: (server: MisbehavingServer) => Promise<void>,
   isEncrypted = false,
 ): Promise<void> {
-  const { bytes = disk, misdeed } = failure;
+  const { bytes = disk, fault } = failure;
   const certificate = untrustedTls(failure, certificates) ?? (isEncrypted ? certificates.ours : undefined);
   return withServer(
     {
       bytes,
       etag: '"v1"',
-      ...(misdeed === undefined ? {} : { misdeed }),
+      ...(fault === undefined ? {} : { fault }),
       ...(certificate === undefined ? {} : { tls: certificate }),
     },
     use,
@@ -303,17 +303,17 @@ async function registry(
   const layer = buildLayer([file("disk/disk", failure.bytes ?? disk)], "none");
   const token = secretFor("token");
   let asked = 0;
-  const misdeed = (name: string, _: number, request: http.IncomingMessage): Misdeed | undefined => {
+  const fault = (name: string, _: number, request: http.IncomingMessage): Fault | undefined => {
     if (name === "/token") return { status: 200, bytes: Buffer.from(JSON.stringify({ token })) };
-    if (name.startsWith("/elsewhere")) return failure.misdeed?.(0, request);
+    if (name.startsWith("/elsewhere")) return failure.fault?.(0, request);
     if (request.headers.authorization !== `Bearer ${token}`) {
       return challenge(`Bearer realm="http://${request.headers.host}/token",service="stub"`);
     }
-    return name.endsWith(digestOf(layer.bytes)) ? failure.misdeed?.((asked += 1), request) : undefined;
+    return name.endsWith(digestOf(layer.bytes)) ? failure.fault?.((asked += 1), request) : undefined;
   };
   const tls = untrustedTls(failure, certificates);
   const images = { "a:v1": buildImage([layer]) };
-  await withStubRegistry({ images, misdeed, ...(tls === undefined ? {} : { tls }) }, async ({ host, requests }) => {
+  await withStubRegistry({ images, fault, ...(tls === undefined ? {} : { tls }) }, async ({ host, requests }) => {
     await use(host, () => JSON.stringify(requests));
   });
 }

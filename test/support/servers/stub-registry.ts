@@ -5,13 +5,13 @@
 import type http from "node:http";
 import type { BuiltImage } from "../builders/container-image.ts";
 import { withServer } from "./misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed } from "./misbehaving-server.ts";
+import type { MisbehavingServer, Fault } from "./misbehaving-server.ts";
 
 export interface StubSettings {
   /** By `repository:tag`. */
   readonly images: Readonly<Record<string, BuiltImage>>;
   /** Overrides the normal response. */
-  readonly misdeed?: (path: string, number: number, request: http.IncomingMessage) => Misdeed | undefined;
+  readonly fault?: (path: string, number: number, request: http.IncomingMessage) => Fault | undefined;
   readonly tls?: { readonly key: string; readonly cert: string };
 }
 
@@ -25,25 +25,25 @@ export async function withStubRegistry<T>(
   settings: StubSettings,
   use: (registry: StubRegistry) => Promise<T>,
 ): Promise<T> {
-  const misdeed = (number: number, request: http.IncomingMessage): Misdeed => {
+  const fault = (number: number, request: http.IncomingMessage): Fault => {
     const path = (request.url ?? "").replace(/\?.*$/, "");
-    return { ...answerFor(settings.images, path), ...settings.misdeed?.(path, number, request) };
+    return { ...answerFor(settings.images, path), ...settings.fault?.(path, number, request) };
   };
   const server = {
     bytes: Buffer.alloc(0),
     etag: `"blob"`,
-    misdeed,
+    fault,
     ...(settings.tls === undefined ? {} : { tls: settings.tls }),
   };
   return await withServer(server, async (running) => await use({ ...running, host: new URL(running.origin).host }));
 }
 
 /** A 401 with a challenge. */
-export function challenge(text: string): Misdeed {
+export function challenge(text: string): Fault {
   return { status: 401, headers: { "www-authenticate": text } };
 }
 
-function answerFor(images: Readonly<Record<string, BuiltImage>>, path: string): Misdeed {
+function answerFor(images: Readonly<Record<string, BuiltImage>>, path: string): Fault {
   if (path === "/v2/") return { bytes: Buffer.from("{}") };
   const [, repository, kind, version = ""] = /^\/v2\/(.+)\/(manifests|blobs)\/([^/]+)$/.exec(path) ?? [];
   const served = Object.entries(images).filter(([name]) => name.startsWith(`${repository}:`));

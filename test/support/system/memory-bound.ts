@@ -11,8 +11,8 @@ import v8 from "node:v8";
 import vm from "node:vm";
 import { measure, peakOf } from "../../../cmd/bench/measure.ts";
 import { openLibrary } from "../../../formats/codecs/system/koffi.ts";
-import { pour } from "../drivers/run-engine.ts";
-import type { Poured, PourOptions, Way } from "../drivers/run-engine.ts";
+import { runEngine } from "../drivers/run-engine.ts";
+import type { EngineResult, EngineOptions, AccessKind } from "../drivers/run-engine.ts";
 import { isolatedEnv } from "../isolation.ts";
 
 const MEMORY_BOUND = 150e6;
@@ -43,14 +43,14 @@ export class MemoryBound {
   #separateRuns = 0;
   #floor = shrink();
 
-  async pour(name: string, bytes: Uint8Array, way: Way, options: PourOptions): Promise<Poured> {
+  async runEngine(name: string, bytes: Uint8Array, access: AccessKind, options: EngineOptions): Promise<EngineResult> {
     if (process.memoryUsage.rss() - this.#floor > BUDGET / 2) this.#floor = shrink();
     fs.writeFileSync("/proc/self/clear_refs", "5");
-    const poured = await pour(bytes, way, options);
+    const result = await runEngine(bytes, access, options);
     const growth = peakOf(fs.readFileSync("/proc/self/status", "latin1")) - this.#floor;
     if (growth <= BUDGET) this.#growth = Math.max(this.#growth, growth);
-    else await this.#checkSeparately(name, bytes, way, options);
-    return poured;
+    else await this.#checkSeparately(name, bytes, access, options);
+    return result;
   }
 
   get summary(): string {
@@ -58,13 +58,18 @@ export class MemoryBound {
     return `growth up to ${megabytes(this.#growth)}; ${this.#separateRuns} separate runs, up to ${megabytes(this.#separatePeak)}`;
   }
 
-  async #checkSeparately(name: string, bytes: Uint8Array, way: Way, { folder, decoders }: PourOptions): Promise<void> {
+  async #checkSeparately(
+    name: string,
+    bytes: Uint8Array,
+    access: AccessKind,
+    { folder, decoders }: EngineOptions,
+  ): Promise<void> {
     fs.writeFileSync(path.join(folder, "suspect"), bytes);
-    const line = `"$DECANT" convert --threads 1 ${way === "file" ? "suspect" : "-"} null: < suspect; [ $? -lt 70 ]`;
+    const line = `"$DECANT" convert --threads 1 ${access === "file" ? "suspect" : "-"} null: < suspect; [ $? -lt 70 ]`;
     const variables = { DECANT: LAUNCHER, DECANT_DECODERS: decoders ?? "auto" };
     const { peakRssBytes } = await measure(line, variables, folder, { env: isolatedEnv() });
     this.#separateRuns += 1;
     this.#separatePeak = Math.max(this.#separatePeak, peakRssBytes);
-    assert.ok(peakRssBytes <= MEMORY_BOUND, `${name}: ${peakRssBytes} bytes resident, as a ${way}`);
+    assert.ok(peakRssBytes <= MEMORY_BOUND, `${name}: ${peakRssBytes} bytes resident, as a ${access}`);
   }
 }

@@ -93,8 +93,8 @@ describe("source: GCS", () => {
       [BYTES, true],
       [BYTES.subarray(1), false],
     ] as const) {
-      const misdeed = () => ({ headers: { "x-goog-hash": hashOf(bytes) } });
-      await withServer({ bytes: BYTES, etag: '"one"', misdeed }, async (server) => {
+      const fault = () => ({ headers: { "x-goog-hash": hashOf(bytes) } });
+      await withServer({ bytes: BYTES, etag: '"one"', fault }, async (server) => {
         const outcome = bytesOf(`${server.origin}/b/k`);
         if (isRight) assert.ok((await outcome).equals(BYTES));
         else await assert.rejects(outcome, (error) => error instanceof SourceError && error.code === "SOURCE_CHANGED");
@@ -120,8 +120,8 @@ describe("source: GCS", () => {
       [large, large, true],
       [large, packed, true],
     ] as const) {
-      const misdeed = () => ({ headers: { "x-goog-hash": hashOf(told) }, cutAfter: 3_000_000 });
-      await withServer({ bytes, etag: '"one"', misdeed }, async (server) => {
+      const fault = () => ({ headers: { "x-goog-hash": hashOf(told) }, cutAfter: 3_000_000 });
+      await withServer({ bytes, etag: '"one"', fault }, async (server) => {
         const source = await openGcs(`${server.origin}/b/k`, options());
         const { stream } = await unwrapSource(source, { ...unwrapping, inOrder });
         assert.ok(stream !== undefined);
@@ -138,11 +138,11 @@ describe("source: GCS", () => {
   });
 
   it("passes the hash check after a resume", async () => {
-    const misdeed = (number: number) => ({
+    const fault = (number: number) => ({
       headers: { "x-goog-hash": hashOf(BYTES) },
       ...(number === 1 ? { cutAfter: 300_000 } : {}),
     });
-    await withServer({ bytes: BYTES, etag: '"one"', misdeed }, async (server) => {
+    await withServer({ bytes: BYTES, etag: '"one"', fault }, async (server) => {
       assert.ok((await bytesOf(`${server.origin}/b/k`)).equals(BYTES));
       assert.equal(server.requests.length, 2);
     });
@@ -152,26 +152,26 @@ describe("source: GCS", () => {
     const packed = gzipSync(BYTES);
     const hash = { "x-goog-hash": hashOf(packed), "x-goog-stored-content-encoding": "gzip" };
     const asStored = () => ({ bytes: packed, headers: { ...hash, "content-encoding": "gzip" } });
-    await withServer({ bytes: BYTES, etag: '"one"', misdeed: asStored }, async (server) => {
+    await withServer({ bytes: BYTES, etag: '"one"', fault: asStored }, async (server) => {
       assert.ok((await bytesOf(`${server.origin}/b/k`)).equals(packed));
       assert.equal(server.requests[0]?.headers["accept-encoding"], "gzip");
     });
-    await withServer({ bytes: BYTES, etag: '"one"', misdeed: () => ({ headers: hash }) }, async (server) => {
+    await withServer({ bytes: BYTES, etag: '"one"', fault: () => ({ headers: hash }) }, async (server) => {
       assert.ok((await bytesOf(`${server.origin}/b/k`)).equals(BYTES));
     });
   });
 
   it("ignores a malformed x-goog-hash", async () => {
     for (const hash of ["", "crc32c=", "crc32c=AAAA", "md5=AAAAAA==", "xcrc32c=AAAAAA=="]) {
-      const misdeed = () => ({ headers: { "x-goog-hash": hash } });
-      await withServer({ bytes: BYTES, etag: '"one"', misdeed }, async (server) => {
+      const fault = () => ({ headers: { "x-goog-hash": hash } });
+      await withServer({ bytes: BYTES, etag: '"one"', fault }, async (server) => {
         assert.ok((await bytesOf(`${server.origin}/b/k`)).equals(BYTES), hash);
       });
     }
   });
 
   it("mentions missing credentials after an anonymous request gets 403", async () => {
-    await withServer({ bytes: BYTES, misdeed: () => ({ status: 403 }) }, async (server) => {
+    await withServer({ bytes: BYTES, fault: () => ({ status: 403 }) }, async (server) => {
       const failure = await bytesOf(`${server.origin}/b/k`).catch((error: unknown) => error);
       assert.ok(failure instanceof SourceError && failure.code === "SOURCE_DENIED");
       assert.match(errorText(failure), /is denied \(403\)\. No credentials were found/);
@@ -185,8 +185,8 @@ describe("source: GCS with credentials", { skip: requireTools("openssl") }, () =
 
   it("sends the service account's token with every request, and renews it after a 401", async () => {
     await withAccount(async ({ file, http, asked }) => {
-      const misdeed = (number: number) => (number === 2 ? { status: 401 } : undefined);
-      await withServer({ bytes: BYTES, etag: '"one"', misdeed }, async (server) => {
+      const fault = (number: number) => (number === 2 ? { status: 401 } : undefined);
+      await withServer({ bytes: BYTES, etag: '"one"', fault }, async (server) => {
         const source = await openGcs(`${server.origin}/b/k`, options({ credentialsFile: file, http }));
         assert.ok(source.download.hasRanges);
         await readRange(source.download.file, 0, 100);
@@ -202,7 +202,7 @@ describe("source: GCS with credentials", { skip: requireTools("openssl") }, () =
 
   it("does not reveal the token in an error", async () => {
     await withAccount(async ({ file, http }) => {
-      await withServer({ bytes: BYTES, misdeed: () => ({ status: 403 }) }, async (server) => {
+      await withServer({ bytes: BYTES, fault: () => ({ status: 403 }) }, async (server) => {
         const name = `${server.origin}/b/k?token=token-1`;
         const failure = await bytesOf(name, { credentialsFile: file, http }).catch((error: unknown) => error);
         assert.ok(failure instanceof SourceError && failure.code === "SOURCE_DENIED");
@@ -215,8 +215,8 @@ describe("source: GCS with credentials", { skip: requireTools("openssl") }, () =
     await withAccount(async ({ file, http }) => {
       process.env["GOOGLE_APPLICATION_CREDENTIALS"] = file;
       try {
-        const misdeed = (number: number) => (number === 1 ? { status: 403 } : undefined);
-        await withServer({ bytes: BYTES, etag: '"one"', misdeed }, async (server) => {
+        const fault = (number: number) => (number === 1 ? { status: 403 } : undefined);
+        await withServer({ bytes: BYTES, etag: '"one"', fault }, async (server) => {
           const proxies = { ...http.proxies, http: server.origin };
           const name = "http://storage.googleapis.com/b/k";
           assert.ok((await bytesOf(name, { http: { ...http, proxies } })).equals(BYTES));

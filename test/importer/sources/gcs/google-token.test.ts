@@ -73,9 +73,9 @@ describe("Google token", { skip: requireTools("openssl") }, () => {
 
   it("comes from a federated identity in the user's own file, but not in a tenant's", async () => {
     const bytes = Buffer.from(JSON.stringify({ access_token: "federated", expires_in: 3600 }));
-    const misdeed = () => ({ headers: { "content-type": "application/json" } });
+    const fault = () => ({ headers: { "content-type": "application/json" } });
     await withTemporaryFolder((folder) =>
-      withServer({ bytes, misdeed }, async (sts) => {
+      withServer({ bytes, fault }, async (sts) => {
         const [file, subject] = [path.join(folder, "identity.json"), path.join(folder, "subject")];
         fs.writeFileSync(subject, "jwt");
         fs.writeFileSync(

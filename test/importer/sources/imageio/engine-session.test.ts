@@ -3,13 +3,13 @@ import { describe, it } from "node:test";
 import { EngineSession } from "../../../../importer/sources/imageio/engine-session.ts";
 import { withClient } from "../../../support/fakes/http-client.ts";
 import { PASSWORD, USER, withOvirt } from "../../../support/servers/ovirt-engine.ts";
-import type { EngineMisdeed, OvirtStub } from "../../../support/servers/ovirt-engine.ts";
+import type { EngineFault, OvirtStub } from "../../../support/servers/ovirt-engine.ts";
 
 async function withSession<T>(
-  misdeed: EngineMisdeed | undefined,
+  fault: EngineFault | undefined,
   use: (session: EngineSession, stub: OvirtStub) => Promise<T>,
 ): Promise<T> {
-  return await withOvirt({ disk: Buffer.alloc(0), misdeed: () => misdeed }, async (stub) => {
+  return await withOvirt({ disk: Buffer.alloc(0), fault: () => fault }, async (stub) => {
     return await withClient({}, async (client) => {
       return await use(new EngineSession(client, new URL(stub.endpoint), { user: USER, password: PASSWORD }), stub);
     });
@@ -59,7 +59,7 @@ describe("EngineSession", () => {
 
   it("ignores a failed logout", async () => {
     await withOvirt(
-      { disk: Buffer.alloc(0), misdeed: ({ what }) => (what.includes("logout") ? { status: 500 } : undefined) },
+      { disk: Buffer.alloc(0), fault: ({ what }) => (what.includes("logout") ? { status: 500 } : undefined) },
       async (stub) => {
         await withClient({}, async (client) => {
           const session = new EngineSession(client, new URL(stub.endpoint), { user: USER, password: PASSWORD });

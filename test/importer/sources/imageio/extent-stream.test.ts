@@ -75,9 +75,9 @@ describe("ExtentStream", () => {
   });
 
   it("returns the data before a failed range, then fails", async () => {
-    const misdeed = (_: number, request: { headers: { range?: string | undefined } }) =>
+    const fault = (_: number, request: { headers: { range?: string | undefined } }) =>
       request.headers.range?.startsWith(`bytes=${3 * MIB}-`) === true ? { status: 403 } : undefined;
-    await withStream({ misdeed }, 4, async (stream) => {
+    await withStream({ fault }, 4, async (stream) => {
       const begin = Buffer.alloc(3 * MIB);
       for (let at = 0; at < begin.length;) at += await stream.read(begin.subarray(at));
       assert.ok(begin.equals(DISK.subarray(0, 3 * MIB)));
@@ -86,7 +86,7 @@ describe("ExtentStream", () => {
   });
 
   it("rejects a pending read on close", async () => {
-    await withStream({ misdeed: () => ({ stallAfter: 10 }) }, 4, async (stream) => {
+    await withStream({ fault: () => ({ stallAfter: 10 }) }, 4, async (stream) => {
       const into = new Uint8Array(MIB);
       await stream.read(into);
       const waiting = stream.read(into);

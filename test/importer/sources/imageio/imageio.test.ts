@@ -9,10 +9,10 @@ import { openImageio } from "../../../../importer/sources/imageio/imageio.ts";
 import type { ImageioOptions } from "../../../../importer/sources/imageio/imageio.ts";
 import type { Source } from "../../../../importer/sources/source.ts";
 import { baseDisk } from "../../../support/builders/base-disk.ts";
-import { pourSource } from "../../../support/drivers/run-engine.ts";
+import { runEngineOnSource } from "../../../support/drivers/run-engine.ts";
 import { readAll } from "../../../support/fakes/http-client.ts";
-import { handPace } from "../../../support/fakes/manual-pace.ts";
-import type { HandPace } from "../../../support/fakes/manual-pace.ts";
+import { manualPace } from "../../../support/fakes/manual-pace.ts";
+import type { ManualPace } from "../../../support/fakes/manual-pace.ts";
 import { makeAuthority } from "../../../support/servers/certificates.ts";
 import { withServer } from "../../../support/servers/misbehaving-server.ts";
 import { DISK_ID, PASSWORD, USER, withOvirt } from "../../../support/servers/ovirt-engine.ts";
@@ -25,13 +25,13 @@ const KEEP_ALIVE_MS = 30_000;
 
 interface Opened {
   readonly stub: OvirtStub;
-  readonly pace: HandPace;
+  readonly pace: ManualPace;
   readonly open: (changes?: Partial<ImageioOptions>) => Promise<Source>;
 }
 
 async function withEngine<T>(settings: Partial<EngineSettings>, use: (opened: Opened) => Promise<T>): Promise<T> {
   return await withOvirt({ disk: DISK, ...settings }, async (stub) => {
-    const pace = handPace(KEEP_ALIVE_MS);
+    const pace = manualPace(KEEP_ALIVE_MS);
     const sources: Source[] = [];
     const open = async (changes: Partial<ImageioOptions> = {}): Promise<Source> => {
       const source = await openImageio({
@@ -87,7 +87,7 @@ describe("source: imageio", () => {
       disk.write(sample, "latin1");
       await withEngine({ disk }, ({ open }) =>
         withTemporaryFolder(async (folder) => {
-          assert.equal((await pourSource(await open(), { folder })).error, undefined);
+          assert.equal((await runEngineOnSource(await open(), { folder })).error, undefined);
           assert.ok(fs.readFileSync(path.join(folder, "disk.raw")).equals(disk));
         }),
       );
@@ -123,7 +123,7 @@ describe("source: imageio", () => {
   it("writes a sparse disk and finalizes the transfer", async () => {
     await withTemporaryFolder(async (folder) => {
       await withEngine({}, async ({ stub, open }) => {
-        const { code, report, disk } = await pourSource(await open(), { folder });
+        const { code, report, disk } = await runEngineOnSource(await open(), { folder });
         assert.deepEqual([code, report?.format, report?.warnings], [undefined, "raw", []]);
         assert.ok(disk?.equals(DISK) === true);
         const { blocks } = fs.statSync(path.join(folder, "disk.raw"));
@@ -135,17 +135,17 @@ describe("source: imageio", () => {
 
   it("cancels the transfer after a failed or interrupted import", async () => {
     await withTemporaryFolder(async (folder) => {
-      const misdeed = (call: Call) => (isImage(call) && call.number > 1 ? { status: 403 } : undefined);
-      await withEngine({ misdeed }, async ({ stub, open }) => {
-        assert.equal((await pourSource(await open(), { folder })).code, "SOURCE_UNAVAILABLE");
+      const fault = (call: Call) => (isImage(call) && call.number > 1 ? { status: 403 } : undefined);
+      await withEngine({ fault }, async ({ stub, open }) => {
+        assert.equal((await runEngineOnSource(await open(), { folder })).code, "SOURCE_UNAVAILABLE");
         assert.deepEqual([stub.ended(), stub.tokensInUse()], ["cancel", 0]);
       });
       const stop = new AbortController();
       const stops = (call: Call): undefined => {
         if (isImage(call) && call.number > 1) stop.abort();
       };
-      await withEngine({ misdeed: stops }, async ({ stub, open }) => {
-        assert.equal((await pourSource(await open(), { folder, signal: stop.signal })).code, "INTERRUPTED");
+      await withEngine({ fault: stops }, async ({ stub, open }) => {
+        assert.equal((await runEngineOnSource(await open(), { folder, signal: stop.signal })).code, "INTERRUPTED");
         assert.deepEqual([stub.ended(), stub.tokensInUse()], ["cancel", 0]);
       });
       assert.deepEqual(fs.readdirSync(folder), []);
@@ -154,13 +154,13 @@ describe("source: imageio", () => {
 
   it("streams the whole disk if extents are unavailable", async () => {
     const old = (what: string, status: number) => ({
-      misdeed: (call: Call) => (call.what.startsWith(what) ? { status } : undefined),
+      fault: (call: Call) => (call.what.startsWith(what) ? { status } : undefined),
     });
     const ways: Partial<EngineSettings>[] = [
       { features: ["checksum"] },
       old("OPTIONS", 405),
-      { misdeed: ({ what }) => (what.startsWith("OPTIONS") ? { body: "[" } : undefined) },
-      { misdeed: ({ what }) => (what.endsWith("/extents") ? { status: 404 } : undefined) },
+      { fault: ({ what }) => (what.startsWith("OPTIONS") ? { body: "[" } : undefined) },
+      { fault: ({ what }) => (what.endsWith("/extents") ? { status: 404 } : undefined) },
       { extents: `[${" ".repeat(16 * 1024 * 1024)}]` },
     ];
     for (const way of ways) {
@@ -179,14 +179,14 @@ describe("source: imageio", () => {
   it("resumes a dropped connection, with and without extents", async () => {
     const cutAt = (wanted: number) => (call: Call) =>
       isImage(call) && call.number === wanted ? { cutAfter: 100_000 } : undefined;
-    await withEngine({ maxReaders: 1, misdeed: cutAt(2) }, async ({ stub, open }) => {
+    await withEngine({ maxReaders: 1, fault: cutAt(2) }, async ({ stub, open }) => {
       const source = await open();
       assert.ok((await readAll(source.stream())).equals(DISK));
       assert.equal(source.resumes?.(), 1);
       const [, cut = "", rest = ""] = stub.calls.filter(isImage).map(({ range }) => range);
       assert.ok(lengthOf(rest) < lengthOf(cut) && rest.endsWith(cut.split("-")[1] ?? "?"), `${cut} ${rest}`);
     });
-    await withEngine({ features: [], misdeed: cutAt(1) }, async ({ open }) => {
+    await withEngine({ features: [], fault: cutAt(1) }, async ({ open }) => {
       const source = await open();
       assert.ok((await readAll(source.stream())).equals(DISK));
       assert.equal(source.resumes?.(), 1);
@@ -219,7 +219,7 @@ describe("source: imageio", () => {
   });
 
   it("falls back to the proxy when the host drops connections", async () => {
-    await withServer({ bytes: DISK, misdeed: () => ({ hangsUp: true }) }, async (host) => {
+    await withServer({ bytes: DISK, fault: () => ({ hangsUp: true }) }, async (host) => {
       const urls = (url: string) => `<transfer_url>${host.origin}/images/t</transfer_url><proxy_url>${url}</proxy_url>`;
       await withEngine({ urls }, async ({ open }) => {
         assert.ok((await readAll((await open()).stream())).equals(DISK));
@@ -229,9 +229,9 @@ describe("source: imageio", () => {
   });
 
   it("logs in again when the token has expired", async () => {
-    const misdeed = ({ what, number }: Call) =>
+    const fault = ({ what, number }: Call) =>
       what.includes("/imagetransfers/") && number === 1 ? { expires: true as const } : undefined;
-    await withEngine({ misdeed }, async ({ stub, open }) => {
+    await withEngine({ fault }, async ({ stub, open }) => {
       const source = await open();
       await source.finish?.(true);
       assert.equal(stub.ended(), "finalize");
@@ -271,9 +271,9 @@ describe("source: imageio", () => {
       await assert.rejects(open({ endpoint: "ftp://host" }), UsageError);
       await assert.rejects(open({ checkpoint: { current: "a", previous: undefined } }), UsageError);
     });
-    const fault = "<fault><reason>Operation Failed</reason><detail>[Too many transfers]</detail></fault>";
-    const misdeed = ({ what }: Call) => (what.endsWith("imagetransfers") ? { status: 409, body: fault } : undefined);
-    await withEngine({ misdeed }, async ({ stub, open }) => {
+    const faultXml = "<fault><reason>Operation Failed</reason><detail>[Too many transfers]</detail></fault>";
+    const fault = ({ what }: Call) => (what.endsWith("imagetransfers") ? { status: 409, body: faultXml } : undefined);
+    await withEngine({ fault }, async ({ stub, open }) => {
       await assert.rejects(
         open(),
         fails(stub, "SOURCE_UNAVAILABLE", /did not create an image transfer: Operation Failed: \[Too many/),
@@ -289,7 +289,7 @@ describe("source: imageio", () => {
       ["/disks/", "SOURCE_NOT_FOUND", /not found/],
       ["imagetransfers", "SOURCE_UNAVAILABLE", /did not create an image transfer/],
     ] as const) {
-      await withEngine({ misdeed: ({ what }) => (what.includes(path) ? page : undefined) }, async ({ stub, open }) => {
+      await withEngine({ fault: ({ what }) => (what.includes(path) ? page : undefined) }, async ({ stub, open }) => {
         await assert.rejects(open(), fails(stub, code, words));
       });
     }
@@ -307,7 +307,7 @@ describe("source: imageio", () => {
     }
     const gone = {
       phases: ["initializing"],
-      misdeed: ({ what }: Call) => (/^GET .*imagetransfers\//.test(what) ? { status: 404 } : undefined),
+      fault: ({ what }: Call) => (/^GET .*imagetransfers\//.test(what) ? { status: 404 } : undefined),
     };
     await withEngine(gone, async ({ stub, open }) => {
       await assert.rejects(open(), fails(stub, "SOURCE_UNAVAILABLE", /disappeared/));
@@ -349,8 +349,8 @@ describe("source: imageio", () => {
 
   it("reports that the transfer ended if a range gets 403 or 404", async () => {
     for (const status of [403, 404]) {
-      const misdeed = ({ range = "" }: Call) => (range.length > "bytes=0-0".length ? { status } : undefined);
-      await withEngine({ misdeed }, async ({ stub, open }) => {
+      const fault = ({ range = "" }: Call) => (range.length > "bytes=0-0".length ? { status } : undefined);
+      await withEngine({ fault }, async ({ stub, open }) => {
         const source = await open();
         await assert.rejects(
           readAll(source.stream()),
@@ -363,9 +363,9 @@ describe("source: imageio", () => {
   });
 
   it("rejects a range response with the wrong Content-Length", async () => {
-    const misdeed = ({ range = "" }: Call) =>
+    const fault = ({ range = "" }: Call) =>
       range.length > "bytes=0-0".length ? { headers: { "content-length": "5" } } : undefined;
-    await withEngine({ misdeed }, async ({ stub, open }) => {
+    await withEngine({ fault }, async ({ stub, open }) => {
       const source = await open();
       await assert.rejects(readAll(source.stream()), fails(stub, "SOURCE_UNAVAILABLE", /different range/));
     });
@@ -373,7 +373,7 @@ describe("source: imageio", () => {
 
   it("tries ten times to finalize, and then warns that the disk stays locked", async () => {
     const busy = (upTo: number) => ({
-      misdeed: ({ what, number }: Call) =>
+      fault: ({ what, number }: Call) =>
         /(imagetransfers\/[\w-]+|finalize|cancel)$/.test(what) && number <= upTo ? { status: 503 } : undefined,
     });
     await withEngine(busy(4), async ({ stub, pace, open }) => {
@@ -397,9 +397,9 @@ describe("source: imageio", () => {
 
   it("neither finalizes nor cancels a transfer that has ended", async () => {
     for (const phase of ["finished_success", "cancelled_user", "finalizing_cleanup", "gone"]) {
-      const misdeed = ({ what }: Call) =>
+      const fault = ({ what }: Call) =>
         phase === "gone" && /^GET .*imagetransfers\//.test(what) ? { status: 404 } : undefined;
-      await withEngine({ phases: ["transferring", phase], misdeed }, async ({ stub, open }) => {
+      await withEngine({ phases: ["transferring", phase], fault }, async ({ stub, open }) => {
         await (await open()).finish?.(true);
         assert.equal(stub.ended(), undefined);
         assert.equal(calls(stub, /finalize|cancel/).length, 0);
@@ -424,20 +424,20 @@ describe("source: imageio", () => {
   it("cancels the transfer and logs out if it is aborted while opening", async () => {
     for (const settings of [{ lockedTimes: Infinity }, { phases: ["initializing"] }]) {
       const stop = new AbortController();
-      const misdeed = ({ number }: Call): undefined => {
+      const fault = ({ number }: Call): undefined => {
         if (number === 3) stop.abort();
       };
-      await withEngine({ ...settings, misdeed }, async ({ stub, open }) => {
+      await withEngine({ ...settings, fault }, async ({ stub, open }) => {
         await assert.rejects(open({ signal: stop.signal }), Interrupted);
         assert.equal(stub.ended(), "phases" in settings ? "cancel" : undefined);
         assert.equal(stub.tokensInUse(), 0);
       });
     }
     const stop = new AbortController();
-    const misdeed = ({ what }: Call): undefined => {
+    const fault = ({ what }: Call): undefined => {
       if (what.endsWith("/extents")) stop.abort();
     };
-    await withEngine({ misdeed }, async ({ stub, open }) => {
+    await withEngine({ fault }, async ({ stub, open }) => {
       await assert.rejects(open({ signal: stop.signal }), Interrupted);
       assert.equal(stub.ended(), "cancel");
     });

@@ -18,7 +18,7 @@ import {
 } from "../../../support/builders/container-image.ts";
 import type { BuiltImage, BuiltLayer } from "../../../support/builders/container-image.ts";
 import { readAll } from "../../../support/fakes/http-client.ts";
-import type { Misdeed } from "../../../support/servers/misbehaving-server.ts";
+import type { Fault } from "../../../support/servers/misbehaving-server.ts";
 import { challenge, withStubRegistry } from "../../../support/servers/stub-registry.ts";
 import type { StubRegistry, StubSettings } from "../../../support/servers/stub-registry.ts";
 
@@ -35,9 +35,9 @@ async function open(name: string, options: Options = {}): Promise<ContainerImage
 async function withImage<T>(
   image: BuiltImage,
   use: (name: string, registry: StubRegistry) => Promise<T>,
-  misdeed?: StubSettings["misdeed"],
+  fault?: StubSettings["fault"],
 ): Promise<T> {
-  const settings = { images: { "a/b:v1": image }, ...(misdeed === undefined ? {} : { misdeed }) };
+  const settings = { images: { "a/b:v1": image }, ...(fault === undefined ? {} : { fault }) };
   return await withStubRegistry(settings, async (registry) => await use(`docker://${registry.host}/a/b:v1`, registry));
 }
 
@@ -161,7 +161,7 @@ describe("openContainerImage", () => {
   });
 
   it("fails at EOF if a blob does not match its digest", async () => {
-    const changed = (path: string): Misdeed | undefined =>
+    const changed = (path: string): Fault | undefined =>
       path.includes("/blobs/") ? { bytes: Buffer.from("wrong") } : undefined;
     const artifact = buildArtifact([{ bytes: Buffer.from("right"), diffId: "", mediaType: "application/x" }]);
     const work = withImage(artifact, async (name) => await readAll((await open(name)).stream()), changed);
@@ -170,7 +170,7 @@ describe("openContainerImage", () => {
 
   it("authenticates with a password or a pull secret", async () => {
     const wanted = `Basic ${Buffer.from("me:hunter2").toString("base64")}`;
-    const guarded = (_: string, __: number, { headers }: IncomingMessage): Misdeed | undefined => {
+    const guarded = (_: string, __: number, { headers }: IncomingMessage): Fault | undefined => {
       return headers.authorization === wanted ? undefined : challenge(`Basic realm="stub"`);
     };
     await withImage(

@@ -19,7 +19,7 @@ import type { BuiltImage } from "../../../support/builders/container-image.ts";
 import { readAll } from "../../../support/fakes/http-client.ts";
 import { makeAuthority } from "../../../support/servers/certificates.ts";
 import { withServer } from "../../../support/servers/misbehaving-server.ts";
-import type { Misdeed } from "../../../support/servers/misbehaving-server.ts";
+import type { Fault } from "../../../support/servers/misbehaving-server.ts";
 import { challenge, withStubRegistry } from "../../../support/servers/stub-registry.ts";
 import type { StubRegistry, StubSettings } from "../../../support/servers/stub-registry.ts";
 import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
@@ -60,8 +60,8 @@ async function readLayer(name: string, options: StoreOptions = {}): Promise<Buff
   });
 }
 
-async function serve<T>(misdeed: StubSettings["misdeed"], use: (registry: StubRegistry) => Promise<T>): Promise<T> {
-  return await withStubRegistry({ images: { "a/b:v1": IMAGE }, ...(misdeed === undefined ? {} : { misdeed }) }, use);
+async function serve<T>(fault: StubSettings["fault"], use: (registry: StubRegistry) => Promise<T>): Promise<T> {
+  return await withStubRegistry({ images: { "a/b:v1": IMAGE }, ...(fault === undefined ? {} : { fault }) }, use);
 }
 
 async function fails(work: Promise<unknown>, code: string, text: RegExp): Promise<void> {
@@ -87,7 +87,7 @@ describe("RegistryStore", () => {
   });
 
   it("verifies manifests and documents against their digests", async () => {
-    const changed = (path: string): Misdeed | undefined =>
+    const changed = (path: string): Fault | undefined =>
       path.includes("sha256") ? { bytes: Buffer.from("{}") } : undefined;
     await serve(changed, async ({ host }) => {
       await fails(
@@ -105,7 +105,7 @@ describe("RegistryStore", () => {
   });
 
   it("rejects a manifest above 4 MiB", async () => {
-    const endless = (): Misdeed => ({ bytes: Buffer.alloc(5 << 20, " "), framing: "chunked" });
+    const endless = (): Fault => ({ bytes: Buffer.alloc(5 << 20, " "), framing: "chunked" });
     await serve(
       (path) => (path.includes("manifests") ? endless() : undefined),
       async ({ host }) => {
@@ -159,14 +159,14 @@ describe("RegistryStore", () => {
     const tokens = await withTokenServer(
       () => valid,
       async (realm, asked) => {
-        const misdeed = (path: string, _: number, request: IncomingMessage): Misdeed | undefined => {
+        const fault = (path: string, _: number, request: IncomingMessage): Fault | undefined => {
           if (request.headers.authorization !== `Bearer ${valid}`)
             return challenge(`Bearer realm="${realm}",service="stub"`);
           if (!path.includes("blobs") || asked.length > 1) return undefined;
           valid = "t2";
           return { cutAfter: 100_000 };
         };
-        await serve(misdeed, async ({ host }) => {
+        await serve(fault, async ({ host }) => {
           assert.equal(digestOf(await readLayer(`${host}/a/b:v1`)), layerDigest);
         });
         return asked;
@@ -183,13 +183,13 @@ describe("RegistryStore", () => {
       await withTokenServer(
         () => "t",
         async (realm) => {
-          const misdeed = (path: string, _: number, request: IncomingMessage): Misdeed | undefined => {
+          const fault = (path: string, _: number, request: IncomingMessage): Fault | undefined => {
             if (request.headers.authorization !== "Bearer t") return challenge(`Bearer realm="${realm}"`);
             return path.includes("blobs")
               ? { status: 307, headers: { location: `${storage.origin}/x?sig=s` } }
               : undefined;
           };
-          await serve(misdeed, async ({ host }) => {
+          await serve(fault, async ({ host }) => {
             assert.equal(
               digestOf(await readLayer(`${host}/a/b:v1`, { http: { headers: [["X-Secret", "s"]] } })),
               layerDigest,
@@ -206,10 +206,10 @@ describe("RegistryStore", () => {
 
   it("sends Basic credentials after a Basic challenge", async () => {
     const login = { kind: "password", user: "me", password: "hunter2" } as const;
-    const misdeed = (_: string, __: number, request: IncomingMessage): Misdeed | undefined => {
+    const fault = (_: string, __: number, request: IncomingMessage): Fault | undefined => {
       return request.headers.authorization === undefined ? challenge(`Basic realm="stub"`) : undefined;
     };
-    await serve(misdeed, async ({ host, requests }) => {
+    await serve(fault, async ({ host, requests }) => {
       assert.equal(digestOf(await readLayer(`${host}/a/b:v1`, { login })), layerDigest);
       const sent = new Set(requests.map(({ headers }) => headers.authorization));
       assert.deepEqual([...sent], [undefined, `Basic ${Buffer.from("me:hunter2").toString("base64")}`]);
@@ -281,12 +281,9 @@ async function withTokenServer<T>(
   use: (realm: string, asked: readonly URLSearchParams[]) => Promise<T>,
 ): Promise<T> {
   const asked: URLSearchParams[] = [];
-  const misdeed = (_: number, request: { url?: string | undefined }): Misdeed => {
+  const fault = (_: number, request: { url?: string | undefined }): Fault => {
     asked.push(new URL(request.url ?? "", "http://x").searchParams);
     return { bytes: Buffer.from(JSON.stringify({ token: token(), expires_in: 60 })) };
   };
-  return await withServer(
-    { bytes: Buffer.alloc(0), misdeed },
-    async ({ origin }) => await use(`${origin}/token`, asked),
-  );
+  return await withServer({ bytes: Buffer.alloc(0), fault }, async ({ origin }) => await use(`${origin}/token`, asked));
 }

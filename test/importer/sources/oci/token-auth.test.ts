@@ -6,19 +6,19 @@ import { defaultHttpOptions } from "../../../../importer/http/http-options.ts";
 import { TokenAuth } from "../../../../importer/sources/oci/token-auth.ts";
 import type { RegistryAccess } from "../../../../importer/sources/oci/token-auth.ts";
 import { withServer } from "../../../support/servers/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed } from "../../../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Fault } from "../../../support/servers/misbehaving-server.ts";
 
 const ACCESS: RegistryAccess = { repository: "a/b", login: undefined, allowsPlain: true, header: undefined };
 const LOGIN = { kind: "password", user: "me", password: "hunter2" } as const;
 
-function answer(body: unknown): Misdeed {
+function answer(body: unknown): Fault {
   return { bytes: Buffer.from(typeof body === "string" ? body : JSON.stringify(body)) };
 }
 
 /** @param answers sent in order; the last one repeats */
-async function withTokens<T>(answers: readonly Misdeed[], use: (server: MisbehavingServer) => Promise<T>): Promise<T> {
-  const misdeed = (number: number): Misdeed | undefined => answers[Math.min(number, answers.length) - 1];
-  return await withServer({ bytes: Buffer.alloc(0), misdeed }, use);
+async function withTokens<T>(answers: readonly Fault[], use: (server: MisbehavingServer) => Promise<T>): Promise<T> {
+  const fault = (number: number): Fault | undefined => answers[Math.min(number, answers.length) - 1];
+  return await withServer({ bytes: Buffer.alloc(0), fault }, use);
 }
 
 function bearer(realm: string): string {

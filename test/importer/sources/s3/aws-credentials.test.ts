@@ -105,10 +105,10 @@ describe("AWS credentials", () => {
       </AssumeRoleWithWebIdentityResponse>`;
     const refusal = `<ErrorResponse><Error><Code>InvalidIdentityToken</Code><Message>${SECRET}</Message></Error></ErrorResponse>`;
     let isRefused = false;
-    const misdeed = () => {
+    const fault = () => {
       return isRefused ? { status: 400, bytes: Buffer.from(refusal) } : { status: 200, bytes: Buffer.from(body) };
     };
-    await withServer({ bytes: Buffer.alloc(0), tls, misdeed }, async (server) => {
+    await withServer({ bytes: Buffer.alloc(0), tls, fault }, async (server) => {
       process.env["AWS_WEB_IDENTITY_TOKEN_FILE"] = write("token", `web-${SECRET}`);
       process.env["AWS_ROLE_ARN"] = "arn:aws:iam::123456789012:role/reader";
       process.env["AWS_ENDPOINT_URL_STS"] = server.origin;

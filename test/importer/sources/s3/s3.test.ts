@@ -13,7 +13,7 @@ import { readAll } from "../../../support/fakes/http-client.ts";
 import { readRange } from "../../../support/fakes/remote-file.ts";
 import { goProgram } from "../../../support/servers/go-programs.ts";
 import { withServer } from "../../../support/servers/misbehaving-server.ts";
-import type { MisbehavingServer, Misdeed, ServerSettings } from "../../../support/servers/misbehaving-server.ts";
+import type { MisbehavingServer, Fault, ServerSettings } from "../../../support/servers/misbehaving-server.ts";
 import { withVersitygw } from "../../../support/servers/versitygw.ts";
 import type { S3Service } from "../../../support/servers/versitygw.ts";
 
@@ -140,10 +140,10 @@ describe("source: S3, from versitygw", { skip: versitygw.skip }, () => {
 
 describe("source: S3", () => {
   const withS3 = async (
-    misdeed: (number: number) => Misdeed | undefined,
+    fault: (number: number) => Fault | undefined,
     use: (server: MisbehavingServer) => Promise<void>,
     more: Partial<ServerSettings> = {},
-  ): Promise<void> => await withServer({ bytes: BYTES, etag: '"one"', misdeed, ...more }, use);
+  ): Promise<void> => await withServer({ bytes: BYTES, etag: '"one"', fault, ...more }, use);
 
   it("sends and signs the session token on the first GET, a resume and a range", async () => {
     await withS3(
@@ -251,7 +251,7 @@ describe("source: S3", () => {
   });
 
   it("reveals no key, token or response text in any error", async () => {
-    const misdeeds: readonly Misdeed[] = [
+    const faults: readonly Fault[] = [
       { status: 400, bytes: refusal("ExpiredToken", `<Token-0>${KEYS.sessionToken}</Token-0>`) },
       { status: 400, bytes: refusal(SECRET) },
       { status: 401, headers: { "www-authenticate": SECRET } },
@@ -265,9 +265,9 @@ describe("source: S3", () => {
       { stallAfter: 10 },
     ];
     const pace = { ...systemPace, delay: () => Promise.resolve() };
-    for (const misdeed of misdeeds) {
+    for (const fault of faults) {
       await withS3(
-        () => misdeed,
+        () => fault,
         async (server) => {
           const http = { ...defaultHttpOptions, stallMs: 50 };
           const url = `${server.origin.replace("//", `//${SECRET}:${SECRET}@`)}/b/k?X-Amz-Signature=${SECRET}`;

@@ -23,13 +23,13 @@ export function partitionedDisk(size: number, noiseLength = size / 32): Buffer {
   return disk;
 }
 
-export interface Workshop {
+export interface InputBuilder {
   /** Runs a shell line in a new folder that holds `disk.img` and `files`; returns the path of `out` there. */
   (line: string, files?: Readonly<Record<string, string | Uint8Array>>): string;
 }
 
 /** For the top of a test file or a `describe`. */
-export function workshop(disk: Buffer): Workshop {
+export function inputBuilder(disk: Buffer): InputBuilder {
   let folder: string | undefined;
   const remove = () => folder !== undefined && fs.rmSync(folder, { recursive: true, force: true });
   after(remove);
