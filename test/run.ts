@@ -42,15 +42,23 @@ async function main(args: readonly string[]): Promise<number> {
   // The cache saves stripping types in each test process, but makes coverage imprecise.
   const cache = args.includes("--coverage") ? {} : { NODE_COMPILE_CACHE: path.resolve("node_modules/.cache/decant") };
   const { status, signal, error } = withNetworkGuard(subnets, (env) =>
-    spawnSync(process.execPath, [...nodeOptions(args), ...files], { stdio: "inherit", env: { ...env, ...cache } }),
+    spawnSync(process.execPath, [...nodeOptions(args, concurrencyFor(files)), ...files], {
+      stdio: "inherit",
+      env: { ...env, ...cache },
+    }),
   );
   if (error !== undefined) throw error;
   if (signal !== null) console.error(`node --test was ended by ${signal}`);
   return status ?? 1;
 }
 
-function nodeOptions(args: readonly string[]): string[] {
-  const options = ["--test", `--test-concurrency=${os.availableParallelism()}`, `--test-timeout=${TEST_TIMEOUT_MS}`];
+/** One file more than there are cores, because many tests wait for timers and servers. The slow tier needs quiet. */
+function concurrencyFor(files: readonly string[]): number {
+  return os.availableParallelism() + (files.some((file) => tierOf(file) === "slow") ? 0 : 1);
+}
+
+function nodeOptions(args: readonly string[], concurrency: number): string[] {
+  const options = ["--test", `--test-concurrency=${concurrency}`, `--test-timeout=${TEST_TIMEOUT_MS}`];
   const report = (name: string, to: string) =>
     options.push(`--test-reporter=${name}`, `--test-reporter-destination=${to}`);
   if (!args.some((arg) => arg.startsWith("--test-reporter"))) {

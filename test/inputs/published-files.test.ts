@@ -27,11 +27,14 @@ async function expectFrom(source: string, file: string, expected: Buffer | RegEx
 }
 
 describe("decant convert from a file, stdin and HTTP", { skip }, () => {
-  for (const [name, input, refusal] of [...KINDS, ...VARIANTS]) {
+  for (const [index, [name, input, refusal]] of [...KINDS, ...VARIANTS].entries()) {
     it(`${refusal === undefined ? "reads" : "refuses"}: ${name}`, async () => {
       const file = typeof input === "string" ? make(input, FILES) : make("", { out: input });
+      for (const source of [file, "-"]) await expectFrom(source, file, refusal ?? DISK);
+      // A variant differs only in how it is parsed, so HTTP is tried once for each kind.
+      if (index >= KINDS.length) return;
       await withServer({ bytes: fs.readFileSync(file), etag: '"a"' }, async ({ origin }) => {
-        for (const source of [file, "-", `${origin}/image`]) await expectFrom(source, file, refusal ?? DISK);
+        await expectFrom(`${origin}/image`, file, refusal ?? DISK);
       });
     });
   }
