@@ -56,6 +56,7 @@ interface ControllerOptions {
   readonly imagePullPolicy: string;
   readonly maxImports: string;
   readonly maxImportsPerNode: string;
+  readonly maxClones: string;
   readonly metricsPort: string;
   readonly apiPort?: string;
   readonly peerNamespaces: string;
@@ -76,6 +77,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
       )
       .option("--max-imports <n>", "maximum number of importer pods; 0 means unlimited", "0")
       .option("--max-imports-per-node <n>", "maximum number of importer pods per node; 0 means unlimited", "0")
+      .option("--max-clones <n>", "maximum number of clones that pods copy at a time; 0 means unlimited", "0")
       .option(
         "--metrics-port <port>",
         "port of /healthz, /readyz and /metrics; 0 picks a free one",
@@ -151,6 +153,7 @@ function settingsOf(options: ControllerOptions, env: CommandIo["env"]): GivenSet
     verbosity: wholeNumber("-v", options.verbosity, MAX_VERBOSITY),
     maxImports: wholeNumber("--max-imports", options.maxImports, MAX_IMPORTS),
     maxImportsPerNode: wholeNumber("--max-imports-per-node", options.maxImportsPerNode, MAX_IMPORTS),
+    maxClones: wholeNumber("--max-clones", options.maxClones, MAX_IMPORTS),
     restartsTerminalErrors: options.restartTerminalErrors === true,
     recommendedLabels: Object.fromEntries(
       Object.entries(labels).flatMap(([name, value]) => (value === undefined || value === "" ? [] : [[name, value]])),

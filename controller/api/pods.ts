@@ -65,6 +65,12 @@ export function isWorker(pod: Pod): boolean {
   return pod.metadata.labels?.[LABELS.workerRole] === IMPORTER;
 }
 
+/** For the sender or receiver of a clone: the UID of its target, according to a label that anybody can set. */
+export function copyTargetUid({ metadata: { labels } }: Pod): string | undefined {
+  const role = labels?.[LABELS.workerRole];
+  return role === POD_ROLES.sender || role === POD_ROLES.receiver ? labels?.[LABELS.ownedByUid] : undefined;
+}
+
 export function hasEnded(pod: Pod): boolean {
   const phase = pod.status?.phase;
   return phase === "Succeeded" || phase === "Failed";

@@ -13,7 +13,7 @@ import type { Claim, KubeObject, Pod, Snapshot, Volume } from "../api/kube.ts";
 import { annotationsOf } from "../api/metadata.ts";
 import { ANNOTATIONS, GROUP, LABELS } from "../api/names.ts";
 import { controllerOf, nameMeantFor } from "../api/ownership.ts";
-import { hasEnded, isWorker, mountedClaims } from "../api/pods.ts";
+import { copyTargetUid, hasEnded, isWorker, mountedClaims } from "../api/pods.ts";
 import { keepNewest } from "./keep-newest.ts";
 import { Store, nameKey } from "./store.ts";
 import type { Indexer } from "./store.ts";
@@ -96,6 +96,8 @@ const POD_INDEXES = {
   claim: (pod: Pod) => mountedClaims(pod).map((name) => nameKey(pod.metadata.namespace, name)),
   /** Workers that have not ended, by their node; "" before they have one. */
   workerNode: (pod: Pod) => (isWorker(pod) && !hasEnded(pod) ? [pod.spec.nodeName ?? ""] : []),
+  /** Senders and receivers of clones that have not ended, by the target's UID. */
+  copy: (pod: Pod) => (hasEnded(pod) ? [] : [copyTargetUid(pod) ?? []].flat()),
 };
 
 const VOLUME_INDEXES = {

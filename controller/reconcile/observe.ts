@@ -156,6 +156,9 @@ export function clusterFacts(
     get workers() {
       return turns.counts;
     },
+    get copies() {
+      return turns.copies;
+    },
   };
 }
 

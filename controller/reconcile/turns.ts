@@ -1,78 +1,117 @@
 /**
- * Counts the importers that hold a turn under --max-imports, and shares free turns among namespaces.
+ * Counts the imports and clones that hold a turn under --max-imports and --max-clones, and shares free turns among namespaces.
  */
 import type { Action } from "../api/action.ts";
-import type { Pod } from "../api/kube.ts";
-import { isWorker } from "../api/pods.ts";
+import { cloneTargetUid } from "../api/clone-objects.ts";
+import { recordedSource } from "../api/clone-source.ts";
+import type { Claim, Pod } from "../api/kube.ts";
+import { copyTargetUid, isWorker } from "../api/pods.ts";
 import { ageMs } from "../api/time.ts";
 import type { ClusterCache } from "../kube/cache.ts";
-import type { WorkerCounts } from "../plan/common/cluster-facts.ts";
+import type { TurnCounts, WorkerCounts } from "../plan/common/cluster-facts.ts";
 import { workerStatus } from "../plan/common/pod/running-state.ts";
 import { workerNameOf } from "../plan/data-volume/worker/object-name.ts";
 
 /** A worker that has not started by then gives up its turn. */
 const STUCK_AFTER_MS = 120_000;
 
-/** Waiting imports ask every five seconds. */
+/** Those that wait ask every five seconds. */
 const WAITING_MS = 7000;
+
+/** By namespace: when it last asked for a turn without getting one. */
+type Waiting = Map<string, number>;
 
 export class Turns {
   readonly #cache: ClusterCache;
   readonly #now: () => number;
   /** Pods whose creation is under way. */
   readonly #reserved = new Set<Pod>();
-  /** By namespace: when it last asked for a turn without getting one. */
-  readonly #askedAt = new Map<string, number>();
+  readonly #waitingImports: Waiting = new Map();
+  readonly #waitingCopies: Waiting = new Map();
 
   constructor(cache: ClusterCache, now: () => number) {
     this.#cache = cache;
     this.#now = now;
   }
 
+  /** Of importers. */
   get counts(): WorkerCounts {
-    const { pods } = this.#cache;
-    const known = [...pods.counts("workerNode").keys()]
-      .flatMap((node) => pods.by("workerNode", node))
-      .filter((pod) => this.#holdsTurn(pod));
     const holders = [
-      ...known,
-      ...[...this.#reserved].filter(({ metadata }) => pods.get(metadata.namespace, metadata.name) === undefined),
+      ...this.#indexed("workerNode").filter((pod) => this.#isWorking(pod)),
+      ...this.#unseen().filter(isWorker),
     ];
-    const byNamespace = countBy(holders, ({ metadata }) => metadata.namespace);
-    const yields = (namespace: string): boolean => {
-      const now = this.#now();
-      for (const [other, at] of this.#askedAt) if (now - at > WAITING_MS) this.#askedAt.delete(other);
-      this.#askedAt.set(namespace, now);
-      // Of namespaces with equally many, the one that has waited longest comes first in the map.
-      const [first] = [...this.#askedAt.keys()].sort((a, b) => (byNamespace.get(a) ?? 0) - (byNamespace.get(b) ?? 0));
-      return first !== namespace;
-    };
-    return { total: holders.length, byNode: countBy(holders, ({ spec }) => spec.nodeName), yields };
+    return { ...this.#share(holders, this.#waitingImports), byNode: countBy(holders, ({ spec }) => spec.nodeName) };
   }
 
-  /** Holds turns for the importers that a plan creates. Call it before any other plan is made. @returns the release */
+  /** A copy holds one turn for both its pods. The turn counts for the target's namespace, wherever they run. */
+  get copies(): TurnCounts {
+    const pods = this.#indexed("copy").filter((pod) => this.#isWorking(pod) || this.#isNewSender(pod));
+    const targets = new Set([...pods, ...this.#unseen()].flatMap((pod) => this.#targetOf(pod) ?? []));
+    return this.#share([...targets], this.#waitingCopies);
+  }
+
+  /** Holds turns for the pods that a plan creates. Call it before any other plan is made. @returns the release */
   reserve(actions: readonly Action[]): () => void {
-    const pods = actions
-      .flatMap((action) => (action.do === "create" && action.object.kind === "Pod" ? [action.object as Pod] : []))
-      .filter(isWorker);
+    const pods = actions.flatMap((action) =>
+      action.do === "create" && action.object.kind === "Pod" ? [action.object as Pod] : [],
+    );
     for (const pod of pods) {
       this.#reserved.add(pod);
-      this.#askedAt.delete(pod.metadata.namespace ?? "");
+      if (isWorker(pod)) this.#waitingImports.delete(pod.metadata.namespace ?? "");
+      else this.#waitingCopies.delete(this.#targetOf(pod)?.metadata.namespace ?? "");
     }
     return () => pods.forEach((pod) => this.#reserved.delete(pod));
   }
 
+  #share(holders: readonly (Pod | Claim)[], waiting: Waiting): TurnCounts {
+    const byNamespace = countBy(holders, ({ metadata }) => metadata.namespace);
+    const yields = (namespace: string): boolean => {
+      const now = this.#now();
+      for (const [other, at] of waiting) if (now - at > WAITING_MS) waiting.delete(other);
+      waiting.set(namespace, now);
+      // Of namespaces with equally many, the one that has waited longest comes first in the map.
+      const [first] = [...waiting.keys()].sort((a, b) => (byNamespace.get(a) ?? 0) - (byNamespace.get(b) ?? 0));
+      return first !== namespace;
+    };
+    return { total: holders.length, yields };
+  }
+
+  #indexed(index: "workerNode" | "copy"): Pod[] {
+    const { pods } = this.#cache;
+    return [...pods.counts(index).keys()].flatMap((key) => pods.by(index, key));
+  }
+
+  #unseen(): Pod[] {
+    const { pods } = this.#cache;
+    return [...this.#reserved].filter(({ metadata }) => pods.get(metadata.namespace, metadata.name) === undefined);
+  }
+
+  #targetOf(pod: Pod): Claim | undefined {
+    return this.#cache.claims.by("uid", copyTargetUid(pod) ?? "")[0];
+  }
+
   /** Anybody can label a pod, or ask for a worker that cannot start. */
-  #holdsTurn(pod: Pod): boolean {
+  #isWorking(pod: Pod): boolean {
     const [claim] = this.#cache.claims.by("uid", pod.metadata.ownerReferences?.[0]?.uid ?? "");
     if (claim === undefined || claim.metadata.namespace !== pod.metadata.namespace) return false;
     if (workerNameOf(claim) !== pod.metadata.name) return false;
     const status = workerStatus(pod);
     if (status?.state?.running !== undefined) return true;
-    return (status?.restartCount ?? 0) === 0 && ageMs(pod, new Date(this.#now())) < STUCK_AFTER_MS;
+    return (status?.restartCount ?? 0) === 0 && this.#isNew(pod);
+  }
+
+  /** A sender runs until it is removed, so it holds the turn only while its receiver may still be starting. */
+  #isNewSender(pod: Pod): boolean {
+    const target = this.#targetOf(pod);
+    if (target === undefined || cloneTargetUid(pod) === undefined) return false;
+    return recordedSource(target)?.namespace === pod.metadata.namespace && this.#isNew(pod);
+  }
+
+  #isNew(pod: Pod): boolean {
+    return ageMs(pod, new Date(this.#now())) < STUCK_AFTER_MS;
   }
 }
 
-function countBy(pods: readonly Pod[], key: (pod: Pod) => string | undefined): ReadonlyMap<string, number> {
-  return new Map([...Map.groupBy(pods, (pod) => key(pod) ?? "")].map(([name, { length }]) => [name, length]));
+function countBy<T>(items: readonly T[], key: (item: T) => string | undefined): ReadonlyMap<string, number> {
+  return new Map([...Map.groupBy(items, (item) => key(item) ?? "")].map(([name, { length }]) => [name, length]));
 }

@@ -21,14 +21,20 @@ export interface ClusterFacts {
   /** CA certificates of the import proxy; undefined if CDIConfig names none. */
   readonly proxyCertificates?: FoundCertificates | undefined;
   readonly workers: WorkerCounts;
+  /** Of clones by the copy strategy. */
+  readonly copies: TurnCounts;
 }
 
-/** The importers that count against the limits. */
-export interface WorkerCounts {
+/** What counts against a limit. */
+export interface TurnCounts {
   readonly total: number;
-  readonly byNode: ReadonlyMap<string, number>;
-  /** True if the next turn belongs to another namespace, which waits and has fewer importers. */
+  /** True if the next turn belongs to another namespace, which waits and holds fewer turns. */
   readonly yields?: (namespace: string) => boolean;
+}
+
+/** Of importers. */
+export interface WorkerCounts extends TurnCounts {
+  readonly byNode: ReadonlyMap<string, number>;
 }
 
 /** A ConfigMap's content, or a sentence that says why it is unavailable. */
@@ -46,6 +52,7 @@ export interface ControllerSettings {
   /** 0: no limit. */
   readonly maxImports: number;
   readonly maxImportsPerNode: number;
+  readonly maxClones: number;
   /** Importers exit with a failure on terminal errors too, and are restarted, as CDI's are. */
   readonly restartsTerminalErrors?: boolean;
   /** For app.kubernetes.io/part-of and /version, where an installer gives them. */

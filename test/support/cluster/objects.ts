@@ -111,6 +111,7 @@ export function settings(overrides: Partial<ControllerSettings> = {}): Controlle
     verbosity: 1,
     maxImports: 0,
     maxImportsPerNode: 0,
+    maxClones: 0,
     recommendedLabels: {},
     ...overrides,
   };

@@ -18,6 +18,7 @@ import { stopped, workerStatus } from "../../common/pod/running-state.ts";
 import { taskArgs, taskPod } from "../../common/pod/task-pod.ts";
 import type { TaskPod } from "../../common/pod/task-pod.ts";
 import { readRequest } from "../../common/pod/worker-request.ts";
+import { refusedCreation } from "../../common/rejection.ts";
 import { snapshotReference } from "../../common/snapshots.ts";
 import { claimToFill } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
@@ -28,6 +29,7 @@ import { hasEndedForGood, isRetryDue } from "../worker/retry.ts";
 import { noteState } from "../worker/running-note.ts";
 import { mayFill, startReceiver } from "../worker/start-worker.ts";
 import {
+  OPEN_PORT_ANNOTATION,
   provideCertificate,
   readinessProbe,
   readyAddress,
@@ -50,6 +52,7 @@ import {
   temporaryMetadata,
 } from "./temporary-objects.ts";
 import type { Clone, CloneProgress } from "./temporary-objects.ts";
+import { waitsForCloneTurn } from "./turn.ts";
 
 export function planCopy(clone: Clone): CloneProgress {
   const { draft } = clone;
@@ -123,6 +126,8 @@ function noteStop(draft: DataVolumeDraft): void {
 
 /** A rejected sender is reported under Running, as a rejected worker is. */
 function createSender(clone: Clone, source: ClaimSource): Blocker | undefined {
+  const isRejected = refusedCreation(clone.draft.now, "Pod", clone.names.sender) !== undefined;
+  if (!isRejected && waitsForCloneTurn(clone)) return undefined;
   const blocker = createHelper(clone.draft, senderPod(clone, source));
   if (blocker !== undefined) clone.draft.problem(blocker.reason, blocker.message, { condition: "Running" });
   return blocker;
@@ -197,7 +202,11 @@ function senderPod(clone: Clone, source: ClaimSource): Pod {
   // Not in another namespace, where the pod would keep somebody else's PVC from being deleted.
   const isRetained =
     annotationsOf(target)[ANNOTATIONS.podRetain] === "true" && source.namespace === target.metadata.namespace;
-  const annotations = { ...metadata.annotations, ...(isRetained ? { [ANNOTATIONS.podRetain]: "true" } : {}) };
+  const annotations = {
+    ...metadata.annotations,
+    ...OPEN_PORT_ANNOTATION,
+    ...(isRetained ? { [ANNOTATIONS.podRetain]: "true" } : {}),
+  };
   const task: TaskPod = {
     role: POD_ROLES.sender,
     metadata: { ...metadata, annotations, labels: { ...metadata.labels, ...matchLabels } },
@@ -250,6 +259,8 @@ function receiver(clone: Clone, source: ClaimSource, address: string | undefined
         env: [...receiverEnvironment(claim, source, cluster), { name: "OWNER_UID", value: uid }],
         ports: [METRICS_PORT],
       },
+      // A sender has taken the turn already.
+      mustWait: () => address === undefined && waitsForCloneTurn(clone),
     });
   };
 }

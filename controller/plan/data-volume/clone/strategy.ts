@@ -48,7 +48,7 @@ export function chooseStrategy(source: FoundSource, target: Claim, facts: Cluste
   return reaches(volumeSizeOf(source.object)) ? { strategy } : copy("NoVolumeExpansion");
 }
 
-function preferredStrategy(className: string | undefined, facts: ClusterFacts): CloneStrategy {
+export function preferredStrategy(className: string | undefined, facts: ClusterFacts): CloneStrategy {
   return facts.cdi?.spec.cloneStrategyOverride ?? profileOf(className, facts)?.status?.cloneStrategy ?? "snapshot";
 }
 

@@ -14,6 +14,7 @@ import { planPrime } from "../prime/prime.ts";
 import { planWorker } from "../worker/plan-worker.ts";
 import { startReceiver } from "../worker/start-worker.ts";
 import {
+  OPEN_PORT_ANNOTATION,
   provideCertificate,
   readinessProbe,
   readyAddress,
@@ -46,7 +47,7 @@ function startUploadWorker(draft: DataVolumeDraft, claim: Claim): void {
   const request = { ...readRequest(claim), ...readOverrides(dataVolume ?? target) };
   const metadata = workerMetadata(claim, target);
   startReceiver(draft, claim, {
-    metadata,
+    metadata: { ...metadata, annotations: { ...metadata.annotations, ...OPEN_PORT_ANNOTATION } },
     args: taskArgs("upload", draft.now, `--uid=${target.metadata.uid}`),
     attachments: [targetAttachment(claim)],
     mounts: [tlsMount(metadata.name, now)],

@@ -57,11 +57,7 @@ export function startWorker(draft: DataVolumeDraft, claim: Claim): void {
   const placement = checkStart(draft, claim);
   if (placement === undefined) return;
   const turn = waitsForTurn(claim, cluster);
-  if (turn !== undefined) {
-    draft.again(LOOKS_AGAIN_AFTER_MS);
-    // Not recorded on the PVC: the wait is temporary and concerns the controller.
-    return draft.problem("WaitingForTurn", turn, { condition: "Running" });
-  }
+  if (turn !== undefined) return reportWait(draft, turn);
   const certificates = proxyCertificatesFor(request, cluster);
   if (certificates !== undefined && "missing" in certificates) {
     draft.again(LOOKS_AGAIN_AFTER_MS);
@@ -79,14 +75,20 @@ export function startWorker(draft: DataVolumeDraft, claim: Claim): void {
 export function startReceiver(
   draft: DataVolumeDraft,
   claim: Claim,
-  task: Omit<TaskPod, "role" | "placement" | "nodeName">,
+  { mustWait, ...task }: Omit<TaskPod, "role" | "placement" | "nodeName"> & { readonly mustWait?: () => boolean },
 ): void {
   const { target, cluster } = draft.now;
   const placement = mayFill(claim, draft.now) ? checkStart(draft, claim) : undefined;
-  if (placement === undefined) return;
+  if (placement === undefined || mustWait?.() === true) return;
   noteRetry(draft, claim);
   const pod = taskPod({ ...task, role: POD_ROLES.receiver, placement, nodeName: pinnedNode(claim, target) }, cluster);
   draft.create(pod, "worker");
+}
+
+/** Not recorded on the PVC: the wait is temporary and concerns the controller. */
+export function reportWait(draft: DataVolumeDraft, message: string): void {
+  draft.again(LOOKS_AGAIN_AFTER_MS);
+  draft.problem("WaitingForTurn", message, { condition: "Running" });
 }
 
 /** The checks for every kind of worker. @returns undefined if one has failed, and was reported */

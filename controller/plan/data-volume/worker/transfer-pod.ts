@@ -20,6 +20,11 @@ import { workerNameOf } from "./object-name.ts";
 
 export const TLS_VOLUME = "tls-config";
 
+/** For a pod that listens on TRANSFER_PORT. On a user-defined network, OVN closes the default one's other ports. */
+export const OPEN_PORT_ANNOTATION = {
+  "k8s.ovn.org/open-default-ports": JSON.stringify([{ protocol: "tcp", port: TRANSFER_PORT }]),
+} as const;
+
 const PROBE_SECONDS = 2;
 
 /** A Secret that was deleted before its pod started is replaced within this time. */
