@@ -28,7 +28,7 @@ interface ProxyFlags {
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
   const command = newCommand("upload-proxy", "Forwards uploads from clients to upload workers.", HELP, io)
     .option("--port <port>", "port to listen on", Number, TRANSFER_PORT)
-    .option("--probe-port <port>", "plain HTTP port of /healthz and /readyz (default: not served)", Number)
+    .option("--probe-port <port>", "plain HTTP port of /healthz, /readyz and /metrics (default: not served)", Number)
     .option("--worker-port <port>", "port of upload workers", Number, TRANSFER_PORT)
     .option("--tls-dir <directory>", "directory with tls.key, tls.crt, ca.crt and token.pub", TLS_DIRECTORY)
     .option(

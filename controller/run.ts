@@ -22,10 +22,14 @@ import type { Clock } from "./kube/queue.ts";
 import { reflect } from "./kube/reflector.ts";
 import { Refusal } from "./kube/refusal.ts";
 import { Keyring } from "./pki/keyring.ts";
+import { healthOf } from "./plan/cdi-config/installation-health.ts";
+import type { InstallationHealth } from "./plan/cdi-config/installation-health.ts";
 import type { Installation } from "./plan/cdi-config/plan-config.ts";
 import type { ControllerSettings } from "./plan/common/cluster-facts.ts";
 import { Backlog } from "./reconcile/backlog.ts";
-import { publishInstallation, registerPopulators } from "./reconcile/installation.ts";
+import { addClusterMetrics } from "./reconcile/cluster-metrics.ts";
+import { publishInstallation, readInstalledParts, registerPopulators } from "./reconcile/installation.ts";
+import { clusterFacts } from "./reconcile/observe.ts";
 import { Progress, progressPageOf } from "./reconcile/progress.ts";
 import type { ProgressPage } from "./reconcile/progress.ts";
 import { Reconciler } from "./reconcile/reconciler.ts";
@@ -115,6 +119,8 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
 
   /** Runs until shutdown. */
   async function work(): Promise<void> {
+    let installed: InstallationHealth | undefined;
+    addClusterMetrics(metrics, { cache, facts: clusterFacts(cache, options.settings), health: () => installed });
     refuseCompany(await findOtherController(leader));
     await installCrds({ client, cache, events, log, sleep, signal: over });
     const reflectors = await fillCache(parts);
@@ -124,6 +130,11 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
     await repeat("cannot publish the certificates", parts, async () => {
       installation = await publishInstallation({ client, cache, keyring, namespace });
       queue?.add(CONFIG_KEY);
+    });
+    await repeat("cannot read the installation's state", parts, async () => {
+      installed = healthOf(await readInstalledParts(client, namespace));
+      queue?.add(CONFIG_KEY);
+      return installed.rollouts.length + installed.outages.length > 0 ? "again soon" : undefined;
     });
     await registerPopulators(client).catch((error: unknown) => log.warn("cannot register the populators", { error }));
     void repeat("cannot ask for the lease", parts, async () => {
@@ -137,6 +148,7 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
       isCrowded,
       keyring,
       installation: () => installation,
+      health: () => installed,
       progressOf: (key) => progress.of(key),
     });
     await planCluster(reconciler, parts);

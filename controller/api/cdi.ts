@@ -258,4 +258,11 @@ export interface Cdi extends KubeObject {
     readonly config?: CdiConfigSpec;
     readonly priorityClass?: string;
   };
+  readonly status?: {
+    readonly phase?: string;
+    readonly conditions?: readonly Condition[];
+    readonly operatorVersion?: string;
+    readonly targetVersion?: string;
+    readonly observedVersion?: string;
+  };
 }

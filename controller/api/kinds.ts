@@ -96,6 +96,8 @@ export const CONFIG_MAP = kind("v1", "ConfigMap", "configmaps");
 
 export const SECRET = kind("v1", "Secret", "secrets");
 export const INGRESS = kind("networking.k8s.io/v1", "Ingress", "ingresses");
+export const ROUTE = kind("route.openshift.io/v1", "Route", "routes");
+export const DEPLOYMENT = kind("apps/v1", "Deployment", "deployments");
 export const ACCESS_REVIEW = kind("authorization.k8s.io/v1", "SubjectAccessReview", "subjectaccessreviews", false);
 export const API_SERVICE = kind("apiregistration.k8s.io/v1", "APIService", "apiservices", false);
 export const WEBHOOK_CONFIGURATION = kind(
@@ -114,6 +116,8 @@ export const KINDS: readonly Kind[] = [
   CONFIG_MAP,
   SECRET,
   INGRESS,
+  ROUTE,
+  DEPLOYMENT,
   ACCESS_REVIEW,
   API_SERVICE,
   WEBHOOK_CONFIGURATION,

@@ -21,6 +21,7 @@ export interface ObjectMeta {
   /** Absent until the object is created. */
   readonly uid?: string;
   readonly resourceVersion?: string;
+  readonly generation?: number;
   readonly creationTimestamp?: string;
   readonly deletionTimestamp?: string;
   readonly labels?: StringMap;
@@ -283,6 +284,28 @@ export interface Ingress extends KubeObject {
 
 interface IngressBackend {
   readonly service?: { readonly name?: string };
+}
+
+/** OpenShift's. */
+export interface Route extends KubeObject {
+  readonly spec?: { readonly to?: { readonly name?: string } };
+  readonly status?: {
+    readonly ingress?: readonly { readonly host?: string; readonly conditions?: readonly PodCondition[] }[];
+  };
+}
+
+export interface Deployment extends KubeObject {
+  readonly spec?: {
+    readonly replicas?: number;
+    readonly template?: { readonly spec?: { readonly containers?: readonly Container[] } };
+  };
+  readonly status?: {
+    readonly observedGeneration?: number;
+    readonly replicas?: number;
+    readonly readyReplicas?: number;
+    readonly updatedReplicas?: number;
+    readonly conditions?: readonly PodCondition[];
+  };
 }
 
 /** How the API server reaches an extension. */

@@ -108,6 +108,7 @@ export const cdiDefinition = define({
   description: "Optional installation settings. Only config, workload and cloneStrategyOverride are read.",
   shortNames: ["cdi", "cdis"],
   olderVersion: "v1alpha1",
+  statusSubresource: true,
   columns: [AGE, { name: "Phase", type: "string", jsonPath: ".status.phase" }],
   spec: object(
     {

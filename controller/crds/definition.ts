@@ -4,6 +4,7 @@
 import { createHash } from "node:crypto";
 import type { KubeObject } from "../api/kube.ts";
 import { GROUP } from "../api/names.ts";
+import { VERSION, versionNumber } from "../api/version.ts";
 import type { Rule, Schema } from "./schema.ts";
 import { MAX_LABEL, object } from "./schema.ts";
 
@@ -13,8 +14,8 @@ export const OWNER = "decant";
 /** `<revision>-<hash>`: which schema it is. */
 export const SCHEMA_ANNOTATION = "decant.dev/schema";
 
-/** Goes up with each release that changes a CRD: an older controller leaves a newer CRD alone. */
-const REVISION = 2;
+/** An older controller leaves a newer CRD alone. */
+const REVISION = versionNumber(VERSION);
 const HASH_DIGITS = 12;
 
 export interface PrinterColumn {

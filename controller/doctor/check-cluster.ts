@@ -3,11 +3,27 @@
  */
 import type { Cdi, CdiConfig, DataImportCron, DataSource, DataVolume, StorageProfile } from "../api/cdi.ts";
 import { directSource, referencedDataSource, resolveDataSource } from "../api/clone-source.ts";
-import { API_SERVICE, CACHED_KINDS, CUSTOM_RESOURCE_DEFINITION, LEASE, WEBHOOK_CONFIGURATION } from "../api/kinds.ts";
+import {
+  API_SERVICE,
+  CACHED_KINDS,
+  CUSTOM_RESOURCE_DEFINITION,
+  DEPLOYMENT,
+  LEASE,
+  WEBHOOK_CONFIGURATION,
+} from "../api/kinds.ts";
 import type { Kind } from "../api/kinds.ts";
-import type { ApiService, KubeObject, StorageClass, WebhookConfiguration } from "../api/kube.ts";
+import type { ApiService, Deployment, KubeObject, StorageClass, WebhookConfiguration } from "../api/kube.ts";
 import { annotationsOf, isLeaving } from "../api/metadata.ts";
-import { ANNOTATIONS, API_SERVICE_NAME, API_VERSION, GROUP, TOKEN_API, WEBHOOKS } from "../api/names.ts";
+import {
+  ANNOTATIONS,
+  API_SERVICE_NAME,
+  API_VERSION,
+  CONTROLLER_DEPLOYMENT,
+  GROUP,
+  PROXY_DEPLOYMENT,
+  TOKEN_API,
+  WEBHOOKS,
+} from "../api/names.ts";
 import { allCrds } from "../crds/all-crds.ts";
 import { OWNER, OWNER_LABEL } from "../crds/definition.ts";
 import type { ApiClient, ListOptions } from "../kube/api-client.ts";
@@ -29,7 +45,6 @@ export interface CheckSection {
 
 type Client = Pick<ApiClient, "list" | "find">;
 
-const DEPLOYMENT: Kind = { apiVersion: "apps/v1", kind: "Deployment", plural: "deployments", namespaced: true };
 const VALIDATING_WEBHOOKS: Kind = {
   ...WEBHOOK_CONFIGURATION,
   kind: "ValidatingWebhookConfiguration",
@@ -39,9 +54,9 @@ const APPLY = "Run kubectl apply -k deploy/";
 const SWITCH = "CDI is installed: follow the steps in docs/switching-from-cdi.md, which stop it first";
 const MAX_NAMES = 10;
 
-interface Deployment extends KubeObject {
-  readonly status?: { readonly replicas?: number; readonly readyReplicas?: number; readonly updatedReplicas?: number };
-}
+/** Programs that notice a failed import only by its restarts, each with one of its CRDs. */
+const RESTART_COUNTERS = { Forklift: "plans.forklift.konveyor.io", Tekton: "tasks.tekton.dev" };
+const RESTART_FLAG = "--restart-terminal-errors";
 
 /** What shows that CDI runs, or has not been handed over. */
 interface CdiTraces {
@@ -127,7 +142,10 @@ async function checkInstallation(client: Client, now: Date): Promise<readonly Ch
     () => APPLY,
   );
   const [config] = await all<CdiConfig>(client, CACHED_KINDS.CDIConfig);
-  const namespace = config?.metadata.annotations?.[ANNOTATIONS.namespace] ?? "decant";
+  const service = (await client.find(API_SERVICE, TOKEN_API)) as ApiService | undefined;
+  // The APIService names the namespace even if no controller has started there yet.
+  const own = service?.spec.service?.name === API_SERVICE_NAME ? service.spec.service : undefined;
+  const namespace = own?.namespace ?? config?.metadata.annotations?.[ANNOTATIONS.namespace] ?? "decant";
   const logs = `See kubectl -n ${namespace} get pods, and their logs`;
   const deployment = async (name: string): Promise<Check> => {
     const found: Deployment | undefined = await client.find(DEPLOYMENT, name, namespace);
@@ -138,13 +156,12 @@ async function checkInstallation(client: Client, now: Date): Promise<readonly Ch
     if (old > 0) return { name, found: `rollout unfinished: ${old} of ${replicas} pods are outdated`, remedy: logs };
     return { name, found: `${ready} ready`, remedy: ready > 0 ? undefined : logs };
   };
-  const service = (await client.find(API_SERVICE, TOKEN_API)) as ApiService | undefined;
   const available = service?.status?.conditions?.find(({ type }) => type === "Available");
   const configuration: WebhookConfiguration | undefined = await client.find(WEBHOOK_CONFIGURATION, WEBHOOKS);
   const hooks = configuration?.webhooks;
   // The API server's health check of the token API covers the webhook too: they share a port.
   const apiTrouble =
-    service?.spec.service?.name !== API_SERVICE_NAME
+    own === undefined
       ? "not installed"
       : available?.status === "True"
         ? undefined
@@ -162,17 +179,32 @@ async function checkInstallation(client: Client, now: Date): Promise<readonly Ch
   const cdis = await all(client, CACHED_KINDS.CDI);
   return [
     ...(await checkTerminatingCrds(client).catch(notPermitted)),
-    await deployment("decant-controller"),
+    await deployment(CONTROLLER_DEPLOYMENT),
     served("admission webhook", hookTrouble),
     served("upload token API", apiTrouble),
-    await deployment("decant-upload-proxy"),
+    await deployment(PROXY_DEPLOYMENT),
     { name: "upload proxy URL", found: config?.status?.uploadProxyURL ?? "not set; virtctl needs --uploadproxy-url" },
     {
       name: "CDI objects",
       found: String(cdis.length),
       remedy: cdis.length > 1 ? "KubeVirt ignores CDIConfig unless there is exactly one: delete the others" : undefined,
     },
+    ...(await checkRestartCounters(client, namespace).catch(notPermitted)),
   ];
+}
+
+/** Advice rather than a problem: the program may be installed for other work. */
+async function checkRestartCounters(client: Client, namespace: string): Promise<readonly Check[]> {
+  const controller: Deployment | undefined = await client.find(DEPLOYMENT, CONTROLLER_DEPLOYMENT, namespace);
+  const containers = controller?.spec?.template?.spec?.containers ?? [];
+  const found = containers.some(({ command = [], args = [] }) => [...command, ...args].includes(RESTART_FLAG))
+    ? `counts restarts, and the controller has ${RESTART_FLAG}`
+    : `counts restarts: it notices a failed import only if the controller gets ${RESTART_FLAG}`;
+  const checks: Check[] = [];
+  for (const [name, crd] of Object.entries(RESTART_COUNTERS)) {
+    if ((await client.find(CUSTOM_RESOURCE_DEFINITION, crd)) !== undefined) checks.push({ name, found });
+  }
+  return checks;
 }
 
 async function checkStorage(client: Client): Promise<readonly Check[]> {

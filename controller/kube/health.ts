@@ -1,5 +1,5 @@
 /**
- * The HTTP server for probes: /healthz (liveness), /readyz (readiness) and the controller's /metrics.
+ * The HTTP server for probes: /healthz (liveness), /readyz (readiness) and /metrics.
  */
 import http from "node:http";
 import type { AddressInfo } from "node:net";

@@ -4,11 +4,16 @@
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from "prom-client";
 import type { Verb } from "./api-client.ts";
 import type { ClusterCache } from "./cache.ts";
+import { fewWords } from "./label-values.ts";
 import type { WorkQueue } from "./queue.ts";
+
+export type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
 
 export interface Metrics {
   /** The page, and its content type. */
   page(): Promise<{ readonly text: string; readonly type: string }>;
+  /** Adds a gauge that is computed at scrape time. Samples with equal labels are summed. */
+  readonly gauge: (name: string, help: string, labelNames: readonly string[], read: () => readonly Sample[]) => void;
   countCall(verb: Verb, kind: string): void;
   /** Records the duration of a reconcile. */
   observePlan(of: string, ms: number): void;
@@ -48,38 +53,34 @@ export function createMetrics({ queue, cache }: MetricsSources): Metrics {
     registers,
   });
   const leading = new Gauge({ name: "decant_controller_leading", help: "1 in the replica that works", registers });
-  gauge("decant_controller_queue_depth", "Units that wait to be planned", [], (self) => {
-    self.set(queue()?.depth ?? 0);
-  });
-  gauge("decant_controller_queue_scheduled", "Units that are planned again later", [], (self) => {
-    self.set(queue()?.scheduled ?? 0);
-  });
-  gauge("decant_controller_objects", "Objects in memory", ["kind"], (self) => {
-    for (const [kind, size] of Object.entries(cache.sizes())) self.set({ kind }, size);
-  });
+  gauge("decant_controller_queue_depth", "Units that wait to be planned", [], () => [[{}, queue()?.depth ?? 0]]);
+  gauge("decant_controller_queue_scheduled", "Units that are planned again later", [], () => [
+    [{}, queue()?.scheduled ?? 0],
+  ]);
+  gauge("decant_controller_objects", "Objects in memory", ["kind"], () =>
+    Object.entries(cache.sizes()).map(([kind, size]) => [{ kind }, size]),
+  );
   const importsHelp = "DataVolumes by phase, and by the reason of their Running condition";
-  gauge("decant_controller_imports", importsHelp, ["phase", "reason"], (self) => {
-    self.reset();
-    for (const { phase, reason } of importsOf(cache)) self.inc({ phase, reason });
-  });
+  gauge("decant_controller_imports", importsHelp, ["phase", "reason"], () => importsOf(cache));
 
-  /** A gauge that is computed at scrape time. */
-  function gauge<T extends string>(name: string, help: string, labelNames: T[], read: (self: Gauge<T>) => void): void {
+  function gauge(name: string, help: string, labelNames: readonly string[], read: () => readonly Sample[]): void {
     registry.registerMetric(
-      new Gauge<T>({
+      new Gauge({
         name,
         help,
         labelNames,
         registers: [],
         collect() {
-          read(this);
+          this.reset();
+          for (const [labels, value] of read()) this.inc(labels, value);
         },
       }),
     );
   }
 
   return {
-    page: async () => ({ text: await registry.metrics(), type: registry.contentType }),
+    page: async () => await pageOf(registry),
+    gauge,
     countCall: (verb, kind) => calls.inc({ verb, kind }),
     observePlan: (of, ms) => plans.observe({ of }, ms / 1000),
     countFailure: (of) => failures.inc({ of }),
@@ -87,23 +88,14 @@ export function createMetrics({ queue, cache }: MetricsSources): Metrics {
   };
 }
 
-/** Bounds label cardinality: others can write phases and reasons, so only the first few short ones become labels. */
-const MAX_VALUES = 50;
-const VALUE = /^[\w .-]{0,64}$/;
-const OTHER = "other";
-
-function importsOf(cache: ClusterCache): { readonly phase: string; readonly reason: string }[] {
-  const [phase, reason] = [fewValues(), fewValues()];
-  return [...cache.dataVolumes.all()].map(({ status }) => {
-    const running = status?.conditions?.find(({ type }) => type === "Running");
-    return { phase: phase(status?.phase ?? ""), reason: reason(running?.reason ?? "") };
-  });
+export async function pageOf(registry: Registry): ReturnType<Metrics["page"]> {
+  return { text: await registry.metrics(), type: registry.contentType };
 }
 
-function fewValues(): (value: string) => string {
-  const seen = new Set<string>();
-  return (value) => {
-    if (seen.size < MAX_VALUES && VALUE.test(value)) seen.add(value);
-    return seen.has(value) ? value : OTHER;
-  };
+function importsOf(cache: ClusterCache): Sample[] {
+  const [phase, reason] = [fewWords(), fewWords()];
+  return [...cache.dataVolumes.all()].map(({ status }) => {
+    const running = status?.conditions?.find(({ type }) => type === "Running");
+    return [{ phase: phase(status?.phase ?? ""), reason: reason(running?.reason ?? "") }, 1];
+  });
 }

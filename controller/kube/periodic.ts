@@ -8,6 +8,8 @@ import type { Clock } from "./queue.ts";
 /** Between two runs, and after a first failure. */
 const UPKEEP_MS = 30_000;
 const UPKEEP_RETRY_MS = 1_000;
+/** After a run that expects a change. */
+const SOON_MS = 2_000;
 
 interface PeriodicOptions {
   readonly log: Log;
@@ -19,17 +21,17 @@ interface PeriodicOptions {
 export async function repeat(
   failure: string,
   { log, sleep, signal }: PeriodicOptions,
-  task: () => Promise<void>,
+  task: () => Promise<"again soon" | void>,
   wait?: "until it succeeds",
 ): Promise<void> {
   const first = Promise.withResolvers<void>();
   const loop = async (): Promise<void> => {
     for (let retryMs = UPKEEP_RETRY_MS; !signal.aborted;) {
       try {
-        await task();
+        const next = await task();
         first.resolve();
         retryMs = UPKEEP_RETRY_MS;
-        await sleep(UPKEEP_MS);
+        await sleep(next === "again soon" ? SOON_MS : UPKEEP_MS);
       } catch (error) {
         const isRace = error instanceof ApiError && (error.isConflict || error.alreadyExists);
         if (!isRace && !signal.aborted) log.warn(failure, { error });

@@ -5,16 +5,42 @@
 import net from "node:net";
 import { PROXY_IDENTITY } from "../../importer/contract/transfer.ts";
 import { keyOf } from "../api/action.ts";
-import { API_SERVICE, INGRESS, SECRET, VOLUME_POPULATOR, WEBHOOK_CONFIGURATION } from "../api/kinds.ts";
-import type { ApiService, ClientConfig, Ingress, KubeObject, Secret, WebhookConfiguration } from "../api/kube.ts";
+import {
+  API_SERVICE,
+  DEPLOYMENT,
+  INGRESS,
+  ROUTE,
+  SECRET,
+  VOLUME_POPULATOR,
+  WEBHOOK_CONFIGURATION,
+} from "../api/kinds.ts";
+import type {
+  ApiService,
+  ClientConfig,
+  Ingress,
+  KubeObject,
+  Route,
+  Secret,
+  WebhookConfiguration,
+} from "../api/kube.ts";
 import type { MergePatch } from "../api/merge-patch.ts";
-import { CONFIG_NAME, GROUP, POPULATOR_KINDS, TOKEN_API, UPLOAD_PROXY_SERVICE, WEBHOOKS } from "../api/names.ts";
+import {
+  CONFIG_NAME,
+  CONTROLLER_DEPLOYMENT,
+  GROUP,
+  POPULATOR_KINDS,
+  PROXY_DEPLOYMENT,
+  TOKEN_API,
+  UPLOAD_PROXY_SERVICE,
+  WEBHOOKS,
+} from "../api/names.ts";
 import type { ApiClient } from "../kube/api-client.ts";
 import { ApiError } from "../kube/api-error.ts";
 import type { ClusterCache } from "../kube/cache.ts";
 import { decodeSecretData, serviceNames } from "../pki/certificates.ts";
 import { storeSecret } from "../pki/keyring.ts";
 import type { Keyring } from "../pki/keyring.ts";
+import type { InstalledParts } from "../plan/cdi-config/installation-health.ts";
 import type { Installation } from "../plan/cdi-config/plan-config.ts";
 
 const PROXY_SECRET = "decant-upload-proxy";
@@ -31,13 +57,23 @@ export async function publishInstallation(options: InstallationOptions): Promise
   const { client, keyring, namespace, cache } = options;
   const caBundle = keyring.keys.bundle;
   const ingressHost = proxyHost((await client.list(INGRESS, { namespace })).items as readonly Ingress[]);
+  const routeHost = await findRouteHost(options);
   const override = cache.configs.get(undefined, CONFIG_NAME)?.spec.uploadProxyURLOverride;
   await publishProxySecret(
     options,
-    [ingressHost, hostOf(override)].filter((host) => host !== undefined),
+    [ingressHost, routeHost, hostOf(override)].filter((host) => host !== undefined),
   );
   await publishBundle(options, Buffer.from(caBundle).toString("base64"));
-  return { namespace, caBundle, ingressHost };
+  return { namespace, caBundle, ingressHost, routeHost };
+}
+
+/** @throws ApiError */
+export async function readInstalledParts(client: ApiClient, namespace: string): Promise<InstalledParts> {
+  return {
+    controller: await client.find(DEPLOYMENT, CONTROLLER_DEPLOYMENT, namespace),
+    proxy: await client.find(DEPLOYMENT, PROXY_DEPLOYMENT, namespace),
+    tokenApi: (await client.find(API_SERVICE, TOKEN_API)) as ApiService | undefined,
+  };
 }
 
 /** Without these, volume-data-source-validator warns about every PVC that we populate. */
@@ -70,6 +106,21 @@ function proxyHost(ingresses: readonly Ingress[]): string | undefined {
       .map(({ host }) => host),
   );
   return hosts.find((host) => host !== undefined && !host.includes("*"));
+}
+
+/** The host that a router has admitted. Only OpenShift has Routes, and the roles of earlier releases do not cover them. */
+async function findRouteHost({ client, namespace }: InstallationOptions): Promise<string | undefined> {
+  try {
+    const routes: readonly Route[] = (await client.list(ROUTE, { namespace })).items;
+    const admitted = routes
+      .filter(({ spec }) => spec?.to?.name === UPLOAD_PROXY_SERVICE)
+      .flatMap(({ status }) => status?.ingress ?? [])
+      .find(({ conditions }) => conditions?.some(({ type, status }) => type === "Admitted" && status === "True"));
+    return hostOf(admitted?.host);
+  } catch (error) {
+    if (error instanceof ApiError && (error.isNotFound || error.status === 403)) return undefined;
+    throw error;
+  }
 }
 
 /** virtctl accepts a URL without a scheme. */

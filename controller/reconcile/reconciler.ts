@@ -11,6 +11,8 @@ import type { ClusterCache } from "../kube/cache.ts";
 import type { Log } from "../kube/log.ts";
 import type { WorkResult } from "../kube/queue.ts";
 import type { Keyring } from "../pki/keyring.ts";
+import type { InstallationHealth } from "../plan/cdi-config/installation-health.ts";
+import { planCdiStatus } from "../plan/cdi-config/plan-cdi-status.ts";
 import { planCdi } from "../plan/cdi-config/plan-cdi.ts";
 import { planConfig } from "../plan/cdi-config/plan-config.ts";
 import type { Installation } from "../plan/cdi-config/plan-config.ts";
@@ -48,6 +50,7 @@ export interface ReconcilerOptions {
   readonly settings: ControllerSettings;
   readonly keyring: Keyring;
   readonly installation: () => Installation | undefined;
+  readonly health?: () => InstallationHealth | undefined;
   readonly progressOf: (key: string) => string | undefined;
   /** See ClusterFacts. */
   readonly isCrowded: () => boolean;
@@ -185,11 +188,14 @@ export class Reconciler {
   }
 
   #planConfig(): readonly Action[] {
-    const { cache, installation } = this.#options;
+    const { cache, installation, now } = this.#options;
+    const health = this.#options.health?.();
+    const cdis = [...cache.cdis.all()];
     const { config, cdi, storageClasses } = this.#facts;
     return [
       ...planConfig({ config, cdi, storageClasses, installation: installation() }),
-      ...planCdi([...cache.cdis.all()]),
+      ...(health === undefined ? [] : cdis.flatMap((one) => planCdiStatus(one, health, new Date(now())))),
+      ...planCdi(cdis),
     ];
   }
 

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 2-96419227d5b9
+    decant.dev/schema: 2000-6b79f5f9391c
 spec:
   group: cdi.kubevirt.io
   scope: Cluster
@@ -22,6 +22,8 @@ spec:
     - name: v1beta1
       served: true
       storage: true
+      subresources:
+        status: {}
       additionalPrinterColumns:
         - name: Age
           type: date
@@ -359,6 +361,8 @@ spec:
     - name: v1alpha1
       served: true
       storage: false
+      subresources:
+        status: {}
       additionalPrinterColumns:
         - name: Age
           type: date

@@ -10,6 +10,12 @@ export const PROGRESS_METRIC = {
   label: "ownerUID",
 } as const;
 
+/** A clone exports the same value under CDI's name for it too. */
+export const CLONE_PROGRESS_METRIC = {
+  name: "kubevirt_cdi_clone_progress_total",
+  help: "The clone progress in percentage",
+} as const;
+
 /** The resolution is a hundredth of a percent. */
 const STEPS_PER_PERCENT = 100;
 

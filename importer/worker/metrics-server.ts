@@ -11,7 +11,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import { Worker } from "node:worker_threads";
 import type { Registry } from "prom-client";
-import { PROGRESS_METRIC, ProgressScale } from "../contract/progress-metric.ts";
+import { CLONE_PROGRESS_METRIC, PROGRESS_METRIC, ProgressScale } from "../contract/progress-metric.ts";
 import type { Certificate } from "./certificate-thread.ts";
 
 export interface MetricsServerOptions {
@@ -19,6 +19,7 @@ export interface MetricsServerOptions {
   readonly port: number;
   /** The progress metric's label; undefined omits the metric. */
   readonly ownerUid: string | undefined;
+  readonly isClone?: boolean;
   /** Called on each scrape. Both values are in bytes, and the total may be unknown. */
   readonly progress: () => { readonly done: number; readonly total: number | undefined };
 }
@@ -94,25 +95,27 @@ function openSockets(server: https.Server): ReadonlySet<Socket> {
   return sockets;
 }
 
-async function makeRegistry({ ownerUid, progress }: MetricsServerOptions): Promise<Registry> {
+async function makeRegistry({ ownerUid, progress, isClone = false }: MetricsServerOptions): Promise<Registry> {
   const { Counter, Registry, collectDefaultMetrics } = await import("prom-client");
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });
   if (ownerUid === undefined) return registry;
   const scale = new ProgressScale();
-  const counter = new Counter({
-    name: PROGRESS_METRIC.name,
-    help: PROGRESS_METRIC.help,
-    labelNames: [PROGRESS_METRIC.label],
-    registers: [],
-    collect() {
-      const { done, total } = progress();
-      // A counter cannot be set, and adding increments would accumulate floating-point error.
-      this.reset();
-      this.inc({ [PROGRESS_METRIC.label]: ownerUid }, scale.update(done, total));
-    },
-  });
-  registry.registerMetric(counter);
+  for (const { name, help } of isClone ? [PROGRESS_METRIC, CLONE_PROGRESS_METRIC] : [PROGRESS_METRIC]) {
+    const counter = new Counter({
+      name,
+      help,
+      labelNames: [PROGRESS_METRIC.label],
+      registers: [],
+      collect() {
+        const { done, total } = progress();
+        // A counter cannot be set, and adding increments would accumulate floating-point error.
+        this.reset();
+        this.inc({ [PROGRESS_METRIC.label]: ownerUid }, scale.update(done, total));
+      },
+    });
+    registry.registerMetric(counter);
+  }
   return registry;
 }
 

@@ -82,11 +82,13 @@ export async function runWorker(worker: Worker): Promise<WorkerEnd> {
 export async function serveMetrics(
   { env, paths, log }: Worker,
   attempt: Pick<Attempt, "progress">,
+  { isClone = false } = {},
 ): Promise<MetricsServer | undefined> {
   try {
     return await startMetricsServer({
       port: paths.metricsPort,
       ownerUid: env["OWNER_UID"] || undefined,
+      isClone,
       progress: () => attempt.progress,
     });
   } catch (error) {

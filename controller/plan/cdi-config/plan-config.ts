@@ -35,6 +35,8 @@ export interface Installation {
   readonly caBundle: string;
   /** Of the first Ingress that leads to the proxy. */
   readonly ingressHost: string | undefined;
+  /** The same of a Route. */
+  readonly routeHost?: string | undefined;
 }
 
 /** The spec of a new CDIConfig, as in CDI's releases. */
@@ -77,8 +79,9 @@ function specOf(cdi: Cdi): CdiConfigSpec | undefined {
 function statusOf(spec: CdiConfigSpec, { storageClasses, installation }: ObservedConfig): ConfigStatus {
   const names = storageClasses.map(({ metadata }) => metadata.name).sort();
   const { scratchSpaceStorageClass: scratch = "" } = spec;
-  const uploadProxyURL =
-    spec.uploadProxyURLOverride || (installation?.ingressHost && `https://${installation.ingressHost}`);
+  const { ingressHost, routeHost } = installation ?? {};
+  // A Route's host stays bare, because OpenShift's console prepends the scheme.
+  const uploadProxyURL = spec.uploadProxyURLOverride || (ingressHost && `https://${ingressHost}`) || routeHost;
   return {
     ...defined({ uploadProxyURL, uploadProxyCA: installation?.caBundle }),
     importProxy: { ...NO_PROXY, ...spec.importProxy },

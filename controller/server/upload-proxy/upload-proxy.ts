@@ -27,6 +27,7 @@ import type { CredentialPaths } from "./credentials.ts";
 import { authenticate, findDestination } from "./destination.ts";
 import { REQUEST_HEADERS, RESPONSE_HEADERS, forward } from "./forward.ts";
 import { uploadPage } from "./page.ts";
+import { createProxyMetrics } from "./proxy-metrics.ts";
 import { refusalEvent } from "./refusal-event.ts";
 
 export interface ProxyOptions extends CredentialPaths {
@@ -76,7 +77,8 @@ export async function runUploadProxy(options: ProxyOptions): Promise<void> {
   });
   using _ = credentials.watch(() => server.setSecureContext(credentials.serving().pem));
   const isReady = (): boolean => server.listening;
-  const probes = probePort === undefined ? undefined : await serveHealth({ port: probePort, isReady });
+  const probes =
+    probePort === undefined ? undefined : await serveHealth({ port: probePort, isReady, metrics: proxy.metrics });
   log.info("listening", { port: await listen(server, options.port), probePort: probes?.port });
   if (!signal.aborted) await once(signal, "abort");
   await once(server.close(), "close");
@@ -84,6 +86,7 @@ export async function runUploadProxy(options: ProxyOptions): Promise<void> {
 }
 
 class UploadProxy {
+  readonly metrics = createProxyMetrics();
   readonly #options: ProxyOptions;
   readonly #credentials: ProxyCredentials;
   readonly #connections: ConnectionLimit;
@@ -115,6 +118,7 @@ class UploadProxy {
       return reply(response, 204, "", PREFLIGHT_HEADERS);
     }
 
+    this.metrics.track(response);
     const token = await authenticate(request, this.#credentials.tokenKey);
     if ((this.#running.get(token.uid) ?? 0) >= MAX_REQUESTS_PER_PVC) {
       throw new HttpError(503, "too many requests for this PVC are in progress");

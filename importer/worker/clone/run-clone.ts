@@ -37,7 +37,7 @@ export async function runClone(worker: Worker, options: TaskOptions): Promise<Te
   const wire = connection ?? openReadable(localFrames(options)).stream();
   const close = (): void => void wire.close();
   signal.addEventListener("abort", close);
-  const metrics = serveMetrics(worker, receiver);
+  const metrics = serveMetrics(worker, receiver, { isClone: true });
   log.info("clone started", { from: host ?? options.source });
   try {
     const manifest = await receiver.receive(wire);

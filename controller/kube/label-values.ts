@@ -1,0 +1,36 @@
+/**
+ * Bounds the label values that tenants choose, and with them the number of series.
+ */
+
+const MAX_VALUES = 50;
+const MAX_NAMESPACES = 100;
+const WORD = /^[\w .-]{0,64}$/;
+const NAME = /^[a-z0-9.-]{1,253}$/;
+/** No object can have this name. */
+const OTHER_NAME = "_other";
+
+/** For phases and reasons: only the first few short ones become labels. */
+export function fewWords(): (value: string) => string {
+  return few(MAX_VALUES, WORD, "other");
+}
+
+/** For objects. Each namespace has its own limit, so that one tenant's objects do not hide another's. */
+export function fewNames(): (object: { readonly namespace?: string; readonly name: string }) => [string, string] {
+  const namespaces = few(MAX_NAMESPACES, NAME, OTHER_NAME);
+  const byNamespace = new Map<string, (name: string) => string>();
+  return (object) => {
+    const namespace = namespaces(object.namespace ?? "");
+    if (namespace === OTHER_NAME) return [OTHER_NAME, OTHER_NAME];
+    const names = byNamespace.get(namespace) ?? few(MAX_VALUES, NAME, OTHER_NAME);
+    byNamespace.set(namespace, names);
+    return [namespace, names(object.name)];
+  };
+}
+
+function few(max: number, valid: RegExp, other: string): (value: string) => string {
+  const seen = new Set<string>();
+  return (value) => {
+    if (seen.size < max && valid.test(value)) seen.add(value);
+    return seen.has(value) ? value : other;
+  };
+}

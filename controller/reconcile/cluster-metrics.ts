@@ -1,0 +1,143 @@
+/**
+ * The metrics that alerts read: CDI's, with its labels, and failures. They are computed from the cache at each scrape.
+ */
+import type { DataVolume } from "../api/cdi.ts";
+import type { KubeObject, StorageClass } from "../api/kube.ts";
+import { annotationsOf } from "../api/metadata.ts";
+import { ANNOTATIONS, NO_PROVISIONER } from "../api/names.ts";
+import { hasEnded, hasPodRole } from "../api/pods.ts";
+import type { ClusterCache } from "../kube/cache.ts";
+import { fewNames } from "../kube/label-values.ts";
+import type { Metrics, Sample } from "../kube/metrics.ts";
+import type { InstallationHealth } from "../plan/cdi-config/installation-health.ts";
+import type { ClusterFacts } from "../plan/common/cluster-facts.ts";
+import { findCondition } from "../plan/common/condition-times.ts";
+import { workerStatus } from "../plan/common/pod/running-state.ts";
+import { defaultClass, profileOf } from "../plan/common/storage-class.ts";
+import { preferredStrategy } from "../plan/data-volume/clone/strategy.ts";
+import { hasEndedForGood } from "../plan/data-volume/worker/retry.ts";
+
+export interface ClusterMetricsSources {
+  readonly cache: ClusterCache;
+  readonly facts: ClusterFacts;
+  /** Undefined until the cache is filled and the installation has been read. */
+  readonly health: () => InstallationHealth | undefined;
+}
+
+/** As in CDI. */
+const USUAL_RESTARTS = 3;
+
+/** Provisioners of buckets and snapshots, whose profiles nobody needs to complete. */
+const NO_DISKS = /\/(?:bucket|obc)$|^stork-snapshot$/;
+
+const PROFILE_LABELS = [
+  "storageclass",
+  "provisioner",
+  "complete",
+  "default",
+  "virtdefault",
+  "rwx",
+  "smartclone",
+  "degraded",
+] as const;
+
+/** For the leader only: the zeros of a replica with an empty cache would silence or raise alerts. */
+export function addClusterMetrics({ gauge }: Metrics, { cache, facts, health }: ClusterMetricsSources): void {
+  gauge("kubevirt_cdi_cr_ready", "1 while the installation is available", [], () => [
+    [{}, Number(health()?.outages.length === 0)],
+  ]);
+  gauge("kubevirt_cdi_datavolume_pending", "Pending DataVolumes that need a default storage class", [], () => [
+    [{}, [...cache.dataVolumes.all()].filter(isPendingOnDefaultClass).length],
+  ]);
+  gauge("kubevirt_cdi_storageprofile_info", "What each storage class can do", PROFILE_LABELS, () =>
+    facts.storageClasses.flatMap((storageClass) => profileInfo(storageClass, facts)),
+  );
+  gauge(
+    "kubevirt_cdi_dataimportcron_outdated",
+    "1 for a DataImportCron whose latest import is not up to date",
+    ["namespace", "cron_name", "pending"],
+    () => outdatedCrons(cache, facts),
+  );
+  gauge(
+    "decant_controller_failed_datavolumes",
+    "1 for a DataVolume that has failed terminally",
+    ["namespace", "datavolume"],
+    () => named("datavolume", failedDataVolumes(cache)),
+  );
+  gauge(
+    "decant_controller_restarting_workers",
+    `1 for a worker pod that has restarted more than ${USUAL_RESTARTS} times`,
+    ["namespace", "worker"],
+    () => named("worker", restartingWorkers(cache)),
+  );
+}
+
+function named(label: string, objects: readonly KubeObject[]): Sample[] {
+  const names = fewNames();
+  return objects.map(({ metadata }) => {
+    const [namespace, name] = names(metadata);
+    return [{ namespace, [label]: name }, 1];
+  });
+}
+
+function usesDefaultClass({ pvc, storage }: DataVolume["spec"]): boolean {
+  return (pvc ?? storage)?.storageClassName === undefined;
+}
+
+function isPendingOnDefaultClass({ spec, status }: DataVolume): boolean {
+  return ["", "Pending"].includes(status?.phase ?? "") && usesDefaultClass(spec);
+}
+
+function profileInfo(storageClass: StorageClass, facts: ClusterFacts): Sample[] {
+  const { metadata, provisioner } = storageClass;
+  const status = profileOf(metadata.name, facts)?.status;
+  if (status === undefined) return [];
+  const sets = status.claimPropertySets ?? [];
+  const rwx = sets.some(({ accessModes }) => accessModes?.includes("ReadWriteMany"));
+  const strategy = preferredStrategy(metadata.name, facts);
+  const smartclone =
+    facts.csiDrivers.some((driver) => driver.metadata.name === provisioner) &&
+    (strategy === "csi-clone" || (strategy === "snapshot" && status.snapshotClass !== undefined));
+  const labels: Record<(typeof PROFILE_LABELS)[number], string> = {
+    storageclass: metadata.name,
+    provisioner,
+    complete: String(sets.length > 0 || provisioner === NO_PROVISIONER || NO_DISKS.test(provisioner)),
+    default: String(annotationsOf(storageClass)[ANNOTATIONS.defaultClass] === "true"),
+    virtdefault: String(annotationsOf(storageClass)[ANNOTATIONS.defaultVirtClass] === "true"),
+    rwx: String(rwx),
+    smartclone: String(smartclone),
+    degraded: String(!rwx || !smartclone),
+  };
+  return [[labels, 1]];
+}
+
+function outdatedCrons(cache: ClusterCache, facts: ClusterFacts): Sample[] {
+  const names = fewNames();
+  const crons = [...cache.crons.all()].map((cron) => {
+    return { cron, outdated: Number(findCondition(cron.status?.conditions, "UpToDate")?.status !== "True") };
+  });
+  // The outdated ones get the limited names first.
+  return crons
+    .sort((a, b) => b.outdated - a.outdated)
+    .map(({ cron, outdated }) => {
+      const [namespace, name] = names(cron.metadata);
+      const spec = cron.spec.template?.spec ?? {};
+      const lacksClass = usesDefaultClass(spec) && defaultClass(facts, spec.contentType ?? "kubevirt") === undefined;
+      return [{ namespace, cron_name: name, pending: String(outdated === 1 && lacksClass) }, outdated];
+    });
+}
+
+/** Most terminal failures keep the phase in progress, as KubeVirt expects. */
+function failedDataVolumes(cache: ClusterCache): DataVolume[] {
+  return [...cache.dataVolumes.all()].filter(({ metadata, status }) => {
+    if (status?.phase === "Succeeded") return false;
+    const claim = cache.claims.get(metadata.namespace, metadata.name);
+    return status?.phase === "Failed" || (claim !== undefined && hasEndedForGood(claim));
+  });
+}
+
+function restartingWorkers(cache: ClusterCache): KubeObject[] {
+  return [...cache.pods.all()].filter(
+    (pod) => hasPodRole(pod) && !hasEnded(pod) && (workerStatus(pod)?.restartCount ?? 0) > USUAL_RESTARTS,
+  );
+}
