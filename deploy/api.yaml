@@ -1,9 +1,10 @@
+# Made from deploy/chart by `npm run manifests`.
 # The admission webhook and the upload token API. The controller fills in the caBundle fields.
 apiVersion: v1
 kind: Service
 metadata:
   name: decant-api
-  namespace: decant
+  namespace: "decant"
   labels:
     app.kubernetes.io/name: decant
 spec:
@@ -25,7 +26,7 @@ spec:
   version: v1beta1
   groupPriorityMinimum: 1000
   versionPriority: 15
-  service: { namespace: decant, name: decant-api }
+  service: { namespace: "decant", name: decant-api }
 ---
 # Imports, uploads, clones within a namespace and unlabelled PVCs are admitted without it.
 apiVersion: admissionregistration.k8s.io/v1
@@ -40,7 +41,7 @@ webhooks:
     sideEffects: None
     failurePolicy: Fail
     clientConfig:
-      service: { namespace: decant, name: decant-api, path: /admit }
+      service: { namespace: "decant", name: decant-api, path: /admit }
     rules:
       - apiGroups: [cdi.kubevirt.io]
         apiVersions: [v1beta1]
@@ -71,7 +72,7 @@ webhooks:
     sideEffects: None
     failurePolicy: Fail
     clientConfig:
-      service: { namespace: decant, name: decant-api, path: /admit }
+      service: { namespace: "decant", name: decant-api, path: /admit }
     rules:
       - apiGroups: [cdi.kubevirt.io]
         apiVersions: [v1beta1]
@@ -82,7 +83,7 @@ webhooks:
     sideEffects: None
     failurePolicy: Fail
     clientConfig:
-      service: { namespace: decant, name: decant-api, path: /admit }
+      service: { namespace: "decant", name: decant-api, path: /admit }
     rules:
       - apiGroups: [""]
         apiVersions: [v1]

@@ -1,3 +1,4 @@
+# Made from deploy/chart by `npm run manifests`.
 # The controller's cluster-wide permissions. It reads no Secret outside its own namespace: the kubelet mounts them into workers.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -44,6 +45,10 @@ rules:
     resources: [cdis]
     resourceNames: [decant]
     verbs: [delete]
+  # The installation's health.
+  - apiGroups: [cdi.kubevirt.io]
+    resources: [cdis/status]
+    verbs: [patch]
   - apiGroups: [cdi.kubevirt.io]
     resources: [dataimportcrons]
     verbs: [get, list, watch, patch]
@@ -153,4 +158,4 @@ roleRef:
 subjects:
   - kind: ServiceAccount
     name: decant-controller
-    namespace: decant
+    namespace: "decant"

@@ -1,7 +1,9 @@
+# Made from deploy/chart by `npm run manifests`.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: decant-controller
+  namespace: "decant"
   labels:
     app.kubernetes.io/name: decant
     app.kubernetes.io/component: controller
@@ -17,6 +19,8 @@ spec:
       labels:
         app.kubernetes.io/name: decant
         app.kubernetes.io/component: controller
+        # CDI's label, which other programs' NetworkPolicies select. The selector is immutable and stays without it.
+        cdi.kubevirt.io: cdi-deployment
       annotations:
         prometheus.io/scrape: "true"
         prometheus.io/port: "8080"
@@ -39,9 +43,11 @@ spec:
           type: RuntimeDefault
       containers:
         - name: controller
-          image: decant
+          image: "decant:0.2.0"
           command: [/usr/bin/decant, controller]
-          args: [--metrics-port=8080, --api-port=8443]
+          args:
+            - --metrics-port=8080
+            - --api-port=8443
           env:
             # Workers use this pod's image unless DECANT_WORKER_IMAGE is set.
             - name: POD_NAMESPACE
@@ -69,11 +75,11 @@ spec:
               port: metrics
             periodSeconds: 5
           resources:
+            limits:
+              memory: 512Mi
             requests:
               cpu: 50m
               memory: 128Mi
-            limits:
-              memory: 512Mi
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
             allowPrivilegeEscalation: false

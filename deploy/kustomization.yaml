@@ -1,6 +1,6 @@
 # kubectl apply -k deploy/
 #
-# The controller creates the CRDs and the CDIConfig itself; deploy/crds and deploy/examples are not included.
+# The controller creates the CRDs and the CDIConfig itself; deploy/crds, deploy/examples and deploy/monitoring are not included.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: decant
@@ -15,9 +15,11 @@ resources:
   - deployment.yaml
   - api.yaml
   - upload-proxy.yaml
+  - disruption-budgets.yaml
+  - metrics.yaml
 # Set newName and newTag to the image that you pushed. Workers use the controller's image, so this, or an overlay's `images:`,
 # applies to them too.
 images:
   - name: decant
     newName: decant
-    newTag: 0.1.0
+    newTag: 0.2.0

@@ -1,8 +1,10 @@
-# The controller's permissions in its own namespace: its Lease, its keys, and the upload proxy's Ingress.
+# Made from deploy/chart by `npm run manifests`.
+# The controller's permissions in its own namespace: its Lease, its keys, its Deployments, and the upload proxy's Ingress or Route.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: decant-controller
+  namespace: "decant"
   labels:
     app.kubernetes.io/name: decant
 rules:
@@ -21,11 +23,19 @@ rules:
   - apiGroups: [networking.k8s.io]
     resources: [ingresses]
     verbs: [list]
+  - apiGroups: [route.openshift.io]
+    resources: [routes]
+    verbs: [list]
+  - apiGroups: [apps]
+    resources: [deployments]
+    resourceNames: [decant-controller, decant-upload-proxy]
+    verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: decant-controller
+  namespace: "decant"
   labels:
     app.kubernetes.io/name: decant
 roleRef:
@@ -35,4 +45,4 @@ roleRef:
 subjects:
   - kind: ServiceAccount
     name: decant-controller
-    namespace: decant
+    namespace: "decant"

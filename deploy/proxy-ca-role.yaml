@@ -1,5 +1,32 @@
-# Only importProxy.trustedCAProxy needs this file. The controller copies that ConfigMap next to each import, under names that RBAC
-# cannot list, so an admission policy confines its writes to those copies.
+# Made from deploy/chart by `npm run manifests`.
+# Only importProxy.trustedCAProxy needs this file. The controller copies that ConfigMap next to each import.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: decant-proxy-ca
+  labels:
+    app.kubernetes.io/name: decant
+rules:
+  - apiGroups: [""]
+    resources: [configmaps]
+    verbs: [get, create, patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: decant-proxy-ca
+  labels:
+    app.kubernetes.io/name: decant
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: decant-proxy-ca
+subjects:
+  - kind: ServiceAccount
+    name: decant-controller
+    namespace: "decant"
+---
+# The copies have names that RBAC cannot list, so this policy confines the controller's writes to them.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -32,29 +59,3 @@ metadata:
 spec:
   policyName: decant-proxy-ca
   validationActions: [Deny]
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata:
-  name: decant-proxy-ca
-  labels:
-    app.kubernetes.io/name: decant
-rules:
-  - apiGroups: [""]
-    resources: [configmaps]
-    verbs: [get, create, patch]
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
-metadata:
-  name: decant-proxy-ca
-  labels:
-    app.kubernetes.io/name: decant
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: ClusterRole
-  name: decant-proxy-ca
-subjects:
-  - kind: ServiceAccount
-    name: decant-controller
-    namespace: decant

@@ -1,9 +1,10 @@
+# Made from deploy/chart by `npm run manifests`.
 # The upload proxy faces the network, so it has its own account, which can only read PVCs and report refused uploads.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: decant-upload-proxy
-  namespace: decant
+  namespace: "decant"
   labels:
     app.kubernetes.io/name: decant
 ---
@@ -35,14 +36,14 @@ roleRef:
 subjects:
   - kind: ServiceAccount
     name: decant-upload-proxy
-    namespace: decant
+    namespace: "decant"
 ---
 apiVersion: v1
 kind: Service
 metadata:
   # CDI's name, which existing Ingresses and scripts use.
   name: cdi-uploadproxy
-  namespace: decant
+  namespace: "decant"
   labels:
     app.kubernetes.io/name: decant
     app.kubernetes.io/component: upload-proxy
@@ -58,7 +59,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: decant-upload-proxy
-  namespace: decant
+  namespace: "decant"
   labels:
     app.kubernetes.io/name: decant
     app.kubernetes.io/component: upload-proxy
@@ -74,16 +75,31 @@ spec:
       labels:
         app.kubernetes.io/name: decant
         app.kubernetes.io/component: upload-proxy
+        # CDI's label, which other programs' NetworkPolicies select. The selector is immutable and stays without it.
+        cdi.kubevirt.io: cdi-uploadproxy
+      annotations:
+        prometheus.io/scrape: "true"
+        prometheus.io/port: "8080"
     spec:
       serviceAccountName: decant-upload-proxy
       enableServiceLinks: false
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: decant
+                    app.kubernetes.io/component: upload-proxy
       securityContext:
         runAsNonRoot: true
         seccompProfile:
           type: RuntimeDefault
       containers:
         - name: upload-proxy
-          image: decant
+          image: "decant:0.2.0"
           command: [/usr/bin/decant, upload-proxy]
           args: [--probe-port=8080]
           ports:
@@ -104,11 +120,11 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
           resources:
+            limits:
+              memory: 512Mi
             requests:
               cpu: 50m
               memory: 96Mi
-            limits:
-              memory: 512Mi
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
             allowPrivilegeEscalation: false

@@ -1,3 +1,4 @@
+# Made from deploy/chart by `npm run manifests`.
 # Permissions of users, aggregated into the built-in roles admin, edit and view.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

@@ -12,6 +12,7 @@ import type { Program } from "../support/servers/go-programs.ts";
 import { findOnPath, TEST_CACHE } from "../support/tools.ts";
 
 const KUBERNETES_VERSION = "1.34.3";
+const HELM_VERSION = "4.2.0";
 const CONDA_PACKAGES = ["kubernetes-server", "kubernetes-node", "kubernetes-client"];
 const KUBERNETES = [
   "kube-apiserver",
@@ -70,17 +71,35 @@ async function kubernetesProgram(name: string): Promise<string> {
   // All or none: a lone kubectl may be of any version.
   const onPath = KUBERNETES.every((one) => findOnPath(one) !== undefined) ? findOnPath(name) : undefined;
   if (onPath !== undefined) return onPath;
-  const prefix = path.join(TEST_CACHE, `kubernetes-${KUBERNETES_VERSION}`);
+  return path.join(await condaPrograms("kubernetes", KUBERNETES_VERSION, CONDA_PACKAGES, KUBERNETES), name);
+}
+
+/** From PATH or from conda-forge. @throws Error instead of a reason to skip with CI=true */
+export async function helmProgram(): Promise<Program> {
+  return await orSkip("needs helm", async () => {
+    return (
+      findOnPath("helm") ?? path.join(await condaPrograms("helm", HELM_VERSION, ["kubernetes-helm"], ["helm"]), "helm")
+    );
+  });
+}
+
+/** Installs the packages if they are not there yet. @returns the folder of their programs */
+async function condaPrograms(
+  name: string,
+  version: string,
+  packages: readonly string[],
+  programs: readonly string[],
+): Promise<string> {
+  const prefix = path.join(TEST_CACHE, `${name}-${version}`);
   if (!fs.existsSync(path.join(prefix, ".installed"))) {
     if (findOnPath("micromamba") === undefined)
-      throw new Error(`install micromamba, or put ${KUBERNETES.join(", ")} on PATH`);
-    console.error(`installing Kubernetes ${KUBERNETES_VERSION} from conda-forge`);
+      throw new Error(`install micromamba, or put ${programs.join(", ")} on PATH`);
+    console.error(`installing ${name} ${version} from conda-forge`);
     fs.mkdirSync(TEST_CACHE, { recursive: true });
-    const packages = CONDA_PACKAGES.map((one) => `${one}=${KUBERNETES_VERSION}`);
-    const args = [`${prefix}.lock`, "sh", "-c", INSTALL, prefix, ...packages];
+    const args = [`${prefix}.lock`, "sh", "-c", INSTALL, prefix, ...packages.map((one) => `${one}=${version}`)];
     await promisify(execFile)("flock", args, { timeout: INSTALL_TIMEOUT_MS });
   }
-  return path.join(prefix, "bin", name);
+  return path.join(prefix, "bin");
 }
 
 function hashOf(folder: string): string {

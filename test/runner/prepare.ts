@@ -16,7 +16,7 @@ const SYSTEM_FOLDERS = ["/usr/local/sbin", "/usr/sbin", "/sbin"];
 const INSTALL = ["install", "-y", "-q", "--no-install-recommends"];
 const INSTALL_TIMEOUT_MS = 10 * 60 * 1000;
 
-const CLUSTER_ONLY = ["containerd", "containernetworking-plugins", "dnsmasq-base", "etcd-server"];
+const CLUSTER_ONLY = ["containerd", "containernetworking-plugins", "dnsmasq-base", "etcd-server", "prometheus"];
 const UNNEEDED: Readonly<Partial<Record<Tier, readonly string[]>>> = {
   fast: [...CLUSTER_ONLY, "buildah", "busybox-static", "chromium", "debootstrap", "runc", "squid"],
   integration: CLUSTER_ONLY,

@@ -45,6 +45,8 @@ const PACKAGES: Readonly<Record<string, string>> = {
   nginx: "nginx-light",
   openssl: "openssl",
   pigz: "pigz",
+  prometheus: "prometheus",
+  promtool: "prometheus",
   pzstd: "zstd",
   "qemu-img": "qemu-utils",
   "qemu-io": "qemu-utils",

@@ -1,0 +1,63 @@
+{{/* A container's image and pull policy. */}}
+{{- define "decant.image" -}}
+{{- with .Values.image -}}
+{{- if .digest -}}
+image: {{ printf "%s@%s" .repository .digest | quote }}
+{{- else -}}
+image: {{ printf "%s:%s" .repository (.tag | default $.Chart.AppVersion) | quote }}
+{{- end }}
+{{- with .pullPolicy }}
+imagePullPolicy: {{ . }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The labels that select a component's pods. */}}
+{{- define "decant.labels" -}}
+app.kubernetes.io/name: decant
+app.kubernetes.io/component: {{ . }}
+{{- end }}
+
+{{/* A pod's placement and pull secrets. Takes the root, the component's values and its name. */}}
+{{- define "decant.pod" -}}
+{{- $values := index . 1 -}}
+affinity:
+  {{- with $values.affinity }}
+  {{- toYaml . | nindent 2 }}
+  {{- else }}
+  podAntiAffinity:
+    preferredDuringSchedulingIgnoredDuringExecution:
+      - weight: 100
+        podAffinityTerm:
+          topologyKey: kubernetes.io/hostname
+          labelSelector:
+            matchLabels:
+              {{- include "decant.labels" (index . 2) | nindent 14 }}
+  {{- end }}
+{{- range $field := list "nodeSelector" "tolerations" "priorityClassName" }}
+{{- with get $values $field }}
+{{ toYaml (dict $field .) }}
+{{- end }}
+{{- end }}
+{{- with (first .).Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* One argument of the controller, or nothing. Takes a name in camel case and a value. */}}
+{{- define "decant.flag" -}}
+{{- $flag := printf "--%s" (kebabcase (first .)) -}}
+{{- $value := last . -}}
+{{- if kindIs "bool" $value -}}
+{{ ternary $flag "" $value }}
+{{- else if kindIs "slice" $value -}}
+{{ $flag }}={{ join "," $value }}
+{{- else if kindIs "string" $value -}}
+{{ with $value }}{{ $flag }}={{ . }}{{ end }}
+{{- else -}}
+{{ $flag }}={{ int $value }}
+{{- end -}}
+{{- end }}

@@ -1,0 +1,40 @@
+{{- with $policies := .Values.networkPolicies }}
+{{- if .enabled }}
+{{- /* The API server calls the controller, and no selector can name it. */}}
+{{- range $component, $clients := dict "controller" list "upload-proxy" .uploadsFrom }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: decant-{{ $component }}
+  namespace: {{ $.Release.Namespace | quote }}
+  labels:
+    {{- include "decant.labels" $component | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "decant.labels" $component | nindent 6 }}
+  policyTypes: [Ingress, Egress]
+  ingress:
+    - ports: [{ port: 8443 }]
+      {{- with $clients }}
+      from: {{ toJson . }}
+      {{- end }}
+    - ports: [{ port: 8080 }]
+      {{- with $policies.metricsFrom }}
+      from: {{ toJson . }}
+      {{- end }}
+  egress:
+    # Workers: their progress, and uploads.
+    - ports: [{ port: 8443 }]
+      to: [{ namespaceSelector: {} }]
+    # The API server.
+    - ports:
+        {{- range $policies.apiServerPorts }}
+        - port: {{ . }}
+        {{- end }}
+    # Some clusters give the API server's address as a name. OpenShift's DNS listens on 5353.
+    - ports: [{ port: 53, protocol: UDP }, { port: 53 }, { port: 5353, protocol: UDP }, { port: 5353 }]
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,183 @@
+/**
+ * The chart with real Helm and a real API server, and the documented moves between releases and installers. No pods run here.
+ */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import { describe, it } from "node:test";
+import { load, loadAll } from "js-yaml";
+import * as controller from "../../cmd/controller.ts";
+import { API_VERSION } from "../../controller/api/names.ts";
+import { manifestFiles } from "../../deploy/manifest-files.ts";
+import { isolatedEnv } from "../support/isolation.ts";
+import { runCommand } from "../support/process/command-io.ts";
+import { ROOT } from "../support/process/run-decant.ts";
+import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
+import { runKubectl, provideApiServer } from "./api-server.ts";
+import type { Api } from "./api.ts";
+import { requireControlPlane } from "./control-plane.ts";
+import type { ControlPlane } from "./control-plane.ts";
+import { createCrds } from "./crds/good-objects.ts";
+import { CHART, RELEASED_MANIFESTS, helm } from "./helm.ts";
+import { helmProgram } from "./programs.ts";
+
+const program = await helmProgram();
+const skip = program.skip || (await requireControlPlane());
+
+const read = (file: string) => fs.readFileSync(path.join(ROOT, file), "utf8");
+const DIGEST = `sha256:${"a".repeat(64)}`;
+const PEERS = [{ namespaceSelector: { matchLabels: { team: "monitoring" } } }];
+const PLACEMENT = {
+  nodeSelector: { role: "infra" },
+  tolerations: [{ key: "infra", operator: "Exists" }],
+  affinity: { podAntiAffinity: {} },
+  priorityClassName: "system-cluster-critical",
+};
+const FLAGS = {
+  maxImports: 1_000_000,
+  maxImportsPerNode: 2,
+  maxClones: 0,
+  restartTerminalErrors: true,
+  workerImage: "mirror.example.org/decant:1",
+  peerNamespaces: ["cdi", "other"],
+  verbosity: 2,
+};
+const EVERYTHING = {
+  image: { repository: "example.org/decant", digest: DIGEST, pullPolicy: "Always", pullSecrets: ["registry"] },
+  controller: { ...PLACEMENT, replicas: 3, flags: FLAGS, resources: { limits: { memory: "1Gi" } } },
+  uploadProxy: {
+    ...PLACEMENT,
+    ingress: { enabled: true, host: "upload.example.org", className: "nginx", tlsSecretName: "upload" },
+    route: { enabled: true },
+    nodePort: { enabled: true },
+  },
+  monitoring: {
+    serviceMonitor: true,
+    prometheusRule: true,
+    labels: { release: "stack" },
+    runbookUrl: "https://example.org/m",
+  },
+  networkPolicies: { enabled: true, metricsFrom: PEERS, uploadsFrom: PEERS },
+};
+
+describe("the chart", { skip }, () => {
+  let controlPlane: ControlPlane;
+  let api: Api;
+  provideApiServer(async (server) => void ({ controlPlane, api } = server));
+
+  const kubectl = (...args: string[]) => runKubectl(controlPlane, args);
+  async function render(values: object, namespace = "decant") {
+    const args = ["template", "decant", CHART, "-n", namespace, "--kube-version=1.30.0"];
+    return loadAll(await helm(controlPlane.kubeconfig, args, values)).filter(Boolean);
+  }
+  const find = (objects, kind: string, name: string) =>
+    objects.find((one) => one.kind === kind && one.metadata.name === name);
+
+  it("passes helm lint, and deploy/ is its default output; otherwise run npm run manifests", async () => {
+    assert.match(await helm(controlPlane.kubeconfig, ["lint", "--strict", CHART]), /0 chart\(s\) failed/);
+    const files = manifestFiles(program.path);
+    for (const [file, text] of files) assert.equal(read(file), text, file);
+    assert.deepEqual(
+      new Set(load(read("deploy/kustomization.yaml")).resources.map((name) => `deploy/${name}`)),
+      new Set(["deploy/namespace.yaml", ...[...files.keys()].filter((file) => path.dirname(file) === "deploy")]),
+    );
+  });
+
+  it("with every value set gives objects that the API server accepts, in a namespace that looks like a number", async () => {
+    const objects = await render(EVERYTHING, "123");
+    assert.deepEqual(new Set(JSON.stringify(objects).match(/"namespace":[^,}]+/g)), new Set(['"namespace":"123"']));
+    kubectl("create", "namespace", "123");
+    const items = objects.filter(({ apiVersion }) => !/coreos|openshift/.test(apiVersion));
+    const list = JSON.stringify({ apiVersion: "v1", kind: "List", items });
+    const said = runKubectl(controlPlane, ["create", "--dry-run=server", "--validate=strict", "-f", "-"], list);
+    assert.equal(said.match(/ created/g)?.length, objects.length - 3);
+
+    for (const name of ["decant-controller", "decant-upload-proxy"]) {
+      assert.partialDeepStrictEqual(find(objects, "Deployment", name).spec.template.spec, {
+        ...PLACEMENT,
+        imagePullSecrets: [{ name: "registry" }],
+        containers: [{ image: `example.org/decant@${DIGEST}`, imagePullPolicy: "Always" }],
+      });
+      assert.deepEqual(find(objects, "NetworkPolicy", name).spec.ingress[1], { ports: [{ port: 8080 }], from: PEERS });
+    }
+    assert.equal(find(objects, "NetworkPolicy", "decant-controller").spec.ingress[0].from, undefined);
+    assert.equal(find(objects, "Route", "cdi-uploadproxy").spec.to.name, "cdi-uploadproxy");
+    assert.deepEqual(
+      find(objects, "ServiceMonitor", "decant").spec.selector.matchLabels,
+      find(objects, "Service", "decant-metrics").metadata.labels,
+    );
+    const rules = read("deploy/chart/alerts.yaml").replaceAll("docs/monitoring.md", "https://example.org/m");
+    assert.deepEqual(find(objects, "PrometheusRule", "decant").spec, load(rules));
+  });
+
+  it("turns flags into arguments that the controller accepts", async () => {
+    const argsOf = async (flags: object) =>
+      find(await render({ controller: { flags } }), "Deployment", "decant-controller").spec.template.spec.containers[0]
+        .args;
+    const schema = JSON.parse(read("deploy/chart/values.schema.json"));
+    assert.deepEqual(Object.keys(FLAGS), Object.keys(schema.properties.controller.properties.flags.properties));
+    const args = await argsOf(FLAGS);
+    assert.equal(args.length, 2 + Object.keys(FLAGS).length);
+    assert.partialDeepStrictEqual(args, ["--max-imports=1000000", "--peer-namespaces=cdi,other"]);
+    // It gets past its options, and stops at the missing file.
+    const { stderr } = await runCommand(controller, [...args, "--kubeconfig", "/nonexistent"]);
+    assert.match(stderr, /"level":"error".*nonexistent/);
+    assert.equal((await argsOf({ restartTerminalErrors: false, workerImage: "" })).length, 2);
+  });
+
+  for (const [what, values, message] of [
+    ["a misspelled value", { controller: { flags: { maxClone: 1 } } }, /maxClone/],
+    ["a controller without replicas", { controller: { replicas: 0 } }, /replicas/],
+    ["an Ingress without a host", { uploadProxy: { ingress: { enabled: true } } }, /needs uploadProxy\.ingress\.host/],
+  ] as const) {
+    it(`refuses ${what}`, async () => await assert.rejects(render(values), message));
+  }
+
+  it("the documented way back leaves the objects of 384050a, and Helm then takes deploy/ over", async () => {
+    const kinds =
+      "all,sa,pdb,roles,rolebindings,clusterroles,clusterrolebindings,apiservices,mutatingwebhookconfigurations";
+    const installed = () =>
+      kubectl(
+        "get",
+        `${kinds},validatingadmissionpolicies,validatingadmissionpolicybindings,ns`,
+        "-A",
+        "-l",
+        "app.kubernetes.io/name=decant",
+        "-o",
+        "name",
+      );
+    const cdi = `/apis/${API_VERSION}/cdis`;
+    kubectl("apply", "-f", RELEASED_MANIFESTS);
+    const released = installed();
+    kubectl("apply", "-k", path.join(ROOT, "deploy"));
+    assert.notEqual(installed(), released);
+    await createCrds(api);
+    await api.request("POST", cdi, { apiVersion: API_VERSION, kind: "CDI", metadata: { name: "decant" }, spec: {} });
+    await api.request("PATCH", `${cdi}/decant/status`, { status: { phase: "Deployed" } });
+
+    await runDocumented("Going back");
+    kubectl("apply", "-f", RELEASED_MANIFESTS);
+    assert.equal(installed(), released);
+    assert.equal((await api.get(`${cdi}/decant`)).status, undefined);
+    assert.equal(kubectl("get", "namespace", "decant", "-o", "jsonpath={.status.phase}"), "Active");
+
+    kubectl("apply", "-k", path.join(ROOT, "deploy"));
+    await runDocumented("From kustomize to Helm");
+    await helm(controlPlane.kubeconfig, ["uninstall", "decant", "-n", "decant"]);
+    assert.equal(installed(), "namespace/decant");
+  });
+
+  /** Runs the first shell block under a heading of the docs. */
+  async function runDocumented(heading: string): Promise<void> {
+    const [, commands = "false"] =
+      new RegExp(`^#+ ${heading}\n.*?^\`\`\`sh\n(.*?)^\`\`\``, "ms").exec(
+        read("docs/controller.md") + read("docs/helm.md"),
+      ) ?? [];
+    const PATH = [path.dirname(controlPlane.kubectl), path.dirname(program.path), process.env["PATH"]].join(":");
+    await withTemporaryFolder(async (HOME) => {
+      const env = { ...isolatedEnv(), PATH, HOME, KUBECONFIG: controlPlane.kubeconfig };
+      execFileSync("sh", ["-ec", commands], { cwd: ROOT, env, stdio: "pipe" });
+    });
+  }
+});
