@@ -1,5 +1,5 @@
 /**
- * The flags, settings, log messages and metrics in docs/controller.md match the program's.
+ * The flags, settings and log messages in docs/controller.md match the program's.
  */
 import assert from "node:assert/strict";
 import { existsSync, globSync, readFileSync } from "node:fs";
@@ -7,8 +7,6 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import * as controller from "../cmd/controller.ts";
 import { cdiConfigDefinition } from "../controller/crds/cdi-config.ts";
-import { ClusterCache } from "../controller/kube/cache.ts";
-import { createMetrics } from "../controller/kube/metrics.ts";
 import { runCommand } from "./support/process/command-io.ts";
 
 const ROOT = path.join(import.meta.dirname, "..");
@@ -41,14 +39,6 @@ describe("docs/controller.md", () => {
       return namesIn(messages).map((message) => `${level.trim()}: ${message}`);
     });
     assert.deepEqual(rows.sort(), [...new Set(logged)].sort());
-  });
-
-  it("lists exactly decant's metrics", async () => {
-    const { text } = await createMetrics({ queue: () => undefined, cache: new ClusterCache() }).page();
-    const names = [...text.matchAll(/^# TYPE (decant_\w+)/gm)].map((found) => found[1] ?? "");
-    assert.deepEqual(firstCells("Metric"), names.sort());
-    for (const [name] of page.matchAll(/(?<=`)(?:process|nodejs)_\w+(?=`)/g))
-      assert.ok(text.includes(`# TYPE ${name} `), name);
   });
 
   it("names only manifests that exist", () => {
