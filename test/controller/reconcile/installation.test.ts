@@ -7,7 +7,7 @@ import { describe, it } from "node:test";
 import { DEPLOYMENT, INGRESS, ROUTE } from "../../../controller/api/kinds.ts";
 import { isWrite, withFakeCluster } from "../../support/cluster/fake-cluster.ts";
 import { startController, until } from "../../support/cluster/run-controller.ts";
-import { handClock } from "../../support/fakes/manual-clock.ts";
+import { manualClock } from "../../support/fakes/manual-clock.ts";
 
 const HOST = "upload.apps.example.org";
 
@@ -53,7 +53,8 @@ describe("the CDI object's status", () => {
   it("follows a Deployment, and is not written again while that stays the same", async () => {
     await withFakeCluster(async ({ server }) => {
       const proxy = server.create(objectOf(DEPLOYMENT, "decant-upload-proxy", { spec: { replicas: 1 } }));
-      const clock = handClock();
+      // The Lease must not expire, however fast the test moves the clock.
+      const clock = { ...manualClock(), monotonic: () => 0 };
       const controller = startController(server.connect(), { clock });
       await controller.started;
       const advanceUntil = async (isTrue: () => boolean) =>
