@@ -9,9 +9,9 @@ import { WRITES, withFakeCluster } from "../../support/cluster/fake-cluster.ts";
 import { CSI_CLASS, LOCAL_CLASS, dataVolume } from "../../support/cluster/objects.ts";
 import { startController } from "../../support/cluster/run-controller.ts";
 
-async function problemsOf(server) {
+async function problemsOf(server, client: Parameters<typeof checkCluster>[0] = new ApiClient(server.connect())) {
   const before = server.calls.length;
-  const sections = await checkCluster(new ApiClient(server.connect()), new Date());
+  const sections = await checkCluster(client, new Date());
   assert.deepEqual(
     server.calls.slice(before).filter(({ verb }) => WRITES.has(verb)),
     [],
@@ -76,6 +76,34 @@ describe("checkCluster", () => {
           remedy: undefined,
         },
       );
+    });
+  });
+
+  it("names a terminating CRD and the objects whose finalizers hold it", async () => {
+    await withFakeCluster(async ({ server }) => {
+      const metadata = { name: "cdi", finalizers: ["operator.cdi.kubevirt.io"] };
+      server.create({ apiVersion: API_VERSION, kind: "CDI", metadata, spec: {} });
+      server.update(server.find("CustomResourceDefinition", `cdis.${GROUP}`), {
+        metadata: {
+          finalizers: ["customresourcecleanup.apiextensions.k8s.io"],
+          deletionTimestamp: "2026-09-01T12:00:00Z",
+        },
+      });
+      const { problems } = await problemsOf(server);
+      assert.equal(problems["terminating CRD"], `cdis.${GROUP}, held by finalizers on cdi`);
+    });
+  });
+
+  it("reports a Deployment's rollout as unfinished while its old pods are ready", async () => {
+    await withFakeCluster(async ({ server }) => {
+      const api = new ApiClient(server.connect());
+      const status = { replicas: 3, readyReplicas: 2, updatedReplicas: 1 };
+      // The fake API server serves no Deployments.
+      const { problems } = await problemsOf(server, {
+        list: api.list.bind(api),
+        find: async (kind, ...rest) => (kind.kind === "Deployment" ? { status } : await api.find(kind, ...rest)),
+      });
+      assert.equal(problems["decant-controller"], "rollout unfinished: 2 of 3 pods are outdated");
     });
   });
 

@@ -50,6 +50,13 @@ describe("planDataSource", () => {
       [claim(), dataVolume({ status: { phase: "ImportInProgress" } })],
       "ImportInProgress",
     ],
+    [
+      "a bound PVC that a pending DataVolume has not adopted yet",
+      PVC,
+      [claim({ status: { phase: "Bound" } }), dataVolume({ status: { phase: "Pending" } })],
+      "Ready",
+      PVC,
+    ],
     ["a missing PVC", PVC, [], "NotFound"],
     ["a ready snapshot", { snapshot: place("snap") }, [snapshot(true)], "Ready", { snapshot: place("snap") }],
     ["a snapshot that is not ready", { snapshot: place("snap") }, [snapshot(false)], "SnapshotNotReady"],

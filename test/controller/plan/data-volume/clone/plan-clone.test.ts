@@ -133,6 +133,13 @@ describe("a clone's source", () => {
     });
   }
 
+  it("is reported in CDI's words if it is a VolumeSnapshot that does not exist", () => {
+    const cluster = clusterWithSource(NAMESPACE);
+    create(cluster, transferInto(CSI_CLASS, { snapshot: { namespace: NAMESPACE, name: "missing" } }));
+    runUntilIdle(cluster);
+    assert.match(falseConditions(cluster), /^CloneWithoutSource: The source snapshot missing doesn't exist/);
+  });
+
   it("is copied again if a writer appears before the copy is recorded", () => {
     const cluster = clusterWithSource(NAMESPACE);
     create(cluster, transferInto(STRATEGY_CLASSES.copy, SOURCE));

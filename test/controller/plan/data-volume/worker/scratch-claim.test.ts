@@ -16,6 +16,11 @@ function request(storage: string): Claim["spec"] {
 }
 
 describe("the scratch PVC", () => {
+  it("copies the prime PVC's third-party labels", () => {
+    const { prime } = populatorPair({ labels: { tier: "gold" } });
+    assert.equal(scratchClaim(prime, workerOf(prime), true, facts()).metadata.labels?.["tier"], "gold");
+  });
+
   it("is owned by the worker pod and copies the prime PVC's annotations and node", () => {
     const { prime } = populatorPair({
       annotations: {
