@@ -87,6 +87,7 @@ describe("wasProvisionedFor", () => {
 
   for (const [name, volume, wanted] of [
     ["a PV provisioned after the PVC was created", made("2026-09-01T11:00:05Z"), true],
+    ["a PV provisioned in the same second as the PVC", made("2026-09-01T11:00:00Z"), true],
     ["a PV older than the PVC", made("2026-09-01T10:59:59Z"), false],
     ["a PV without provisioned-by", made("2026-09-01T11:00:05Z", {}), false],
     ["a PV that the PVC is not bound to", made("2026-09-01T11:00:05Z", annotations, "other"), false],
