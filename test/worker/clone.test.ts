@@ -25,9 +25,9 @@ import { volumeFiles } from "../support/process/worker.ts";
 import type { WorkerPlace, WorkerResult, WorkerStart } from "../support/process/worker.ts";
 import { openIdle } from "../support/servers/idle-connections.ts";
 import { withRelay } from "../support/servers/tcp-relay.ts";
-import { withLoopDevice } from "../support/system/loop-device.ts";
+import { withLoopDevice, withTmpfs } from "../support/system/loop-device.ts";
 import { treeOf } from "../support/system/tree.ts";
-import { requireLoopDevices, requireTools } from "../support/tools.ts";
+import { requireLoopDevices, requireRoot, requireTools } from "../support/tools.ts";
 
 const MIB = 1024 * 1024;
 
@@ -202,6 +202,22 @@ describe("a clone", { skip: requireTools("openssl"), concurrency: 2 }, () => {
         await withLoopDevice({ size: 4 * MIB }, async (device) => {
           const { message } = await locally(site, volumeWith(site, disk), "disk", site.place({ device }));
           assert.match(message ?? "", /8388608.*4194304.*"code":"TARGET_TOO_SMALL","terminal":true/);
+        });
+      });
+    },
+  );
+
+  it(
+    "rejects a sparse disk that exceeds the free space, unless IMPORTER_IMAGE_SIZE covers it",
+    { skip: requireRoot() },
+    async () => {
+      await withTransferSite(async (site) => {
+        await withTmpfs(6 * MIB, async (data) => {
+          const [source, place] = [volumeWith(site, disk), site.place({ data })];
+          const { message } = await locally(site, source, "disk", place);
+          assert.match(message ?? "", /8388608.*6291456.*"code":"TARGET_TOO_SMALL","terminal":true/);
+          const start = { env: { IMPORTER_IMAGE_SIZE: "8Mi" } };
+          assertEnding(await locally(site, source, "disk", place, start), CLONE_COMPLETE);
         });
       });
     },
