@@ -3,7 +3,7 @@
  *
  * The code is bundled because Node.js takes about a millisecond for each file that it loads.
  */
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
@@ -13,28 +13,50 @@ import { usedExports } from "./used-exports.ts";
 
 const HOME = path.dirname(import.meta.dirname);
 
-/** What a command does not need stays in files of its own, which it does not load. */
-const PROGRAMS = ["cmd/decant.ts", "cmd/importer.ts", "cmd/size-detection.ts"];
+/** The programs of cmd/, each with the run whose code is cached. A module that is imported late still runs late. */
+const PROGRAMS: Readonly<Record<string, (scratch: string) => string[]>> = {
+  decant: (scratch) => ["convert", path.join(HOME, "images/qcow2/two-partitions.qcow2"), path.join(scratch, "disk")],
+  importer: () => ["--help"],
+  "size-detection": () => [],
+};
 
 /** Each lies beside whatever starts it. Bundled by themselves, for that makes fewer files: a thread shares no code with others. */
 const THREADS = ["importer/engine/worker-thread.ts", "importer/worker/certificate-thread.ts"];
 
-/** They import `node:http` (used-exports.ts), so they are part of the bundle, with all that they need. Others are loaded as they are. */
-const BUNDLED = new Set(["node-fetch", "http-proxy-agent", "https-proxy-agent"]);
+/** Bundled with all that they need: every command loads commander, and the others import `node:http` (used-exports.ts). */
+const BUNDLED = new Set(["commander", "node-fetch", "http-proxy-agent", "https-proxy-agent"]);
 
-const others: Plugin = {
-  name: "others",
-  setup(build) {
-    build.onResolve({ filter: /^[^./]/ }, ({ path: name, importer }) =>
-      BUNDLED.has(name) || !isOurs(importer) ? null : { external: true },
-    );
-  },
-};
+const REQUIRED = "required-package";
+
+/** Other packages are loaded as they are: a module imports them, and a program, which is a script, requires them. */
+function packages(how: "import" | "require"): Plugin {
+  return {
+    name: "packages",
+    setup(build) {
+      build.onResolve({ filter: /^[^./]/ }, ({ path: name, importer }) => {
+        if (BUNDLED.has(name) || !isOurs(importer)) return null;
+        return how === "import" ? { external: true } : { path: name, namespace: REQUIRED };
+      });
+      build.onLoad({ filter: /^/, namespace: REQUIRED }, (file) => ({
+        contents: `module.exports = requirePackage(${JSON.stringify(file.path)});`,
+      }));
+    },
+  };
+}
+
+const COMMON = {
+  absWorkingDir: HOME,
+  bundle: true,
+  format: "esm",
+  platform: "node",
+  target: "node24",
+  logLevel: "warning",
+} as const;
 
 const made = path.join(HOME, `.dist-${process.pid}`);
 const dist = path.join(HOME, "dist");
 try {
-  await bundle(PROGRAMS);
+  for (const [name, training] of Object.entries(PROGRAMS)) await bundleProgram(name, training);
   await bundle(THREADS);
   // Older versions must be able to parse all of the library, or they would never reach the check.
   await bundle(["bin/check-node-version.ts"], { target: "node18" });
@@ -46,22 +68,34 @@ try {
   fs.rmSync(made, { recursive: true, force: true });
 }
 
-/** Split: in one file, what is imported late would be loaded at once, node:http for instance, which takes 200 ms of CPU. */
+/** Split: in one module, what is imported late would be loaded at once, node:http for instance, which takes 200 ms of CPU. */
 async function bundle(entryPoints: string[], overrides: BuildOptions = {}): Promise<void> {
-  await build({
-    absWorkingDir: HOME,
-    entryPoints,
-    entryNames: "[name]",
-    outdir: made,
-    bundle: true,
-    splitting: true,
-    format: "esm",
-    platform: "node",
-    target: "node24",
-    plugins: [usedExports, others],
-    logLevel: "warning",
-    ...overrides,
+  const plugins = [usedExports, packages("import")];
+  await build({ ...COMMON, entryPoints, entryNames: "[name]", outdir: made, splitting: true, plugins, ...overrides });
+}
+
+/** Writes `NAME.cjs`, which starts `NAME.bundle.js` with its code cache. CommonJS spares Node.js its module loader. */
+async function bundleProgram(name: string, training: (scratch: string) => string[]): Promise<void> {
+  const file = path.join(made, `${name}.bundle.js`);
+  const { outputFiles } = await build({
+    ...COMMON,
+    entryPoints: [`cmd/${name}.ts`],
+    write: false,
+    define: { "import.meta": "importMeta" },
+    plugins: [usedExports, packages("require")],
   });
+  const code = (outputFiles[0]?.text ?? "").replace(/^#!.*/, "");
+  // ASCII takes half the memory. What is not, is in comments and regular expressions.
+  const ascii = code.replace(/[^\0-\x7f]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  fs.mkdirSync(made, { recursive: true });
+  fs.writeFileSync(file, `(async function (importMeta, requirePackage) { "use strict";${ascii}})\n`);
+  const contents = `import { runProgram } from "./bin/load-program.ts"; runProgram(__dirname + "/${name}.bundle.js");`;
+  await build({ ...COMMON, stdin: { contents, resolveDir: HOME }, format: "cjs", outfile: path.join(made, `${name}.cjs`) });
+  const scratch = fs.mkdtempSync(path.join(made, "scratch-"));
+  const script = path.join(HOME, "bin/make-code-cache.ts");
+  // A run that fails leaves a smaller cache, which is no reason to fail an installation.
+  spawnSync(process.execPath, [script, file, ...training(scratch)], { stdio: "ignore" });
+  fs.rmSync(scratch, { recursive: true });
 }
 
 function emitDeclarations(): void {

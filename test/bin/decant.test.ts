@@ -10,7 +10,7 @@ import { withFolder } from "../support/system/loop-device.ts";
 
 const LAUNCHER = path.join(import.meta.dirname, "..", "..", "bin", "decant");
 const SOURCES = ["cmd/decant.ts", "cmd/importer.ts", "controller/plan.ts", "formats/raw.ts", "importer/engine/job.ts"];
-const BUILT = ["dist/decant.js", "dist/importer.js"];
+const BUILT = ["dist/decant.cjs", "dist/importer.cjs"];
 
 /** Modification times, in seconds. */
 const EARLIER = 1_700_000_000;
@@ -54,8 +54,8 @@ describe("bin/decant", () => {
   });
 
   it("runs dist/ when there are no sources, as in the container image", async () => {
-    assert.equal(await entryOf(at(EARLIER, BUILT)), "dist/decant.js");
-    assert.equal(await entryOf(at(EARLIER, BUILT), "cdi-importer"), "dist/importer.js");
+    assert.equal(await entryOf(at(EARLIER, BUILT)), "dist/decant.cjs");
+    assert.equal(await entryOf(at(EARLIER, BUILT), "cdi-importer"), "dist/importer.cjs");
   });
 
   it("runs the sources when there is no dist/", async () => {
@@ -64,7 +64,7 @@ describe("bin/decant", () => {
   });
 
   it("runs dist/ when it is newer than the sources", async () => {
-    assert.equal(await entryOf({ ...at(EARLIER, SOURCES), ...at(LATER, BUILT) }), "dist/decant.js");
+    assert.equal(await entryOf({ ...at(EARLIER, SOURCES), ...at(LATER, BUILT) }), "dist/decant.cjs");
   });
 
   for (const source of SOURCES) {

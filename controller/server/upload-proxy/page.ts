@@ -3,6 +3,7 @@
  */
 import { createHash } from "node:crypto";
 import fs from "node:fs";
+import { createRequire } from "node:module";
 import type { OutgoingHttpHeaders } from "node:http";
 import { pageScript } from "./page-script.ts";
 
@@ -35,7 +36,7 @@ const BODY = `
 `;
 
 export function uploadPage(): { readonly html: string; readonly headers: OutgoingHttpHeaders } {
-  const library = fs.readFileSync(new URL(import.meta.resolve("tus-js-client/dist/tus.min.js")), "utf8");
+  const library = fs.readFileSync(createRequire(import.meta.url).resolve("tus-js-client/dist/tus.min.js"), "utf8");
   const script = `${library.replace(/^\/\/# sourceMappingURL=.*/m, "")}\n;(${pageScript.toString()})(window);`;
   const hash = (text: string): string => `'sha256-${createHash("sha256").update(text).digest("base64")}'`;
   const policy = `default-src 'none'; script-src ${hash(script)}; style-src ${hash(STYLE)}; connect-src 'self'; base-uri 'none'; frame-ancestors 'none'`;

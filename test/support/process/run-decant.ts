@@ -9,7 +9,7 @@ export const ROOT = path.join(import.meta.dirname, "..", "..", "..");
 
 /** The entry point of a program, relative to ROOT. Coverage needs the sources, which take 0.3 s longer to start. */
 export function entryOf(program: string): string {
-  return process.env["NODE_V8_COVERAGE"] === undefined ? `dist/${program}.js` : `cmd/${program}.ts`;
+  return process.env["NODE_V8_COVERAGE"] === undefined ? `dist/${program}.cjs` : `cmd/${program}.ts`;
 }
 
 export const DECANT_ENTRY = entryOf("decant");
