@@ -199,7 +199,7 @@ function traceWrites(device: string, log: string): (readonly [length: number, of
     const { openTarget } = await import(${moduleOf("../../../importer/targets/open-target.ts")});
     const { writeDisk } = await import(${moduleOf("../../suites/target.ts")});
     writeDisk(openTarget(${JSON.stringify(device)}, { kernelCalls: false }));`;
-  const args = ["-f", "-qq", "-e", "trace=pwrite64", "-s", "0", "-o", log, process.execPath];
+  const args = ["-f", "-qq", "-e", "trace=pwrite64", "-s", "0", "-P", device, "-o", log, process.execPath];
   execFileSync("strace", [...args, "--no-warnings", "--input-type=module", "-e", script]);
   const text = fs.readFileSync(log, "latin1");
   return [...text.matchAll(/pwrite64\(\d+, ""\.\.\., (\d+), (\d+)\) += \d+/g)].map((found) => [
