@@ -90,7 +90,12 @@ async function bundleProgram(name: string, training: (scratch: string) => string
   fs.mkdirSync(made, { recursive: true });
   fs.writeFileSync(file, `(async function (importMeta, requirePackage) { "use strict";${ascii}})\n`);
   const contents = `import { runProgram } from "./bin/load-program.ts"; runProgram(__dirname + "/${name}.bundle.js");`;
-  await build({ ...COMMON, stdin: { contents, resolveDir: HOME }, format: "cjs", outfile: path.join(made, `${name}.cjs`) });
+  await build({
+    ...COMMON,
+    stdin: { contents, resolveDir: HOME },
+    format: "cjs",
+    outfile: path.join(made, `${name}.cjs`),
+  });
   const scratch = fs.mkdtempSync(path.join(made, "scratch-"));
   const script = path.join(HOME, "bin/make-code-cache.ts");
   // A run that fails leaves a smaller cache, which is no reason to fail an installation.

@@ -7,7 +7,6 @@
  *   npm test -- --coverage                              with a coverage table, and coverage/lcov.info
  */
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdirSync } from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { CLUSTER_RANGE } from "./cluster/addresses.ts";
@@ -19,6 +18,17 @@ import { LOOPBACK, withNetworkGuard } from "./support/isolation.ts";
 
 /** Ends a test that hangs; longer than any test takes on a slow machine. */
 const TEST_TIMEOUT_MS = 15 * 60 * 1000;
+
+/** Unlike Node.js's own report, c8 skips the half-written files of processes that a test kills. */
+const COVERAGE = [
+  "node_modules/c8/bin/c8.js",
+  ...["cmd", "controller", "formats", "importer"].map((folder) => `--include=${folder}/**`),
+  "--all",
+  "--merge-async",
+  "--reporter=text",
+  "--reporter=lcovonly",
+  process.execPath,
+];
 
 process.chdir(path.dirname(import.meta.dirname));
 process.exitCode = await main(process.argv.slice(2));
@@ -40,12 +50,11 @@ async function main(args: readonly string[]): Promise<number> {
     files.map(tierOf).some((tier) => tier === "cluster" || tier === "virtctl") && readState()?.running !== undefined;
   const subnets = usesCluster ? [...LOOPBACK, CLUSTER_RANGE] : LOOPBACK;
   // The cache saves stripping types in each test process, but makes coverage imprecise.
-  const cache = args.includes("--coverage") ? {} : { NODE_COMPILE_CACHE: path.resolve("node_modules/.cache/decant") };
+  const withCoverage = args.includes("--coverage");
+  const cache = withCoverage ? {} : { NODE_COMPILE_CACHE: path.resolve("node_modules/.cache/decant") };
+  const command = [...(withCoverage ? COVERAGE : []), ...nodeOptions(args, concurrencyFor(files)), ...files];
   const { status, signal, error } = withNetworkGuard(subnets, (env) =>
-    spawnSync(process.execPath, [...nodeOptions(args, concurrencyFor(files)), ...files], {
-      stdio: "inherit",
-      env: { ...env, ...cache },
-    }),
+    spawnSync(process.execPath, command, { stdio: "inherit", env: { ...env, ...cache } }),
   );
   if (error !== undefined) throw error;
   if (signal !== null) console.error(`node --test was ended by ${signal}`);
@@ -64,11 +73,6 @@ function nodeOptions(args: readonly string[], concurrency: number): string[] {
   if (!args.some((arg) => arg.startsWith("--test-reporter"))) {
     report("spec", "stdout");
     report("./test/runner/skip-reporter.ts", "stderr");
-  }
-  if (args.includes("--coverage")) {
-    mkdirSync("coverage", { recursive: true });
-    options.push("--experimental-test-coverage", "--test-coverage-include={cmd,controller,formats,importer}/**");
-    report("lcov", "coverage/lcov.info");
   }
   return [...options, ...args.filter((arg) => /^-(?!-tier=|-coverage$)/.test(arg))];
 }

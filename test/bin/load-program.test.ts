@@ -31,13 +31,17 @@ describe("a bundled program", () => {
   });
 
   it("fails when it waits for something that never comes", async () => {
-    const { status, stderr } = await runWith({ "decant.bundle.js": "(async function () { await new Promise(() => {}); })" });
+    const { status, stderr } = await runWith({
+      "decant.bundle.js": "(async function () { await new Promise(() => {}); })",
+    });
     assert.equal(status, 13);
     assert.match(stderr, /stopped before it had finished/);
   });
 
   it("can require every package that it names", () => {
-    const names = new Set([...fs.readFileSync(BUNDLE, "latin1").matchAll(/requirePackage\("([^"]+)"\)/g)].map(([, name]) => name));
+    const names = new Set(
+      [...fs.readFileSync(BUNDLE, "latin1").matchAll(/requirePackage\("([^"]+)"\)/g)].map(([, name]) => name),
+    );
     assert.ok(names.has("jose") && names.has("google-auth-library"));
     const script = `for (const name of ${JSON.stringify([...names])}) require(name)`;
     const { status, stderr } = spawnSync(process.execPath, ["-e", script], { cwd: ROOT, encoding: "utf8" });
