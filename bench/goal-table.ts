@@ -78,13 +78,13 @@ function quickestText({ row, line, fastestPeer }: Verdict): string | undefined {
   return `${row}: ${fastestPeer.name}, ratio ${times(fastestPeer.ratio)}`;
 }
 
-function startText({ seconds, starts }: StartUp): string {
-  const took = seconds.value === null ? "failed" : `${(seconds.value * 1000).toFixed(0)} ms`;
-  return `decant --version: ${took}, median of ${starts}; goal <= ${seconds.atMost * 1000} ms: ${heldText(seconds.held)}`;
+function startText({ seconds, ratio, starts }: StartUp): string {
+  const took = `${(seconds * 1000).toFixed(0)} ms, median of ${starts}, ${times(ratio.value)} times node -e 0`;
+  return `the sample image: ${took}; goal <= ${ratio.atMost}: ${heldText(ratio.held)}`;
 }
 
 function countText(verdicts: readonly Verdict[], startUp: StartUp): string {
-  const all = [...verdicts.flatMap(({ held, cpu, memory }) => [held, cpu.held, memory.held]), startUp.seconds.held];
+  const all = [...verdicts.flatMap(({ held, cpu, memory }) => [held, cpu.held, memory.held]), startUp.ratio.held];
   return `${all.filter((held) => held === true).length} of ${all.length} goals held`;
 }
 

@@ -44,8 +44,8 @@ const WINDOW = 2 * 2 ** 20;
 const MEMORY = 150e6;
 const MEMORY_PER_THREAD = 12e6;
 
-/** `decant --version`. */
-export const START_SECONDS = 0.08;
+/** The time to convert the sample image, divided by that of `node -e 0`. */
+export const START_RATIO = 2.5;
 
 type Extra = Partial<Pick<Row, "line" | "cpuAtMost" | "window">>;
 type QuickOrNot = "quick" | "full";
@@ -66,24 +66,25 @@ function row(when: QuickOrNot, image: string, place: Place, goal: number | Goal,
 
 const MAIN_ROWS: readonly Row[] = [
   row("quick", "plain.qcow2", "http 100 ms", 1),
-  row("quick", "zlib.qcow2", "http 100 ms", 2),
+  row("quick", "zlib.qcow2", "http 100 ms", 2.3),
   row("full", "zlib.qcow2", "http 100 ms", 2, { line: HTTP_CHECKSUM }),
-  row("quick", "raw.zst", "http 100 ms", 1, { line: "curl | zstd --sparse", window: WINDOW }),
+  row("quick", "raw.zst", "http 100 ms", 1.2, { line: "curl | zstd --sparse", window: WINDOW }),
   row("quick", "plain.qcow2", "https", 1.2),
-  row("quick", "zlib.qcow2", "https", 2),
+  row("quick", "zlib.qcow2", "https", 2.3),
   row("full", "plain.qcow2", "https 750m", 1),
-  row("full", "zlib.qcow2", "https 750m", 1.6),
+  row("full", "zlib.qcow2", "https 750m", 2),
   row("quick", "plain.qcow2", "local", 1),
-  row("quick", "zlib.qcow2", "local", 2.5),
-  row("quick", "zstd.qcow2", "local", 1.2),
+  row("quick", "zlib.qcow2", "local", 2.8),
+  row("quick", "zstd.qcow2", "local", 1.6),
   row("quick", "raw.gz", "http", 2, { line: "curl | igzip | dd conv=sparse" }),
-  row("quick", "blocks.raw.xz", "http", 1.3, { line: "curl | xz", window: WINDOW }),
 ];
 
 /** They get fewer rounds, so that a full run takes 20 minutes. */
 const SECONDARY_ROWS: readonly Row[] = [
-  row("quick", "zlib.qcow2", "registry", 3),
-  row("full", "tiny.qcow2.bz2", "local", 1, { line: `bzip2; ${LOCAL}` }),
+  row("quick", "blocks.raw.xz", "http", 1.3, { line: "curl | xz", window: WINDOW }),
+  row("full", "tenfold.qcow2", "local", 1),
+  row("quick", "zlib.qcow2", "registry", 2.5),
+  row("full", "tiny.qcow2.bz2", "local", 1, { line: `lbzip2; ${LOCAL}` }),
   row("full", "small.qcow2.lzma", "local", 1, { line: `lzma; ${LOCAL}`, window: WINDOW }),
   row("full", "qcow2.lz4", "local", 1, { line: `lz4; ${LOCAL}` }),
   row("full", "small.qcow2.zip", "local", 1, { line: `unzip; ${LOCAL}` }),

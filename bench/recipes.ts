@@ -38,6 +38,17 @@ for at in $(seq 0 ${SPREAD_PARTS - 1}); do
 done
 qemu-img convert -f raw -O qcow2 "$OUT.spread" "$OUT"`.trim();
 
+/** The disk ten times over, for a row in which start-up does not count. */
+const TENFOLD = `
+size=$(stat -c %s "$FROM")
+trap 'rm -f "$OUT.tenfold"' EXIT
+truncate -s $((10 * size)) "$OUT.tenfold"
+for at in $(seq 0 9); do
+  qemu-img convert -n --target-is-zero -f raw "$FROM" --target-image-opts \\
+    "driver=raw,offset=$((at * size)),size=$size,file.filename=$(echo "$OUT" | sed 's/,/,,/g').tenfold"
+done
+qemu-img convert -f raw -O qcow2 "$OUT.tenfold" "$OUT"`.trim();
+
 const of = (disk: string, line: string, from = disk): Recipe => ({ from, line, disk });
 
 export const RECIPES: Readonly<Record<string, Recipe>> = {
@@ -54,6 +65,7 @@ export const RECIPES: Readonly<Record<string, Recipe>> = {
   "small.qcow2.7z": of("small.raw", `7zz a -t7z -mx=1 "$OUT" "$FROM"`, "small.qcow2"),
   "tiny.qcow2": of("tiny.raw", convert("qcow2")),
   "tiny.qcow2.bz2": of("tiny.raw", `bzip2 -c "$FROM" > "$OUT"`, "tiny.qcow2"),
+  "tenfold.qcow2": { from: "disk.raw", line: TENFOLD, disk: undefined },
   "empty-15t.qcow2": empty("15T"),
   "spread-1t.qcow2": { from: "disk.raw", line: SPREAD, disk: undefined },
 };

@@ -31,6 +31,7 @@ import { measureStartUp } from "./start-up.ts";
 import { cannotBegin, judge } from "./verdict.ts";
 
 const ROOT = path.dirname(import.meta.dirname);
+const SAMPLE = "images/qcow2/two-partitions.qcow2";
 const STARTS = 20;
 const USAGE = `Usage: npm run bench -- [options]
 
@@ -99,7 +100,7 @@ async function main(settings: Settings): Promise<void> {
   const io = processIo();
   const corpus = new Corpus(settings.size, cacheFolder(process.env), say);
   for (const { image } of rows) corpus.make(image);
-  const startUp = measureStartUp(path.join(ROOT, "bin", "decant"), STARTS);
+  const startUp = measureStartUp(path.join(ROOT, "bin", "decant"), path.join(ROOT, SAMPLE), STARTS);
   const results = new Results(path.join(ROOT, "bench", "results"), settings, startUp);
   process.chdir(corpus.folder); // so that files have short names
   const target = fs.mkdtempSync(path.join(to, "decant-bench-"));

@@ -37,6 +37,7 @@ interface Peer {
 }
 
 const QEMU_IMG = { "qemu-img": "qemu-utils" } as const;
+const NOT_IN_DEBIAN = "";
 const NBDKIT = { nbdkit: "nbdkit" } as const;
 
 /** Disables URL globbing, and restricts protocols so that a redirect cannot reach a local file. */
@@ -48,9 +49,11 @@ const PEERS: Readonly<Record<string, Peer>> = {
   nbdkit: { tools: { ...NBDKIT, ...QEMU_IMG }, lines: nbdkitLines },
   nbdcopy: { tools: { nbdcopy: "libnbd-bin", ...NBDKIT }, lines: nbdcopyLines },
   igzip: { tools: { igzip: "isal" }, lines: decoderLines("igzip", "gzip") },
+  rapidgzip: { tools: { rapidgzip: NOT_IN_DEBIAN }, lines: decoderLines("rapidgzip", "gzip", "-P 0 -dc") },
   gzip: { tools: { gzip: "gzip" }, lines: decoderLines("gzip", "gzip") },
   zstd: { tools: { zstd: "zstd" }, lines: decoderLines("zstd", "zstd") },
   xz: { tools: { xz: "xz-utils" }, lines: decoderLines("xz", "xz", "-T0 -dc") },
+  lbzip2: { tools: { lbzip2: "lbzip2" }, lines: decoderLines("lbzip2", "bzip2") },
   bzip2: { tools: { bzip2: "bzip2" }, lines: decoderLines("bzip2", "bzip2") },
   lzma: { tools: { lzma: "xz-utils" }, lines: decoderLines("lzma", "lzma") },
   lz4: { tools: { lz4: "lz4" }, lines: decoderLines("lz4", "lz4") },
@@ -98,6 +101,7 @@ function withFileLines(found: readonly Line[], files: readonly Line[] | string):
 
 function notInstalled(missing: readonly (readonly [tool: string, packageName: string])[]): string {
   const [tools, packages] = [missing.map(([tool]) => tool), missing.map(([, name]) => name)];
+  if (packages.includes(NOT_IN_DEBIAN)) return `not installed: pipx install ${tools.join(" ")}`;
   return `not installed: apt-get install ${packages.join(" ")}${tools.join() === packages.join() ? "" : ` (provides ${tools.join(", ")})`}`;
 }
 

@@ -26,9 +26,16 @@ describe("Corpus", { skip }, () => {
       for (const image of Object.keys(RECIPES)) {
         const disk = await convertInto(folder, corpus.make(image));
         const expected = await corpus.digestOf(image);
-        if (expected === undefined) assert.equal(image, SPREAD);
+        if (expected === undefined) assert.ok([SPREAD, "tenfold.qcow2"].includes(image), image);
         else assert.equal(await digestContent(disk, Infinity), expected, image);
       }
+    });
+  });
+
+  it("repeats the disk ten times", async () => {
+    await withTemporaryFolder(async (folder) => {
+      const disk = await convertInto(folder, tinyCorpus(folder, []).make("tenfold.qcow2"));
+      assert.ok(fs.readFileSync(disk).equals(Buffer.concat(Array(10).fill(baseDisk(TINY.virtualSize)))));
     });
   });
 

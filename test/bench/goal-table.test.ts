@@ -46,7 +46,7 @@ const FAILED: Verdict = {
   limits: [{ name: "disk alone: cp", seconds: 0.1 }],
   troubles: ["decant, 2 threads: failed, status 1"],
 };
-const START_UP = { seconds: { value: 0.0712, atMost: 0.08, held: true }, starts: 20 };
+const START_UP = { seconds: 0.0712, ratio: { value: 2.4, atMost: 2.5, held: true }, starts: 20 };
 
 describe("goalTable", () => {
   it("matches the golden table of held, missed and failed goals", () => {
@@ -60,7 +60,7 @@ describe("goalTable", () => {
   it("prints only the start-up goal when there are no workloads", () => {
     assert.equal(
       goalTable([], START_UP, 80),
-      "decant --version: 71 ms, median of 20; goal <= 80 ms: held\n\n1 of 1 goals held\n",
+      "the sample image: 71 ms, median of 20, 2.40 times node -e 0; goal <= 2.5: held\n\n1 of 1 goals held\n",
     );
   });
 });

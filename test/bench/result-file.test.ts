@@ -17,7 +17,7 @@ const SETTINGS = {
   command: "npm run bench --",
 };
 
-const START_UP = { seconds: { value: 0.07, atMost: 0.08, held: true }, starts: 20 };
+const START_UP = { seconds: 0.07, ratio: { value: 2.4, atMost: 2.5, held: true }, starts: 20 };
 
 describe("Results", () => {
   it("rewrites one JSON file after each workload, without the progress samples", async () => {

@@ -6,19 +6,19 @@ import { measureStartUp } from "../../bench/start-up.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 
 describe("measureStartUp", () => {
-  it("runs --version the given number of times after one warm-up", async () => {
+  it("converts the image the given number of times after one warm-up", async () => {
     await withTemporaryFolder((folder) => {
       const program = path.join(folder, "program");
       fs.writeFileSync(program, `#!/bin/sh\necho "$@" >> "${folder}/starts"\n`, { mode: 0o755 });
-      const { seconds, starts } = measureStartUp(program, 3);
+      const { seconds, ratio, starts } = measureStartUp(program, "a.qcow2", 3);
       assert.equal(starts, 3);
-      assert.ok(seconds.value !== null && seconds.value > 0);
-      assert.equal(fs.readFileSync(path.join(folder, "starts"), "utf8"), "--version\n".repeat(4));
+      assert.ok(seconds > 0 && ratio.value > 0);
+      assert.equal(fs.readFileSync(path.join(folder, "starts"), "utf8"), "convert a.qcow2 null:\n".repeat(4));
       return Promise.resolve();
     });
   });
 
   it("throws when the program fails", () => {
-    assert.throws(() => measureStartUp("/bin/false", 3));
+    assert.throws(() => measureStartUp("/bin/false", "a.qcow2", 3));
   });
 });

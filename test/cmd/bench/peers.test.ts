@@ -68,7 +68,8 @@ function subjectOf(image: string, place: Subject["place"]): Subject {
 }
 
 function contendersFor(image: string, place: Subject["place"], sink: SinkKind): readonly Contender[] {
-  return choosePeers(subjectOf(image, place), sink, undefined, () => true).contenders;
+  // Debian does not package rapidgzip.
+  return choosePeers(subjectOf(image, place), sink, undefined, (tool) => tool !== "rapidgzip").contenders;
 }
 
 describe("choosePeers", () => {
@@ -95,6 +96,11 @@ describe("choosePeers", () => {
       ["gzip | dd conv=sparse"],
     );
     assert.deepEqual(leftOut, [{ peer: "igzip", reason: "not installed: apt-get install isal (provides igzip)" }]);
+  });
+
+  it("names pipx for a peer that Debian does not package", () => {
+    const { leftOut } = choosePeers(subjectOf("raw.gz", "file"), "file", ["rapidgzip"], () => false);
+    assert.deepEqual(leftOut, [{ peer: "rapidgzip", reason: "not installed: pipx install rapidgzip" }]);
   });
 
   it("syncs the target at the end of each command, and passes paths as variables", () => {
