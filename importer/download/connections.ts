@@ -141,7 +141,8 @@ export class Connections {
 
   /** @returns false if the limit allows no further connection */
   #takesExtra(run: Run, offset: number): boolean {
-    if (this.#extras.size >= this.#limit) return false;
+    const { maxConnections = Infinity } = this.#file.client.options;
+    if (this.#extras.size >= Math.min(this.#limit, maxConnections - 1)) return false;
     run.extra = this.#open(offset, run.end);
     run.extra.reader.isOptional = true;
     this.#extras.add(run.extra.reader);

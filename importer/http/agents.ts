@@ -15,11 +15,14 @@ import { CONNECT_OPTIONS } from "./local-lookup.ts";
 import { proxyFor } from "./proxies.ts";
 import type { ProxySettings } from "./proxies.ts";
 import type { Route } from "./route.ts";
+import { checkOnHandshake, connectPinned, UNCHECKED } from "./thumbprint.ts";
 import { trustedConnection } from "./tls-trust.ts";
 import type { TrustSettings } from "./tls-trust.ts";
 
 export interface AgentSettings {
   readonly trust: TrustSettings;
+  /** Certificates that are accepted without a CA, as `parseThumbprint` returns them. They do not apply to a proxy. */
+  readonly thumbprints?: readonly string[] | undefined;
   readonly proxies: ProxySettings;
   /** Also sent to proxies. */
   readonly userAgent: string;
@@ -58,7 +61,7 @@ export class Agents {
   routeTo(url: URL): Route {
     const named = proxyFor(url, this.#settings.proxies);
     const proxy = named && { url: withoutAuth(named), headers: this.#proxyHeaders(named, url.protocol === "https:") };
-    return { url, proxy, tlsOptions: () => this.#tlsOptions() };
+    return { url, proxy, tlsOptions: () => this.#tlsOptions(), thumbprints: this.#thumbprints };
   }
 
   close(): void {
@@ -66,17 +69,23 @@ export class Agents {
     this.#agents.clear();
   }
 
+  get #thumbprints(): readonly string[] | undefined {
+    return this.#settings.trust.insecure ? undefined : this.#settings.thumbprints;
+  }
+
   #make(isSecure: boolean, proxy: URL | undefined): http.Agent {
     const kept = { keepAlive: true, maxFreeSockets: KEPT_ALIVE, ...CONNECT_OPTIONS };
     if (proxy === undefined)
-      return isSecure ? new https.Agent({ ...kept, ...this.#tlsOptions() }) : new http.Agent(kept);
+      return isSecure ? direct({ ...kept, ...this.#tlsOptions() }, this.#thumbprints) : new http.Agent(kept);
     const settings = {
       ...kept,
       ...(isSecure || proxy.protocol === "https:" ? this.#tlsOptions() : {}),
       headers: this.#proxyHeaders(proxy, isSecure),
     };
     const bare = withoutAuth(proxy);
-    return isSecure ? tunnel(bare, settings, this.#tlsOptions()) : new HttpProxyAgent(bare, settings);
+    return isSecure
+      ? tunnel(bare, settings, this.#tlsOptions(), this.#thumbprints)
+      : new HttpProxyAgent(bare, settings);
   }
 
   /** Credentials go in a header, because the agents expose the proxy URL to event listeners. */
@@ -96,9 +105,24 @@ export class Agents {
   }
 }
 
+function direct(options: https.AgentOptions, thumbprints: readonly string[] | undefined): http.Agent {
+  if (thumbprints === undefined) return new https.Agent(options);
+  // A resumed session shows no certificate.
+  const agent = new https.Agent({ ...options, maxCachedSessions: 0 });
+  const connect = agent.createConnection.bind(agent);
+  agent.createConnection = (target) =>
+    connectPinned(thumbprints, (more) => connect({ ...target, ...more }) as tls.TLSSocket);
+  return agent;
+}
+
 type TunnelSettings = ConstructorParameters<typeof HttpsProxyAgent<string>>[1];
 
-function tunnel(proxy: URL, settings: TunnelSettings, options: tls.ConnectionOptions): http.Agent {
+function tunnel(
+  proxy: URL,
+  settings: TunnelSettings,
+  options: tls.ConnectionOptions,
+  thumbprints: readonly string[] | undefined,
+): http.Agent {
   const agent = new HttpsProxyAgent<string>(proxy, settings);
   // The agent's options apply only to the proxy connection, but the origin must be verified too. The host is passed
   // explicitly: an IP address would be lost, and the certificate checked against "localhost".
@@ -108,7 +132,9 @@ function tunnel(proxy: URL, settings: TunnelSettings, options: tls.ConnectionOpt
     const host = target.host ?? "";
     const verified =
       check === undefined ? {} : { checkServerIdentity: (_: string, peer: PeerCertificate) => check(host, peer) };
-    return await connect(request, { ...target, ...options, ...verified } as typeof target);
+    const unchecked = thumbprints && UNCHECKED;
+    const socket = await connect(request, { ...target, ...options, ...verified, ...unchecked } as typeof target);
+    return thumbprints === undefined ? socket : checkOnHandshake(socket as tls.TLSSocket, thumbprints);
   };
   // By default the agent passes a refused CONNECT on as the origin's response, so a proxy could inject an image.
   agent.on("proxyConnect", (answer: { readonly statusCode: number }) => {

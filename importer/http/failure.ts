@@ -8,6 +8,7 @@ import type { Place } from "./place.ts";
 import { codeOf, reasonOf } from "./redact.ts";
 import { parseRetryAfter } from "./retry-delay.ts";
 import type { AnswerHeaders } from "./representation.ts";
+import { UNKNOWN_THUMBPRINT } from "./thumbprint.ts";
 
 export interface Failure {
   readonly error: SourceError;
@@ -49,8 +50,9 @@ export function connectionFailure(error: unknown, place: Place, proxy?: URL): Fa
   const isDamagedRecord = code.endsWith("BAD_RECORD_MAC");
   if (TLS_CODES.test(code) && !isDamagedRecord) {
     const message = `the TLS handshake with ${place.current.host} failed: ${reason}`;
+    const remedy = code === UNKNOWN_THUMBPRINT ? THUMBPRINT_REMEDY : TLS_REMEDY;
     return {
-      error: new SourceError("SOURCE_TLS", message, { remedy: TLS_REMEDY, context: { reason: code } }),
+      error: new SourceError("SOURCE_TLS", message, { remedy, context: { reason: code } }),
       mayRetry: false,
     };
   }
@@ -70,6 +72,10 @@ export function causeOf(error: unknown): Error {
 
 const TLS_REMEDY =
   "Pass its CA certificate with --cacert (in a cluster: certConfigMap), or disable TLS certificate verification.";
+
+const THUMBPRINT_REMEDY =
+  "If the server's console shows that thumbprint, pass it with --thumbprint; or pass the CA certificate with --cacert " +
+  "(in a cluster: thumbprint or certConfigMap).";
 
 export function stallFailure(place: Place, limitMs: number): Failure {
   const message = `${place.name} timed out: no data for ${limitMs / 1000} seconds`;

@@ -212,6 +212,8 @@ export class HttpClient {
   async #exchange(url: URL, request: SendRequest, headers: [string, string][], signal: AbortSignal): Promise<Response> {
     if (request.isBulk === true) return await this.#bulk.get({ ...this.#agents.routeTo(url), headers, signal });
     const { default: fetch } = await import("node-fetch");
+    // Given a body and an aborted signal, node-fetch emits an error that nothing handles.
+    signal.throwIfAborted();
     const response = await fetch(url, {
       agent: this.#agents.for(url),
       method: request.method,

@@ -23,6 +23,8 @@ export interface HttpOptions extends AgentSettings {
   readonly asRegistry?: boolean;
   /** The size of the first range, for callers that need only the start. If undefined, the whole file is requested. */
   readonly firstLength?: number | undefined;
+  /** The most connections that the server allows one download. */
+  readonly maxConnections?: number;
   /** Shared by all clients created from these options or a copy. Undefined means unlimited. */
   readonly rateLimit?: RateLimit | undefined;
 }

@@ -2,6 +2,7 @@
  * The client's clock and randomness. Tests substitute their own to avoid waiting.
  */
 import { setTimeout as sleep } from "node:timers/promises";
+import { Interrupted } from "../errors.ts";
 
 export interface Pace {
   /** Milliseconds since 1970. */
@@ -22,3 +23,13 @@ export const systemPace: Pace = {
     await sleep(ms, undefined, { signal });
   },
 };
+
+/** @throws Interrupted */
+export async function pause(ms: number, pace: Pace, signal: AbortSignal): Promise<void> {
+  try {
+    await pace.delay(ms, signal);
+  } catch (error) {
+    if (signal.aborted) throw new Interrupted();
+    throw error;
+  }
+}

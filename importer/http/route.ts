@@ -9,12 +9,15 @@ import { BufferedSocket } from "./buffered-socket.ts";
 import { PROXY_STATUS } from "./failure.ts";
 import { CONNECT_OPTIONS } from "./local-lookup.ts";
 import { codeOf, SocketError } from "./redact.ts";
+import { connectPinned } from "./thumbprint.ts";
 
 export interface Route {
   readonly url: URL;
   readonly proxy: Proxy | undefined;
   /** Called only for https, since it reads the certificates. */
   readonly tlsOptions: () => tls.ConnectionOptions;
+  /** Of the server; see AgentSettings. */
+  readonly thumbprints?: readonly string[] | undefined;
 }
 
 interface Proxy {
@@ -26,16 +29,18 @@ interface Proxy {
 /** @throws SocketError if a tunnel fails */
 export async function connect(route: Route, hostHeader: string, signal: AbortSignal): Promise<BufferedSocket> {
   const { url, proxy } = route;
-  if (url.protocol === "http:") return open(proxy?.url ?? url, route, {});
+  if (url.protocol === "http:") return open(proxy?.url ?? url, { ...route, thumbprints: undefined }, {});
   const tunnelled = proxy === undefined ? {} : { socket: await tunnel(route, proxy, signal) };
   return open(url, route, { ...tunnelled, ...identity(route, hostHeader) });
 }
 
-function open(url: URL, { tlsOptions }: Route, more: tls.ConnectionOptions): BufferedSocket {
+function open(url: URL, { tlsOptions, thumbprints }: Route, more: tls.ConnectionOptions): BufferedSocket {
   const address = { host: bareHost(url), port: portOf(url), ...CONNECT_OPTIONS };
   if (url.protocol === "http:") return new BufferedSocket((onread) => net.connect({ ...address, onread }));
   const options = { ...tlsOptions(), ...address, servername: serverName(address.host), ...more };
-  return new BufferedSocket((onread) => tls.connect({ ...options, onread } as tls.ConnectionOptions));
+  return new BufferedSocket((onread) =>
+    connectPinned(thumbprints, (pinned) => tls.connect({ ...options, ...pinned, onread } as tls.ConnectionOptions)),
+  );
 }
 
 /** A Host header names the server, as in Node.js's client. A certificate for the URL's own host is valid too. */

@@ -9,14 +9,14 @@ import type { Warning } from "../../../formats/disk-format.ts";
 import { SourceError, UsageError } from "../../errors.ts";
 import { HttpClient } from "../../http/http-client.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
-import { systemPace } from "../../http/pace.ts";
+import { pause, systemPace } from "../../http/pace.ts";
 import type { Pace } from "../../http/pace.ts";
 import { Place } from "../../http/place.ts";
 import { plainText } from "../../http/redact.ts";
 import { OvirtEngine } from "./engine-api.ts";
 import { openServedDisk } from "./image-server.ts";
 import type { ServedDisk } from "./image-server.ts";
-import { ImageTransfer, pause } from "./transfer.ts";
+import { ImageTransfer } from "./transfer.ts";
 import type { Source } from "../source.ts";
 
 export interface ImageioOptions {

@@ -3,7 +3,8 @@
  * A transfer that is not ended keeps the disk locked until the engine times it out.
  */
 import type { Warning } from "../../../formats/disk-format.ts";
-import { Interrupted, SourceError } from "../../errors.ts";
+import { SourceError } from "../../errors.ts";
+import { pause } from "../../http/pace.ts";
 import type { Pace } from "../../http/pace.ts";
 import type { TransferState } from "./engine-answer.ts";
 import type { OvirtEngine } from "./engine-api.ts";
@@ -122,14 +123,4 @@ async function endTransfer(
 function leftBehind(engine: OvirtEngine, id: string, error: SourceError): Warning {
   const message = `cannot end image transfer ${id} of ${engine.host} (${error.message}); the disk stays locked until the engine ends it`;
   return { code: "IMAGEIO_TRANSFER_LEFT", message };
-}
-
-/** @throws Interrupted */
-export async function pause(ms: number, pace: Pace, signal: AbortSignal): Promise<void> {
-  try {
-    await pace.delay(ms, signal);
-  } catch (error) {
-    if (signal.aborted) throw new Interrupted();
-    throw error;
-  }
 }
