@@ -18,6 +18,7 @@ import {
   formatOption,
   memberOption,
   memoryLimitOption,
+  snapshotOption,
   threadsOption,
 } from "./options/image-options.ts";
 import type { ProgressStyle } from "./output/progress-display.ts";
@@ -39,16 +40,18 @@ export interface ConvertJson extends Omit<ConvertResult, "phases" | "spilledByte
 }
 
 const EXAMPLES = `Source: a path, - for standard input, http(s)://…, s3://BUCKET/KEY, gs://BUCKET/OBJECT, docker://HOST/NAME:TAG,
-oci-archive:FILE, or blank:SIZE for a blank disk. Target: a new file, a block device, or null: to decode and discard.
+oci-archive:FILE, vi://HOST/DATACENTER/vm/NAME for a vSphere VM, or blank:SIZE for a blank disk.
+Target: a new file, a block device, or null: to decode and discard.
 Compression and archives are detected by content and unpacked on the fly.
 
 Passwords and tokens come from files and the environment: netrc, AWS profiles and variables, GOOGLE_APPLICATION_CREDENTIALS,
-~/.docker/config.json; proxies from http_proxy, https_proxy and no_proxy.
+~/.docker/config.json, GOVC_USERNAME and GOVC_PASSWORD; proxies from http_proxy, https_proxy and no_proxy.
 
 Examples:
   decant convert disk.qcow2 disk.raw
   decant convert --size 20Gi --digest appliance.ova /dev/vg0/disk
   decant convert --cacert ca.pem https://images.corp/disk.vmdk disk.raw
+  decant convert --thumbprint AB:CD:… --member "Hard disk 2" vi://vcenter.corp/dc1/vm/web disk.raw
   curl -s https://example.org/disk.qcow2.xz | decant convert - disk.raw
 
 ${exitCodesHelp()}`;
@@ -65,6 +68,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     )
     .addOption(formatOption())
     .addOption(memberOption())
+    .addOption(snapshotOption())
     .option("--no-unwrap", "keep compression and archives, for a raw disk that begins like one")
     .addOption(followOption())
     .addOption(forceShareOption())

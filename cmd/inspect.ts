@@ -17,11 +17,13 @@ import {
   memberOption,
   memoryLimitOption,
   outputOption,
+  snapshotOption,
 } from "./options/image-options.ts";
 import { showBytes } from "./output/units.ts";
 
-const HELP = `Example:
+const HELP = `Examples:
   decant inspect appliance.ova
+  decant inspect vi://vcenter.corp/dc1/vm/web   lists the VM's disks
 
 An image that convert would refuse is described as far as possible, with the reason, and the exit code is 3.
 
@@ -32,6 +34,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .argument("<source>", "image to read, or - for standard input")
     .addOption(formatOption())
     .addOption(memberOption())
+    .addOption(snapshotOption())
     .addOption(followOption())
     .addOption(forceShareOption())
     .addOption(memoryLimitOption())
@@ -58,6 +61,10 @@ function text(inspection: Inspection): string {
     ["virtual size", inspection.virtualSize === null ? unknownSize(inspection) : bytes(inspection.virtualSize)],
     ["stored size", inspection.storedSize === null ? "unknown" : bytes(inspection.storedSize)],
     ...inspection.features.map((feature, i): [string, string] => [i === 0 ? "features" : "", feature]),
+    ...(inspection.disks ?? []).map(({ label, file, virtualSize }): [string, string] => [
+      "disk",
+      `${label}: ${file}, ${bytes(virtualSize)}`,
+    ]),
     ...inspection.warnings.map(({ code, message }): [string, string] => ["warning", `${message} [${code}]`]),
   ];
   if (inspection.refused !== null) rows.push(["refused", `${inspection.refused.message} [${inspection.refused.code}]`]);
@@ -66,6 +73,7 @@ function text(inspection: Inspection): string {
 
 /** An accepted image lacks a size only if it is a stream. */
 function unknownSize(inspection: Inspection): string {
+  if (inspection.disks !== undefined) return "depends on the disk; choose one with --member";
   return inspection.refused === null ? "unknown until the stream is read to its end" : "unknown";
 }
 

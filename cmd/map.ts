@@ -20,6 +20,7 @@ import {
   memberOption,
   memoryLimitOption,
   outputOption,
+  snapshotOption,
 } from "./options/image-options.ts";
 
 const HELP = `Without --json or --svg, prints a table of the ranges that hold data. A compressed image or compressed
@@ -38,6 +39,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .option("--svg <file>", "write the map as an SVG image")
     .addOption(formatOption())
     .addOption(memberOption())
+    .addOption(snapshotOption())
     .addOption(followOption())
     .addOption(forceShareOption())
     .addOption(memoryLimitOption())

@@ -10,6 +10,8 @@ import type { ErrorDetails, ErrorContext } from "../formats/errors.ts";
 /**
  * - `SOURCE_NOT_FOUND`: no such file, object, image or key
  * - `SOURCE_DENIED`: credentials are missing, wrong or insufficient
+ * - `SOURCE_LOGIN`: a server that locks accounts rejected the password, so it must not be tried again
+ * - `SOURCE_IN_USE`: the disk belongs to a VM that is not powered off
  * - `SOURCE_TLS`: certificate verification or the handshake failed
  * - `SOURCE_CHANGED`: the validator differs on a resume, or between two ranges
  * - `SOURCE_TRUNCATED`: fewer bytes arrived than were announced
@@ -19,6 +21,8 @@ import type { ErrorDetails, ErrorContext } from "../formats/errors.ts";
 export type SourceErrorCode =
   | "SOURCE_NOT_FOUND"
   | "SOURCE_DENIED"
+  | "SOURCE_LOGIN"
+  | "SOURCE_IN_USE"
   | "SOURCE_TLS"
   | "SOURCE_CHANGED"
   | "SOURCE_TRUNCATED"

@@ -21,10 +21,14 @@ export function formatOption(): Option {
 
 export function memberOption(): Option {
   return (
-    new Option("--member <name>", "the archive member that holds the disk")
+    new Option("--member <name>", "the archive member that holds the disk, or a VM's disk by label or file")
       // Members' names are decoded with replacement characters.
       .argParser((name) => osPath(name).toString())
   );
+}
+
+export function snapshotOption(): Option {
+  return new Option("--snapshot <name>", "the snapshot of a vi:// VM to read: its name, path or ID");
 }
 
 export function followOption(): Option {

@@ -97,8 +97,18 @@ export function childText(node: XmlNode, name: string): string | undefined {
   const key = Object.keys(node).find((candidate) => !candidate.startsWith(ATTRIBUTE) && localName(candidate) === name);
   const values: unknown = key === undefined ? undefined : node[key];
   const first: unknown = Array.isArray(values) ? values[0] : undefined;
-  const text = isNode(first) ? first[TEXT] : first;
+  return textOf(isNode(first) ? first : { [TEXT]: first });
+}
+
+/** The element's own trimmed text. */
+export function textOf(node: XmlNode): string | undefined {
+  const text = node[TEXT];
   return typeof text === "string" ? decodeEntities(text) : undefined;
+}
+
+/** The first child that has attributes or children, whatever its name. */
+export function firstChild(node: XmlNode): XmlNode | undefined {
+  return Object.values(node).flat().find(isNode);
 }
 
 /** Finds an attribute by local name, preferring OVF's namespace over others (`vbox:format`). */

@@ -9,10 +9,11 @@ import { UsageError } from "../errors.ts";
 import type { HttpOptions } from "../http/http-options.ts";
 import { isReconnecting } from "../http/outage.ts";
 import { openReadable } from "../sources/readable.ts";
-import { openSource, sourceTypeOf } from "../sources/registry.ts";
+import { listDisks, openSource, sourceTypeOf } from "../sources/registry.ts";
+import type { SourceOptions, SourceTypeName } from "../sources/registry.ts";
 import { SourceLocks } from "../sources/source-locks.ts";
 import type { Locking } from "../sources/source-locks.ts";
-import type { Source } from "../sources/source.ts";
+import type { DiskList, Source } from "../sources/source.ts";
 import { orInterrupted, throwIfInterrupted } from "../system/or-interrupted.ts";
 import type { Resources } from "../system/resources.ts";
 import type { Rules } from "./check-options.ts";
@@ -45,6 +46,10 @@ export function nameOf(name: string | URL): string {
   } catch {
     throw new UsageError("the file URL does not name a local path", { remedy: "Write file:///absolute/path." });
   }
+}
+
+function isVirtualMachine(source: PendingSource): boolean {
+  return typeof source === "string" && sourceTypeOf(source) === "vddk";
 }
 
 export class Call {
@@ -88,19 +93,40 @@ export class Call {
     overrides: Partial<HttpOptions> = {},
     locking: Locking = this.options.forceShare === true ? "share" : "lock",
   ): Promise<Source> {
+    if (this.options.snapshot !== undefined && !isVirtualMachine(pending)) {
+      throw new UsageError("--snapshot applies only to vi:// sources", {
+        remedy: "decant reads only an image's current state; qemu-img convert -l extracts a snapshot.",
+      });
+    }
     if (typeof pending !== "string") return pending;
-    const { service, netrcFile, region, architecture, member } = this.options;
-    const { signal, decoding } = this;
-    const env = this.env;
-    const type = sourceTypeOf(pending, service);
-    await checkCertificates(this.#http.trust);
-    const auth = type === "http" ? netrcCredentials(pending, netrcFile, env, this.warnings) : undefined;
-    const http = { ...this.#http, auth, ...overrides };
-    const locks = new SourceLocks(locking);
-    const options = { env, http, signal, locks, s3: { region }, registry: { architecture, member, decoding } };
-    const source = await orInterrupted(openSource(pending, options, type), signal, (late) => late.close());
+    const type = sourceTypeOf(pending, this.options.service);
+    const common = await this.#sourceOptions(pending, type);
+    const options = { ...common, http: { ...common.http, ...overrides }, locks: new SourceLocks(locking) };
+    const source = await orInterrupted(openSource(pending, options, type), this.signal, (late) => late.close());
     this.resources.use(source);
     return this.options.follow === true ? await this.#withSiblings(source) : source;
+  }
+
+  /** Undefined unless the source is a virtual machine. */
+  async listDisks(pending: PendingSource): Promise<DiskList | undefined> {
+    if (typeof pending !== "string" || !isVirtualMachine(pending)) return undefined;
+    return await orInterrupted(listDisks(pending, await this.#sourceOptions(pending, "vddk"), "vddk"), this.signal);
+  }
+
+  async #sourceOptions(name: string, type: SourceTypeName): Promise<SourceOptions> {
+    const { netrcFile, region, architecture, member, snapshot, thumbprint } = this.options;
+    const { env, signal, resources, decoding } = this;
+    await checkCertificates(this.#http.trust);
+    const auth = type === "http" || type === "vddk" ? netrcCredentials(name, netrcFile, env, this.warnings) : undefined;
+    return {
+      env,
+      http: { ...this.#http, auth },
+      signal,
+      resources,
+      s3: { region },
+      registry: { architecture, member, decoding },
+      vsphere: { member, snapshot, thumbprint },
+    };
   }
 
   /** An OVF descriptor or a first piece stands for several files. */

@@ -29,6 +29,7 @@ const COMMON_RULES: Rules<CommonOptions> = {
   region: TEXT,
   architecture: TEXT,
   cacert: ["a path or an array of paths", (value) => [value].flat().every(isText)],
+  thumbprint: TEXT,
   insecure: FLAG,
   follow: FLAG,
   forceShare: FLAG,
@@ -47,6 +48,7 @@ export const IMAGE_RULES: Rules<ImageOptions> = {
   ...COMMON_RULES,
   format: oneOf(diskFormats.map(({ name }) => name)),
   member: TEXT,
+  snapshot: TEXT,
 };
 
 export const COMPARE_RULES: Rules<CompareOptions> = { ...COMMON_RULES, strict: FLAG, ignoreExcess: FLAG };

@@ -56,7 +56,7 @@ function trustSettings({ cacert = [], insecure }: CommonOptions): TrustSettings 
   return { files, folders, insecure: insecure === true };
 }
 
-/** Credentials for an http(s) URL; registries and clouds have their own files. */
+/** Credentials for an http(s) or vi:// URL; registries and clouds have their own files. */
 export function netrcCredentials(
   name: string,
   netrcFile: string | undefined,

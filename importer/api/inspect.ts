@@ -8,7 +8,7 @@ import { StreamCopier } from "../engine/copy-stream.ts";
 import { Slab } from "../engine/slab.ts";
 import { spillInto } from "../engine/spill-file.ts";
 import { driveParser } from "../io/drive-parser.ts";
-import type { Source } from "../sources/source.ts";
+import type { DiskList, Source } from "../sources/source.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { Resources } from "../system/resources.ts";
 import type { Unwrapped } from "../unwrap/unwrap.ts";
@@ -31,6 +31,8 @@ export async function inspect(source: ImageSource, options: ImageOptions = {}): 
   await using resources = new Resources();
   const pending = adoptSource(source, resources);
   const call = new Call(options, IMAGE_RULES, resources);
+  const machine = await call.listDisks(pending);
+  if (machine !== undefined) return describeMachine(machine, call.warnings);
   // Headers can be read while a virtual machine runs.
   const opened = await call.open(pending, { firstLength: START_LENGTH }, "share");
   return await orInterrupted(inspectSource(call, opened), call.signal);
@@ -50,6 +52,23 @@ async function inspectSource(call: Call, source: Source): Promise<Inspection> {
 async function readHeaders({ file, stream, format }: Unwrapped): Promise<DiskImage> {
   if (file !== undefined) return await driveParser(format.open(file.size), file);
   return await new StreamCopier(stream, new Slab(SLOTS), () => spillInto(undefined)).drive(format.open(undefined));
+}
+
+function describeMachine(
+  { name, format, disks, warnings }: DiskList,
+  connectionWarnings: readonly Warning[],
+): Inspection {
+  return {
+    source: name,
+    wrappers: [],
+    format,
+    virtualSize: disks.length === 1 ? (disks[0]?.virtualSize ?? null) : null,
+    storedSize: null,
+    features: [],
+    disks,
+    warnings: [...connectionWarnings, ...warnings],
+    refused: null,
+  };
 }
 
 function describe(

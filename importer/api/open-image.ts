@@ -51,7 +51,7 @@ export async function openImage(call: Call, pending: PendingSource): Promise<Ope
   const file = unwrapped.file === undefined ? await temporaryCopy(call, unwrapped.stream) : unwrapped.file;
   // The end of a stream may show that it is a fixed VHD.
   const format =
-    unwrapped.file === undefined && ["raw", "vpc"].includes(unwrapped.format.name)
+    unwrapped.file === undefined && source.isGuestDisk !== true && ["raw", "vpc"].includes(unwrapped.format.name)
       ? await detectInFile(file, unwrapped.head, { format: call.options.format })
       : unwrapped.format;
   const image = await driveParser(format.open(file.size), file);

@@ -26,6 +26,8 @@ export type CommonOptions = Optional<{
   architecture: string;
   /** Files or directories of CA certificates to trust in addition to the system's. */
   cacert: string | readonly string[];
+  /** The SHA-1 or SHA-256 thumbprint of a `vi://` server's certificate, which then needs no CA. */
+  thumbprint: string;
   /** Skips TLS certificate verification. */
   insecure: boolean;
   /** Extra HTTP headers, sent only to the named server. */
@@ -50,8 +52,10 @@ export type ImageOptions = CommonOptions &
   Optional<{
     /** Default: detected from the content. */
     format: DiskFormat["name"];
-    /** The archive member that holds the disk. */
+    /** The archive member that holds the disk, or the label or file of a VM's disk. */
     member: string;
+    /** The snapshot of a `vi://` VM to read: its name, path or ID. */
+    snapshot: string;
   }>;
 
 export type ConvertOptions = ImageOptions &
@@ -153,6 +157,8 @@ export interface Inspection {
   /** Length of the source as it is stored. */
   readonly storedSize: number | null;
   readonly features: readonly string[];
+  /** Only of a virtual machine. `label` and `file` are values for `member`. */
+  readonly disks?: readonly { readonly label: string; readonly file: string; readonly virtualSize: number }[];
   readonly warnings: readonly Warning[];
   /** Why `convert` would refuse the image, judging by its headers. */
   readonly refused: { readonly code: FormatErrorCode; readonly message: string } | null;

@@ -31,6 +31,8 @@ export const consequences: Readonly<Record<ErrorCode, Consequence>> = {
   TARGET_IO: { exit: 1, retry: "transient" },
   SOURCE_NOT_FOUND: { exit: 5, retry: "transient" },
   SOURCE_DENIED: { exit: 5, retry: "transient" },
+  SOURCE_LOGIN: { exit: 5, retry: "terminal" },
+  SOURCE_IN_USE: { exit: 5, retry: "transient" },
   SOURCE_TLS: { exit: 5, retry: "transient" },
   SOURCE_CHANGED: { exit: 5, retry: "transient" },
   SOURCE_TRUNCATED: { exit: 5, retry: "transient" },

@@ -12,6 +12,7 @@ export class Meter {
   #counted: CountedStream | undefined;
   #image: { readonly timed: CountedStream; readonly waitedBeforeMs: number } | undefined;
   #disk: { readonly outlet: DiskOutlet; dataBytes: number } | undefined;
+  #reached = 0;
 
   constructor(source: Source) {
     this.#source = source;
@@ -40,7 +41,17 @@ export class Meter {
     };
   }
 
+  /** Notes how far into the disk a stream has got. */
+  reach(offset: number): void {
+    this.#reached = Math.max(this.#reached, offset);
+  }
+
   progress(phase: Phase): Progress {
+    const { size, capacity } = this.#source;
+    // An export has no length, but comes in disk order.
+    if (this.#disk === undefined && size === undefined && capacity !== undefined) {
+      return { phase, done: this.#reached, total: capacity };
+    }
     if (this.#disk === undefined) {
       return { phase, done: this.streamedBytes ?? 0, total: this.#source.transferred?.().total ?? this.#source.size };
     }

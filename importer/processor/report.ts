@@ -64,6 +64,8 @@ export function reportOf(
 ): Report {
   const { totals, virtualSize, bytesWritten, resumedBytes, warnings, notes } = completion;
   const resumed = { code: "RESUMED", message: `kept ${resumedBytes} bytes of the disk from an earlier run` };
+  const transport =
+    source.transport === undefined ? [] : [{ code: "TRANSPORT", message: `transport: ${source.transport}` }];
   const targetNotes = [...target.notes, ...reflinkNotes(options, totals)];
   return {
     ...completion,
@@ -75,7 +77,7 @@ export function reportOf(
       ...warnings,
       ...targetNotes.map((message) => ({ code: "TARGET_NOTE", message })),
     ],
-    notes: resumedBytes === 0 ? notes : [resumed, ...notes],
+    notes: [...transport, ...(resumedBytes === 0 ? [] : [resumed]), ...notes],
     phases,
     waitedForSourceMs: meter.sourceWaitMs,
     unwrapMs: meter.unwrapMs,

@@ -20,6 +20,7 @@ export function resumeKey({ source }: Context, state: StateOf<"stream" | "random
     representation.size,
     image.format,
     image.virtualSize,
+    ...(source.revision === undefined ? [] : [source.revision]),
   ];
   return createHash("sha256").update(JSON.stringify(facts)).update(unwrapped.head).digest("hex");
 }

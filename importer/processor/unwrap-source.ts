@@ -40,7 +40,12 @@ export interface UnwrapSourceOptions extends UnwrapOptions {
 
 /** @throws FormatError, SourceError */
 export async function unwrapSource(source: Source, given: UnwrapSourceOptions): Promise<Unwrapped> {
-  const options = { ...given, name: source.name, verbatim: source.isGuestDisk === true };
+  const options = {
+    ...given,
+    format: source.format ?? given.format,
+    name: source.name,
+    verbatim: source.isGuestDisk === true,
+  };
   const { asOneStream, passing } = options;
   const { download } = source;
   const randomAccess: OpenIndex = async (need) =>

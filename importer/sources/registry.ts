@@ -5,6 +5,7 @@
  */
 import { SourceError, UsageError } from "../errors.ts";
 import type { HttpOptions } from "../http/http-options.ts";
+import type { Resources } from "../system/resources.ts";
 import { BLANK, openBlank } from "./blank.ts";
 import { openPath } from "./file.ts";
 import type { OpenGcsOptions } from "./gcs/gcs.ts";
@@ -12,9 +13,10 @@ import type { ImageioOptions } from "./imageio/imageio.ts";
 import type { ContainerImageOptions } from "./oci/container-image.ts";
 import type { OpenS3Options } from "./s3/s3.ts";
 import type { SourceLocks } from "./source-locks.ts";
-import type { Source } from "./source.ts";
+import type { DiskList, Source } from "./source.ts";
 import { openStandardInput } from "./standard-input.ts";
-import type { VddkOptions } from "./vddk/vddk.ts";
+import type { VddkOptions } from "./vsphere/vddk.ts";
+import type { VsphereOptions } from "./vsphere/vsphere.ts";
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 
@@ -31,6 +33,8 @@ interface CommonOptions {
   readonly http: HttpOptions;
   /** Cancels opening. */
   readonly signal: AbortSignal;
+  /** Takes what a source must release on its server, even after an interrupt while it is being opened. */
+  readonly resources?: Resources | undefined;
 }
 
 type Own<Options> = Omit<Options, keyof CommonOptions | "endpoint">;
@@ -43,6 +47,9 @@ export interface SourceOptions extends CommonOptions {
   readonly gcs?: Own<OpenGcsOptions>;
   readonly registry?: Own<ContainerImageOptions>;
   readonly imageio?: Own<ImageioOptions>;
+  /** For a vi:// URL. */
+  readonly vsphere?: Own<VsphereOptions>;
+  /** For the worker, whose endpoint names only the server. */
   readonly vddk?: Own<VddkOptions>;
 }
 
@@ -50,6 +57,8 @@ interface SourceType {
   /** The names that select it. */
   readonly pattern?: RegExp;
   open(name: string, options: SourceOptions): Source | Promise<Source>;
+  /** For a name that stands for a virtual machine. */
+  listDisks?(name: string, options: SourceOptions): Promise<DiskList>;
 }
 
 const sourceTypes = {
@@ -82,9 +91,17 @@ const sourceTypes = {
     },
   },
   vddk: {
-    async open(_, { vddk, signal }) {
-      if (vddk === undefined) throw new UsageError("a VMware source needs a VM UUID and a backing file");
-      return await (await import("./vddk/vddk.ts")).openVddk({ ...vddk, signal });
+    pattern: /^vi:\/\//i,
+    async open(name, options) {
+      const { vddk, vsphere } = options;
+      if (vddk !== undefined)
+        return await (await import("./vsphere/vddk.ts")).openVddk({ ...options, ...vddk, endpoint: name });
+      const { addressOf, openVsphere } = await import("./vsphere/vsphere.ts");
+      return await openVsphere(addressOf(name, options), { ...options, ...vsphere });
+    },
+    async listDisks(name, options) {
+      const { addressOf, listVsphereDisks } = await import("./vsphere/vsphere.ts");
+      return await listVsphereDisks(addressOf(name, options), { ...options, ...options.vsphere });
     },
   },
 } satisfies Record<string, SourceType>;
@@ -102,12 +119,24 @@ export function sourceTypeOf(name: string, urlKind: UrlKind = "http"): SourceTyp
   if (type !== undefined) return type === "http" ? urlKind : (type as SourceTypeName);
   const scheme = SCHEME.exec(name)?.[1]?.toLowerCase();
   if (scheme === undefined) return "file";
-  throw new UsageError(`unsupported source scheme ${scheme}://; use a path, -, http(s)://, s3://, gs:// or docker://`);
+  throw new UsageError(
+    `unsupported source scheme ${scheme}://; use a path, -, http(s)://, s3://, gs://, docker:// or vi://`,
+  );
 }
 
 /** @throws UsageError, SourceError, FormatError, Interrupted */
 export async function openSource(name: string, options: SourceOptions, type = sourceTypeOf(name)): Promise<Source> {
   return await sourceTypes[type].open(name, withTrustedFiles(options, type));
+}
+
+/** Undefined unless the name stands for a virtual machine. @throws as `openSource` */
+export async function listDisks(
+  name: string,
+  options: SourceOptions,
+  type: SourceTypeName,
+): Promise<DiskList | undefined> {
+  const sourceType: SourceType = sourceTypes[type];
+  return await sourceType.listDisks?.(name, withTrustedFiles(options, type));
 }
 
 /** Identifies the version of a remote image: a manifest's digest, or a hash of the server's validator. */

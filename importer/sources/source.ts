@@ -2,7 +2,7 @@
  * The interface of a source of image bytes. A source declares its capabilities; the processor decides how to use them.
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
-import type { Warning } from "../../formats/disk-format.ts";
+import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import type { Download } from "../download/download.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { SourceLocks } from "./source-locks.ts";
@@ -22,6 +22,14 @@ export interface Source {
   readonly download?: Download;
   /** A hypervisor serves the guest's own bytes, which may start like any image. */
   readonly isGuestDisk?: boolean;
+  /** The format that a hypervisor exports. Anything else is an error. */
+  readonly format?: DiskFormat["name"];
+  /** The disk's size in bytes, as a hypervisor states it. An image of another size is an error. */
+  readonly capacity?: number;
+  /** Identifies the state of the VM that the disk belongs to. A checkpoint holds for only one. */
+  readonly revision?: string;
+  /** Which of several ways the source reads the disk, for the log. */
+  readonly transport?: string;
   /** The Content-Type of an HTTP response. */
   readonly contentType?: string | undefined;
   /** Changes when the server's content does; undefined if the server does not tell. */
@@ -59,4 +67,12 @@ export interface Source {
   finish?(succeeded: boolean): Promise<void>;
   /** May be called more than once. */
   close(): void;
+}
+
+/** The disks of a virtual machine. All texts are safe to show. */
+export interface DiskList {
+  readonly name: string;
+  readonly format: DiskFormat["name"];
+  readonly disks: readonly { readonly label: string; readonly file: string; readonly virtualSize: number }[];
+  readonly warnings: readonly Warning[];
 }

@@ -13,6 +13,7 @@ import { openSource } from "../sources/registry.ts";
 import type { SourceOptions } from "../sources/registry.ts";
 import type { OpenS3Options } from "../sources/s3/s3.ts";
 import type { Source } from "../sources/source.ts";
+import type { Resources } from "../system/resources.ts";
 import { connectionOf } from "./connection.ts";
 import { readImageLabels } from "./image-info.ts";
 import { namedFormat } from "./import-image.ts";
@@ -38,6 +39,8 @@ export interface OpenWorkerSourceOptions {
   readonly decoding: DecodeOptions;
   readonly signal: AbortSignal;
   readonly log: Log;
+  /** See SourceOptions. */
+  readonly resources?: Resources;
 }
 
 /** Short, because the disk is finished and the sidecar responds either at once or never. */
@@ -60,6 +63,7 @@ export async function openWorkerSource(kind: ImageSourceKind, options: OpenWorke
   // The kind is explicit, so an endpoint can never select a local file.
   const source = await openSource(endpoint, sourceOptions, kind);
   logOutages(http, log);
+  if (source.transport !== undefined) log.info("transport chosen", { transport: source.transport });
   const { environment, contentType = "" } = source;
   if (environment !== undefined) return { source, labels: () => Promise.resolve(labelsFromEnvironment(environment)) };
   if (kind !== "http") return { source };
@@ -86,13 +90,14 @@ function httpOptionsFor(kind: ImageSourceKind, config: WorkerConfig): HttpOption
 
 export function workerSourceOptions(
   kind: ImageSourceKind,
-  { config, env, decoding, signal }: OpenWorkerSourceOptions,
+  { config, env, decoding, signal, resources }: OpenWorkerSourceOptions,
 ): SourceOptions {
-  const { accessKey, secretKey, checkpoint, stallMs, uuid = "", backingFile = "", diskId = "" } = config;
+  const { accessKey, secretKey, checkpoint, thumbprint, uuid = "", backingFile = "", diskId = "" } = config;
   return {
     http: httpOptionsFor(kind, config),
     env,
     signal,
+    resources,
     s3: { credentials: awsKeys(config) },
     // Permission to create a PVC must not grant the node's cloud identity.
     gcs: { credentialsFile: config.googleCredentials, usesMachine: false },
@@ -104,15 +109,7 @@ export function workerSourceOptions(
       decoding,
     },
     imageio: { user: accessKey ?? "", password: secretKey ?? "", diskId, checkpoint },
-    vddk: {
-      uuid,
-      backingFile,
-      checkpoint,
-      stallMs,
-      socket: config.nbdkitSocket,
-      arch: process.arch,
-      searchPath: env["PATH"],
-    },
+    vddk: { uuid, backingFile, thumbprint, checkpoint, socket: config.nbdkitSocket },
   };
 }
 

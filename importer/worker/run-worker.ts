@@ -6,6 +6,7 @@
  * termination message. This module never exits the process, and accesses it only through its parameters.
  */
 import {
+  hasOwnController,
   readConfig,
   refuseContentType,
   reportsTerminalErrors,
@@ -26,6 +27,7 @@ import type { PhaseRecord } from "../phases.ts";
 import type { ImportAttempts } from "../processor/attempts.ts";
 import type { Source } from "../sources/source.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
+import { Resources } from "../system/resources.ts";
 import { makeBlankDisk } from "./blank-disk.ts";
 import { askLabels } from "./image-labels.ts";
 import { importInto, logReport } from "./import-image.ts";
@@ -145,7 +147,9 @@ class Attempt {
       return scratchEnding();
     }
     const secrets = this.#config === undefined ? [] : secretsOf(this.#config);
-    const ending = failureEnding(error, this.#site(), { ownController: reportsTerminalErrors(env), secrets });
+    // Restarts with a rejected password would lock the account.
+    const ownController = errorCode(error) === "SOURCE_LOGIN" ? hasOwnController(env) : reportsTerminalErrors(env);
+    const ending = failureEnding(error, this.#site(), { ownController, secrets });
     if (errorCode(error) === "INTERRUPTED") log.warn("interrupted by a signal; cleaned up");
     else log.error("the import failed", error, { stage: this.#stage });
     return ending;
@@ -192,7 +196,8 @@ class Attempt {
     const { readyFile } = config;
     const servedName = readyFile === undefined ? undefined : await waitForReadyFile(readyFile, systemPace, signal);
     this.#stage = "connect";
-    const opening = openWorkerSource(kind, { config, servedName, env, decoding, signal, log });
+    await using resources = new Resources();
+    const opening = openWorkerSource(kind, { config, servedName, env, decoding, signal, log, resources });
     const opened = await orInterrupted(opening, signal, ({ source }) => source.close());
     await this.#pour(opened.source, volume, config);
     this.#sync(volume, config);

@@ -3,11 +3,10 @@
  * sidecars/go.mod) and the tests' CSI driver are built with Go. Everything is cached outside the checkout.
  */
 import { execFile } from "node:child_process";
-import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { promisify } from "node:util";
-import { buildOnce, FAST_BUILD, orSkip } from "../support/servers/go-programs.ts";
+import { BUILD, buildOnce, hashOf, orSkip } from "../support/servers/go-programs.ts";
 import type { Program } from "../support/servers/go-programs.ts";
 import { findOnPath, TEST_CACHE } from "../support/tools.ts";
 
@@ -33,7 +32,6 @@ const GO_PROGRAMS = {
   "csi-driver": ["csi-driver", "."],
 } as const;
 
-const BUILD = `"$1" build ${FAST_BUILD} -buildvcs=false -o "$3" "$4"`;
 /** The marker file tells a complete environment from an interrupted installation. */
 const INSTALL = `[ -e "$0/.installed" ] || {
   rm -rf "$0" && micromamba create -q -y -p "$0" --override-channels -c conda-forge "$@" && touch "$0/.installed"; }`;
@@ -100,10 +98,4 @@ async function condaPrograms(
     await promisify(execFile)("flock", args, { timeout: INSTALL_TIMEOUT_MS });
   }
   return path.join(prefix, "bin");
-}
-
-function hashOf(folder: string): string {
-  const hash = createHash("sha256");
-  for (const file of fs.readdirSync(folder).sort()) hash.update(fs.readFileSync(path.join(folder, file)));
-  return hash.digest("hex").slice(0, 16);
 }

@@ -9,6 +9,7 @@ import { SourceError } from "../../errors.ts";
 import type { DiskImage } from "../../../formats/disk-format.ts";
 import { FileStream } from "../../io/file-stream.ts";
 import { openSecondReading } from "../second-reading.ts";
+import type { Source } from "../../sources/source.ts";
 import { spillInto } from "../../engine/spill-file.ts";
 import type { UnwrapOptions } from "../../unwrap/unwrap.ts";
 import type { After, Context, ImageInput, Input } from "../state.ts";
@@ -41,6 +42,7 @@ export async function info(context: Context): Promise<After<"Info">> {
   }
   const secondReading = await openSecondReading(context, unwrapped, unwrapping);
   const inputOf = (image: DiskImage): ImageInput => {
+    checkCapacity(context.source, image);
     const input = { ...opened, image, secondReading };
     checkWarnings(input, options);
     return input;
@@ -53,6 +55,15 @@ export async function info(context: Context): Promise<After<"Info">> {
     new StreamCopier(meter.timeImage(stream), new Slab(SLOTS), () => spillInto(options.spillFolder)),
   );
   return { outcome: "stream", input: inputOf(await copier.drive(format.open(undefined))), copier };
+}
+
+/** A raw stream has no size yet; its source checks the length. */
+function checkCapacity({ name, capacity }: Source, { virtualSize }: DiskImage): void {
+  if (capacity === undefined || virtualSize === undefined || virtualSize === capacity) return;
+  throw new SourceError(
+    "SOURCE_CHANGED",
+    `${name} has a capacity of ${capacity} bytes, but a disk of ${virtualSize} arrived`,
+  );
 }
 
 async function openInput(context: Context, unwrapping: UnwrapOptions): Promise<Input> {

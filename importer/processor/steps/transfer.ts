@@ -11,9 +11,11 @@ export async function transfer(context: Context, state: Before<"Transfer">): Pro
   const output = await startOutput(context, state);
   const checkFits = (end: number): void => {
     output.outlet.checkFits(end);
+    context.meter.reach(end);
     if (input.image.virtualSize === undefined) context.options.checkRoom?.(end, "so far");
   };
   const result = await copier.copy(input.image, { ...output.outlet, checkFits });
+  context.meter.reach(input.image.virtualSize ?? 0);
   if (result === "spilled") return { outcome: "spilled", input, output, copier };
   return { outcome: "on-target", input, output, virtualSize: await copier.finish(), spilledBytes: copier.spilledBytes };
 }

@@ -13,10 +13,11 @@ import path from "node:path";
 import { promisify } from "node:util";
 import { requireTools, TEST_CACHE } from "../tools.ts";
 
-/** Where each program comes from. */
+/** Where each program comes from: a module, or a directory beside this file. */
 const PROGRAMS: Readonly<Record<string, string>> = {
   "fake-gcs-server": "github.com/fsouza/fake-gcs-server@v1.56.1",
   versitygw: "github.com/versity/versitygw/cmd/versitygw@v1.8.0",
+  "vsphere-simulator": "./vsphere-simulator",
 };
 
 /** The oldest `go` of the machine that is taken: 1.24. */
@@ -58,6 +59,10 @@ export async function goToolchain(): Promise<Program> {
 export async function goProgram(name: string): Promise<Program> {
   const source = PROGRAMS[name];
   if (source === undefined) throw new Error(`test/support/servers/go-programs.ts does not list ${name}`);
+  if (source.startsWith("./")) {
+    const cwd = path.join(import.meta.dirname, source);
+    return await buildOnce(name, hashOf(cwd), { script: BUILD, args: ["."], cwd });
+  }
   const version = source.slice(source.lastIndexOf("@") + 1);
   return await buildOnce(name, version, { args: [source], script: INSTALL });
 }
@@ -73,7 +78,10 @@ export interface Recipe {
 }
 
 /** Test servers need neither optimisation nor debug information, and build faster without them. */
-export const FAST_BUILD = `-trimpath -gcflags "all=-N -l -dwarf=false" -ldflags "-s -w"`;
+const FAST_BUILD = `-trimpath -gcflags "all=-N -l -dwarf=false" -ldflags "-s -w"`;
+
+/** A package of the module in `cwd`. */
+export const BUILD = `"$1" build ${FAST_BUILD} -buildvcs=false -o "$3" "$4"`;
 
 /** One module, none of whose `replace` lines counts. */
 const INSTALL = `GOBIN="$2" "$1" install ${FAST_BUILD} "$4" && mv "$2"/* "$3"`;
@@ -90,6 +98,13 @@ export async function buildOnce(name: string, version: string, recipe: Recipe): 
     await build(await findGo(), recipe, program);
     return program;
   });
+}
+
+/** The version of a program whose source is in this directory. */
+export function hashOf(folder: string): string {
+  const hash = createHash("sha256");
+  for (const file of fs.readdirSync(folder).sort()) hash.update(fs.readFileSync(path.join(folder, file)));
+  return hash.digest("hex").slice(0, 16);
 }
 
 /** The programs that a test's source asks for by name. */

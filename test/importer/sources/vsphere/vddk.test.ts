@@ -5,8 +5,9 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { errorText } from "../../../../importer/contract/outcome.ts";
 import { SourceError, UsageError } from "../../../../importer/errors.ts";
-import { openVddk } from "../../../../importer/sources/vddk/vddk.ts";
-import type { VddkOptions } from "../../../../importer/sources/vddk/vddk.ts";
+import { defaultHttpOptions } from "../../../../importer/http/http-options.ts";
+import { openVddk } from "../../../../importer/sources/vsphere/vddk.ts";
+import type { VddkOptions } from "../../../../importer/sources/vsphere/vddk.ts";
 import { baseDisk } from "../../../support/builders/base-disk.ts";
 import { sourceFacts } from "../../../support/drivers/source-facts.ts";
 import { withNbdServer } from "../../../support/servers/nbd-server.ts";
@@ -16,12 +17,11 @@ import { requireTools } from "../../../support/tools.ts";
 const OPTIONS: VddkOptions = {
   uuid: "42161d28-2b0c-4a4c-9f52-5c0b0c2b7c11",
   backingFile: "[datastore] vm/disk.vmdk",
-  checkpoint: { current: undefined, previous: undefined },
+  checkpoint: { current: undefined, previous: undefined, final: undefined },
   socket: undefined,
-  stallMs: 2000,
+  endpoint: "https://vcenter.invalid",
+  http: { ...defaultHttpOptions, stallMs: 2000 },
   signal: new AbortController().signal,
-  arch: "x64",
-  searchPath: "/nowhere",
 };
 
 async function refused(changes: Partial<VddkOptions>, words: RegExp): Promise<void> {
@@ -33,24 +33,24 @@ async function refused(changes: Partial<VddkOptions>, words: RegExp): Promise<vo
 }
 
 describe("source: vddk", () => {
-  it("rejects missing requirements, arm64 and a missing UUID or backing file", async () => {
-    const words =
-      /^missing requirements for a VMware disk: nbdkit, the VDDK library in \/opt\/vmware-vix-disklib-distrib, the socket of an nbdkit .* DECANT_NBDKIT_SOCKET to the socket's path\.$/;
-    await refused({}, words);
-    await refused({ arch: "arm64" }, /^the arm64 architecture does not support VDDK\. .*amd64 only/);
+  it("rejects a request without UUID, backing file, https or credentials", async () => {
     await refused({ uuid: "" }, /requires both the VM's UUID and the backing file$/);
     await refused({ backingFile: "" }, /requires both the VM's UUID and the backing file$/);
+    await refused({ endpoint: "http://vcenter.invalid/sdk" }, /must begin with https:\/\/$/);
+    await refused({}, /^no user name and password for vcenter\.invalid\. Put them in the Secret/);
   });
 
-  it("rejects checkpoints as unsupported", async () => {
+  it("rejects every checkpoint but a single final one, and that one too with an nbdkit", async () => {
+    const single = { current: "snapshot-7", previous: undefined, final: "true" };
     await refused(
-      { checkpoint: { current: undefined, previous: "52 de" } },
+      { checkpoint: { ...OPTIONS.checkpoint, previous: "52 de" } },
       /^previous checkpoint set without current$/,
     );
-    const current = { current: "snapshot-7", previous: undefined };
+    await refused({ checkpoint: { ...single, previous: "52 de" } }, /^imports in several stages .* need VDDK/);
+    await refused({ checkpoint: { ...single, final: "false" } }, /^imports in several stages .* need VDDK/);
     await refused(
-      { socket: "/nowhere", checkpoint: current },
-      /^checkpoints \(warm migration\) are not supported for VMware disks/,
+      { socket: "/nowhere", checkpoint: single },
+      /^checkpoints are not supported with DECANT_NBDKIT_SOCKET/,
     );
   });
 
@@ -60,7 +60,7 @@ describe("source: vddk", () => {
       const file = path.join(folder, "disk.raw");
       fs.writeFileSync(file, disk);
       await withNbdServer(folder, ["nbdkit", "file", file], async (socket) => {
-        const facts = await sourceFacts(await openVddk({ ...OPTIONS, arch: "arm64", socket }));
+        const facts = await sourceFacts(await openVddk({ ...OPTIONS, socket }));
         assert.deepEqual(
           [facts.name, facts.size, facts.streamed],
           ["VMware disk [datastore] vm/disk.vmdk", disk.length, createHash("sha256").update(disk).digest("hex")],

@@ -1,0 +1,110 @@
+/**
+ * Reads a disk's flat file from its datastore, by the server's `/folder` URLs. The file is the raw disk, and has ranges.
+ *
+ * The descriptor names the file: after a rename or a restore, `NAME-flat.vmdk` may be a leftover.
+ */
+import { quoted } from "../../../formats/archives/shown-names.ts";
+import { KIB } from "../../../formats/bytes.ts";
+import type { Links } from "../../../formats/disk-format.ts";
+import { FormatError } from "../../../formats/errors.ts";
+import { chooseFormat } from "../../../formats/registry.ts";
+import { Download } from "../../download/download.ts";
+import { ResumingReader } from "../../download/resuming-reader.ts";
+import { SourceError } from "../../errors.ts";
+import { readDocument } from "../../http/document.ts";
+import { HttpClient } from "../../http/http-client.ts";
+import { Place } from "../../http/place.ts";
+import { closeOnFailure } from "../../system/or-interrupted.ts";
+import type { VirtualDisk } from "./disks.ts";
+import type { Inventory, VmState } from "./inventory.ts";
+import type { Session } from "./session.ts";
+import type { Transport } from "./transport.ts";
+
+/** Real descriptors have less than 1 KiB. */
+const MAX_DESCRIPTOR_LENGTH = 64 * KIB;
+
+/** ESXi answers 503 to more. */
+const MAX_CONNECTIONS = 4;
+
+const REMEDIES: Readonly<Record<string, string>> = {
+  401: "Give the user Datastore.FileManagement on the datastore.",
+  403: "Give the user Datastore.FileManagement on the datastore.",
+  404: "vSAN and vVols have no flat files.",
+  500: "The file may be locked by a running VM.",
+};
+
+/** Undefined if the flat file holds the disk as of `state`, and nothing writes to it. */
+export function whyNoFlatFile({ vm, snapshot }: VmState, disk: VirtualDisk): string | undefined {
+  const isWritten = snapshot !== undefined && vm.disks.some(({ file }) => file === disk.file);
+  return disk.whyNotFlat ?? (isWritten ? "the snapshot has not frozen the disk's flat file" : undefined);
+}
+
+/** @throws SourceError, Interrupted */
+export async function openFlatFile(
+  session: Session,
+  inventory: Inventory,
+  disk: VirtualDisk,
+  signal: AbortSignal,
+): Promise<Transport> {
+  const path = /^\[.*?\] (.+)$/s.exec(disk.file)?.[1]?.split("/");
+  if (path === undefined || disk.datastore === undefined) throw unusable(disk, "is on no datastore");
+  const { name: dsName, datacenter: dcPath } = await inventory.locateDatastore(disk.datastore);
+  const placeOf = (names: readonly string[]): Place => {
+    const query = `dcPath=${encodeURIComponent(dcPath)}&dsName=${encodeURIComponent(dsName)}`;
+    return Place.parse(`${session.url.origin}/folder/${names.map(encodeURIComponent).join("/")}?${query}`);
+  };
+  const client = new HttpClient({ ...session.http, maxConnections: MAX_CONNECTIONS }, session.pace, session.authorizer);
+  const first = await closeOnFailure(client, signal, async () => {
+    const descriptor = await readDocument(client, placeOf(path), { statuses: [200] }, MAX_DESCRIPTOR_LENGTH);
+    const reader = await ResumingReader.open(
+      client,
+      placeOf([...path.slice(0, -1), extentName(descriptor.bytes, disk)]),
+    );
+    const { size } = reader.file.representation;
+    if (size === disk.capacity) return reader;
+    throw unusable(disk, `has a capacity of ${disk.capacity} bytes, but a flat file of ${size ?? "unknown length"}`);
+  }).catch((error: unknown) => {
+    const remedy = error instanceof SourceError ? REMEDIES[String(error.context["status"])] : undefined;
+    if (!(error instanceof SourceError) || remedy === undefined) throw error;
+    throw new SourceError(error.code, error.message, { remedy, context: error.context });
+  });
+  const download = new Download(first);
+  return {
+    size: disk.capacity,
+    isGuestDisk: true,
+    download,
+    stream: () => first,
+    resumes: () => first.file.resumes,
+    close() {
+      download.close();
+      client.close();
+    },
+  };
+}
+
+/** @throws SourceError unless the descriptor has no parent, and one extent in its own directory */
+function extentName(descriptor: Uint8Array, disk: VirtualDisk): string {
+  const links = linksOf(descriptor);
+  const [extent, another] = links?.kind === "extents" ? links.extents : [];
+  const { name = "", offset } = extent?.file ?? {};
+  if (another === undefined && extent?.size === disk.capacity && offset === 0 && /^[^/]+\.vmdk$/.test(name))
+    return name;
+  throw unusable(disk, "has a descriptor that does not describe one flat file of its capacity");
+}
+
+function linksOf(descriptor: Uint8Array): Links | undefined {
+  try {
+    const parsing = chooseFormat(undefined, descriptor, undefined).links?.(descriptor.length);
+    let step = parsing?.next();
+    // The parser's only request is for the whole descriptor.
+    if (step?.done === false) step = parsing?.next(descriptor);
+    return step?.done === true ? step.value : undefined;
+  } catch (error) {
+    if (error instanceof FormatError) return undefined;
+    throw error;
+  }
+}
+
+function unusable({ file }: VirtualDisk, problem: string): SourceError {
+  return new SourceError("SOURCE_UNAVAILABLE", `the disk ${quoted(file)} ${problem}`);
+}

@@ -1,0 +1,197 @@
+/**
+ * Looks up a VM, its snapshots and its disks. It only reads, and refuses every ambiguous name.
+ */
+import { listed, quoted } from "../../../formats/archives/shown-names.ts";
+import { children, childText, textOf } from "../../../formats/archives/xml.ts";
+import type { XmlNode } from "../../../formats/archives/xml.ts";
+import { SourceError, UsageError } from "../../errors.ts";
+import { disksNamed, isSameDisk, parseDisks } from "./disks.ts";
+import type { VirtualDisk } from "./disks.ts";
+import type { VmAddress } from "./locator.ts";
+import type { Session } from "./session.ts";
+import { child, referenceOf } from "./soap.ts";
+import type { Reference } from "./soap.ts";
+
+/** vSphere allows 496. */
+const MAX_SNAPSHOTS = 512;
+
+/** From a datastore up to the root folder. */
+const MAX_FOLDER_DEPTH = 32;
+
+const DEVICES = "config.hardware.device";
+
+export interface Snapshot {
+  readonly reference: Reference;
+  /** The names from the root of the tree down to its own. */
+  readonly path: readonly string[];
+}
+
+export interface VirtualMachine {
+  readonly reference: Reference;
+  readonly name: string;
+  /** `poweredOff`, `poweredOn` or `suspended`. */
+  readonly powerState: string;
+  /** Changes with the configuration. */
+  readonly revision: string;
+  readonly disks: readonly VirtualDisk[];
+  readonly snapshots: readonly Snapshot[];
+}
+
+/** A VM as it is now, or as of a snapshot. */
+export interface VmState {
+  readonly vm: VirtualMachine;
+  readonly snapshot: Snapshot | undefined;
+  readonly disks: readonly VirtualDisk[];
+}
+
+export class Inventory {
+  readonly #session: Session;
+  readonly #options: { readonly signal: AbortSignal };
+
+  constructor(session: Session, signal: AbortSignal) {
+    this.#session = session;
+    this.#options = { signal };
+  }
+
+  /** @throws SourceError SOURCE_NOT_FOUND; UsageError if several VMs have the UUID */
+  async findVm(address: VmAddress): Promise<Reference> {
+    const { host } = this.#session.url;
+    const found = "uuid" in address ? await this.#byUuid(address.uuid) : await this.#byPath(address.path);
+    const [vm, another] = found.filter(({ type }) => type === "VirtualMachine");
+    const what = "uuid" in address ? `the UUID ${quoted(address.uuid)}` : `the path ${quoted(address.path.join("/"))}`;
+    if (another !== undefined) {
+      throw new UsageError(`several VMs on ${host} have ${what}`, { remedy: "Use the VM's instance UUID." });
+    }
+    if (vm !== undefined) return vm;
+    const check = "uuid" in address ? "the UUID" : "the path (DATACENTER/vm/FOLDER/NAME; on ESXi, NAME)";
+    throw new SourceError("SOURCE_NOT_FOUND", `no VM on ${host} has ${what}`, {
+      remedy: `Check ${check}, and that the user has a role on the VM.`,
+    });
+  }
+
+  /** @param snapshotName its ID, name or path in the tree @throws SourceError, UsageError */
+  async readState(reference: Reference, snapshotName: string | undefined): Promise<VmState> {
+    const paths = ["name", "runtime.powerState", "config.changeVersion", DEVICES, "snapshot"];
+    const values = await this.#session.properties(reference, paths, this.#options);
+    const text = (path: string): string => textOf(values.get(path) ?? {}) ?? "";
+    const vm = {
+      reference,
+      name: shownName(text("name")),
+      powerState: text("runtime.powerState"),
+      revision: text("config.changeVersion"),
+      disks: this.#disksIn(values),
+      snapshots: snapshotsIn(children(values.get("snapshot") ?? {}, "rootSnapshotList"), []),
+    };
+    if (vm.snapshots.length > MAX_SNAPSHOTS) throw this.#session.invalid("RetrievePropertiesEx");
+    if (snapshotName === undefined) return { vm, snapshot: undefined, disks: vm.disks };
+    const snapshot = chooseSnapshot(vm, snapshotName);
+    return { vm, snapshot, disks: await this.#disksOf(snapshot) };
+  }
+
+  /**
+   * A snapshot renames a disk's file, so a name from any state of the VM selects that disk in `state`.
+   * @param name undefined: the only disk
+   * @throws SourceError SOURCE_NOT_FOUND; UsageError if there are several
+   */
+  async chooseDisk(state: VmState, name: string | undefined): Promise<VirtualDisk> {
+    const { vm, snapshot, disks } = state;
+    const found = name === undefined ? disks : await this.#named(state, name);
+    const [disk] = found;
+    if (disk !== undefined && found.length === 1) return disk;
+    const owner = `${snapshot === undefined ? "" : "this snapshot of "}the VM ${quoted(vm.name)}`;
+    const named = name === undefined ? "" : ` named ${quoted(name)}`;
+    const files = (some: readonly VirtualDisk[]): string => listed(some.map(({ file }) => file));
+    if (disk !== undefined) {
+      throw new UsageError(`${owner} has ${found.length} disks${named}: ${files(found)}`, {
+        remedy: name === undefined ? "Choose one with --member." : "Specify the full name of one.",
+      });
+    }
+    const remedy = disks.length === 0 ? {} : { remedy: `Its disks are ${files(disks)}.` };
+    throw new SourceError("SOURCE_NOT_FOUND", `${owner} has no disk${named}`, remedy);
+  }
+
+  /** A datastore's name and the inventory path of its datacenter, as the API spells them. @throws SourceError */
+  async locateDatastore(datastore: Reference): Promise<{ readonly name: string; readonly datacenter: string }> {
+    const ancestry: { readonly type: string; readonly name: string }[] = [];
+    for (let at: Reference | undefined = datastore; at !== undefined && ancestry.length < MAX_FOLDER_DEPTH;) {
+      const values = await this.#session.properties(at, ["name", "parent"], this.#options);
+      ancestry.push({ type: at.type, name: textOf(values.get("name") ?? {}) ?? "" });
+      at = referenceOf(values.get("parent"));
+    }
+    const start = ancestry.findIndex(({ type }) => type === "Datacenter");
+    if (start === -1 || ancestry.length === MAX_FOLDER_DEPTH) throw this.#session.invalid("RetrievePropertiesEx");
+    // The root folder is not part of a path.
+    const names = ancestry.slice(start, -1).map(({ name }) => name);
+    return { name: ancestry[0]?.name ?? "", datacenter: names.reverse().join("/") };
+  }
+
+  /** Clones share a BIOS UUID, and FindByUuid would return any of them. */
+  async #byUuid(uuid: string): Promise<Reference[]> {
+    const instances = await this.#search("FindAllByUuid", { uuid, vmSearch: true, instanceUuid: true });
+    if (instances.length > 0) return instances;
+    return await this.#search("FindAllByUuid", { uuid, vmSearch: true, instanceUuid: false });
+  }
+
+  async #byPath(path: readonly string[]): Promise<Reference[]> {
+    const whole = this.#session.service.isEsxi && path.length === 1 ? ["ha-datacenter", "vm", ...path] : path;
+    return await this.#search("FindByInventoryPath", { inventoryPath: whole.map(apiName).join("/") });
+  }
+
+  async #search(method: string, values: Readonly<Record<string, string | boolean>>): Promise<Reference[]> {
+    const result = await this.#session.call(method, this.#session.service.searchIndex, values, this.#options);
+    return children(result, "returnval").flatMap((node) => referenceOf(node) ?? []);
+  }
+
+  async #named({ vm, disks }: VmState, name: string): Promise<VirtualDisk[]> {
+    const own = disksNamed(disks, name);
+    if (own.length > 0) return own;
+    for (const other of [undefined, ...vm.snapshots]) {
+      const named = disksNamed(other === undefined ? vm.disks : await this.#disksOf(other), name);
+      if (named.length > 0) return disks.filter((disk) => named.some((one) => isSameDisk(one, disk)));
+    }
+    return [];
+  }
+
+  async #disksOf({ reference }: Snapshot): Promise<VirtualDisk[]> {
+    return this.#disksIn(await this.#session.properties(reference, [DEVICES], this.#options));
+  }
+
+  #disksIn(values: ReadonlyMap<string, XmlNode>): VirtualDisk[] {
+    const disks = parseDisks(values.get(DEVICES) ?? {});
+    if (disks === undefined) throw this.#session.invalid("RetrievePropertiesEx");
+    return disks;
+  }
+}
+
+function snapshotsIn(trees: readonly XmlNode[], above: readonly string[]): Snapshot[] {
+  return trees.flatMap((tree) => {
+    const reference = referenceOf(child(tree, "snapshot"));
+    const path = [...above, shownName(childText(tree, "name") ?? "")];
+    return [...(reference ? [{ reference, path }] : []), ...snapshotsIn(children(tree, "childSnapshotList"), path)];
+  });
+}
+
+function chooseSnapshot({ name: vmName, snapshots }: VirtualMachine, name: string): Snapshot {
+  const byId = snapshots.filter(({ reference }) => reference.id === name);
+  const found = byId.length > 0 ? byId : snapshots.filter(({ path }) => [path.at(-1), path.join("/")].includes(name));
+  const [snapshot] = found;
+  if (snapshot !== undefined && found.length === 1) return snapshot;
+  if (snapshot !== undefined) {
+    throw new UsageError(`the VM ${quoted(vmName)} has ${found.length} snapshots named ${quoted(name)}`, {
+      remedy: `Specify the ID of one: ${listed(found.map(({ reference }) => reference.id))}.`,
+    });
+  }
+  const names = snapshots.map(({ path }) => path.at(-1) ?? "");
+  throw new SourceError("SOURCE_NOT_FOUND", `the VM ${quoted(vmName)} has no snapshot ${quoted(name)}`, {
+    remedy: names.length === 0 ? "It has no snapshots." : `Its snapshots are ${listed(names)}.`,
+  });
+}
+
+/** The API escapes these three characters in the names of its objects. */
+function apiName(name: string): string {
+  return name.replaceAll(/[%/\\]/g, (character) => encodeURIComponent(character).toLowerCase());
+}
+
+function shownName(name: string): string {
+  return name.replaceAll(/%(?:25|2f|5c)/gi, (escape) => decodeURIComponent(escape));
+}

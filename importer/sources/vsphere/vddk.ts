@@ -1,0 +1,71 @@
+/**
+ * The worker's source `vddk`. Despite CDI's name for it, it reads through vSphere's API, unless the user serves the disk with
+ * an nbdkit of their own.
+ */
+import { UsageError } from "../../errors.ts";
+import { plainText } from "../../http/redact.ts";
+import { NbdClient } from "../nbd/nbd-client.ts";
+import { NbdStream } from "../nbd/nbd-stream.ts";
+import type { Source } from "../source.ts";
+import { openVsphere } from "./vsphere.ts";
+import type { VsphereOptions } from "./vsphere.ts";
+
+export interface VddkOptions extends Pick<VsphereOptions, "http" | "signal" | "resources" | "thumbprint"> {
+  /** The URL of vCenter or ESXi. Its path is ignored. */
+  readonly endpoint: string;
+  /** The virtual machine's instance or BIOS UUID. */
+  readonly uuid: string;
+  /** Path of the disk, `[datastore] folder/disk.vmdk`. */
+  readonly backingFile: string;
+  readonly checkpoint: Readonly<Record<"current" | "previous" | "final", string | undefined>>;
+  /** The socket of the nbdkit that serves this disk, if there is one. */
+  readonly socket: string | undefined;
+}
+
+/** @throws SourceError, UsageError, Interrupted */
+export async function openVddk(options: VddkOptions): Promise<Source> {
+  const { endpoint, uuid, backingFile, checkpoint, socket, http } = options;
+  if (checkpoint.previous !== undefined && checkpoint.current === undefined) {
+    throw new UsageError("previous checkpoint set without current");
+  }
+  if (uuid === "" || backingFile === "") {
+    throw new UsageError("a VMware disk requires both the VM's UUID and the backing file");
+  }
+  if (socket !== undefined) return await openNbdkit(socket, options);
+  if (checkpoint.current !== undefined && (checkpoint.previous !== undefined || checkpoint.final !== "true")) {
+    throw new UsageError("imports in several stages (warm migration) are not supported: they need VDDK", {
+      remedy: "Import the whole disk, without checkpoints or with a single final one.",
+    });
+  }
+  const server = URL.parse(endpoint);
+  if (server?.protocol !== "https:") throw new UsageError("the URL of vCenter or ESXi must begin with https://");
+  if (http.auth?.kind !== "basic") {
+    throw new UsageError(`no user name and password for ${server.host}`, {
+      remedy: "Put them in the Secret of secretRef, as accessKeyId and secretKey.",
+    });
+  }
+  const address = { url: new URL("/sdk", server.origin), vm: { uuid }, login: http.auth };
+  return await openVsphere(address, { ...options, member: backingFile, snapshot: checkpoint.current });
+}
+
+async function openNbdkit(socket: string, { backingFile, checkpoint, http, signal }: VddkOptions): Promise<Source> {
+  if (checkpoint.current !== undefined) {
+    throw new UsageError("checkpoints are not supported with DECANT_NBDKIT_SOCKET", {
+      remedy: "Import the whole disk, without checkpoints.",
+    });
+  }
+  const client = await NbdClient.connect(socket, http.stallMs, signal);
+  const stream = new NbdStream(client);
+  return {
+    name: `VMware disk ${plainText(backingFile)}`,
+    path: undefined,
+    size: client.size,
+    file: undefined,
+    isGuestDisk: true,
+    stream: () => stream,
+    close: () => {
+      stream.close();
+      client.close();
+    },
+  };
+}

@@ -1,0 +1,206 @@
+/**
+ * Reads a disk of a vSphere VM through the public API, without VDDK: by an export lease, else from the datastore.
+ *
+ * The VM is never changed. It must be powered off, unless a snapshot is named.
+ */
+import { quoted } from "../../../formats/archives/shown-names.ts";
+import { SourceError } from "../../errors.ts";
+import type { BasicAuth } from "../../http/basic-auth.ts";
+import type { HttpOptions } from "../../http/http-options.ts";
+import { systemPace } from "../../http/pace.ts";
+import type { Pace } from "../../http/pace.ts";
+import { plainText } from "../../http/redact.ts";
+import { requireThumbprint } from "../../http/thumbprint.ts";
+import { throwIfInterrupted } from "../../system/or-interrupted.ts";
+import type { Resources } from "../../system/resources.ts";
+import type { DiskList, Source } from "../source.ts";
+import type { VirtualDisk } from "./disks.ts";
+import { ExportLease } from "./export-lease.ts";
+import { openFlatFile, whyNoFlatFile } from "./flat-file.ts";
+import { Inventory } from "./inventory.ts";
+import type { VmState } from "./inventory.ts";
+import { chooseLogin, parseLocator } from "./locator.ts";
+import type { VmAddress } from "./locator.ts";
+import { faultType, Session } from "./session.ts";
+import type { Transport } from "./transport.ts";
+import { SessionScope } from "./session-scope.ts";
+
+export interface VsphereOptions {
+  readonly http: HttpOptions;
+  /** Cancels the import. */
+  readonly signal: AbortSignal;
+  /** Closing them waits for the session to end, even if the source is still being opened. */
+  readonly resources?: Resources | undefined;
+  /** The disk's label or file; undefined: the only one. */
+  readonly member?: string | undefined;
+  readonly snapshot?: string | undefined;
+  readonly thumbprint?: string | undefined;
+  readonly pace?: Pace;
+}
+
+export interface VsphereAddress {
+  /** `https://host/sdk` */
+  readonly url: URL;
+  readonly vm: VmAddress;
+  readonly login: BasicAuth;
+}
+
+/** The faults of an export that the user's role, the licence or the server does not allow. */
+const NOT_PERMITTED: readonly unknown[] = [
+  "NoPermission",
+  "RestrictedVersion",
+  "MethodDisabled",
+  "MethodNotFound",
+  "NotSupported",
+  "NotImplemented",
+];
+
+/** @param http its credentials are those of netrc @throws UsageError */
+export function addressOf(
+  name: string,
+  { env, http }: { readonly env: Readonly<Record<string, string | undefined>>; readonly http: HttpOptions },
+): VsphereAddress {
+  const locator = parseLocator(name);
+  return { ...locator, login: chooseLogin(locator, env, http.auth?.kind === "basic" ? http.auth : undefined) };
+}
+
+/** @throws SourceError, UsageError, Interrupted */
+export async function openVsphere(address: VsphereAddress, options: VsphereOptions): Promise<Source> {
+  const scope = newScope(address, options);
+  return await scope.start(async () => {
+    const inventory = new Inventory(scope.session, scope.signal);
+    const state = await inventory.readState(await inventory.findVm(address.vm), options.snapshot);
+    const disk = await inventory.chooseDisk(state, options.member);
+    const refusal = refusalOf(state, disk);
+    if (refusal !== undefined) throw refusal;
+    const name = `${plainText(disk.file)} of ${nameOf(state, address)}`;
+    const { transport, how, verify } = await openTransport({ scope, inventory, state, disk, name });
+    scope.transport = transport;
+    return {
+      ...transport,
+      name,
+      path: undefined,
+      file: undefined,
+      capacity: disk.capacity,
+      revision: state.snapshot?.reference.id ?? state.vm.revision,
+      transport: how,
+      ...(verify && { verify }),
+      warnings: () => scope.warnings,
+      reopen: () => openVsphere(address, options),
+      finish: (succeeded) => scope.end(succeeded),
+      close: () => void scope.end(false),
+    };
+  });
+}
+
+/** Starts no export. @throws as `openVsphere` */
+export async function listVsphereDisks(address: VsphereAddress, options: VsphereOptions): Promise<DiskList> {
+  const scope = newScope(address, options);
+  const { state, disks } = await scope.start(async () => {
+    const inventory = new Inventory(scope.session, scope.signal);
+    const state = await inventory.readState(await inventory.findVm(address.vm), options.snapshot);
+    const { member } = options;
+    return { state, disks: member === undefined ? state.disks : [await inventory.chooseDisk(state, member)] };
+  });
+  await scope.end(true);
+  const refusals = disks.flatMap((disk) => refusalOf(state, disk) ?? []);
+  const warnings = new Map(refusals.map(({ code, message, remedy }) => [`${message}. ${remedy}`, code]));
+  return {
+    name: nameOf(state, address),
+    format: "vmdk",
+    disks: disks.map(({ label, file, capacity }) => ({
+      label: plainText(label),
+      file: plainText(file),
+      virtualSize: capacity,
+    })),
+    warnings: [...[...warnings].map(([message, code]) => ({ code, message })), ...scope.warnings],
+  };
+}
+
+function newScope({ url, login }: VsphereAddress, options: VsphereOptions): SessionScope {
+  const { http, thumbprint, signal, resources, pace = systemPace } = options;
+  const thumbprints = thumbprint === undefined ? [] : [requireThumbprint(thumbprint)];
+  const scope = new SessionScope(new Session(url, login, { ...http, thumbprints }, pace), signal);
+  resources?.use({ close: () => scope.end(false) });
+  return scope;
+}
+
+function nameOf({ vm, snapshot }: VmState, { url }: VsphereAddress): string {
+  const at = snapshot === undefined ? "" : ` at snapshot ${quoted(snapshot.path.at(-1) ?? "")}`;
+  return `VM ${quoted(vm.name)}${at} on ${url.host}`;
+}
+
+/** The error for a disk that may change while it is read. */
+function refusalOf({ vm, snapshot }: VmState, disk: VirtualDisk): SourceError | undefined {
+  if (snapshot !== undefined) {
+    if (!disk.isIndependent) return undefined;
+    return new SourceError("SOURCE_NOT_FOUND", `the disk ${quoted(disk.file)} is independent, so no snapshot has it`, {
+      remedy: "Power the VM off, and import the disk without a snapshot.",
+    });
+  }
+  if (vm.powerState === "poweredOff") return undefined;
+  const state = vm.powerState === "suspended" ? "suspended" : "running";
+  return new SourceError("SOURCE_IN_USE", `the VM ${quoted(vm.name)} is ${state}`, {
+    remedy: "Power it off, or take a snapshot and name it with --snapshot (in a cluster: as the one final checkpoint).",
+  });
+}
+
+interface Chosen {
+  readonly scope: SessionScope;
+  readonly inventory: Inventory;
+  readonly state: VmState;
+  readonly disk: VirtualDisk;
+  readonly name: string;
+}
+
+interface OpenTransport {
+  readonly transport: Transport;
+  /** For the log. */
+  readonly how: string;
+  readonly verify?: () => Promise<void>;
+}
+
+async function openTransport(chosen: Chosen): Promise<OpenTransport> {
+  const { scope, state, disk, name } = chosen;
+  throwIfInterrupted(scope.signal);
+  try {
+    scope.lease = await ExportLease.acquire(scope.session, state, name);
+    return { transport: await scope.lease.open(disk, state.disks, scope.signal), how: "export lease" };
+  } catch (error) {
+    if (!(error instanceof SourceError) || !NOT_PERMITTED.includes(faultType(error))) throw error;
+    await scope.lease?.end(false).catch(() => undefined);
+    scope.lease = undefined;
+    return await openInsteadOfExport(chosen, error);
+  }
+}
+
+async function openInsteadOfExport(chosen: Chosen, refused: SourceError): Promise<OpenTransport> {
+  const { scope, inventory, state, disk } = chosen;
+  const allowExport = "Allow the export, which needs the privilege VApp.Export on the VM.";
+  const reason = whyNoFlatFile(state, disk);
+  if (reason !== undefined)
+    throw new SourceError("SOURCE_DENIED", `${refused.message}, and ${reason}`, { remedy: allowExport });
+  try {
+    const transport = await openFlatFile(scope.session, inventory, disk, scope.signal);
+    return { transport, how: `datastore file, because ${refused.message}`, verify: () => requireUnchanged(chosen) };
+  } catch (error) {
+    if (!(error instanceof SourceError)) throw error;
+    const { code, message, remedy, context, cause } = error;
+    const remedies = remedy === undefined ? allowExport : `${allowExport} As for the datastore: ${remedy}`;
+    throw new SourceError(code, `${refused.message}, and ${message}`, { remedy: remedies, context, cause });
+  }
+}
+
+/** Unlike a lease, reading a file does not keep anybody from starting the VM or deleting the snapshot. */
+async function requireUnchanged({ inventory, state, disk, name }: Chosen): Promise<void> {
+  const { vm } = await inventory.readState(state.vm.reference, undefined);
+  const now = { ...state, vm };
+  const isFrozen =
+    state.snapshot === undefined
+      ? vm.revision === state.vm.revision
+      : vm.snapshots.some(({ reference }) => reference.id === state.snapshot?.reference.id);
+  if (isFrozen && (refusalOf(now, disk) ?? whyNoFlatFile(now, disk)) === undefined) return;
+  throw new SourceError("SOURCE_CHANGED", `${name} may have changed: the VM was started or modified meanwhile`, {
+    context: { restart: "from-zero" },
+  });
+}
