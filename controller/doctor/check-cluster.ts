@@ -283,7 +283,7 @@ async function checkSwitch(client: Client, now: Date): Promise<readonly Check[]>
       `After the switch, a user who may clone their source runs kubectl annotate dv NAME ${ANNOTATIONS.cloneGrant}=renew`,
     ],
     [
-      "VMware or multi-stage imports",
+      "multi-stage imports",
       dataVolumes.filter(({ spec }) => unsupportedSource(spec) !== undefined),
       "Let CDI finish them",
     ],

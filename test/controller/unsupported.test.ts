@@ -23,7 +23,11 @@ const CLAIM = {
 };
 
 const SOURCES = [
-  { name: "vddk", spec: { source: { vddk: VDDK } }, says: /VMware/ },
+  {
+    name: "vddk",
+    spec: { source: { vddk: VDDK }, checkpoints: STAGES, targetClaim: "claim-of-vddk" },
+    says: /Multi-stage/,
+  },
   {
     name: "stages",
     spec: { source: { imageio: IMAGEIO }, checkpoints: STAGES, targetClaim: "claim-of-stages" },
@@ -40,7 +44,12 @@ interface Row {
 
 const ROWS: readonly Row[] = [
   ...[CSI_CLASS, LOCAL_CLASS].flatMap((storageClass) => [
-    rowOf(`VMware, ${storageClass}`, { source: { vddk: VDDK } }, /VMware/, storageClass),
+    rowOf(
+      `an oVirt snapshot, ${storageClass}`,
+      { source: { imageio: IMAGEIO }, checkpoints: STAGES, finalCheckpoint: true },
+      /oVirt/,
+      storageClass,
+    ),
     rowOf(
       `a multi-stage import, ${storageClass}`,
       { source: { imageio: IMAGEIO }, checkpoints: STAGES },

@@ -9,16 +9,16 @@ import type { DataVolumeDraft } from "../draft.ts";
 
 export const SOURCE_NOT_SUPPORTED = "SourceNotSupported";
 
-const VMWARE_TEXT =
-  "Importing from VMware (source vddk) is not supported: export the virtual machine as an OVA and import that over HTTP";
 const STAGES_TEXT = "Multi-stage imports with checkpoints are not supported: import the whole disk";
+const OVIRT_TEXT =
+  "Checkpoints are not supported for oVirt (source imageio): import the whole disk, without checkpoints";
 
 type Asked = Pick<DataVolume["spec"], "source" | "checkpoints" | "finalCheckpoint">;
 
 /** A sentence for the user, or undefined if the request is supported. */
 export function unsupportedSource({ source, ...stages }: Asked): string | undefined {
-  if (source?.vddk !== undefined) return VMWARE_TEXT;
-  return isStaged(stages) ? STAGES_TEXT : undefined;
+  if (isStaged(stages)) return STAGES_TEXT;
+  return source?.imageio !== undefined && stages.checkpoints?.[0] !== undefined ? OVIRT_TEXT : undefined;
 }
 
 /** The same for a PVC's dataSourceRef. */
@@ -37,7 +37,7 @@ export function tellUnsupportedClaim(draft: DataVolumeDraft, claim: Claim): void
   if (message !== undefined) warnOnce(draft, claim, SOURCE_NOT_SUPPORTED, message);
 }
 
-/** A single, final stage is a whole copy. */
+/** A single, final stage is a whole copy; from VMware, of that snapshot. */
 function isStaged({ checkpoints = [], finalCheckpoint = false }: Asked): boolean {
   const [first] = checkpoints;
   if (first === undefined) return false;

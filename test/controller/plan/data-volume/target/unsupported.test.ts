@@ -12,6 +12,7 @@ import { claim, dataVolume, observed, outline, populatedClaim } from "../../../.
 const HTTP = { http: { url: "http://images.example.org/disk.img" } };
 const first = { previous: "", current: "one" };
 const second = { previous: "one", current: "two" };
+const imageio = { url: "https://engine.example.org", diskId: "d" };
 const vddk: VddkSource = { url: "https://vcenter.example.org" };
 
 describe("unsupportedSource", () => {
@@ -20,7 +21,13 @@ describe("unsupportedSource", () => {
     ["accepts a spec without a source", {}, undefined],
     ["accepts an upload", { source: { upload: {} } }, undefined],
     ["accepts a sourceRef", { sourceRef: { kind: "DataSource", name: "fedora" } }, undefined],
-    ["refuses a VDDK source and suggests an OVA", { source: { vddk } }, /OVA/],
+    ["accepts a VMware source", { source: { vddk } }, undefined],
+    ["accepts a VMware snapshot", { source: { vddk }, checkpoints: [first], finalCheckpoint: true }, undefined],
+    [
+      "refuses even a final checkpoint of oVirt",
+      { source: { imageio }, checkpoints: [first], finalCheckpoint: true },
+      /oVirt/,
+    ],
     ["accepts an empty list of checkpoints", { source: HTTP, checkpoints: [] }, undefined],
     ["accepts a single, final checkpoint", { source: HTTP, checkpoints: [first], finalCheckpoint: true }, undefined],
     ["refuses a checkpoint that is not final", { source: HTTP, checkpoints: [first] }, /Multi-stage/],
