@@ -1,7 +1,7 @@
 /**
  * The workloads of `npm run bench`, each with its peer and its goals.
  */
-export const PLACES = ["local", "http", "http 100 ms", "https", "https 750m", "registry"] as const;
+export const PLACES = ["local", "http", "http 100 ms", "https", "https 750m", "registry", "vsphere"] as const;
 /** Where the image lies; `100 ms`: each response starts that late; `750m`: under that CPU limit. */
 export type Place = (typeof PLACES)[number];
 
@@ -32,6 +32,7 @@ const SAME_TIME = 1.2;
 const LOCAL = "qemu-img -W -m 16";
 const HTTP = `curl; ${LOCAL}`;
 export const HTTP_CHECKSUM = `curl; openssl; ${LOCAL}`;
+export const EXPORT = `curl the export; ${LOCAL}`;
 const REGISTRY = "skopeo + tar + qemu-img -W -m 16";
 
 const CPU_LOCAL = 1;
@@ -84,6 +85,7 @@ const SECONDARY_ROWS: readonly Row[] = [
   row("quick", "blocks.raw.xz", "http", 1.3, { line: "curl | xz", window: WINDOW }),
   row("full", "tenfold.qcow2", "local", 1),
   row("quick", "zlib.qcow2", "registry", 2.5),
+  row("quick", "optimized.vmdk", "vsphere", 2, { line: EXPORT }),
   row("full", "tiny.qcow2.bz2", "local", 1, { line: `lbzip2; ${LOCAL}` }),
   row("full", "small.qcow2.lzma", "local", 1, { line: `lzma; ${LOCAL}`, window: WINDOW }),
   row("full", "qcow2.lz4", "local", 1, { line: `lz4; ${LOCAL}` }),

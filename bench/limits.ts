@@ -1,11 +1,11 @@
 /**
  * Lower bounds for a workload: the disk, the decoder and the network, each measured alone. Also decant with its portable decoders.
  *
- * $DISK is the raw disk, $FILE the image as a local file, and $ALONE the baseline image.
+ * $DISK is the raw disk, $FILE the image as a local file, $ALONE the baseline image, and $EXPORT the URL of a VM's disk.
  */
 import { decantWith } from "../cmd/bench/decant-contender.ts";
 import type { Contender } from "../cmd/bench/peers.ts";
-import { DATA_ALONE, HTTP_CHECKSUM } from "./goals.ts";
+import { DATA_ALONE, EXPORT, HTTP_CHECKSUM } from "./goals.ts";
 import type { Row } from "./goals.ts";
 
 /** As `peer` of an entry. */
@@ -21,6 +21,11 @@ const DECODERS: Readonly<Record<string, string>> = {
 const CHECKSUM_LINE =
   `curl -sSfg --url "$SOURCE" -o "$SCRATCH/image" && openssl sha256 "$SCRATCH/image" && ` +
   `qemu-img convert -W -m 16 -f qcow2 -O raw "$SCRATCH/image" "$TARGET" && sync "$TARGET"`;
+
+/** The peer needs no session and no lease, which favours it. */
+const EXPORT_LINE =
+  `curl -sSfg --url "$EXPORT" -o "$SCRATCH/image" && ` +
+  `qemu-img convert -W -m 16 -f vmdk -O raw "$SCRATCH/image" "$TARGET" && sync "$TARGET"`;
 
 export interface BesideOptions {
   /** decant's. */
@@ -39,6 +44,7 @@ export function contendersBeside(row: Row, options: BesideOptions): Contender[] 
   if (row.line === DATA_ALONE) found.push(limit(DATA_ALONE, convertLine(`"$ALONE" "$TARGET"`, threads)));
   if (row.line === HTTP_CHECKSUM)
     found.push({ ...limit(HTTP_CHECKSUM, CHECKSUM_LINE), peer: "curl", writesDisk: true });
+  if (row.line === EXPORT) found.push({ ...limit(EXPORT, EXPORT_LINE), peer: "curl", writesDisk: true });
   return withLimits ? [...found, ...limits(row, threads, isDiskKept)] : found;
 }
 
@@ -57,7 +63,9 @@ function limits({ image, place }: Row, threads: number, isDiskKept: boolean): Co
     const copy = `skopeo copy -q --src-tls-verify=false "$SOURCE" "dir:$SCRATCH/image"`;
     found.push(limit("network alone: skopeo", copy));
   } else if (place !== "local") {
-    found.push(limit("network alone: curl", `curl -sSfg --url "$SOURCE" > /dev/null`));
+    found.push(
+      limit("network alone: curl", `curl -sSfg --url "$${place === "vsphere" ? "EXPORT" : "SOURCE"}" > /dev/null`),
+    );
   }
   return found;
 }

@@ -55,6 +55,7 @@ export const RECIPES: Readonly<Record<string, Recipe>> = {
   "plain.qcow2": of("disk.raw", convert("qcow2")),
   "zlib.qcow2": of("disk.raw", convert("qcow2", " -c")),
   "zstd.qcow2": of("disk.raw", convert("qcow2", " -c -o compression_type=zstd")),
+  "optimized.vmdk": of("disk.raw", convert("vmdk", " -o subformat=streamOptimized")),
   "raw.gz": of("disk.raw", `gzip -6 -c "$FROM" > "$OUT"`),
   "raw.zst": of("disk.raw", `zstd -q -3 -c "$FROM" > "$OUT"`),
   "blocks.raw.xz": of("disk.raw", `xz -2 -T0 -c "$FROM" > "$OUT"`),

@@ -29,6 +29,7 @@ import { withServers } from "./servers.ts";
 import type { Servers } from "./servers.ts";
 import { measureStartUp } from "./start-up.ts";
 import { cannotBegin, judge } from "./verdict.ts";
+import { VSPHERE_LOGIN } from "./vsphere.ts";
 
 const ROOT = path.dirname(import.meta.dirname);
 const SAMPLE = "images/qcow2/two-partitions.qcow2";
@@ -52,7 +53,7 @@ interface Settings extends RunSettings {
 }
 
 // Debian keeps nginx and mkfs.ext4 where a user's PATH does not look.
-Object.assign(process.env, NO_CLOUD_METADATA);
+Object.assign(process.env, NO_CLOUD_METADATA, VSPHERE_LOGIN);
 process.env["PATH"] = [process.env["PATH"], "/usr/local/sbin", "/usr/sbin", "/sbin"].join(path.delimiter);
 const settings = settingsOrHelp(process.argv.slice(2));
 if (settings !== undefined) await main(settings);
@@ -142,6 +143,7 @@ interface Stage {
 /** The source argument for decant and its peers. */
 async function sourceOf({ image, place }: Row, { corpus, servers, registry }: Stage): Promise<string> {
   if (place === "local") return image;
+  if (place === "vsphere") return servers.vm();
   if (place === "registry") return await pushDisk(servers.registry(), registry, corpus.make(image), say);
   return servers.urlOf(image, place);
 }
@@ -172,7 +174,7 @@ async function raceRow(row: Row, name: string, stage: Stage, results: Results): 
 async function benchSource(
   row: Row,
   name: string,
-  { corpus, settings }: Stage,
+  { corpus, settings, servers }: Stage,
   { threads, cpuGroup }: { readonly threads: number; readonly cpuGroup: string },
 ): Promise<BenchSource> {
   const [file, disk] = [corpus.make(row.image), corpus.diskOf(row.image)];
@@ -186,6 +188,7 @@ async function benchSource(
       FILE: file,
       DISK: disk ?? "",
       ALONE: row.line === DATA_ALONE ? corpus.make("plain.qcow2") : "",
+      EXPORT: row.place === "vsphere" ? servers.urlOf(row.image, "https") : "",
       CPU_GROUP: cpuGroup,
     },
   };

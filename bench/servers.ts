@@ -1,5 +1,5 @@
 /**
- * The servers that a benchmark reads from, on free loopback ports: nginx with and without TLS or a delay, and a registry.
+ * The servers that a benchmark reads from, on free loopback ports: nginx with and without TLS or a delay, a registry and vSphere.
  * Each is started only if a row needs it.
  */
 import { once } from "node:events";
@@ -8,10 +8,12 @@ import http from "node:http";
 import type { AddressInfo } from "node:net";
 import path from "node:path";
 import { makeAuthority } from "../test/support/servers/certificates.ts";
+import type { Authority } from "../test/support/servers/certificates.ts";
 import { withDockerRegistry } from "../test/support/servers/docker-registry.ts";
 import { tlsDirectives, withNginx } from "../test/support/servers/nginx.ts";
 import { withTemporaryFolder } from "../test/support/system/temporary-folder.ts";
 import type { Place } from "./goals.ts";
+import { EXPORT_DIRECTIVES, withExportedVm } from "./vsphere.ts";
 
 /** An object store's time to the first byte. */
 const DELAY_MS = 100;
@@ -21,7 +23,9 @@ const DIRECTIVES = "sendfile on; keepalive_requests 1000000; access_log off;";
 
 export interface Servers {
   /** The URL of a file in the folder. @throws Error for a server that was not asked for */
-  readonly urlOf: (file: string, place: Exclude<Place, "local" | "registry">) => string;
+  readonly urlOf: (file: string, place: Exclude<Place, "local" | "registry" | "vsphere">) => string;
+  /** The vi:// URL of the VM. @throws Error as above */
+  readonly vm: () => string;
   /** `127.0.0.1:port`. @throws Error as above */
   readonly registry: () => string;
   /** The CA certificate of https, if that was asked for. */
@@ -41,15 +45,22 @@ export async function withServers<T>(
 ): Promise<T> {
   return await optional(places.has("http"), plainNginx(folder), (plain) =>
     optional(places.has("http 100 ms"), lateNginx(folder), (late) =>
-      optional(places.has("https") || places.has("https 750m"), secureNginx(folder), (secure) =>
-        optional(places.has("registry"), registryOver(registryFolder), (registry) => {
-          const origins = { http: plain, "http 100 ms": late, https: secure?.origin, "https 750m": secure?.origin };
-          return use({
-            urlOf: (file, place) => `${started(origins[place])}/${encodeURIComponent(file)}`,
-            registry: () => started(registry),
-            caFile: secure?.caFile,
-          });
-        }),
+      optional(
+        places.has("https") || places.has("https 750m") || places.has("vsphere"),
+        secureNginx(folder),
+        (secure) =>
+          optional(places.has("registry"), registryOver(registryFolder), (registry) => {
+            const origins = { http: plain, "http 100 ms": late, https: secure?.origin, "https 750m": secure?.origin };
+            const vsphere: Start<string> = (useVm) => withExportedVm(folder, started(secure), useVm);
+            return optional(places.has("vsphere"), vsphere, (vm) =>
+              use({
+                vm: () => started(vm),
+                urlOf: (file, place) => `${started(origins[place])}/${encodeURIComponent(file)}`,
+                registry: () => started(registry),
+                caFile: secure?.caFile,
+              }),
+            );
+          }),
       ),
     ),
   );
@@ -83,12 +94,15 @@ function lateNginx(folder: string): Start<string> {
   };
 }
 
-function secureNginx(folder: string): Start<{ readonly origin: string; readonly caFile: string }> {
+function secureNginx(
+  folder: string,
+): Start<{ readonly origin: string; readonly caFile: string; readonly authority: Authority }> {
   return (use) =>
     withTemporaryFolder((keys) => {
-      const directives = DIRECTIVES + tlsDirectives(keys, makeAuthority(keys).issue("IP:127.0.0.1"));
+      const authority = makeAuthority(keys);
+      const directives = DIRECTIVES + EXPORT_DIRECTIVES + tlsDirectives(keys, authority.issue("IP:127.0.0.1"));
       return withNginx(folder, { directives, listen: "ssl" }, ({ port }) =>
-        use({ origin: `https://127.0.0.1:${port}`, caFile: path.join(keys, "ca.pem") }),
+        use({ origin: `https://127.0.0.1:${port}`, caFile: path.join(keys, "ca.pem"), authority }),
       );
     });
 }
