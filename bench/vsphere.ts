@@ -11,8 +11,10 @@ import { PASSWORD, withVsphere } from "../test/support/servers/vsphere.ts";
 /** The image that is exported. */
 const EXPORTED = "optimized.vmdk";
 
-/** For nginx: a lease's URL leads to the file. */
-export const EXPORT_DIRECTIVES = String.raw`rewrite ^/nfc/.*/(.*)\.export$ /$1;`;
+/** For nginx: a lease's URL leads to the file. Adding an empty body takes its length away, as a real export has none. */
+export const EXPORT_DIRECTIVES = String.raw`
+  location /nfc/ { rewrite /([^/]*)\.export$ /$1 break; add_after_body /.empty; addition_types *; }
+  location = /.empty { internal; return 200 ""; }`;
 
 export const VSPHERE_LOGIN = { GOVC_USERNAME: "admin", GOVC_PASSWORD: PASSWORD };
 
