@@ -59,6 +59,7 @@ export class ArchiveReader {
 
   /** Returns a copy of exactly `length` bytes. The caller must have checked `length` against a limit. */
   async take(length: number): Promise<Buffer> {
+    if (length <= this.#window.length) return Buffer.from(this.#consume(length));
     const bytes = Buffer.alloc(length);
     for (let at = 0; at < length;) at += await this.read(bytes.subarray(at));
     return bytes;
@@ -92,10 +93,17 @@ export class ArchiveReader {
   }
 
   async #next(maxLength: number): Promise<Uint8Array> {
-    const bytes = (await this.peek(1)).subarray(0, maxLength);
-    if (bytes.length === 0) throw this.truncated();
-    this.#window.consume(bytes.length);
-    this.position += bytes.length;
-    return bytes;
+    if (this.#window.length === 0) await this.peek(1);
+    const length = Math.min(maxLength, this.#window.length);
+    if (length === 0) throw this.truncated();
+    return this.#consume(length);
+  }
+
+  /** The next bytes of the window, valid until it is refilled. */
+  #consume(length: number): Uint8Array {
+    const { buffer, start } = this.#window;
+    this.#window.consume(length);
+    this.position += length;
+    return buffer.subarray(start, start + length);
   }
 }

@@ -56,17 +56,21 @@ const NO_DISK = { holdsDisk: false } as const;
 /** Metadata files that macOS archivers add. */
 const MACOS_METADATA = /(?:^|\/)(?:\._[^/]*|\.DS_Store)$/;
 
+/** There may be 65,536 of these, so they are small and share one shape. */
 class Remembered implements ClassifiedMember {
+  readonly name: string;
   readonly kind: MemberClass["kind"];
   readonly minSize: number | undefined;
   readonly isCertain: boolean | undefined;
   readonly isCompanion: true | undefined;
   readonly extent: MemberClass["extent"];
   readonly index: number;
-  readonly #member: ArchiveEntry["member"];
+  /** The member itself while its size is unknown: a zip may store sizes after the data. */
+  readonly #size: number | ArchiveEntry["member"];
 
   constructor(member: ArchiveEntry["member"], content: MemberClass, index: number) {
-    this.#member = member;
+    this.name = member.name;
+    this.#size = member.size ?? member;
     this.index = index;
     this.kind = content.kind;
     this.minSize = content.minSize;
@@ -75,13 +79,8 @@ class Remembered implements ClassifiedMember {
     this.extent = content.extent;
   }
 
-  get name(): string {
-    return this.#member.name;
-  }
-
-  /** Read only at the end, because a zip may store sizes after the data. */
   get size(): number {
-    return this.#member.size ?? 0;
+    return typeof this.#size === "number" ? this.#size : (this.#size.size ?? 0);
   }
 }
 

@@ -11,10 +11,15 @@ import { closedStream } from "./errors.ts";
 import type { InputWindow } from "./input-window.ts";
 import { NodeInflater } from "./node-zlib.ts";
 import { openIsalInflater } from "./system/isal.ts";
+import { openLibdeflate } from "./system/libdeflate.ts";
+import type { Libdeflate } from "./system/libdeflate.ts";
 
 /** Shorter input is decoded in one call. A streaming decoder takes 400 KiB, and an archive may have 65,536 members. */
 const SHORT_INPUT = 2048;
 const SHORT_OUTPUT = 64 * 1024;
+
+/** One for the process. node:zlib leaves an object behind for each call, and 60,000 of them took 30 MB. */
+let shared: { readonly library: Libdeflate | undefined; readonly output: Uint8Array } | undefined;
 
 export function openInflater({ decoders }: DecodeOptions): Inflater {
   return (decoders === "auto" ? openIsalInflater() : undefined) ?? new NodeInflater();
@@ -28,7 +33,7 @@ export function decodeDeflate(input: ByteStream, options: DecodeOptions): ByteSt
     const buffer = Buffer.allocUnsafe(SHORT_INPUT);
     const head = buffer.subarray(0, await readFully(input, buffer));
     if (isClosed) throw closedStream();
-    const short = head.length < SHORT_INPUT ? inflateShort(head) : undefined;
+    const short = head.length < SHORT_INPUT ? inflateShort(head, options) : undefined;
     if (short !== undefined) return bytesStream(short);
     const first = bytesStream(head);
     const read = async (into: Uint8Array): Promise<number> => (await first.read(into)) || (await input.read(into));
@@ -45,7 +50,12 @@ export function decodeDeflate(input: ByteStream, options: DecodeOptions): ByteSt
 }
 
 /** Undefined if the output is long or the data is invalid; the streaming decoder then deals with it. */
-function inflateShort(bytes: Uint8Array): Uint8Array | undefined {
+function inflateShort(bytes: Uint8Array, { decoders }: DecodeOptions): Uint8Array | undefined {
+  if (decoders === "auto") shared ??= { library: openLibdeflate(), output: new Uint8Array(SHORT_OUTPUT) };
+  if (decoders === "auto" && shared?.library !== undefined) {
+    const length = shared.library.inflateRawUpTo(bytes, shared.output);
+    return length === undefined ? undefined : Buffer.from(shared.output.subarray(0, length));
+  }
   try {
     return inflateRawSync(bytes, { chunkSize: 1024, maxOutputLength: SHORT_OUTPUT });
   } catch {

@@ -1,6 +1,7 @@
 /**
  * Presents an archive's members to MemberChoice one by one, each classified by its first bytes.
  */
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { MemberChoice } from "../../formats/archives/choose-member.ts";
 import type { Verdict } from "../../formats/archives/choose-member.ts";
 import { classifyMember } from "../../formats/archives/classify-member.ts";
@@ -16,6 +17,9 @@ import { PeekedStream } from "../io/peeked-stream.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 import { withJoinedChunks } from "./joined-chunks.ts";
 import { hashBytes } from "./member-digests.ts";
+
+/** V8 ends a garbage collection in a task. Until that runs it keeps most garbage, 30 MB for a walk of 50 ms. */
+const PAUSES_PER_TURN = 32;
 
 /** Starts a walk through an archive. */
 export type ListEntries = (context: IndexContext) => AsyncGenerator<ArchiveEntry>;
@@ -34,6 +38,7 @@ export class MemberWalker {
   readonly #head = new Uint8Array(HEAD_LENGTH);
   #current: ByteStream | undefined;
   #count = 0;
+  #pauses = 0;
   #isClosed = false;
 
   constructor(list: ListEntries, wanted: string | undefined, decoding: DecodeOptions) {
@@ -87,7 +92,7 @@ export class MemberWalker {
   }
 
   async #pause(): Promise<void> {
-    await this.#yielder.due();
+    await (++this.#pauses % PAUSES_PER_TURN === 0 ? nextTurn() : this.#yielder.due());
     if (this.#isClosed) throw new Interrupted();
   }
 }

@@ -18,7 +18,7 @@ import { zstd } from "../../codecs/zstd/zstd.ts";
 import { FormatError } from "../../errors.ts";
 import { ArchiveReader } from "../archive-reader.ts";
 import { checkEntryCount, extractFirst, IndexUnusable } from "../compressed-archive.ts";
-import type { CompressedArchive } from "../compressed-archive.ts";
+import type { CompressedArchive, IndexContext } from "../compressed-archive.ts";
 import { crcChecked } from "../crc-stream.ts";
 import { quoted } from "../shown-names.ts";
 import { readDirectory } from "./directory.ts";
@@ -80,7 +80,7 @@ export const zip: CompressedArchive = {
       await stored.skip();
       seen.add(fingerprint(member));
     }
-    await checkDirectory(reader, seen);
+    await checkDirectory(reader, seen, context);
   },
   async *index(file, context) {
     const reader = ArchiveReader.ofFile("zip", file, context);
@@ -127,8 +127,9 @@ function decodeLzma(input: ByteStream, options: DecodeOptions, size: number | un
 }
 
 /** @param seen the fingerprints of the local headers */
-async function checkDirectory(reader: ArchiveReader, seen: Set<string>): Promise<void> {
+async function checkDirectory(reader: ArchiveReader, seen: Set<string>, { pause }: IndexContext): Promise<void> {
   while (await comesNext(reader, CENTRAL_HEADER)) {
+    await pause();
     const member = await readCentralHeader(reader);
     if (!seen.delete(fingerprint(member))) {
       throw corruptData("zip", `the central directory does not match the local header of ${quoted(member.name)}`);
@@ -145,14 +146,10 @@ async function checkDirectory(reader: ArchiveReader, seen: Set<string>): Promise
   await reader.expectEnd();
 }
 
-/** Hashes the name so that the fingerprint has a bounded length. */
-function fingerprint({ offset, name, method, isEncrypted, crc, size, storedSize }: ZipMember): string {
-  return [wrapped(offset), crc32(name), method, isEncrypted, crc, wrapped(size), wrapped(storedSize)].join();
-}
-
-/** macOS writes no zip64, but sizes and offsets modulo 4 GiB. */
-function wrapped(value = 0): number {
-  return value % 2 ** 32;
+/** A short string, since one is kept for each member. Values are modulo 4 GiB, as macOS writes them instead of zip64. */
+function fingerprint({ offset, name, method, isEncrypted, crc = 0, size = 0, storedSize = 0 }: ZipMember): string {
+  const fields = Uint32Array.of(offset, crc32(name), 2 * method + Number(isEncrypted), crc, size, storedSize);
+  return Buffer.from(fields.buffer).toString("latin1");
 }
 
 async function comesNext(reader: ArchiveReader, signature: string): Promise<boolean> {

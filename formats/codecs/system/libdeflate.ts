@@ -29,6 +29,8 @@ export interface Libdeflate {
    * @returns the output length, or undefined if the data is invalid or does not fit
    */
   inflateZlib(input: Uint8Array, output: Uint8Array): number | undefined;
+  /** The same for raw deflate. */
+  inflateRawUpTo(input: Uint8Array, output: Uint8Array): number | undefined;
   close(): void;
 }
 
@@ -53,14 +55,16 @@ export function openLibdeflate(): Libdeflate | undefined {
     if (context === undefined) throw new Error("a libdeflate decompressor was used after it was freed");
     return context;
   };
+  const upTo = (inflate: Decompress) => (input: Uint8Array, output: Uint8Array) => {
+    const status = inflate(use(), input, input.length, output, output.length, actual);
+    return status === LIBDEFLATE_SUCCESS ? Number(actualView.getBigUint64(0, true)) : undefined;
+  };
   return {
     inflateRaw: (input, output) =>
       // With a null pointer for the actual length, libdeflate treats short output as an error.
       functions.inflateRaw(use(), input, input.length, output, output.length, null) === LIBDEFLATE_SUCCESS,
-    inflateZlib(input, output) {
-      const status = functions.inflateZlib(use(), input, input.length, output, output.length, actual);
-      return status === LIBDEFLATE_SUCCESS ? Number(actualView.getBigUint64(0, true)) : undefined;
-    },
+    inflateZlib: upTo(functions.inflateZlib),
+    inflateRawUpTo: upTo(functions.inflateRaw),
     close() {
       if (context !== undefined) functions.free(context);
       context = undefined;
