@@ -50,7 +50,8 @@ describe("bin/decant", () => {
       spawnSync(command[0], command.slice(1), { env: { ...process.env, NODE_OPTIONS }, encoding: "utf8" }).stdout;
     const plain = tagOf(process.execPath, "--input-type=module", "-e", "0");
     assert.match(plain, /^\d+\n$/);
-    for (const command of ["convert", "controller", "map"]) assert.equal(tagOf(LAUNCHER, command, "--help"), plain);
+    for (const command of ["convert", "controller", "map", "upload-proxy"])
+      assert.equal(tagOf(LAUNCHER, command, "--help"), plain);
   });
 
   it("runs dist/ when there are no sources, as in the container image", async () => {
