@@ -43,6 +43,7 @@ describe("network options", () => {
         "region",
         "architecture",
         "cacert",
+        "thumbprint",
         "insecure",
         "header-file",
         "netrc-file",
