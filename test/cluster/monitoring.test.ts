@@ -162,7 +162,7 @@ async function withControllers(use: (api: Api, ports: readonly number[], folder:
       const api = openApi(kubeconfig);
       await createUnreadyProxy(api);
       const ports = [await freePort(), await freePort()];
-      const command = [process.execPath, path.join(ROOT, "dist/decant.js")] as const;
+      const command = [process.execPath, path.join(ROOT, "dist/decant.cjs")] as const;
       const replicas = await Promise.all(ports.map((port) => startController(command, { kubeconfig, folder, port })));
       try {
         await api.until(`/apis/${API_VERSION}/cdiconfigs/config`, (config) => config !== undefined);

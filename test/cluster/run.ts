@@ -15,11 +15,11 @@ const FORBIDDEN = 3;
 
 /**
  * Files that change no cluster-wide setting and leave the controller running. They mostly wait for pods, so several run at
- * once. Every other file has the cluster to itself.
+ * once. Every other file has the cluster to itself; a restore, for one, makes PVs that any pending PVC could bind.
  */
 const CONCURRENT = [
   "test/cluster/{*,crds/*}.test.ts",
-  "test/cluster/e2e/{clone-permissions,deleted-objects,golden-images,kubectl-view,restore}.test.ts",
+  "test/cluster/e2e/{clone-permissions,deleted-objects,golden-images,kubectl-view}.test.ts",
   "test/cluster/e2e/{import-paths,import-sources,recoverable-errors,terminal-errors,vsphere}.test.ts",
 ];
 const CONCURRENCY = 3;

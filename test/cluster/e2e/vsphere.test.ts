@@ -78,21 +78,19 @@ async function migrate(cluster: Cluster, namespace: string, vsphere: Vsphere): P
   for (const name of ["system", "data", "snapshot", "device"]) await imports.untilSucceeded(name);
   await imports.untilStopped("denied", "Error", /rejected the login of .*wrong.*\[SOURCE_LOGIN\]$/);
 
-  const disks = Object.entries({
-    "/system/disk.img": SYSTEM,
-    "/snapshot/disk.img": OLD,
-    "/dev/data": DATA,
-    "/dev/device": OLD,
-  });
-  const sums = disks.map(([file, { length }]) => `head -c ${length} ${file} | sha256sum`);
-  const { message } = await runPod(cluster, namespace, "reader", {
-    script: `{ ${sums.join("; ")}; } > /dev/termination-log`,
-    folders: { "/system": "system", "/snapshot": "snapshot" },
-    devices: { "/dev/data": "data", "/dev/device": "device" },
-  });
-  assert.deepEqual(
-    message.match(/\w{64}/g),
-    disks.map(([, disk]) => createHash("sha256").update(disk).digest("hex")),
+  // A pod for each volume, since they may be on different nodes.
+  const disks = [
+    ["system", SYSTEM, "/volume/disk.img", { folders: { "/volume": "system" } }],
+    ["snapshot", OLD, "/volume/disk.img", { folders: { "/volume": "snapshot" } }],
+    ["data", DATA, "/dev/volume", { devices: { "/dev/volume": "data" } }],
+    ["device", OLD, "/dev/volume", { devices: { "/dev/volume": "device" } }],
+  ] as const;
+  await Promise.all(
+    disks.map(async ([name, disk, file, volumes]) => {
+      const script = `head -c ${disk.length} ${file} | sha256sum > /dev/termination-log`;
+      const { message } = await runPod(cluster, namespace, `reader-${name}`, { script, ...volumes });
+      assert.equal(message.slice(0, 64), createHash("sha256").update(disk).digest("hex"), name);
+    }),
   );
   assert.equal(vsphere.exchanges.filter(({ body }) => body.includes("<userName>wrong<")).length, 1);
   assert.equal(await vsphere.control("sessions"), 0);
