@@ -51,10 +51,12 @@ export function decodeDeflate(input: ByteStream, options: DecodeOptions): ByteSt
 
 /** Undefined if the output is long or the data is invalid; the streaming decoder then deals with it. */
 function inflateShort(bytes: Uint8Array, { decoders }: DecodeOptions): Uint8Array | undefined {
-  if (decoders === "auto") shared ??= { library: openLibdeflate(), output: new Uint8Array(SHORT_OUTPUT) };
-  if (decoders === "auto" && shared?.library !== undefined) {
-    const length = shared.library.inflateRawUpTo(bytes, shared.output);
-    return length === undefined ? undefined : Buffer.from(shared.output.subarray(0, length));
+  if (decoders === "auto") {
+    const { library, output } = (shared ??= { library: openLibdeflate(), output: new Uint8Array(SHORT_OUTPUT) });
+    if (library !== undefined) {
+      const length = library.inflateRawUpTo(bytes, output);
+      return length === undefined ? undefined : Buffer.from(output.subarray(0, length));
+    }
   }
   try {
     return inflateRawSync(bytes, { chunkSize: 1024, maxOutputLength: SHORT_OUTPUT });
