@@ -24,7 +24,7 @@ const PROGRAMS: Readonly<Record<string, (scratch: string) => string[]>> = {
 const THREADS = ["importer/engine/worker-thread.ts", "importer/worker/certificate-thread.ts"];
 
 /** Bundled with all that they need: every command loads commander, and the others import `node:http` (used-exports.ts). */
-const BUNDLED = new Set(["commander", "node-fetch", "http-proxy-agent", "https-proxy-agent"]);
+const BUNDLED = new Set(["commander", "node-fetch", "http-proxy-agent"]);
 
 const REQUIRED = "required-package";
 

@@ -5,7 +5,8 @@ import { closedStream } from "./errors.ts";
  * Reads the pieces of a generator as a stream. A piece is fully copied before the next is requested, so its buffer can be reused.
  * @param input what the generator reads; it is closed with the stream
  */
-export function generatedStream(pieces: AsyncGenerator<Uint8Array>, input: Pick<ByteStream, "close">): ByteStream {
+export function generatedStream(source: AsyncIterable<Uint8Array>, input: Pick<ByteStream, "close">): ByteStream {
+  const pieces = source[Symbol.asyncIterator]();
   let pending: Uint8Array = new Uint8Array(0);
   let next: Promise<IteratorResult<Uint8Array>> | undefined;
   let isClosed = false;

@@ -5,17 +5,15 @@
  */
 import http from "node:http";
 import https from "node:https";
+import net from "node:net";
 import type tls from "node:tls";
-import type { PeerCertificate } from "node:tls";
 import { HttpProxyAgent } from "http-proxy-agent";
-import { HttpsProxyAgent } from "https-proxy-agent";
 import { authOf, basicHeader, withoutAuth } from "./basic-auth.ts";
-import { PROXY_STATUS } from "./failure.ts";
 import { CONNECT_OPTIONS } from "./local-lookup.ts";
 import { proxyFor } from "./proxies.ts";
 import type { ProxySettings } from "./proxies.ts";
+import { prepareDial } from "./route.ts";
 import type { Route } from "./route.ts";
-import { checkOnHandshake, connectPinned, UNCHECKED } from "./thumbprint.ts";
 import { trustedConnection } from "./tls-trust.ts";
 import type { TrustSettings } from "./tls-trust.ts";
 
@@ -30,13 +28,12 @@ export interface AgentSettings {
   readonly tunnelUserAgent?: string | undefined;
 }
 
-/** The most connections that a download uses. Further idle ones are closed. */
-const KEPT_ALIVE = 16;
+const KEPT_ALIVE = { keepAlive: true, maxFreeSockets: 16, ...CONNECT_OPTIONS };
 
 export class Agents {
   readonly #settings: AgentSettings;
   readonly #agents = new Map<string, http.Agent>();
-  #tls: tls.ConnectionOptions | undefined;
+  readonly #closing = new AbortController();
   #warnings: readonly string[] = [];
 
   constructor(settings: AgentSettings) {
@@ -50,42 +47,47 @@ export class Agents {
 
   /** @throws UsageError for an unsupported proxy scheme */
   for(url: URL): http.Agent {
-    const proxy = proxyFor(url, this.#settings.proxies);
-    const key = `${url.protocol} ${proxy?.href ?? ""}`;
-    const agent = this.#agents.get(key) ?? this.#make(url.protocol === "https:", proxy);
+    const { proxy } = this.routeTo(url);
+    const key = `${url.protocol} ${proxy?.url.href ?? ""}`;
+    const agent = this.#agents.get(key) ?? (url.protocol === "https:" ? this.#secureAgent() : this.#plainAgent(proxy));
     this.#agents.set(key, agent);
     return agent;
   }
 
-  /** For a request that uses no agent. @throws UsageError for an unsupported proxy scheme */
+  /** @throws UsageError for an unsupported proxy scheme */
   routeTo(url: URL): Route {
-    const named = proxyFor(url, this.#settings.proxies);
+    const { proxies, trust, thumbprints } = this.#settings;
+    const named = proxyFor(url, proxies);
     const proxy = named && { url: withoutAuth(named), headers: this.#proxyHeaders(named, url.protocol === "https:") };
-    return { url, proxy, tlsOptions: () => this.#tlsOptions(), thumbprints: this.#thumbprints };
+    return { url, proxy, tlsOptions: () => this.#tlsOptions(), thumbprints: trust.insecure ? undefined : thumbprints };
   }
 
   close(): void {
+    this.#closing.abort();
     for (const agent of this.#agents.values()) agent.destroy();
     this.#agents.clear();
   }
 
-  get #thumbprints(): readonly string[] | undefined {
-    return this.#settings.trust.insecure ? undefined : this.#settings.thumbprints;
+  #plainAgent(proxy: Route["proxy"]): http.Agent {
+    if (proxy === undefined) return new http.Agent(KEPT_ALIVE);
+    const trust = proxy.url.protocol === "https:" ? this.#tlsOptions() : {};
+    return new HttpProxyAgent(proxy.url, { ...KEPT_ALIVE, ...trust, headers: proxy.headers });
   }
 
-  #make(isSecure: boolean, proxy: URL | undefined): http.Agent {
-    const kept = { keepAlive: true, maxFreeSockets: KEPT_ALIVE, ...CONNECT_OPTIONS };
-    if (proxy === undefined)
-      return isSecure ? direct({ ...kept, ...this.#tlsOptions() }, this.#thumbprints) : new http.Agent(kept);
-    const settings = {
-      ...kept,
-      ...(isSecure || proxy.protocol === "https:" ? this.#tlsOptions() : {}),
-      headers: this.#proxyHeaders(proxy, isSecure),
+  /** It connects as an image request does, so that both make the same tunnel and the same checks. */
+  #secureAgent(): http.Agent {
+    const agent = new https.Agent(KEPT_ALIVE);
+    const prepare = async ({ host, port, servername }: https.RequestOptions) => {
+      const url = new URL(`https://${net.isIPv6(host ?? "") ? `[${host}]` : host}:${port}`);
+      return await prepareDial(this.routeTo(url), servername || url.host, this.#closing.signal);
     };
-    const bare = withoutAuth(proxy);
-    return isSecure
-      ? tunnel(bare, settings, this.#tlsOptions(), this.#thumbprints)
-      : new HttpProxyAgent(bare, settings);
+    agent.createConnection = (target, done) => {
+      prepare(target)
+        .then((dial) => done?.(null, dial()))
+        .catch((error: Error) => done?.(error, undefined as never));
+      return undefined;
+    };
+    return agent;
   }
 
   /** Credentials go in a header, because the agents expose the proxy URL to event listeners. */
@@ -97,49 +99,8 @@ export class Agents {
   }
 
   #tlsOptions(): tls.ConnectionOptions {
-    if (this.#tls !== undefined) return this.#tls;
     const { options, warnings } = trustedConnection(this.#settings.trust);
     this.#warnings = warnings;
-    this.#tls = options;
     return options;
   }
-}
-
-function direct(options: https.AgentOptions, thumbprints: readonly string[] | undefined): http.Agent {
-  if (thumbprints === undefined) return new https.Agent(options);
-  // A resumed session shows no certificate.
-  const agent = new https.Agent({ ...options, maxCachedSessions: 0 });
-  const connect = agent.createConnection.bind(agent);
-  agent.createConnection = (target) =>
-    connectPinned(thumbprints, (more) => connect({ ...target, ...more }) as tls.TLSSocket);
-  return agent;
-}
-
-type TunnelSettings = ConstructorParameters<typeof HttpsProxyAgent<string>>[1];
-
-function tunnel(
-  proxy: URL,
-  settings: TunnelSettings,
-  options: tls.ConnectionOptions,
-  thumbprints: readonly string[] | undefined,
-): http.Agent {
-  const agent = new HttpsProxyAgent<string>(proxy, settings);
-  // The agent's options apply only to the proxy connection, but the origin must be verified too. The host is passed
-  // explicitly: an IP address would be lost, and the certificate checked against "localhost".
-  const connect = agent.connect.bind(agent);
-  const { checkServerIdentity: check } = options;
-  agent.connect = async (request, target) => {
-    const host = target.host ?? "";
-    const verified =
-      check === undefined ? {} : { checkServerIdentity: (_: string, peer: PeerCertificate) => check(host, peer) };
-    const unchecked = thumbprints && UNCHECKED;
-    const socket = await connect(request, { ...target, ...options, ...verified, ...unchecked } as typeof target);
-    return thumbprints === undefined ? socket : checkOnHandshake(socket as tls.TLSSocket, thumbprints);
-  };
-  // By default the agent passes a refused CONNECT on as the origin's response, so a proxy could inject an image.
-  agent.on("proxyConnect", (answer: { readonly statusCode: number }) => {
-    if (answer.statusCode === 200) return;
-    throw Object.assign(new Error("refused"), { code: `${PROXY_STATUS}${answer.statusCode}` });
-  });
-  return agent;
 }

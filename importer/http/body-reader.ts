@@ -1,9 +1,7 @@
 /**
  * The body of a response, with its stall timeout and rate limit.
  */
-import { Readable } from "node:stream";
 import type { ByteStream } from "../../formats/byte-stream.ts";
-import { ReadableBody } from "./readable-body.ts";
 import type { StallWatch } from "./stall.ts";
 
 /** Limits a reader's rate. */
@@ -20,8 +18,8 @@ export class BodyReader implements ByteStream {
   readonly #throttle: Throttle | undefined;
 
   /** @param watch aborts the request; its timer runs while a read waits */
-  constructor(body: Readable | ByteStream, watch: StallWatch, throttle?: Throttle) {
-    this.#body = body instanceof Readable ? new ReadableBody(body) : body;
+  constructor(body: ByteStream, watch: StallWatch, throttle?: Throttle) {
+    this.#body = body;
     this.#watch = watch;
     this.#throttle = throttle;
   }

@@ -17,7 +17,8 @@ const RING_LENGTH = HIGH_WATER + READ_LENGTH + 256 * 1024;
 const LINE_FEED = 10;
 
 export class BufferedSocket implements ByteStream {
-  readonly #socket: net.Socket;
+  /** For writing only. */
+  readonly socket: net.Socket;
   readonly #ring = Buffer.allocUnsafeSlow(RING_LENGTH);
   /** Bytes since the connection began. */
   #received = 0;
@@ -27,12 +28,11 @@ export class BufferedSocket implements ByteStream {
   #wake: (() => void) | undefined;
 
   constructor(connect: (onread: net.OnReadOpts) => net.Socket) {
-    this.#socket = connect({ buffer: () => this.#free(), callback: (count) => this.#add(count) });
-    this.#socket.setNoDelay(true);
+    this.socket = connect({ buffer: () => this.#free(), callback: (count) => this.#add(count) });
     // Node.js ignores `onread` for TLS inside a proxy's tunnel.
-    this.#socket.on("data", (chunk: Buffer) => this.#copy(chunk));
-    this.#socket.on("error", (error) => this.#finish(new SocketError(error.message, codeOf(error))));
-    this.#socket.on("end", () => this.#finish(undefined));
+    this.socket.on("data", (chunk: Buffer) => this.#copy(chunk));
+    this.socket.on("error", (error) => this.#finish(new SocketError(error.message, codeOf(error))));
+    this.socket.on("end", () => this.#finish(undefined));
   }
 
   /** Open, with nothing unread. */
@@ -69,13 +69,13 @@ export class BufferedSocket implements ByteStream {
   }
 
   send(request: string): void {
-    this.#socket.ref();
-    this.#socket.write(request, "latin1");
+    this.socket.ref();
+    this.socket.write(request, "latin1");
   }
 
   /** Until the next request it keeps no process alive. */
   park(): void {
-    this.#socket.unref();
+    this.socket.unref();
   }
 
   close(): void {
@@ -94,7 +94,7 @@ export class BufferedSocket implements ByteStream {
       const count = chunk.copy(this.#free(), 0, at);
       if (count === 0) throw new Error("the socket's buffer is full");
       at += count;
-      if (!this.#add(count)) this.#socket.pause();
+      if (!this.#add(count)) this.socket.pause();
     }
   }
 
@@ -113,14 +113,14 @@ export class BufferedSocket implements ByteStream {
     this.#taken += bytes.length;
     if (this.#isPaused && this.#received - this.#taken < HIGH_WATER && this.#end === undefined) {
       this.#isPaused = false;
-      this.#socket.resume();
+      this.socket.resume();
     }
     return bytes.length;
   }
 
   #finish(error: Error | undefined): void {
     this.#end ??= { error };
-    this.#socket.destroy();
+    this.socket.destroy();
     this.#wake?.();
   }
 }

@@ -2,13 +2,13 @@
  * The HTTP/1.1 client for image bytes: sends GETs over buffered sockets, and keeps those alive.
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
-import type { BufferedSocket } from "./buffered-socket.ts";
+import { BufferedSocket } from "./buffered-socket.ts";
 import { SocketError } from "./redact.ts";
 import { isHeader } from "./request-headers.ts";
 import { ResponseBody } from "./response-body.ts";
 import { readHead } from "./response-head.ts";
 import type { ResponseHead } from "./response-head.ts";
-import { connect } from "./route.ts";
+import { prepareDial } from "./route.ts";
 import type { Route } from "./route.ts";
 
 const MAX_IDLE = 16;
@@ -39,7 +39,8 @@ export class BulkTransport {
     const response = await (kept && this.#exchange(kept.socket, request).catch(() => undefined));
     if (response !== undefined) return response;
     request.signal.throwIfAborted();
-    return await this.#exchange(await connect(request, hostOf(request), request.signal), request);
+    const dial = await prepareDial(request, hostOf(request), request.signal);
+    return await this.#exchange(new BufferedSocket(dial), request);
   }
 
   close(): void {

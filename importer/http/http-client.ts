@@ -4,8 +4,8 @@
  * A request that fails transiently before its body starts is retried with backoff. An interrupted body is handled by
  * its reader (`download/resuming-reader.ts`).
  */
-import type { Readable } from "node:stream";
 import type { ByteStream } from "../../formats/byte-stream.ts";
+import { generatedStream } from "../../formats/codecs/generated-stream.ts";
 import { Interrupted, UsageError } from "../errors.ts";
 import { Agents } from "./agents.ts";
 import { authorizerFor } from "./authorization.ts";
@@ -17,7 +17,7 @@ import { connectionFailure, stallFailure, statusFailure } from "./failure.ts";
 import type { Failure } from "./failure.ts";
 import type { HttpOptions } from "./http-options.ts";
 import { markWaiting } from "./outage.ts";
-import { systemPace } from "./pace.ts";
+import { pause, systemPace } from "./pace.ts";
 import type { Pace } from "./pace.ts";
 import type { Place } from "./place.ts";
 import { proxyFor } from "./proxies.ts";
@@ -58,7 +58,7 @@ export interface Answer {
   readonly body: BodyReader;
 }
 
-type Response = Omit<Answer, "body"> & { readonly body: Readable | ByteStream };
+type Response = Omit<Answer, "body"> & { readonly body: ByteStream };
 
 /** A transient failure is first retried in place: another mirror may have another ETag, which restarts the import. */
 const ATTEMPTS_AT_PINNED_URL = 3;
@@ -125,12 +125,7 @@ export class HttpClient {
 
   /** Backs off after a failed attempt. `attempt` starts at 1. */
   async wait(attempt: number, retryAfterMs?: number, signal: AbortSignal = this.#closing.signal): Promise<void> {
-    try {
-      await this.pace.delay(retryDelayMs(attempt, this.pace.random(), retryAfterMs), signal);
-    } catch (error) {
-      if (signal.aborted) throw new Interrupted();
-      throw error;
-    }
+    await pause(retryDelayMs(attempt, this.pace.random(), retryAfterMs), this.pace, signal);
   }
 
   /** Ends all requests. */
@@ -223,7 +218,9 @@ export class HttpClient {
       compress: false,
       signal,
     });
-    return { status: response.status, headers: response.headers, body: response.body as Readable };
+    // The signal closes the connection.
+    const body = generatedStream(response.body as AsyncIterable<Buffer>, { close: () => undefined });
+    return { status: response.status, headers: response.headers, body };
   }
 }
 

@@ -1,11 +1,10 @@
 /**
- * Opens the connection for an image request: directly, to a proxy, or through a proxy's tunnel.
+ * Opens a connection for either HTTP client: directly, to a proxy, or through a proxy's tunnel.
  */
 import http from "node:http";
 import https from "node:https";
 import net from "node:net";
 import tls from "node:tls";
-import { BufferedSocket } from "./buffered-socket.ts";
 import { PROXY_STATUS } from "./failure.ts";
 import { CONNECT_OPTIONS } from "./local-lookup.ts";
 import { codeOf, SocketError } from "./redact.ts";
@@ -26,21 +25,22 @@ interface Proxy {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** @throws SocketError if a tunnel fails */
-export async function connect(route: Route, hostHeader: string, signal: AbortSignal): Promise<BufferedSocket> {
+/** Starts the connection at once, so that the caller can listen for its errors first. */
+export type Dial = (onread?: net.OnReadOpts) => net.Socket;
+
+/** Sets up the proxy's tunnel, if one is needed. @throws SocketError */
+export async function prepareDial(route: Route, hostHeader: string, signal: AbortSignal): Promise<Dial> {
   const { url, proxy } = route;
-  if (url.protocol === "http:") return open(proxy?.url ?? url, { ...route, thumbprints: undefined }, {});
+  if (url.protocol === "http:") return dial(proxy?.url ?? url, { ...route, thumbprints: undefined }, {});
   const tunnelled = proxy === undefined ? {} : { socket: await tunnel(route, proxy, signal) };
-  return open(url, route, { ...tunnelled, ...identity(route, hostHeader) });
+  return dial(url, route, { ...tunnelled, ...identity(route, hostHeader) });
 }
 
-function open(url: URL, { tlsOptions, thumbprints }: Route, more: tls.ConnectionOptions): BufferedSocket {
+function dial(url: URL, { tlsOptions, thumbprints }: Route, more: tls.ConnectionOptions): Dial {
   const address = { host: bareHost(url), port: portOf(url), ...CONNECT_OPTIONS };
-  if (url.protocol === "http:") return new BufferedSocket((onread) => net.connect({ ...address, onread }));
+  if (url.protocol === "http:") return (onread) => net.connect({ ...address, onread }).setNoDelay();
   const options = { ...tlsOptions(), ...address, servername: serverName(address.host), ...more };
-  return new BufferedSocket((onread) =>
-    connectPinned(thumbprints, (pinned) => tls.connect({ ...options, ...pinned, onread } as tls.ConnectionOptions)),
-  );
+  return (onread) => connectPinned({ ...options, onread } as tls.ConnectionOptions, thumbprints).setNoDelay();
 }
 
 /** A Host header names the server, as in Node.js's client. A certificate for the URL's own host is valid too. */

@@ -2,7 +2,7 @@
  * Trust in a certificate by its thumbprint, for servers that no CA vouches for. Neither its names nor its dates then matter.
  */
 import { createHash } from "node:crypto";
-import type tls from "node:tls";
+import tls from "node:tls";
 import { UsageError } from "../errors.ts";
 
 /** This client's own error code for a certificate that neither a CA nor a thumbprint vouches for. */
@@ -27,20 +27,14 @@ export function requireThumbprint(text: string): string {
 /**
  * Opens a TLS connection that a CA or one of the thumbprints must vouch for.
  * @param thumbprints undefined leaves the check to Node.js
- * @param connect opens the connection with these additional options
  */
 export function connectPinned(
+  options: tls.ConnectionOptions,
   thumbprints: readonly string[] | undefined,
-  connect: (options: tls.ConnectionOptions) => tls.TLSSocket,
 ): tls.TLSSocket {
-  return thumbprints === undefined ? connect({}) : checkOnHandshake(connect(UNCHECKED), thumbprints);
-}
-
-/** Only for a socket that is passed to `checkOnHandshake`. */
-export const UNCHECKED: tls.ConnectionOptions = { rejectUnauthorized: false };
-
-/** Like Node.js's own check, it destroys the socket within the handshake's callback, before any queued byte is sent. */
-export function checkOnHandshake(socket: tls.TLSSocket, thumbprints: readonly string[]): tls.TLSSocket {
+  if (thumbprints === undefined) return tls.connect(options);
+  const socket = tls.connect({ ...options, rejectUnauthorized: false });
+  // Like Node.js's own check, this destroys the socket within the handshake's callback, before any queued byte is sent.
   return socket.prependOnceListener("secureConnect", () => {
     const certificate = socket.getPeerX509Certificate();
     const matches = (digits: string): boolean =>

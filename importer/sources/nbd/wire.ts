@@ -1,10 +1,12 @@
 /**
  * A connection to an NBD server's Unix socket, with exact-length reads, an idle timeout and SourceErrors.
  */
+import { once } from "node:events";
 import net from "node:net";
 import { readFully } from "../../../formats/byte-stream.ts";
 import { Interrupted, SourceError } from "../../errors.ts";
 import { BodyReader } from "../../http/body-reader.ts";
+import { BufferedSocket } from "../../http/buffered-socket.ts";
 import { codeOf } from "../../http/redact.ts";
 import { StallWatch } from "../../http/stall.ts";
 
@@ -16,29 +18,28 @@ export class Wire {
   readonly #limitMs: number;
   #isClosed = false;
 
-  private constructor(name: string, socket: net.Socket, limitMs: number) {
-    this.name = name;
-    this.#socket = socket;
+  private constructor(path: string, limitMs: number, signal: AbortSignal) {
+    this.name = `the NBD server at ${path}`;
     this.#limitMs = limitMs;
+    const buffered = new BufferedSocket((onread) => net.connect({ path, signal, onread }));
+    this.#socket = buffered.socket;
     const watch = new StallWatch(limitMs, undefined);
-    watch.signal.addEventListener("abort", () => socket.destroy(), { once: true });
-    this.#reader = new BodyReader(socket, watch);
+    watch.signal.addEventListener("abort", () => buffered.close(), { once: true });
+    this.#reader = new BodyReader(buffered, watch);
   }
 
   /** @throws SourceError SOURCE_UNAVAILABLE; Interrupted */
   static async connect(path: string, limitMs: number, signal: AbortSignal): Promise<Wire> {
     if (signal.aborted) throw new Interrupted();
-    const socket = net.connect({ path, signal });
+    const wire = new Wire(path, limitMs, signal);
     try {
-      await new Promise<void>((resolve, reject) => {
-        socket.once("connect", resolve).once("error", reject);
-      });
+      await once(wire.#socket, "connect");
     } catch (error) {
       if (signal.aborted) throw new Interrupted();
       const message = `cannot connect to the NBD server at ${path}`;
       throw new SourceError("SOURCE_UNAVAILABLE", message, { context: { path, errno: codeOf(error) }, cause: error });
     }
-    return new Wire(`the NBD server at ${path}`, socket, limitMs);
+    return wire;
   }
 
   /** The next `length` bytes. @throws SourceError SOURCE_UNAVAILABLE, SOURCE_TRUNCATED; Interrupted once it was closed */
