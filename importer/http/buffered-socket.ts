@@ -102,7 +102,7 @@ export class BufferedSocket implements ByteStream {
   #add(count: number): boolean {
     this.#received += count;
     this.#isPaused ||= this.#received - this.#taken >= HIGH_WATER;
-    this.#wake?.();
+    this.#wakeReader();
     return !this.#isPaused;
   }
 
@@ -121,7 +121,13 @@ export class BufferedSocket implements ByteStream {
   #finish(error: Error | undefined): void {
     this.#end ??= { error };
     this.socket.destroy();
-    this.#wake?.();
+    this.#wakeReader();
+  }
+
+  /** After the event loop has read all that is there: TLS delivers 16 KiB at a time, and each wake-up passes through every layer. */
+  #wakeReader(): void {
+    if (this.#wake !== undefined) setImmediate(this.#wake);
+    this.#wake = undefined;
   }
 }
 
