@@ -8,7 +8,7 @@ import { FormatError } from "../errors.ts";
 import type { FileSpan } from "../linked-image.ts";
 import { splitFormat } from "../split-image.ts";
 import { isDescriptorFile, MAX_DESCRIPTOR_LENGTH } from "../vmdk/descriptor.ts";
-import { readExtents, vmdk } from "../vmdk/vmdk.ts";
+import { linkedExtents, vmdk } from "../vmdk/vmdk.ts";
 import { memberName } from "./compressed-archive.ts";
 import { quoted } from "./shown-names.ts";
 
@@ -17,10 +17,10 @@ export class SplitDisk {
   readonly #name: string;
   readonly #extents: readonly ExtentLink[];
 
-  private constructor(name: string, descriptor: Uint8Array, extents: readonly ExtentLink[]) {
+  private constructor(name: string, descriptor: Uint8Array) {
     this.#name = name;
     this.descriptor = descriptor;
-    this.#extents = extents;
+    this.#extents = linkedExtents(descriptor, descriptor.length);
   }
 
   static mayBeDescriptor(size: number): boolean {
@@ -39,9 +39,13 @@ export class SplitDisk {
   static async read(name: string, head: Uint8Array, content: ByteStream): Promise<SplitDisk | undefined> {
     if (!isDescriptorFile(head)) return undefined;
     const bytes = new Uint8Array(MAX_DESCRIPTOR_LENGTH + 1);
-    const descriptor = bytes.slice(0, await readFully(content, bytes));
-    const extents = readExtents(descriptor);
-    return extents && new SplitDisk(name, descriptor, extents);
+    const length = await readFully(content, bytes);
+    try {
+      return new SplitDisk(name, bytes.slice(0, length));
+    } catch (error) {
+      if (error instanceof FormatError) return undefined;
+      throw error;
+    }
   }
 
   /** The member names of the extents. */

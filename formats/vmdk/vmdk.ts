@@ -52,18 +52,8 @@ export const vmdk: DiskFormat = {
   },
 };
 
-/** The extents of a whole descriptor file; undefined if it is none, or is unusable. */
-export function readExtents(descriptor: Uint8Array): ExtentLink[] | undefined {
-  try {
-    return isDescriptorFile(descriptor) ? linkedExtents(descriptor, descriptor.length) : undefined;
-  } catch (error) {
-    if (error instanceof FormatError) return undefined;
-    throw error;
-  }
-}
-
 /** @param bytes the start of a descriptor file of `size` bytes */
-function linkedExtents(bytes: Uint8Array, size: number): ExtentLink[] {
+export function linkedExtents(bytes: Uint8Array, size: number): ExtentLink[] {
   if (size > MAX_DESCRIPTOR_LENGTH) {
     throw new FormatError(
       "FORMAT_OUT_OF_BOUNDS",

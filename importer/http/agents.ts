@@ -30,6 +30,8 @@ export interface AgentSettings {
 
 const KEPT_ALIVE = { keepAlive: true, maxFreeSockets: 16, ...CONNECT_OPTIONS };
 
+type Connected = (error: unknown, socket?: net.Socket) => void;
+
 export class Agents {
   readonly #settings: AgentSettings;
   readonly #agents = new Map<string, http.Agent>();
@@ -77,17 +79,18 @@ export class Agents {
   /** It connects as an image request does, so that both make the same tunnel and the same checks. */
   #secureAgent(): http.Agent {
     const agent = new https.Agent(KEPT_ALIVE);
-    const prepare = async ({ host, port, servername }: https.RequestOptions) => {
-      const url = new URL(`https://${net.isIPv6(host ?? "") ? `[${host}]` : host}:${port}`);
-      return await prepareDial(this.routeTo(url), servername || url.host, this.#closing.signal);
-    };
-    agent.createConnection = (target, done) => {
-      prepare(target)
-        .then((dial) => done?.(null, dial()))
-        .catch((error: Error) => done?.(error, undefined as never));
-      return undefined;
-    };
+    agent.createConnection = (target, done) => void this.#connect(target, done as Connected);
     return agent;
+  }
+
+  async #connect({ host, port, servername }: https.RequestOptions, done: Connected): Promise<void> {
+    try {
+      const url = new URL(`https://${net.isIPv6(host ?? "") ? `[${host}]` : host}:${port}`);
+      const dial = await prepareDial(this.routeTo(url), servername || url.host, this.#closing.signal);
+      done(null, dial());
+    } catch (error) {
+      done(error);
+    }
   }
 
   /** Credentials go in a header, because the agents expose the proxy URL to event listeners. */

@@ -5,7 +5,9 @@
  */
 import { quoted } from "../../../formats/archives/shown-names.ts";
 import { KIB } from "../../../formats/bytes.ts";
-import { readExtents } from "../../../formats/vmdk/vmdk.ts";
+import type { Links } from "../../../formats/disk-format.ts";
+import { FormatError } from "../../../formats/errors.ts";
+import { chooseFormat } from "../../../formats/registry.ts";
 import { Download } from "../../download/download.ts";
 import { ResumingReader } from "../../download/resuming-reader.ts";
 import { SourceError } from "../../errors.ts";
@@ -82,11 +84,25 @@ export async function openFlatFile(
 
 /** @throws SourceError unless the descriptor has no parent, and one extent in its own directory */
 function extentName(descriptor: Uint8Array, disk: VirtualDisk): string {
-  const [extent, another] = readExtents(descriptor) ?? [];
+  const links = linksOf(descriptor);
+  const [extent, another] = links?.kind === "extents" ? links.extents : [];
   const { name = "", offset } = extent?.file ?? {};
   if (another === undefined && extent?.size === disk.capacity && offset === 0 && /^[^/]+\.vmdk$/.test(name))
     return name;
   throw unusable(disk, "has a descriptor that does not describe one flat file of its capacity");
+}
+
+function linksOf(descriptor: Uint8Array): Links | undefined {
+  try {
+    const parsing = chooseFormat(undefined, descriptor, undefined).links?.(descriptor.length);
+    let step = parsing?.next();
+    // The parser's only request is for the whole descriptor.
+    if (step?.done === false) step = parsing?.next(descriptor);
+    return step?.done === true ? step.value : undefined;
+  } catch (error) {
+    if (error instanceof FormatError) return undefined;
+    throw error;
+  }
 }
 
 function unusable({ file }: VirtualDisk, problem: string): SourceError {

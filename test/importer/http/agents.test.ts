@@ -105,6 +105,16 @@ describe("TLS", { skip }, () => {
     );
   });
 
+  it("verifies the name of a Host header, or else the URL's host", async () => {
+    const setup = { trusted: true, options: () => ({ headers: [["Host", "images.example"]] as const }) };
+    for (const name of ["DNS:images.example", "IP:127.0.0.1"])
+      assert.equal((await get({ ...setup, names: [name] })).body, "the image");
+    await assert.rejects(
+      get({ ...setup, names: ["DNS:other.example"] }),
+      fails("SOURCE_TLS", /not for images\.example/),
+    );
+  });
+
   it("accepts any certificate in insecure mode", async () => {
     const options = () => ({ trust: { folders: [], insecure: true } });
     assert.equal((await get({ names: ["DNS:images.example"], options })).body, "the image");
