@@ -11,7 +11,7 @@ import type { RandomAccess } from "./random-access.ts";
  * Runs `parsing` to its end. The buffers that it is sent are reused from Need to Need.
  * @throws FormatError; SourceError where the bytes are not to be had
  */
-export async function driveParser<T>(parsing: Parsing<T>, file: RandomAccess): Promise<T> {
+export async function driveParser<T>(parsing: Parsing<T>, file: Pick<RandomAccess, "readAt">): Promise<T> {
   let buffer = new Uint8Array(0);
   let step = parsing.next();
   while (step.done !== true) {

@@ -4,6 +4,7 @@
  * The descriptor names the file: after a rename or a restore, `NAME-flat.vmdk` may be a leftover.
  */
 import { quoted } from "../../../formats/archives/shown-names.ts";
+import { bytesStream } from "../../../formats/byte-stream.ts";
 import { KIB } from "../../../formats/bytes.ts";
 import type { Links } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
@@ -14,6 +15,7 @@ import { SourceError } from "../../errors.ts";
 import { readDocument } from "../../http/document.ts";
 import { HttpClient } from "../../http/http-client.ts";
 import { Place } from "../../http/place.ts";
+import { driveParser } from "../../io/drive-parser.ts";
 import { closeOnFailure } from "../../system/or-interrupted.ts";
 import type { VirtualDisk } from "./disks.ts";
 import type { Inventory, VmState } from "./inventory.ts";
@@ -58,7 +60,7 @@ export async function openFlatFile(
     const descriptor = await readDocument(client, placeOf(path), { statuses: [200] }, MAX_DESCRIPTOR_LENGTH);
     const reader = await ResumingReader.open(
       client,
-      placeOf([...path.slice(0, -1), extentName(descriptor.bytes, disk)]),
+      placeOf([...path.slice(0, -1), await extentName(descriptor.bytes, disk)]),
     );
     const { size } = reader.file.representation;
     if (size === disk.capacity) return reader;
@@ -83,8 +85,8 @@ export async function openFlatFile(
 }
 
 /** @throws SourceError unless the descriptor has no parent, and one extent in its own directory */
-function extentName(descriptor: Uint8Array, disk: VirtualDisk): string {
-  const links = linksOf(descriptor);
+async function extentName(descriptor: Uint8Array, disk: VirtualDisk): Promise<string> {
+  const links = await linksOf(descriptor);
   const [extent, another] = links?.kind === "extents" ? links.extents : [];
   const { name = "", offset } = extent?.file ?? {};
   if (another === undefined && extent?.size === disk.capacity && offset === 0 && /^[^/]+\.vmdk$/.test(name))
@@ -92,13 +94,11 @@ function extentName(descriptor: Uint8Array, disk: VirtualDisk): string {
   throw unusable(disk, "has a descriptor that does not describe one flat file of its capacity");
 }
 
-function linksOf(descriptor: Uint8Array): Links | undefined {
+async function linksOf(descriptor: Uint8Array): Promise<Links | undefined> {
   try {
     const parsing = chooseFormat(undefined, descriptor, undefined).links?.(descriptor.length);
-    let step = parsing?.next();
-    // The parser's only request is for the whole descriptor.
-    if (step?.done === false) step = parsing?.next(descriptor);
-    return step?.done === true ? step.value : undefined;
+    const readAt = (into: Uint8Array, offset: number) => bytesStream(descriptor.subarray(offset)).read(into);
+    return parsing && (await driveParser(parsing, { readAt }));
   } catch (error) {
     if (error instanceof FormatError) return undefined;
     throw error;
