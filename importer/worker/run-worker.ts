@@ -199,14 +199,14 @@ class Attempt {
     await using resources = new Resources();
     const opening = openWorkerSource(kind, { config, servedName, env, decoding, signal, log, resources });
     const opened = await orInterrupted(opening, signal, ({ source }) => source.close());
-    await this.#pour(opened.source, volume, config);
+    await this.#transfer(opened.source, volume, config);
     this.#sync(volume, config);
     const labels = await askLabels(opened.labels, log, signal);
     const diskSize = shortDiskSize(volume, this.#worker.paths, config);
     return successEnding({ preallocationApplied: config.preallocation && !unpacksArchive(config), labels, diskSize });
   }
 
-  async #pour(source: Source, volume: Volume, config: WorkerConfig): Promise<void> {
+  async #transfer(source: Source, volume: Volume, config: WorkerConfig): Promise<void> {
     const { paths, engine, log, signal } = this.#worker;
     this.#stage = "Transfer";
     const settings = { config, volume, paths, engine, log };

@@ -183,6 +183,18 @@ describe("DataProcessor", () => {
     );
   });
 
+  it("rejects a digest or verification for a null: target that it cannot provide", async () => {
+    const target = (): Target => openTarget("null:");
+    await assert.rejects(runProcessor(zlib.gzipSync(image), { options: { digest: true }, target }), /read twice/);
+    await assert.rejects(runProcessor(image, { options: { verify: true }, target }), /discards its data/);
+  });
+
+  it("rejects an image whose size differs from the capacity that its source announced", async () => {
+    const announcing = (capacity: number): Scenario => ({ source: () => ({ ...streamSource(image), capacity }) });
+    assert.ok((await runProcessor(image, announcing(disk.length))).disk.equals(disk));
+    await assert.rejects(runProcessor(image, announcing(disk.length + 512)), { code: "SOURCE_CHANGED" });
+  });
+
   it("verifies the target and reports the offset of the first difference", async () => {
     assert.ok((await runProcessor(image, { options: { verify: true } })).disk.equals(disk));
     for (const at of [0, 70_001, disk.length - 1]) {
