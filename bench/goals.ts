@@ -17,6 +17,8 @@ export interface Row {
   /** Bytes that the image itself makes a decoder keep. */
   readonly window: number;
   readonly maxRuns: number;
+  /** The target is beside the corpus, whatever `--to` says. */
+  readonly toDisk?: boolean;
   /** Included in --quick. */
   readonly isQuick: boolean;
 }
@@ -48,7 +50,7 @@ const MEMORY_PER_THREAD = 12e6;
 /** The time to convert the sample image, divided by that of `node -e 0`. */
 export const START_RATIO = 2.5;
 
-type Extra = Partial<Pick<Row, "line" | "cpuAtMost" | "window">>;
+type Extra = Partial<Pick<Row, "line" | "cpuAtMost" | "window" | "toDisk">>;
 type QuickOrNot = "quick" | "full";
 
 function row(when: QuickOrNot, image: string, place: Place, goal: number | Goal, extra: Extra = {}): Row {
@@ -75,6 +77,7 @@ const MAIN_ROWS: readonly Row[] = [
   row("full", "plain.qcow2", "https 750m", 1),
   row("full", "zlib.qcow2", "https 750m", 2),
   row("quick", "plain.qcow2", "local", 1),
+  row("full", "plain.qcow2", "local", 1.2, { toDisk: true }),
   row("quick", "zlib.qcow2", "local", 2.8),
   row("quick", "zstd.qcow2", "local", 1.6),
   row("quick", "raw.gz", "http", 2, { line: "curl | igzip | dd conv=sparse" }),
@@ -98,8 +101,8 @@ const SECONDARY_ROWS: readonly Row[] = [
 export const ROWS: readonly Row[] = [...MAIN_ROWS, ...SECONDARY_ROWS.map((one) => ({ ...one, maxRuns: 3 }))];
 
 /** As `--only` and the tables have it. */
-export function nameOf({ image, place, line }: Pick<Row, "image" | "place" | "line">): string {
-  return `${image} ${place}${line === HTTP_CHECKSUM ? " checksum" : ""}`;
+export function nameOf({ image, place, line, toDisk }: Pick<Row, "image" | "place" | "line" | "toDisk">): string {
+  return `${image} ${place}${line === HTTP_CHECKSUM ? " checksum" : ""}${toDisk === true ? " to disk" : ""}`;
 }
 
 /** @param threads decant's */

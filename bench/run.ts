@@ -104,13 +104,15 @@ async function main(settings: Settings): Promise<void> {
   const startUp = measureStartUp(path.join(ROOT, "bin", "decant"), path.join(ROOT, SAMPLE), STARTS);
   const results = new Results(path.join(ROOT, "bench", "results"), settings, startUp);
   process.chdir(corpus.folder); // so that files have short names
-  const target = fs.mkdtempSync(path.join(to, "decant-bench-"));
+  using folder = fs.mkdtempDisposableSync(path.join(to, "decant-bench-"));
+  using onDisk = fs.mkdtempDisposableSync(path.join(corpus.folder, "target-"));
+  const targetOf = ({ toDisk }: Row): string => path.join((toDisk === true ? onDisk : folder).path, "target.raw");
   try {
     const registry = path.join(corpus.folder, "registry");
     await withServers(corpus.folder, registry, new Set(rows.map(({ place }) => place)), async (servers) => {
       const { caFile } = servers;
       if (caFile !== undefined) Object.assign(process.env, { SSL_CERT_FILE: caFile, CURL_CA_BUNDLE: caFile });
-      const stage: Stage = { settings, corpus, servers, registry, target: path.join(target, "target.raw"), io };
+      const stage: Stage = { settings, corpus, servers, registry, targetOf, io };
       const sources: string[] = []; // push everything before measuring
       for (const row of rows) sources.push(await sourceOf(row, stage));
       for (const [at, row] of rows.entries()) {
@@ -121,8 +123,6 @@ async function main(settings: Settings): Promise<void> {
   } catch (error) {
     if (!(error instanceof Interrupted)) throw error;
     process.exitCode = consequences.INTERRUPTED.exit;
-  } finally {
-    fs.rmSync(target, { recursive: true, force: true });
   }
   const { verdicts } = results;
   const file = path.relative(ROOT, results.save());
@@ -136,7 +136,7 @@ interface Stage {
   readonly servers: Servers;
   /** The registry's folder. */
   readonly registry: string;
-  readonly target: string;
+  readonly targetOf: (row: Row) => string;
   readonly io: CommandIo;
 }
 
@@ -160,7 +160,15 @@ async function raceRow(row: Row, name: string, stage: Stage, results: Results): 
     warmPageCache(stage.corpus.make(row.image));
     using quota = hasQuota ? openCpuQuota(0.75) : undefined;
     const sources = [await benchSource(row, name, stage, { threads, cpuGroup: quota?.door ?? "" })];
-    const options = { sources, to: stage.target, runs, warmup: 0, threads: [threads], peers: undefined, command };
+    const options = {
+      sources,
+      to: stage.targetOf(row),
+      runs,
+      warmup: 0,
+      threads: [threads],
+      peers: undefined,
+      command,
+    };
     const report = await benchmark(options, stage.io, say);
     const [work] = report.works;
     if (work === undefined) throw new Error("a benchmark of one source has one work");
