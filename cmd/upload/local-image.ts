@@ -31,8 +31,8 @@ export interface EncodedChunk {
   readonly to: number;
 }
 
-/** Each chunk is one request, which costs a round trip and a PVC lookup. */
-const CHUNK_LENGTH = 32 * MIB;
+/** Each chunk is one request, which costs a round trip and a PVC lookup. Two are in memory at a time. */
+const CHUNK_LENGTH = 24 * MIB;
 
 export class LocalImage implements Disposable {
   readonly size: number;
