@@ -75,13 +75,13 @@ export class Download {
    */
   async tryRanges<T>(
     { head, stream: body }: { readonly head: Uint8Array; readonly stream: ByteStream },
-    use: (file: CachedAccess, downloader: Downloader) => Promise<T>,
+    use: (file: CachedAccess) => Promise<T>,
   ): Promise<T | undefined> {
     const connections = this.#connect(body);
     const downloader = (this.#downloader = new Downloader(connections, this.#size));
     connections.keepsFirstGet = true;
     try {
-      const result = await use(new CachedAccess({ ...this.#access(connections), downloader }, head), downloader);
+      const result = await use(new CachedAccess({ ...this.#access(connections), downloader }, head));
       if (this.isPartial) this.#first.disconnect();
       connections.keepsFirstGet = false;
       this.usesRanges = true;

@@ -26,7 +26,6 @@ const PROBE_LENGTH = 4 * MIB;
 export class Downloader implements PieceDownloader, TunedDownload {
   readonly size: number;
   connections = 1;
-  hasTables = false;
   readonly #server: Connections;
   readonly #closing = new AbortController();
   /** The end of the last piece that was begun. */

@@ -26,8 +26,6 @@ export async function copyDisk(
   const turns = new EventLoopYielder();
   const isRemote = file.spec.remote !== undefined;
   const planner = new JobPlanner(file.size, isRemote ? REMOTE_RUN_LENGTH : RUN_LENGTH);
-  // Over the network data is fetched as soon as some is known: the rest of the tables is round trips away.
-  let isFirst = isRemote && file.downloader?.hasTables !== true;
   const download = file.downloader && new JobDownload(file.downloader, outlet);
   const pause = async (): Promise<void> => {
     await turns.due();
@@ -45,10 +43,6 @@ export async function copyDisk(
         if (planner.isFull) await runBatch();
         plan(part, planner, outlet);
       }
-    }
-    if (isFirst && !planner.isEmpty) {
-      isFirst = false;
-      await runBatch();
     }
     await outlet.settle();
     // Tables without data start no job, so yield here for signals and progress.

@@ -31,7 +31,7 @@ interface Window {
  */
 export async function* extentsAhead(
   image: DiskImage,
-  file: RandomAccess,
+  file: Pick<RandomAccess, "spec" | "readAt">,
   firstLength = FIRST_LENGTH,
 ): AsyncGenerator<readonly Extent[]> {
   const size = image.virtualSize ?? 0;

@@ -24,8 +24,6 @@ export interface PieceSink<P extends Span> {
 
 export interface PieceDownloader {
   readonly size: number;
-  /** The image's tables were read in advance, so that waiting for all of them costs no round trip. */
-  readonly hasTables: boolean;
   /**
    * One call at a time; after a failure the file must be closed.
    * @param pieces mostly ascending, within the file

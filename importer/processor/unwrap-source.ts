@@ -15,6 +15,7 @@ import { UsageError } from "../errors.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import { extentsAhead } from "../io/extents-ahead.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
+import type { RandomAccess } from "../io/random-access.ts";
 import type { Source } from "../sources/source.ts";
 import { followReferences } from "../unwrap/follow.ts";
 import type { FollowOptions } from "../unwrap/image-directory.ts";
@@ -71,23 +72,26 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
   const { head, stream } = await PeekedStream.peek(unchecked, HEAD_LENGTH);
   if (wrapperOf(head, options) !== undefined) return await streamed(check(download.inOrder(stream)));
   const first = download.isPartial ? { head, stream } : await PeekedStream.peek(stream, REMOTE_HEAD_LENGTH);
-  const unwrapped = await download.tryRanges(first, async (file, downloader) => {
+  const unwrapped = await download.tryRanges(first, async (file) => {
     const opened = await unwrapFile(file, options);
-    // Any query may be a signature that expires. Once the tables are here, the first GET can bring all the rest.
-    downloader.hasTables = !download.isPartial && download.file.place.first.search !== "";
-    if (downloader.hasTables) await cacheTables(opened.format, file);
+    // A link may expire, and a server may limit requests. Once the tables are here, the first GET can bring all the rest.
+    if (!download.isPartial) await cacheTables(opened.format, file);
     return opened;
   });
   return unwrapped ?? (await streamed(check(first.stream)));
 }
 
-/** @throws SourceError; a damaged image is reported when it is read in earnest */
-async function cacheTables(format: DiskFormat, file: CachedAccess): Promise<void> {
+/** Reads as many tables as the cache holds. @throws SourceError; a damaged image is reported when it is read in earnest */
+async function cacheTables(format: DiskFormat, cache: CachedAccess): Promise<void> {
+  const { size, spec } = cache;
+  // Every parser stops where the file seems to end.
+  const readAt: RandomAccess["readAt"] = (into, offset) => (cache.isAlmostFull ? 0 : cache.readAt(into, offset));
+  const file = { size, spec, readAt };
   let count = 0;
   try {
-    for await (const extents of extentsAhead(await driveParser(format.open(file.size), file), file)) {
+    for await (const extents of extentsAhead(await driveParser(format.open(size), file), file)) {
       count += extents.length;
-      if (file.isAlmostFull || count > MAX_EXTENTS_AHEAD) return;
+      if (count > MAX_EXTENTS_AHEAD) return;
     }
   } catch (error) {
     if (!(error instanceof FormatError)) throw error;

@@ -93,7 +93,8 @@ async function check(seed: number, folder: string): Promise<boolean> {
   const settings = { bytes: IMAGES[kind][0], fault: faultsOf(behaviour, IMAGES[kind], roll) };
   let mustSucceed = servesPlainGets(behaviour);
   const error = await withServer(settings, async ({ origin }) => {
-    const url = `${origin}/disk${expires || roll(4) === 0 ? "?token=1" : ""}`;
+    // Nothing in the URL tells that it expires: some services sign the path.
+    const url = `${origin}/disk${!expires && roll(4) === 0 ? "?token=1" : ""}`;
     const run = (stops: boolean) => importOnce(url, target, queues ? 250 : 60_000, stops);
     const first = await run(kind === "resumed");
     if (!(first instanceof Interrupted)) return first;

@@ -13,8 +13,6 @@ import { openLocalAccess } from "../../../importer/io/random-access.ts";
 import { openUnnamed } from "../../../importer/io/temporary-file.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
 import { withJobFiles } from "../../support/drivers/job-files.ts";
-import { delayedAccess } from "../../support/fakes/delayed-access.ts";
-import { memoryDisk } from "../../support/fakes/memory-pool.ts";
 import { recordingTarget } from "../../support/fakes/recording-target.ts";
 import { memoryFolder } from "../../support/system/temporary-folder.ts";
 
@@ -130,18 +128,6 @@ describe("copyDisk", () => {
     } finally {
       fs.closeSync(fd);
     }
-  });
-
-  it("starts reading remote data before the whole disk is mapped", async () => {
-    const GIB = 1024 ** 3;
-    const target = memoryDisk(new SharedArrayBuffer(KIB));
-    const jobsBefore: number[] = [];
-    const image = fakeImage(GIB, (offset) => {
-      jobsBefore.push(target.jobs.length);
-      return [plainExtent(offset, KIB, 0), { kind: "hole", offset: offset + KIB, length: GIB / 4 - KIB }];
-    });
-    await copyDisk(image, delayedAccess(new Uint8Array(KIB), 1), target.outlet);
-    assert.deepEqual(jobsBefore, [0, 1, 1, 1]);
   });
 
   it("fails with FORMAT_CORRUPT for an extent past EOF", async () => {

@@ -14,6 +14,7 @@ import { openHttp } from "../../../importer/sources/http.ts";
 import type { Source } from "../../../importer/sources/source.ts";
 import type { Unwrapped } from "../../../importer/unwrap/unwrap.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
+import { buildQcow2 } from "../../support/builders/qcow2.ts";
 import { sampleBytes } from "../../support/builders/sample-images.ts";
 import { buildTar } from "../../support/builders/tar.ts";
 import { withStored } from "../../support/drivers/job-files.ts";
@@ -93,6 +94,14 @@ function onRanges(fault: Fault): Pick<ServerSettings, "fault"> {
   return { fault: (_, { headers }) => (headers.range === undefined ? undefined : fault) };
 }
 
+/** A qcow2 with 6 MiB of tables, one for each 2 MiB of its disk. */
+const MANY_TABLES = buildQcow2({
+  clusterBits: 12,
+  size: 1536 * 2 * MIB,
+  entries: (content) => new Map(Array.from({ length: 1536 }, (_, i) => [i * 512, (1n << 63n) | BigInt(content)])),
+  content: Buffer.alloc(4096, 1),
+});
+
 describe("unwrapSource", () => {
   it("opens a bare image for random access with one more request", async () => {
     await withUnwrapped({}, async ({ unwrapped: { file, format, wrappers }, server, isStreamed }) => {
@@ -128,6 +137,23 @@ describe("unwrapSource", () => {
       await withUnwrapped(onRanges(fault), async (result) => await assertOneGet(result, DISK, ranges));
     });
   }
+
+  it("streams the first response if the server allows one range and then refuses those for tables", async () => {
+    let count = 0;
+    const fault = (): Fault | undefined => (++count > 2 ? { status: 429 } : undefined);
+    await withUnwrapped({ bytes: MANY_TABLES, fault }, async (result) => {
+      await assertOneGet(result, MANY_TABLES, count - 1);
+    });
+  });
+
+  it("reads no more tables in advance than its cache of 4 MiB keeps", async () => {
+    await withUnwrapped({ bytes: MANY_TABLES }, async ({ unwrapped, server }) => {
+      assert.notEqual(unwrapped.file, undefined);
+      const ranges = server.requests.slice(1).map(({ headers }) => (headers.range ?? "").split(/\D+/).map(Number));
+      const length = ranges.reduce((sum, [, first = 0, last = 0]) => sum + last + 1 - first, 0);
+      assert.ok(length >= 3 * MIB && length <= 4 * MIB, `${length} bytes`);
+    });
+  });
 
   it("streams the first response after one timeout if the range request stalls", async () => {
     const settings = { ...onRanges({ stallAfter: 0 }), http: { stallMs: 1000 } };
