@@ -76,8 +76,8 @@ export class ExtentList {
     const from = Math.max(offset, this.#start);
     const size = Math.min(offset + length, this.#end) - from;
     if (size <= 0) return;
-    const skip = stored.skip + from - offset;
-    this.#extents.push({ kind: "data", offset: from, length: size, stored: { ...stored, skip } });
+    const clipped = from === offset ? stored : { ...stored, skip: stored.skip + from - offset };
+    this.#extents.push({ kind: "data", offset: from, length: size, stored: clipped });
   }
 
   /** Adds a copy of the bytes, because the receiver owns the extent. They must lie inside the range. */

@@ -54,11 +54,12 @@ export class JobPlanner {
 
   /** The jobs of the batch, in host order; afterwards the planner is empty. */
   *jobs(): Generator<FileJob> {
-    const order = this.#hostOrder();
     let run = new Run(this.#hostSize, this.#runLength);
-    for (const row of order) {
-      const item = this.#items.subarray(row * ITEM_FIELDS, (row + 1) * ITEM_FIELDS);
-      for (const piece of pieces(item, this.#runLength)) {
+    // Reused, since an object for each of a batch's rows would grow the heap by megabytes.
+    const piece = new Float64Array(ITEM_FIELDS);
+    for (const row of this.#hostOrder()) {
+      for (let at = 0, isLast = false; !isLast; at += this.#runLength) {
+        isLast = this.#copyPiece(row, at, piece);
         if (!run.takes(piece)) {
           yield run.job();
           run = new Run(this.#hostSize, this.#runLength);
@@ -68,6 +69,17 @@ export class JobPlanner {
     }
     if (!run.isEmpty) yield run.job();
     this.#count = 0;
+  }
+
+  /** A plain extent is cut into pieces of at most the run length; any other is one piece. @returns whether it is the last */
+  #copyPiece(row: number, at: number, piece: Float64Array): boolean {
+    for (let field = 0; field < ITEM_FIELDS; field++) piece[field] = this.#items[row * ITEM_FIELDS + field] ?? 0;
+    const length = piece[ITEM.length] ?? 0;
+    if (piece[ITEM.encoding] !== PLAIN || length <= this.#runLength) return true;
+    piece[ITEM.offset] = (piece[ITEM.offset] ?? 0) + at;
+    piece[ITEM.storedAt] = (piece[ITEM.storedAt] ?? 0) + at;
+    piece[ITEM.length] = piece[ITEM.storedLength] = Math.min(this.#runLength, length - at);
+    return at + this.#runLength >= length;
   }
 
   #hostOrder(): Uint32Array {
@@ -85,28 +97,11 @@ export class JobPlanner {
   }
 }
 
-/** A long plain extent in pieces of at most `runLength` that start at its multiples; everything else whole. */
-function* pieces(item: Float64Array, runLength: number): Generator<Float64Array> {
-  const length = item[ITEM.length] ?? 0;
-  if (item[ITEM.encoding] !== PLAIN || length <= runLength) {
-    yield item;
-    return;
-  }
-  for (let at = 0; at < length; at += runLength) {
-    const piece = Float64Array.from(item);
-    piece[ITEM.offset] = (item[ITEM.offset] ?? 0) + at;
-    piece[ITEM.storedAt] = (item[ITEM.storedAt] ?? 0) + at;
-    piece[ITEM.length] = Math.min(runLength, length - at);
-    piece[ITEM.storedLength] = Math.min(runLength, length - at);
-    yield piece;
-  }
-}
-
 /** Extents that one read serves. */
 class Run {
   readonly #hostSize: number;
   readonly #runLength: number;
-  readonly #rows: Float64Array[] = [];
+  readonly #fields: number[] = [];
   #start = 0;
   #end = 0;
 
@@ -116,7 +111,7 @@ class Run {
   }
 
   get isEmpty(): boolean {
-    return this.#rows.length === 0;
+    return this.#fields.length === 0;
   }
 
   takes(item: Float64Array): boolean {
@@ -134,12 +129,11 @@ class Run {
     const end = start + (item[ITEM.storedLength] ?? 0);
     if (this.isEmpty) this.#start = start;
     this.#end = Math.max(this.#end, end);
-    this.#rows.push(item);
+    for (let field = 0; field < ITEM_FIELDS; field++) this.#fields.push(item[field] ?? 0);
   }
 
   job(): FileJob {
-    const items = new Float64Array(this.#rows.length * ITEM_FIELDS);
-    for (const [row, values] of this.#rows.entries()) items.set(values, row * ITEM_FIELDS);
+    const items = new Float64Array(this.#fields);
     const end = Math.min(this.#end, this.#hostSize);
     return { input: { kind: "file", offset: this.#start, length: Math.max(0, end - this.#start) }, items };
   }

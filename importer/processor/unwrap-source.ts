@@ -8,7 +8,6 @@ import { quoted } from "../../formats/archives/shown-names.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { MIB } from "../../formats/bytes.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
-import type { DiskFormat } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import type { CachedAccess } from "../download/cached-access.ts";
 import { UsageError } from "../errors.ts";
@@ -19,7 +18,7 @@ import type { RandomAccess } from "../io/random-access.ts";
 import type { Source } from "../sources/source.ts";
 import { followReferences } from "../unwrap/follow.ts";
 import type { FollowOptions } from "../unwrap/image-directory.ts";
-import { unwrapFile, unwrapStream, wrapperOf } from "../unwrap/unwrap.ts";
+import { formatByHead, unwrapFile, unwrapStream, wrapperOf } from "../unwrap/unwrap.ts";
 import type { Unwrapped, UnwrapOptions, OpenIndex } from "../unwrap/unwrap.ts";
 
 /** Usually holds the first tables, each of which would cost a round trip. */
@@ -73,22 +72,26 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
   if (wrapperOf(head, options) !== undefined) return await streamed(check(download.inOrder(stream)));
   const first = download.isPartial ? { head, stream } : await PeekedStream.peek(stream, REMOTE_HEAD_LENGTH);
   const unwrapped = await download.tryRanges(first, async (file) => {
-    const opened = await unwrapFile(file, options);
+    const opening = unwrapFile(file, options);
+    if (download.isPartial) return await opening;
+    // Opening tests ranges. Only a server that announces them gets further requests meanwhile, which saves a round trip.
+    if (download.file.representation.ranges !== "bytes") await opening;
     // A link may expire, and a server may limit requests. Once the tables are here, the first GET can bring all the rest.
-    if (!download.isPartial) await cacheTables(opened.format, file);
+    const [opened] = await Promise.all([opening, cacheTables(file, head, options)]);
     return opened;
   });
   return unwrapped ?? (await streamed(check(first.stream)));
 }
 
 /** Reads as many tables as the cache holds. @throws SourceError; a damaged image is reported when it is read in earnest */
-async function cacheTables(format: DiskFormat, cache: CachedAccess): Promise<void> {
+async function cacheTables(cache: CachedAccess, head: Uint8Array, options: UnwrapOptions): Promise<void> {
   const { size, spec } = cache;
   // Every parser stops where the file seems to end.
   const readAt: RandomAccess["readAt"] = (into, offset) => (cache.isAlmostFull ? 0 : cache.readAt(into, offset));
   const file = { size, spec, readAt };
   let count = 0;
   try {
+    const format = formatByHead(head, options);
     for await (const extents of extentsAhead(await driveParser(format.open(size), file), file)) {
       count += extents.length;
       if (count > MAX_EXTENTS_AHEAD) return;

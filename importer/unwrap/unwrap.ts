@@ -12,6 +12,7 @@ import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
+import { chooseFormat } from "../../formats/registry.ts";
 import { detectWrapper } from "../../formats/wrappers.ts";
 import type { Wrapper } from "../../formats/wrappers.ts";
 import { SourceError } from "../errors.ts";
@@ -185,6 +186,11 @@ export function wrapperOf(head: Uint8Array, options: UnwrapOptions): Wrapper | u
 
 function noFindings(): Findings {
   return { wrappers: [], warnings: [], notes: [], capacities: [] };
+}
+
+/** The format of a bare image, as far as its first bytes tell. @throws FormatError */
+export function formatByHead(head: Uint8Array, options: UnwrapOptions): DiskFormat {
+  return chooseFormat(innermost(options, noFindings()).format, head, undefined);
 }
 
 function innermost(
