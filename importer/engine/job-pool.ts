@@ -27,7 +27,11 @@ const JOBS_PER_THREAD = 2;
 /** A decoder produces jobs in bursts, and the slab bounds their memory. Eight were a fifth faster than two. */
 const STREAM_JOBS_PER_THREAD = 8;
 
-/** Running and queued jobs. Downloads arrive in bursts, like the jobs of a stream. */
-export function jobsPerThread({ read }: PoolSpec): number {
-  return read === undefined ? STREAM_JOBS_PER_THREAD : JOBS_PER_THREAD;
+/** Downloads arrive in bursts too, but each of their jobs holds a buffer of its own. */
+const DOWNLOAD_JOBS_PER_THREAD = 4;
+
+/** Running and queued jobs. */
+export function jobsPerThread({ read, slab }: PoolSpec): number {
+  if (read !== undefined) return JOBS_PER_THREAD;
+  return slab === undefined ? DOWNLOAD_JOBS_PER_THREAD : STREAM_JOBS_PER_THREAD;
 }
