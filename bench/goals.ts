@@ -83,7 +83,7 @@ const MAIN_ROWS: readonly Row[] = [
   row("quick", "raw.gz", "http", 2, { line: "curl | igzip | dd conv=sparse" }),
 ];
 
-/** They get fewer rounds, so that a full run takes 20 minutes. */
+/** They get fewer rounds, so that a full run stays within 20 minutes. */
 const SECONDARY_ROWS: readonly Row[] = [
   row("quick", "blocks.raw.xz", "http", 1.3, { line: "curl | xz", window: WINDOW }),
   row("full", "tenfold.qcow2", "local", 1),
