@@ -146,6 +146,11 @@ describe("unwrapSource", () => {
     });
   });
 
+  it("requests no table from a server that neither announces nor serves ranges", async () => {
+    const fault = (): Fault => ({ ignoresRange: true, headers: { "accept-ranges": undefined } });
+    await withUnwrapped({ bytes: MANY_TABLES, fault }, async (result) => await assertOneGet(result, MANY_TABLES, 1));
+  });
+
   it("reads no more tables in advance than its cache of 4 MiB keeps", async () => {
     await withUnwrapped({ bytes: MANY_TABLES }, async ({ unwrapped, server }) => {
       assert.notEqual(unwrapped.file, undefined);
