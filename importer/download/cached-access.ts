@@ -1,6 +1,6 @@
 /**
  * Caches small reads of a remote file, since parsers read scattered headers and tables and each request costs a round trip.
- * Long reads bypass the cache.
+ * Long reads bypass the cache, unless they were made in advance.
  */
 import type { RandomAccess, ReadSpec } from "../io/random-access.ts";
 
@@ -9,6 +9,7 @@ const BLOCK_LENGTH = 16 * 1024;
 
 /** 4 MiB: the tables of a few windows that are parsed at once. */
 const MAX_BLOCKS = 256;
+const MAX_BLOCKS_IN_ADVANCE = (MAX_BLOCKS * 3) / 4;
 
 /** Longer reads would only push out what is worth keeping. */
 const MAX_CACHED_LENGTH = 256 * 1024;
@@ -39,19 +40,25 @@ export class CachedAccess implements RandomAccess {
     return this.#file.downloader;
   }
 
-  /** Another read may push out what was read earlier. */
-  get isAlmostFull(): boolean {
-    return this.#blocks.size > (MAX_BLOCKS * 3) / 4;
+  readAt(into: Uint8Array, offset: number): number | Promise<number> {
+    const isCached = this.#blocks.has(Math.floor((offset + into.length - 1) / BLOCK_LENGTH));
+    return this.#readAt(into, offset, isCached ? Infinity : MAX_CACHED_LENGTH);
   }
 
-  readAt(into: Uint8Array, offset: number): number | Promise<number> {
+  /** Like `readAt`, but keeps the bytes whatever their length. @returns 0 if they might push out earlier ones */
+  readInAdvance(into: Uint8Array, offset: number): number | Promise<number> {
+    const fits = this.#blocks.size + into.length / BLOCK_LENGTH <= MAX_BLOCKS_IN_ADVANCE;
+    return fits ? this.#readAt(into, offset, Infinity) : 0;
+  }
+
+  #readAt(into: Uint8Array, offset: number, maxCachedLength: number): number | Promise<number> {
     const wanted = Math.max(0, Math.min(into.length, this.size - offset));
     if (wanted === 0) return 0;
     if (offset + wanted <= this.#head.length) {
       into.set(this.#head.subarray(offset, offset + wanted));
       return wanted;
     }
-    if (wanted > MAX_CACHED_LENGTH) return this.#file.readAt(into, offset);
+    if (wanted > maxCachedLength) return this.#file.readAt(into, offset);
     return this.#read(into.subarray(0, wanted), offset);
   }
 

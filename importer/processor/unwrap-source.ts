@@ -14,7 +14,6 @@ import { UsageError } from "../errors.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import { extentsAhead } from "../io/extents-ahead.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
-import type { RandomAccess } from "../io/random-access.ts";
 import type { Source } from "../sources/source.ts";
 import { followReferences } from "../unwrap/follow.ts";
 import type { FollowOptions } from "../unwrap/image-directory.ts";
@@ -87,8 +86,7 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
 async function cacheTables(cache: CachedAccess, head: Uint8Array, options: UnwrapOptions): Promise<void> {
   const { size, spec } = cache;
   // Every parser stops where the file seems to end.
-  const readAt: RandomAccess["readAt"] = (into, offset) => (cache.isAlmostFull ? 0 : cache.readAt(into, offset));
-  const file = { size, spec, readAt };
+  const file = { size, spec, readAt: cache.readInAdvance.bind(cache) };
   let count = 0;
   try {
     const format = formatByHead(head, options);

@@ -109,6 +109,16 @@ describe("CachedAccess", () => {
     assert.equal(file.asked[3]?.offset, 0, "one of just the length is put together from blocks");
   });
 
+  it("fetches a long table only once if it was read in advance, and reads none that would not fit", async () => {
+    const { file, cached } = open(0, Buffer.alloc(MAX_BLOCKS * BLOCK, 3));
+    const table = new Uint8Array(2048 * KIB);
+    assert.equal(await cached.readInAdvance(table, BLOCK), table.length);
+    assert.equal(await cached.readInAdvance(table, table.length), 0);
+    assert.equal(await cached.readAt(table.fill(0), BLOCK), table.length);
+    assert.ok(table.every((byte) => byte === 3));
+    assert.deepEqual(file.asked, [{ offset: BLOCK, length: table.length }]);
+  });
+
   it("evicts the least recently used block at its limit", async () => {
     const bytes = Buffer.alloc((MAX_BLOCKS + 10) * BLOCK, 3);
     const { file, cached } = open(0, bytes);

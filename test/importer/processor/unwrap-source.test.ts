@@ -156,7 +156,7 @@ describe("unwrapSource", () => {
       assert.notEqual(unwrapped.file, undefined);
       const ranges = server.requests.slice(1).map(({ headers }) => (headers.range ?? "").split(/\D+/).map(Number));
       const length = ranges.reduce((sum, [, first = 0, last = 0]) => sum + last + 1 - first, 0);
-      assert.ok(length >= 3 * MIB && length <= 4 * MIB, `${length} bytes`);
+      assert.ok(length > 2.5 * MIB && length <= 4 * MIB, `${length} bytes`);
     });
   });
 
