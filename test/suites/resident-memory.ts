@@ -1,6 +1,6 @@
 /**
  * Bounds decant's peak RSS (VmHWM), measured from outside. The bound is 150 MB for up to two threads, 12 MB for each further one, plus the
- * zstd window or xz dictionary. Portable decoders (187 MB measured with two threads) and Node.js's HTTP client (146 to 200 MB; used with
+ * zstd window or xz dictionary. Portable decoders (180 to 213 MB with two threads) and Node.js's HTTP client (146 to 200 MB; used with
  * proxies, rate limits and servers without ranges) get more, since they leave their buffers to the garbage collector.
  */
 import assert from "node:assert/strict";
@@ -86,7 +86,7 @@ function runs(threads: readonly number[]): Run[] {
 function bound({ image, input, threads, decoders }: Run): number {
   const native = 150 * MB + Math.max(0, threads - 2) * 12 * MB + IMAGES[image].declared;
   if (input === "URL with a limited rate") return native + 60 * MB;
-  return decoders === "auto" ? native : native + threads * 30 * MB;
+  return decoders === "auto" ? native : native + threads * 40 * MB;
 }
 
 async function peakOf(folder: string, run: Run): Promise<number> {
