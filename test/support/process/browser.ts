@@ -82,7 +82,8 @@ async function openPage(
   // Test servers have certificates of their own.
   await send("Security.setIgnoreCertificateErrors", { ignore: true });
   const loaded = browser.event("Page.loadEventFired", String(sessionId));
-  await send("Page.navigate", { url: (file instanceof URL ? file : pathToFileURL(file)).href });
+  const { errorText } = await send("Page.navigate", { url: (file instanceof URL ? file : pathToFileURL(file)).href });
+  if (typeof errorText === "string" && errorText !== "") throw new Error(`the page did not load: ${errorText}`);
   await loaded;
   return {
     evaluate,
