@@ -6,7 +6,7 @@ import type { Action } from "../../api/action.ts";
 import { isLeaving } from "../../api/metadata.ts";
 import { releaseCdiFinalizers } from "../common/cdi-finalizers.ts";
 import { operationOf } from "../common/claim-state.ts";
-import { removeTemporaryObjects, removeCdiCloneSource } from "./clone/clean-up.ts";
+import { removeTemporaryObjects, removeUnpermittedObjects, removeCdiCloneSource } from "./clone/clean-up.ts";
 import { narrowGrant, recordGrantUse } from "./clone/grant.ts";
 import { planClone, planCloneEnd } from "./clone/plan-clone.ts";
 import { planSizeDetection } from "./clone/size-detection.ts";
@@ -25,6 +25,7 @@ import { planWorker } from "./worker/plan-worker.ts";
 /** Each step sees the effects of the earlier ones. */
 const STEPS: readonly ((draft: DataVolumeDraft) => void)[] = [
   copyPrimeEvents,
+  removeUnpermittedObjects,
   recordGrantUse,
   dropCopiedState,
   planTarget,
