@@ -11,6 +11,7 @@ import { timeText } from "../../api/time.ts";
 import { kubevirtLabels } from "../common/kubevirt-labels.ts";
 import { ownLabels } from "../common/own-labels.ts";
 import { snapshotOf } from "../common/snapshots.ts";
+import { withoutState } from "../common/state-annotations.ts";
 import { findClass, defaultClass, profileOf } from "../common/storage-class.ts";
 import type { CronImport } from "./cron-imports.ts";
 import type { ObservedCron } from "./observed-cron.ts";
@@ -50,15 +51,17 @@ export function importDataVolume(observed: ObservedCron, name: string, digest: s
   const url = source?.registry?.url?.replace(/@.*$/, "").replace(/:[^/:]*$/, "");
   const needsOneNode = annotationsOf(cronProfile(observed))[ANNOTATIONS.cronUsesReadWriteOnce] === "true";
   const annotations = {
-    ...template.metadata?.annotations,
+    ...withoutState(template.metadata?.annotations),
     [ANNOTATIONS.immediateBind]: "true",
     [ANNOTATIONS.desiredDigest]: digest,
     [ANNOTATIONS.lastUseTime]: timeText(observed.now),
   };
+  // A new import is no restore.
+  const { [LABELS.restoreName]: _, ...labels } = template.metadata?.labels ?? {};
   return {
     apiVersion: API_VERSION,
     kind: "DataVolume",
-    metadata: { ...cronMetadata(observed, name, template.metadata?.labels), annotations },
+    metadata: { ...cronMetadata(observed, name, labels), annotations },
     spec: {
       ...template.spec,
       ...defined({ serviceAccountName }),

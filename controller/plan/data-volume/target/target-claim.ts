@@ -11,16 +11,15 @@ import {
   COMPONENT,
   GROUP,
   LABELS,
-  LAST_APPLIED,
   MANAGED_BY,
   POPULATOR_KINDS,
   populatorSourceName,
 } from "../../../api/names.ts";
 import { controllerReference } from "../../../api/ownership.ts";
-import { RECORDED_STATE } from "../../../api/recorded-state.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
 import { preallocationFor } from "../../common/config-values.ts";
 import { importAnnotations } from "../../common/import-annotations.ts";
+import { withoutState } from "../../common/state-annotations.ts";
 import { honorsWaitForFirstConsumer } from "../../common/storage-class.ts";
 import { requestedOperation } from "../claim-to-fill.ts";
 import { contentTypeOf } from "./render-claim.ts";
@@ -33,44 +32,6 @@ export type Filling =
   | { readonly by: "import" }
   | { readonly by: "others"; readonly usePopulator: boolean }
   | { readonly by: "volume"; readonly volumes: readonly string[] };
-
-/** The controller's own state annotations. On a DataVolume they would be stale copies from another PVC. */
-const STATE: ReadonlySet<string> = new Set<string>([
-  // Describes another object, and would mislead whoever applies the claim.
-  LAST_APPLIED,
-  ANNOTATIONS.createdForDataVolume,
-  ANNOTATIONS.volumeList,
-  ANNOTATIONS.externalPopulation,
-  ANNOTATIONS.populatorKind,
-  ANNOTATIONS.populatorProgress,
-  ANNOTATIONS.prime,
-  ANNOTATIONS.importPodName,
-  ANNOTATIONS.uploadPodName,
-  ANNOTATIONS.cloneGrant,
-  ANNOTATIONS.cloneGrantUsed,
-  ANNOTATIONS.cloneRequest,
-  ANNOTATIONS.cloneOf,
-  ANNOTATIONS.cloneType,
-  ANNOTATIONS.clonePhase,
-  ANNOTATIONS.cloneFallbackReason,
-  ANNOTATIONS.importRequiresScratch,
-  ANNOTATIONS.importRequiresDirectIo,
-  ANNOTATIONS.importFatalError,
-  ANNOTATIONS.podPhase,
-  ANNOTATIONS.podReady,
-  ANNOTATIONS.podSchedulable,
-  ANNOTATIONS.preallocation,
-  ANNOTATIONS.checkpointDone,
-  ANNOTATIONS.running,
-  ANNOTATIONS.runningMessage,
-  ANNOTATIONS.runningReason,
-  ANNOTATIONS.bound,
-  ANNOTATIONS.boundMessage,
-  ANNOTATIONS.boundReason,
-  ANNOTATIONS.originalReclaimPolicy,
-  ANNOTATIONS.writtenOn,
-  ...RECORDED_STATE,
-]);
 
 export function usesPopulator(filling: Filling): boolean {
   return filling.by === "populator" || (filling.by === "others" && filling.usePopulator);
@@ -123,9 +84,8 @@ function labelsFor(dataVolume: DataVolume, { volumeMode }: ClaimSpec, facts: Clu
 
 function annotationsFor(dataVolume: DataVolume, uid: string, filling: Filling, facts: ClusterFacts): StringMap {
   const { priorityClassName, serviceAccountName } = dataVolume.spec;
-  const ofUser = Object.entries(annotationsOf(dataVolume)).filter(([name]) => !STATE.has(name));
   // Copied when it has become true.
-  const { [ANNOTATIONS.populatedFor]: _, ...copied } = Object.fromEntries(ofUser);
+  const { [ANNOTATIONS.populatedFor]: _, ...copied } = withoutState(annotationsOf(dataVolume));
   return {
     ...copied,
     ...fillingAnnotations(dataVolume, filling, facts),
