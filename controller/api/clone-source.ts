@@ -30,6 +30,19 @@ export interface CloneGrant {
 /** Values of the grant annotation that ask the webhook for a grant: a new one, or the same one for a single source. */
 export const GRANT_REQUESTS = { renew: "renew", narrow: "narrow" } as const;
 
+/** Ends the annotation that records a grant's use. It matches no PVC, so the grant counts only while the permission is held. */
+const NO_TARGET = "none";
+
+export function hasNoTarget(used: string | undefined): used is string {
+  return used?.endsWith(NO_TARGET) === true;
+}
+
+/** Appends, because the webhook lets that annotation only grow. */
+export function withNoTarget(used?: string): string {
+  if (used === undefined) return NO_TARGET;
+  return hasNoTarget(used) ? used : `${used}/${NO_TARGET}`;
+}
+
 /** In the webhook's refusal, as in CDI's. */
 export const CLONE_DENIED = "has insufficient permissions in clone source namespace";
 

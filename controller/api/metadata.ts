@@ -13,6 +13,11 @@ export function isLeaving(object: KubeObject | undefined): boolean {
   return object?.metadata.deletionTimestamp !== undefined;
 }
 
+/** According to Velero's label, which anybody can set. */
+export function restoreName(object: KubeObject | undefined): string | undefined {
+  return object?.metadata.labels?.[LABELS.restoreName];
+}
+
 export function isRestored(object: KubeObject | undefined): boolean {
-  return object?.metadata.labels?.[LABELS.restoreName] !== undefined;
+  return restoreName(object) !== undefined;
 }

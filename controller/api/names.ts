@@ -202,6 +202,7 @@ export const TOKEN_API = `v1beta1.upload.${GROUP}`;
 export const API_SERVICE_NAME = "decant-api";
 export const UPLOAD_PROXY_SERVICE = "cdi-uploadproxy";
 export const CONTROLLER_DEPLOYMENT = "decant-controller";
+export const CONTROLLER_ACCOUNT = "decant-controller";
 export const PROXY_DEPLOYMENT = "decant-upload-proxy";
 
 /** @param targetUid UID of the target PVC */

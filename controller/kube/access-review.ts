@@ -49,7 +49,13 @@ export async function mayClone(
   );
 }
 
+const ACCOUNT_PREFIX = "system:serviceaccount:";
+
+export function isServiceAccount({ username }: UserInfo): boolean {
+  return username.startsWith(ACCOUNT_PREFIX);
+}
+
 export function serviceAccount(namespace: string | undefined, name?: string): UserInfo {
   const groups = ["system:serviceaccounts", `system:serviceaccounts:${namespace}`, "system:authenticated"];
-  return { username: `system:serviceaccount:${namespace}:${name || "default"}`, groups };
+  return { username: `${ACCOUNT_PREFIX}${namespace}:${name || "default"}`, groups };
 }

@@ -1,15 +1,14 @@
 /**
- * The signed form of a CloneGrant. It is valid for one DataVolume only.
+ * The signed form of a CloneGrant. It is valid for one DataVolume only, and only for a source that its spec can lead to.
  */
 import type { KeyObject } from "node:crypto";
 import type { DataVolume, NamespacedName } from "../api/cdi.ts";
-import { parseSourceKey } from "../api/clone-source.ts";
+import { directSource, isSameSource, referencedDataSource, withNoTarget } from "../api/clone-source.ts";
 import type { CloneGrant } from "../api/clone-source.ts";
-import { isMap } from "../api/merge-patch.ts";
-import { annotationsOf } from "../api/metadata.ts";
+import { annotationsOf, isRestored } from "../api/metadata.ts";
 import { ANNOTATIONS } from "../api/names.ts";
 import type { UserInfo } from "../kube/access-review.ts";
-import { signToken, verifyToken, unverifiedPayload } from "./tokens.ts";
+import { signToken, verifyToken } from "./tokens.ts";
 
 /** A DataVolume has no UID during its admission, so its creation time stands in. This allows for skewed clocks. */
 const CREATION_WINDOW_MS = 5 * 60 * 1000;
@@ -19,7 +18,15 @@ export interface SignedGrant extends Pick<CloneGrant, "namespace" | "source"> {
   readonly user?: UserInfo;
 }
 
+/** What the two grant annotations of a DataVolume mean. */
+export interface GrantState {
+  readonly grant: SignedGrant;
+  readonly used?: string | undefined;
+}
+
 interface Payload {
+  /** Absent up to release 0.2.0. */
+  readonly version?: 2;
   readonly grant: SignedGrant;
   readonly target: NamespacedName & { readonly uid?: string | undefined };
   readonly iat: number;
@@ -31,34 +38,54 @@ export async function signGrant(
   key: KeyObject,
   now: Date,
 ): Promise<string> {
-  const payload: Payload = { grant, target, iat: Math.floor(now.getTime() / 1000) };
+  const payload: Payload = { version: 2, grant, target, iat: Math.floor(now.getTime() / 1000) };
   return await signToken("clone", { ...payload }, key);
 }
 
 /** @returns undefined unless the DataVolume carries a grant that was issued for it */
-export async function verifyGrant(
-  { metadata }: DataVolume,
-  key: KeyObject,
-  now: Date,
-): Promise<SignedGrant | undefined> {
-  const text = metadata.annotations?.[ANNOTATIONS.cloneGrant];
-  const payload =
-    text === undefined ? undefined : ((await verifyToken("clone", text, key, now)) as Payload | undefined);
+export async function verifyGrant(dataVolume: DataVolume, key: KeyObject, now: Date): Promise<GrantState | undefined> {
+  const payload = await verifiedPayload(dataVolume, key, now);
   if (payload === undefined) return undefined;
-  const { namespace, name, uid } = payload.target;
+  const { metadata } = dataVolume;
+  const { namespace, uid } = payload.target;
   const isSameObject =
     uid === undefined
       ? Math.abs(Date.parse(metadata.creationTimestamp ?? "") - payload.iat * 1000) <= CREATION_WINDOW_MS
       : uid === metadata.uid;
-  return namespace === metadata.namespace && name === metadata.name && isSameObject ? payload.grant : undefined;
+  if (namespace !== metadata.namespace || !isSameObject) return undefined;
+  const used = annotationsOf(dataVolume)[ANNOTATIONS.cloneGrantUsed];
+  return { grant: payload.grant, used: isUnverifiedRestore(payload, dataVolume) ? withNoTarget(used) : used };
 }
 
-/** What a DataVolume's grant says, even if it was signed for another object or in another cluster. It proves nothing. */
-export function claimedGrant(dataVolume: DataVolume): SignedGrant | undefined {
-  const { grant } = unverifiedPayload(annotationsOf(dataVolume)[ANNOTATIONS.cloneGrant] ?? "") ?? {};
-  if (!isMap(grant) || typeof grant["namespace"] !== "string") return undefined;
-  if (!isMap(grant["source"])) return { namespace: grant["namespace"] };
-  const { kind, namespace, name } = grant["source"];
-  const source = parseSourceKey([kind, namespace, name].filter((part) => typeof part === "string").join("/"));
-  return source && { namespace: source.namespace, source };
+/** The grant that a DataVolume had when it was backed up. A restore changes its UID and may change its namespace. */
+export async function verifyBackedUpGrant(
+  dataVolume: DataVolume,
+  key: KeyObject,
+  now: Date,
+): Promise<GrantState | undefined> {
+  const payload = await verifiedPayload(dataVolume, key, now);
+  if (payload === undefined) return undefined;
+  const { user: _, ...grant } = payload.grant;
+  return { grant, used: annotationsOf(dataVolume)[ANNOTATIONS.cloneGrantUsed] };
+}
+
+async function verifiedPayload(dataVolume: DataVolume, key: KeyObject, now: Date): Promise<Payload | undefined> {
+  const text = annotationsOf(dataVolume)[ANNOTATIONS.cloneGrant];
+  const payload =
+    text === undefined ? undefined : ((await verifyToken("clone", text, key, now)) as Payload | undefined);
+  const isOwn = payload !== undefined && payload.target.name === dataVolume.metadata.name;
+  return isOwn && matchesSpec(payload.grant, dataVolume) ? payload : undefined;
+}
+
+/** A DataSource may have moved since the webhook resolved it, so its current source is not compared. */
+function matchesSpec(grant: SignedGrant, dataVolume: DataVolume): boolean {
+  const reference = referencedDataSource(dataVolume);
+  if (reference === undefined) return isSameSource(directSource(dataVolume), grant.source);
+  return grant.source !== undefined || grant.namespace === reference.namespace;
+}
+
+/** Release 0.2.0 signed whatever grant a DataVolume with Velero's label was created with, and might later narrow it. */
+function isUnverifiedRestore({ version, grant, target }: Payload, dataVolume: DataVolume): boolean {
+  const wasRenewed = grant.user !== undefined || (target.uid !== undefined && directSource(dataVolume) !== undefined);
+  return version === undefined && isRestored(dataVolume) && !wasRenewed;
 }

@@ -2,7 +2,7 @@
  * Signed tokens. The controller signs; the upload proxy holds only the public key.
  */
 import type { KeyObject } from "node:crypto";
-import { SignJWT, decodeJwt, errors, jwtVerify } from "jose";
+import { SignJWT, errors, jwtVerify } from "jose";
 import type { JWTPayload } from "jose";
 
 /** Names one PVC by UID, so that a token is useless for a later PVC of the same name. */
@@ -54,16 +54,6 @@ export async function verifyToken(
   };
   try {
     return (await jwtVerify(text, key, options)).payload;
-  } catch (error) {
-    if (error instanceof errors.JOSEError) return undefined;
-    throw error;
-  }
-}
-
-/** Anybody can have written it. */
-export function unverifiedPayload(text: string): JWTPayload | undefined {
-  try {
-    return text.length > MAX_TOKEN_LENGTH ? undefined : decodeJwt(text);
   } catch (error) {
     if (error instanceof errors.JOSEError) return undefined;
     throw error;

@@ -4,8 +4,6 @@
 import type { DataVolume } from "../api/cdi.ts";
 import type { CloneSource, Blocker, CloneGrant } from "../api/clone-source.ts";
 import type { KubeObject, Claim } from "../api/kube.ts";
-import { annotationsOf } from "../api/metadata.ts";
-import { ANNOTATIONS } from "../api/names.ts";
 import { mayClone, serviceAccount } from "../kube/access-review.ts";
 import type { ApiClient } from "../kube/api-client.ts";
 import { verifyGrant } from "../pki/clone-grants.ts";
@@ -24,10 +22,10 @@ export async function grantOf(
   target: Claim | undefined,
   { client, keyring, now }: PermissionsOptions,
 ): Promise<CloneGrant | undefined> {
-  const signed = await verifyGrant(dataVolume, keyring.keys.verifyingKey, new Date(now()));
-  if (signed === undefined) return undefined;
+  const state = await verifyGrant(dataVolume, keyring.keys.verifyingKey, new Date(now()));
+  if (state === undefined) return undefined;
+  const { grant: signed, used: usedFor } = state;
   const { user = serviceAccount(dataVolume.metadata.namespace, dataVolume.spec.serviceAccountName), ...grant } = signed;
-  const usedFor = annotationsOf(dataVolume)[ANNOTATIONS.cloneGrantUsed];
   const isSpent = usedFor !== undefined && usedFor !== target?.metadata.uid && !hasFinishedTarget({ target });
   return isSpent && (await mayClone(client, user, grant)) ? grant : { ...grant, usedFor };
 }

@@ -6,6 +6,8 @@ import type { Action } from "../api/action.ts";
 import type { NamespacedName } from "../api/cdi.ts";
 import { directSource, lookUpDataSource } from "../api/clone-source.ts";
 import type { CloneGrant } from "../api/clone-source.ts";
+import { annotationsOf } from "../api/metadata.ts";
+import { ANNOTATIONS } from "../api/names.ts";
 import type { ApiClient } from "../kube/api-client.ts";
 import type { ClusterCache } from "../kube/cache.ts";
 import type { Log } from "../kube/log.ts";
@@ -163,8 +165,11 @@ export class Reconciler {
     const verified = dataVolume && (await grantOf(dataVolume, target, this.#options));
     const omitted = await readOmitted(look({ grant: verified }), this.#options);
     const plan = (told: Partial<Asides>) => (): readonly Action[] => {
-      // The DataVolume may have been replaced while its grant was being verified.
-      const isSame = cache.dataVolumes.get(namespace, name)?.metadata.uid === dataVolume?.metadata.uid;
+      // The DataVolume or its grant may have been replaced while that was being verified.
+      const current = cache.dataVolumes.get(namespace, name);
+      const isSame =
+        current?.metadata.uid === dataVolume?.metadata.uid &&
+        annotationsOf(current)[ANNOTATIONS.cloneGrant] === annotationsOf(dataVolume)[ANNOTATIONS.cloneGrant];
       return isSame ? planWithOmitted(look({ ...told, grant: verified }), omitted) : [];
     };
     // A PVC that is not ours to fill needs only the cache.

@@ -1,6 +1,8 @@
 /**
  * Authorises clones across namespaces. The webhook sees every creation of such a DataVolume and every change that could widen its
  * grant, so the grant annotation holds only what the webhook put there.
+ * The source is what the spec leads to, and the requester is the authenticated user. Labels and annotations often come from a
+ * tenant's template by way of a powerful account, so they can only withhold or limit a grant.
  */
 import { randomBytes } from "node:crypto";
 import type { DataVolume, NamespacedName, DataSource } from "../api/cdi.ts";
@@ -11,17 +13,18 @@ import {
   directSource,
   referencedDataSource,
   resolveDataSource,
+  withNoTarget,
 } from "../api/clone-source.ts";
 import { defined } from "../api/defined.ts";
 import { CACHED_KINDS } from "../api/kinds.ts";
 import type { StringMap } from "../api/kube.ts";
-import { annotationsOf, isRestored } from "../api/metadata.ts";
-import { ANNOTATIONS, LABELS } from "../api/names.ts";
+import { annotationsOf, isRestored, restoreName } from "../api/metadata.ts";
+import { ANNOTATIONS, CONTROLLER_ACCOUNT } from "../api/names.ts";
 import { controllerOf } from "../api/ownership.ts";
-import { mayClone, serviceAccount } from "../kube/access-review.ts";
+import { isServiceAccount, mayClone, serviceAccount } from "../kube/access-review.ts";
 import type { UserInfo } from "../kube/access-review.ts";
-import { signGrant, verifyGrant, claimedGrant } from "../pki/clone-grants.ts";
-import type { SignedGrant } from "../pki/clone-grants.ts";
+import { signGrant, verifyBackedUpGrant, verifyGrant } from "../pki/clone-grants.ts";
+import type { GrantState, SignedGrant } from "../pki/clone-grants.ts";
 import { Denied } from "./server-context.ts";
 import type { ServerContext, PatchOperation } from "./server-context.ts";
 
@@ -30,14 +33,6 @@ const UNCHECKED = [ANNOTATIONS.prePopulated, ANNOTATIONS.checkStaticVolume];
 
 /** In characters of JSON, which keeps a grant within the limit of tokens. */
 const MAX_USER_LENGTH = 1024;
-
-/** Marks a grant as used from the start, so that it counts only while the DataVolume's service account has the permission. */
-const NO_TARGET = "none";
-
-interface Decision {
-  readonly grant: SignedGrant;
-  readonly used?: string | undefined;
-}
 
 /** @param before undefined for a new DataVolume, which has no UID yet, whatever the request says @throws Denied */
 export async function admitClone(
@@ -71,37 +66,52 @@ async function decide(
   before: DataVolume | undefined,
   user: UserInfo,
   context: ServerContext,
-): Promise<Decision | undefined> {
+): Promise<GrantState | undefined> {
   const annotations = annotationsOf(dataVolume);
   if (before === undefined && UNCHECKED.some((name) => annotations[name] !== undefined)) return undefined;
+  const { namespace } = dataVolume.metadata;
+  const [key, now] = [context.keyring.keys.verifyingKey, new Date(context.now())];
+  // The controller writes what tenants ask for, and must not lend them its own permissions.
+  const isController = user.username === serviceAccount(context.namespace, CONTROLLER_ACCOUNT).username;
   const needed = await neededGrant(dataVolume, context);
   if (before !== undefined) {
-    const earlier = await verifyGrant(before, context.keyring.keys.verifyingKey, new Date(context.now()));
-    if (earlier?.source === undefined && needed?.source !== undefined && earlier?.namespace === needed.namespace) {
-      return { grant: { ...earlier, ...needed }, used: annotationsOf(before)[ANNOTATIONS.cloneGrantUsed] };
+    const { grant, used } = (await verifyGrant(before, key, now)) ?? {};
+    if (grant?.source === undefined && needed?.source !== undefined && grant?.namespace === needed.namespace) {
+      return { grant: { ...grant, ...needed }, used };
     }
-    // The controller asks for this, and must not lend its own permissions.
-    if (annotations[ANNOTATIONS.cloneGrant] === GRANT_REQUESTS.narrow) {
-      throw new Denied(403, "The DataVolume has no grant that covers the source of its DataSource");
+    if (isController || annotations[ANNOTATIONS.cloneGrant] === GRANT_REQUESTS.narrow) {
+      throw new Denied(403, "The DataVolume has no grant that covers this change");
     }
   }
-  if (needed === undefined) return undefined;
+  if (needed === undefined || needed.namespace === namespace) return undefined;
 
-  // A restore brings back what was permitted, and no more, although the backup tool may clone anything.
-  const isRestore = before === undefined && isRestored(dataVolume);
-  const claimed = isRestore ? claimedGrant(dataVolume) : undefined;
-  const grant = claimed ?? needed;
-  if (grant.namespace === dataVolume.metadata.namespace) return undefined;
-  const isOfCron = dataVolume.metadata.labels?.[LABELS.dataImportCron] !== undefined;
-  const account = serviceAccount(dataVolume.metadata.namespace, dataVolume.spec.serviceAccountName);
-  for (const requester of isOfCron && !isRestore ? [user, account] : [user]) {
-    if (await mayClone(context.client, requester, grant)) continue;
-    throw new Denied(403, `User ${requester.username} ${CLONE_DENIED} ${grant.namespace}. ${CLONE_REMEDY}`);
-  }
-  if (isRestore) return { grant, used: claimed === undefined ? NO_TARGET : annotations[ANNOTATIONS.cloneGrantUsed] };
-  // A controller, such as KubeVirt's or ours, acts for the service account.
-  const isDelegated = isOfCron || controllerOf(dataVolume) !== undefined;
-  return { grant: { ...grant, ...defined({ user: isDelegated ? undefined : lastingIdentity(user) }) } };
+  const requester = isController ? serviceAccount(namespace, dataVolume.spec.serviceAccountName) : user;
+  const decision = isRestore(dataVolume, before, user)
+    ? restoredGrant(needed, await verifyBackedUpGrant(dataVolume, key, now))
+    : newGrant(needed, dataVolume, requester);
+  if (await mayClone(context.client, requester, decision.grant)) return decision;
+  throw new Denied(403, `User ${requester.username} ${CLONE_DENIED} ${needed.namespace}. ${CLONE_REMEDY}`);
+}
+
+function newGrant(needed: SignedGrant, dataVolume: DataVolume, requester: UserInfo): GrantState {
+  // An owner's controller, such as KubeVirt's, acts for the service account.
+  const user = controllerOf(dataVolume) === undefined ? lastingIdentity(requester) : undefined;
+  return { grant: { ...needed, ...defined({ user }) } };
+}
+
+/** A restore brings back what was permitted, and no more, although the backup tool may clone anything. */
+function restoredGrant(needed: SignedGrant, backedUp: GrantState | undefined): GrantState {
+  return backedUp?.grant.namespace === needed.namespace ? backedUp : { grant: needed, used: withNoTarget() };
+}
+
+/**
+ * Velero labels what it creates or overwrites. A tenant can set the coming restore's label in advance, so any update of a labelled
+ * DataVolume by a service account counts too, unless it asks for a renewal.
+ */
+function isRestore(dataVolume: DataVolume, before: DataVolume | undefined, user: UserInfo): boolean {
+  if (!isRestored(dataVolume)) return false;
+  const isRenewal = annotationsOf(dataVolume)[ANNOTATIONS.cloneGrant] === GRANT_REQUESTS.renew;
+  return restoreName(dataVolume) !== restoreName(before) || (isServiceAccount(user) && !isRenewal);
 }
 
 async function neededGrant(dataVolume: DataVolume, { client }: ServerContext): Promise<SignedGrant | undefined> {

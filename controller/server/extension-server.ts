@@ -33,8 +33,6 @@ const REQUEST_TIMEOUT_MS = 30_000;
 const MAX_CONNECTIONS = 1024;
 
 export interface ExtensionServerOptions extends ServerContext {
-  /** Of the Service. */
-  readonly namespace: string;
   readonly log: Log;
 }
 

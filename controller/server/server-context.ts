@@ -8,6 +8,8 @@ import type { ControllerSettings } from "../plan/common/cluster-facts.ts";
 export interface ServerContext {
   readonly client: ApiClient;
   readonly keyring: Keyring;
+  /** Of the controller's Service and service account. */
+  readonly namespace: string;
   readonly settings: ControllerSettings;
   readonly now: () => number;
 }

@@ -15,7 +15,8 @@ import { requireRunningCluster } from "../cluster.ts";
 import { claim } from "../objects.ts";
 import { CSI_IMMEDIATE, LOCAL_PATH } from "../storage.ts";
 import { assertCloned, startSource, untilTidy } from "./clones.ts";
-import { clusterWithController } from "./controller.ts";
+import { CONTROLLER_NAME, CONTROLLER_NAMESPACE, clusterWithController } from "./controller.ts";
+import { STORAGE as CRON_STORAGE, createCron, disk, untilMoved } from "./crons.ts";
 import { Imports } from "./imports.ts";
 import { withServedImages } from "./served-images.ts";
 
@@ -164,6 +165,41 @@ describe("the webhook", { skip, concurrency: true }, () => {
         } finally {
           tenant.close();
         }
+      });
+    });
+  });
+
+  it("copies the spec's source if a template brings Velero's label and a grant for a foreign PVC", async () => {
+    await withServedImages(cluster, async (served) => {
+      const { pvc: foreign } = await startSource(served, "source");
+      await cluster.withNamespace(async (namespace) => {
+        const own = new Imports(cluster, namespace);
+        const content = disk(1);
+        served.write("own.img", content);
+        await own.start("own", { http: { url: served.urlOf("own.img") } });
+        await Promise.all([own.untilSucceeded("own"), served.imports.untilSucceeded("source")]);
+
+        const parts = [
+          { alg: "none" },
+          { grant: { namespace: foreign.namespace, source: { kind: "pvc", ...foreign } } },
+        ];
+        const forged = `${parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".")}.`;
+        const metadata = { labels: { [LABELS.restoreName]: "any" }, annotations: { [ANNOTATIONS.cloneGrant]: forged } };
+        const source = { pvc: { namespace, name: "own" } };
+        await createCron(own, "cron", source, { template: { metadata, spec: { source, storage: CRON_STORAGE } } });
+        // The administrator stands for KubeVirt, which creates the DataVolume of a VM's template under a powerful account.
+        await own.start("vm", source, metadata);
+        for (const name of [await untilMoved(own, "cron"), "vm"]) {
+          assert.equal((await own.untilSucceeded(name)).metadata.annotations?.[ANNOTATIONS.cloneGrant], undefined);
+          await own.holds(name, content);
+        }
+
+        const asController = openApi(await cluster.kubeconfigFor(CONTROLLER_NAMESPACE, CONTROLLER_NAME));
+        const spec = { source: { pvc: foreign }, storage: STORAGE };
+        const lent = { apiVersion: API_VERSION, kind: "DataVolume", metadata: { name: "lent" }, spec };
+        await assert
+          .rejects(asController.request("POST", addressOf(CACHED_KINDS.DataVolume, namespace), lent), DENIED)
+          .finally(() => asController.close());
       });
     });
   });

@@ -77,12 +77,30 @@ describe("a clone grant", () => {
   const grant = { namespace: "golden" };
   const created = new Date(dataVolume().metadata.creationTimestamp);
   const target = { namespace: NAMESPACE, name: NAME };
-  const verify = async (token, metadata = {}) =>
-    await verifyGrant(
-      dataVolume({ annotations: { [ANNOTATIONS.cloneGrant]: token }, metadata }),
-      publicKey,
-      new Date("2036-01-01"),
-    );
+  const throughDataSource = { sourceRef: { kind: "DataSource", namespace: "golden", name: "os" } };
+  const verify = async (token, metadata = {}, from: object = throughDataSource) => {
+    const annotations = { [ANNOTATIONS.cloneGrant]: token };
+    const object = { ...dataVolume({ annotations, metadata }), spec: from };
+    return (await verifyGrant(object, publicKey, new Date("2036-01-01")))?.grant;
+  };
+
+  it("is valid only for a source that the spec can lead to", async () => {
+    const base = { namespace: "golden", name: "base" };
+    const forBase = { ...grant, source: { kind: "pvc", ...base } } as const;
+    for (const [signed, from, isValid] of [
+      [forBase, { source: { pvc: base } }, true],
+      [forBase, throughDataSource, true],
+      [forBase, { source: { pvc: { ...base, name: "other" } } }, false],
+      [forBase, { source: { pvc: { ...base, namespace: NAMESPACE } } }, false],
+      [forBase, { source: { snapshot: base } }, false],
+      [forBase, { source: { blank: {} } }, false],
+      [grant, { source: { pvc: base } }, false],
+      [grant, { sourceRef: { kind: "DataSource", name: "own" } }, false],
+    ] as const) {
+      const token = await signGrant(signed, target, privateKey, created);
+      assert.deepEqual(await verify(token, {}, from), isValid ? signed : undefined, JSON.stringify([signed, from]));
+    }
+  });
 
   it("does not expire, and is valid only for its own DataVolume", async () => {
     const token = await signGrant(grant, target, privateKey, created);

@@ -2,17 +2,19 @@
  * Clones across namespaces, with the real reconciler and webhook on the model.
  */
 import assert from "node:assert/strict";
+import { generateKeyPairSync } from "node:crypto";
 import { describe, it } from "node:test";
 import { cloneObjectNames } from "../../../controller/api/clone-objects.ts";
 import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
 import { controllerReference } from "../../../controller/api/ownership.ts";
 import { STRATEGY_CLASSES } from "../../support/cluster/clone-run.ts";
-import { CSI_CLASS, LOCAL_CLASS } from "../../support/cluster/objects.ts";
-import { ADMIN, CONTROLLER } from "../../support/cluster/simulation/model-api.ts";
+import { CSI_CLASS, LOCAL_CLASS, WAITING_CSI_CLASS } from "../../support/cluster/objects.ts";
+import { ADMIN, CONTROLLER, VELERO } from "../../support/cluster/simulation/model-api.ts";
 import {
   TENANT,
   TEAM_ACCOUNT,
   fromClaim,
+  fromUrl,
   GOLDEN,
   TEAM,
   PVC,
@@ -25,7 +27,12 @@ import {
   goldenCluster,
   stateOf,
 } from "../../support/cluster/simulation/objects.ts";
-import { restoreNamespace } from "../../support/cluster/simulation/other-programs.ts";
+import {
+  backUp,
+  createVirtualMachine,
+  restoreNamespace,
+  restoreOverExisting,
+} from "../../support/cluster/simulation/other-programs.ts";
 
 const BASE = `${GOLDEN} http://images.example.org/base`;
 const UNCHECKED = { [ANNOTATIONS.checkStaticVolume]: "true" };
@@ -126,6 +133,89 @@ describe("a clone grant", () => {
   });
 });
 
+describe("a template with Velero's label and a grant", () => {
+  const encode = (part) => Buffer.from(JSON.stringify(part)).toString("base64url");
+  const GRANTS = {
+    unsigned: async () => {
+      const grant = { namespace: GOLDEN, source: { kind: "pvc", namespace: GOLDEN, name: "secret" } };
+      return `${encode({ alg: "none" })}.${encode({ grant })}.`;
+    },
+    "signed for an earlier DataVolume of that name": async (cluster) => {
+      const earlier = await cluster.api.create(ADMIN, dataVolumeIn(TEAM, "vm", fromClaim("secret")));
+      cluster.model.remove(earlier);
+      return earlier.metadata.annotations[ANNOTATIONS.cloneGrant];
+    },
+  };
+  const CREATORS = {
+    VirtualMachine: async (cluster, template) => await createVirtualMachine(cluster, TENANT, template),
+    DataImportCron: async (cluster, template) => {
+      const annotations = { [ANNOTATIONS.desiredDigest]: `sha256:${"1".repeat(64)}` };
+      const spec = { template, schedule: "", managedDataSource: "image" };
+      await cluster.api.create(TENANT, cdiObject("DataImportCron", TEAM, "cron", spec, { annotations }));
+    },
+  };
+  for (const [kind, create] of Object.entries(CREATORS)) {
+    for (const [what, grantIn] of Object.entries(GRANTS)) {
+      it(`in a ${kind} copies the source of its spec if the grant is ${what}`, async () => {
+        const cluster = await goldenCluster();
+        await cluster.api.create(TENANT, dataVolumeIn(TEAM, "mine", fromUrl("mine")));
+        const { metadata, spec } = dataVolumeIn(TEAM, "vm", fromClaim("mine", TEAM), CSI_CLASS, {
+          [ANNOTATIONS.cloneGrant]: await grantIn(cluster),
+        });
+        await create(cluster, { metadata: { ...metadata, labels: { [LABELS.restoreName]: "any" } }, spec });
+        await cluster.settle();
+        const mine = `${TEAM} http://images.example.org/mine`;
+        assert.deepEqual(
+          cluster.all(PVC, TEAM).map((claim) => cluster.contentOf(claim)),
+          [mine, mine],
+        );
+      });
+    }
+  }
+
+  it("in a DataImportCron passes on neither, nor other state", async () => {
+    const cluster = await goldenCluster();
+    const state = [ANNOTATIONS.cloneGrant, ANNOTATIONS.cloneGrantUsed, ANNOTATIONS.cloneSource, ANNOTATIONS.podPhase];
+    const metadata = {
+      labels: { [LABELS.restoreName]: "any", own: "kept" },
+      annotations: { ...Object.fromEntries(state.map((name) => [name, "any"])), own: "kept" },
+    };
+    await CREATORS.DataImportCron(cluster, { metadata, spec: { ...fromUrl("good"), pvc: claimSpec() } });
+    await cluster.settle();
+    const [{ metadata: made }] = cluster.all("DataVolume", TEAM);
+    assert.deepEqual([made.labels.own, made.annotations.own], ["kept", "kept"]);
+    assert.doesNotMatch(JSON.stringify(made), /"any"/);
+  });
+});
+
+describe("the controller's own account", () => {
+  it("creates a clone only with the permission of the DataVolume's service account", async () => {
+    const cluster = await goldenCluster();
+    const create = async () => await cluster.api.create(CONTROLLER, dataVolumeIn(TEAM, "vm", fromClaim("base")));
+    await assert.rejects(create, DENIED);
+    cluster.api.permissions.add(`${TEAM_ACCOUNT} ${GOLDEN}`);
+    await create();
+    assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+  });
+
+  it("gets no new grant by overwriting a record of use that it had not seen", async () => {
+    const cluster = await goldenCluster();
+    cluster.api.permissions.add(`${TENANT} ${GOLDEN}`);
+    const alias = await cluster.api.create(TENANT, cdiObject("DataSource", TEAM, "alias", fromClaim("base")));
+    await cluster.api.create(TENANT, dataVolumeIn(TEAM, "vm", fromDataSource("alias", TEAM)));
+    cluster.api.permissions.clear();
+    while (target(cluster) === undefined) await cluster.step();
+    const patch = cluster.api.patch.bind(cluster.api);
+    cluster.api.patch = async (...request) => {
+      cluster.api.patch = patch;
+      await cluster.annotate(vm(cluster), { [ANNOTATIONS.cloneGrantUsed]: "other" }, TENANT);
+      await cluster.patch(alias, { spec: fromClaim("secret") }, TENANT);
+      return await patch(...request);
+    };
+    assert.deepEqual(await outcome(cluster), ["CloneUnauthorized"]);
+  });
+});
+
 describe("a temporary PVC that a tenant has made as a CSI clone of another volume", () => {
   const forge = async (cluster, { metadata: { uid } }, name = cloneObjectNames(uid).claim) => {
     const metadata = { annotations: { [ANNOTATIONS.podPhase]: "Succeeded" }, labels: { [LABELS.ownedByUid]: uid } };
@@ -195,6 +285,59 @@ describe("an administrator's restore", () => {
     await restore(cluster);
     assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
   });
+
+  it("keeps that grant in another namespace, and after its DataSource has moved", async () => {
+    const cluster = await goldenCluster();
+    const dataSource = await cluster.api.create(ADMIN, cdiObject("DataSource", GOLDEN, "os", fromClaim("base")));
+    const original = await cluster.api.create(ADMIN, dataVolumeIn("other", "vm", fromDataSource("os")));
+    cluster.model.remove(original);
+    await cluster.patch(dataSource, { spec: fromClaim("secret") });
+    const [saved] = backUp([original], true);
+    await cluster.api.create(VELERO, { ...saved, metadata: { ...saved.metadata, namespace: TEAM } });
+    assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+  });
+
+  for (const [remedy, apply] of Object.entries({
+    "its service account has the permission": (cluster) => cluster.api.permissions.add(`${TEAM_ACCOUNT} ${GOLDEN}`),
+    "a user renews it": async (cluster) => await cluster.annotate(vm(cluster), { [ANNOTATIONS.cloneGrant]: "renew" }),
+    "a service account renews it": async (cluster) =>
+      await cluster.annotate(vm(cluster), { [ANNOTATIONS.cloneGrant]: "renew" }, VELERO),
+  })) {
+    it(`with another signing key holds a clone back until ${remedy}`, async () => {
+      const cluster = await admitted(fromClaim("base"));
+      const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+      cluster.keyring = { ...cluster.keyring, keys: { signingKey: privateKey, verifyingKey: publicKey } };
+      cluster.restart();
+      await restore(cluster);
+      assert.deepEqual(await outcome(cluster), ["CloneUnauthorized"]);
+      assert.match(
+        JSON.stringify(vm(cluster).status),
+        /was restored, and its service account default has no permission/,
+      );
+      await apply(cluster);
+      assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+    });
+  }
+
+  it("lets a permitted user start a clone whose PVC was not restored, by removing prePopulated", async () => {
+    const cluster = await admitted(fromClaim("base"));
+    await cluster.settle();
+    await restore(cluster);
+    cluster.model.remove(target(cluster));
+    await cluster.annotate(vm(cluster), { [ANNOTATIONS.prePopulated]: null });
+    assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+  });
+
+  for (const labels of [{}, { [LABELS.restoreName]: "restore" }]) {
+    it(`over an existing DataVolume with the labels ${JSON.stringify(labels)} gives it no new grant`, async () => {
+      const cluster = await admitted(fromDataSource("mine", TEAM), WAITING_CSI_CLASS, { own: "any" });
+      const backup = backUp([vm(cluster)], true);
+      await cluster.patch(vm(cluster), { metadata: { labels, annotations: UNCHECKED } }, TENANT);
+      await cluster.api.create(TENANT, cdiObject("DataSource", TEAM, "mine", fromClaim("secret")));
+      await restoreOverExisting(cluster, backup);
+      assert.deepEqual(await outcome(cluster), ["CloneUnauthorized"]);
+    });
+  }
 
   it("gives no grant to a clone that had none", async () => {
     const cluster = await admitted(fromDataSource("mine", TEAM));

@@ -1,7 +1,7 @@
 /**
  * Ties a DataVolume's grant to one source and one target. Only the webhook can sign, and only it can undo these changes.
  */
-import { GRANT_REQUESTS } from "../../../api/clone-source.ts";
+import { GRANT_REQUESTS, hasNoTarget } from "../../../api/clone-source.ts";
 import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/ownership.ts";
@@ -35,6 +35,11 @@ export function recordGrantUse(draft: DataVolumeDraft): void {
   const { [ANNOTATIONS.cloneGrant]: text, [ANNOTATIONS.cloneGrantUsed]: used } = annotationsOf(dataVolume);
   // Stored while no webhook ran. Setting it again would change nothing, so the webhook would never see the request.
   if (text === GRANT_REQUESTS.renew) return draft.annotate(dataVolume, { [ANNOTATIONS.cloneGrant]: undefined });
+  if (hasNoTarget(grant?.usedFor)) {
+    // It may follow from a label, which a tenant can remove.
+    const annotations = { [ANNOTATIONS.cloneGrantUsed]: grant.usedFor };
+    return draft.patch(dataVolume, { metadata: { annotations } }, { checked: true });
+  }
   const uid = target?.metadata.uid;
   if (grant === undefined || target === undefined || uid === undefined || !isControlledBy(target, dataVolume)) return;
   if (used !== undefined && used !== uid) return;

@@ -3,7 +3,7 @@
  * storage copies it, and before a PV is bound in another namespace. A grant covers one source, for one target PVC.
  */
 import { cloneObjectNames } from "../../../api/clone-objects.ts";
-import { storageSource, asSource, isSameSource, GRANT_REQUESTS } from "../../../api/clone-source.ts";
+import { storageSource, asSource, hasNoTarget, isSameSource, GRANT_REQUESTS } from "../../../api/clone-source.ts";
 import type { CloneSource, Blocker } from "../../../api/clone-source.ts";
 import type { KubeObject, Claim, Pod, Snapshot } from "../../../api/kube.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
@@ -22,7 +22,10 @@ export function checkPermission(source: CloneSource, now: ObservedDataVolume): B
   }
   if (!isSameSource(grant?.source, source)) return unauthorized(source.namespace);
   if (grant?.usedFor === undefined || grant.usedFor === target?.metadata.uid) return undefined;
-  const cause = `This DataVolume has used its grant, and has no permission to clone from namespace ${source.namespace} again`;
+  const account = dataVolume.spec.serviceAccountName || "default";
+  const cause = hasNoTarget(grant.usedFor)
+    ? `This DataVolume was restored, and its service account ${account} has no permission to clone from namespace ${source.namespace}`
+    : `This DataVolume has used its grant, and has no permission to clone from namespace ${source.namespace} again`;
   return { reason: REASON, message: `${cause}. ${REMEDY}` };
 }
 

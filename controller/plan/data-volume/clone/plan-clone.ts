@@ -30,7 +30,15 @@ import { isWorkerOf } from "../worker/worker-removal.ts";
 import { checkFit } from "./clone-target.ts";
 import { planCopy, stopCopy } from "./copy.ts";
 import { checkTemporaryObject, checkPermission } from "./permission.ts";
-import { SOURCE_RETRY_MS, checkPopulated, contentOf, findSource, requestedSource, withoutSource } from "./source.ts";
+import {
+  SOURCE_RETRY_MS,
+  checkPopulated,
+  contentOf,
+  findSource,
+  fixedSource,
+  requestedSource,
+  withoutSource,
+} from "./source.ts";
 import type { FoundSource } from "./source.ts";
 import { planStorageClone } from "./storage-clone.ts";
 import { chooseStrategy } from "./strategy.ts";
@@ -153,10 +161,12 @@ function inPlaceReadiness(target: Claim, now: ObservedDataVolume): Readiness {
   return mayFill(target, now) ? { is: "ready" } : { is: "waiting" };
 }
 
-/** The record stays, unless a grant names another source. A target made by hand or by CDI has none at first. */
+/** The record pins what a DataSource or VolumeCloneSource named. A target made by hand or by CDI has none at first. */
 function recordSource(draft: DataVolumeDraft, target: Claim): CloneSource | Blocker {
+  const { dataVolume, grant } = draft.now;
   const recorded = recordedSource(target);
-  const source = draft.now.grant?.source ?? recorded ?? askedSource(draft, target);
+  const isOwn = dataVolume !== undefined && isControlledBy(target, dataVolume);
+  const source = (isOwn ? fixedSource(dataVolume, grant) : undefined) ?? recorded ?? askedSource(draft, target);
   const blocker = "reason" in source ? source : checkPermission(source, draft.now);
   if ("reason" in source || blocker !== undefined) return blocker ?? source;
   if (isSameSource(source, recorded)) return source;

@@ -4,7 +4,7 @@
  */
 import type { ContentType, DataVolume } from "../../../api/cdi.ts";
 import { describeSource, directSource, referencedDataSource, lookUpDataSource } from "../../../api/clone-source.ts";
-import type { Blocker, CloneSource } from "../../../api/clone-source.ts";
+import type { Blocker, CloneGrant, CloneSource } from "../../../api/clone-source.ts";
 import type { Lookup } from "../../../api/kinds.ts";
 import type { Claim, Snapshot, SnapshotContent, Volume, VolumeMode } from "../../../api/kube.ts";
 import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
@@ -38,10 +38,15 @@ export function withoutSource(message: string): Blocker {
   return { reason: "CloneWithoutSource", message };
 }
 
-/** What a DataVolume asks to copy. A grant that names a source pins it, wherever the DataSource has moved since. */
+/** What the spec names, or what its DataSource named when the webhook signed the grant, wherever that has moved since. */
+export function fixedSource(dataVolume: DataVolume, grant: CloneGrant | undefined): CloneSource | undefined {
+  return directSource(dataVolume) ?? grant?.source;
+}
+
+/** What a DataVolume asks to copy. */
 export function requestedSource(dataVolume: DataVolume, now: ObservedDataVolume): CloneSource | Blocker {
   const { lookup, grant } = now;
-  const named = directSource(dataVolume) ?? grant?.source;
+  const named = fixedSource(dataVolume, grant);
   if (named !== undefined) return named;
   const { namespace = "", name = "" } = referencedDataSource(dataVolume) ?? {};
   const dataSource = lookup.get("DataSource", namespace, name);

@@ -12,9 +12,13 @@ import { settings } from "../objects.ts";
 
 export const ADMIN = "admin";
 export const CONTROLLER = "system:serviceaccount:decant:decant-controller";
+export const KUBEVIRT = "system:serviceaccount:kubevirt:kubevirt-controller";
+export const VELERO = "system:serviceaccount:velero:velero";
+
+const POWERFUL = [ADMIN, CONTROLLER, KUBEVIRT, VELERO];
 
 export class ModelApi {
-  /** `<user> <namespace>` for each permission to clone. ADMIN and CONTROLLER have them all. */
+  /** `<user> <namespace>` for each permission to clone. The POWERFUL users have them all. */
   readonly permissions = new Set<string>();
   readonly #model: ClusterModel;
   readonly #keyring: () => unknown;
@@ -46,7 +50,7 @@ export class ModelApi {
     if (given.kind === "SubjectAccessReview") {
       const { user: asking, resourceAttributes } = given.spec;
       const isAllowed = this.permissions.has(`${asking} ${resourceAttributes.namespace}`);
-      return { status: { allowed: isAllowed || [ADMIN, CONTROLLER].includes(asking) } };
+      return { status: { allowed: isAllowed || POWERFUL.includes(asking) } };
     }
     const { kind, metadata } = given;
     if (this.#model.find(kind, metadata.name, metadata.namespace))
@@ -110,6 +114,7 @@ export class ModelApi {
     const context: any = {
       client: this.client(CONTROLLER),
       keyring: this.#keyring(),
+      namespace: "decant",
       settings: settings(),
       now: () => this.#model.now.getTime(),
     };

@@ -1,12 +1,14 @@
 /**
  * What Velero, KubeVirt and kubectl do to our objects, as their source code has it.
  */
+import { isDeepStrictEqual } from "node:util";
 import { applyPatch } from "../../../../controller/api/merge-patch.ts";
 import { ANNOTATIONS, LABELS, SNAPSHOT_GROUP } from "../../../../controller/api/names.ts";
-import { isControlledBy } from "../../../../controller/api/ownership.ts";
+import { controllerReference, isControlledBy } from "../../../../controller/api/ownership.ts";
 import { ApiError } from "../../../../controller/kube/api-error.ts";
+import { replacingPatch } from "../../../../controller/plan/common/replacing-patch.ts";
 import { snapshotOf } from "../../../../controller/plan/common/snapshots.ts";
-import { ADMIN } from "./model-api.ts";
+import { ADMIN, KUBEVIRT, VELERO } from "./model-api.ts";
 import { PVC, cdiObject } from "./objects.ts";
 import type { SimulatedCluster } from "./simulated-cluster.ts";
 
@@ -92,12 +94,50 @@ export async function restoreNamespace(
       cluster.model.write(name, content);
       object.spec = { ...object.spec, volumeName: name };
     }
-    await cluster.api.create(ADMIN, object).catch((error) => {
+    await cluster.api.create(VELERO, object).catch((error) => {
       // Velero warns of an object that exists, and leaves it.
       if (!(error instanceof ApiError && error.alreadyExists)) throw error;
     });
     await between();
   }
+}
+
+/** With --existing-resource-policy=update, objects that still exist get the labels and annotations of the backup. */
+export async function restoreOverExisting(cluster: SimulatedCluster, backup: readonly any[]): Promise<void> {
+  for (const { kind, metadata, spec } of backup) {
+    const found = cluster.find(kind, metadata.namespace, metadata.name);
+    // The API server refuses a change of the spec.
+    if (found === undefined || !isDeepStrictEqual(found.spec, spec)) continue;
+    const { labels, annotations } = found.metadata;
+    const change = replacingPatch(
+      { labels, annotations },
+      { labels: metadata.labels, annotations: metadata.annotations },
+    );
+    if (change !== undefined) await cluster.patch(found, { metadata: change }, VELERO);
+  }
+}
+
+/**
+ * Creates a VirtualMachine, and the DataVolume of its template as KubeVirt does: it replaces a sourceRef by what that names, and
+ * checks the VM's service account, except for two annotations.
+ * @returns undefined if KubeVirt creates none
+ */
+export async function createVirtualMachine(cluster: SimulatedCluster, user: string, { metadata, spec: asked }) {
+  const { namespace, name, labels, annotations = {} } = metadata;
+  const owner = await cluster.api.create(user, cdiObject("VirtualMachine", namespace, name, {}));
+  const { sourceRef, ...spec } = asked;
+  const source = sourceRef ? cluster.find("DataSource", sourceRef.namespace, sourceRef.name)?.spec.source : spec.source;
+  if (source === undefined) return undefined;
+  const from = (source.pvc ?? source.snapshot)?.namespace ?? namespace;
+  const isWaived = [ANNOTATIONS.prePopulated, ANNOTATIONS.checkStaticVolume].some((key) => key in annotations);
+  const isPermitted = cluster.api.permissions.has(`system:serviceaccount:${namespace}:default ${from}`);
+  if (from !== namespace && !isPermitted && !isWaived) return undefined;
+  const own = {
+    labels,
+    annotations: { ...annotations, [ANNOTATIONS.allowClaimAdoption]: "true" },
+    ownerReferences: [controllerReference(owner)],
+  };
+  return await cluster.api.create(KUBEVIRT, cdiObject("DataVolume", namespace, name, { ...spec, source }, own));
 }
 
 /** The PVC that KubeVirt's restore makes of a VM's disk, from that disk's snapshot. */

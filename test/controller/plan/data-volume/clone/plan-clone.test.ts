@@ -67,6 +67,8 @@ describe("a clone from another namespace", () => {
   it("is not redirected by an edit of the target's annotation", () => {
     const cluster = clusterWithSource(SOURCE_NAMESPACE);
     create(cluster, claim({ name: "own" }));
+    while (cluster.step());
+    cluster.write(cluster.find("PersistentVolumeClaim", "own").spec.volumeName, "own data");
     create(cluster, transferInto(WAITING_CSI_CLASS, { pvc: { namespace: NAMESPACE, name: "own" } }));
     runUntilIdle(cluster);
     const annotations = {
@@ -75,7 +77,7 @@ describe("a clone from another namespace", () => {
     };
     patch(cluster, cluster.find("PersistentVolumeClaim", NAME), { metadata: { annotations } });
     runUntilIdle(cluster);
-    assert.match(falseConditions(cluster), /^CloneUnauthorized/);
+    assert.equal(cluster.contentOf(cluster.find("PersistentVolumeClaim", NAME).spec.volumeName), "own data");
     assert.deepEqual(leftovers(cluster), ["PersistentVolumeClaim own"]);
   });
 
