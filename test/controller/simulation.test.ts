@@ -1,16 +1,13 @@
 /**
  * Imports, clones, uploads and a cron, interleaved at random with what backups, KubeVirt and tenants do.
- *
- * The seed is fixed. SIMULATION_SECONDS=1800 goes on for so long with others; SIMULATION_SEED=n repeats a failure.
  */
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { ApiError } from "../../controller/kube/api-error.ts";
 import { EVENTS } from "../support/cluster/simulation/events.ts";
 import { Invariants } from "../support/cluster/simulation/invariants.ts";
 import { goldenCluster, publish } from "../support/cluster/simulation/objects.ts";
+import { checkSequences, untilRefused } from "../support/cluster/simulation/random-sequences.ts";
 
-const SEED = 20_261_226;
 const RUNS = 100;
 
 const start = fc.record({
@@ -34,11 +31,7 @@ async function simulate({ format, isPermitted, ...cron }, events): Promise<void>
   const world = { cluster, invariants, name: "" };
   if (isPermitted) EVENTS.permit(world, 0, 0);
   for (const [at, [name, a, b, steps]] of events.entries()) {
-    try {
-      await EVENTS[name]({ ...world, name: `disk-${at}` }, a, b);
-    } catch (error) {
-      if (!(error instanceof ApiError && (error.isRefusal || error.alreadyExists))) throw error;
-    }
+    await untilRefused(() => EVENTS[name]({ ...world, name: `disk-${at}` }, a, b));
     invariants.check();
     for (let left = steps; left > 0 && (await cluster.step()); left--);
   }
@@ -54,17 +47,8 @@ async function simulate({ format, isPermitted, ...cron }, events): Promise<void>
 
 describe("the controller among backups, KubeVirt and tenants", () => {
   it("loses no disk, copies none without permission, and leaves nothing over", async (context) => {
-    const seconds = Number(process.env["SIMULATION_SECONDS"] ?? 0);
-    const given = process.env["SIMULATION_SEED"];
-    const until = performance.now() + seconds * 1000;
     const property = fc.asyncProperty(start, fc.array(event, { maxLength: 40, size: "max" }), simulate);
-    let seed = Number(given ?? (seconds > 0 ? Date.now() % 2 ** 30 : SEED));
-    let runs = 0;
-    do {
-      await fc.assert(property, { seed: seed++, numRuns: RUNS, includeErrorInReport: true });
-      runs += RUNS;
-    } while (performance.now() < until);
-    context.diagnostic(`${runs} sequences, up to seed ${seed - 1}`);
+    await checkSequences(context, property, RUNS);
   });
 
   it("keeps a clone's source while a forged temporary PVC claims to be its finished copy", async () => {

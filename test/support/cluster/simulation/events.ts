@@ -49,7 +49,6 @@ async function request({ cluster, invariants, name }: World, from, className, an
   return created;
 }
 
-/** An event that the API server refuses ends there. */
 export const EVENTS: Record<string, (world: World, a: number, b: number) => unknown> = {
   async import(world, a, b) {
     await request(world, fromUrl(pick(["good", "good", "bad"], a)), pick(CLASSES, b));

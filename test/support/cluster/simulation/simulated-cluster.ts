@@ -59,9 +59,12 @@ export class SimulatedCluster {
   onStep: () => void = () => undefined;
   /** The controller is killed before its write of this number, and starts again. */
   killAt: number | undefined;
+  /** By kind, the steps after which a watch delivers a change. */
+  watchDelays: Record<string, number> = {};
 
   readonly #queue = new Set<string>();
   readonly #due = new Map<string, number>();
+  #undelivered: { kind: string; at: number; deliver: () => void }[] = [];
   #reconciler: Reconciler;
   #steps = 0;
 
@@ -104,7 +107,16 @@ export class SimulatedCluster {
     });
     this.#due.clear();
     for (const object of this.model.all()) cache.apply(object);
-    this.model.onChange = (object, isGone) => (isGone ? cache.forget(object) : cache.apply(object));
+    this.#undelivered = [];
+    this.model.onChange = (object, isGone) => {
+      const { kind } = object;
+      const deliver = () => (isGone ? cache.forget(object) : cache.apply(object));
+      // A watch keeps its order.
+      const previous = this.#undelivered.findLast((one) => one.kind === kind)?.at ?? 0;
+      const at = Math.max(this.#steps + (this.watchDelays[kind] ?? 0), previous);
+      if (at > this.#steps) this.#undelivered.push({ kind, at, deliver });
+      else deliver();
+    };
     const client = this.api.client(CONTROLLER);
     for (const verb of ["create", "patch", "delete"]) {
       const call = client[verb];
@@ -143,9 +155,13 @@ export class SimulatedCluster {
   async step(): Promise<boolean> {
     const hasWorked = await this.#work();
     this.onStep();
-    const hasStepped = this.model.step(this.#steps++);
+    const turn = this.#steps++;
+    const waiting = this.#undelivered;
+    this.#undelivered = waiting.filter(({ at }) => at > this.#steps);
+    for (const { at, deliver } of waiting) if (at <= this.#steps) deliver();
+    const hasStepped = this.model.step(turn);
     this.onStep();
-    return hasWorked || hasStepped;
+    return hasWorked || hasStepped || waiting.length > 0;
   }
 
   /** Until nothing changes any more, not even when every timer has fired. */
