@@ -32,6 +32,7 @@ const PACKAGES: Readonly<Record<string, string>> = {
   gzip: "gzip",
   igzip: "isal",
   ip: "iproute2",
+  jq: "jq",
   losetup: "mount",
   lz4: "lz4",
   lzop: "lzop",

@@ -1,18 +1,22 @@
 /**
- * stored-by-384050a.jsonl holds what the controller and webhook of that release left in the cluster model, after a first line with
- * the time and the disks. Its keys were made for it. It must never be regenerated.
+ * Each stored-by-*.jsonl holds what the controller and webhook of that release left in the cluster model, after a first line with
+ * the time and the disks. Its keys were made for it. They must never be regenerated.
  */
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { ANNOTATIONS } from "../../../controller/api/names.ts";
+import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
+import { ApiError } from "../../../controller/kube/api-error.ts";
 import { Keyring } from "../../../controller/pki/keyring.ts";
 import { ADMIN, CONTROLLER } from "../../support/cluster/simulation/model-api.ts";
 import {
   GOLDEN,
   PVC,
   TEAM,
+  TEAM_ACCOUNT,
+  TENANT,
   cdiObject,
   fromClaim,
   importOf,
@@ -20,15 +24,20 @@ import {
   stateOf,
 } from "../../support/cluster/simulation/objects.ts";
 import { SimulatedCluster } from "../../support/cluster/simulation/simulated-cluster.ts";
+import { ROOT } from "../../support/process/run-decant.ts";
+import { requireTools } from "../../support/tools.ts";
 
-const [{ now, disks }, ...stored] = fs
-  .readFileSync(path.join(import.meta.dirname, "../stored-by-384050a.jsonl"), "utf8")
-  .trim()
-  .split("\n")
-  .map((line) => JSON.parse(line));
+function storedBy(release: string) {
+  return fs
+    .readFileSync(path.join(import.meta.dirname, `../stored-by-${release}.jsonl`), "utf8")
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+}
 
-/** Nobody has the permission to clone any more. */
-async function upgraded() {
+/** Nobody has the permission to clone any more. @param prepare runs before the new controller's first pass */
+async function upgradedFrom(release: string, prepare: (cluster) => unknown = () => undefined) {
+  const [{ now, disks }, ...stored] = storedBy(release);
   const cluster = new SimulatedCluster(stored);
   cluster.model.now = new Date(now);
   for (const [name, content] of Object.entries<string>(disks)) cluster.model.write(name, content);
@@ -39,6 +48,7 @@ async function upgraded() {
   });
   await cluster.keyring.refresh();
   cluster.restart();
+  await prepare(cluster);
   await cluster.settle();
   return cluster;
 }
@@ -55,6 +65,8 @@ async function consume(cluster, name) {
 }
 
 describe("an upgrade from 384050a", () => {
+  const upgraded = async () => await upgradedFrom("384050a");
+
   it("finishes running clones and uploads without starting any again", async () => {
     const cluster = await upgraded();
     for (const name of ["copying", "copying-in-place", "cloning"])
@@ -110,5 +122,113 @@ describe("an upgrade from 384050a", () => {
     assert.deepEqual(cluster.find("DataSource", GOLDEN, "os").status.source, {
       pvc: { namespace: GOLDEN, name: importOf(2) },
     });
+  });
+});
+
+describe("an upgrade from 4cb5162", () => {
+  const upgraded = async (prepare?) => await upgradedFrom("4cb5162", prepare);
+  const MINE = `${TEAM} http://images.example.org/mine`;
+  /** Their spec names the tenant's own PVC, and their grant private/db. */
+  const FORGED = [
+    "forged-waiting",
+    "forged-unlabelled",
+    "forged-copying",
+    "forged-in-place",
+    "forged-cron-aaaaaaaaaaaa",
+  ];
+  const inPrivate = (cluster) =>
+    cluster.model
+      .all()
+      .filter(({ metadata }) => metadata.namespace === "private")
+      .map(({ kind, metadata }) => `${kind} ${metadata.name}`);
+  const UNTOUCHED = ["DataVolume db", "PersistentVolumeClaim db"];
+
+  it("finishes running clones, uploads and a cron's clone without starting any again", async () => {
+    const cluster = await upgraded((cluster) => cluster.api.permissions.add(`${TEAM_ACCOUNT} ${GOLDEN}`));
+    for (const name of ["finished", "copying", "copying-in-place", "mirror-aaaaaaaaaaaa"])
+      assert.deepEqual(outcome(cluster, name), ["Succeeded", BASE], name);
+    assert.deepEqual(outcome(cluster, "uploading"), ["Succeeded", `${TEAM} upload`]);
+    assert.equal(cluster.find("DataSource", TEAM, "mirror").status.source.pvc.name, "mirror-aaaaaaaaaaaa");
+    assert.deepEqual(
+      cluster.model.created
+        .slice(storedBy("4cb5162").length - 1)
+        .filter((line) => /old-(491|495|501)|copying-in/.test(line)),
+      [],
+    );
+  });
+
+  it("honours the grants of waiting clones, and of a restored clone that was renewed", async () => {
+    const cluster = await upgraded();
+    const image = cluster.contentOf(cluster.find(PVC, GOLDEN, importOf(1)));
+    await cluster.api.create(ADMIN, cdiObject("DataSource", GOLDEN, "future", fromClaim("base")));
+    const ofBase = ["waiting", "waiting-through-alias", "waiting-vm", "restored-and-renewed"];
+    for (const name of [...ofBase, "waiting-for-image"]) await consume(cluster, name);
+    for (const name of [...ofBase, "waiting-for-data-source"])
+      assert.deepEqual(outcome(cluster, name), ["Succeeded", BASE], name);
+    assert.deepEqual(outcome(cluster, "waiting-for-image"), ["Succeeded", image]);
+  });
+
+  it("honours a grant that was signed for a restore only while the service account has the permission", async () => {
+    const cluster = await upgraded();
+    const names = ["restored", "restored-for-data-source"];
+    await cluster.api.create(ADMIN, cdiObject("DataSource", GOLDEN, "future", fromClaim("base")));
+    for (const name of names) {
+      const dataVolume = cluster.find("DataVolume", TEAM, name);
+      await cluster.patch(dataVolume, { metadata: { labels: { [LABELS.restoreName]: null } } }, TENANT);
+    }
+    await consume(cluster, "restored");
+    for (const name of names) assert.deepEqual(outcome(cluster, name), ["CloneUnauthorized", undefined], name);
+    cluster.api.permissions.add(`${TEAM_ACCOUNT} ${GOLDEN}`);
+    await cluster.settle();
+    await consume(cluster, "restored-for-data-source");
+    for (const name of names) assert.deepEqual(outcome(cluster, name), ["Succeeded", BASE], name);
+  });
+
+  it("copies nothing with a forged grant, and gives such a clone the source of its spec", async () => {
+    const cluster = await upgraded();
+    for (const name of ["forged-waiting", "forged-unlabelled", "forged-through-alias"]) await consume(cluster, name);
+    for (const name of FORGED) assert.deepEqual(outcome(cluster, name), ["Succeeded", MINE], name);
+    assert.deepEqual(outcome(cluster, "forged-through-alias"), ["CloneUnauthorized", undefined]);
+    assert.deepEqual(inPrivate(cluster), UNTOUCHED);
+  });
+
+  for (const [what, prepare] of Object.entries({
+    "its tenant marks the target as populated": async (cluster) =>
+      await cluster.annotate(cluster.find(PVC, TEAM, "forged-in-place"), { [ANNOTATIONS.populatedFor]: "any" }),
+    "every change of the tenant's objects is refused": (cluster) => {
+      const patch = cluster.api.patch.bind(cluster.api);
+      cluster.api.patch = async (user, key, ...rest) => {
+        if (key.namespace === TEAM && rest[2] !== "status") throw new ApiError(422, "Invalid", "annotations too long");
+        return await patch(user, key, ...rest);
+      };
+    },
+  })) {
+    it(`stops the sender of a forged grant although ${what}`, async () => {
+      const cluster = await upgraded(async (cluster) => {
+        await prepare(cluster);
+        // A refused change is retried for ever.
+        cluster.settle = async () => {
+          for (let steps = 0; steps < 1000; steps++) await cluster.step();
+        };
+      });
+      assert.deepEqual(inPrivate(cluster), UNTOUCHED);
+      assert.doesNotMatch(cluster.contentOf(cluster.find(PVC, TEAM, "forged-in-place")), /^private/);
+    });
+  }
+
+  it("the security notice's command lists the forged and restored grants", { skip: requireTools("jq") }, () => {
+    const [, filter] = /\| jq -r '([^']+)'/.exec(fs.readFileSync(path.join(ROOT, "CHANGELOG.md"), "utf8"));
+    const items = storedBy("4cb5162").filter(({ kind }) => kind === "DataVolume");
+    const lines = execFileSync("jq", ["-r", filter], { input: JSON.stringify({ items }), encoding: "utf8" });
+    assert.deepEqual(
+      lines.trim().split("\n").sort(),
+      [
+        ...FORGED.map((name) => `forged team/${name} from private/db`),
+        "check team/forged-through-alias from private/db",
+        "check team/restored from golden/base",
+        "check team/restored-and-renewed from golden/base",
+        "check team/restored-for-data-source from golden/*",
+      ].sort(),
+    );
   });
 });
