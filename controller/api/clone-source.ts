@@ -33,7 +33,7 @@ export const GRANT_REQUESTS = { renew: "renew", narrow: "narrow" } as const;
 /** Ends the annotation that records a grant's use. It matches no PVC, so the grant counts only while the permission is held. */
 const NO_TARGET = "none";
 
-export function hasNoTarget(used: string | undefined): used is string {
+export function hasNoTarget(used: string | undefined): boolean {
   return used?.endsWith(NO_TARGET) === true;
 }
 

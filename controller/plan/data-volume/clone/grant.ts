@@ -35,7 +35,7 @@ export function recordGrantUse(draft: DataVolumeDraft): void {
   const { [ANNOTATIONS.cloneGrant]: text, [ANNOTATIONS.cloneGrantUsed]: used } = annotationsOf(dataVolume);
   // Stored while no webhook ran. Setting it again would change nothing, so the webhook would never see the request.
   if (text === GRANT_REQUESTS.renew) return draft.annotate(dataVolume, { [ANNOTATIONS.cloneGrant]: undefined });
-  if (hasNoTarget(grant?.usedFor)) {
+  if (grant !== undefined && hasNoTarget(grant.usedFor)) {
     // It may follow from a label, which a tenant can remove.
     const annotations = { [ANNOTATIONS.cloneGrantUsed]: grant.usedFor };
     return draft.patch(dataVolume, { metadata: { annotations } }, { checked: true });
