@@ -30,7 +30,7 @@ export interface CloneGrant {
 /** Values of the grant annotation that ask the webhook for a grant: a new one, or the same one for a single source. */
 export const GRANT_REQUESTS = { renew: "renew", narrow: "narrow" } as const;
 
-/** Ends the annotation that records a grant's use. It matches no PVC, so the grant counts only while the permission is held. */
+/** Ends the annotation that records a grant's use. It matches no PVC, so the grant counts only while the service account has the permission. */
 const NO_TARGET = "none";
 
 export function hasNoTarget(used: string | undefined): boolean {

@@ -51,8 +51,9 @@ export async function mayClone(
 
 const ACCOUNT_PREFIX = "system:serviceaccount:";
 
-export function isServiceAccount({ username }: UserInfo): boolean {
-  return username.startsWith(ACCOUNT_PREFIX);
+/** A service account of another namespace, which may be acting on what a tenant wrote. */
+export function isForeignAccount({ username }: UserInfo, namespace: string | undefined): boolean {
+  return username.startsWith(ACCOUNT_PREFIX) && !username.startsWith(`${ACCOUNT_PREFIX}${namespace}:`);
 }
 
 export function serviceAccount(namespace: string | undefined, name?: string): UserInfo {

@@ -3,10 +3,11 @@
  */
 import type { KeyObject } from "node:crypto";
 import type { DataVolume, NamespacedName } from "../api/cdi.ts";
-import { directSource, isSameSource, referencedDataSource, withNoTarget } from "../api/clone-source.ts";
+import { directSource, hasNoTarget, isSameSource, referencedDataSource, withNoTarget } from "../api/clone-source.ts";
 import type { CloneGrant } from "../api/clone-source.ts";
 import { annotationsOf, isRestored } from "../api/metadata.ts";
 import { ANNOTATIONS } from "../api/names.ts";
+import { isForeignAccount } from "../kube/access-review.ts";
 import type { UserInfo } from "../kube/access-review.ts";
 import { signToken, verifyToken } from "./tokens.ts";
 
@@ -53,8 +54,9 @@ export async function verifyGrant(dataVolume: DataVolume, key: KeyObject, now: D
       ? Math.abs(Date.parse(metadata.creationTimestamp ?? "") - payload.iat * 1000) <= CREATION_WINDOW_MS
       : uid === metadata.uid;
   if (namespace !== metadata.namespace || !isSameObject) return undefined;
-  const used = annotationsOf(dataVolume)[ANNOTATIONS.cloneGrantUsed];
-  return { grant: payload.grant, used: isUnverifiedRestore(payload, dataVolume) ? withNoTarget(used) : used };
+  const recorded = annotationsOf(dataVolume)[ANNOTATIONS.cloneGrantUsed];
+  const used = mayBeLent(payload, dataVolume) ? withNoTarget(recorded) : recorded;
+  return { grant: hasNoTarget(used) ? withoutUser(payload.grant) : payload.grant, used };
 }
 
 /** The grant that a DataVolume had when it was backed up. A restore changes its UID and may change its namespace. */
@@ -64,9 +66,11 @@ export async function verifyBackedUpGrant(
   now: Date,
 ): Promise<GrantState | undefined> {
   const payload = await verifiedPayload(dataVolume, key, now);
-  if (payload === undefined) return undefined;
-  const { user: _, ...grant } = payload.grant;
-  return { grant, used: annotationsOf(dataVolume)[ANNOTATIONS.cloneGrantUsed] };
+  return payload && { grant: withoutUser(payload.grant), used: annotationsOf(dataVolume)[ANNOTATIONS.cloneGrantUsed] };
+}
+
+function withoutUser({ user: _, ...grant }: SignedGrant): SignedGrant {
+  return grant;
 }
 
 async function verifiedPayload(dataVolume: DataVolume, key: KeyObject, now: Date): Promise<Payload | undefined> {
@@ -84,8 +88,14 @@ function matchesSpec(grant: SignedGrant, dataVolume: DataVolume): boolean {
   return grant.source !== undefined || grant.namespace === reference.namespace;
 }
 
-/** Release 0.2.0 signed whatever grant a DataVolume with Velero's label was created with, and might later narrow it. */
-function isUnverifiedRestore({ version, grant, target }: Payload, dataVolume: DataVolume): boolean {
-  const wasRenewed = grant.user !== undefined || (target.uid !== undefined && directSource(dataVolume) !== undefined);
-  return version === undefined && isRestored(dataVolume) && !wasRenewed;
+/**
+ * Release 0.2.0 signed on a powerful account's permission for a DataVolume that was created with Velero's label, and on an update
+ * by Velero or the controller, for whatever a tenant's DataSource named by then.
+ */
+function mayBeLent({ version, grant: { namespace, user }, target }: Payload, dataVolume: DataVolume): boolean {
+  if (version !== undefined || (user !== undefined && !isForeignAccount(user, target.namespace))) return false;
+  if (target.uid === undefined) return isRestored(dataVolume) && user === undefined;
+  const reference = referencedDataSource(dataVolume);
+  if (isRestored(dataVolume)) return reference !== undefined || user !== undefined;
+  return reference !== undefined && reference.namespace !== namespace;
 }

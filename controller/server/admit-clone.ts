@@ -21,7 +21,7 @@ import type { StringMap } from "../api/kube.ts";
 import { annotationsOf, isRestored, restoreName } from "../api/metadata.ts";
 import { ANNOTATIONS, CONTROLLER_ACCOUNT } from "../api/names.ts";
 import { controllerOf } from "../api/ownership.ts";
-import { isServiceAccount, mayClone, serviceAccount } from "../kube/access-review.ts";
+import { isForeignAccount, mayClone, serviceAccount } from "../kube/access-review.ts";
 import type { UserInfo } from "../kube/access-review.ts";
 import { signGrant, verifyBackedUpGrant, verifyGrant } from "../pki/clone-grants.ts";
 import type { GrantState, SignedGrant } from "../pki/clone-grants.ts";
@@ -83,14 +83,16 @@ async function decide(
       throw new Denied(403, "The DataVolume has no grant that covers this change");
     }
   }
-  if (needed === undefined || needed.namespace === namespace) return undefined;
+  if (needed === undefined) return undefined;
 
   const requester = isController ? serviceAccount(namespace, dataVolume.spec.serviceAccountName) : user;
   const decision = isRestore(dataVolume, before, user)
-    ? restoredGrant(needed, await verifyBackedUpGrant(dataVolume, key, now))
+    ? restoredGrant(needed, dataVolume, await verifyBackedUpGrant(dataVolume, key, now))
     : newGrant(needed, dataVolume, requester);
-  if (await mayClone(context.client, requester, decision.grant)) return decision;
-  throw new Denied(403, `User ${requester.username} ${CLONE_DENIED} ${needed.namespace}. ${CLONE_REMEDY}`);
+  const { grant } = decision;
+  if (grant.namespace === namespace) return undefined;
+  if (await mayClone(context.client, requester, grant)) return decision;
+  throw new Denied(403, `User ${requester.username} ${CLONE_DENIED} ${grant.namespace}. ${CLONE_REMEDY}`);
 }
 
 function newGrant(needed: SignedGrant, dataVolume: DataVolume, requester: UserInfo): GrantState {
@@ -100,18 +102,23 @@ function newGrant(needed: SignedGrant, dataVolume: DataVolume, requester: UserIn
 }
 
 /** A restore brings back what was permitted, and no more, although the backup tool may clone anything. */
-function restoredGrant(needed: SignedGrant, backedUp: GrantState | undefined): GrantState {
-  return backedUp?.grant.namespace === needed.namespace ? backedUp : { grant: needed, used: withNoTarget() };
+function restoredGrant(needed: SignedGrant, dataVolume: DataVolume, backedUp: GrantState | undefined): GrantState {
+  // Velero drops owners. With one, the grant may come from a template, and must not overrule a DataSource.
+  const isKept = controllerOf(dataVolume) === undefined || directSource(dataVolume) !== undefined;
+  return (isKept ? backedUp : undefined) ?? { grant: needed, used: withNoTarget() };
 }
 
 /**
  * Velero labels what it creates or overwrites. A tenant can set the coming restore's label in advance, so any update of a labelled
- * DataVolume by a service account counts too, unless it asks for a renewal.
+ * DataVolume by another namespace's service account counts too, unless it asks for a renewal.
  */
 function isRestore(dataVolume: DataVolume, before: DataVolume | undefined, user: UserInfo): boolean {
   if (!isRestored(dataVolume)) return false;
   const isRenewal = annotationsOf(dataVolume)[ANNOTATIONS.cloneGrant] === GRANT_REQUESTS.renew;
-  return restoreName(dataVolume) !== restoreName(before) || (isServiceAccount(user) && !isRenewal);
+  return (
+    restoreName(dataVolume) !== restoreName(before) ||
+    (isForeignAccount(user, dataVolume.metadata.namespace) && !isRenewal)
+  );
 }
 
 async function neededGrant(dataVolume: DataVolume, { client }: ServerContext): Promise<SignedGrant | undefined> {

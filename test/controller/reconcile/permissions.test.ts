@@ -312,9 +312,35 @@ describe("an administrator's restore", () => {
       assert.deepEqual(await outcome(cluster), ["CloneUnauthorized"]);
       assert.match(
         JSON.stringify(vm(cluster).status),
-        /was restored, and its service account default has no permission/,
+        /service account default needs permission to clone from namespace golden/,
       );
       await apply(cluster);
+      assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+    });
+  }
+
+  for (const [what, change] of Object.entries({
+    "names a PVC of its own namespace": async (cluster, alias) =>
+      await cluster.patch(alias, { spec: fromClaim("mine", TEAM) }),
+    "is missing": (cluster, alias) => cluster.model.remove(alias),
+  })) {
+    it(`keeps the source of a grant whose DataSource ${what} by then`, async () => {
+      const cluster = await goldenCluster();
+      await cluster.api.create(TENANT, dataVolumeIn(TEAM, "mine", fromUrl("mine")));
+      const alias = await cluster.api.create(TENANT, cdiObject("DataSource", TEAM, "alias", fromClaim("base")));
+      const original = await cluster.api.create(ADMIN, dataVolumeIn(TEAM, "vm", fromDataSource("alias", TEAM)));
+      cluster.model.remove(original);
+      await change(cluster, alias);
+      const [saved] = backUp([original], true);
+      await assert.rejects(cluster.api.create(TENANT, saved), DENIED);
+
+      const owner = await cluster.api.create(TENANT, cdiObject("VirtualMachine", TEAM, "vm", {}));
+      const metadata = { ...saved.metadata, ownerReferences: [controllerReference(owner)] };
+      const fromTemplate = await cluster.api.create(ADMIN, { ...saved, metadata });
+      assert.equal(fromTemplate.metadata.annotations[ANNOTATIONS.cloneGrant], undefined);
+      cluster.model.remove(fromTemplate);
+
+      await cluster.api.create(VELERO, saved);
       assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
     });
   }
@@ -324,7 +350,9 @@ describe("an administrator's restore", () => {
     await cluster.settle();
     await restore(cluster);
     cluster.model.remove(target(cluster));
-    await cluster.annotate(vm(cluster), { [ANNOTATIONS.prePopulated]: null });
+    const account = `system:serviceaccount:${TEAM}:deployer`;
+    cluster.api.permissions.add(`${account} ${GOLDEN}`);
+    await cluster.annotate(vm(cluster), { [ANNOTATIONS.prePopulated]: null }, account);
     assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
   });
 

@@ -136,6 +136,8 @@ describe("an upgrade from 4cb5162", () => {
     "forged-in-place",
     "forged-cron-aaaaaaaaaaaa",
   ];
+  /** Their grant names private/db, and Velero or the controller as its user. */
+  const LENT = ["lent-by-velero", "lent-and-unlabelled", "lent-by-controller"];
   const inPrivate = (cluster) =>
     cluster.model
       .all()
@@ -149,10 +151,11 @@ describe("an upgrade from 4cb5162", () => {
       assert.deepEqual(outcome(cluster, name), ["Succeeded", BASE], name);
     assert.deepEqual(outcome(cluster, "uploading"), ["Succeeded", `${TEAM} upload`]);
     assert.equal(cluster.find("DataSource", TEAM, "mirror").status.source.pvc.name, "mirror-aaaaaaaaaaaa");
+    const running = ["copying", "copying-in-place", "uploading", "mirror-aaaaaaaaaaaa"];
+    const marks = [...running, ...running.map((name) => cluster.find(PVC, TEAM, name).metadata.uid)];
+    const isOfRunning = (line) => !line.includes("forged") && marks.some((mark) => line.includes(mark));
     assert.deepEqual(
-      cluster.model.created
-        .slice(storedBy("4cb5162").length - 1)
-        .filter((line) => /old-(491|495|501)|copying-in/.test(line)),
+      cluster.writes.filter((line) => line.startsWith("create") && isOfRunning(line)),
       [],
     );
   });
@@ -192,6 +195,17 @@ describe("an upgrade from 4cb5162", () => {
     assert.deepEqual(inPrivate(cluster), UNTOUCHED);
   });
 
+  it("does not refill a PVC on the permission that Velero or the controller lent in an update", async () => {
+    const cluster = await upgraded();
+    for (const name of LENT) {
+      const dataVolume = cluster.find("DataVolume", TEAM, name);
+      await cluster.patch(dataVolume, { metadata: { labels: { [LABELS.restoreName]: null } } }, TENANT);
+      cluster.model.remove(cluster.find(PVC, TEAM, name));
+    }
+    await cluster.settle();
+    for (const name of LENT) assert.deepEqual(outcome(cluster, name), ["CloneUnauthorized", undefined], name);
+  });
+
   for (const [what, prepare] of Object.entries({
     "its tenant marks the target as populated": async (cluster) =>
       await cluster.annotate(cluster.find(PVC, TEAM, "forged-in-place"), { [ANNOTATIONS.populatedFor]: "any" }),
@@ -206,13 +220,14 @@ describe("an upgrade from 4cb5162", () => {
     it(`stops the sender of a forged grant although ${what}`, async () => {
       const cluster = await upgraded(async (cluster) => {
         await prepare(cluster);
+        // The copies never end by themselves, so only the controller can stop them.
+        cluster.model.write(cluster.find(PVC, "private", "db").spec.volumeName, undefined);
         // A refused change is retried for ever.
         cluster.settle = async () => {
           for (let steps = 0; steps < 1000; steps++) await cluster.step();
         };
       });
       assert.deepEqual(inPrivate(cluster), UNTOUCHED);
-      assert.doesNotMatch(cluster.contentOf(cluster.find(PVC, TEAM, "forged-in-place")), /^private/);
     });
   }
 
@@ -224,6 +239,7 @@ describe("an upgrade from 4cb5162", () => {
       lines.trim().split("\n").sort(),
       [
         ...FORGED.map((name) => `forged team/${name} from private/db`),
+        ...LENT.map((name) => `check team/${name} from private/db`),
         "check team/forged-through-alias from private/db",
         "check team/restored from golden/base",
         "check team/restored-and-renewed from golden/base",

@@ -24,7 +24,7 @@ export function checkPermission(source: CloneSource, now: ObservedDataVolume): B
   if (grant?.usedFor === undefined || grant.usedFor === target?.metadata.uid) return undefined;
   const account = dataVolume.spec.serviceAccountName || "default";
   const cause = hasNoTarget(grant.usedFor)
-    ? `This DataVolume was restored, and its service account ${account} has no permission to clone from namespace ${source.namespace}`
+    ? `After a restore or an upgrade, this DataVolume's service account ${account} needs permission to clone from namespace ${source.namespace}`
     : `This DataVolume has used its grant, and has no permission to clone from namespace ${source.namespace} again`;
   return { reason: REASON, message: `${cause}. ${REMEDY}` };
 }
