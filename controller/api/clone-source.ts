@@ -30,11 +30,14 @@ export interface CloneGrant {
 /** Values of the grant annotation that ask the webhook for a grant: a new one, or the same one for a single source. */
 export const GRANT_REQUESTS = { renew: "renew", narrow: "narrow" } as const;
 
-/** Ends the annotation that records a grant's use. It matches no PVC, so the grant counts only while the service account has the permission. */
+/**
+ * In the annotation that records a grant's use: it matches no PVC, so the grant counts only while the DataVolume's service account
+ * has the permission. A tenant can append to that annotation, so this counts anywhere in it.
+ */
 const NO_TARGET = "none";
 
 export function hasNoTarget(used: string | undefined): boolean {
-  return used?.endsWith(NO_TARGET) === true;
+  return used?.includes(NO_TARGET) === true;
 }
 
 /** Appends, because the webhook lets that annotation only grow. */

@@ -6,7 +6,7 @@ import type { DataVolume, NamespacedName } from "../api/cdi.ts";
 import { directSource, hasNoTarget, isSameSource, referencedDataSource, withNoTarget } from "../api/clone-source.ts";
 import type { CloneGrant } from "../api/clone-source.ts";
 import { annotationsOf, isRestored } from "../api/metadata.ts";
-import { ANNOTATIONS } from "../api/names.ts";
+import { ANNOTATIONS, CONTROLLER_ACCOUNT } from "../api/names.ts";
 import { isForeignAccount } from "../kube/access-review.ts";
 import type { UserInfo } from "../kube/access-review.ts";
 import { signToken, verifyToken } from "./tokens.ts";
@@ -54,8 +54,7 @@ export async function verifyGrant(dataVolume: DataVolume, key: KeyObject, now: D
       ? Math.abs(Date.parse(metadata.creationTimestamp ?? "") - payload.iat * 1000) <= CREATION_WINDOW_MS
       : uid === metadata.uid;
   if (namespace !== metadata.namespace || !isSameObject) return undefined;
-  const recorded = annotationsOf(dataVolume)[ANNOTATIONS.cloneGrantUsed];
-  const used = mayBeLent(payload, dataVolume) ? withNoTarget(recorded) : recorded;
+  const used = recordedUse(dataVolume, mayBeLent(payload, isRestored(dataVolume)));
   return { grant: hasNoTarget(used) ? withoutUser(payload.grant) : payload.grant, used };
 }
 
@@ -66,11 +65,20 @@ export async function verifyBackedUpGrant(
   now: Date,
 ): Promise<GrantState | undefined> {
   const payload = await verifiedPayload(dataVolume, key, now);
-  return payload && { grant: withoutUser(payload.grant), used: annotationsOf(dataVolume)[ANNOTATIONS.cloneGrantUsed] };
+  if (payload === undefined) return undefined;
+  // This restore hides whether the label was there before, so a grant from any update may be an earlier restore's.
+  const used = recordedUse(dataVolume, mayBeLent(payload, payload.target.uid !== undefined));
+  return { grant: withoutUser(payload.grant), used };
 }
 
-function withoutUser({ user: _, ...grant }: SignedGrant): SignedGrant {
-  return grant;
+function recordedUse(dataVolume: DataVolume, needsAccount: boolean): string | undefined {
+  const used = annotationsOf(dataVolume)[ANNOTATIONS.cloneGrantUsed];
+  return needsAccount ? withNoTarget(used) : used;
+}
+
+function withoutUser(grant: SignedGrant): SignedGrant {
+  const { user: _, ...rest } = grant;
+  return rest;
 }
 
 async function verifiedPayload(dataVolume: DataVolume, key: KeyObject, now: Date): Promise<Payload | undefined> {
@@ -89,13 +97,12 @@ function matchesSpec(grant: SignedGrant, dataVolume: DataVolume): boolean {
 }
 
 /**
- * Release 0.2.0 signed on a powerful account's permission for a DataVolume that was created with Velero's label, and on an update
- * by Velero or the controller, for whatever a tenant's DataSource named by then.
+ * Release 0.2.0 signed on a powerful account's permission for a DataVolume that was created with Velero's label, and for some
+ * updates by Velero or the controller. Only a grant from an update names the target's UID.
  */
-function mayBeLent({ version, grant: { namespace, user }, target }: Payload, dataVolume: DataVolume): boolean {
-  if (version !== undefined || (user !== undefined && !isForeignAccount(user, target.namespace))) return false;
-  if (target.uid === undefined) return isRestored(dataVolume) && user === undefined;
-  const reference = referencedDataSource(dataVolume);
-  if (isRestored(dataVolume)) return reference !== undefined || user !== undefined;
-  return reference !== undefined && reference.namespace !== namespace;
+function mayBeLent({ version, grant: { user }, target }: Payload, hasRestoreLabel: boolean): boolean {
+  if (version !== undefined) return false;
+  if (user === undefined) return hasRestoreLabel;
+  const isKnown = [CONTROLLER_ACCOUNT, "velero"].some((name) => user.username.includes(name));
+  return target.uid !== undefined && isForeignAccount(user, target.namespace) && (hasRestoreLabel || isKnown);
 }

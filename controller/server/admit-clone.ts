@@ -19,7 +19,7 @@ import { defined } from "../api/defined.ts";
 import { CACHED_KINDS } from "../api/kinds.ts";
 import type { StringMap } from "../api/kube.ts";
 import { annotationsOf, isRestored, restoreName } from "../api/metadata.ts";
-import { ANNOTATIONS, CONTROLLER_ACCOUNT } from "../api/names.ts";
+import { ANNOTATIONS, CONTROLLER_ACCOUNT, LABELS } from "../api/names.ts";
 import { controllerOf } from "../api/ownership.ts";
 import { isForeignAccount, mayClone, serviceAccount } from "../kube/access-review.ts";
 import type { UserInfo } from "../kube/access-review.ts";
@@ -96,8 +96,9 @@ async function decide(
 }
 
 function newGrant(needed: SignedGrant, dataVolume: DataVolume, requester: UserInfo): GrantState {
-  // An owner's controller, such as KubeVirt's, acts for the service account.
-  const user = controllerOf(dataVolume) === undefined ? lastingIdentity(requester) : undefined;
+  // KubeVirt acts for a VM's service account, and the controller for a cron's, whatever its own account is called.
+  const isDelegated = (controllerOf(dataVolume) ?? dataVolume.metadata.labels?.[LABELS.dataImportCron]) !== undefined;
+  const user = isDelegated ? undefined : lastingIdentity(requester);
   return { grant: { ...needed, ...defined({ user }) } };
 }
 

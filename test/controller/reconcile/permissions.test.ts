@@ -198,6 +198,18 @@ describe("the controller's own account", () => {
     assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
   });
 
+  it("is not reviewed for a cron's second PVC, even under another name", async () => {
+    const cluster = await goldenCluster();
+    const { metadata, ...rest } = dataVolumeIn(TEAM, "vm", fromClaim("base"));
+    await cluster.api.create(ADMIN, {
+      ...rest,
+      metadata: { ...metadata, labels: { [LABELS.dataImportCron]: "cron" } },
+    });
+    await cluster.settle();
+    cluster.model.remove(target(cluster));
+    assert.deepEqual(await outcome(cluster), ["CloneUnauthorized"]);
+  });
+
   it("gets no new grant by overwriting a record of use that it had not seen", async () => {
     const cluster = await goldenCluster();
     cluster.api.permissions.add(`${TENANT} ${GOLDEN}`);

@@ -7,10 +7,11 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
+import { applyPatch } from "../../../controller/api/merge-patch.ts";
 import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
 import { ApiError } from "../../../controller/kube/api-error.ts";
 import { Keyring } from "../../../controller/pki/keyring.ts";
-import { ADMIN, CONTROLLER } from "../../support/cluster/simulation/model-api.ts";
+import { ADMIN, CONTROLLER, VELERO } from "../../support/cluster/simulation/model-api.ts";
 import {
   GOLDEN,
   PVC,
@@ -23,6 +24,7 @@ import {
   publish,
   stateOf,
 } from "../../support/cluster/simulation/objects.ts";
+import { backUp } from "../../support/cluster/simulation/other-programs.ts";
 import { SimulatedCluster } from "../../support/cluster/simulation/simulated-cluster.ts";
 import { ROOT } from "../../support/process/run-decant.ts";
 import { requireTools } from "../../support/tools.ts";
@@ -160,11 +162,11 @@ describe("an upgrade from 4cb5162", () => {
     );
   });
 
-  it("honours the grants of waiting clones, and of a restored clone that was renewed", async () => {
+  it("honours the grants of waiting clones", async () => {
     const cluster = await upgraded();
     const image = cluster.contentOf(cluster.find(PVC, GOLDEN, importOf(1)));
     await cluster.api.create(ADMIN, cdiObject("DataSource", GOLDEN, "future", fromClaim("base")));
-    const ofBase = ["waiting", "waiting-through-alias", "waiting-vm", "restored-and-renewed"];
+    const ofBase = ["waiting", "waiting-through-alias", "waiting-vm"];
     for (const name of [...ofBase, "waiting-for-image"]) await consume(cluster, name);
     for (const name of [...ofBase, "waiting-for-data-source"])
       assert.deepEqual(outcome(cluster, name), ["Succeeded", BASE], name);
@@ -173,13 +175,13 @@ describe("an upgrade from 4cb5162", () => {
 
   it("honours a grant that was signed for a restore only while the service account has the permission", async () => {
     const cluster = await upgraded();
-    const names = ["restored", "restored-for-data-source"];
+    const names = ["restored", "restored-and-renewed", "restored-for-data-source"];
     await cluster.api.create(ADMIN, cdiObject("DataSource", GOLDEN, "future", fromClaim("base")));
     for (const name of names) {
       const dataVolume = cluster.find("DataVolume", TEAM, name);
       await cluster.patch(dataVolume, { metadata: { labels: { [LABELS.restoreName]: null } } }, TENANT);
     }
-    await consume(cluster, "restored");
+    for (const name of ["restored", "restored-and-renewed"]) await consume(cluster, name);
     for (const name of names) assert.deepEqual(outcome(cluster, name), ["CloneUnauthorized", undefined], name);
     cluster.api.permissions.add(`${TEAM_ACCOUNT} ${GOLDEN}`);
     await cluster.settle();
@@ -199,9 +201,28 @@ describe("an upgrade from 4cb5162", () => {
     const cluster = await upgraded();
     for (const name of LENT) {
       const dataVolume = cluster.find("DataVolume", TEAM, name);
-      await cluster.patch(dataVolume, { metadata: { labels: { [LABELS.restoreName]: null } } }, TENANT);
+      const annotations = {
+        [ANNOTATIONS.cloneGrantUsed]: `${dataVolume.metadata.annotations[ANNOTATIONS.cloneGrantUsed]}x`,
+      };
+      await cluster.patch(dataVolume, { metadata: { labels: { [LABELS.restoreName]: null }, annotations } }, TENANT);
       cluster.model.remove(cluster.find(PVC, TEAM, name));
     }
+    await cluster.settle();
+    for (const name of LENT) assert.deepEqual(outcome(cluster, name), ["CloneUnauthorized", undefined], name);
+  });
+
+  it("does not trust such a grant when a backup from before its use is restored", async () => {
+    const cluster = await upgraded();
+    const stored = storedBy("4cb5162").filter(
+      ({ kind, metadata }) => kind === "DataVolume" && LENT.includes(metadata.name),
+    );
+    for (const name of LENT) cluster.model.remove(cluster.find("DataVolume", TEAM, name));
+    await cluster.settle();
+    for (const saved of backUp(stored, false))
+      await cluster.api.create(
+        VELERO,
+        applyPatch(saved, { metadata: { annotations: { [ANNOTATIONS.cloneGrantUsed]: null } } }),
+      );
     await cluster.settle();
     for (const name of LENT) assert.deepEqual(outcome(cluster, name), ["CloneUnauthorized", undefined], name);
   });
