@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { X509Certificate, generateKeyPairSync } from "node:crypto";
 import { describe, it } from "node:test";
-import { ANNOTATIONS } from "../../../controller/api/names.ts";
+import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
 import { ApiClient } from "../../../controller/kube/api-client.ts";
 import { expiryOf } from "../../../controller/pki/certificates.ts";
 import { signGrant, verifyGrant } from "../../../controller/pki/clone-grants.ts";
 import { Keyring } from "../../../controller/pki/keyring.ts";
-import { signUploadToken } from "../../../controller/pki/tokens.ts";
+import { signToken, signUploadToken } from "../../../controller/pki/tokens.ts";
 import { isWrite, shownCall, withFakeCluster } from "../../support/cluster/fake-cluster.ts";
 import { NAME, NAMESPACE, dataVolume } from "../../support/cluster/objects.ts";
 
@@ -99,6 +99,42 @@ describe("a clone grant", () => {
     ] as const) {
       const token = await signGrant(signed, target, privateKey, created);
       assert.deepEqual(await verify(token, {}, from), isValid ? signed : undefined, JSON.stringify([signed, from]));
+    }
+  });
+
+  it("of an earlier release needs the service account if a powerful account may have lent its permission", async () => {
+    const source = { kind: "pvc", namespace: "golden", name: "base" };
+    const direct = { source: { pvc: source } };
+    const alias = { sourceRef: { kind: "DataSource", name: "own" } };
+    const account = (name) => `system:serviceaccount:${name}`;
+    for (const [username, signedOn, spec, isLabelled, isLimited] of [
+      [undefined, "create", alias, false, false],
+      [undefined, "create", direct, true, true],
+      [undefined, "update", direct, false, false],
+      [undefined, "update", throughDataSource, false, false],
+      [undefined, "update", alias, false, true],
+      ["alice", "update", alias, true, false],
+      [account(`${NAMESPACE}:deployer`), "update", alias, true, false],
+      [account("gitops:deployer"), "create", alias, true, false],
+      [account("gitops:deployer"), "update", throughDataSource, false, false],
+      [account("backup:restorer"), "update", direct, true, true],
+      [account("velero:velero"), "update", direct, false, true],
+      [account("decant:decant-controller"), "update", direct, false, true],
+    ] as const) {
+      const payload = {
+        grant: { ...grant, source, user: username && { username } },
+        target: { ...target, uid: signedOn === "update" ? "dv-uid" : undefined },
+        iat: created.getTime() / 1000,
+      };
+      const annotations = { [ANNOTATIONS.cloneGrant]: await signToken("clone", payload, privateKey) };
+      const labels = isLabelled ? { [LABELS.restoreName]: "any" } : {};
+      const object = { ...dataVolume({ annotations, metadata: { labels } }), spec };
+      const state = await verifyGrant(object, publicKey, created);
+      assert.deepEqual(
+        [state.used, state.grant.user?.username],
+        isLimited ? ["none", undefined] : [undefined, username],
+        JSON.stringify([username, signedOn, spec, isLabelled]),
+      );
     }
   });
 
