@@ -127,7 +127,8 @@ export const KINDS: readonly Kind[] = [
 /** Read access to cached objects, for planners that follow references. */
 export interface Lookup {
   get<Name extends CachedKind>(kind: Name, namespace: string | undefined, name: string): CachedKinds[Name] | undefined;
-  /** The pods that mount a PVC and have not ended. */
+  podsMounting(claim: Claim): readonly Pod[];
+  /** Those of them that have not ended. */
   podsUsing(claim: Claim): readonly Pod[];
   /** The DataSources that name a PVC or snapshot, and the PVCs and snapshots that the storage is still making from it. */
   referrersTo(source: { readonly kind: "pvc" | "snapshot" } & NamespacedName): readonly KubeObject[];

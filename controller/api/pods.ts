@@ -76,6 +76,15 @@ export function hasEnded(pod: Pod): boolean {
   return phase === "Succeeded" || phase === "Failed";
 }
 
+/** When its last container ended, by the node's clock. */
+export function endTime({ status }: Pod): string | undefined {
+  const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
+  return containers
+    .flatMap(({ state }) => state?.terminated?.finishedAt ?? [])
+    .sort()
+    .at(-1);
+}
+
 /** Names of the claims that it mounts. */
 export function mountedClaims({ spec }: Pod): readonly string[] {
   return (spec.volumes ?? []).flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []);

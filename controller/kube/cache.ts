@@ -169,8 +169,12 @@ export class ClusterCache implements Lookup {
     return this.#stores[kind].get(namespace, name) as CachedKinds[Name] | undefined;
   }
 
-  podsUsing({ metadata: { namespace, name } }: Claim): readonly Pod[] {
-    return this.pods.by("claim", nameKey(namespace, name)).filter((pod) => !hasEnded(pod));
+  podsMounting({ metadata: { namespace, name } }: Claim): readonly Pod[] {
+    return this.pods.by("claim", nameKey(namespace, name));
+  }
+
+  podsUsing(claim: Claim): readonly Pod[] {
+    return this.podsMounting(claim).filter((pod) => !hasEnded(pod));
   }
 
   referrersTo(source: CloneSource): readonly KubeObject[] {
@@ -222,14 +226,20 @@ export class ClusterCache implements Lookup {
     this.#onChange(kind, before, undefined);
   }
 
-  /** Replaces a kind with a list result. Objects missing from the list are removed, unless they are newer than it. */
-  replace(kind: CachedKind, items: readonly KubeObject[], resourceVersion: string): void {
+  /**
+   * Replaces a kind with a list result. Objects missing from the list are removed, unless they are newer than it.
+   * @param namespace the only one that was listed
+   */
+  replace(kind: CachedKind, items: readonly KubeObject[], resourceVersion: string, namespace?: string): void {
     const store = this.#stores[kind];
     const listed = new Set(items.map(({ metadata }) => metadata.uid));
     for (const object of store.all()) {
+      if (namespace !== undefined && object.metadata.namespace !== namespace) continue;
       const isYounger = resourceVersion !== "" && isNewer(object.metadata.resourceVersion, resourceVersion);
       if (!isYounger && !listed.has(object.metadata.uid)) this.forget(object);
     }
+    // A watch continues from a whole list, and reports a later deletion again.
+    if (namespace === undefined) for (const uid of listed) this.#deleted.delete(uid ?? "");
     for (const object of items) this.apply(object);
   }
 

@@ -5,7 +5,7 @@ import { CACHED_KINDS } from "../api/kinds.ts";
 import type { CachedKind } from "../api/kinds.ts";
 import type { Container, ContainerStatus, KubeObject, ObjectMeta, Pod, PodVolume } from "../api/kube.ts";
 import { ANNOTATIONS, LAST_APPLIED } from "../api/names.ts";
-import { hasEnded, hasPodRole, isOnlyRead } from "../api/pods.ts";
+import { endTime, hasEnded, hasPodRole, isOnlyRead } from "../api/pods.ts";
 import { defined } from "../api/defined.ts";
 
 const NAMED: ReadonlySet<string> = new Set(Object.values(ANNOTATIONS));
@@ -57,7 +57,8 @@ function trimPod(pod: Pod): Pod | undefined {
   const spec = pod.spec ?? { containers: [] };
   if (hasPodRole(pod)) return trimWorker(pod, spec);
   const volumes = (spec.volumes ?? []).flatMap((one) => (one.persistentVolumeClaim ? trimVolume(one, spec) : []));
-  if (volumes.length === 0 || hasEnded(pod)) return undefined;
+  if (volumes.length === 0) return undefined;
+  const last = hasEnded(pod) ? lastToEnd(pod) : undefined;
   const { name, namespace, uid, resourceVersion, creationTimestamp, deletionTimestamp, ownerReferences } = pod.metadata;
   return {
     apiVersion: pod.apiVersion,
@@ -67,8 +68,16 @@ function trimPod(pod: Pod): Pod | undefined {
       ...defined({ namespace, uid, resourceVersion, creationTimestamp, deletionTimestamp, ownerReferences }),
     },
     spec: { containers: [], volumes, ...defined({ nodeName: spec.nodeName }) },
-    status: defined({ phase: pod.status?.phase }),
+    status: defined({ phase: pod.status?.phase, containerStatuses: last && [last] }),
   };
+}
+
+/** The status of the container that ended last, reduced to that time. */
+function lastToEnd(pod: Pod): ContainerStatus | undefined {
+  const finishedAt = endTime(pod);
+  return finishedAt === undefined
+    ? undefined
+    : { name: "", restartCount: 0, state: { terminated: { exitCode: 0, finishedAt } } };
 }
 
 /** The worker variables that planners read: the progress metric's owner, and whether it uses direct I/O. */

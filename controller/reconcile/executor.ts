@@ -5,6 +5,7 @@
 import type { Action } from "../api/action.ts";
 import { isCachedKind, kindOf } from "../api/kinds.ts";
 import type { KubeObject } from "../api/kube.ts";
+import { ANNOTATIONS } from "../api/names.ts";
 import type { ApiClient } from "../kube/api-client.ts";
 import { ApiError } from "../kube/api-error.ts";
 import type { ClusterCache } from "../kube/cache.ts";
@@ -33,13 +34,21 @@ export const NAMESPACE_TERMINATING = "NamespaceTerminating";
 
 type Change = Exclude<Action, { do: "event" | "again" }>;
 
-/** @param refused a recent rejection; that action is skipped */
+/** resourceVersions by UID. */
+type Versions = Map<string, string | undefined>;
+
+/**
+ * @param actions planned from the cache as it is now
+ * @param refused a recent rejection; that action is skipped
+ */
 export async function execute(
   actions: readonly Action[],
   options: ExecutorOptions,
   refused?: Rejection,
 ): Promise<Execution> {
   let againAfterMs: number | undefined;
+  const versions = requiredVersions(actions, options.cache);
+  if (versions === undefined) return { end: "outdated" };
   for (const [index, action] of actions.entries()) {
     if (action.do === "again") {
       againAfterMs = Math.min(againAfterMs ?? Infinity, action.afterMs);
@@ -48,7 +57,7 @@ export async function execute(
     } else {
       if (refused !== undefined && isOf(refused, action)) return { end: "rejected", rejection: refused };
       try {
-        const stranger = await change(action, options);
+        const stranger = await change(action, options, versions);
         if (stranger !== undefined) return { end: "rejected", rejection: stranger };
       } catch (error) {
         return endOf(error, action);
@@ -59,7 +68,7 @@ export async function execute(
 }
 
 /** @returns a rejection that we detected ourselves, as opposed to the API server */
-async function change(action: Change, options: ExecutorOptions): Promise<Rejection | undefined> {
+async function change(action: Change, options: ExecutorOptions, versions: Versions): Promise<Rejection | undefined> {
   const { client, cache } = options;
   if ("metadata" in action.object && cache.isTerminating(action.object.metadata.namespace)) {
     const message = `namespace ${action.object.metadata.namespace} is being deleted`;
@@ -73,19 +82,32 @@ async function change(action: Change, options: ExecutorOptions): Promise<Rejecti
     await remove(action, client, cache);
   } else {
     const { object, patch, uid, subresource } = action;
-    const resourceVersion =
-      action.resourceVersion ?? (subresource === undefined ? undefined : cachedVersion(action, cache));
-    cache.apply(await client.patch(object, patch, { uid, resourceVersion }, subresource));
+    const patched = await client.patch(object, patch, { uid, resourceVersion: versions.get(uid) }, subresource);
+    if (versions.has(uid)) versions.set(uid, patched.metadata.resourceVersion);
+    cache.apply(patched);
   }
   return undefined;
 }
 
-/** The API server ignores the UID in a status patch, so only the version keeps it off a new object of the same name. */
-function cachedVersion({ object, uid }: Extract<Action, { do: "patch" }>, cache: ClusterCache): string | undefined {
-  if (!isCachedKind(object.kind)) return undefined;
-  const found = cache.get(object.kind, object.namespace, object.name);
-  if (found?.metadata.uid !== uid) throw new ApiError(409, "Conflict", "the object has been deleted");
-  return found.metadata.resourceVersion;
+/**
+ * The objects that must be as the plan saw them, but for its own patches. That goes for a worker's phase, which a late patch
+ * would turn back, and for a status: there the API server ignores the UID, so only the version keeps it off a new object.
+ * @returns undefined if one of them has been deleted
+ */
+function requiredVersions(actions: readonly Action[], cache: ClusterCache): Versions | undefined {
+  const versions: Versions = new Map();
+  for (const action of actions) {
+    if (action.do !== "patch" || versions.has(action.uid)) continue;
+    const { object, uid, patch, resourceVersion, subresource } = action;
+    const { annotations } = (patch["metadata"] ?? {}) as { readonly annotations?: object };
+    if (resourceVersion !== undefined) versions.set(uid, resourceVersion);
+    else if (isCachedKind(object.kind) && (subresource !== undefined || ANNOTATIONS.podPhase in (annotations ?? {}))) {
+      const found = cache.get(object.kind, object.namespace, object.name);
+      if (found?.metadata.uid !== uid) return undefined;
+      versions.set(uid, found.metadata.resourceVersion);
+    }
+  }
+  return versions;
 }
 
 /** Names are deterministic, so an existing object is either ours from an earlier pass or foreign, and may not be cached. */

@@ -3,6 +3,7 @@
  */
 import type { DataVolume } from "../api/cdi.ts";
 import type { CloneSource, Blocker, CloneGrant } from "../api/clone-source.ts";
+import type { Lookup } from "../api/kinds.ts";
 import type { KubeObject, Claim } from "../api/kube.ts";
 import { mayClone, serviceAccount } from "../kube/access-review.ts";
 import type { ApiClient } from "../kube/api-client.ts";
@@ -12,6 +13,7 @@ import { hasFinishedTarget } from "../plan/data-volume/clone/grant.ts";
 
 export interface PermissionsOptions {
   readonly client: Pick<ApiClient, "create">;
+  readonly cache: Lookup;
   readonly keyring: Pick<Keyring, "keys">;
   readonly now: () => number;
 }
@@ -20,13 +22,14 @@ export interface PermissionsOptions {
 export async function grantOf(
   dataVolume: DataVolume,
   target: Claim | undefined,
-  { client, keyring, now }: PermissionsOptions,
+  { client, cache, keyring, now }: PermissionsOptions,
 ): Promise<CloneGrant | undefined> {
   const state = await verifyGrant(dataVolume, keyring.keys.verifyingKey, new Date(now()));
   if (state === undefined) return undefined;
   const { grant: signed, used: usedFor } = state;
   const { user = serviceAccount(dataVolume.metadata.namespace, dataVolume.spec.serviceAccountName), ...grant } = signed;
-  const isSpent = usedFor !== undefined && usedFor !== target?.metadata.uid && !hasFinishedTarget({ target });
+  const isSpent =
+    usedFor !== undefined && usedFor !== target?.metadata.uid && !hasFinishedTarget({ target, lookup: cache });
   return isSpent && (await mayClone(client, user, grant)) ? grant : { ...grant, usedFor };
 }
 

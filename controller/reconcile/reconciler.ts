@@ -36,6 +36,7 @@ import { PendingEvents } from "./pending-events.ts";
 import { grantOf, mayObserve } from "./permissions.ts";
 import { ProxyCertificates } from "./proxy-certificates.ts";
 import { ProxyCopies } from "./proxy-copies.ts";
+import { reread, risksData } from "./reread.ts";
 import { Turns } from "./turns.ts";
 import { unitOfKey } from "./units.ts";
 import type { Unit } from "./units.ts";
@@ -103,7 +104,15 @@ export class Reconciler {
     const isEarly = refused !== undefined && refused.until > this.#options.now();
     const told = isEarly ? refused.rejection : undefined;
     const { plan, askAgainMs } = await this.#prepare(key, unit, told);
-    const actions = plan();
+    let actions = plan();
+    if (risksData(unit, actions)) {
+      try {
+        await reread(unit, this.#options);
+      } catch (error) {
+        return this.#resultOf(key, { end: "failed", error }, undefined);
+      }
+      actions = plan();
+    }
     const execution = await execute(actions, this.#executor, told).finally(this.#turns.reserve(actions));
     if (execution.end === "rejected" && execution.rejection !== told) return this.#refuse(key, execution.rejection);
     if (execution.end === "done" && told === undefined) this.#refused.delete(key);
@@ -147,7 +156,9 @@ export class Reconciler {
       grants.set(uid, await grantOf(dataVolume, cache.claims.get(namespace, name), this.#options));
     }
     const rest = { now: new Date(now()), rejected, cluster: this.#facts, mayObserveSource };
-    return { plan: () => planCron(observeCron(cache, cron, rest, grants)) };
+    // A change of the cron has queued another pass.
+    const isSame = (): boolean => cache.crons.get(namespace, name) === cron;
+    return { plan: () => (isSame() ? planCron(observeCron(cache, cron, rest, grants)) : []) };
   }
 
   async #prepareDataVolume(

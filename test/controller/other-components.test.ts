@@ -152,6 +152,7 @@ describe("the controller", () => {
       await untilSucceeded(server);
       const annotations = { [ANNOTATIONS.prime]: null, [ANNOTATIONS.podPhase]: null };
       server.update(server.find("PersistentVolumeClaim", NAME, NAMESPACE), { metadata: { annotations } });
+      server.update(server.find("DataVolume", NAME, NAMESPACE), { status: null });
       await eventually(() => /ErrClaimNotFilled.*usePopulator/.test(JSON.stringify(statusOf(server))), "DataVolume");
     });
   });

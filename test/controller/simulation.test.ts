@@ -3,6 +3,7 @@
  */
 import { describe, it } from "node:test";
 import fc from "fast-check";
+import { ANNOTATIONS } from "../../controller/api/names.ts";
 import { EVENTS } from "../support/cluster/simulation/events.ts";
 import { Invariants } from "../support/cluster/simulation/invariants.ts";
 import { goldenCluster, publish } from "../support/cluster/simulation/objects.ts";
@@ -10,32 +11,71 @@ import { checkSequences, untilRefused } from "../support/cluster/simulation/rand
 
 const RUNS = 100;
 
+const delay = fc.constantFrom(0, 0, 3, 12);
+const WATCHED = ["DataVolume", "DataSource", "PersistentVolumeClaim", "PersistentVolume", "Pod", "VolumeSnapshot"];
+
 const start = fc.record({
   importsToKeep: fc.constantFrom(1, 2),
   garbageCollect: fc.constantFrom("Outdated", "Outdated", "Never"),
   format: fc.constantFrom("pvc", "snapshot"),
   isPermitted: fc.constantFrom(true, true, false),
+  adopts: fc.boolean(),
+  watchDelays: fc.record(Object.fromEntries(WATCHED.map((kind) => [kind, delay]))),
 });
 
-/** An event, its two numbers, and how many steps the cluster takes before the next. */
+/** An event, its two numbers, and how many steps the cluster takes before the next, or until which write of the controller. */
 const event = fc.tuple(
-  fc.constantFrom(...Object.keys(EVENTS)),
+  fc.noBias(fc.nat(999)),
   fc.nat(19),
   fc.nat(19),
-  fc.constantFrom(200, 0, 2, 5, 9, 14, 20, 200),
+  fc.constantFrom<number | string>(
+    200,
+    0,
+    2,
+    5,
+    9,
+    14,
+    20,
+    200,
+    "create Pod",
+    "create Secret",
+    "patch PersistentVolume ",
+  ),
 );
 
-async function simulate({ format, isPermitted, ...cron }, events): Promise<void> {
+/** Each sequence draws on a few kinds of event, so that these meet often. */
+const sequence = fc
+  .tuple(
+    fc.noShrink(
+      fc.noBias(fc.subarray(["import", "upload", "cloneClaim", "cloneGoldenImage"], { minLength: 1, maxLength: 2 })),
+    ),
+    fc.noShrink(fc.noBias(fc.subarray(Object.keys(EVENTS), { minLength: 3, maxLength: 14 }))),
+    fc.array(event, { maxLength: 40, size: "max" }),
+  )
+  .map(([requests, others, events]) => {
+    const kinds = [...requests, ...others];
+    return events.map(([kind, ...rest]) => [kinds[kind % kinds.length], ...rest]);
+  });
+
+async function simulate({ format, isPermitted, adopts = false, watchDelays = {}, ...cron }, events): Promise<void> {
   const cluster = await goldenCluster(cron, [1, 2], format);
   const invariants = new Invariants(cluster);
-  const world = { cluster, invariants, name: "" };
+  const annotations = adopts ? { [ANNOTATIONS.allowClaimAdoption]: "true" } : {};
+  const world = { cluster, invariants, name: "", annotations, backups: [] };
+  cluster.watchDelays = watchDelays;
   if (isPermitted) EVENTS.permit(world, 0, 0);
-  for (const [at, [name, a, b, steps]] of events.entries()) {
+  for (const [at, [name, a, b, pause]] of events.entries()) {
     await untilRefused(() => EVENTS[name]({ ...world, name: `disk-${at}` }, a, b));
     invariants.check();
-    for (let left = steps; left > 0 && (await cluster.step()); left--);
+    const from = cluster.writes.length;
+    if (typeof pause === "number") await cluster.run(pause);
+    else await cluster.run(200, () => cluster.writes.slice(from).some((write) => write.startsWith(pause)));
   }
-  EVENTS.stopPods(world, 0, 0);
+  cluster.api.podQuotas.clear();
+  cluster.model.isNodeLost = false;
+  await EVENTS.stopPods(world, 0, 0);
+  await cluster.settle();
+  for (const pod of cluster.all("Pod")) if (pod.metadata.name.startsWith("vm-")) cluster.model.remove(pod);
   await cluster.settle();
   // Outdates every import, so that whatever holds one back shows.
   for (const version of ["a", "b"].slice(0, cron.importsToKeep)) {
@@ -47,7 +87,7 @@ async function simulate({ format, isPermitted, ...cron }, events): Promise<void>
 
 describe("the controller among backups, KubeVirt and tenants", () => {
   it("loses no disk, copies none without permission, and leaves nothing over", async (context) => {
-    const property = fc.asyncProperty(start, fc.array(event, { maxLength: 40, size: "max" }), simulate);
+    const property = fc.asyncProperty(start, sequence, simulate);
     await checkSequences(context, property, RUNS);
   });
 

@@ -6,7 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { ANNOTATIONS } from "../../controller/api/names.ts";
-import { isWrite, shownCall, withFakeCluster } from "../support/cluster/fake-cluster.ts";
+import { isWrite, withFakeCluster } from "../support/cluster/fake-cluster.ts";
 import { NAMESPACE } from "../support/cluster/objects.ts";
 import { startController, until } from "../support/cluster/run-controller.ts";
 
@@ -40,7 +40,11 @@ describe("an upgrade from 0.1.0", () => {
       await controller.stop();
 
       const writes = server.calls.filter(isWrite);
-      assert.deepEqual(writes.filter(({ name }) => name.startsWith("finished")).map(shownCall), []);
+      const ofFinished = writes.filter(({ name }) => name.startsWith("finished"));
+      assert.deepEqual(
+        ofFinished.map(({ name, body }) => [name, body["status"]?.conditions[0].type]),
+        [["finished-in-place", "decant.dev/Populated"]],
+      );
       assert.equal(
         writes.filter(({ verb, name }) => verb === "create" && name.startsWith("importer-")).length,
         1,

@@ -77,7 +77,8 @@ describe("the writes of an import", () => {
       const empty = writes.filter(({ isEmpty }) => isEmpty === true);
       assert.deepEqual(empty, []);
       // A prime's events are copied to its target.
-      assert.deepEqual(reads.map(shownCall), name.includes("in place") ? [] : ["list Event "]);
+      const rereads = [`get PersistentVolumeClaim ${NAME}`, `get DataVolume ${NAME}`];
+      assert.deepEqual(reads.map(shownCall), name.includes("in place") ? rereads : ["list Event "]);
     });
   }
 });
@@ -103,9 +104,9 @@ async function costsOf(objects: readonly KubeObject[]): Promise<Costs> {
       await controller.stop();
       assertFilled(server, nodes);
       const writes = calls().filter(isWrite);
-      // Of a claim made by hand, all but what is cleared away in the end.
+      // Of a claim made by hand, until the last step of the handover.
       const untilSuccess =
-        writes.findIndex(saysSucceeded) + 1 || writes.findLastIndex(({ verb }) => verb !== "delete") + 1;
+        writes.findIndex(saysSucceeded) + 1 || writes.findLastIndex(({ kind }) => kind === "PersistentVolume") + 1;
       result.resolve({ writes, untilEnd, untilSuccess, reads: calls().filter((call) => !isWrite(call)) });
     },
     { oneStepAtATime: true, endOf },

@@ -10,7 +10,7 @@ import type { MergePatch } from "../../api/merge-patch.ts";
 /** Changes to the annotations or labels of an object; undefined removes. */
 export type MapChange = Readonly<Record<string, string | undefined>>;
 
-const DATA_KINDS: readonly string[] = ["PersistentVolumeClaim", "VolumeSnapshot", "DataVolume"];
+export const DATA_KINDS: readonly string[] = ["PersistentVolumeClaim", "VolumeSnapshot", "DataVolume"];
 
 export class ActionList {
   readonly #actions: Action[] = [];

@@ -1,13 +1,15 @@
 /**
  * What a PVC asks of us, and whether it holds its disk yet.
  */
+import type { DataVolume } from "../../api/cdi.ts";
 import { recordedSource } from "../../api/clone-source.ts";
 import type { Lookup } from "../../api/kinds.ts";
 import type { Claim } from "../../api/kube.ts";
 import { annotationsOf } from "../../api/metadata.ts";
 import { ANNOTATIONS, GROUP, operationOfKind } from "../../api/names.ts";
 import type { Operation } from "../../api/names.ts";
-import { isControlledBy } from "../../api/ownership.ts";
+import { controllerOf, isControlledBy } from "../../api/ownership.ts";
+import { findCondition } from "./condition-times.ts";
 import { hasStagesLeft } from "./import-annotations.ts";
 
 /** What fills a target PVC; undefined: nothing of ours. */
@@ -36,19 +38,59 @@ export function isCloned(target: Claim | undefined): boolean {
   return annotations[ANNOTATIONS.clonePhase] === "Succeeded" || annotations[ANNOTATIONS.cloneOf] === "true";
 }
 
-/** It is or was ours to fill, and nothing says that it has been filled. */
-export function isAwaitingData(claim: Claim): boolean {
+/** `unknown`: it was never ours to fill, so only its user knows. */
+export type DiskState = "finished" | "unfinished" | "unknown";
+
+/** The type of the PVC condition that records a finished disk. */
+export const FINISHED_CONDITION = "decant.dev/Populated";
+
+/**
+ * Whether a PVC holds a finished disk. Annotations can only add to what the statuses say, because backup tools and users remove
+ * them and put old ones back.
+ */
+export function diskState(claim: Claim, lookup: Lookup): DiskState {
+  if (hasFinishedCondition(claim) || hasOwnerSucceeded(claim, lookup)) return "finished";
+  return annotatedState(claim);
+}
+
+/** What a backup of the PVC would say. */
+export function annotatedState(claim: Claim): DiskState {
   const has = (name: string): boolean => annotationsOf(claim)[name] !== undefined;
+  if (has(ANNOTATIONS.populatedFor) || isCloned(claim) || (isFilled(claim) && !awaitsHandover(claim)))
+    return "finished";
   // A copy that was restored from a snapshot, or has lost its record, is not ours to fill, but may hold half a disk.
   const { importSource, uploadTarget, cloneRequest, cloneSource, createdForDataVolume } = ANNOTATIONS;
   const wasOurs = has(createdForDataVolume) && [importSource, uploadTarget, cloneRequest, cloneSource].some(has);
-  if ((operationOf(claim) === undefined && !wasOurs) || has(ANNOTATIONS.populatedFor)) return false;
-  return !isFilled(claim) && !isCloned(claim);
+  return operationOf(claim) !== undefined || wasOurs ? "unfinished" : "unknown";
 }
 
-/** A PVC's own DataVolume knows best; one that only has its name says nothing about it. */
+/** Such a target only shows the state of its prime, which may still be lost. A restored one has a new owner, and no prime. */
+function awaitsHandover(claim: Claim): boolean {
+  const { [ANNOTATIONS.prime]: prime, [ANNOTATIONS.createdForDataVolume]: madeFor } = annotationsOf(claim);
+  const isOriginal = madeFor === undefined || madeFor === controllerOf(claim)?.uid;
+  return prime !== undefined && isOriginal && !claim.spec.volumeName && claim.status?.phase !== "Bound";
+}
+
+export function hasFinishedCondition({ status }: Claim): boolean {
+  return status?.conditions?.some(({ type }) => type === FINISHED_CONDITION) === true;
+}
+
+/** A success from before the PVC was created is that of an earlier PVC. */
+function hasOwnerSucceeded(claim: Claim, lookup: Lookup): boolean {
+  const status = ownerOf(claim, lookup)?.status;
+  if (status?.phase !== "Succeeded" || claim.status?.phase !== "Bound") return false;
+  const readySince = Date.parse(findCondition(status.conditions, "Ready")?.lastTransitionTime ?? "");
+  return !(readySince < Date.parse(claim.metadata.creationTimestamp ?? ""));
+}
+
+/** Whether others may use its disk. Its own DataVolume checks more, such as which volume it is bound to. */
 export function isPopulated(claim: Claim, lookup: Lookup): boolean {
+  const owner = ownerOf(claim, lookup);
+  return diskState(claim, lookup) !== "unfinished" && (owner === undefined || owner.status?.phase === "Succeeded");
+}
+
+/** A DataVolume that only has the PVC's name says nothing about it. */
+export function ownerOf(claim: Claim, lookup: Lookup): DataVolume | undefined {
   const dataVolume = lookup.get("DataVolume", claim.metadata.namespace, claim.metadata.name);
-  const isOwner = dataVolume !== undefined && isControlledBy(claim, dataVolume);
-  return isOwner ? dataVolume.status?.phase === "Succeeded" : !isAwaitingData(claim);
+  return dataVolume !== undefined && isControlledBy(claim, dataVolume) ? dataVolume : undefined;
 }

@@ -13,7 +13,7 @@ import { ANNOTATIONS, LABELS, primeName } from "../../api/names.ts";
 import { controllerOf, isControlledBy } from "../../api/ownership.ts";
 import { hasPodRole } from "../../api/pods.ts";
 import type { ActionList } from "./action-list.ts";
-import { isAwaitingData } from "./claim-state.ts";
+import { diskState } from "./claim-state.ts";
 
 export type DataObject = Claim | Snapshot | DataVolume;
 
@@ -74,7 +74,7 @@ export function mayHaveFinished(object: DataObject, lookup: Lookup): boolean {
     const claim = lookup.get("PersistentVolumeClaim", namespace, name);
     return claim !== undefined && (!isMadeFor(claim, object) || mayHaveFinished(claim, lookup));
   }
-  return !isAwaitingData(object);
+  return diskState(object, lookup) !== "unfinished";
 }
 
 /** Only its own namespace counts, since any tenant can name an object. Our own pods stand for imports and clones, not for users. */

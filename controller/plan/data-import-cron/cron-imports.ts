@@ -9,7 +9,7 @@ import type { Claim, Snapshot } from "../../api/kube.ts";
 import { annotationsOf, isLeaving } from "../../api/metadata.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import { controllerOf, isControlledBy } from "../../api/ownership.ts";
-import { isPopulated, isAwaitingData, operationOf } from "../common/claim-state.ts";
+import { diskState, isPopulated, operationOf } from "../common/claim-state.ts";
 import { findCondition } from "../common/condition-times.ts";
 import { isMadeFor } from "../common/delete-data.ts";
 import type { DataObject } from "../common/delete-data.ts";
@@ -24,6 +24,8 @@ export interface CronImport {
   readonly snapshot: Snapshot | undefined;
   /** What can be cloned right now. */
   readonly ready: Readonly<Record<SourceFormat, CloneSource | undefined>>;
+  /** It has a PVC, which is known not to hold the disk. */
+  readonly isUnfinished: boolean;
   readonly lastUse: string;
 }
 
@@ -42,7 +44,7 @@ export function importsOf({ cron, labelled, lookup }: ObservedCron): readonly Cr
       isOwned || (found && objects.includes(found) && controllerOf(found) === undefined) ? found : undefined;
     const parts = [dataVolume, claim, snapshot].filter((object) => object !== undefined);
     const hasDisk =
-      claim === undefined || isOwned
+      claim === undefined
         ? dataVolume?.status?.phase === "Succeeded"
         : claim.status?.phase === "Bound" && isPopulated(claim, lookup);
     const place = { namespace: cron.metadata.namespace ?? "", name };
@@ -54,7 +56,8 @@ export function importsOf({ cron, labelled, lookup }: ObservedCron): readonly Cr
       .map((object) => annotationsOf(object)[ANNOTATIONS.lastUseTime] ?? "")
       .sort()
       .at(-1);
-    return lastUse === undefined ? [] : [{ name, dataVolume, claim, snapshot, ready, lastUse }];
+    const isUnfinished = claim !== undefined && diskState(claim, lookup) === "unfinished";
+    return lastUse === undefined ? [] : [{ name, dataVolume, claim, snapshot, ready, isUnfinished, lastUse }];
   });
   return imports.sort((a, b) => b.lastUse.localeCompare(a.lastUse));
 }
@@ -69,9 +72,9 @@ export function readySource({ ready }: CronImport, format: SourceFormat): CloneS
 }
 
 /** Why its DataVolume or PVC makes no progress, if it says so. */
-export function troubleOf({ name, dataVolume, claim }: CronImport): string | undefined {
+export function troubleOf({ name, dataVolume, claim, isUnfinished }: CronImport): string | undefined {
   if (dataVolume === undefined) {
-    if (claim !== undefined && isAwaitingData(claim) && operationOf(claim) === undefined) {
+    if (isUnfinished && operationOf(claim) === undefined) {
       return `PVC ${name} is unfinished, and nothing fills it: delete it to import again`;
     }
     const annotations = annotationsOf(claim);

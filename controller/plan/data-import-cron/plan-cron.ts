@@ -25,13 +25,21 @@ import { cronProfile, importDataVolume, importSnapshot } from "./cron-objects.ts
 import { importName } from "./import-name.ts";
 import { newestFinished, publishedImport, updateDataSource } from "./managed-data-source.ts";
 import type { ObservedCron } from "./observed-cron.ts";
-import { planPoll, slowPoll } from "./poll.ts";
+import { confirmDigest, planPoll, slowPoll } from "./poll.ts";
 
 /** Why the wanted import is not finished. */
 interface Unfinished {
   readonly blocker: Blocker;
   /** The import that is being worked on, which may be an older one. */
   readonly running?: DataVolume | undefined;
+}
+
+interface Wanted {
+  readonly name: string;
+  readonly digest: string;
+  readonly format: SourceFormat;
+  /** The cron's, as this pass leaves them. */
+  readonly annotations: MapChange;
 }
 
 const PROGRESSING: Blocker = { reason: "ImportProgressing", message: "Import is progressing" };
@@ -57,7 +65,8 @@ export function planCron(observed: ObservedCron): readonly Action[] {
   for (const one of imports) reunite(list, one);
   let unfinished: Unfinished | undefined;
   if (name === undefined) unfinished = { blocker: { reason: "NoDigest", message: "No source digest" } };
-  else if (finished === undefined) unfinished = planImport(list, observed, { name, digest, format }, wanted, others);
+  else if (finished === undefined)
+    unfinished = planImport(list, observed, { name, digest, format, annotations }, wanted, others);
 
   const published = publishedImport(observed, imports);
   const shown = finished ?? (published === wanted ? wanted : undefined) ?? newestFinished(observed, others, wanted);
@@ -115,7 +124,7 @@ function reunite(list: ActionList, { name, dataVolume, claim, ready }: CronImpor
 function planImport(
   list: ActionList,
   observed: ObservedCron,
-  { name, digest, format }: { readonly name: string; readonly digest: string; readonly format: SourceFormat },
+  { name, digest, format, annotations }: Wanted,
   wanted: CronImport | undefined,
   others: readonly CronImport[],
 ): Unfinished {
@@ -140,7 +149,7 @@ function planImport(
     const message = `DataVolume ${name} exists and does not belong to this DataImportCron`;
     return { blocker: { reason: "ErrResourceExists", message } };
   }
-  if (!observed.mayObserveSource) return { blocker: PROGRESSING };
+  if (!observed.mayObserveSource || !confirmDigest(list, observed, annotations)) return { blocker: PROGRESSING };
   const created = importDataVolume(observed, name, digest);
   const blocker = create(list, observed, created);
   return blocker === undefined ? { blocker: PROGRESSING, running: created } : { blocker };

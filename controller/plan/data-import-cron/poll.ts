@@ -31,6 +31,9 @@ import type { ObservedCron } from "./observed-cron.ts";
 /** A failed poll is repeated after this long, unless the schedule is due earlier. */
 const RETRY_MS = 60_000;
 
+/** An import may start this long after the poll that found its digest. */
+const FRESH_MS = 10_000;
+
 /** Long enough for a node to pull a large image. */
 const TIMEOUT_MS = 15 * 60_000;
 
@@ -73,6 +76,21 @@ export function planPoll(list: ActionList, observed: ObservedCron): MapChange {
   list.annotate(cron, change);
   if (isOwn) list.delete(pod);
   return { ...annotations, ...change };
+}
+
+/**
+ * Only a registry delivers the version that a digest names. Any other source is imported as it is now, so a digest from a backup,
+ * or from before the import was deleted, is polled again first.
+ * @returns whether the import may start
+ */
+export function confirmDigest(list: ActionList, { cron, now }: ObservedCron, annotations: MapChange): boolean {
+  if (cron.spec.schedule === "" || cron.spec.template.spec.source?.registry !== undefined) return true;
+  // The poll is repeated anyway.
+  if (annotations[ANNOTATIONS.pollError] !== undefined) return false;
+  if (now.getTime() - Date.parse(annotations[ANNOTATIONS.lastCronTime] ?? "") < FRESH_MS) return true;
+  if (Date.parse(annotations[ANNOTATIONS.nextCronTime] ?? "") > now.getTime())
+    list.annotate(cron, { [ANNOTATIONS.nextCronTime]: timeText(now) });
+  return false;
 }
 
 /** Why a poll that is under way takes long, if it does. */

@@ -49,9 +49,3 @@ export function claimToFill({ target, prime }: ObservedDataVolume): Claim | unde
   if (prime === undefined) return undefined;
   return isControlledBy(prime, target) || cloneTargetUid(prime) === (target.metadata.uid ?? "") ? prime : undefined;
 }
-
-/** A finished clone that was taken over from CDI, however CDI made it. It is never copied again. */
-export function wasClonedByCdi({ dataVolume, target }: ObservedDataVolume): boolean {
-  if (target === undefined || operationOf(target) !== "clone" || recordedSource(target) !== undefined) return false;
-  return target.status?.phase === "Bound" && dataVolume?.status?.phase === "Succeeded";
-}

@@ -11,11 +11,12 @@ import { narrowGrant, recordGrantUse } from "./clone/grant.ts";
 import { planClone, planCloneEnd } from "./clone/plan-clone.ts";
 import { planSizeDetection } from "./clone/size-detection.ts";
 import { DataVolumeDraft } from "./draft.ts";
+import { recordFinishedDisk, repairAnnotations } from "./finished-disk.ts";
 import { planHandover } from "./handover/handover.ts";
 import { copyPrimeEvents } from "./handover/mirror.ts";
 import { passImmediateBinding } from "./immediate-binding.ts";
 import type { ObservedDataVolume } from "./observed.ts";
-import { planPrime } from "./prime/prime.ts";
+import { planPrime, tellMissingVolume } from "./prime/prime.ts";
 import { dropCopiedState, markRecordedState } from "./recorded-state.ts";
 import { planStatus } from "./status/status.ts";
 import { planTarget } from "./target/target.ts";
@@ -27,10 +28,12 @@ const STEPS: readonly ((draft: DataVolumeDraft) => void)[] = [
   copyPrimeEvents,
   removeUnpermittedObjects,
   recordGrantUse,
+  repairAnnotations,
   dropCopiedState,
   planTarget,
   passImmediateBinding,
   planFill,
+  tellMissingVolume,
   planHandover,
   planCloneEnd,
   // Again, so that the grant has ended before the status says that the clone has.
@@ -40,6 +43,7 @@ const STEPS: readonly ((draft: DataVolumeDraft) => void)[] = [
   removeTemporaryObjects,
   planSizeDetection,
   releaseFromCdi,
+  recordFinishedDisk,
 ];
 
 /** Kinds whose rejected changes the steps handle themselves. */

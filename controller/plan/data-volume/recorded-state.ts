@@ -5,7 +5,7 @@ import type { Claim } from "../../api/kube.ts";
 import { annotationsOf, isLeaving } from "../../api/metadata.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 import { RECORDED_STATE, ownsRecordedState } from "../../api/recorded-state.ts";
-import { operationOf, isAwaitingData } from "../common/claim-state.ts";
+import { diskState, operationOf } from "../common/claim-state.ts";
 import type { DataVolumeDraft } from "./draft.ts";
 
 /** Before the steps that read the record. */
@@ -24,7 +24,7 @@ export function markRecordedState(draft: DataVolumeDraft): void {
   }
 }
 
-function unfinishedTarget({ now: { target } }: DataVolumeDraft): Claim | undefined {
+function unfinishedTarget({ now: { target, lookup } }: DataVolumeDraft): Claim | undefined {
   if (target?.metadata.uid === undefined || isLeaving(target) || operationOf(target) === undefined) return undefined;
-  return target.status?.phase !== "Bound" || isAwaitingData(target) ? target : undefined;
+  return target.status?.phase !== "Bound" || diskState(target, lookup) === "unfinished" ? target : undefined;
 }

@@ -55,6 +55,10 @@ rules:
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
     verbs: [get, list, watch, create, patch, delete]
+  # A condition records that a PVC is finished, where no backup tool turns that back.
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims/status]
+    verbs: [patch]
   # A filled PV is rebound from the prime to the user's PVC, under the reclaim policy Retain.
   - apiGroups: [""]
     resources: [persistentvolumes]

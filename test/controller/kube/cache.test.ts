@@ -59,13 +59,13 @@ describe("ClusterCache", () => {
     assert.deepEqual([...cache.claims.all()].map(({ metadata }) => metadata.name).sort(), ["listed", "young"]);
   });
 
-  it("indexes pods by the PVCs that they mount, until they terminate", () => {
+  it("indexes pods by the PVCs that they mount, also once they have ended", () => {
     const cache = new ClusterCache();
     cache.apply(pod("user", "1", { phase: "Running" }));
     assert.equal(cache.pods.by("claim", `${NAMESPACE}/disk`).length, 1);
     cache.apply(pod("user", "2", { phase: "Succeeded" }));
-    assert.equal(cache.pods.by("claim", `${NAMESPACE}/disk`).length, 0);
-    assert.equal(cache.pods.size, 0, "nothing is kept of a pod that has ended");
+    const disk = { metadata: { namespace: NAMESPACE, name: "disk" } } as any;
+    assert.deepEqual([cache.podsMounting(disk).length, cache.podsUsing(disk).length], [1, 0]);
   });
 
   it("counts active workers by node, and keeps terminated ones in the cache", () => {

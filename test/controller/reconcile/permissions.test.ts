@@ -91,7 +91,8 @@ describe("a clone grant", () => {
     await cluster.settle();
     cluster.model.write(target(cluster).spec.volumeName, "own data");
     await cluster.annotate(target(cluster), { [ANNOTATIONS.podPhase]: null, [ANNOTATIONS.cloneOf]: null });
-    assert.deepEqual(await outcome(cluster), ["CloneUnauthorized"]);
+    assert.deepEqual(await outcome(cluster), ["Succeeded"]);
+    assert.equal(cluster.contentOf(target(cluster)), "own data");
   });
 
   it("cannot be made to look unused without the permission", async () => {

@@ -26,7 +26,13 @@ describe("the copy of the proxy's CA ConfigMap", () => {
       let original = server.create(originalConfigMap({ "ca.pem": "old", "old.pem": "old" }));
       const copied = (): unknown => server.find("ConfigMap", COPY, NAMESPACE)?.["data"];
       await plan();
-      assert.deepEqual(takeCalls(), [GET_ORIGINAL, `create ConfigMap ${COPY}`, `create Pod importer-${NAME}`]);
+      assert.deepEqual(takeCalls(), [
+        GET_ORIGINAL,
+        `get PersistentVolumeClaim ${NAME}`,
+        `get DataVolume ${NAME}`,
+        `create ConfigMap ${COPY}`,
+        `create Pod importer-${NAME}`,
+      ]);
       see("Pod", { status: { phase: "Running", containerStatuses: RUNNING } });
       assert.equal(await plan(), MINUTE_MS);
       assert.deepEqual(takeCalls(), [`get ConfigMap ${COPY}`, `patch PersistentVolumeClaim ${NAME}`]);

@@ -9,7 +9,7 @@ import type { Action, ObjectKey } from "../../../controller/api/action.ts";
 import type { Claim, KubeObject, Pod, Snapshot, StorageClass, Volume } from "../../../controller/api/kube.ts";
 import { applyPatch, onlyChanges } from "../../../controller/api/merge-patch.ts";
 import { ANNOTATIONS, LABELS } from "../../../controller/api/names.ts";
-import { hasEnded, isWorker, mountedClaims, POD_ROLES } from "../../../controller/api/pods.ts";
+import { hasEnded, hasPodRole, isWorker, mountedClaims, POD_ROLES } from "../../../controller/api/pods.ts";
 import { TARGET_VOLUME } from "../../../controller/plan/common/pod/pod-spec.ts";
 import { workerStatus } from "../../../controller/plan/common/pod/running-state.ts";
 import { capacityOf, requestedBytes } from "../../../controller/plan/data-volume/target/claim-size.ts";
@@ -50,6 +50,11 @@ export class ClusterModel {
   /** What an import or upload delivers; undefined: its worker keeps running, `broken`: it fails terminally. */
   imageFor: (pod: Pod) => Content | undefined = () => "image";
 
+  /** The kubelet does nothing: its pods neither start nor end, and stay Terminating. */
+  isNodeLost = false;
+
+  /** The UIDs of receivers whose source had a writer while they ran. */
+  readonly #torn = new Set<string>();
   readonly #objects = new Map<string, Mutable>();
   /** Until an object of the kind changes. */
   readonly #lists = new Map<string, readonly Mutable[]>();
@@ -84,6 +89,10 @@ export class ClusterModel {
   /** As a guest does. */
   write(volumeName: string, content: Content): void {
     this.#disks.set(volumeName, content);
+  }
+
+  get version(): string {
+    return String(this.#version);
   }
 
   /** @throws Conflict where a precondition does not hold */
@@ -267,7 +276,7 @@ export class ClusterModel {
     for (const claim of this.#claims()) {
       if (claim.status?.phase !== "Bound" || capacityOf(claim) >= requestedBytes(claim.spec)) continue;
       const capacity = claim.spec.resources?.requests;
-      if (claim.status.conditions === undefined) {
+      if (!claim.status.conditions?.some(({ type }) => type === "FileSystemResizePending")) {
         this.#patch(this.find("PersistentVolume", claim.spec.volumeName), { spec: { capacity } });
         return this.#patch(claim, { status: { conditions: [{ type: "FileSystemResizePending", status: "True" }] } });
       }
@@ -290,6 +299,8 @@ export class ClusterModel {
   }
 
   #run(): boolean {
+    if (this.isNodeLost) return false;
+    this.#noteWriters();
     for (const pod of this.#pods()) {
       const { phase } = pod.status ?? {};
       if (!isOnNode(pod)) continue;
@@ -328,11 +339,23 @@ export class ClusterModel {
     this.#disks.set(volumeName, content);
   }
 
+  #noteWriters(): void {
+    const running = this.#pods().filter(({ status }) => status?.phase === "Running");
+    const written = running.filter((pod) => !hasPodRole(pod)).flatMap((pod) => this.#claimsOf(pod));
+    for (const pod of written.length > 0 ? running.filter(writes) : [])
+      if (written.includes(this.#sourceOf(pod))) this.#torn.add(pod.metadata.uid);
+  }
+
+  #sourceOf(pod: Pod): Claim | undefined {
+    const reader = pod.metadata.annotations?.[ANNOTATIONS.sender] === undefined ? pod : this.#senderOf(pod);
+    return reader && this.#mounted(reader, "cdi-source-vol");
+  }
+
   /** What a worker gets; undefined while its sender does not answer. */
   #read(pod: Pod): Content | undefined {
     if (pod.spec.containers[0]?.command?.[2] !== "clone") return this.imageFor(pod);
-    const reader = pod.metadata.annotations?.[ANNOTATIONS.sender] === undefined ? pod : this.#senderOf(pod);
-    return this.contentOf(reader && this.#mounted(reader, "cdi-source-vol")?.spec.volumeName);
+    const content = this.contentOf(this.#sourceOf(pod)?.spec.volumeName);
+    return content !== undefined && this.#torn.has(pod.metadata.uid) ? "half" : content;
   }
 
   #senderOf({ metadata }: Pod): Pod | undefined {

@@ -67,7 +67,11 @@ export function planCopy(clone: Clone): CloneProgress {
   const source = clone.source.kind === "pvc" ? clone.source : restoredSource(clone, clone.source);
   if ("phase" in source) return stop(source);
   // What a writer changes during the copy would give a disk that never existed.
-  const blocker = checkNoWriter(source, lookup);
+  const blocker = checkNoWriter(
+    source,
+    draft.now,
+    [sender, draft.now.worker].filter((pod) => pod !== undefined),
+  );
   if (blocker !== undefined) return stop({ phase: "Pending", blocker });
   const phase = "HostClone";
   if (claim === undefined) return stop({ phase, blocker: checkNotDeleted(source) ?? createTemporaryClaim(clone) });

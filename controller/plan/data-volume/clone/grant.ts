@@ -5,7 +5,7 @@ import { GRANT_REQUESTS, hasNoTarget } from "../../../api/clone-source.ts";
 import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/ownership.ts";
-import { isAwaitingData } from "../../common/claim-state.ts";
+import { diskState } from "../../common/claim-state.ts";
 import { fillPath } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
@@ -48,6 +48,6 @@ export function recordGrantUse(draft: DataVolumeDraft): void {
   draft.annotate(dataVolume, { [ANNOTATIONS.cloneGrantUsed]: isOver ? `${uid}${FINISHED}` : uid });
 }
 
-export function hasFinishedTarget({ target }: Pick<ObservedDataVolume, "target">): boolean {
-  return target?.status?.phase === "Bound" && !isAwaitingData(target);
+export function hasFinishedTarget({ target, lookup }: Pick<ObservedDataVolume, "target" | "lookup">): boolean {
+  return target?.status?.phase === "Bound" && diskState(target, lookup) !== "unfinished";
 }

@@ -16,7 +16,7 @@ import { isCloned, isFilled, operationOf } from "../../common/claim-state.ts";
 import { preallocationFor } from "../../common/config-values.ts";
 import { isCloneStrategy } from "../../storage-profile/plan-profile.ts";
 import { warnOnce } from "../claim-events.ts";
-import { claimToFill, fillPath, requestedOperation, wasClonedByCdi } from "../claim-to-fill.ts";
+import { claimToFill, fillPath, requestedOperation } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { restartElsewhere, wantsPrime, warnOfEmptyVolume } from "../prime/prime.ts";
@@ -108,7 +108,7 @@ function needsClone(now: ObservedDataVolume, target: Claim): boolean {
   if (target.metadata.uid === undefined || isLeaving(target) || isLeaving(now.dataVolume)) return false;
   const claim = claimToFill(now);
   const hasCopy = claim !== undefined && isFilled(claim) && checkTemporaryObject(claim, now) === undefined;
-  if (hasCopy || isFilledOtherwise(now) || wasClonedByCdi(now)) return false;
+  if (hasCopy || isFilledOtherwise(now)) return false;
   return fillPath(target) === "legacy" || wantsPrime(target, now);
 }
 
@@ -121,7 +121,7 @@ function advance(draft: DataVolumeDraft, target: Claim): CloneProgress {
   const unfinished = source.kind === "pvc" ? checkPopulated(source, lookup) : undefined;
   if (unfinished !== undefined) return { phase, blocker: unfinished };
 
-  // The clean-up step removes them, and the clone then starts again.
+  // removeUnpermittedObjects has deleted them, and the clone starts again once they are gone.
   const stale = currentObjects(source, target, lookup).find(
     (object) => checkTemporaryObject(object, draft.now) !== undefined,
   );

@@ -50,7 +50,10 @@ export function detectSize(draft: DataVolumeDraft, source: ClaimSource): number 
     attachments: [attachment],
   };
   return (
-    checkNoWriter(source, lookup) ?? checkNotDeleted(source) ?? createHelper(draft, taskPod(task, cluster)) ?? waiting
+    checkNoWriter(source, draft.now) ??
+    checkNotDeleted(source) ??
+    createHelper(draft, taskPod(task, cluster)) ??
+    waiting
   );
 }
 
@@ -62,7 +65,7 @@ export function planSizeDetection(draft: DataVolumeDraft): void {
   const pod = found !== undefined && isWorkerOf(found, target) ? found : undefined;
   if (pod === undefined && annotationsOf(target)[ANNOTATIONS.virtualSize] === undefined) return;
   // A VM may grow its disk.
-  const hasWriter = checkNoWriter(claimSource(target, lookup), lookup) !== undefined;
+  const hasWriter = checkNoWriter(claimSource(target, lookup), draft.now) !== undefined;
   if (hasWriter)
     draft.annotate(target, { [ANNOTATIONS.virtualSize]: undefined, [ANNOTATIONS.sourceCapacity]: undefined });
   if (pod === undefined || isLeaving(pod)) return;

@@ -6,10 +6,10 @@ import type { ContentType, DataVolume } from "../../../api/cdi.ts";
 import { describeSource, directSource, referencedDataSource, lookUpDataSource } from "../../../api/clone-source.ts";
 import type { Blocker, CloneGrant, CloneSource } from "../../../api/clone-source.ts";
 import type { Lookup } from "../../../api/kinds.ts";
-import type { Claim, Snapshot, SnapshotContent, Volume, VolumeMode } from "../../../api/kube.ts";
+import type { Claim, Pod, Snapshot, SnapshotContent, Volume, VolumeMode } from "../../../api/kube.ts";
 import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
-import { writtenClaims } from "../../../api/pods.ts";
+import { endTime, hasEnded, writtenClaims } from "../../../api/pods.ts";
 import { isPopulated } from "../../common/claim-state.ts";
 import { restoreSizeOf, snapshotNotReady } from "../../common/snapshots.ts";
 import type { ObservedDataVolume } from "../observed.ts";
@@ -100,9 +100,24 @@ export function checkPopulated(source: ClaimSource, lookup: Lookup): Blocker | u
   return { reason: "ImportPVCNotReady", message: `The source ${describeSource(source)} is not ${state} yet` };
 }
 
-/** Readers are tolerated. */
-export function checkNoWriter(source: ClaimSource, lookup: Lookup): Blocker | undefined {
-  const writer = lookup.podsUsing(source.object).find((pod) => writtenClaims(pod).includes(source.name));
+/**
+ * Readers are tolerated.
+ * @param copying the pods of a copy under way. A writer that has ended since their creation counts, as no pass may have seen it.
+ */
+export function checkNoWriter(
+  source: ClaimSource,
+  { lookup, now }: ObservedDataVolume,
+  copying: readonly Pod[] = [],
+): Blocker | undefined {
+  const start = Math.min(...copying.map(({ metadata }) => Date.parse(metadata.creationTimestamp ?? "")));
+  const overlaps = (pod: Pod): boolean => {
+    // A node's clock may be ahead, which must not stop every later copy.
+    const end = Date.parse(endTime(pod) ?? "");
+    return Date.parse(pod.metadata.creationTimestamp ?? "") >= start || (end > start && end <= now.getTime());
+  };
+  const writer = lookup
+    .podsMounting(source.object)
+    .find((pod) => writtenClaims(pod).includes(source.name) && (!hasEnded(pod) || overlaps(pod)));
   if (writer === undefined) return undefined;
   const user = `pod ${source.namespace}/${writer.metadata.name} using PersistentVolumeClaim ${source.name}`;
   return { reason: "CloneSourceInUse", message: `${user}: the clone continues when that pod has ended` };

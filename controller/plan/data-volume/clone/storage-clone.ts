@@ -40,7 +40,7 @@ export function planStorageClone(clone: Clone, strategy: "snapshot" | "csi-clone
 
   const snapshot = draft.now.lookup.get("VolumeSnapshot", source.namespace, clone.names.snapshot);
   if (snapshot !== undefined) return restore(clone, snapshot);
-  const blocker = checkNotDeleted(source) ?? checkNoWriter(source, draft.now.lookup);
+  const blocker = checkNotDeleted(source) ?? checkNoWriter(source, draft.now);
   if (strategy === "snapshot") return { phase: "Snapshot", blocker: blocker ?? takeSnapshot(clone, source) };
   const from = { reference: { kind: source.object.kind, name: source.name }, bytes: volumeSizeOf(source.object) };
   return { phase, blocker: blocker ?? createTemporaryClaim(clone, from) };

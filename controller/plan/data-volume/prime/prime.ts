@@ -5,9 +5,10 @@
  */
 import type { DataVolume } from "../../../api/cdi.ts";
 import type { Claim } from "../../../api/kube.ts";
-import { annotationsOf } from "../../../api/metadata.ts";
+import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
 import { ANNOTATIONS, VOLUME_IMPORT_SOURCE } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/ownership.ts";
+import { diskState } from "../../common/claim-state.ts";
 import { deleteData } from "../../common/delete-data.ts";
 import { refusedCreation, rejectionReason } from "../../common/rejection.ts";
 import { tell, warnOnce } from "../claim-events.ts";
@@ -131,4 +132,14 @@ export function warnOfEmptyVolume(draft: DataVolumeDraft, target: Claim): void {
       `${cause}. To overwrite it, create the DataVolume with the annotation ${ANNOTATIONS.usePopulator}: "false"`,
     );
   }
+}
+
+/** A finished PVC that was restored without its volume names a populator source that is long gone. */
+export function tellMissingVolume(draft: DataVolumeDraft): void {
+  const { target, prime, lookup } = draft.now;
+  if (target === undefined || prime !== undefined || fillPath(target) !== "populator" || isLeaving(target)) return;
+  if (!wantsPrime(target, draft.now) || diskState(target, lookup) !== "finished") return;
+  const cause = `PVC ${target.metadata.name} is marked as finished, but has no volume and will not be filled again`;
+  const remedy = "Restore it together with its volume, or delete the PVC and its DataVolume and create that again";
+  warnOnce(draft, target, "ErrClaimNotFilled", `${cause}. ${remedy}`);
 }

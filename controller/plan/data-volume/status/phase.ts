@@ -13,7 +13,7 @@ import {
   honorsWaitForFirstConsumer,
   waitsForFirstConsumer,
 } from "../../common/storage-class.ts";
-import { claimToFill, wasClonedByCdi } from "../claim-to-fill.ts";
+import { claimToFill } from "../claim-to-fill.ts";
 import type { StatusView } from "./status-view.ts";
 
 /** Every phase that the controller sets; "" means that the PVC cannot be rendered. */
@@ -78,10 +78,8 @@ function boundPhase(
   before: DataVolumePhase | undefined,
 ): DataVolumePhase {
   if (view.isPrePopulated || view.isExternal) return "Succeeded";
-  // An earlier controller filled it, in a way that this one does not recognise.
-  if (view.path === "none" && before === "Succeeded") return "Succeeded";
-  if (wasClonedByCdi(view.now) || (view.operation === "clone" && isCloned(view.claim) && holdsData(view)))
-    return "Succeeded";
+  if (before === "Succeeded" && view.diskState !== "unfinished") return "Succeeded";
+  if (view.operation === "clone" && isCloned(view.claim) && holdsData(view)) return "Succeeded";
   return transferPhase(view, before) ?? decided ?? scheduledPhase(view, "PVCBound");
 }
 

@@ -8,7 +8,8 @@ import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import type { Operation } from "../../../api/names.ts";
 import { isControlledBy } from "../../../api/ownership.ts";
-import { operationOf } from "../../common/claim-state.ts";
+import { diskState, operationOf } from "../../common/claim-state.ts";
+import type { DiskState } from "../../common/claim-state.ts";
 import { claimToFill, fillPath, requestedOperation } from "../claim-to-fill.ts";
 import type { FillPath } from "../claim-to-fill.ts";
 import type { Problem } from "../draft.ts";
@@ -26,6 +27,7 @@ export interface StatusView {
   readonly annotations: StringMap;
   /** Undefined without a claim; one that was just made is Pending. */
   readonly claimPhase: string | undefined;
+  readonly diskState: DiskState | undefined;
   readonly path: FillPath;
   readonly operation: Operation;
   /** The claim is filled by way of a prime, by us or by another populator. */
@@ -48,6 +50,7 @@ export function viewStatus(now: ObservedDataVolume, dataVolume: DataVolume, prob
   const annotations = annotationsOf(claim);
   const path = claim === undefined ? "none" : fillPath(claim);
   const filled = claim === undefined ? undefined : claimToFill(now);
+  const state = claim && diskState(claim, now.lookup);
   const filledAnnotations = annotationsOf(filled);
   return {
     now,
@@ -57,11 +60,14 @@ export function viewStatus(now: ObservedDataVolume, dataVolume: DataVolume, prob
     claim,
     annotations,
     claimPhase: claim === undefined ? undefined : (claim.status?.phase ?? "Pending"),
+    diskState: state,
     path,
     operation: operationOf(claim) ?? requestedOperation(dataVolume),
     usesPopulator: path === "populator" || annotations[ANNOTATIONS.usePopulator] === "true",
     isPrePopulated:
-      claim !== undefined && (isAdopted(claim, dataVolume) || !requiresWork(claim, dataVolume, now.cluster)),
+      claim !== undefined &&
+      state !== "unfinished" &&
+      (isAdopted(claim, dataVolume) || !requiresWork(claim, dataVolume, now.cluster)),
     // A reference to a VolumeImportSource is for us to follow, whoever wrote it.
     isExternal: path === "none" && annotations[ANNOTATIONS.externalPopulation] !== undefined,
     isScheduled: filled?.status?.phase === "Bound" && hasWorker(now, path, filledAnnotations),

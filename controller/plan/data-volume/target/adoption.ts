@@ -1,12 +1,14 @@
 /**
- * Adopts PVCs that existed before their DataVolume: restored, cloned by hand, or retained. Nothing is imported into them.
+ * Adopts PVCs that existed before their DataVolume: restored, cloned by hand, or retained. Nothing is imported into them,
+ * unless they are known to be unfinished (take-over.ts).
  */
 import type { DataVolume } from "../../../api/cdi.ts";
 import { parseGoBool } from "../../../api/go-bool.ts";
-import type { Claim } from "../../../api/kube.ts";
+import type { Claim, KubeObject } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS, GATE_CLAIM_ADOPTION } from "../../../api/names.ts";
-import { controllerOf } from "../../../api/ownership.ts";
+import { controllerOf, controllerReference } from "../../../api/ownership.ts";
+import type { ActionList } from "../../common/action-list.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
 
 /** The annotation asserts that the PVC holds this DataVolume's disk. */
@@ -32,4 +34,11 @@ export function requiresWork(claim: Claim, dataVolume: DataVolume, facts: Cluste
 export function isSiblingClaim(claim: Claim, dataVolume: DataVolume, facts: ClusterFacts): boolean {
   const owner = controllerOf(claim);
   return owner !== undefined && owner.uid === controllerOf(dataVolume)?.uid && !requiresWork(claim, dataVolume, facts);
+}
+
+/** Makes the DataVolume the controller of an object that has none. */
+export function adopt(list: ActionList, dataVolume: DataVolume, object: KubeObject): void {
+  if (controllerOf(object) !== undefined) return;
+  const ownerReferences = [...(object.metadata.ownerReferences ?? []), controllerReference(dataVolume)];
+  list.patch(object, { metadata: { ownerReferences } }, { checked: true });
 }

@@ -6,24 +6,26 @@ import type { DataVolume } from "../../../api/cdi.ts";
 import { defined } from "../../../api/defined.ts";
 import type { Claim, Volume } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
-import { ANNOTATIONS, INSTANCETYPE_LABELS, VOLUME_IMPORT_SOURCE } from "../../../api/names.ts";
-import { controllerOf, controllerReference, isControlledBy } from "../../../api/ownership.ts";
+import { ANNOTATIONS, INSTANCETYPE_LABELS, populatorSourceName, VOLUME_IMPORT_SOURCE } from "../../../api/names.ts";
+import { controllerOf, isControlledBy } from "../../../api/ownership.ts";
 import { operationOf } from "../../common/claim-state.ts";
 import { deleteData, isMadeFor } from "../../common/delete-data.ts";
+import { requestedOperation } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
-import { isPopulatedFor, isSiblingClaim, requiresWork } from "./adoption.ts";
+import { adopt, isPopulatedFor, isSiblingClaim, requiresWork } from "./adoption.ts";
 import { populatorSourceOf } from "./import-source.ts";
 import { listedVolumes, wasProvisionedFor } from "./static-volumes.ts";
+import { needsTakeOver, takeOver } from "./take-over.ts";
 
 export function planExistingTarget(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim): void {
   if (target.metadata.deletionTimestamp !== undefined) {
     draft.problem("ErrResourceMarkedForDeletion", `Resource "${target.metadata.name}" marked for deletion`);
     return;
   }
-  if (!isControlledBy(target, dataVolume)) {
-    adopt(draft, dataVolume, target);
-    return;
-  }
+  const isOwned = isControlledBy(target, dataVolume);
+  if (!isOwned && !isAdoptable(draft, dataVolume, target)) return;
+  if (needsTakeOver(target, dataVolume, draft.now.lookup)) return takeOver(draft, dataVolume, target);
+  if (!isOwned) return adopt(draft, dataVolume, target);
   if (listedVolumes(target) !== undefined) {
     awaitVolume(draft, dataVolume, target);
     return;
@@ -32,19 +34,15 @@ export function planExistingTarget(draft: DataVolumeDraft, dataVolume: DataVolum
   keepSource(draft, dataVolume, target);
 }
 
-function adopt(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim): void {
-  const { name, ownerReferences = [] } = target.metadata;
+/** Reports why not. */
+function isAdoptable(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim): boolean {
+  const { cluster } = draft.now;
   const other = controllerOf(target);
-  if (requiresWork(target, dataVolume, draft.now.cluster)) {
-    draft.problem("ErrResourceExists", `Resource "${name}" already exists and is not managed by DataVolume`);
-  } else if (other !== undefined) {
-    if (isSiblingClaim(target, dataVolume, draft.now.cluster)) return;
-    const whose = `already exists and is managed by ${other.kind} ${other.name}`;
-    draft.problem("ErrResourceExists", `Resource "${name}" ${whose}`);
-  } else {
-    const owners = [...ownerReferences, controllerReference(dataVolume)];
-    draft.patch(target, { metadata: { ownerReferences: owners } }, { checked: true });
-  }
+  const isAllowed = !requiresWork(target, dataVolume, cluster);
+  if (isAllowed && (other === undefined || isSiblingClaim(target, dataVolume, cluster))) return other === undefined;
+  const manager = isAllowed ? `managed by ${other?.kind} ${other?.name}` : "not managed by DataVolume";
+  draft.problem("ErrResourceExists", `Resource "${target.metadata.name}" already exists and is ${manager}`);
+  return false;
 }
 
 /** The PVC was created for static PVs. It is done once bound to one of them, and is never written. */
@@ -117,9 +115,11 @@ function keepSource(draft: DataVolumeDraft, dataVolume: DataVolume, target: Clai
     return;
   }
   const wanted = populatorSourceOf(dataVolume, cluster);
-  if (wanted === undefined || target.spec.dataSourceRef?.name !== wanted.metadata.name) return;
+  // A PVC that was taken over names the source of its first DataVolume.
+  const name = target.spec.dataSourceRef?.name;
+  if (wanted === undefined || !name?.startsWith(populatorSourceName(requestedOperation(dataVolume), ""))) return;
   if (found === undefined) {
-    draft.create(wanted, "source");
+    draft.create({ ...wanted, metadata: { ...wanted.metadata, name } }, "source");
   } else if (found.metadata.name === wanted.metadata.name && wanted.kind === VOLUME_IMPORT_SOURCE) {
     // All else is immutable.
     const { checkpoints, finalCheckpoint } = wanted.spec;

@@ -39,6 +39,8 @@ export function planTarget(draft: DataVolumeDraft): void {
   }
   // Restored from a backup: the claim comes from there, too.
   if (annotationsOf(dataVolume)[ANNOTATIONS.prePopulated] !== undefined) return;
+  // The status is reset first, since it would say that the new PVC is finished.
+  if (dataVolume.status?.phase === "Succeeded") return;
   if (cluster.config === undefined) {
     draft.again(CONFIG_WAIT_MS);
     return;

@@ -6,12 +6,13 @@ import type { Claim, Pod } from "../../../api/kube.ts";
 import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { controllerOf, isControlledBy } from "../../../api/ownership.ts";
-import { isCloned } from "../../common/claim-state.ts";
+import { diskState } from "../../common/claim-state.ts";
 import { stopped } from "../../common/pod/running-state.ts";
 import { refusedCreation, rejectionReason } from "../../common/rejection.ts";
 import { claimToFill } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
+import { checkRetainedVolume } from "../target/retained-volume.ts";
 import { endingOf, hasScratch } from "./ending.ts";
 import { scratchName, workerName } from "./object-name.ts";
 import { refreshProxyCopy } from "./proxy-config-map.ts";
@@ -41,7 +42,8 @@ export function planWorker(draft: DataVolumeDraft, startPod: StartWorker = start
   if (claim.metadata.uid === undefined) return;
   if (worker !== undefined && !isWorkerOf(worker, claim)) return reportStranger(draft, claim, worker);
   if (annotationsOf(claim)[ANNOTATIONS.podPhase] === "Succeeded") {
-    if (worker !== undefined) removeEndedWorker(draft, worker);
+    // One that has not ended was created late, by an earlier leader.
+    if (worker !== undefined) (endingOf(worker) === undefined ? removeWorker : removeEndedWorker)(draft, worker);
     return;
   }
   if (hasEndedForGood(claim)) return planAfterFailure(draft, claim, startPod);
@@ -65,6 +67,9 @@ function planAfterFailure(draft: DataVolumeDraft, claim: Claim, startPod: StartW
 
 function start(draft: DataVolumeDraft, claim: Claim, startPod: StartWorker): void {
   if (isLeaving(draft.now.dataVolume) || isFilledOtherwise(draft.now)) return;
+  const retained = checkRetainedVolume(draft.now);
+  if (retained !== undefined)
+    return noteState(draft, claim, stopped(retained.reason, retained.message), { event: retained.reason });
   if (annotationsOf(claim)[ANNOTATIONS.importRequiresScratch] === "true" && draft.now.scratch !== undefined) {
     // The previous pod's scratch PVC: mounting it again would block its deletion.
     return waitForScratchName(draft, claim, draft.now.scratch);
@@ -72,13 +77,12 @@ function start(draft: DataVolumeDraft, claim: Claim, startPod: StartWorker): voi
   startPod(draft, claim);
 }
 
-/** The claim came with its data, or is to be bound to a volume that has it. */
-export function isFilledOtherwise({ dataVolume, target }: ObservedDataVolume): boolean {
+/** The target has its disk, is to be bound to a volume that has it, or holds a request that is not its DataVolume's. */
+export function isFilledOtherwise({ dataVolume, target, lookup }: ObservedDataVolume): boolean {
+  if (target === undefined) return false;
   const annotations = annotationsOf(target);
-  if (annotations[ANNOTATIONS.populatedFor] !== undefined) return true;
-  if (isCloned(target)) return true;
-  if (annotations[ANNOTATIONS.volumeList] !== undefined) return true;
-  if (dataVolume === undefined || target === undefined || !isControlledBy(target, dataVolume)) return false;
+  if (diskState(target, lookup) === "finished" || annotations[ANNOTATIONS.volumeList] !== undefined) return true;
+  if (dataVolume === undefined || !isControlledBy(target, dataVolume)) return false;
   return annotations[ANNOTATIONS.createdForDataVolume] !== dataVolume.metadata.uid;
 }
 

@@ -90,12 +90,12 @@ const SCENARIOS: readonly Scenario[] = [
     changes: 15,
     paces: LAZY,
   },
-  { name: "hand-made PVC", objects: [populatedClaim(), importSource()], changes: 9, paces: BOTH },
+  { name: "hand-made PVC", objects: [populatedClaim(), importSource()], changes: 10, paces: BOTH },
   { name: "blank device", objects: [blankDevice], changes: 15, paces: LAZY },
   {
     name: "in place, with immediate binding",
     objects: [importInto(LOCAL_CLASS, { [ANNOTATIONS.immediateBind]: "" })],
-    changes: 7,
+    changes: 8,
     paces: LAZY,
   },
 ];

@@ -4,6 +4,7 @@
 import { cloneObjectNames } from "../../../../controller/api/clone-objects.ts";
 import { ANNOTATIONS, LABELS, POPULATOR_KINDS } from "../../../../controller/api/names.ts";
 import { controllerReference } from "../../../../controller/api/ownership.ts";
+import { mountedClaims } from "../../../../controller/api/pods.ts";
 import { STRATEGY_CLASSES } from "../clone-run.ts";
 import { CSI_CLASS, LOCAL_CLASS, WAITING_CSI_CLASS } from "../objects.ts";
 import type { Invariants } from "./invariants.ts";
@@ -25,7 +26,16 @@ import {
   publish,
   userPod,
 } from "./objects.ts";
-import { copyOf, deleteOrphaning, restoreDisk, restoreNamespace } from "./other-programs.ts";
+import {
+  backUp,
+  copyOf,
+  createVirtualMachine,
+  deleteOrphaning,
+  endPod,
+  restoreDisk,
+  restoreNamespace,
+  restoreOverExisting,
+} from "./other-programs.ts";
 import type { SimulatedCluster } from "./simulated-cluster.ts";
 
 export interface World {
@@ -33,17 +43,22 @@ export interface World {
   readonly invariants: Invariants;
   /** New for each event. */
   readonly name: string;
+  /** Of every DataVolume of the tenant. */
+  readonly annotations: Record<string, string>;
+  readonly backups: any[][];
 }
 
 const CLASSES = [...Object.values(STRATEGY_CLASSES), LOCAL_CLASS, WAITING_CSI_CLASS];
 const FORGED = { forged: "true" };
 
 const pick = (list, number) => list[number % list.length];
+const removal = (names) => Object.fromEntries(names.map((name) => [name, null]));
 const disks = (cluster, namespace?) =>
   cluster.all(PVC, namespace).filter(({ metadata }) => !/^(tmp|prime)-/.test(metadata.name));
 
 /** Creates a DataVolume as the tenant. @throws ApiError if the webhook refuses it */
-async function request({ cluster, invariants, name }: World, from, className, annotations = {}) {
+async function request({ cluster, invariants, name, ...world }: World, from, className, more = {}) {
+  const annotations = { ...world.annotations, ...more };
   const created = await cluster.api.create(TENANT, dataVolumeIn(TEAM, name, from, className, annotations));
   if (cluster.api.permissions.size > 0 && !annotations[ANNOTATIONS.checkStaticVolume]) invariants.tickets.set(name, "");
   return created;
@@ -91,8 +106,26 @@ export const EVENTS: Record<string, (world: World, a: number, b: number) => unkn
     );
     if (claim) await cluster.api.create(ADMIN, userPod(claim.metadata.namespace, `vm-${name}`, claim.metadata.name));
   },
-  stopPods({ cluster }) {
-    for (const pod of cluster.all("Pod")) if (pod.metadata.name.startsWith("vm-")) cluster.model.remove(pod);
+  async stopPods({ cluster }) {
+    for (const pod of cluster.all("Pod")) if (pod.metadata.name.startsWith("vm-")) await endPod(cluster, pod);
+  },
+  /** Starts and ends a pod on the source of a copy, while no controller runs. */
+  async writeUnseen({ cluster, name }, a) {
+    const volumes = cluster
+      .all("Pod")
+      .flatMap(({ metadata, spec }) => spec.volumes?.map((one) => [metadata, one]) ?? []);
+    const [reader, volume] =
+      pick(
+        volumes.filter(([, one]) => one.name === "cdi-source-vol"),
+        a,
+      ) ?? [];
+    const claimName = volume?.persistentVolumeClaim.claimName;
+    if (reader === undefined || claimName.startsWith("tmp-")) return;
+    const pod = await cluster.api.create(ADMIN, userPod(reader.namespace, `vm-${name}`, claimName));
+    await cluster.patch(pod, { spec: { nodeName: "node-1" }, status: { phase: "Running" } });
+    cluster.runWithoutController(6);
+    await endPod(cluster, pod);
+    cluster.restart();
   },
   permit({ cluster }, a) {
     cluster.api.permissions.add(`${TENANT} ${GOLDEN}`);
@@ -122,8 +155,69 @@ export const EVENTS: Record<string, (world: World, a: number, b: number) => unkn
     const dataVolume = pick(cluster.all("DataVolume"), a);
     if (dataVolume) await deleteOrphaning(cluster, dataVolume);
   },
+  /** As when a VM is deleted without its disks, and created again. */
+  async recreateDataVolume(world, a, b) {
+    const { metadata, spec } = pick(world.cluster.all("DataVolume", TEAM), a) ?? {};
+    if (metadata === undefined || metadata.annotations?.["forged"]) return;
+    await deleteOrphaning(world.cluster, world.cluster.find("DataVolume", TEAM, metadata.name));
+    await world.cluster.run(pick([0, 3, 30], b));
+    const { pvc, ...from } = spec;
+    await request({ ...world, name: metadata.name }, from, pvc.storageClassName);
+  },
+  async startVirtualMachine({ cluster, invariants, name }, a, b) {
+    const from = pick([fromUrl("good"), fromDataSource("os"), { source: { upload: {} } }], a);
+    const created = await createVirtualMachine(cluster, TENANT, dataVolumeIn(TEAM, name, from, pick(CLASSES, b)));
+    if (created !== undefined) invariants.tickets.set(name, "");
+  },
+  /** kubectl replace, with the manifest that it was created from. */
+  async replaceDataVolume({ cluster, invariants, annotations: own }, a) {
+    const dataVolume = pick(cluster.all("DataVolume", TEAM), a);
+    if (dataVolume === undefined) return;
+    const { name, annotations = {} } = dataVolume.metadata;
+    const isOwn = (key) =>
+      key in own || ["forged", ANNOTATIONS.immediateBind, ANNOTATIONS.checkStaticVolume].includes(key);
+    await cluster.annotate(dataVolume, removal(Object.keys(annotations).filter((key) => !isOwn(key))), TENANT);
+    if (cluster.api.permissions.size > 0) invariants.tickets.set(name, "");
+  },
+  backUp({ cluster, backups }, a) {
+    backups.push(backUp(cluster.model.all(), a % 2 === 0));
+  },
+  async restoreOverExisting({ cluster, invariants, backups }, a) {
+    invariants.forgetUnrecorded();
+    await restoreOverExisting(cluster, pick(backups, a) ?? []);
+  },
+  /** A tool that removes annotations which it does not know, or a late one that puts old values back. */
+  async resetAnnotations({ cluster, invariants }, a, b) {
+    const claim = pick(
+      disks(cluster).filter((one) => invariants.isFinished(one)),
+      a,
+    );
+    if (claim === undefined) return;
+    invariants.forgetUnrecorded();
+    const marks = removal([ANNOTATIONS.cloneOf, ANNOTATIONS.clonePhase, ANNOTATIONS.populatedFor]);
+    await cluster.annotate(claim, { ...marks, [ANNOTATIONS.podPhase]: pick([null, "Running"], b) });
+  },
+  /** As somebody who cleans up does, with their pods, while no controller runs. */
+  deleteTemporaryClaims({ cluster }) {
+    const claims = cluster.all(PVC).filter(({ metadata }) => /^(tmp-pvc|prime)-/.test(metadata.name));
+    const isUser = (pod) => mountedClaims(pod).some((name) => claims.some(({ metadata }) => metadata.name === name));
+    for (const object of [...cluster.all("Pod").filter(isUser), ...claims]) cluster.model.remove(object);
+    cluster.runWithoutController(20);
+  },
+  setQuota({ cluster }, a, b) {
+    cluster.api.podQuotas.set(pick([GOLDEN, TEAM], a), pick([0, 1, 2, Infinity], b));
+  },
+  /** Kubernetes evicts its pods, which stay Terminating until it returns. */
+  loseNode({ cluster }, a) {
+    cluster.model.isNodeLost = a % 3 === 0;
+    const running = cluster
+      .all("Pod")
+      .filter(({ metadata, status }) => status.phase === "Running" && !metadata.name.startsWith("vm-"));
+    for (const pod of cluster.model.isNodeLost ? running : []) cluster.model.remove(pod);
+  },
   async veleroRestore({ cluster, invariants }, a, b) {
     const namespace = pick([GOLDEN, TEAM], a);
+    cluster.model.isNodeLost = false;
     for (const object of cluster.model.all()) if (object.metadata.namespace === namespace) invariants.excuse(object);
     // A DataVolume that had not finished goes on as it was admitted.
     for (const [name, ticket] of invariants.tickets)
@@ -175,6 +269,13 @@ export const EVENTS: Record<string, (world: World, a: number, b: number) => unkn
   },
   killController({ cluster }, a) {
     cluster.killAt = cluster.writes.length + a;
+  },
+  delayWrite({ cluster }, a, b) {
+    cluster.killAt = cluster.writes.length + a;
+    cluster.lateBy = 2 * b;
+  },
+  loseAnswer({ cluster }, a) {
+    cluster.loseAnswerAt = cluster.writes.length + a;
   },
 
   /** A PVC that claims to be a clone of something in GOLDEN. */
@@ -240,7 +341,6 @@ export const EVENTS: Record<string, (world: World, a: number, b: number) => unkn
     );
     const claim = dataVolume && cluster.find(PVC, TEAM, dataVolume.metadata.name);
     if (claim === undefined) return;
-    invariants.excuse(claim);
     await cluster.annotate(claim, { [ANNOTATIONS.podPhase]: null, [ANNOTATIONS.cloneOf]: null });
     if (b % 2 === 0) return;
     await cluster.annotate(dataVolume, { [ANNOTATIONS.cloneGrantUsed]: null }, TENANT);

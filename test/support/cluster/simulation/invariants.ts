@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { ANNOTATIONS } from "../../../../controller/api/names.ts";
+import { isControlledBy } from "../../../../controller/api/ownership.ts";
 import { findCondition } from "../../../../controller/plan/common/condition-times.ts";
 import { GOLDEN, PVC, TEAM, stateOf } from "./objects.ts";
 import type { SimulatedCluster } from "./simulated-cluster.ts";
@@ -37,8 +38,22 @@ export class Invariants {
     this.#excused.add(object.metadata.uid);
   }
 
+  /** A disk whose success has reached no status yet has only its annotations. */
+  forgetUnrecorded(): void {
+    for (const { object } of this.#finished.values()) {
+      const { kind, metadata } = object;
+      const claim = kind === PVC ? this.#cluster.find(PVC, metadata.namespace, metadata.name) : undefined;
+      if (claim && !claim.status.conditions && !this.#hasSucceeded(claim)) this.#finished.delete(metadata.uid);
+    }
+  }
+
+  isFinished({ metadata }): boolean {
+    return this.#finished.has(metadata.uid);
+  }
+
   check(): void {
     this.#checkCrossings();
+    this.#checkSuccesses();
     const cluster = this.#cluster;
     for (const object of [...cluster.all(PVC), ...cluster.all("VolumeSnapshot")]) {
       const { uid, deletionTimestamp } = object.metadata;
@@ -53,12 +68,30 @@ export class Invariants {
     }
   }
 
+  #checkSuccesses(): void {
+    const cluster = this.#cluster;
+    for (const claim of cluster.all(PVC).filter((one) => this.#hasSucceeded(one))) {
+      const content = cluster.contentOf(claim);
+      assert.ok(isWhole(content), `the DataVolume of ${label(claim)} has succeeded, but its disk is ${content}`);
+    }
+    for (const { name, meantFor } of cluster.model.destroyed.splice(0)) {
+      const target = cluster.all(PVC).find(({ metadata }) => meantFor?.endsWith(`/${metadata.uid}`));
+      assert.ok(!target || target.metadata.deletionTimestamp, `volume ${name} was destroyed during its handover`);
+    }
+  }
+
+  #hasSucceeded(claim): boolean {
+    const owner = this.#cluster.find("DataVolume", claim.metadata.namespace, claim.metadata.name);
+    return owner?.status?.phase === "Succeeded" && isControlledBy(claim, owner);
+  }
+
   #isFinished(object): boolean {
     const annotations = object.metadata.annotations ?? {};
     if (!isWhole(this.#cluster.contentOf(object))) return false;
     // Until its worker has reported, a disk may still be written again.
     return (
       annotations[ANNOTATIONS.podPhase] === "Succeeded" ||
+      this.#hasSucceeded(object) ||
       (annotations[ANNOTATIONS.createdForDataVolume] === undefined &&
         annotations[ANNOTATIONS.cloneRequest] === undefined)
     );
@@ -91,9 +124,10 @@ export class Invariants {
     const user = cluster
       .all("Pod", GOLDEN)
       .find(
-        ({ metadata, spec }) =>
+        ({ metadata, spec, status }) =>
           metadata.name.startsWith("vm-") &&
           !metadata.deletionTimestamp &&
+          status.phase !== "Succeeded" &&
           spec.volumes[0].persistentVolumeClaim.claimName === name,
       );
     assert.ok(kind !== "pvc" || user === undefined, complaint("a pod uses it"));

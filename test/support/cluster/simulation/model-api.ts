@@ -4,6 +4,7 @@
 import { keyOf } from "../../../../controller/api/action.ts";
 import { applyPatch } from "../../../../controller/api/merge-patch.ts";
 import { ANNOTATIONS, LABELS } from "../../../../controller/api/names.ts";
+import { hasEnded } from "../../../../controller/api/pods.ts";
 import { ApiError } from "../../../../controller/kube/api-error.ts";
 import { review } from "../../../../controller/server/webhook.ts";
 import { Conflict } from "../cluster-model.ts";
@@ -20,6 +21,8 @@ const POWERFUL = [ADMIN, CONTROLLER, KUBEVIRT, VELERO];
 export class ModelApi {
   /** `<user> <namespace>` for each permission to clone. The POWERFUL users have them all. */
   readonly permissions = new Set<string>();
+  /** By namespace, how many pods that have not ended it may have. */
+  readonly podQuotas = new Map<string, number>();
   readonly #model: ClusterModel;
   readonly #keyring: () => unknown;
 
@@ -32,7 +35,10 @@ export class ModelApi {
   client(user: string): any {
     const model = this.#model;
     return {
-      list: async ({ kind }) => ({ items: model.ofKind(kind) }),
+      list: async ({ kind }, { namespace } = {} as any) => ({
+        items: model.ofKind(kind).filter(({ metadata }) => (namespace ?? metadata.namespace) === metadata.namespace),
+        resourceVersion: model.version,
+      }),
       find: async ({ kind }, name, namespace) => model.find(kind, name, namespace),
       get: async ({ kind }, name, namespace) => this.#get({ kind, name, namespace }),
       create: async (object) => await this.create(user, object),
@@ -55,6 +61,7 @@ export class ModelApi {
     const { kind, metadata } = given;
     if (this.#model.find(kind, metadata.name, metadata.namespace))
       throw new ApiError(409, "AlreadyExists", metadata.name);
+    if (kind === "Pod") this.#checkQuota(metadata);
     const object = await this.#admit(user, this.#withDefaultClass(given), undefined);
     this.#model.do({ do: "create", object });
     return this.#get(keyOf(object));
@@ -85,6 +92,12 @@ export class ModelApi {
     const found = this.#model.find(kind, name, namespace);
     if (found === undefined) throw new ApiError(404, "NotFound", `${kind} ${name} not found`);
     return found;
+  }
+
+  #checkQuota({ namespace, name }): void {
+    const pods = this.#model.ofKind<any>("Pod").filter((pod) => pod.metadata.namespace === namespace && !hasEnded(pod));
+    if (pods.length >= (this.podQuotas.get(namespace) ?? Infinity))
+      throw new ApiError(403, "Forbidden", `pods "${name}" is forbidden: exceeded quota: pods`);
   }
 
   #withDefaultClass(object) {

@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from "node:util";
 import { applyPatch } from "../../../../controller/api/merge-patch.ts";
 import { ANNOTATIONS, LABELS, SNAPSHOT_GROUP } from "../../../../controller/api/names.ts";
 import { controllerReference, isControlledBy } from "../../../../controller/api/ownership.ts";
+import { hasEnded } from "../../../../controller/api/pods.ts";
 import { ApiError } from "../../../../controller/kube/api-error.ts";
 import { replacingPatch } from "../../../../controller/plan/common/replacing-patch.ts";
 import { snapshotOf } from "../../../../controller/plan/common/snapshots.ts";
@@ -183,4 +184,11 @@ export function copyOf({ apiVersion, kind, metadata: { namespace, labels, annota
     metadata: { namespace, name, labels, annotations },
     spec: applyPatch(spec, { volumeName: null }),
   };
+}
+
+/** The kubelet reports that its containers have ended. */
+export async function endPod(cluster: SimulatedCluster, pod): Promise<void> {
+  if (hasEnded(pod)) return;
+  const terminated = { exitCode: 0, finishedAt: cluster.model.now.toISOString() };
+  await cluster.patch(pod, { status: { phase: "Succeeded", containerStatuses: [{ state: { terminated } }] } });
 }

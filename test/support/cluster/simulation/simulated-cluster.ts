@@ -6,6 +6,7 @@ import { generateKeyPairSync } from "node:crypto";
 import { keyOf } from "../../../../controller/api/action.ts";
 import type { KubeObject } from "../../../../controller/api/kube.ts";
 import { ANNOTATIONS } from "../../../../controller/api/names.ts";
+import { ApiError } from "../../../../controller/kube/api-error.ts";
 import { ClusterCache } from "../../../../controller/kube/cache.ts";
 import { Reconciler } from "../../../../controller/reconcile/reconciler.ts";
 import { concernedUnits } from "../../../../controller/reconcile/units.ts";
@@ -23,6 +24,18 @@ const LONGEST_WAIT_MS = 61_000;
 const MOST_STEPS = 20_000;
 
 class Killed extends Error {}
+class LostAnswer extends Error {}
+
+/**
+ * A pod or an owner reference that arrives after its leader was replaced has no precondition that could stop it. The manual
+ * states that limit.
+ */
+const mayBeLate = (verb, subject, patch) =>
+  !(verb === "create" && subject.kind === "Pod") && !patch?.metadata?.ownerReferences;
+
+function ignoreApiError(error): void {
+  if (!(error instanceof ApiError)) throw error;
+}
 
 function storage(): KubeObject[] {
   const { storageClasses, csiDrivers } = facts();
@@ -59,12 +72,17 @@ export class SimulatedCluster {
   onStep: () => void = () => undefined;
   /** The controller is killed before its write of this number, and starts again. */
   killAt: number | undefined;
+  /** The write at `killAt` has been sent, and lands after so many steps. */
+  lateBy: number | undefined;
+  /** The write of this number succeeds, but the controller gets an error. */
+  loseAnswerAt: number | undefined;
   /** By kind, the steps after which a watch delivers a change. */
   watchDelays: Record<string, number> = {};
 
   readonly #queue = new Set<string>();
   readonly #due = new Map<string, number>();
   #undelivered: { kind: string; at: number; deliver: () => void }[] = [];
+  #late: { at: number; send: () => Promise<unknown> }[] = [];
   #reconciler: Reconciler;
   #steps = 0;
 
@@ -122,17 +140,26 @@ export class SimulatedCluster {
       const call = client[verb];
       client[verb] = async (subject, ...more) => {
         if (subject.kind === "SubjectAccessReview") return await call(subject);
-        if (this.killAt === this.writes.length) throw new Killed();
+        const isKilled = this.killAt === this.writes.length;
+        if (isKilled && (this.lateBy === undefined || !mayBeLate(verb, subject, more[0]))) throw new Killed();
+        const isLost = this.loseAnswerAt === this.writes.length;
         this.writes.push(`${verb} ${subject.kind} ${subject.name ?? subject.metadata.name}`);
         const found = verb === "delete" && this.find(subject.kind, subject.namespace, subject.name);
         if (found) this.onDelete(found);
-        return await call(subject, ...more);
+        const send = async () => await call(subject, ...more);
+        if (isKilled) {
+          this.#late.push({ at: this.#steps + this.lateBy, send });
+          throw new Killed();
+        }
+        const answer = await send();
+        if (isLost) throw new LostAnswer();
+        return answer;
       };
     }
     const log = Object.assign(Object.create(silentLog()), {
       // The executor reports what it catches, and a failed assertion must not end there.
       warn: (_, fields) => {
-        if (fields?.error !== undefined) throw fields.error;
+        if (fields?.error !== undefined && !(fields.error instanceof LostAnswer)) throw fields.error;
       },
       detail: () => undefined,
     });
@@ -159,9 +186,23 @@ export class SimulatedCluster {
     const waiting = this.#undelivered;
     this.#undelivered = waiting.filter(({ at }) => at > this.#steps);
     for (const { at, deliver } of waiting) if (at <= this.#steps) deliver();
+    const late = this.#late;
+    this.#late = late.filter(({ at }) => at > this.#steps);
+    for (const { at, send } of late) if (at <= this.#steps) await send().catch(ignoreApiError);
     const hasStepped = this.model.step(turn);
     this.onStep();
-    return hasWorked || hasStepped || waiting.length > 0;
+    return hasWorked || hasStepped || waiting.length + late.length > 0;
+  }
+
+  /** At most so many steps. */
+  async run(steps: number, until = () => false): Promise<void> {
+    for (let left = steps; left > 0 && !until() && (await this.step()); left--);
+  }
+
+  /** Kubernetes goes on while no controller runs. A new one then starts. */
+  runWithoutController(steps: number): void {
+    for (let left = steps; left > 0 && this.model.step(this.#steps++); left--) this.onStep();
+    this.restart();
   }
 
   /** Until nothing changes any more, not even when every timer has fired. */
@@ -188,7 +229,7 @@ export class SimulatedCluster {
       else if (afterMs !== undefined) this.#due.set(key, this.model.now.getTime() + afterMs);
     } catch (error) {
       if (!(error instanceof Killed)) throw error;
-      this.killAt = undefined;
+      this.killAt = this.lateBy = undefined;
       this.restart();
     }
     return true;

@@ -66,7 +66,12 @@ describe("viewStatus", () => {
     ["created for this DataVolume", {}, false],
     ["populatedFor this DataVolume", { [ANNOTATIONS.populatedFor]: "fedora" }, true],
     ["populatedFor another DataVolume", { [ANNOTATIONS.populatedFor]: "debian" }, false],
-    ["adopted from an earlier DataVolume", { [ANNOTATIONS.createdForDataVolume]: "old-uid" }, true],
+    ["left unfinished by an earlier DataVolume", { [ANNOTATIONS.createdForDataVolume]: "old-uid" }, false],
+    [
+      "finished for an earlier DataVolume",
+      { [ANNOTATIONS.createdForDataVolume]: "old-uid", [ANNOTATIONS.podPhase]: "Succeeded" },
+      true,
+    ],
   ];
   for (const [name, annotations, wanted] of PRE_POPULATED) {
     it(`isPrePopulated is ${wanted} for a PVC ${name}`, () => {

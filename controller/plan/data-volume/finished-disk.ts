@@ -1,0 +1,37 @@
+/**
+ * Keeps a finished disk finished. Its annotations can be removed or restored from an older backup, so a status records it too.
+ */
+import { annotationsOf, isLeaving } from "../../api/metadata.ts";
+import { ANNOTATIONS } from "../../api/names.ts";
+import { timeText } from "../../api/time.ts";
+import { FINISHED_CONDITION, annotatedState, diskState, hasFinishedCondition, ownerOf } from "../common/claim-state.ts";
+import { COMPLETE, runningAnnotations, stopped } from "../common/pod/running-state.ts";
+import { fillPath } from "./claim-to-fill.ts";
+import type { DataVolumeDraft } from "./draft.ts";
+
+/** The next backup has only the annotations. */
+export function repairAnnotations(draft: DataVolumeDraft): void {
+  const { target, prime, dataVolume, lookup } = draft.now;
+  if (target === undefined || prime !== undefined || isLeaving(target)) return;
+  if (annotatedState(target) !== "unfinished" || diskState(target, lookup) !== "finished") return;
+  if (annotationsOf(target)[ANNOTATIONS.podPhase] === "Succeeded") return;
+  draft.annotate(target, {
+    ...runningAnnotations(stopped("Completed", COMPLETE)),
+    [ANNOTATIONS.podPhase]: "Succeeded",
+    [ANNOTATIONS.terminal]: undefined,
+    [ANNOTATIONS.importFatalError]: undefined,
+  });
+  const cause = `PVC ${target.metadata.name} had been reported as finished, but its annotations said otherwise`;
+  draft.event(dataVolume ?? target, "Warning", "DiskKept", `${cause}. It is not filled again unless you delete it`);
+}
+
+/** A DataVolume's status is record enough for a PVC that no worker ever mounts. */
+export function recordFinishedDisk(draft: DataVolumeDraft): void {
+  const { target, prime, lookup, now } = draft.now;
+  if (target?.status?.phase !== "Bound" || prime !== undefined || isLeaving(target)) return;
+  const path = fillPath(target);
+  if (path === "none" || (path === "populator" && ownerOf(target, lookup) !== undefined)) return;
+  if (hasFinishedCondition(target) || diskState(target, lookup) !== "finished") return;
+  const condition = { type: FINISHED_CONDITION, status: "True", lastTransitionTime: timeText(now) };
+  draft.patch(target, { status: { conditions: [...(target.status.conditions ?? []), condition] } }, { status: true });
+}

@@ -1,0 +1,72 @@
+/**
+ * A plan that could cost a disk is made again from objects that the API server has just returned. Each kind has its own watch, so
+ * the cache can show a combination that never existed, and no precondition covers more than the object that is written.
+ */
+import type { Action } from "../api/action.ts";
+import { CACHED_KINDS } from "../api/kinds.ts";
+import type { CachedKind } from "../api/kinds.ts";
+import type { Claim, Pod } from "../api/kube.ts";
+import { annotationsOf } from "../api/metadata.ts";
+import { ANNOTATIONS } from "../api/names.ts";
+import { writtenClaims } from "../api/pods.ts";
+import type { ApiClient } from "../kube/api-client.ts";
+import type { ClusterCache } from "../kube/cache.ts";
+import { trim } from "../kube/trim.ts";
+import { DATA_KINDS } from "../plan/common/action-list.ts";
+import type { Unit } from "./units.ts";
+
+interface RereadOptions {
+  readonly client: Pick<ApiClient, "find" | "list">;
+  readonly cache: ClusterCache;
+}
+
+/** A cron's imports, and what may hold them in its namespace. */
+const CRON_KINDS: readonly CachedKind[] = [
+  "DataImportCron",
+  "DataSource",
+  "Pod",
+  "VolumeSnapshot",
+  "PersistentVolumeClaim",
+  "DataVolume",
+];
+
+/** Whether an action deletes a user's disk, writes it, or gives it an owner that it is deleted with. */
+export function risksData(unit: Unit, actions: readonly Action[]): boolean {
+  if (unit.of === "cron") return actions.some((one) => one.do === "delete" && DATA_KINDS.includes(one.object.kind));
+  return unit.of === "import" && actions.some((action) => risksClaim(action, unit.name));
+}
+
+function risksClaim(action: Action, name: string): boolean {
+  if (action.do === "create") {
+    const { object } = action;
+    if (object.kind === "Pod") return writtenClaims(object as Pod).includes(name);
+    // It is created with its owner, for a volume that exists.
+    const volume = (object as Claim).spec?.volumeName ?? annotationsOf(object)[ANNOTATIONS.volumeList];
+    return object.kind === "PersistentVolumeClaim" && volume !== undefined;
+  }
+  if (action.do !== "patch" && action.do !== "delete") return false;
+  if (action.object.kind !== "PersistentVolumeClaim" || action.object.name !== name) return false;
+  return action.do === "delete" || "ownerReferences" in ((action.patch["metadata"] ?? {}) as object);
+}
+
+/** Brings the cache up to date for one unit. */
+export async function reread(unit: Unit, { client, cache }: RereadOptions): Promise<void> {
+  if (unit.of !== "cron" && unit.of !== "import") return;
+  const { namespace, name } = unit;
+  if (unit.of === "cron") {
+    for (const kind of CRON_KINDS) {
+      // Snapshots are optional, and their CRD may be missing.
+      if (kind === "VolumeSnapshot" && cache.snapshots.size === 0) continue;
+      const { items, resourceVersion } = await client.list(CACHED_KINDS[kind], { namespace }, (one) => trim(kind, one));
+      cache.replace(kind, items, resourceVersion, namespace);
+    }
+    return;
+  }
+  // The owner last: an orphaning delete marks it before it releases the PVC.
+  for (const kind of ["PersistentVolumeClaim", "DataVolume"] as const) {
+    const cached = cache.get(kind, namespace, name);
+    const found = await client.find(CACHED_KINDS[kind], name, namespace);
+    if (found !== undefined) cache.apply(found);
+    else if (cached !== undefined) cache.forget(cached);
+  }
+}
