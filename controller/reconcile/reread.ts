@@ -46,7 +46,7 @@ function risksClaim(action: Action, name: string): boolean {
   }
   if (action.do !== "patch" && action.do !== "delete") return false;
   if (action.object.kind !== "PersistentVolumeClaim" || action.object.name !== name) return false;
-  return action.do === "delete" || "ownerReferences" in ((action.patch["metadata"] ?? {}) as object);
+  return action.do === "delete" || Object.hasOwn(action.patch["metadata"] ?? {}, "ownerReferences");
 }
 
 /** Brings the cache up to date for one unit. */

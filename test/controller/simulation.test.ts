@@ -3,11 +3,9 @@
  */
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { ANNOTATIONS } from "../../controller/api/names.ts";
 import { EVENTS } from "../support/cluster/simulation/events.ts";
-import { Invariants } from "../support/cluster/simulation/invariants.ts";
-import { goldenCluster, publish } from "../support/cluster/simulation/objects.ts";
-import { checkSequences, untilRefused } from "../support/cluster/simulation/random-sequences.ts";
+import { checkSequences } from "../support/cluster/simulation/random-sequences.ts";
+import { simulate } from "../support/cluster/simulation/simulate.ts";
 
 const RUNS = 100;
 
@@ -56,34 +54,6 @@ const sequence = fc
     const kinds = [...requests, ...others];
     return events.map(([kind, ...rest]) => [kinds[kind % kinds.length], ...rest]);
   });
-
-async function simulate({ format, isPermitted, adopts = false, watchDelays = {}, ...cron }, events): Promise<void> {
-  const cluster = await goldenCluster(cron, [1, 2], format);
-  const invariants = new Invariants(cluster);
-  const annotations = adopts ? { [ANNOTATIONS.allowClaimAdoption]: "true" } : {};
-  const world = { cluster, invariants, name: "", annotations, backups: [] };
-  cluster.watchDelays = watchDelays;
-  if (isPermitted) EVENTS.permit(world, 0, 0);
-  for (const [at, [name, a, b, pause]] of events.entries()) {
-    await untilRefused(() => EVENTS[name]({ ...world, name: `disk-${at}` }, a, b));
-    invariants.check();
-    const from = cluster.writes.length;
-    if (typeof pause === "number") await cluster.run(pause);
-    else await cluster.run(200, () => cluster.writes.slice(from).some((write) => write.startsWith(pause)));
-  }
-  cluster.api.podQuotas.clear();
-  cluster.model.isNodeLost = false;
-  await EVENTS.stopPods(world, 0, 0);
-  await cluster.settle();
-  for (const pod of cluster.all("Pod")) if (pod.metadata.name.startsWith("vm-")) cluster.model.remove(pod);
-  await cluster.settle();
-  // Outdates every import, so that whatever holds one back shows.
-  for (const version of ["a", "b"].slice(0, cron.importsToKeep)) {
-    await publish(cluster, version);
-    await cluster.settle();
-  }
-  invariants.checkAtRest();
-}
 
 describe("the controller among backups, KubeVirt and tenants", () => {
   it("loses no disk, copies none without permission, and leaves nothing over", async (context) => {

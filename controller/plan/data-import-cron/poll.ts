@@ -31,8 +31,11 @@ import type { ObservedCron } from "./observed-cron.ts";
 /** A failed poll is repeated after this long, unless the schedule is due earlier. */
 const RETRY_MS = 60_000;
 
-/** An import may start this long after the poll that found its digest. */
-const FRESH_MS = 10_000;
+/** An import that is refused, by a quota for one, is tried again for this long without another poll. */
+const UNUSED_DIGEST_MS = 5 * 60_000;
+
+/** A poll this recent counts even if the API server's clock puts it before the cron's creation. */
+const CLOCK_SKEW_MS = 2000;
 
 /** Long enough for a node to pull a large image. */
 const TIMEOUT_MS = 15 * 60_000;
@@ -84,10 +87,16 @@ export function planPoll(list: ActionList, observed: ObservedCron): MapChange {
  * @returns whether the import may start
  */
 export function confirmDigest(list: ActionList, { cron, now }: ObservedCron, annotations: MapChange): boolean {
-  if (cron.spec.schedule === "" || cron.spec.template.spec.source?.registry !== undefined) return true;
+  const { schedule, template } = cron.spec;
+  if (schedule === "" || "invalid" in nextRun(schedule, now) || template.spec.source?.registry !== undefined)
+    return true;
   // The poll is repeated anyway.
   if (annotations[ANNOTATIONS.pollError] !== undefined) return false;
-  if (now.getTime() - Date.parse(annotations[ANNOTATIONS.lastCronTime] ?? "") < FRESH_MS) return true;
+  const polled = Date.parse(annotations[ANNOTATIONS.lastCronTime] ?? "");
+  const isUnused = [cron.metadata.creationTimestamp, cron.status?.lastImportTimestamp].every(
+    (time) => !(polled <= Date.parse(time ?? "")),
+  );
+  if (now.getTime() - polled < (isUnused ? UNUSED_DIGEST_MS : CLOCK_SKEW_MS)) return true;
   if (Date.parse(annotations[ANNOTATIONS.nextCronTime] ?? "") > now.getTime())
     list.annotate(cron, { [ANNOTATIONS.nextCronTime]: timeText(now) });
   return false;

@@ -59,6 +59,24 @@ describe("ClusterCache", () => {
     assert.deepEqual([...cache.claims.all()].map(({ metadata }) => metadata.name).sort(), ["listed", "young"]);
   });
 
+  it("takes a list of one namespace for that namespace alone", () => {
+    const cache = new ClusterCache();
+    cache.apply(claim("own", { resourceVersion: "5" }));
+    cache.replace("PersistentVolumeClaim", [], "10", "other");
+    assert.equal(cache.claims.size, 1);
+    cache.replace("PersistentVolumeClaim", [], "10", NAMESPACE);
+    assert.equal(cache.claims.size, 0);
+  });
+
+  it("revives the objects that a list had missed", () => {
+    const cache = new ClusterCache();
+    const object = claim("disk", { resourceVersion: "5" });
+    cache.apply(object);
+    cache.replace("PersistentVolumeClaim", [], "");
+    cache.replace("PersistentVolumeClaim", [object], "10");
+    assert.equal(cache.claims.size, 1);
+  });
+
   it("indexes pods by the PVCs that they mount, also once they have ended", () => {
     const cache = new ClusterCache();
     cache.apply(pod("user", "1", { phase: "Running" }));

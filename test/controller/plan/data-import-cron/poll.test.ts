@@ -4,7 +4,7 @@ import { ANNOTATIONS, API_VERSION } from "../../../../controller/api/names.ts";
 import { POD_ROLES } from "../../../../controller/api/pods.ts";
 import { ClusterCache } from "../../../../controller/kube/cache.ts";
 import { ActionList } from "../../../../controller/plan/common/action-list.ts";
-import { planPoll } from "../../../../controller/plan/data-import-cron/poll.ts";
+import { confirmDigest, planPoll } from "../../../../controller/plan/data-import-cron/poll.ts";
 import { observeCron } from "../../../../controller/reconcile/observe-cron.ts";
 import { clusterFacts } from "../../../../controller/reconcile/observe.ts";
 import { NAMESPACE, settings } from "../../../support/cluster/objects.ts";
@@ -65,4 +65,39 @@ describe("planPoll", () => {
     const ended = { imageID: `registry.example.org/os/disk@${DIGEST}`, state: { terminated: { exitCode: 0 } } };
     assert.equal(after(ended).annotations[ANNOTATIONS.desiredDigest], DIGEST);
   });
+});
+
+describe("confirmDigest", () => {
+  const ago = (seconds) => new Date(NOW.getTime() - seconds * 1000).toISOString();
+  const HTTP = { http: { url: "http://images.example.org/os" } };
+  /** Times are in seconds before now. @returns whether the import may start, and whether a poll is requested */
+  function confirm({ polled, created = 9999, imported = 9999, source = HTTP, schedule = "@daily", error }: any) {
+    const annotations = {
+      [ANNOTATIONS.lastCronTime]: ago(polled),
+      [ANNOTATIONS.nextCronTime]: ago(-3600),
+      [ANNOTATIONS.pollError]: error,
+    };
+    const { metadata, ...rest } = cronWith(schedule);
+    const cron = {
+      ...rest,
+      metadata: { ...metadata, creationTimestamp: ago(created), annotations },
+      spec: { schedule, template: { spec: { source } } },
+      status: { lastImportTimestamp: ago(imported) },
+    };
+    const list = new ActionList();
+    return [confirmDigest(list, { cron, now: NOW } as any, annotations), list.actions.length > 0];
+  }
+
+  const CASES = [
+    ["imports what has just been polled", { polled: 0, created: 0 }, [true, false]],
+    ["retries a refused import without a poll", { polled: 60 }, [true, false]],
+    ["polls again after a restore", { polled: 60, created: 1 }, [false, true]],
+    ["polls again if the import was deleted", { polled: 60, imported: 30 }, [false, true]],
+    ["polls again after a long wait", { polled: 600 }, [false, true]],
+    ["waits for the repetition of a failed poll", { polled: 0, error: "404" }, [false, false]],
+    ["needs no poll for a registry", { polled: 600, source: { registry: {} } }, [true, false]],
+    ["needs no poll without a schedule", { polled: 600, schedule: "" }, [true, false]],
+    ["needs no poll with an invalid schedule", { polled: 0, schedule: "61 * * * *", error: "61" }, [true, false]],
+  ] as const;
+  for (const [title, given, expected] of CASES) it(title, () => assert.deepEqual(confirm(given), expected));
 });

@@ -153,6 +153,7 @@ export class Invariants {
       const hasCopy = copy !== undefined && !copy.metadata.annotations?.["forged"] && this.#isFinished(copy);
       return (
         isWaiting &&
+        !this.isFinished(claim) &&
         !hasCopy &&
         !metadata.annotations?.["forged"] &&
         annotations[ANNOTATIONS.cloneSource] === `${kind}/${GOLDEN}/${name}`

@@ -1,0 +1,222 @@
+/**
+ * Adoption, restores and late writes, with the real reconciler on the model.
+ */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { ANNOTATIONS } from "../../../controller/api/names.ts";
+import { STRATEGY_CLASSES } from "../../support/cluster/clone-run.ts";
+import { CSI_CLASS, LOCAL_CLASS, WAITING_CSI_CLASS } from "../../support/cluster/objects.ts";
+import { ADMIN, VELERO } from "../../support/cluster/simulation/model-api.ts";
+import {
+  GOLDEN,
+  PVC,
+  TEAM,
+  dataVolumeIn,
+  fromClaim,
+  fromUrl,
+  goldenCluster,
+  stateOf,
+  userPod,
+} from "../../support/cluster/simulation/objects.ts";
+import {
+  backUp,
+  deleteOrphaning,
+  endPod,
+  restoreOverExisting,
+} from "../../support/cluster/simulation/other-programs.ts";
+
+const ADOPT = { [ANNOTATIONS.allowClaimAdoption]: "true" };
+const IMAGE = `${TEAM} http://images.example.org/os`;
+const BASE = `${GOLDEN} http://images.example.org/base`;
+const UPLOAD = { source: { upload: {} } };
+
+const vm = (cluster) => cluster.find("DataVolume", TEAM, "vm");
+const target = (cluster) => cluster.find(PVC, TEAM, "vm");
+const create = async (cluster, from, className) =>
+  await cluster.api.create(ADMIN, dataVolumeIn(TEAM, "vm", from, className, ADOPT));
+const outcome = async (cluster) => {
+  await cluster.settle();
+  return [stateOf(vm(cluster)), cluster.contentOf(target(cluster))];
+};
+
+/** With the DataVolume `vm`, whose worker runs until `release` is called. */
+async function importing(className, from: object = fromUrl("os")) {
+  const cluster = await goldenCluster();
+  const { imageFor } = cluster.model;
+  cluster.model.imageFor = () => undefined;
+  await create(cluster, from, className);
+  await cluster.settle();
+  const release = async () => {
+    cluster.model.imageFor = imageFor;
+    await cluster.settle();
+  };
+  const backup = backUp(
+    cluster.model.all().filter(({ metadata }) => metadata.namespace === TEAM),
+    false,
+  );
+  return { cluster, release, backup };
+}
+
+/** The same, finished and then written by its guest. */
+async function used(className) {
+  const { cluster, release, backup } = await importing(className);
+  await release();
+  cluster.model.write(target(cluster).spec.volumeName, "own data");
+  return { cluster, backup };
+}
+
+describe("a finished disk", () => {
+  it("stays as it is when a backup from during its import is restored over it", async () => {
+    const { cluster, backup } = await used(LOCAL_CLASS);
+    await restoreOverExisting(cluster, backup);
+    assert.equal(target(cluster).metadata.annotations[ANNOTATIONS.podPhase], "Running");
+    assert.deepEqual(await outcome(cluster), ["Succeeded", "own data"]);
+    assert.equal(target(cluster).metadata.annotations[ANNOTATIONS.podPhase], "Succeeded");
+  });
+
+  for (const className of [LOCAL_CLASS, CSI_CLASS]) {
+    it(`stays finished without its DataVolume and its annotation, on ${className}`, async () => {
+      const { cluster } = await used(className);
+      await deleteOrphaning(cluster, vm(cluster));
+      await cluster.settle();
+      await cluster.annotate(target(cluster), { [ANNOTATIONS.podPhase]: null });
+      await create(cluster, fromUrl("os"), className);
+      assert.deepEqual(await outcome(cluster), ["Succeeded", "own data"]);
+    });
+
+    it(`is imported again once its PVC is deleted, wherever the controller is killed, on ${className}`, async () => {
+      for (let writes = 0; writes < 4; writes++) {
+        const { cluster } = await used(className);
+        cluster.killAt = cluster.writes.length + writes;
+        cluster.model.remove(target(cluster));
+        await cluster.run(50, () => cluster.killAt === undefined);
+        cluster.runWithoutController(20);
+        assert.deepEqual(await outcome(cluster), ["Succeeded", IMAGE]);
+      }
+    });
+
+    it(`survives an orphaning delete that the DataVolume's watch reports late, on ${className}`, async () => {
+      const { cluster } = await used(className);
+      await deleteOrphaning(cluster, vm(cluster));
+      await create(cluster, fromUrl("os"), className);
+      await cluster.settle();
+      cluster.watchDelays = { DataVolume: 12 };
+      await deleteOrphaning(cluster, vm(cluster));
+      await cluster.settle();
+      assert.equal(cluster.contentOf(target(cluster)), "own data");
+    });
+
+    it(`is not turned back by a write of an earlier leader, on ${className}`, async () => {
+      for (let writes = 0; writes < 14; writes++) {
+        const cluster = await goldenCluster();
+        [cluster.killAt, cluster.lateBy] = [cluster.writes.length + writes, 100];
+        await create(cluster, fromUrl("os"), className);
+        const phases = [];
+        cluster.onStep = () => phases.push(target(cluster)?.metadata.annotations[ANNOTATIONS.podPhase]);
+        assert.deepEqual(await outcome(cluster), ["Succeeded", IMAGE]);
+        assert.deepEqual(new Set(phases.slice(phases.indexOf("Succeeded"))), new Set(["Succeeded"]));
+      }
+    });
+  }
+
+  it("that is restored without its volume says so, and is not imported again", async () => {
+    const { cluster } = await used(CSI_CLASS);
+    const backup = backUp([target(cluster), vm(cluster)], true);
+    cluster.model.remove(vm(cluster));
+    await cluster.settle();
+    for (const object of backup)
+      await cluster.api.create(VELERO, { ...object, spec: { ...object.spec, volumeName: undefined } });
+    assert.deepEqual(await outcome(cluster), ["ErrClaimNotFilled", undefined]);
+  });
+
+  for (const [annotation, content] of [
+    [ANNOTATIONS.populatedFor, "own data"],
+    [ANNOTATIONS.retry, IMAGE],
+  ]) {
+    it(`on a retained volume waits for ${annotation} when its PVC is restored from during the import`, async () => {
+      const { cluster, backup } = await used(LOCAL_CLASS);
+      const volume = cluster.find("PersistentVolume", undefined, target(cluster).spec.volumeName);
+      await cluster.patch(volume, { spec: { persistentVolumeReclaimPolicy: "Retain" } });
+      cluster.model.remove(vm(cluster));
+      await cluster.settle();
+      await cluster.patch(volume, { spec: { claimRef: null } });
+      for (const object of backup) await cluster.api.create(VELERO, object);
+      assert.deepEqual(await outcome(cluster), ["ErrClaimNotFilled", "own data"]);
+      await cluster.annotate(target(cluster), {
+        [annotation]: annotation === ANNOTATIONS.retry ? target(cluster).metadata.uid : "vm",
+      });
+      assert.deepEqual(await outcome(cluster), ["Succeeded", content]);
+    });
+  }
+});
+
+describe("an unfinished PVC whose DataVolume is created again", () => {
+  for (const className of [LOCAL_CLASS, CSI_CLASS, WAITING_CSI_CLASS]) {
+    for (const [what, from, content] of [
+      ["import", fromUrl("os"), IMAGE],
+      ["upload", UPLOAD, `${TEAM} upload`],
+    ] as const) {
+      it(`is filled by its ${what} before that has succeeded, on ${className}`, async () => {
+        const { cluster, release } = await importing(className, from);
+        await deleteOrphaning(cluster, vm(cluster));
+        await create(cluster, from, className);
+        assert.notEqual((await outcome(cluster))[0], "Succeeded");
+        await cluster.annotate(vm(cluster), { [ANNOTATIONS.immediateBind]: "" });
+        if (className === WAITING_CSI_CLASS) await cluster.api.create(ADMIN, userPod(TEAM, "vm", "vm"));
+        await release();
+        assert.deepEqual(await outcome(cluster), ["Succeeded", content]);
+        assert.deepEqual([...cluster.all("VolumeImportSource"), ...cluster.all("VolumeUploadSource")], []);
+      });
+    }
+  }
+
+  it("is filled by its clone from another namespace", async () => {
+    const { cluster } = await importing(WAITING_CSI_CLASS, fromClaim("base"));
+    await deleteOrphaning(cluster, vm(cluster));
+    await create(cluster, fromClaim("base"), WAITING_CSI_CLASS);
+    await cluster.api.create(ADMIN, userPod(TEAM, "vm", "vm"));
+    assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+  });
+
+  it("is filled although its populator source is gone", async () => {
+    const { cluster, release } = await importing(WAITING_CSI_CLASS);
+    await deleteOrphaning(cluster, vm(cluster));
+    cluster.model.remove(cluster.all("VolumeImportSource")[0]);
+    await create(cluster, fromUrl("os"), WAITING_CSI_CLASS);
+    await cluster.api.create(ADMIN, userPod(TEAM, "vm", "vm"));
+    await release();
+    assert.deepEqual(await outcome(cluster), ["Succeeded", IMAGE]);
+  });
+
+  for (const from of [fromUrl("other"), UPLOAD, fromClaim("base")]) {
+    it(`is refused for the source ${JSON.stringify(from.source)}, until it is deleted`, async () => {
+      const { cluster, release } = await importing(LOCAL_CLASS);
+      await deleteOrphaning(cluster, vm(cluster));
+      await create(cluster, from, LOCAL_CLASS);
+      assert.deepEqual(await outcome(cluster), ["ErrClaimNotFilled", "half"]);
+      cluster.model.remove(target(cluster));
+      await cluster.settle();
+      await release();
+      assert.equal(stateOf(vm(cluster)), "Succeeded");
+      assert.notEqual(cluster.contentOf(target(cluster)), IMAGE);
+    });
+  }
+});
+
+describe("a copy", () => {
+  it("starts again if a writer of its source has started and ended while no controller ran", async () => {
+    const cluster = await goldenCluster();
+    await create(cluster, fromClaim("base"), STRATEGY_CLASSES.copy);
+    await cluster.run(200, () => cluster.all("Secret").length === 2);
+    const writer = await cluster.api.create(ADMIN, userPod(GOLDEN, "writer", "base"));
+    await cluster.patch(writer, { spec: { nodeName: "node-1" }, status: { phase: "Running" } });
+    cluster.runWithoutController(20);
+    assert.equal(
+      cluster.contentOf(cluster.all(PVC, GOLDEN).find(({ metadata }) => metadata.name.startsWith("tmp-"))),
+      "half",
+    );
+    await endPod(cluster, writer);
+    cluster.restart();
+    assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+  });
+});

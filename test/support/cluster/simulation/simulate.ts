@@ -1,0 +1,39 @@
+/**
+ * Runs one sequence of events on a cluster with golden images, lets it come to rest, and checks the invariants throughout.
+ */
+import { ANNOTATIONS } from "../../../../controller/api/names.ts";
+import { EVENTS } from "./events.ts";
+import { Invariants } from "./invariants.ts";
+import { goldenCluster, publish } from "./objects.ts";
+import { untilRefused } from "./random-sequences.ts";
+
+export async function simulate(
+  { format, isPermitted, adopts = false, watchDelays = {}, ...cron },
+  events,
+): Promise<void> {
+  const cluster = await goldenCluster(cron, [1, 2], format);
+  const invariants = new Invariants(cluster);
+  const annotations = adopts ? { [ANNOTATIONS.allowClaimAdoption]: "true" } : {};
+  const world = { cluster, invariants, name: "", annotations, backups: [] };
+  cluster.watchDelays = watchDelays;
+  if (isPermitted) EVENTS.permit(world, 0, 0);
+  for (const [at, [name, a, b, pause]] of events.entries()) {
+    await untilRefused(() => EVENTS[name]({ ...world, name: `disk-${at}` }, a, b));
+    invariants.check();
+    const from = cluster.writes.length;
+    if (typeof pause === "number") await cluster.run(pause);
+    else await cluster.run(200, () => cluster.writes.slice(from).some((write) => write.startsWith(pause)));
+  }
+  cluster.api.podQuotas.clear();
+  cluster.model.isNodeLost = false;
+  await EVENTS.stopPods(world, 0, 0);
+  await cluster.settle();
+  for (const pod of cluster.all("Pod")) if (pod.metadata.name.startsWith("vm-")) cluster.model.remove(pod);
+  await cluster.settle();
+  // Outdates every import, so that whatever holds one back shows.
+  for (const version of ["a", "b"].slice(0, cron.importsToKeep)) {
+    await publish(cluster, version);
+    await cluster.settle();
+  }
+  invariants.checkAtRest();
+}
