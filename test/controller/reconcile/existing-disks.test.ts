@@ -115,6 +115,7 @@ describe("a finished disk", () => {
         cluster.onStep = () => phases.push(target(cluster)?.metadata.annotations[ANNOTATIONS.podPhase]);
         assert.deepEqual(await outcome(cluster), ["Succeeded", IMAGE]);
         assert.deepEqual(new Set(phases.slice(phases.indexOf("Succeeded"))), new Set(["Succeeded"]));
+        assert.deepEqual(cluster.all(PVC, TEAM), [target(cluster)]);
       }
     });
   }

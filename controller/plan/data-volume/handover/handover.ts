@@ -10,7 +10,7 @@ import type { Claim, ObjectMeta, ObjectReference, Volume } from "../../../api/ku
 import type { MergePatch } from "../../../api/merge-patch.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
-import { isFilled } from "../../common/claim-state.ts";
+import { diskState, isFilled } from "../../common/claim-state.ts";
 import { deleteData } from "../../common/delete-data.ts";
 import { warnOnce } from "../claim-events.ts";
 import { claimToFill, fillPath, primePlace } from "../claim-to-fill.ts";
@@ -28,8 +28,11 @@ export function planHandover(draft: DataVolumeDraft): void {
   if (fillPath(target) !== "populator" || target.status?.phase === "Lost") return;
   const prime = claimToFill(draft.now);
   if (target.status?.phase === "Bound") {
-    if (prime?.metadata.uid !== undefined && !holdsSame(target, prime)) warnOfOtherVolume(draft, target, prime);
-    else arrive(draft, target, prime);
+    const { lookup } = draft.now;
+    if (prime?.metadata.uid === undefined || holdsSame(target, prime)) arrive(draft, target, prime);
+    else if (isFilled(prime) || diskState(target, lookup) !== "finished") warnOfOtherVolume(draft, target, prime);
+    // An earlier leader created it after the handover.
+    else deleteData(draft, prime, { madeFor: "target", cause: "retired" }, lookup);
     return;
   }
   // A reservation shows that this check has passed.
