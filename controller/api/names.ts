@@ -137,6 +137,8 @@ export const ANNOTATIONS = {
   cloneGrantUsed: "decant.dev/clone-grant-used",
   /** On a PVC: its own UID, as long as our annotations on it are not copies. */
   writtenOn: "decant.dev/written-on",
+  /** On a PVC that was unfinished when a DataVolume adopted it. */
+  takenOver: "decant.dev/taken-over",
   /** On the snapshot of a DataImportCron's import: the class of the PVC that it was taken of. */
   storageClass: "decant.dev/storage-class",
   /** On a clone's target: `<pvc|snapshot>/<namespace>/<name>`, fixed once a DataSource is resolved. */

@@ -11,7 +11,6 @@ import { systemClock } from "../../controller/kube/queue.ts";
 import { decodeSecretData } from "../../controller/pki/certificates.ts";
 import { IMMEDIATE, storageDataVolume, untilSucceeded, withFakeCluster } from "../support/cluster/fake-cluster.ts";
 import {
-  CSI_CLASS,
   NAME,
   NAMESPACE,
   WAITING_CSI_CLASS,
@@ -21,6 +20,7 @@ import {
   populatedClaim,
   storageClass,
 } from "../support/cluster/objects.ts";
+import { provisionedVolume } from "../support/cluster/provisioned-volume.ts";
 import { startController, until } from "../support/cluster/run-controller.ts";
 
 async function withController(use, options = {}) {
@@ -148,11 +148,10 @@ describe("the controller", () => {
 
   it("reports ErrClaimNotFilled for a PVC that was bound without being populated", async () => {
     await withController(async (server, eventually) => {
-      server.create(storageDataVolume(CSI_CLASS));
-      await untilSucceeded(server);
-      const annotations = { [ANNOTATIONS.prime]: null, [ANNOTATIONS.podPhase]: null };
-      server.update(server.find("PersistentVolumeClaim", NAME, NAMESPACE), { metadata: { annotations } });
-      server.update(server.find("DataVolume", NAME, NAMESPACE), { status: null });
+      server.create(storageClass({ name: WAITING_CSI_CLASS, volumeBindingMode: "WaitForFirstConsumer" }));
+      server.create(storageDataVolume(WAITING_CSI_CLASS));
+      await eventually(() => statusOf(server)?.phase === "PendingPopulation", "DataVolume");
+      server.create(provisionedVolume(server.find("PersistentVolumeClaim", NAME, NAMESPACE)));
       await eventually(() => /ErrClaimNotFilled.*usePopulator/.test(JSON.stringify(statusOf(server))), "DataVolume");
     });
   });

@@ -40,6 +40,7 @@ const STATE: ReadonlySet<string> = new Set<string>([
   ANNOTATIONS.boundReason,
   ANNOTATIONS.originalReclaimPolicy,
   ANNOTATIONS.writtenOn,
+  ANNOTATIONS.takenOver,
   ...RECORDED_STATE,
 ]);
 

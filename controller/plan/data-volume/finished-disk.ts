@@ -3,16 +3,18 @@
  */
 import { annotationsOf, isLeaving } from "../../api/metadata.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
+import { hasEnded } from "../../api/pods.ts";
 import { timeText } from "../../api/time.ts";
 import { FINISHED_CONDITION, annotatedState, diskState, hasFinishedCondition, ownerOf } from "../common/claim-state.ts";
 import { COMPLETE, runningAnnotations, stopped } from "../common/pod/running-state.ts";
 import { fillPath } from "./claim-to-fill.ts";
 import type { DataVolumeDraft } from "./draft.ts";
 
-/** The next backup has only the annotations. */
+/** The next backup has only the annotations. A worker is left to finish: earlier releases adopted PVCs during their import. */
 export function repairAnnotations(draft: DataVolumeDraft): void {
-  const { target, prime, dataVolume, lookup } = draft.now;
+  const { target, prime, worker, dataVolume, lookup } = draft.now;
   if (target === undefined || prime !== undefined || isLeaving(target)) return;
+  if (worker !== undefined && !hasEnded(worker)) return;
   if (annotatedState(target) !== "unfinished" || diskState(target, lookup) !== "finished") return;
   if (annotationsOf(target)[ANNOTATIONS.podPhase] === "Succeeded") return;
   draft.annotate(target, {

@@ -11,7 +11,9 @@ import {
   GOLDEN,
   PVC,
   TEAM,
+  cdiObject,
   dataVolumeIn,
+  fromDataSource,
   fromClaim,
   fromUrl,
   goldenCluster,
@@ -151,6 +153,81 @@ describe("a finished disk", () => {
   }
 });
 
+describe("a retained volume", () => {
+  const retained = (name, more = {}) => ({
+    apiVersion: "v1",
+    kind: "PersistentVolume",
+    metadata: { name },
+    spec: {
+      capacity: { storage: "1Gi" },
+      persistentVolumeReclaimPolicy: "Retain",
+      storageClassName: LOCAL_CLASS,
+      ...more,
+    },
+    status: { phase: "Available" },
+  });
+
+  for (const from of [fromUrl("os"), fromClaim("base")]) {
+    const restore = async (cluster, spec) => {
+      await create(cluster, from, LOCAL_CLASS);
+      await cluster.run(20, () => target(cluster) !== undefined);
+      const backup = backUp([target(cluster), vm(cluster)], false);
+      cluster.model.remove(vm(cluster));
+      await cluster.settle();
+      cluster.model.write("old", "own data");
+      return async () => {
+        for (const object of backup)
+          await cluster.api.create(
+            VELERO,
+            object.kind === PVC ? { ...object, spec: { ...object.spec, ...spec } } : object,
+          );
+        await cluster.settle();
+      };
+    };
+
+    it(`is not written if it binds a restored PVC only later: ${JSON.stringify(from.source)}`, async () => {
+      const cluster = await goldenCluster();
+      const start = await restore(cluster, {});
+      const volume = await cluster.api.create(ADMIN, retained("old"));
+      await start();
+      await cluster.patch(volume, {
+        spec: { claimRef: { namespace: TEAM, name: "vm", uid: target(cluster).metadata.uid } },
+      });
+      assert.deepEqual(await outcome(cluster), ["ErrClaimNotFilled", "own data"]);
+      assert.deepEqual(cluster.all("Pod"), []);
+    });
+
+    it(`is not written if its PV is newer than the restored PVC: ${JSON.stringify(from.source)}`, async () => {
+      const cluster = await goldenCluster();
+      await (
+        await restore(cluster, { volumeName: "old" })
+      )();
+      await cluster.api.create(ADMIN, retained("old"));
+      assert.deepEqual(await outcome(cluster), ["ErrClaimNotFilled", "own data"]);
+    });
+  }
+});
+
+describe("a running worker", () => {
+  it("is removed when its disk is accepted as it is", async () => {
+    const { cluster, release } = await importing(LOCAL_CLASS);
+    await cluster.annotate(target(cluster), { [ANNOTATIONS.populatedFor]: "vm" });
+    await cluster.settle();
+    cluster.model.write(target(cluster).spec.volumeName, "own data");
+    await release();
+    assert.deepEqual(await outcome(cluster), ["Succeeded", "own data"]);
+  });
+
+  it("finishes a disk that an earlier release has adopted as Succeeded", async () => {
+    const { cluster, release } = await importing(LOCAL_CLASS);
+    await cluster.annotate(target(cluster), { [ANNOTATIONS.createdForDataVolume]: "earlier" });
+    await cluster.patch(vm(cluster), { status: { phase: "Succeeded", conditions: null } });
+    await cluster.settle();
+    await release();
+    assert.deepEqual(await outcome(cluster), ["Succeeded", IMAGE]);
+  });
+});
+
 describe("an unfinished PVC whose DataVolume is created again", () => {
   for (const className of [LOCAL_CLASS, CSI_CLASS, WAITING_CSI_CLASS]) {
     for (const [what, from, content] of [
@@ -179,6 +256,14 @@ describe("an unfinished PVC whose DataVolume is created again", () => {
     assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
   });
 
+  it("is refused for a DataSource that names another source", async () => {
+    const { cluster } = await importing(WAITING_CSI_CLASS, fromClaim("base"));
+    await deleteOrphaning(cluster, vm(cluster));
+    await cluster.api.create(ADMIN, cdiObject("DataSource", GOLDEN, "other", fromClaim("secret")));
+    await create(cluster, fromDataSource("other"), WAITING_CSI_CLASS);
+    assert.deepEqual(await outcome(cluster), ["ErrClaimNotFilled", undefined]);
+  });
+
   it("is filled although its populator source is gone", async () => {
     const { cluster, release } = await importing(WAITING_CSI_CLASS);
     await deleteOrphaning(cluster, vm(cluster));
@@ -189,9 +274,19 @@ describe("an unfinished PVC whose DataVolume is created again", () => {
     assert.deepEqual(await outcome(cluster), ["Succeeded", IMAGE]);
   });
 
-  for (const from of [fromUrl("other"), UPLOAD, fromClaim("base")]) {
+  for (const from of [
+    fromUrl("other"),
+    UPLOAD,
+    fromClaim("base"),
+    { source: { http: { ...fromUrl("os").source.http, secretRef: "other" } } },
+  ]) {
     it(`is refused for the source ${JSON.stringify(from.source)}, until it is deleted`, async () => {
       const { cluster, release } = await importing(LOCAL_CLASS);
+      await cluster.api.create(ADMIN, {
+        apiVersion: "v1",
+        kind: "Secret",
+        metadata: { namespace: TEAM, name: "other" },
+      });
       await deleteOrphaning(cluster, vm(cluster));
       await create(cluster, from, LOCAL_CLASS);
       assert.deepEqual(await outcome(cluster), ["ErrClaimNotFilled", "half"]);
@@ -199,7 +294,7 @@ describe("an unfinished PVC whose DataVolume is created again", () => {
       await cluster.settle();
       await release();
       assert.equal(stateOf(vm(cluster)), "Succeeded");
-      assert.notEqual(cluster.contentOf(target(cluster)), IMAGE);
+      assert.equal(target(cluster).metadata.annotations[ANNOTATIONS.takenOver], undefined);
     });
   }
 });

@@ -110,7 +110,8 @@ export function stopCopy(draft: DataVolumeDraft): void {
   const { worker, cloneObjects } = draft.now;
   const claim = claimToFill(draft.now);
   for (const object of cloneObjects) {
-    if (object.metadata.labels?.[LABELS.workerRole] === POD_ROLES.sender) removeWorker(draft, object as Pod);
+    if (object.kind === "Pod" && object.metadata.labels?.[LABELS.workerRole] === POD_ROLES.sender)
+      removeWorker(draft, object as Pod);
   }
   if (worker !== undefined && claim !== undefined && isWorkerOf(worker, claim) && !hasEndedForGood(claim))
     removeWorker(draft, worker);

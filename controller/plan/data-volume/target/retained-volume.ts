@@ -1,28 +1,45 @@
 /**
- * A backup that was taken during an import restores a PVC that asks for that import. A retained volume was not restored with it,
- * and may since have been finished and used.
+ * A backup that was taken before an import had finished restores a PVC that asks for that import. A retained volume is not restored
+ * with it, and may since have been finished and used.
  */
 import type { Blocker } from "../../../api/clone-source.ts";
+import type { Claim, Volume } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
-import { ANNOTATIONS, LABELS } from "../../../api/names.ts";
+import { ANNOTATIONS, LABELS, NO_PROVISIONER } from "../../../api/names.ts";
+import { findClass } from "../../common/storage-class.ts";
 import { fillPath } from "../claim-to-fill.ts";
 import type { ObservedDataVolume } from "../observed.ts";
+import { mayFill } from "../worker/start-worker.ts";
 
-/** Why an unfinished target must not be written. The remedy names the PVC's UID, so that a copy of it permits nothing. */
-export function checkRetainedVolume({ dataVolume, target, volume }: ObservedDataVolume): Blocker | undefined {
-  if (target === undefined || fillPath(target) !== "legacy" || !target.spec.volumeName) return undefined;
-  const { name, uid, labels, creationTimestamp = "" } = target.metadata;
-  const { [ANNOTATIONS.createdForDataVolume]: madeFor, [ANNOTATIONS.retry]: retry } = annotationsOf(target);
-  const mayBeCopy =
-    madeFor === undefined ? labels?.[LABELS.restoreName] !== undefined : madeFor !== dataVolume?.metadata.uid;
-  const isOlder = (volume?.metadata.creationTimestamp ?? "") <= creationTimestamp;
-  const isRetained = (volume?.spec.persistentVolumeReclaimPolicy ?? "Retain") === "Retain";
-  const isOwn = target.spec.volumeName === `pvc-${uid}`;
-  if (!mayBeCopy || !isOlder || !isRetained || isOwn || retry === uid) return undefined;
+/** Why no worker may write the target now. The remedy names the PVC's UID, so that a copy of it permits nothing. */
+export function checkRetainedVolume(now: ObservedDataVolume): Blocker | undefined {
+  const { target } = now;
+  if (target === undefined || fillPath(target) !== "legacy" || !mayFill(target, now)) return undefined;
+  const { name, uid } = target.metadata;
+  if (annotationsOf(target)[ANNOTATIONS.retry] === uid) return undefined;
+  if (!mayBeRestored(target, now) || !mayGetRetainedVolume(target, now)) return undefined;
   return {
     reason: "ErrClaimNotFilled",
     message:
-      `PVC ${name} is marked as unfinished, but its retained volume ${target.spec.volumeName} may have been finished since. ` +
-      `Annotate the PVC with ${ANNOTATIONS.populatedFor}=${name} to keep the disk, or with ${ANNOTATIONS.retry}=${uid} to overwrite it`,
+      `PVC ${name} is marked as unfinished, but a retained volume may hold its finished disk. Annotate the PVC with ` +
+      `${ANNOTATIONS.populatedFor}=${name} to keep what the volume holds, or with ${ANNOTATIONS.retry}=${uid} to overwrite it`,
   };
+}
+
+function mayBeRestored(target: Claim, { dataVolume }: ObservedDataVolume): boolean {
+  const { [ANNOTATIONS.createdForDataVolume]: madeFor, [ANNOTATIONS.takenOver]: takenOver } = annotationsOf(target);
+  if (madeFor === undefined) return target.metadata.labels?.[LABELS.restoreName] !== undefined;
+  return takenOver !== undefined || madeFor !== dataVolume?.metadata.uid;
+}
+
+/** The age of a PV says nothing, since administrators create new ones for old data. */
+function mayGetRetainedVolume({ metadata, spec }: Claim, { volume, cluster }: ObservedDataVolume): boolean {
+  const isRetained = (one: Volume | undefined): boolean =>
+    (one?.spec.persistentVolumeReclaimPolicy ?? "Retain") === "Retain";
+  // Provisioners name a new volume after its PVC's UID.
+  if (spec.volumeName) return !spec.volumeName.endsWith(`-${metadata.uid}`) && isRetained(volume);
+  // The worker would be the consumer that binds one.
+  const className = spec.storageClassName ?? "";
+  if ((findClass(cluster, className)?.provisioner ?? NO_PROVISIONER) === NO_PROVISIONER) return true;
+  return cluster.availableVolumes.some((one) => one.spec.storageClassName === className && isRetained(one));
 }

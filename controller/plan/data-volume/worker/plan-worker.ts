@@ -9,6 +9,7 @@ import { controllerOf, isControlledBy } from "../../../api/ownership.ts";
 import { diskState } from "../../common/claim-state.ts";
 import { stopped } from "../../common/pod/running-state.ts";
 import { refusedCreation, rejectionReason } from "../../common/rejection.ts";
+import { warnOnce } from "../claim-events.ts";
 import { claimToFill } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
@@ -41,8 +42,9 @@ export function planWorker(draft: DataVolumeDraft, startPod: StartWorker = start
   // The PVC is created in this pass; continue in the next.
   if (claim.metadata.uid === undefined) return;
   if (worker !== undefined && !isWorkerOf(worker, claim)) return reportStranger(draft, claim, worker);
-  if (annotationsOf(claim)[ANNOTATIONS.podPhase] === "Succeeded") {
-    // One that has not ended was created late, by an earlier leader.
+  const { [ANNOTATIONS.podPhase]: phase, [ANNOTATIONS.populatedFor]: populatedFor } = annotationsOf(claim);
+  if (phase === "Succeeded" || populatedFor !== undefined) {
+    // One that has not ended would overwrite the disk.
     if (worker !== undefined) (endingOf(worker) === undefined ? removeWorker : removeEndedWorker)(draft, worker);
     return;
   }
@@ -68,8 +70,7 @@ function planAfterFailure(draft: DataVolumeDraft, claim: Claim, startPod: StartW
 function start(draft: DataVolumeDraft, claim: Claim, startPod: StartWorker): void {
   if (isLeaving(draft.now.dataVolume) || isFilledOtherwise(draft.now)) return;
   const retained = checkRetainedVolume(draft.now);
-  if (retained !== undefined)
-    return noteState(draft, claim, stopped(retained.reason, retained.message), { event: retained.reason });
+  if (retained !== undefined) return warnOnce(draft, claim, retained.reason, retained.message);
   if (annotationsOf(claim)[ANNOTATIONS.importRequiresScratch] === "true" && draft.now.scratch !== undefined) {
     // The previous pod's scratch PVC: mounting it again would block its deletion.
     return waitForScratchName(draft, claim, draft.now.scratch);
