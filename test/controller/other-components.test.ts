@@ -9,7 +9,7 @@ import { ANNOTATIONS, API_VERSION } from "../../controller/api/names.ts";
 import { controllerOf } from "../../controller/api/ownership.ts";
 import { systemClock } from "../../controller/kube/queue.ts";
 import { decodeSecretData } from "../../controller/pki/certificates.ts";
-import { IMMEDIATE, storageDataVolume, untilSucceeded, withFakeCluster } from "../support/cluster/fake-cluster.ts";
+import { IMMEDIATE, storageDataVolume, withFakeCluster } from "../support/cluster/fake-cluster.ts";
 import {
   NAME,
   NAMESPACE,
