@@ -68,7 +68,13 @@ export function annotatedState(claim: Claim): DiskState {
 function awaitsHandover(claim: Claim): boolean {
   const { [ANNOTATIONS.prime]: prime, [ANNOTATIONS.createdForDataVolume]: madeFor } = annotationsOf(claim);
   const isOriginal = madeFor === undefined || madeFor === controllerOf(claim)?.uid;
-  return prime !== undefined && isOriginal && !claim.spec.volumeName && claim.status?.phase !== "Bound";
+  // A clone is marked once more when its handover is done.
+  return (
+    prime !== undefined &&
+    (isOriginal || operationOf(claim) === "clone") &&
+    !claim.spec.volumeName &&
+    claim.status?.phase !== "Bound"
+  );
 }
 
 export function hasFinishedCondition({ status }: Claim): boolean {

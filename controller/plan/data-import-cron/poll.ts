@@ -83,15 +83,13 @@ export function planPoll(list: ActionList, observed: ObservedCron): MapChange {
 
 /**
  * Only a registry delivers the version that a digest names. Any other source is imported as it is now, so a digest from a backup,
- * or from before the import was deleted, is polled again first.
+ * or from before the import was deleted, is polled again first. If that fails the digest stands, as it may be the user's.
  * @returns whether the import may start
  */
 export function confirmDigest(list: ActionList, { cron, now }: ObservedCron, annotations: MapChange): boolean {
   const { schedule, template } = cron.spec;
   if (schedule === "" || "invalid" in nextRun(schedule, now) || template.spec.source?.registry !== undefined)
     return true;
-  // The poll is repeated anyway.
-  if (annotations[ANNOTATIONS.pollError] !== undefined) return false;
   const polled = Date.parse(annotations[ANNOTATIONS.lastCronTime] ?? "");
   const isUnused = [cron.metadata.creationTimestamp, cron.status?.lastImportTimestamp].every(
     (time) => !(polled <= Date.parse(time ?? "")),

@@ -3,7 +3,8 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ANNOTATIONS } from "../../../controller/api/names.ts";
+import { applyPatch } from "../../../controller/api/merge-patch.ts";
+import { ANNOTATIONS, GROUP } from "../../../controller/api/names.ts";
 import { STRATEGY_CLASSES } from "../../support/cluster/clone-run.ts";
 import { CSI_CLASS, LOCAL_CLASS, WAITING_CSI_CLASS } from "../../support/cluster/objects.ts";
 import { ADMIN, VELERO } from "../../support/cluster/simulation/model-api.ts";
@@ -11,6 +12,7 @@ import {
   GOLDEN,
   PVC,
   TEAM,
+  TEAM_ACCOUNT,
   cdiObject,
   dataVolumeIn,
   fromDataSource,
@@ -197,6 +199,16 @@ describe("a retained volume", () => {
       assert.deepEqual(cluster.all("Pod"), []);
     });
 
+    it(`is not written for a DataVolume that is restored without its PVC: ${JSON.stringify(from.source)}`, async () => {
+      const cluster = await goldenCluster();
+      await cluster.api.create(ADMIN, retained("old"));
+      cluster.model.write("old", "own data");
+      const [restored] = backUp([dataVolumeIn(TEAM, "vm", from, LOCAL_CLASS)], true);
+      cluster.api.permissions.add(`${TEAM_ACCOUNT} ${GOLDEN}`);
+      await cluster.api.create(VELERO, applyPatch(restored, { spec: { pvc: { volumeName: "old" } } }));
+      assert.deepEqual(await outcome(cluster), ["ErrClaimNotFilled", "own data"]);
+    });
+
     it(`is not written if its PV is newer than the restored PVC: ${JSON.stringify(from.source)}`, async () => {
       const cluster = await goldenCluster();
       await (
@@ -262,6 +274,76 @@ describe("an unfinished PVC whose DataVolume is created again", () => {
     await cluster.api.create(ADMIN, cdiObject("DataSource", GOLDEN, "other", fromClaim("secret")));
     await create(cluster, fromDataSource("other"), WAITING_CSI_CLASS);
     assert.deepEqual(await outcome(cluster), ["ErrClaimNotFilled", undefined]);
+  });
+
+  for (const [className, phase] of [
+    [WAITING_CSI_CLASS, "PendingPopulation"],
+    [LOCAL_CLASS, "WaitForFirstConsumer"],
+  ]) {
+    it(`asks for a consumer although it was restored with a running worker's state, on ${className}`, async () => {
+      const cluster = await goldenCluster();
+      const waiting = applyPatch(dataVolumeIn(TEAM, "vm", fromUrl("endless"), className, ADOPT), {
+        metadata: { annotations: { [ANNOTATIONS.immediateBind]: null } },
+      });
+      await cluster.api.create(ADMIN, waiting);
+      await cluster.settle();
+      await cluster.annotate(target(cluster), { [ANNOTATIONS.selectedNode]: "node-1" });
+      await cluster.settle();
+      assert.equal(stateOf(vm(cluster)), "ImportInProgress");
+      const backup = backUp([target(cluster), vm(cluster)], false);
+      cluster.model.remove(vm(cluster));
+      await cluster.settle();
+      for (const object of backup) await cluster.api.create(VELERO, applyPatch(object, { spec: { volumeName: null } }));
+      assert.deepEqual(await outcome(cluster), [phase, undefined]);
+    });
+  }
+
+  it("is refused for another snapshot of the same VMware disk", async () => {
+    const at = (current) => ({
+      source: {
+        vddk: { url: "https://vcenter.example.org/sdk", uuid: "1", backingFile: "[ds] a.vmdk", secretRef: "s" },
+      },
+      checkpoints: [{ previous: "", current }],
+      finalCheckpoint: true,
+    });
+    const { cluster } = await importing(WAITING_CSI_CLASS, at("snapshot-7"));
+    for (const [snapshot, state] of [
+      ["snapshot-8", "ErrClaimNotFilled"],
+      ["snapshot-7", "PendingPopulation"],
+    ]) {
+      await deleteOrphaning(cluster, vm(cluster));
+      await create(cluster, at(snapshot), WAITING_CSI_CLASS);
+      assert.deepEqual(await outcome(cluster), [state, undefined]);
+    }
+  });
+
+  it("is taken over only by a DataVolume that names the same populator source of the user's", async () => {
+    const cluster = await goldenCluster();
+    const dataSourceRef = { apiGroup: GROUP, kind: "VolumeImportSource", name: "mine" };
+    const own = applyPatch(dataVolumeIn(TEAM, "vm", {}, CSI_CLASS, ADOPT), { spec: { pvc: { dataSourceRef } } });
+    await cluster.api.create(ADMIN, own);
+    await cluster.settle();
+    await deleteOrphaning(cluster, vm(cluster));
+    await create(cluster, fromUrl("other"), CSI_CLASS);
+    assert.deepEqual(await outcome(cluster), ["ErrClaimNotFilled", undefined]);
+    cluster.model.remove(vm(cluster));
+    await cluster.api.create(ADMIN, own);
+    await cluster.api.create(ADMIN, cdiObject("VolumeImportSource", TEAM, "mine", fromUrl("os")));
+    assert.deepEqual(await outcome(cluster), ["Succeeded", IMAGE]);
+    assert.equal(cluster.all("VolumeImportSource").length, 1);
+  });
+
+  it("is cloned again if its copy was deleted just before the handover", async () => {
+    for (let writes = 0; writes < 16; writes++) {
+      const cluster = await goldenCluster();
+      cluster.killAt = cluster.writes.length + writes;
+      await create(cluster, fromClaim("base"), CSI_CLASS);
+      await cluster.run(200, () => cluster.killAt === undefined);
+      await deleteOrphaning(cluster, vm(cluster));
+      await cluster.settle();
+      await create(cluster, fromClaim("base"), CSI_CLASS);
+      assert.deepEqual(await outcome(cluster), ["Succeeded", BASE], `after ${writes} writes`);
+    }
   });
 
   it("is filled although its populator source is gone", async () => {

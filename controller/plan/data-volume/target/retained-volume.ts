@@ -26,10 +26,11 @@ export function checkRetainedVolume(now: ObservedDataVolume): Blocker | undefine
   };
 }
 
+/** A PVC that a restored DataVolume creates inherits Velero's label. */
 function mayBeRestored(target: Claim, { dataVolume }: ObservedDataVolume): boolean {
   const { [ANNOTATIONS.createdForDataVolume]: madeFor, [ANNOTATIONS.takenOver]: takenOver } = annotationsOf(target);
-  if (madeFor === undefined) return target.metadata.labels?.[LABELS.restoreName] !== undefined;
-  return takenOver !== undefined || madeFor !== dataVolume?.metadata.uid;
+  if ((takenOver ?? target.metadata.labels?.[LABELS.restoreName]) !== undefined) return true;
+  return madeFor !== undefined && madeFor !== dataVolume?.metadata.uid;
 }
 
 /** The age of a PV says nothing, since administrators create new ones for old data. */

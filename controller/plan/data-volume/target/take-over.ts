@@ -17,6 +17,7 @@ import { claimToFill, fillPath, requestedOperation } from "../claim-to-fill.ts";
 import { contentOf, requestedSource } from "../clone/source.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
+import { FRESH_START } from "../worker/retry.ts";
 import { adopt } from "./adoption.ts";
 import { contentTypeOf } from "./render-claim.ts";
 
@@ -28,15 +29,20 @@ export function needsTakeOver(target: Claim, dataVolume: DataVolume, lookup: Loo
 export function takeOver(draft: DataVolumeDraft, dataVolume: DataVolume, target: Claim): void {
   const blocker = checkRequest(draft.now, dataVolume, target);
   if (blocker !== undefined) return draft.problem(blocker.reason, blocker.message);
-  const { source } = draft.now;
-  // One that a user has named may serve other PVCs too.
-  if (source?.metadata.name.startsWith(populatorSourceName(requestedOperation(dataVolume), "")) === true)
-    adopt(draft, dataVolume, source);
+  const { source, prime, worker } = draft.now;
+  if (source !== undefined && hasGeneratedSource(target)) adopt(draft, dataVolume, source);
   adopt(draft, dataVolume, target);
   draft.annotate(target, {
+    // A restored PVC describes a worker that does not exist.
+    ...((prime ?? worker) === undefined ? FRESH_START : {}),
     [ANNOTATIONS.createdForDataVolume]: dataVolume.metadata.uid,
     [ANNOTATIONS.takenOver]: "true",
   });
+}
+
+/** It was created for a DataVolume. One that a user has named may serve other PVCs too. */
+function hasGeneratedSource(target: Claim): boolean {
+  return target.spec.dataSourceRef?.name.startsWith(populatorSourceName(operationOf(target) ?? "import", "")) === true;
 }
 
 function checkRequest(now: ObservedDataVolume, dataVolume: DataVolume, target: Claim): Blocker | undefined {
@@ -47,12 +53,16 @@ function checkRequest(now: ObservedDataVolume, dataVolume: DataVolume, target: C
   return {
     reason: "ErrClaimNotFilled",
     message:
-      `PVC ${name} is unfinished, and ${isFillable ? "goes on with another request, whose disk is adopted if it finishes" : "cannot be filled"}. ` +
+      `PVC ${name} is unfinished, and ${isFillable ? "has another request, whose disk is adopted if it finishes" : "cannot be filled"}. ` +
       `Delete it to start again, or annotate it with ${ANNOTATIONS.populatedFor}=${name} if it holds the whole disk`,
   };
 }
 
 function asksForSameDisk(now: ObservedDataVolume, dataVolume: DataVolume, target: Claim): boolean {
+  const { source, checkpoints, finalCheckpoint, pvc, storage } = dataVolume.spec;
+  const [named, found] = [(pvc ?? storage)?.dataSourceRef, target.spec.dataSourceRef];
+  if (named !== undefined) return named.kind === found?.kind && named.name === found.name;
+  if (found !== undefined && !hasGeneratedSource(target)) return false;
   const operation = requestedOperation(dataVolume);
   const contentType = contentTypeOf(dataVolume);
   if (operation !== operationOf(target) || contentType !== contentOf(target)) return false;
@@ -61,7 +71,7 @@ function asksForSameDisk(now: ObservedDataVolume, dataVolume: DataVolume, target
     const [recorded, requested] = [recordedSource(target), requestedSource(dataVolume, now)];
     return recorded === undefined || (!("reason" in requested) && isSameSource(recorded, requested));
   }
-  const wanted = importAnnotations({ source: dataVolume.spec.source, contentType, preallocation: false });
+  const wanted = importAnnotations({ source, contentType, preallocation: false, checkpoints, finalCheckpoint });
   if (wanted === undefined) return false;
   // A PVC that is filled in place has inherited its DataVolume's annotations.
   const inherited = fillPath(target) === "legacy" ? annotationsOf(dataVolume) : {};
@@ -75,10 +85,10 @@ function importRequestOf(now: ObservedDataVolume): StringMap | undefined {
   if (claim !== undefined) return annotationsOf(claim);
   if (now.source?.kind !== VOLUME_IMPORT_SOURCE) return undefined;
   const { source, contentType } = now.source.spec;
-  return importAnnotations({ source, contentType, preallocation: false });
+  return importAnnotations({ ...now.source.spec, source, contentType, preallocation: false });
 }
 
 /** A request without what only says how the disk is written. */
 function diskOf(annotations: StringMap): object {
-  return { ...requestFrom(annotations), checkpoint: undefined, preallocation: false, directIo: false, scratch: false };
+  return { ...requestFrom(annotations), preallocation: false, directIo: false, scratch: false };
 }

@@ -94,7 +94,7 @@ describe("confirmDigest", () => {
     ["polls again after a restore", { polled: 60, created: 1 }, [false, true]],
     ["polls again if the import was deleted", { polled: 60, imported: 30 }, [false, true]],
     ["polls again after a long wait", { polled: 600 }, [false, true]],
-    ["waits for the repetition of a failed poll", { polled: 0, error: "404" }, [false, false]],
+    ["imports a digest that the poll has failed to check", { polled: 0, error: "no validator" }, [true, false]],
     ["needs no poll for a registry", { polled: 600, source: { registry: {} } }, [true, false]],
     ["needs no poll without a schedule", { polled: 600, schedule: "" }, [true, false]],
     ["needs no poll with an invalid schedule", { polled: 0, schedule: "61 * * * *", error: "61" }, [true, false]],
