@@ -61,9 +61,12 @@ export class Connections {
   #restMs = FIRST_REST_MS / 2;
   #isClosed = false;
 
-  /** @param body the bytes of `first` from the start of the file */
-  constructor(first: ResumingReader, body: ByteStream, size: number) {
-    this.#file = first.file;
+  /**
+   * @param body the bytes of `first` from the start of the file
+   * @param file what further connections read
+   */
+  constructor(first: ResumingReader, body: ByteStream, size: number, file = first.file) {
+    this.#file = file;
     this.#size = size;
     this.#main = { reader: first, cursor: new ResponseCursor(body, { offset: 0, length: size }, this.meter) };
     this.#mainUsedMs = this.#nowMs;
@@ -99,6 +102,11 @@ export class Connections {
     if (!this.#takesExtra(run, span.offset)) return;
     await this.#onExtra(run, ({ reader }) => reader.connect().then(() => use(reader)));
     this.#release(run);
+  }
+
+  /** Allows extra connections again. */
+  endRest(): void {
+    this.#refusal = undefined;
   }
 
   close(): void {

@@ -1,5 +1,5 @@
 /**
- * Checks that a range response continues the data read so far. It must be a 206 for the same version of the file at
+ * Checks that a range response continues the data read so far. It must be of the same version of the file at
  * exactly the requested offset.
  */
 import type { ErrorContext } from "../../formats/errors.ts";
@@ -20,30 +20,61 @@ export interface RangeAnswer {
   readonly total: number | undefined;
 }
 
-/** @param range an undefined `end` requests the rest of the file */
-export function rangeHeaders(
-  range: { readonly start: number; readonly end: number | undefined },
-  whole: Representation,
-): Record<string, string> {
+export interface ByteRange {
+  readonly start: number;
+  /** Undefined: the rest of the file. */
+  readonly end: number | undefined;
+}
+
+type Head = Pick<Answer, "status" | "headers">;
+
+export function rangeHeaders(range: ByteRange, validator: string | undefined): Record<string, string> {
   const last = range.end === undefined ? "" : String(range.end - 1);
   const headers = { Range: `bytes=${range.start}-${last}` };
-  return whole.validator === undefined ? headers : { ...headers, "If-Range": whole.validator };
+  return validator === undefined ? headers : { ...headers, "If-Range": validator };
+}
+
+/** Some servers send a range with the status 200. Its length must bear that out. */
+function isWholeFile({ status, headers }: Head): boolean {
+  const { start = 0, end = 0, total = 0 } = parseContentRange(headers.get("content-range")) ?? {};
+  return status === 200 && !(end - start < total && contentLength(headers) === end - start);
+}
+
+/** Whether a response is of another version of the file. A refusal in the form of a web page is none. */
+export function showsChange(answer: Head, whole: Representation): boolean {
+  const now = representationOf(answer.headers, 0);
+  if (isWholeFile(answer) && now.contentType !== whole.contentType) return false;
+  const total = parseContentRange(answer.headers.get("content-range"))?.total ?? whole.size;
+  return answer.status === 412 || !isSame(whole, now) || total !== (whole.size ?? total);
+}
+
+/** The whole file came although its ETag is the one in If-Range. Some servers take only a date there, and others no range. */
+export function ignoresIfRange(answer: Head, whole: Representation): boolean {
+  return (
+    isWholeFile(answer) &&
+    whole.etag !== undefined &&
+    whole.validator === whole.etag &&
+    answer.headers.get("etag") === whole.etag
+  );
 }
 
 /**
  * @param whole the representation from the first response
+ * @param isConditional false if the request had no If-Range, so that only the response's ETag vouches for it
  * @throws SourceError SOURCE_CHANGED if the file has changed, SOURCE_TRUNCATED if the server does not support ranges,
  *   SOURCE_UNAVAILABLE if it returns the wrong range
  */
 export function checkRangeAnswer(
-  answer: Pick<Answer, "status" | "headers">,
-  range: { readonly start: number; readonly end: number | undefined },
+  answer: Head,
+  range: ByteRange,
   whole: Representation,
   place: Place,
+  isConditional = true,
 ): RangeAnswer {
   const now = representationOf(answer.headers, 0);
   if (!isSame(whole, now) || answer.status === 412) throw changed(place, "its ETag or Last-Modified date differs");
-  if (answer.status === 200) {
+  if (!isConditional && now.etag === undefined) throw noRanges(place);
+  if (isWholeFile(answer)) {
     if (whole.size !== now.size) throw changed(place, "its size differs");
     // A 200 means either that ranges are unsupported or that If-Range failed. Only a validator can tell which.
     if (now.validator === undefined || whole.validator === undefined)

@@ -4,6 +4,7 @@
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { MIB } from "../../formats/bytes.ts";
 import { SourceError } from "../errors.ts";
+import { isPassing } from "../http/failure.ts";
 import { proxyFor } from "../http/proxies.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { CachedAccess } from "./cached-access.ts";
@@ -71,24 +72,34 @@ export class Download {
    * Opens the file for random access on trial.
    * @param head the first bytes of `body`, which is the first GET from its first byte
    * @param use  reads from the file with extra connections only
+   * @param isResuming a checkpoint depends on ranges, so a failure that may pass is waited out, without the first GET
    * @returns undefined if they fail; `body` is then untouched
    */
   async tryRanges<T>(
     { head, stream: body }: { readonly head: Uint8Array; readonly stream: ByteStream },
     use: (file: CachedAccess) => Promise<T>,
+    isResuming = false,
   ): Promise<T | undefined> {
     const connections = this.#connect(body);
     const downloader = (this.#downloader = new Downloader(connections, this.#size));
+    const file = new CachedAccess({ ...this.#access(connections), downloader }, head);
     connections.keepsFirstGet = true;
-    try {
-      const result = await use(new CachedAccess({ ...this.#access(connections), downloader }, head));
-      if (this.isPartial) this.#first.disconnect();
-      connections.keepsFirstGet = false;
-      this.usesRanges = true;
-      return result;
-    } catch (error) {
-      if (error instanceof SourceError) return undefined;
-      throw error;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        const result = await use(file);
+        if (this.isPartial) this.#first.disconnect();
+        connections.keepsFirstGet = false;
+        this.usesRanges = true;
+        return result;
+      } catch (error) {
+        if (!(error instanceof SourceError) || this.usesRanges) throw error;
+        // A server with one slot answers 503 or not at all for as long as the first GET is open, so the second try must be cheap.
+        const isCheap = attempt === 1 && error.context["stalled"] !== true;
+        if (!isPassing(error) || !(isCheap || isResuming)) return undefined;
+        await this.file.client.wait(attempt);
+        if (isCheap) connections.endRest();
+        else [connections.keepsFirstGet, this.usesRanges] = [false, true];
+      }
     }
   }
 
@@ -101,7 +112,13 @@ export class Download {
   async index(need: "required" | "optional"): Promise<RandomAccess | undefined> {
     if (this.#size === 0 || this.file.representation.ranges === "none") return undefined;
     if (need === "optional" && !this.hasRanges) return undefined;
-    const connections = this.#connect(this.#first);
+    // A required index is covered by the archive's checksums, and servers behind a balancer may differ in their validators.
+    const { representation } = this.file;
+    const unvalidated = { ...representation, validator: undefined, etag: undefined, lastModified: undefined };
+    const connections = this.#connect(
+      this.#first,
+      need === "required" ? { ...this.file, representation: unvalidated } : this.file,
+    );
     connections.keepsFirstGet = need === "optional";
     const file = (this.#index ??= new CachedAccess(this.#access(connections), new Uint8Array(0)));
     try {
@@ -123,8 +140,8 @@ export class Download {
     return this.file.representation.size ?? 0;
   }
 
-  #connect(body: ByteStream): Connections {
-    return (this.#connections ??= new Connections(this.#first, body, this.#size));
+  #connect(body: ByteStream, file = this.file): Connections {
+    return (this.#connections ??= new Connections(this.#first, body, this.#size, file));
   }
 
   #access(connections: Connections): RandomAccess {

@@ -1,6 +1,7 @@
 /**
  * One version of a file on a server, as all its readers share it.
  */
+import type { SourceError } from "../errors.ts";
 import type { HttpClient } from "../http/http-client.ts";
 import type { Place } from "../http/place.ts";
 import type { Representation } from "../http/representation.ts";
@@ -16,6 +17,11 @@ export interface RemoteFile {
   resumes: number;
   /** A redirect to another path fails. Otherwise the new URL is trusted if it serves the same `sample`. */
   refusesMoves?: boolean;
+  /** Once any response shows another version, all readers fail: the first GET may be reading a file that is overwritten. */
+  refusesChanges?: boolean;
+  change?: SourceError;
+  /** The server answers If-Range with the whole file although that is unchanged. */
+  ignoresIfRange?: boolean;
   /** Bytes that were received lately. */
   sample?: Sample | undefined;
 }

@@ -15,7 +15,16 @@ import type { Answer, HttpClient } from "../http/http-client.ts";
 import type { Place } from "../http/place.ts";
 import type { AnswerHeaders } from "../http/representation.ts";
 import { MAX_ATTEMPTS, WORTHWHILE_LENGTH } from "../http/retry-delay.ts";
-import { changed, checkRangeAnswer, noRanges, RANGE_STATUSES, rangeHeaders } from "./continuation.ts";
+import {
+  changed,
+  checkRangeAnswer,
+  ignoresIfRange,
+  noRanges,
+  RANGE_STATUSES,
+  rangeHeaders,
+  showsChange,
+} from "./continuation.ts";
+import type { ByteRange } from "./continuation.ts";
 import { firstGet } from "./first-get.ts";
 import type { FirstGet } from "./first-get.ts";
 import { Overlap, sampleOf } from "./overlap.ts";
@@ -89,6 +98,7 @@ export class ResumingReader implements ByteStream {
     while (into.length > 0 && !this.#isComplete) {
       try {
         if (this.#closing.signal.aborted) throw new Interrupted();
+        if (this.file.change !== undefined) throw this.file.change;
         if (this.#response === undefined) await this.connect();
         const count = this.#response && (await this.#readResponse(this.#response, into));
         if (count !== undefined) return count;
@@ -182,25 +192,38 @@ export class ResumingReader implements ByteStream {
 
   /** @param repeated bytes before the position to request as well @returns the offset at which the response ends */
   async #request(place: Place, repeated: number): Promise<number> {
-    const { file, isOptional } = this;
+    const { file } = this;
     // Some servers ignore a range without an end.
     const end = Math.min(this.#end ?? file.representation.size ?? Infinity, this.#position + this.#step);
     const range = { start: this.#position - repeated, end: end === Infinity ? undefined : end };
     this.#step *= 2;
+    const answer = await this.#get(place, range);
+    if (repeated === 0 && this.#confirmsEnd(answer)) return (this.#end = this.#position);
+    const said = checkRangeAnswer(answer, range, file.representation, place, file.ignoresIfRange !== true);
+    if ((said.total ?? Infinity) < this.#position) throw changed(place, `it now ends before byte ${this.#position}`);
+    file.representation = { ...file.representation, size: said.total };
+    this.#response = { body: answer.body, end: said.end };
+    return said.end;
+  }
+
+  async #get(place: Place, range: ByteRange): Promise<Answer> {
+    const { file, isOptional } = this;
+    const isConditional = file.ignoresIfRange !== true;
     const answer = await file.client.get(place, {
-      headers: rangeHeaders(range, file.representation),
+      headers: rangeHeaders(range, isConditional ? file.representation.validator : undefined),
       statuses: RANGE_STATUSES,
       policy: isOptional ? "optional" : "continuation",
       isBulk: true,
       signal: this.#closing.signal,
     });
     this.#response = { body: answer.body, end: undefined };
-    if (repeated === 0 && this.#confirmsEnd(answer)) return (this.#end = this.#position);
-    const said = checkRangeAnswer(answer, range, file.representation, place);
-    if ((said.total ?? Infinity) < this.#position) throw changed(place, `it now ends before byte ${this.#position}`);
-    file.representation = { ...file.representation, size: said.total };
-    this.#response = { body: answer.body, end: said.end };
-    return said.end;
+    const isOverwritten = place.resource === file.place.resource && showsChange(answer, file.representation);
+    if (isOverwritten && isOptional && file.refusesChanges === true)
+      file.change ??= changed(place, "another request found another version");
+    if (isOptional || !isConditional || !ignoresIfRange(answer, file.representation)) return answer;
+    this.disconnect();
+    file.ignoresIfRange = true;
+    return await this.#get(place, range);
   }
 
   /** A 416 ends a file of unknown size if it states this size, or comes from a server whose last range worked. */

@@ -39,8 +39,6 @@ export interface LedgerOptions {
   readonly store: CheckpointStore;
   readonly restored: Checkpoint | undefined;
   readonly target: Pick<Target, "readAt">;
-  /** The URL redirects. A few kept jobs are then downloaded again, since its target may be another file by now. */
-  readonly samplesSource: boolean;
   readonly virtualSize: number;
   readonly zeros: ZeroRanges;
   /** Is given the data of skipped jobs, which the checkpoint's hash vouches for. */
@@ -80,11 +78,12 @@ export class JobLedger {
    * @throws SourceError SOURCE_CHANGED if the checkpoint is of other jobs or other data
    */
   add(job: FileJob): LedgerEntry | undefined {
-    const { restored, virtualSize, samplesSource } = this.#options;
+    const { restored, virtualSize } = this.#options;
     const jobs = this.#planned.jobs + 1;
     const plan = chained(this.#planned.plan, job.items);
     const { length, touchesEnds } = coverage(job, virtualSize);
-    const isSample = samplesSource && (Number.isInteger(Math.log2(jobs)) || jobs === restored?.jobs);
+    // A few kept jobs are downloaded again: a redirect or symlink may lead to another file with the same validator by now.
+    const isSample = Number.isInteger(Math.log2(jobs)) || jobs === restored?.jobs;
     const sums = isSample ? undefined : this.#options.sums;
     // A device's ends are kept zero until the commit.
     const keptCrc = this.isReadingBack && !touchesEnds ? this.#crcOnTarget(job, sums) : undefined;

@@ -79,7 +79,12 @@ const THUMBPRINT_REMEDY =
 
 export function stallFailure(place: Place, limitMs: number): Failure {
   const message = `${place.name} timed out: no data for ${limitMs / 1000} seconds`;
-  return { error: new SourceError("SOURCE_UNAVAILABLE", message, { context: { stalled: true } }), mayRetry: true };
+  const remedy =
+    "If the server needs longer, as a proxy does that fetches the whole file first, raise --stall-timeout.";
+  return {
+    error: new SourceError("SOURCE_UNAVAILABLE", message, { remedy, context: { stalled: true } }),
+    mayRetry: true,
+  };
 }
 
 function proxyFailure(status: number, place: Place): Failure {
@@ -122,6 +127,13 @@ function codeFor(status: number): SourceErrorCode {
   if (status === 401 || status === 403 || status === 407) return "SOURCE_DENIED";
   if (status === 404 || status === 410) return "SOURCE_NOT_FOUND";
   return "SOURCE_UNAVAILABLE";
+}
+
+/** Whether the same request may succeed later. */
+export function isPassing({ code, context }: SourceError): boolean {
+  const { status, errno, stalled } = context;
+  const isCut = code === "SOURCE_TRUNCATED" && context["offset"] !== undefined;
+  return isCut || stalled === true || isPassingStatus(Number(status)) || PASSING_CODES.has(String(errno));
 }
 
 function isPassingStatus(status: number): boolean {

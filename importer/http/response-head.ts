@@ -3,10 +3,13 @@
  */
 import type { BufferedSocket } from "./buffered-socket.ts";
 import { SocketError } from "./redact.ts";
+import { isChunked } from "./representation.ts";
 import type { AnswerHeaders } from "./representation.ts";
 
 /** Includes the heads of interim responses. */
 const MAX_HEAD_LENGTH = 128 * 1024;
+
+const FRAMING = ["content-length", "content-range", "transfer-encoding"];
 
 export interface ResponseHead {
   readonly status: number;
@@ -44,17 +47,26 @@ export async function readHead(socket: BufferedSocket): Promise<ResponseHead> {
   }
 }
 
+/** As curl does, this skips a field that it cannot read. */
 function parseFields(lines: readonly string[]): AnswerHeaders {
   const fields = new Map<string, string[]>();
   for (const line of lines) {
     // Spaces are trimmed apart from the pattern, which would backtrack over them.
-    const [, name, value = ""] = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+):([\t\x20-\x7e\x80-\xff]*)$/.exec(line) ?? [];
-    if (name === undefined) throw invalidResponse("a header line is malformed");
-    const values = fields.get(name.toLowerCase()) ?? [];
+    const [, name = "", value = ""] = /^([^:]*):([^]*)$/.exec(line) ?? [];
+    const key = name.trimEnd().toLowerCase();
+    if (!/^[\t\x20-\x7e\x80-\xff]*$/.test(value)) {
+      if (FRAMING.includes(key)) throw invalidResponse("a header that delimits its body is malformed");
+      continue;
+    }
+    const values = fields.get(key) ?? [];
     values.push(value.trim());
-    fields.set(name.toLowerCase(), values);
+    fields.set(key, values);
   }
   // A repeated value counts once, which RFC 9110, 8.6 allows for Content-Length.
   const joined = new Map([...fields].map(([name, values]) => [name, [...new Set(values)].join(", ")]));
+  if (joined.get("transfer-encoding")?.toLowerCase() === "identity") joined.delete("transfer-encoding");
+  // RFC 9112, 6.3: chunks override a length, and the connection is then not used again.
+  if (isChunked({ get: (name) => joined.get(name) ?? null }) && joined.delete("content-length"))
+    joined.set("connection", "close");
   return { get: (name) => joined.get(name.toLowerCase()) ?? null };
 }

@@ -37,7 +37,7 @@ export class ImportAttempts {
     this.#signal = signal;
     const { download } = places.source;
     if (download !== undefined && options.checksum === undefined) download.file.refusesMoves = true;
-    this.#processor = new DataProcessor(places.source, places.target, options, signal);
+    this.#processor = this.#processorOf(places.source, places.target);
   }
 
   /** The current attempt's progress. */
@@ -64,10 +64,17 @@ export class ImportAttempts {
     }
   }
 
+  #processorOf(source: Source, target: Target): DataProcessor {
+    // A digest shows a mixed file by itself.
+    const isVerified = (this.#options.checksum ?? source.integrity) !== undefined;
+    if (source.download !== undefined) source.download.file.refusesChanges = !isVerified && source.reopen !== undefined;
+    return new DataProcessor(source, target, this.#options, this.#signal);
+  }
+
   #isWorthAnother(error: unknown): boolean {
     if (this.#signal.aborted || this.#places.source.reopen === undefined) return false;
     if (hasMoved(error)) return true;
-    if (lacksRanges(error) && this.#processor.readsRanges) {
+    if (lacksRanges(error) && this.#processor.readsRanges && this.#options.asOneStream !== true) {
       this.#options = { ...this.#options, asOneStream: true };
       return true;
     }
@@ -86,7 +93,7 @@ export class ImportAttempts {
     if (reopening === undefined) throw error;
     const source = await orInterrupted(reopening, this.#signal, (late) => late.close());
     try {
-      this.#processor = new DataProcessor(source, this.#places.reopenTarget(), this.#options, this.#signal);
+      this.#processor = this.#processorOf(source, this.#places.reopenTarget());
     } catch (failure) {
       source.close();
       throw failure;

@@ -51,7 +51,8 @@ export class DataProcessor {
 
   /** Whether the image is read with range requests instead of as one stream. */
   get readsRanges(): boolean {
-    return this.#context.source.download?.usesRanges === true;
+    const { download } = this.#context.source;
+    return download?.usesRanges === true || download?.file.change !== undefined;
   }
 
   /** The phases completed so far. */

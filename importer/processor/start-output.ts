@@ -34,14 +34,12 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
   activities.use({ close: () => void earlyFlush?.close().catch(() => undefined) });
   const zeros = activities.use(new ZeroRanges(target, signal));
   const sums = options.verify && state.input.secondReading === undefined ? new DiskSums() : undefined;
-  const samplesSource = context.source.download?.file.place.isPinned === true;
   const ledger =
     store &&
     new JobLedger({
       store,
       restored,
       target,
-      samplesSource,
       virtualSize: virtualSize ?? 0,
       zeros,
       sums,

@@ -33,6 +33,8 @@ export interface UnwrapSourceOptions extends UnwrapOptions {
   readonly follow?: FollowOptions | undefined;
   /** Set after range requests have failed. */
   readonly asOneStream: boolean;
+  /** The target has one, which is lost if the source is read as a stream. */
+  readonly hasCheckpoint?: boolean | undefined;
   /** Wraps the stored bytes if they are read as a stream. */
   readonly passing: (stream: ByteStream) => ByteStream;
 }
@@ -70,15 +72,19 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
   const { head, stream } = await PeekedStream.peek(unchecked, HEAD_LENGTH);
   if (wrapperOf(head, options) !== undefined) return await streamed(check(download.inOrder(stream)));
   const first = download.isPartial ? { head, stream } : await PeekedStream.peek(stream, REMOTE_HEAD_LENGTH);
-  const unwrapped = await download.tryRanges(first, async (file) => {
-    const opening = unwrapFile(file, options);
-    if (download.isPartial) return await opening;
-    // Opening tests ranges. Only a server that announces them gets further requests meanwhile, which saves a round trip.
-    if (download.file.representation.ranges !== "bytes") await opening;
-    // A link may expire, and a server may limit requests. Once the tables are here, the first GET can bring all the rest.
-    const [opened] = await Promise.all([opening, cacheTables(file, head, options)]);
-    return opened;
-  });
+  const unwrapped = await download.tryRanges(
+    first,
+    async (file) => {
+      const opening = unwrapFile(file, options);
+      if (download.isPartial) return await opening;
+      // Opening tests ranges. Only a server that announces them gets further requests meanwhile, which saves a round trip.
+      if (download.file.representation.ranges !== "bytes") await opening;
+      // A link may expire, and a server may limit requests. Once the tables are here, the first GET can bring all the rest.
+      const [opened] = await Promise.all([opening, cacheTables(file, head, options)]);
+      return opened;
+    },
+    options.hasCheckpoint,
+  );
   return unwrapped ?? (await streamed(check(first.stream)));
 }
 

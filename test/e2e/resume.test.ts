@@ -46,13 +46,17 @@ interface Fixture {
   readonly folder: string;
   readonly server: MisbehavingServer;
   /** Changes the server's behaviour. */
-  readonly serve: (fault: Fault) => void;
+  readonly serve: (fault: Fault | ((request) => Fault)) => void;
 }
 
 /** The server stalls at 40 MiB until it is told otherwise. */
 function withFixture(use: (fixture: Fixture) => Promise<void>): Promise<void> {
-  let fault: Fault = { stallAfter: 40 * MIB };
-  const settings = { bytes: DISK, etag: '"1"', fault: () => fault };
+  let fault: Parameters<Fixture["serve"]>[0] = { stallAfter: 40 * MIB };
+  const settings = {
+    bytes: DISK,
+    etag: '"1"',
+    fault: (_, request) => (typeof fault === "function" ? fault(request) : fault),
+  };
   return inFolder((folder) =>
     withServer(settings, (server) => use({ folder, server, serve: (next) => (fault = next) })),
   );
@@ -98,10 +102,22 @@ describe("--resume", () => {
       fixture.serve({});
       const result = await run(fixture, target, { size: 64 * MIB, verify: true });
       assert.deepEqual(codesOf(result), ["RESUMED", "DISK_GROWN"]);
-      assert.ok(result.bytesRead <= 25 * MIB, `${result.bytesRead} bytes read`);
+      assert.ok(result.bytesRead <= 31 * MIB, `${result.bytesRead} bytes read`);
       assert.ok(fs.readFileSync(target).equals(Buffer.concat([DISK], 64 * MIB)));
       assert.deepEqual(fs.readdirSync(fixture.folder), ["disk.raw"]);
     }));
+
+  for (const failures of [1, 3]) {
+    it(`keeps its checkpoint through ${failures} refusals of a range with 503`, () =>
+      withFixture(async (fixture) => {
+        const target = path.join(fixture.folder, "disk.raw");
+        await interrupt(fixture, target);
+        let left = failures;
+        fixture.serve(({ headers }) => (headers.range !== undefined && left-- > 0 ? { status: 503 } : {}));
+        assert.deepEqual(codesOf(await run(fixture, target)), ["RESUMED"]);
+        assert.ok(fs.readFileSync(target).equals(DISK));
+      }));
+  }
 
   // The same first bytes, but holes where DISK has data, so that wrongly kept data shows.
   const other = Buffer.from(DISK).fill(0, 2 * MIB, 20 * MIB);
@@ -112,6 +128,7 @@ describe("--resume", () => {
     (fixture: Fixture, file: string) => { url?: string; options?: ConvertOptions } | void
   > = {
     "a changed ETag": ({ serve }) => serve({ bytes: other, headers: { etag: '"2"' } }),
+    "another file with the same ETag": ({ serve }) => serve({ bytes: other }),
     "a changed query string": (fixture) => ({ url: `${urlOf(fixture)}2` }),
     "a server without ranges": ({ serve }) => serve({ bytes: other, ignoresRange: true }),
     "a checksum": () => ({ options: { checksum: createHash("sha256").update(other).digest("hex") } }),

@@ -74,6 +74,7 @@ async function openInput(context: Context, unwrapping: UnwrapOptions): Promise<I
     // A checksum covers the stored bytes, so they must be read in order.
     inOrder: options.checksum !== undefined || options.unpackInto !== undefined,
     asOneStream: options.asOneStream === true,
+    hasCheckpoint: target.checkpoints?.exists,
     follow: options.follow === true ? { resources: inputs, target: target.name } : undefined,
     passing(stream) {
       const counted = meter.countSource(activities.use(stream));

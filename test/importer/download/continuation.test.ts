@@ -19,8 +19,8 @@ function check(status: number, headers: Record<string, string>, end?: number, wh
 
 describe("rangeHeaders", () => {
   it("converts a half-open range to Range, with If-Range if there is a validator", () => {
-    assert.deepEqual(rangeHeaders({ start: 5, end: 10 }, WHOLE), { Range: "bytes=5-9", "If-Range": '"a"' });
-    assert.deepEqual(rangeHeaders({ start: 5, end: undefined }, representationOf(new Headers(), 0)), {
+    assert.deepEqual(rangeHeaders({ start: 5, end: 10 }, WHOLE.validator), { Range: "bytes=5-9", "If-Range": '"a"' });
+    assert.deepEqual(rangeHeaders({ start: 5, end: undefined }, undefined), {
       Range: "bytes=5-",
     });
   });

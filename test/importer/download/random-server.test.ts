@@ -91,7 +91,8 @@ async function check(seed: number, folder: string): Promise<boolean> {
   const what = `FUZZ_SEED=${seed}: ${kind} ${JSON.stringify(behaviour)}`;
   const target = path.join(fs.mkdtempSync(path.join(folder, "run-")), "disk.raw");
   const settings = { bytes: IMAGES[kind][0], fault: faultsOf(behaviour, IMAGES[kind], roll) };
-  let mustSucceed = servesPlainGets(behaviour);
+  // Another version restarts the import, which takes a link that still works.
+  let mustSucceed = servesPlainGets(behaviour) && !(expires && behaviour.changesAfter !== Infinity);
   const error = await withServer(settings, async ({ origin }) => {
     // Nothing in the URL tells that it expires: some services sign the path.
     const url = `${origin}/disk${!expires && roll(4) === 0 ? "?token=1" : ""}`;

@@ -134,7 +134,8 @@ describe("ResumingReader of a range", () => {
       const settings: Settings = { fault: (_, request) => (extra ? { ...injected, ...widen(request) } : injected) };
       await withReader(settings, async (file, server) => {
         await assert.rejects(readRange(file, 50, 50), fails(code, true));
-        assert.equal(server.requests.length, 1, "asked once");
+        const conditions = server.requests.map(({ headers }) => "if-range" in headers);
+        assert.deepEqual(conditions, what === "a 200" ? [true, false] : [true]);
       });
     });
   }
