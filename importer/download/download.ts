@@ -6,6 +6,7 @@ import { MIB } from "../../formats/bytes.ts";
 import { SourceError } from "../errors.ts";
 import { isPassing } from "../http/failure.ts";
 import { proxyFor } from "../http/proxies.ts";
+import { MAX_ATTEMPTS } from "../http/retry-delay.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { CachedAccess } from "./cached-access.ts";
 import { Connections } from "./connections.ts";
@@ -17,6 +18,8 @@ import { mayExpire } from "./signed-url.ts";
 
 /** A shorter file arrives on its first GET before range requests would pay off. */
 const MIN_LENGTH_FOR_RANGES = 4 * MIB;
+
+const FRESH_MS = 10_000;
 
 export class Download {
   readonly file: RemoteFile;
@@ -50,6 +53,12 @@ export class Download {
     return this.isPartial || !mayExpire(place.first, this.#size, client.pace.now());
   }
 
+  /** Its date is that recent, so that a program may still be writing it. */
+  get isFresh(): boolean {
+    const { representation, startedMs = NaN } = this.file;
+    return Math.abs(startedMs - Date.parse(representation.lastModified ?? "")) < FRESH_MS;
+  }
+
   /** Time spent waiting for data that is read by random access. */
   get waitedMs(): number {
     return this.#connections?.meter.readingMs ?? 0;
@@ -72,7 +81,7 @@ export class Download {
    * Opens the file for random access on trial.
    * @param head the first bytes of `body`, which is the first GET from its first byte
    * @param use  reads from the file with extra connections only
-   * @param isResuming a checkpoint depends on ranges, so a failure that may pass is waited out, without the first GET
+   * @param isResuming a checkpoint depends on ranges, so a failure that may pass gets more attempts
    * @returns undefined if they fail; `body` is then untouched
    */
   async tryRanges<T>(
@@ -92,13 +101,12 @@ export class Download {
         this.usesRanges = true;
         return result;
       } catch (error) {
-        if (!(error instanceof SourceError) || this.usesRanges) throw error;
-        // A server with one slot answers 503 or not at all for as long as the first GET is open, so the second try must be cheap.
-        const isCheap = attempt === 1 && error.context["stalled"] !== true;
-        if (!isPassing(error) || !(isCheap || isResuming)) return undefined;
+        if (!(error instanceof SourceError)) throw error;
+        // A server with one slot answers 503, or not at all, for as long as the first GET is open.
+        const attempts = isResuming ? MAX_ATTEMPTS : error.context["stalled"] === true ? 1 : 2;
+        if (!isPassing(error) || attempt >= attempts) return undefined;
         await this.file.client.wait(attempt);
-        if (isCheap) connections.endRest();
-        else [connections.keepsFirstGet, this.usesRanges] = [false, true];
+        connections.endRest();
       }
     }
   }

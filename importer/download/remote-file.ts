@@ -20,6 +20,8 @@ export interface RemoteFile {
   /** Once any response shows another version, all readers fail: the first GET may be reading a file that is overwritten. */
   refusesChanges?: boolean;
   change?: SourceError;
+  /** When the first response was sent, by the server's clock. */
+  readonly startedMs?: number;
   /** The server answers If-Range with the whole file although that is unchanged. */
   ignoresIfRange?: boolean;
   /** Bytes that were received lately. */

@@ -80,7 +80,11 @@ export class ResumingReader implements ByteStream {
   /** Sends the first GET. @throws SourceError */
   static async open(client: HttpClient, place: Place): Promise<ResumingReader> {
     const first = await firstGet(client, place);
-    const reader = new ResumingReader({ client, place, representation: first.representation, resumes: 0 }, 0);
+    const startedMs = Date.parse(first.answer.headers.get("date") ?? "") || client.pace.now();
+    const reader = new ResumingReader(
+      { client, place, representation: first.representation, resumes: 0, startedMs },
+      0,
+    );
     reader.#adopt(first);
     return reader;
   }
@@ -217,7 +221,8 @@ export class ResumingReader implements ByteStream {
       signal: this.#closing.signal,
     });
     this.#response = { body: answer.body, end: undefined };
-    const isOverwritten = place.resource === file.place.resource && showsChange(answer, file.representation);
+    const isOverwritten =
+      place.resource === file.place.resource && showsChange(answer, file.representation, file.startedMs);
     if (isOverwritten && isOptional && file.refusesChanges === true)
       file.change ??= changed(place, "another request found another version");
     if (isOptional || !isConditional || !ignoresIfRange(answer, file.representation)) return answer;

@@ -56,10 +56,9 @@ export function isChunked(headers: AnswerHeaders): boolean {
   return /\bchunked$/i.test(headers.get("transfer-encoding") ?? "");
 }
 
-/** Whether `later` may be the same version as `first`. A header that either lacks is ignored. Caches vary the date of one ETag. */
+/** Whether `later` may be the same version as `first`. A header that either lacks is ignored. */
 export function isSame(first: Representation, later: Representation): boolean {
   const differ = (a: string | undefined, b: string | undefined) => a !== undefined && b !== undefined && a !== b;
-  if (first.etag === later.etag && STRONG_ETAG.test(first.etag ?? "")) return true;
   return !differ(first.etag, later.etag) && !differ(first.lastModified, later.lastModified);
 }
 

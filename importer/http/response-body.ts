@@ -24,13 +24,15 @@ export class ResponseBody implements ByteStream {
    */
   constructor(socket: BufferedSocket, headers: AnswerHeaders, ended: () => void) {
     const length = contentLength(headers);
-    if (headers.get("content-length") !== null && (length === undefined || headers.get("transfer-encoding") !== null))
+    // Chunks override a length here. The reader still expects that many bytes.
+    const isCoded = headers.get("transfer-encoding") !== null && !isChunked(headers);
+    if (headers.get("content-length") !== null && (length === undefined || isCoded))
       throw invalidResponse("its Content-Length is malformed or contradicts another header");
     this.#socket = socket;
     this.#ended = ended;
     this.#nextChunk = isChunked(headers) ? "first" : undefined;
     this.#missing = isChunked(headers) ? 0 : (length ?? Infinity);
-    if (length === 0) ended();
+    if (length === 0 && !isChunked(headers)) ended();
   }
 
   /** @throws SocketError, also if a body without a length ends in a reset */

@@ -3,7 +3,6 @@
  */
 import type { BufferedSocket } from "./buffered-socket.ts";
 import { SocketError } from "./redact.ts";
-import { isChunked } from "./representation.ts";
 import type { AnswerHeaders } from "./representation.ts";
 
 /** Includes the heads of interim responses. */
@@ -47,12 +46,13 @@ export async function readHead(socket: BufferedSocket): Promise<ResponseHead> {
   }
 }
 
-/** As curl does, this skips a field that it cannot read. */
+/** Skips a field with a control character, unless the body depends on it. */
 function parseFields(lines: readonly string[]): AnswerHeaders {
   const fields = new Map<string, string[]>();
   for (const line of lines) {
     // Spaces are trimmed apart from the pattern, which would backtrack over them.
-    const [, name = "", value = ""] = /^([^:]*):([^]*)$/.exec(line) ?? [];
+    const [, name, value = ""] = /^([^:]*):([^]*)$/.exec(line) ?? [];
+    if (name === undefined) throw invalidResponse("a header line is malformed");
     const key = name.trimEnd().toLowerCase();
     if (!/^[\t\x20-\x7e\x80-\xff]*$/.test(value)) {
       if (FRAMING.includes(key)) throw invalidResponse("a header that delimits its body is malformed");
@@ -65,8 +65,7 @@ function parseFields(lines: readonly string[]): AnswerHeaders {
   // A repeated value counts once, which RFC 9110, 8.6 allows for Content-Length.
   const joined = new Map([...fields].map(([name, values]) => [name, [...new Set(values)].join(", ")]));
   if (joined.get("transfer-encoding")?.toLowerCase() === "identity") joined.delete("transfer-encoding");
-  // RFC 9112, 6.3: chunks override a length, and the connection is then not used again.
-  if (isChunked({ get: (name) => joined.get(name) ?? null }) && joined.delete("content-length"))
-    joined.set("connection", "close");
+  // RFC 9112, 6.3.
+  if (joined.has("transfer-encoding") && joined.has("content-length")) joined.set("connection", "close");
   return { get: (name) => joined.get(name.toLowerCase()) ?? null };
 }

@@ -16,6 +16,10 @@ import type { RunOptions } from "./run-options.ts";
 import type { Source } from "../sources/source.ts";
 import type { Target } from "../targets/target.ts";
 
+/** An overwritten file must stay the same for so long, within five minutes. */
+const REST_MS = 5000;
+const MAX_LOOKS = 60;
+
 export interface ImportPlaces {
   readonly source: Source;
   readonly target: Target;
@@ -89,14 +93,31 @@ export class ImportAttempts {
 
   async #startAgain(error: unknown): Promise<void> {
     this.#restarts.push(`restarted from the beginning: ${errorText(error)}`);
-    const reopening = this.#places.source.reopen?.();
-    if (reopening === undefined) throw error;
-    const source = await orInterrupted(reopening, this.#signal, (late) => late.close());
+    const source = await (this.#processor.wasOverwritten ? this.#reopenAtRest(error) : this.#reopen(error));
     try {
       this.#processor = this.#processorOf(source, this.#places.reopenTarget());
     } catch (failure) {
       source.close();
       throw failure;
     }
+  }
+
+  async #reopen(error: unknown): Promise<Source> {
+    const reopening = this.#places.source.reopen?.();
+    if (reopening === undefined) throw error;
+    return await orInterrupted(reopening, this.#signal, (late) => late.close());
+  }
+
+  /** A file that is still being written would give half a disk. */
+  async #reopenAtRest(error: unknown): Promise<Source> {
+    for (let looks = 0, before; looks < MAX_LOOKS; looks++) {
+      const source = await this.#reopen(error);
+      const { download, size, version } = source;
+      if (download?.isFresh !== true || before === `${size} ${version}`) return source;
+      before = `${size} ${version}`;
+      source.close();
+      await orInterrupted(download.file.client.pace.delay(REST_MS, this.#signal), this.#signal, () => undefined);
+    }
+    throw error;
   }
 }

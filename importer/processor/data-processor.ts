@@ -51,8 +51,12 @@ export class DataProcessor {
 
   /** Whether the image is read with range requests instead of as one stream. */
   get readsRanges(): boolean {
-    const { download } = this.#context.source;
-    return download?.usesRanges === true || download?.file.change !== undefined;
+    return this.#context.source.download?.usesRanges === true || this.wasOverwritten;
+  }
+
+  /** An extra connection has seen that the source was written during the import. */
+  get wasOverwritten(): boolean {
+    return this.#context.source.download?.file.change !== undefined;
   }
 
   /** The phases completed so far. */

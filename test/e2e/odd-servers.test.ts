@@ -41,6 +41,26 @@ describe("a response of another version", () => {
     await assertImports({ bytes: old, fault: (number) => ({ headers: { etag: `"${number}"` } }) }, old, 1);
   });
 
+  it("restarts it only once the file has stopped growing", async () => {
+    const written = (bytes) => ({
+      bytes,
+      headers: { etag: `"${bytes.length}"`, "last-modified": new Date().toUTCString() },
+    });
+    let gets = 0;
+    const fault = (number, { headers }) => {
+      gets += Number(headers.range === undefined);
+      return number === 1 ? {} : written(gets < 3 ? next.subarray(0, MIB) : next);
+    };
+    await assertImports({ bytes: old, fault }, next, 1);
+  });
+
+  it("is not assumed of servers that have had the file for long, each with its own ETag and date", async () => {
+    const fault = (number) => ({
+      headers: { etag: `"${number}"`, "last-modified": new Date(1e12 + number * 1000).toUTCString() },
+    });
+    await assertImports({ bytes: old, fault }, old, 0);
+  });
+
   it("is not assumed of a web page that an expired link answers with", async () => {
     const page = {
       status: 200,
@@ -60,6 +80,16 @@ describe("a response of another version", () => {
   });
 });
 
+it("chunks that end before the length that stands beside them are a cut", async () => {
+  const bytes = diskOf(MIB);
+  const short = {
+    bytes: bytes.subarray(0, 4096),
+    framing: "chunked",
+    headers: { "content-length": `${MIB}`, "transfer-encoding": "chunked" },
+  };
+  await assertImports({ bytes, fault: (number) => (number === 1 ? short : {}) }, bytes, 0);
+});
+
 describe("a cut download continues", () => {
   const bytes = diskOf(MIB);
   const asStatus200 = ({ range }) => {
@@ -67,14 +97,12 @@ describe("a cut download continues", () => {
     const headers = { "content-range": `bytes ${start}-${MIB - 1}/${MIB}` };
     return { bytes: bytes.subarray(start), ignoresRange: true, headers };
   };
-  const dated = (minute) => ({ headers: { "last-modified": `Sun, 09 Sep 2001 01:0${minute}:00 GMT` } });
   for (const [what, later] of Object.entries({
     "with a range that has the status 200": asStatus200,
     "without If-Range, if the server takes no ETag there": (headers) => ({ ignoresRange: "if-range" in headers }),
-    "under the same ETag with another date": () => dated(1),
   })) {
     it(what, async () => {
-      const fault = (number, { headers }) => (number === 1 ? { ...dated(0), cutAfter: MIB / 2 } : later(headers));
+      const fault = (number, { headers }) => (number === 1 ? { cutAfter: MIB / 2 } : later(headers));
       await assertImports({ bytes, fault }, bytes, 0);
     });
   }

@@ -67,7 +67,7 @@ describe("bulk requests", () => {
     ["the identity coding beside a length", withHeader("Transfer-Encoding: identity"), "200 hello"],
     ["another coding beside a length", withHeader("Transfer-Encoding: gzip"), "SOURCE_UNAVAILABLE"],
     ["a control character in a cookie", withHeader("Set-Cookie: a=\x01b"), "200 hello"],
-    ["a line without a colon", withHeader("Status 200"), "200 hello"],
+    ["a line without a colon", withHeader("Status 200"), "SOURCE_UNAVAILABLE"],
     ["a space after Content-Length, and a truncated body", "HTTP/1.1 200 OK\r\nContent-Length : 5\r\n\r\nhe", CUT],
     [
       "a control character in Content-Length",
