@@ -124,6 +124,8 @@ export interface DiskImage {
    * The range must lie inside the virtual size and not be empty.
    */
   extents(offset: number, length: number): Parsing<readonly Extent[]>;
+  /** Of a format whose tables lie between its data: lists them, so that a download can take each as it comes by. */
+  tables?(): Parsing<DiskTables>;
   /**
    * Single pass: requests metadata in ascending host order where the file allows, and announces (yields) each extent as
    * soon as its location is known, which may be before or after the stream has passed its data. One announcement has at
@@ -131,6 +133,19 @@ export interface DiskImage {
    * and undefined after extents. It returns once everything is announced; the driver then reads the remaining data.
    */
   scan(): Generator<Need | readonly Extent[], { readonly virtualSize: number }, Uint8Array | undefined>;
+}
+
+/** An image's tables, ascending in the file. */
+export interface DiskTables {
+  readonly count: number;
+  /** Where a table lies in the file, and the range of the disk for which `extents` reads it. */
+  readonly at: (index: number) => {
+    readonly offset: number;
+    readonly length: number;
+    readonly maps: { readonly offset: number; readonly length: number };
+  };
+  /** The ranges of the disk that have no table. */
+  readonly holes: () => Iterable<Extent>;
 }
 
 /** The maximum number of extents in one announcement of `scan` or one result of `extents`. */

@@ -38,12 +38,34 @@ export type SourceErrorCode =
  */
 export type TargetErrorCode = "TARGET_TOO_SMALL" | "TARGET_NO_SPACE" | "TARGET_DENIED" | "TARGET_BUSY" | "TARGET_IO";
 
+/** The details that decide what is tried next. */
+export type SourceErrorContext = ErrorContext & {
+  /** Of an HTTP response. */
+  readonly status?: number | undefined;
+  /** The same request may succeed later. */
+  readonly passing?: true;
+  /** No data came for too long. */
+  readonly stalled?: true;
+  /** The download cannot be resumed, but reading everything again may help. */
+  readonly restart?: "from-zero";
+  /** Range requests failed, but a single GET may work. */
+  readonly ranges?: "unusable";
+  /** The server answered a range request with the whole file. */
+  readonly rangeIgnored?: true;
+  /** A redirect led to another path than before. */
+  readonly moved?: true;
+};
+
+export interface SourceErrorDetails extends ErrorDetails {
+  readonly context?: SourceErrorContext;
+}
+
 export class SourceError extends Error {
   readonly code: SourceErrorCode;
   readonly remedy: string | undefined;
-  readonly context: ErrorContext;
+  readonly context: SourceErrorContext;
 
-  constructor(code: SourceErrorCode, message: string, details: ErrorDetails = {}) {
+  constructor(code: SourceErrorCode, message: string, details: SourceErrorDetails = {}) {
     super(message, causeOf(details));
     this.name = "SourceError";
     this.code = code;

@@ -40,6 +40,8 @@ export interface CompressedArchive {
   readonly isSlow?: true;
   /** @param head the first 64 KiB of the file, or all of it */
   probe(head: Uint8Array): boolean;
+  /** Whether `entries` will ask for random access. @throws FormatError */
+  needsIndex?(head: Uint8Array): boolean;
   /**
    * Yields the files in archive order, and ends after it has verified the end of `input`, which the caller closes.
    * @throws FormatError

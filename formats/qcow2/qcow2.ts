@@ -7,7 +7,7 @@
  */
 import { HostBitmap } from "../alias-check.ts";
 import { hasMagic, KIB, MIB } from "../bytes.ts";
-import type { DiskFormat, DiskImage, Extent, Parsing, Warning } from "../disk-format.ts";
+import type { DiskFormat, DiskImage, DiskTables, Extent, Parsing, Warning } from "../disk-format.ts";
 import { ExtentList } from "../extent-list.ts";
 import { entriesOfTable, geometryOf, SUBCLUSTERS } from "./geometry.ts";
 import type { Geometry } from "./geometry.ts";
@@ -18,6 +18,7 @@ import { addEntries } from "./l2-table.ts";
 import { RefcountWalk } from "./refcount-table.ts";
 import { scanInHostOrder } from "./scan.ts";
 import { TableCache } from "./table-cache.ts";
+import { readTables } from "./table-order.ts";
 
 export const qcow2: DiskFormat = {
   name: "qcow2",
@@ -115,6 +116,10 @@ class Qcow2Image implements DiskImage {
       }
     }
     this.#isL1Checked = true;
+  }
+
+  tables(): Parsing<DiskTables> {
+    return readTables(this.#geometry);
   }
 
   scan(): ReturnType<DiskImage["scan"]> {

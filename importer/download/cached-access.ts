@@ -2,6 +2,8 @@
  * Caches small reads of a remote file, since parsers read scattered headers and tables and each request costs a round trip.
  * Long reads bypass the cache, unless they were made in advance.
  */
+import { endOf } from "../io/pieces.ts";
+import type { ReadCache, Span } from "../io/pieces.ts";
 import type { RandomAccess, ReadSpec } from "../io/random-access.ts";
 
 /** Small enough that the data around a scattered table is not fetched twice for nothing. */
@@ -16,14 +18,20 @@ const MAX_CACHED_LENGTH = 256 * 1024;
 
 type Block = Uint8Array | Promise<Uint8Array>;
 
-export class CachedAccess implements RandomAccess {
-  readonly #file: RandomAccess;
+export interface UncachedAccess extends RandomAccess {
+  /** @param isOptional it fails instead of disturbing the download */
+  readAt(into: Uint8Array, offset: number, isOptional?: boolean): number | Promise<number>;
+}
+
+export class CachedAccess implements RandomAccess, ReadCache {
+  readonly cache = this;
+  readonly #file: UncachedAccess;
   readonly #head: Uint8Array;
   /** By block number, least recently used first. */
   readonly #blocks = new Map<number, Block>();
 
   /** @param head the file's first bytes, which are there already */
-  constructor(file: RandomAccess, head: Uint8Array) {
+  constructor(file: UncachedAccess, head: Uint8Array) {
     this.#file = file;
     this.#head = head;
   }
@@ -51,6 +59,20 @@ export class CachedAccess implements RandomAccess {
     return fits ? this.#readAt(into, offset, Infinity) : 0;
   }
 
+  async has(span: Span): Promise<boolean> {
+    if (endOf(span) <= this.#head.length) return true;
+    const blocks = numbersOf(span).map((number) => this.#blocks.get(number));
+    if (blocks.includes(undefined)) return false;
+    const results = await Promise.allSettled(blocks.map(async (block) => await block));
+    return results.every(({ status }) => status === "fulfilled");
+  }
+
+  async prefetch(span: Span): Promise<void> {
+    if (endOf(span) <= this.#head.length) return;
+    const numbers = numbersOf(span);
+    await Promise.all(numbers.map(async (number) => await this.#block(number, numbers.at(-1) ?? number, true)));
+  }
+
   #readAt(into: Uint8Array, offset: number, maxCachedLength: number): number | Promise<number> {
     const wanted = Math.max(0, Math.min(into.length, this.size - offset));
     if (wanted === 0) return 0;
@@ -67,10 +89,9 @@ export class CachedAccess implements RandomAccess {
   }
 
   async #read(into: Uint8Array, offset: number): Promise<number> {
-    const first = Math.floor(offset / BLOCK_LENGTH);
-    const last = Math.floor((offset + into.length - 1) / BLOCK_LENGTH);
-    const blocks: Block[] = [];
-    for (let number = first; number <= last; number++) blocks.push(this.#block(number, last));
+    const numbers = numbersOf({ offset, length: into.length });
+    const [first = 0] = numbers;
+    const blocks = numbers.map((number) => this.#block(number, first + numbers.length - 1));
     for (const [index, block] of blocks.entries()) {
       const bytes = block instanceof Uint8Array ? block : await block;
       const at = (first + index) * BLOCK_LENGTH - offset;
@@ -80,7 +101,7 @@ export class CachedAccess implements RandomAccess {
   }
 
   /** Returns a cached or pending block, or fetches it together with the missing blocks up to `last`. */
-  #block(number: number, last: number): Block {
+  #block(number: number, last: number, isOptional = false): Block {
     const known = this.#blocks.get(number);
     if (known !== undefined) {
       this.#blocks.delete(number);
@@ -89,7 +110,7 @@ export class CachedAccess implements RandomAccess {
     }
     let end = number + 1;
     while (end <= last && !this.#blocks.has(end)) end += 1;
-    const fetched = this.#fetch(number, end);
+    const fetched = this.#fetch(number, end, isOptional);
     for (let each = number; each < end; each++) {
       const start = (each - number) * BLOCK_LENGTH;
       const block = fetched.then((bytes) => bytes.slice(start, start + BLOCK_LENGTH));
@@ -117,10 +138,15 @@ export class CachedAccess implements RandomAccess {
     }
   }
 
-  async #fetch(first: number, end: number): Promise<Uint8Array> {
+  async #fetch(first: number, end: number, isOptional: boolean): Promise<Uint8Array> {
     const start = first * BLOCK_LENGTH;
     const bytes = new Uint8Array(Math.min(end * BLOCK_LENGTH, this.size) - start);
-    await this.#file.readAt(bytes, start);
+    await this.#file.readAt(bytes, start, isOptional);
     return bytes;
   }
+}
+
+function numbersOf(span: Span): number[] {
+  const first = Math.floor(span.offset / BLOCK_LENGTH);
+  return Array.from({ length: Math.ceil(endOf(span) / BLOCK_LENGTH) - first }, (_, index) => first + index);
 }

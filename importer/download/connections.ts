@@ -84,24 +84,36 @@ export class Connections {
     }
   }
 
-  /** Reads bytes out of order, such as a table. @throws SourceError, Interrupted */
-  async readAt(into: Uint8Array, offset: number): Promise<void> {
+  /** Whether the main connection has the span just ahead. */
+  isAt(span: Span): boolean {
+    return this.#main.cursor.covers(span);
+  }
+
+  /**
+   * Reads bytes out of order, such as a table.
+   * @param isOptional it fails instead of using the main connection
+   * @throws SourceError, Interrupted
+   */
+  async readAt(into: Uint8Array, offset: number, isOptional = false): Promise<void> {
     for (;;) {
       const run: Run = { end: offset + into.length };
       if (this.#takesExtra(run, offset)) {
         if (await this.#onExtra(run, ({ reader }) => readFully(reader, into))) return this.#release(run);
       } else if (this.#extras.size > 0) await this.#changed.next();
-      else if (this.keepsFirstGet && this.#refusal !== undefined) throw this.#refusal.error;
+      else if ((isOptional || this.keepsFirstGet) && this.#refusal !== undefined) throw this.#refusal.error;
+      else if (isOptional) throw new SourceError("SOURCE_UNAVAILABLE", "only one connection is allowed");
       else return await this.#onMain(() => this.#readInstead(into, offset));
     }
   }
 
-  /** Opens one more connection on trial, and closes it after `use`. A failure is no error. */
-  async probe(span: Span, use: (body: ByteStream) => Promise<void>): Promise<void> {
+  /** Opens one more connection on trial, and closes it after `use`. @returns why it was refused */
+  async probe(span: Span, use: (body: ByteStream) => Promise<void>): Promise<SourceError | undefined> {
     const run: Run = { end: endOf(span) };
-    if (!this.#takesExtra(run, span.offset)) return;
-    await this.#onExtra(run, ({ reader }) => reader.connect().then(() => use(reader)));
+    const isServed =
+      this.#takesExtra(run, span.offset) &&
+      (await this.#onExtra(run, ({ reader }) => reader.connect().then(() => use(reader))));
     this.#release(run);
+    return isServed ? undefined : this.#refusal?.error;
   }
 
   /** Allows extra connections again. */

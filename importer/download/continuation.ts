@@ -2,8 +2,8 @@
  * Checks that a range response continues the data read so far. It must be of the same version of the file at
  * exactly the requested offset.
  */
-import type { ErrorContext } from "../../formats/errors.ts";
 import { SourceError } from "../errors.ts";
+import type { SourceErrorContext } from "../errors.ts";
 import { parseContentRange } from "../http/content-range.ts";
 import type { Answer } from "../http/http-client.ts";
 import type { Place } from "../http/place.ts";
@@ -108,7 +108,7 @@ export function checkRangeAnswer(
   return { end: said.end, total: said.total ?? whole.size };
 }
 
-export function changed(place: Place, how: string, hints: ErrorContext = {}): SourceError {
+export function changed(place: Place, how: string, hints: SourceErrorContext = {}): SourceError {
   return new SourceError("SOURCE_CHANGED", `${place.name} changed during the download: ${how}`, {
     context: { restart: "from-zero", ranges: "unusable", ...hints },
   });

@@ -4,11 +4,10 @@
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { MIB } from "../../formats/bytes.ts";
 import { SourceError } from "../errors.ts";
-import { isPassing } from "../http/failure.ts";
 import { proxyFor } from "../http/proxies.ts";
-import { MAX_ATTEMPTS } from "../http/retry-delay.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { CachedAccess } from "./cached-access.ts";
+import type { UncachedAccess } from "./cached-access.ts";
 import { Connections } from "./connections.ts";
 import { DownloadStream } from "./download-stream.ts";
 import { Downloader } from "./downloader.ts";
@@ -25,6 +24,10 @@ export class Download {
   readonly file: RemoteFile;
   /** Whether the image depends on range requests, so that a single GET may succeed where they fail. */
   usesRanges = false;
+  /** The trial of ranges ended with a failure that may pass. */
+  mayHaveRanges = false;
+  /** Ranges have failed in an earlier attempt, so the first GET is never given up for them. */
+  isOneStream = false;
   readonly #first: ResumingReader;
   #connections: Connections | undefined;
   #downloader: Downloader | undefined;
@@ -55,7 +58,7 @@ export class Download {
 
   /** Its date is that recent, so that a program may still be writing it. */
   get isFresh(): boolean {
-    const { representation, startedMs = NaN } = this.file;
+    const { representation, startedMs } = this.file;
     return Math.abs(startedMs - Date.parse(representation.lastModified ?? "")) < FRESH_MS;
   }
 
@@ -81,13 +84,13 @@ export class Download {
    * Opens the file for random access on trial.
    * @param head the first bytes of `body`, which is the first GET from its first byte
    * @param use  reads from the file with extra connections only
-   * @param isResuming a checkpoint depends on ranges, so a failure that may pass gets more attempts
+   * @param insists much depends on ranges, so a failure that may pass is waited out, at the price of the first GET
    * @returns undefined if they fail; `body` is then untouched
    */
   async tryRanges<T>(
     { head, stream: body }: { readonly head: Uint8Array; readonly stream: ByteStream },
     use: (file: CachedAccess) => Promise<T>,
-    isResuming = false,
+    insists = false,
   ): Promise<T | undefined> {
     const connections = this.#connect(body);
     const downloader = (this.#downloader = new Downloader(connections, this.#size));
@@ -101,10 +104,14 @@ export class Download {
         this.usesRanges = true;
         return result;
       } catch (error) {
-        if (!(error instanceof SourceError)) throw error;
+        if (!(error instanceof SourceError) || !connections.keepsFirstGet) throw error;
+        if (error.context.passing !== true) return undefined;
         // A server with one slot answers 503, or not at all, for as long as the first GET is open.
-        const attempts = isResuming ? MAX_ATTEMPTS : error.context["stalled"] === true ? 1 : 2;
-        if (!isPassing(error) || attempt >= attempts) return undefined;
+        if (attempt > 1 || error.context.stalled === true) {
+          this.mayHaveRanges = !insists;
+          if (!insists) return undefined;
+          [connections.keepsFirstGet, this.usesRanges] = [false, true];
+        }
         await this.file.client.wait(attempt);
         connections.endRest();
       }
@@ -113,28 +120,32 @@ export class Download {
 
   /**
    * Random access beside the stream, for an index at the end. The caller must compare what it reads with the stream.
-   * @param need if `optional`, it needs a validator, and a read fails instead of giving up the first GET
-   * @returns undefined if the server has no ranges
+   * @param need if `optional`, it needs a validator; only if `required` may a read give up the first GET
+   * @returns undefined if the server has no ranges, or refuses them for good and they are only `preferred`
    * @throws SourceError
    */
-  async index(need: "required" | "optional"): Promise<RandomAccess | undefined> {
+  async index(need: "required" | "preferred" | "optional"): Promise<RandomAccess | undefined> {
     if (this.#size === 0 || this.file.representation.ranges === "none") return undefined;
     if (need === "optional" && !this.hasRanges) return undefined;
-    // A required index is covered by the archive's checksums, and servers behind a balancer may differ in their validators.
-    const { representation } = this.file;
+    // An index that is needed is covered by the archive's checksums, and servers behind a balancer may differ in their validators.
+    const { place, representation } = this.file;
     const unvalidated = { ...representation, validator: undefined, etag: undefined, lastModified: undefined };
     const connections = this.#connect(
       this.#first,
-      need === "required" ? { ...this.file, representation: unvalidated } : this.file,
+      need === "optional" ? this.file : this.file.copy(place, unvalidated),
     );
-    connections.keepsFirstGet = need === "optional";
+    connections.keepsFirstGet = need !== "required";
     const file = (this.#index ??= new CachedAccess(this.#access(connections), new Uint8Array(0)));
     try {
       await file.readAt(new Uint8Array(1), file.size - 1);
       return file;
     } catch (error) {
-      if (error instanceof SourceError && error.context["rangeIgnored"] === true) return undefined;
-      throw error;
+      if (!(error instanceof SourceError)) throw error;
+      if (error.context.rangeIgnored === true) return undefined;
+      if (need !== "preferred") throw error;
+      if (error.context.passing !== true || this.isOneStream) return undefined;
+      this.usesRanges = true;
+      return await this.index("required");
     }
   }
 
@@ -152,14 +163,14 @@ export class Download {
     return (this.#connections ??= new Connections(this.#first, body, this.#size, file));
   }
 
-  #access(connections: Connections): RandomAccess {
+  #access(connections: Connections): UncachedAccess {
     const size = this.#size;
     return {
       size,
       spec: { name: this.file.place.name, size, remote: true },
-      async readAt(into, offset) {
+      async readAt(into, offset, isOptional) {
         const length = Math.max(0, Math.min(into.length, size - offset));
-        if (length > 0) await connections.readAt(into.subarray(0, length), offset);
+        if (length > 0) await connections.readAt(into.subarray(0, length), offset, isOptional);
         return length;
       },
       close: () => this.close(),

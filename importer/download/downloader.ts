@@ -8,15 +8,17 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { MIB } from "../../formats/bytes.ts";
 import { asError, Interrupted } from "../errors.ts";
-import { endOf } from "../io/pieces.ts";
+import { endOf, MAX_GAP } from "../io/pieces.ts";
 import type { PieceDownloader, PieceSink, Span } from "../io/pieces.ts";
 import { tuneConnections } from "./connection-tuner.ts";
 import type { RateSample, TunedDownload } from "./connection-tuner.ts";
 import type { Connections } from "./connections.ts";
-import { GapBudget } from "./response-cursor.ts";
 
 /** Pieces that are planned at once. */
 const MAX_PLANNED = 1024;
+
+/** The part of the wanted bytes that may be downloaded a second time in vain, so that a scattered image is not fetched many times over. */
+const MAX_WASTE = 1 / 4;
 
 const MIN_SEGMENT = 2 * MIB;
 
@@ -28,8 +30,10 @@ export class Downloader implements PieceDownloader, TunedDownload {
   connections = 1;
   readonly #server: Connections;
   readonly #closing = new AbortController();
-  /** The end of the last piece that was begun. */
+  /** The ends of the last piece that was begun, and of the furthest. */
   #position = 0;
+  #furthest = 0;
+  #mayProbe = true;
   #isTuned = false;
 
   constructor(server: Connections, size: number) {
@@ -49,7 +53,8 @@ export class Downloader implements PieceDownloader, TunedDownload {
     };
     for (let queue = take(pieces); queue.length > 0; queue = queue.length > 0 ? queue : take(pieces)) {
       if (failure !== undefined || this.#closing.signal.aborted) throw failure ?? new Interrupted();
-      const count = runLength(queue, this.connections === 1 ? Infinity : this.#segmentLength(queue, sink));
+      const maxLength = this.connections === 1 ? Infinity : this.#segmentLength(queue, sink);
+      const count = runLength(queue, maxLength, this.#furthest);
       if (active.size >= this.connections) await wait();
       else if (this.connections === 1) queue.splice(0, await this.#fetch(queue, count, sink, true));
       else if (!sink.admits(queue[count - 1] as P)) await wait(sink.progress());
@@ -65,17 +70,29 @@ export class Downloader implements PieceDownloader, TunedDownload {
     if (failure !== undefined) throw failure;
   }
 
+  isAt(span: Span): boolean {
+    return this.connections === 1 && this.#server.isAt(span);
+  }
+
+  async readNext(into: Uint8Array, offset: number): Promise<number> {
+    await this.#server.readRun({ offset, length: into.length }, (fill) => fill(into, offset, 0));
+    return into.length;
+  }
+
   sample(ms: number): Promise<RateSample> {
     return this.#server.meter.during(this.#sleep(ms));
   }
 
   async probe(ms: number): Promise<number> {
     const offset = this.size - PROBE_LENGTH;
-    if (offset - this.#position < PROBE_LENGTH) return 0;
-    let rate = 0;
-    await this.#server.probe({ offset, length: PROBE_LENGTH }, async (body) => {
-      rate = (await this.#server.meter.during(Promise.race([this.#discard(body), this.#sleep(ms)]))).bytesPerMs;
+    if (!this.#mayProbe || offset - this.#position < PROBE_LENGTH) return 0;
+    let [rate, hasData] = [0, false];
+    const refusal = await this.#server.probe({ offset, length: PROBE_LENGTH }, async (body) => {
+      const reading = this.#discard(body, () => (hasData = true));
+      rate = (await this.#server.meter.during(Promise.race([reading, this.#sleep(ms)]))).bytesPerMs;
     });
+    // A cold cache is silent while it fetches the file up to that range, and would do so again for every probe.
+    this.#mayProbe = refusal === undefined ? hasData : refusal.context.stalled !== true;
     return rate;
   }
 
@@ -107,6 +124,7 @@ export class Downloader implements PieceDownloader, TunedDownload {
         if (isAlone) await this.#untilAdmitted(piece, sink);
         if (isAlone && this.connections > 1) return;
         this.#position = endOf(piece);
+        this.#furthest = Math.max(this.#furthest, this.#position);
         await sink.take(piece, (into) => fill(into, piece.offset, pieces[done + 1]?.offset));
         done += 1;
       }
@@ -119,10 +137,12 @@ export class Downloader implements PieceDownloader, TunedDownload {
     if (this.#closing.signal.aborted) throw new Interrupted();
   }
 
-  async #discard(body: ByteStream): Promise<void> {
+  async #discard(body: ByteStream, onData: () => void): Promise<void> {
     const buffer = new Uint8Array(64 * 1024);
-    for (let count = await body.read(buffer); count > 0; count = await body.read(buffer))
+    for (let count = await body.read(buffer); count > 0; count = await body.read(buffer)) {
       this.#server.meter.bytes += count;
+      onData();
+    }
   }
 
   #sleep(ms: number): Promise<void> {
@@ -138,16 +158,20 @@ function take<P>(pieces: Iterator<P>): P[] {
   return taken;
 }
 
-/** How many of the first pieces one response can serve; at least one. */
-function runLength(pieces: readonly Span[], maxLength: number): number {
+/**
+ * How many of the first pieces one response can serve; at least one.
+ * @param fetched the file may have been downloaded up to here
+ */
+function runLength(pieces: readonly Span[], maxLength: number, fetched: number): number {
   const start = pieces[0]?.offset ?? 0;
-  const gaps = new GapBudget(0);
   let previous: Span = { offset: start, length: 0 };
+  let allowedWaste = 0;
   for (const [index, piece] of pieces.entries()) {
-    const gap = piece.offset - endOf(previous);
+    const gap = Math.max(0, piece.offset - endOf(previous));
     const follows = piece.offset >= previous.offset && endOf(piece) >= endOf(previous);
-    if (index > 0 && (!follows || !gaps.allows(gap) || endOf(piece) - start > maxLength)) return index;
-    gaps.record(gap, piece.length);
+    if (piece.offset < fetched) allowedWaste -= gap;
+    if (index > 0 && (!follows || gap > MAX_GAP || allowedWaste < 0 || endOf(piece) - start > maxLength)) return index;
+    allowedWaste += piece.length * MAX_WASTE;
     previous = piece;
   }
   return pieces.length;

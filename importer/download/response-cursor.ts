@@ -2,43 +2,17 @@
  * Reads ascending pieces of a file from one long response: skips short gaps, and repeats bytes that two pieces share.
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
-import { MIB } from "../../formats/bytes.ts";
-import { endOf } from "../io/pieces.ts";
+import { endOf, MAX_GAP } from "../io/pieces.ts";
 import type { Span } from "../io/pieces.ts";
 import type { RateMeter } from "./rate-meter.ts";
 
-/** A longer gap is worth a new request. */
-const MAX_GAP = MIB;
-
-/** The part of the wanted bytes that may be downloaded in vain, so that a scattered image is not fetched many times over. */
-const MAX_WASTE = 1 / 4;
-
 /** Compressed clusters share their last sector, also with a piece that is not known yet. */
 const MIN_KEPT = 512;
-
-/** Decides which gaps one response reads through. */
-export class GapBudget {
-  #left: number;
-
-  constructor(initial: number) {
-    this.#left = initial;
-  }
-
-  allows(gap: number): boolean {
-    return gap <= Math.min(MAX_GAP, this.#left);
-  }
-
-  record(gap: number, wanted: number): void {
-    this.#left = Math.max(0, this.#left - Math.max(0, gap)) + wanted * MAX_WASTE;
-  }
-}
 
 export class ResponseCursor {
   readonly #body: ByteStream;
   readonly #end: number;
   readonly #meter: RateMeter;
-  /** Headers and tables precede the first data. */
-  readonly #gaps = new GapBudget(MAX_GAP);
   #position: number;
   /** The bytes just before the position. */
   #kept: Uint8Array = new Uint8Array(0);
@@ -57,7 +31,7 @@ export class ResponseCursor {
 
   /** Whether it reaches the span over a gap that is not worth a new request. */
   covers(span: Span): boolean {
-    return this.reaches(span) && this.#gaps.allows(span.offset - this.#position);
+    return this.reaches(span) && span.offset - this.#position <= MAX_GAP;
   }
 
   /** Drops the bytes before `offset`, but at most `maxLength`. */
@@ -69,10 +43,13 @@ export class ResponseCursor {
     }
   }
 
-  /** @param nextOffset where the next piece begins, if that is known; not before `offset` */
+  /** @param nextOffset where the next piece begins, if that is known; before `offset` if it may lie in the gap */
   async fill(into: Uint8Array, offset: number, nextOffset = Infinity): Promise<void> {
+    await (nextOffset < offset ? this.#fillKeepingGap(into, offset) : this.#fill(into, offset, nextOffset));
+  }
+
+  async #fill(into: Uint8Array, offset: number, nextOffset: number): Promise<void> {
     if (offset < this.#position - this.#kept.length) throw new Error(`the response has passed ${offset}`);
-    this.#gaps.record(offset - this.#position, into.length);
     await this.skip(offset);
     const repeated = this.#kept.subarray(this.#kept.length - (this.#position - offset)).subarray(0, into.length);
     into.set(repeated);
@@ -80,6 +57,15 @@ export class ResponseCursor {
     await this.#read(into.subarray(repeated.length));
     const keptLength = Math.max(MIN_KEPT, this.#position - nextOffset);
     this.#kept = new Uint8Array(into.subarray(Math.max(0, into.length - keptLength)));
+  }
+
+  /** QEMU packs the first compressed clusters of a table into the space that is left before it. */
+  async #fillKeepingGap(into: Uint8Array, offset: number): Promise<void> {
+    const reached = this.#position - Math.min(MIN_KEPT, this.#kept.length);
+    const start = Math.min(offset, Math.max(reached, offset - MAX_GAP));
+    const bytes = new Uint8Array(offset - start + into.length);
+    await this.#fill(bytes, start, start);
+    into.set(bytes.subarray(offset - start));
   }
 
   async #read(into: Uint8Array): Promise<void> {

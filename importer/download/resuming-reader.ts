@@ -1,12 +1,8 @@
 /**
  * Reads a remote file or a range of it as one stream, and continues after cuts, stalls and short responses.
- *
- * Every later response must continue the same version (`continuation.ts`). Where no validator can prove that, because there is
- * none or because a redirect now leads elsewhere, bytes that were already received are fetched again and compared.
  */
 import { readFully } from "../../formats/byte-stream.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
-import { isZero } from "../../formats/bytes.ts";
 import { Interrupted, SourceError } from "../errors.ts";
 import type { BodyReader } from "../http/body-reader.ts";
 import { parseContentRange } from "../http/content-range.ts";
@@ -15,21 +11,12 @@ import type { Answer, HttpClient } from "../http/http-client.ts";
 import type { Place } from "../http/place.ts";
 import type { AnswerHeaders } from "../http/representation.ts";
 import { MAX_ATTEMPTS, WORTHWHILE_LENGTH } from "../http/retry-delay.ts";
-import {
-  changed,
-  checkRangeAnswer,
-  ignoresIfRange,
-  noRanges,
-  RANGE_STATUSES,
-  rangeHeaders,
-  showsChange,
-} from "./continuation.ts";
-import type { ByteRange } from "./continuation.ts";
+import { changed, noRanges } from "./continuation.ts";
+import { Continuity } from "./continuity.ts";
+import type { Requests } from "./continuity.ts";
 import { firstGet } from "./first-get.ts";
 import type { FirstGet } from "./first-get.ts";
-import { Overlap, sampleOf } from "./overlap.ts";
-import type { Sample } from "./overlap.ts";
-import type { RemoteFile } from "./remote-file.ts";
+import { RemoteFile } from "./remote-file.ts";
 
 /** A server that limits connections answers 403 until it notices that an earlier one is closed. */
 const ATTEMPTS_IF_FORBIDDEN = 3;
@@ -52,7 +39,7 @@ export class ResumingReader implements ByteStream {
   /** Of the first GET, if this reader has sent it. */
   headers: AnswerHeaders = { get: () => null };
   readonly #closing = new AbortController();
-  readonly #overlap: Overlap | undefined;
+  readonly #continuity: Continuity;
   #position: number;
   #end: number | undefined;
   #response: Response | undefined;
@@ -62,10 +49,6 @@ export class ResumingReader implements ByteStream {
   /** Where the last failure happened, and where the last complete range ended. */
   #failedAt: number;
   #rangeEndedAt: number | undefined;
-  /** What a short range has left of the overlap to compare. */
-  #uncompared: Uint8Array | undefined;
-  /** It was compared before the current response began, and the file may have changed in between. */
-  #unconfirmed: Sample | undefined;
   #failures = 0;
 
   /** Sends no request yet. @param end undefined: the end of the file */
@@ -73,18 +56,14 @@ export class ResumingReader implements ByteStream {
     this.file = file;
     this.#position = this.#failedAt = start;
     this.#end = end;
-    const isUnvouched = file.representation.validator === undefined && end === undefined;
-    this.#overlap = isUnvouched || file.place.isPinned ? new Overlap() : undefined;
+    this.#continuity = new Continuity(file, this.#requests(), end === undefined);
   }
 
   /** Sends the first GET. @throws SourceError */
   static async open(client: HttpClient, place: Place): Promise<ResumingReader> {
     const first = await firstGet(client, place);
     const startedMs = Date.parse(first.answer.headers.get("date") ?? "") || client.pace.now();
-    const reader = new ResumingReader(
-      { client, place, representation: first.representation, resumes: 0, startedMs },
-      0,
-    );
+    const reader = new ResumingReader(new RemoteFile(client, place, first.representation, startedMs), 0);
     reader.#adopt(first);
     return reader;
   }
@@ -110,39 +89,15 @@ export class ResumingReader implements ByteStream {
         await this.#recover(error);
       }
     }
-    if (this.#isComplete) await this.#confirmSample();
+    if (this.#isComplete) await this.#continuity.confirm();
     return 0;
   }
 
   /** Requests what is missing; `read` does so by itself. @throws SourceError, Interrupted */
   async connect(): Promise<void> {
     if (this.#isFirstGet && this.#position === 0) return await this.#startOver();
-    const { file } = this;
-    if (file.representation.ranges === "none") throw noRanges(file.place);
-    await this.#confirmSample();
-    const repeated = this.#uncompared ?? this.#overlap?.bytes() ?? new Uint8Array(0);
-    const place = file.place.copy();
-    const { href } = place.current;
-    const request = async (): Promise<number> => {
-      const end = await this.#requestUnmoved(place, repeated.length);
-      await this.#compare(repeated.subarray(0, end - (this.#position - repeated.length)));
-      return end;
-    };
-    let end = await request();
-    const isElsewhere = place.current.href !== href;
-    const isUnvouched = isElsewhere || (file.representation.validator === undefined && repeated.length > 0);
-    if (isUnvouched && isZero(repeated) && file.sample !== undefined) {
-      // A server with one slot would not answer beside this response.
-      if (!this.isOptional) this.disconnect();
-      await this.#compareSample(place, file.sample);
-      if (!this.isOptional) {
-        end = await request();
-        if (file.representation.validator === undefined) this.#unconfirmed = file.sample;
-      }
-    }
-    if (isElsewhere) file.place = place;
-    this.#uncompared = end > this.#position ? undefined : repeated.subarray(repeated.length - (this.#position - end));
-    if (end <= this.#position) this.#finishRange();
+    if (this.file.representation.ranges === "none") throw noRanges(this.file.place);
+    if ((await this.#continuity.resume(this.#position)) <= this.#position) this.#finishRange();
   }
 
   /** Frees the connection. The next read continues with a new request. */
@@ -176,78 +131,50 @@ export class ResumingReader implements ByteStream {
     throw changed(place, "its size or its validator differs");
   }
 
-  /**
-   * A validator holds for one resource (RFC 9110, 8.8.1): nginx gives two files of one size and date the same ETag. So another
-   * path may be another release, unless the server hands out a new path for every request.
-   */
-  async #requestUnmoved(place: Place, repeated: number): Promise<number> {
-    const { file } = this;
-    const before = place.resource;
-    let end = await this.#request(place, repeated);
-    const { resource } = place;
-    if (resource === before || file.refusesMoves !== true) return end;
-    this.disconnect();
-    place.pin(place.first, true);
-    end = await this.#request(place, repeated);
-    if (place.resource === resource) throw changed(place, "it now redirects to another location", { moved: true });
-    if (place.resource !== before) file.refusesMoves = false;
-    return end;
+  #requests(): Requests {
+    return {
+      open: (place, start) => this.#request(place, start),
+      take: async (length) => {
+        const into = new Uint8Array(length);
+        const stream = { read: (part: Uint8Array) => this.#receive(part), close: () => undefined };
+        if ((await readFully(stream, into)) < length) throw this.#truncated(undefined);
+        return into;
+      },
+      release: () => {
+        if (!this.isOptional) this.disconnect();
+        return !this.isOptional;
+      },
+      fetch: (file, start, end) => {
+        const other = new ResumingReader(file, start, end);
+        other.isOptional = this.isOptional;
+        return other.readAll(this.#closing.signal);
+      },
+    };
   }
 
-  /** @param repeated bytes before the position to request as well @returns the offset at which the response ends */
-  async #request(place: Place, repeated: number): Promise<number> {
+  /** @returns the offset at which the response ends */
+  async #request(place: Place, start: number): Promise<number> {
     const { file } = this;
+    this.disconnect();
     // Some servers ignore a range without an end.
-    const end = Math.min(this.#end ?? file.representation.size ?? Infinity, this.#position + this.#step);
-    const range = { start: this.#position - repeated, end: end === Infinity ? undefined : end };
+    const wantedEnd = Math.min(this.#end ?? file.representation.size ?? Infinity, this.#position + this.#step);
+    const range = { start, end: wantedEnd === Infinity ? undefined : wantedEnd };
     this.#step *= 2;
-    const answer = await this.#get(place, range);
-    if (repeated === 0 && this.#confirmsEnd(answer)) return (this.#end = this.#position);
-    const said = checkRangeAnswer(answer, range, file.representation, place, file.ignoresIfRange !== true);
-    if ((said.total ?? Infinity) < this.#position) throw changed(place, `it now ends before byte ${this.#position}`);
-    file.representation = { ...file.representation, size: said.total };
-    this.#response = { body: answer.body, end: said.end };
-    return said.end;
-  }
-
-  async #get(place: Place, range: ByteRange): Promise<Answer> {
-    const { file, isOptional } = this;
-    const isConditional = file.ignoresIfRange !== true;
-    const answer = await file.client.get(place, {
-      headers: rangeHeaders(range, isConditional ? file.representation.validator : undefined),
-      statuses: RANGE_STATUSES,
-      policy: isOptional ? "optional" : "continuation",
-      isBulk: true,
-      signal: this.#closing.signal,
-    });
+    const policy = this.isOptional ? "optional" : "continuation";
+    const answer = await file.request(place, range, { policy, signal: this.#closing.signal });
     this.#response = { body: answer.body, end: undefined };
-    const isOverwritten =
-      place.resource === file.place.resource && showsChange(answer, file.representation, file.startedMs);
-    if (isOverwritten && isOptional && file.refusesChanges === true)
-      file.change ??= changed(place, "another request found another version");
-    if (isOptional || !isConditional || !ignoresIfRange(answer, file.representation)) return answer;
-    this.disconnect();
-    file.ignoresIfRange = true;
-    return await this.#get(place, range);
+    if (start === this.#position && this.#confirmsEnd(answer)) return (this.#end = this.#position);
+    const end = file.check(answer, range, place, start < this.#position);
+    if ((file.representation.size ?? Infinity) < this.#position)
+      throw changed(place, `it now ends before byte ${this.#position}`);
+    this.#response = { body: answer.body, end };
+    return end;
   }
 
   /** A 416 ends a file of unknown size if it states this size, or comes from a server whose last range worked. */
   #confirmsEnd({ status, headers }: Answer): boolean {
     if (status !== 416 || this.file.representation.size !== undefined) return false;
     return (parseContentRange(headers.get("content-range"))?.total ?? this.#rangeEndedAt) === this.#position;
-  }
-
-  async #confirmSample(): Promise<void> {
-    if (this.#unconfirmed !== undefined) await this.#compareSample(this.file.place.copy(), this.#unconfirmed);
-    this.#unconfirmed = undefined;
-  }
-
-  async #compareSample(place: Place, { offset, bytes }: Sample): Promise<void> {
-    const end = offset + bytes.length;
-    const { client, representation, refusesMoves = false } = this.file;
-    const other = new ResumingReader({ client, place, representation, refusesMoves, resumes: 0 }, offset, end);
-    other.isOptional = this.isOptional;
-    if (Buffer.compare(bytes, await other.readAll(this.#closing.signal)) !== 0) throw differs(place, end);
   }
 
   /** Reads a short range into memory, and closes the reader. @throws as `read` */
@@ -265,29 +192,22 @@ export class ResumingReader implements ByteStream {
     }
   }
 
-  async #compare(expected: Uint8Array): Promise<void> {
-    const again = new Uint8Array(expected.length);
-    const stream = { read: (into: Uint8Array) => this.#receive(into), close: () => undefined };
-    if ((await readFully(stream, again)) < again.length) throw this.#truncated(undefined);
-    if (Buffer.compare(expected, again) !== 0) throw differs(this.file.place, this.#position);
-  }
-
   /** The one place that decides whether a body is complete. @returns undefined if it has ended */
-  async #readResponse({ end = Infinity, isUnframed }: Response, into: Uint8Array): Promise<number | undefined> {
+  async #readResponse({ body, end = Infinity, isUnframed }: Response, into: Uint8Array): Promise<number | undefined> {
     const count = await this.#receive(into.subarray(0, end - this.#position));
     if (count === 0) {
       if (end !== Infinity) throw this.#truncated(undefined);
       this.disconnect();
-      if (isUnframed !== true || !(await this.#findsMore())) this.#end = this.#position;
+      if (isUnframed === true && (await this.#findsMore())) return undefined;
+      // A 416 has set the end if it confirmed it.
+      this.file.mayBeCut = isUnframed === true && body.lacksCloseNotify && this.#end === undefined;
+      this.#end = this.#position;
       return undefined;
     }
     const isLast = this.#position + count === end;
     if (isLast && (await this.#receive(new Uint8Array(1)).catch(() => 0)) > 0)
       throw changed(this.file.place, `received more than the expected ${end} bytes`);
-    if (this.#overlap !== undefined) {
-      this.#overlap.push(into.subarray(0, count));
-      this.file.sample = sampleOf(into.subarray(0, count), this.#position) ?? this.file.sample;
-    }
+    this.#continuity.record(into.subarray(0, count), this.#position);
     this.#position += count;
     if (isLast) this.#finishRange();
     return count;
@@ -335,24 +255,20 @@ export class ResumingReader implements ByteStream {
     const { place, representation } = this.file;
     const of = representation.size === undefined ? "" : ` of ${representation.size}`;
     const message = `the download of ${place.name} was truncated after ${this.#position}${of} bytes`;
-    return new Cut("SOURCE_TRUNCATED", message, { context: { offset: this.#position }, cause });
+    return new Cut("SOURCE_TRUNCATED", message, { context: { offset: this.#position, passing: true }, cause });
   }
 
   /** Waits before the next attempt. @throws `error` if there is none */
   async #recover(error: unknown): Promise<void> {
     this.disconnect();
-    this.#uncompared = undefined;
+    this.#continuity.reset();
     const wasUseful = this.#position - this.#failedAt >= WORTHWHILE_LENGTH;
     this.#failedAt = this.#position;
     this.#failures = wasUseful ? 1 : this.#failures + 1;
-    const isForbidden = error instanceof SourceError && error.context["status"] === 403;
+    const isForbidden = error instanceof SourceError && error.context.status === 403;
     const attempts = error instanceof Cut ? MAX_ATTEMPTS : isForbidden ? ATTEMPTS_IF_FORBIDDEN : 0;
     if (this.#failures >= attempts || (this.isOptional && !(wasUseful && error instanceof Cut))) throw error;
     if (error instanceof Cut) this.file.resumes += 1;
     await this.file.client.wait(this.#failures, undefined, this.#closing.signal);
   }
-}
-
-function differs(place: Place, end: number): SourceError {
-  return changed(place, `the data before byte ${end} differs from what was received earlier`);
 }

@@ -1,12 +1,14 @@
 /**
- * Copies a random-access image to a target: extents in virtual order, batches in host order, jobs on all threads.
+ * Copies a random-access image to a target, with jobs on all threads.
  */
-import type { DiskImage, Extent } from "../../formats/disk-format.ts";
+import type { DiskImage } from "../../formats/disk-format.ts";
 import { dataRanges } from "../io/data-ranges.ts";
 import { Interrupted } from "../errors.ts";
 import { extentsAhead } from "../io/extents-ahead.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";
+import { RemoteCopier } from "./copy-remote-disk.ts";
+import { routeExtent } from "./disk-outlet.ts";
 import type { DiskOutlet } from "./disk-outlet.ts";
 import { JobDownload } from "./download-jobs.ts";
 import { JobPlanner, REMOTE_RUN_LENGTH, RUN_LENGTH } from "./planner.ts";
@@ -24,13 +26,27 @@ export async function copyDisk(
   signal?: AbortSignal,
 ): Promise<void> {
   const turns = new EventLoopYielder();
-  const isRemote = file.spec.remote !== undefined;
-  const planner = new JobPlanner(file.size, isRemote ? REMOTE_RUN_LENGTH : RUN_LENGTH);
-  const download = file.downloader && new JobDownload(file.downloader, outlet);
   const pause = async (): Promise<void> => {
     await turns.due();
     if (signal?.aborted === true) throw new Interrupted();
   };
+  const { downloader, cache } = file;
+  if (downloader !== undefined && cache !== undefined && outlet.ledger?.countsBatches !== true)
+    await new RemoteCopier(file, { downloader, cache }, outlet, pause).copy(image);
+  else await copyInBatches(image, file, outlet, pause);
+  await outlet.pool.drain();
+  await outlet.ledger?.finish();
+}
+
+/** Lists extents in virtual order, and runs each batch of them in host order. */
+async function copyInBatches(
+  image: DiskImage,
+  file: RandomAccess,
+  outlet: DiskOutlet,
+  pause: () => Promise<void>,
+): Promise<void> {
+  const planner = new JobPlanner(file.size, file.spec.remote === undefined ? RUN_LENGTH : REMOTE_RUN_LENGTH);
+  const download = file.downloader && new JobDownload(file.downloader, outlet);
   const runBatch = async (): Promise<void> => {
     await outlet.settle();
     if (download !== undefined) return await download.run(planner.jobs(), pause);
@@ -41,7 +57,8 @@ export async function copyDisk(
     for (const extent of extents) {
       for (const part of holes.split(extent)) {
         if (planner.isFull) await runBatch();
-        plan(part, planner, outlet);
+        const data = routeExtent(part, outlet);
+        if (data !== undefined) planner.add(data);
       }
     }
     await outlet.settle();
@@ -49,15 +66,4 @@ export async function copyDisk(
     await pause();
   }
   await runBatch();
-  await outlet.pool.drain();
-  await outlet.ledger?.finish();
-}
-
-function plan(extent: Extent, planner: JobPlanner, outlet: DiskOutlet): void {
-  if (extent.kind !== "data") outlet.zero(extent.offset, extent.length);
-  else if (extent.stored.encoding === "inline") outlet.inline(extent.stored.bytes, extent.offset);
-  else {
-    if (extent.stored.encoding !== "plain") outlet.pool.expectDecoding();
-    planner.add({ offset: extent.offset, length: extent.length, stored: extent.stored });
-  }
 }

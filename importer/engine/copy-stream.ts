@@ -15,7 +15,7 @@ import { checkAnswer, checkNeed } from "../io/drive-parser.ts";
 import type { DiskOutlet } from "./disk-outlet.ts";
 import { FutureExtents } from "./future-extents.ts";
 import { Hold } from "./hold.ts";
-import type { Spill } from "./hold.ts";
+import type { Spill } from "../io/spill.ts";
 import { MIN_ZERO_RANGE } from "./executor.ts";
 import { ITEM_FIELDS, setItem } from "./job.ts";
 import { SLOT_LENGTH } from "./slab.ts";

@@ -1,12 +1,14 @@
 /**
  * Routes a disk's extents: data to the job pool, zeros to the target.
  */
+import type { Extent } from "../../formats/disk-format.ts";
 import { TargetError } from "../errors.ts";
 import type { Target } from "../targets/target.ts";
 import type { DiskSums } from "./disk-sums.ts";
 import type { JobLedger } from "./job-ledger.ts";
 import type { JobPool } from "./job-pool.ts";
 import type { JobResult } from "./job.ts";
+import type { DataExtent } from "./planner.ts";
 import type { ZeroRanges } from "./zero-ranges.ts";
 
 export interface DiskOutlet {
@@ -26,6 +28,19 @@ export interface DiskOutlet {
   jobDone(result: JobResult): void;
   /** Called between batches, to zero the collected ranges. */
   settle(): Promise<void>;
+  /** Estimates the bytes of data on the whole disk, for the progress while tables are unread. */
+  expect?(dataBytes: number): void;
+}
+
+/** Passes on an extent that needs no job. @returns any other */
+export function routeExtent(extent: Extent, outlet: DiskOutlet): DataExtent | undefined {
+  if (extent.kind !== "data") outlet.zero(extent.offset, extent.length);
+  else if (extent.stored.encoding === "inline") outlet.inline(extent.stored.bytes, extent.offset);
+  else {
+    if (extent.stored.encoding !== "plain") outlet.pool.expectDecoding();
+    return { offset: extent.offset, length: extent.length, stored: extent.stored };
+  }
+  return undefined;
 }
 
 export function diskOutlet(target: Target, pool: JobPool, zeros: ZeroRanges, sums?: DiskSums): DiskOutlet {

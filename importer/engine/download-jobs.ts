@@ -32,7 +32,7 @@ export class JobDownload implements PieceSink<JobPiece> {
    * Resolves once all are submitted.
    * @param pause lets signals through while kept data is read back
    */
-  async run(jobs: Generator<FileJob>, pause: () => Promise<void>): Promise<void> {
+  async run(jobs: IterableIterator<FileJob>, pause: () => Promise<void>): Promise<void> {
     const repeated: JobPiece[] = [];
     while (this.#outlet.ledger?.isReadingBack === true) {
       const next = jobs.next();

@@ -1,107 +1,88 @@
 /**
- * Extents whose bytes have not come by yet, the lowest host offset first: a binary heap of numbers, six a row.
+ * Extents whose bytes have not come by yet, the lowest host offset first: a binary heap of sorted, packed runs.
  */
+import { MIB } from "../../formats/bytes.ts";
 import { FormatError } from "../../formats/errors.ts";
-import { ENCODINGS } from "./job.ts";
+import { ExtentRun } from "./extent-run.ts";
 import type { DataExtent } from "./planner.ts";
 
-/**
- * The most extents that wait: 48 MiB of numbers at the very worst. Reached only by an image whose tables all come first
- * and describe more than a million scattered clusters.
- */
-const MAX_FUTURE = 1024 * 1024;
+/** The most memory that waiting extents take. That is over 15 million of them, or a terabyte of scattered 64 KiB clusters. */
+export const MAX_FUTURE_LENGTH = 160 * MIB;
 
-const FIELDS = 6;
+/** What a run costs beside its bytes. */
+const RUN_OVERHEAD = 384;
+
+/** Extents that are added one after another are packed together, up to this many. */
+const RUN_EXTENTS = 4096;
 
 export class FutureExtents {
-  #rows = new Float64Array(1024 * FIELDS);
-  #count = 0;
+  /** The memory in use. */
+  byteLength = 0;
+  readonly #heap: ExtentRun[] = [];
+  #added: DataExtent[] = [];
 
   get isEmpty(): boolean {
-    return this.#count === 0;
+    return this.nextOffset === Infinity;
   }
 
-  /** Host offset of the first; Infinity if there is none. */
+  /** Host offset of the first; Infinity if there is none. @throws as `add` */
   get nextOffset(): number {
-    return this.#count === 0 ? Infinity : (this.#rows[0] ?? 0);
+    this.#pack();
+    return this.#key(0);
   }
 
+  /** @throws FormatError FORMAT_OUT_OF_BOUNDS above MAX_FUTURE_LENGTH */
   add(extent: DataExtent): void {
-    if (this.#count === MAX_FUTURE) {
-      throw new FormatError(
-        "FORMAT_OUT_OF_BOUNDS",
-        `the image's tables list more than ${MAX_FUTURE} extents ahead of their data, too many for a stream`,
-        { remedy: "Use a local file or a server that supports range requests." },
-      );
-    }
-    if ((this.#count + 1) * FIELDS > this.#rows.length) {
-      const larger = new Float64Array(this.#rows.length * 2);
-      larger.set(this.#rows);
-      this.#rows = larger;
-    }
-    const { stored } = extent;
-    const encoding = ENCODINGS.indexOf(stored.encoding);
-    const [decodedLength, skip] = stored.encoding === "plain" ? [0, 0] : [stored.decodedLength, stored.skip];
-    // Encoding and decoded length share a field: both are small.
-    const row = [stored.offset, stored.length, extent.offset, extent.length, decodedLength * 8 + encoding, skip];
-    this.#rows.set(row, this.#count * FIELDS);
-    this.#siftUp(this.#count);
-    this.#count += 1;
+    if (this.#added.push(extent) === RUN_EXTENTS) this.#pack();
   }
 
   /** Takes the first. */
   take(): DataExtent {
-    if (this.#count === 0) throw new Error("no extent is waiting");
-    const extent = this.#extentAt(0);
-    this.#count -= 1;
-    this.#rows.copyWithin(0, this.#count * FIELDS, (this.#count + 1) * FIELDS);
+    this.#pack();
+    const [run] = this.#heap;
+    if (run === undefined) throw new Error("no extent is waiting");
+    const extent = run.current;
+    if (!run.advance()) {
+      this.byteLength -= run.byteLength + RUN_OVERHEAD;
+      this.#swap(0, this.#heap.length - 1);
+      this.#heap.pop();
+    }
     this.#siftDown();
     return extent;
   }
 
-  #extentAt(row: number): DataExtent {
-    const [hostOffset = 0, storedLength = 0, offset = 0, length = 0, packed = 0, skip = 0] = this.#rows.subarray(
-      row * FIELDS,
-      (row + 1) * FIELDS,
-    );
-    const encoding = ENCODINGS[packed % 8] ?? "plain";
-    if (encoding === "plain") return { offset, length, stored: { encoding, offset: hostOffset, length: storedLength } };
-    const decodedLength = Math.floor(packed / 8);
-    return { offset, length, stored: { encoding, offset: hostOffset, length: storedLength, decodedLength, skip } };
-  }
-
-  #siftUp(from: number): void {
-    let row = from;
-    while (row > 0) {
-      const parent = (row - 1) >> 1;
-      if (this.#key(parent) <= this.#key(row)) return;
-      this.#swap(parent, row);
-      row = parent;
+  #pack(): void {
+    if (this.#added.length === 0) return;
+    const run = new ExtentRun(this.#added);
+    this.#added = [];
+    this.byteLength += run.byteLength + RUN_OVERHEAD;
+    if (this.byteLength > MAX_FUTURE_LENGTH) {
+      throw new FormatError(
+        "FORMAT_OUT_OF_BOUNDS",
+        `the image's tables list more than ${MAX_FUTURE_LENGTH / MIB} MiB of extents ahead of their data, too many for a stream`,
+        { remedy: "Use a local file or a server that supports range requests." },
+      );
     }
+    let at = this.#heap.push(run) - 1;
+    for (; at > 0 && this.#key((at - 1) >> 1) > this.#key(at); at = (at - 1) >> 1) this.#swap((at - 1) >> 1, at);
   }
 
   #siftDown(): void {
-    let row = 0;
-    for (;;) {
-      const left = 2 * row + 1;
-      if (left >= this.#count) return;
-      const right = left + 1;
-      const child = right < this.#count && this.#key(right) < this.#key(left) ? right : left;
-      if (this.#key(row) <= this.#key(child)) return;
-      this.#swap(row, child);
-      row = child;
+    for (let at = 0; ;) {
+      const child = 2 * at + (this.#key(2 * at + 2) < this.#key(2 * at + 1) ? 2 : 1);
+      if (this.#key(at) <= this.#key(child)) return;
+      this.#swap(at, child);
+      at = child;
     }
   }
 
-  #key(row: number): number {
-    return this.#rows[row * FIELDS] ?? 0;
+  #key(at: number): number {
+    return at < this.#heap.length ? (this.#heap[at] as ExtentRun).hostOffset : Infinity;
   }
 
   #swap(a: number, b: number): void {
-    for (let i = 0; i < FIELDS; i++) {
-      const kept = this.#rows[a * FIELDS + i] ?? 0;
-      this.#rows[a * FIELDS + i] = this.#rows[b * FIELDS + i] ?? 0;
-      this.#rows[b * FIELDS + i] = kept;
-    }
+    const kept = this.#heap[a] as ExtentRun;
+    this.#heap[a] = this.#heap[b] as ExtentRun;
+    this.#heap[b] = kept;
   }
 }

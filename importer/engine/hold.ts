@@ -3,6 +3,7 @@
  */
 import { partitionPoint } from "../../formats/partition-point.ts";
 import { SourceError } from "../errors.ts";
+import type { Spill } from "../io/spill.ts";
 
 /** The most bytes held in memory. Images that qemu-img or a guest wrote hold well under a tenth of it. */
 export const MAX_HELD_BYTES = 24 * 1024 * 1024;
@@ -18,13 +19,6 @@ const RANGE_OVERHEAD = 128;
  * cluster, whose L2 table follows within a cluster or two.
  */
 const TAIL_WINDOW = 16 * 1024 * 1024;
-
-/** Where the overflow goes. */
-export interface Spill {
-  write(bytes: Uint8Array, offset: number): void;
-  read(into: Uint8Array, offset: number): void;
-  close(): void;
-}
 
 interface Held {
   readonly start: number;

@@ -9,6 +9,7 @@ import { crc32 } from "node:zlib";
 import { MIB } from "../../formats/bytes.ts";
 import { asError, SourceError } from "../errors.ts";
 import { ChangeSignal } from "../system/change-signal.ts";
+import { BATCHED_VERSION } from "../targets/checkpoint-store.ts";
 import type { Checkpoint, CheckpointStore } from "../targets/checkpoint-store.ts";
 import { BOOT_AREA } from "../targets/target.ts";
 import type { Target } from "../targets/target.ts";
@@ -23,7 +24,7 @@ const SAVE_INTERVAL = 24 * MIB;
 /** The download stays within this of the last checkpoint, which bounds what a restart fetches again. */
 const MAX_UNSAVED = 96 * MIB;
 
-interface Position extends Omit<Checkpoint, "data"> {
+interface Position extends Omit<Checkpoint, "data" | "version"> {
   /** Bytes that this run downloads up to and including this job. */
   readonly bytes: number;
 }
@@ -65,6 +66,11 @@ export class JobLedger {
   constructor(options: LedgerOptions) {
     this.#options = options;
     this.#data = options.restored?.data ?? "";
+  }
+
+  /** The checkpoint counts jobs that were planned in batches, so the import goes on in that way. */
+  get countsBatches(): boolean {
+    return this.#options.restored?.version === BATCHED_VERSION;
   }
 
   /** The next job is one that the checkpoint counts. */

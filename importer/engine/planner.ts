@@ -31,20 +31,21 @@ export interface DataExtent {
 export class JobPlanner {
   readonly #hostSize: number;
   readonly #runLength: number;
-  readonly #items = new Float64Array(MAX_BATCH * ITEM_FIELDS);
+  readonly #items: Float64Array;
   #count = 0;
 
   /**
    * @param hostSize  length of the image file; no job reads past it
    * @param runLength the most bytes one job reads of plain extents
    */
-  constructor(hostSize: number, runLength = RUN_LENGTH) {
+  constructor(hostSize: number, runLength = RUN_LENGTH, batchRows = MAX_BATCH) {
+    this.#items = new Float64Array(batchRows * ITEM_FIELDS);
     this.#hostSize = hostSize;
     this.#runLength = runLength;
   }
 
   get isFull(): boolean {
-    return this.#count === MAX_BATCH;
+    return this.#count * ITEM_FIELDS === this.#items.length;
   }
 
   add(extent: DataExtent): void {

@@ -3,7 +3,7 @@
  * outlives the process.
  */
 import fs from "node:fs";
-import type { Spill } from "./hold.ts";
+import type { Spill } from "../io/spill.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { toTargetError } from "../errors.ts";
 import { openUnnamed } from "../io/temporary-file.ts";

@@ -12,13 +12,15 @@ export interface Throttle {
   taken(bytes: number, signal: AbortSignal): Promise<void>;
 }
 
+type Body = ByteStream & { readonly lacksCloseNotify?: boolean };
+
 export class BodyReader implements ByteStream {
-  readonly #body: ByteStream;
+  readonly #body: Body;
   readonly #watch: StallWatch;
   readonly #throttle: Throttle | undefined;
 
   /** @param watch aborts the request; its timer runs while a read waits */
-  constructor(body: ByteStream, watch: StallWatch, throttle?: Throttle) {
+  constructor(body: Body, watch: StallWatch, throttle?: Throttle) {
     this.#body = body;
     this.#watch = watch;
     this.#throttle = throttle;
@@ -27,6 +29,11 @@ export class BodyReader implements ByteStream {
   /** The timeout, if a read has run into it. */
   get stalledMs(): number | undefined {
     return this.#watch.stalled ? this.#watch.limitMs : undefined;
+  }
+
+  /** The TLS connection has ended without being shut down. */
+  get lacksCloseNotify(): boolean {
+    return this.#body.lacksCloseNotify === true;
   }
 
   /** Rejects with the raw socket or library error, which is not safe to show. */

@@ -6,6 +6,7 @@
 import type net from "node:net";
 import { copyBytes } from "../../formats/bytes.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
+import { watchCloseNotify } from "./close-notify.ts";
 import { codeOf, SocketError } from "./redact.ts";
 
 /** The socket pauses while this much is unread. */
@@ -19,6 +20,8 @@ const LINE_FEED = 10;
 export class BufferedSocket implements ByteStream {
   /** For writing only. */
   readonly socket: net.Socket;
+  /** Its TLS ended without close_notify, so the peer may have meant to send more. */
+  lacksCloseNotify = false;
   readonly #ring = Buffer.allocUnsafeSlow(RING_LENGTH);
   /** Bytes since the connection began. */
   #received = 0;
@@ -32,6 +35,7 @@ export class BufferedSocket implements ByteStream {
     // Node.js ignores `onread` for TLS inside a proxy's tunnel.
     this.socket.on("data", (chunk: Buffer) => this.#copy(chunk));
     this.socket.on("error", (error) => this.#finish(new SocketError(error.message, codeOf(error))));
+    watchCloseNotify(this.socket, () => (this.lacksCloseNotify = true));
     this.socket.on("end", () => this.#finish(undefined));
   }
 

@@ -5,6 +5,7 @@ import type { ByteStream } from "../../formats/byte-stream.ts";
 import { BufferedSocket } from "./buffered-socket.ts";
 import { SocketError } from "./redact.ts";
 import { isHeader } from "./request-headers.ts";
+import { requestTarget } from "./request-target.ts";
 import { ResponseBody } from "./response-body.ts";
 import { readHead } from "./response-head.ts";
 import type { ResponseHead } from "./response-head.ts";
@@ -77,5 +78,5 @@ function requestText(request: BulkRequest): string {
   const all = [...defaults.filter(([name]) => !names.includes(name.toLowerCase())), ...headers];
   const lines = all.map(([name, value]) => `${name}: ${value}\r\n`);
   const origin = forwarder === undefined ? "" : `http://${hostOf(request)}`;
-  return `GET ${origin}${url.pathname}${url.search} HTTP/1.1\r\n${lines.join("")}\r\n`;
+  return `GET ${origin}${requestTarget(url)} HTTP/1.1\r\n${lines.join("")}\r\n`;
 }

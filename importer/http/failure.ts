@@ -3,7 +3,7 @@
  */
 import { STATUS_CODES } from "node:http";
 import { SourceError } from "../errors.ts";
-import type { SourceErrorCode } from "../errors.ts";
+import type { SourceErrorCode, SourceErrorDetails } from "../errors.ts";
 import type { Place } from "./place.ts";
 import { codeOf, reasonOf } from "./redact.ts";
 import { parseRetryAfter } from "./retry-delay.ts";
@@ -51,17 +51,13 @@ export function connectionFailure(error: unknown, place: Place, proxy?: URL): Fa
   if (TLS_CODES.test(code) && !isDamagedRecord) {
     const message = `the TLS handshake with ${place.current.host} failed: ${reason}`;
     const remedy = code === UNKNOWN_THUMBPRINT ? THUMBPRINT_REMEDY : TLS_REMEDY;
-    return {
-      error: new SourceError("SOURCE_TLS", message, { remedy, context: { reason: code } }),
-      mayRetry: false,
-    };
+    return failureOf(false, "SOURCE_TLS", message, { remedy, context: { reason: code } });
   }
   const by = proxy === undefined ? "" : ` through the proxy ${proxy.host}`;
-  const failed = new SourceError("SOURCE_UNAVAILABLE", `cannot read ${place.name}${by}`, {
+  return failureOf(PASSING_CODES.has(code) || isDamagedRecord, "SOURCE_UNAVAILABLE", `cannot read ${place.name}${by}`, {
     cause: causeOf(error),
     context: { errno: code, ...(proxy === undefined ? {} : { proxy: true }) },
   });
-  return { error: failed, mayRetry: PASSING_CODES.has(code) || isDamagedRecord };
 }
 
 /** node-fetch's error contains the URL with its query string, so only the reason is kept. */
@@ -81,18 +77,14 @@ export function stallFailure(place: Place, limitMs: number): Failure {
   const message = `${place.name} timed out: no data for ${limitMs / 1000} seconds`;
   const remedy =
     "If the server needs longer, as a proxy does that fetches the whole file first, raise --stall-timeout.";
-  return {
-    error: new SourceError("SOURCE_UNAVAILABLE", message, { remedy, context: { stalled: true } }),
-    mayRetry: true,
-  };
+  return failureOf(true, "SOURCE_UNAVAILABLE", message, { remedy, context: { stalled: true } });
 }
 
 function proxyFailure(status: number, place: Place): Failure {
   const message = `the proxy refused to connect to ${place.current.host}: it returned ${statusText(status)}`;
   const context = { status, proxy: true };
-  if (status === 407)
-    return { error: new SourceError("SOURCE_DENIED", message, { remedy: PROXY_REMEDY, context }), mayRetry: false };
-  return { error: new SourceError("SOURCE_UNAVAILABLE", message, { context }), mayRetry: isPassingStatus(status) };
+  if (status === 407) return failureOf(false, "SOURCE_DENIED", message, { remedy: PROXY_REMEDY, context });
+  return failureOf(isPassingStatus(status), "SOURCE_UNAVAILABLE", message, { context });
 }
 
 const PROXY_REMEDY = "Add the user name and password to the proxy URL.";
@@ -109,11 +101,15 @@ export function statusFailure(
   asRegistry = false,
 ): Failure {
   const remedy = remedyFor(status, headers, place, asRegistry);
-  const error = new SourceError(codeFor(status), `${place.name} returned ${statusText(status)}`, {
-    ...(remedy === undefined ? {} : { remedy }),
-    context: { status },
-  });
-  const mayRetry = isPassingStatus(status);
+  const { error, mayRetry } = failureOf(
+    isPassingStatus(status),
+    codeFor(status),
+    `${place.name} returned ${statusText(status)}`,
+    {
+      ...(remedy === undefined ? {} : { remedy }),
+      context: { status },
+    },
+  );
   return { error, mayRetry, retryAfterMs: mayRetry ? parseRetryAfter(headers.get("retry-after"), nowMs) : undefined };
 }
 
@@ -129,11 +125,10 @@ function codeFor(status: number): SourceErrorCode {
   return "SOURCE_UNAVAILABLE";
 }
 
-/** Whether the same request may succeed later. */
-export function isPassing({ code, context }: SourceError): boolean {
-  const { status, errno, stalled } = context;
-  const isCut = code === "SOURCE_TRUNCATED" && context["offset"] !== undefined;
-  return isCut || stalled === true || isPassingStatus(Number(status)) || PASSING_CODES.has(String(errno));
+/** @param mayRetry the failure is transient */
+function failureOf(mayRetry: boolean, code: SourceErrorCode, message: string, details: SourceErrorDetails): Failure {
+  const context = mayRetry ? { ...details.context, passing: true as const } : { ...details.context };
+  return { error: new SourceError(code, message, { ...details, context }), mayRetry };
 }
 
 function isPassingStatus(status: number): boolean {

@@ -25,6 +25,7 @@ import { isRedirect, nextHop } from "./redirects.ts";
 import type { Hop } from "./redirects.ts";
 import type { AnswerHeaders } from "./representation.ts";
 import { checkHeaders, requestHeaders } from "./request-headers.ts";
+import { forgetSpelling, hasOwnSpelling } from "./request-target.ts";
 import { MAX_ATTEMPTS, retryDelayMs } from "./retry-delay.ts";
 import { StallWatch } from "./stall.ts";
 
@@ -62,6 +63,9 @@ type Response = Omit<Answer, "body"> & { readonly body: ByteStream };
 
 /** A transient failure is first retried in place: another mirror may have another ETag, which restarts the import. */
 const ATTEMPTS_AT_PINNED_URL = 3;
+
+/** A server may insist on escapes, or a signature may cover them. */
+const REFUSED_SPELLING: readonly number[] = [400, 403, 404];
 
 /** A server with one slot queues a request behind our own open response. */
 const OPTIONAL_STALL_MS = 5000;
@@ -114,7 +118,7 @@ export class HttpClient {
     using _ = "error" in outcome && outage !== undefined ? markWaiting(outage) : undefined;
     for (let attempt = 1; "error" in outcome; attempt++) {
       // 429 is not an outage.
-      const limitMs = outcome.error.context["status"] === 429 ? 0 : (outage?.limitMs ?? 0);
+      const limitMs = outcome.error.context.status === 429 ? 0 : (outage?.limitMs ?? 0);
       const isExhausted = attempt >= MAX_ATTEMPTS && Number(this.pace.ticks() - started) / 1e6 >= limitMs;
       if (!outcome.mayRetry || !repeats || isExhausted) throw outcome.error;
       await this.wait(attempt, outcome.retryAfterMs, signal);
@@ -138,8 +142,8 @@ export class HttpClient {
   /** A redirect target may have expired, with any status, or become unreachable. Then the original URL is retried. */
   async #try(place: Place, request: SendRequest, signal: AbortSignal, attempt: number): Promise<Answer | Failure> {
     // Read before the request, since concurrent requests renew the same place.
-    const { current, isTrusted, isPinned } = place;
-    const outcome = await this.#follow(place, { url: current, isTrusted }, request, signal);
+    const { hop, isPinned } = place;
+    const outcome = await this.#follow(place, hop, request, signal);
     if (!("error" in outcome) || !isPinned || (outcome.mayRetry && attempt < ATTEMPTS_AT_PINNED_URL)) return outcome;
     const renewed = await this.#follow(place, { url: place.first, isTrusted: true }, request, signal);
     // The original URL may be single-use, while its target can still recover.
@@ -152,12 +156,12 @@ export class HttpClient {
     for (;;) {
       const hop = hops.at(-1);
       if (hop === undefined) throw new Error("no URL to request");
-      const outcome = await this.#askAsSomebody(place, hop, request, signal);
+      const outcome = await this.#askAsSpelled(place, hop, request, signal);
       if ("error" in outcome) return outcome;
       const isAnswer = !isRedirect(outcome.status) || request.statuses.includes(outcome.status);
       if (isAnswer || request.method === "POST" || place.isSecret) {
         if (request.statuses.includes(outcome.status)) {
-          if (hops.length > 1 || start.url === place.first) place.pin(hop.url, hop.isTrusted);
+          if (hops.length > 1 || start.url === place.first) place.pin(hop.url, hop.isTrusted, hop.auth);
           return outcome;
         }
         outcome.body.close();
@@ -171,8 +175,18 @@ export class HttpClient {
     }
   }
 
+  /** Retries once with the URL escaped, if it is refused as it was spelled. */
+  async #askAsSpelled(place: Place, hop: Hop, request: SendRequest, signal: AbortSignal): Promise<Answer | Failure> {
+    const outcome = await this.#askAuthorized(place, hop, request, signal);
+    if ("error" in outcome || !REFUSED_SPELLING.includes(outcome.status) || !hasOwnSpelling(hop.url)) return outcome;
+    outcome.body.close();
+    const escaped = await this.#askAuthorized(place, { ...hop, url: new URL(hop.url) }, request, signal);
+    if (!("error" in escaped) && escaped.status < 400) forgetSpelling(hop.url);
+    return escaped;
+  }
+
   /** Retries once after a 401 if the authorizer has new credentials. */
-  async #askAsSomebody(place: Place, hop: Hop, request: SendRequest, signal: AbortSignal): Promise<Answer | Failure> {
+  async #askAuthorized(place: Place, hop: Hop, request: SendRequest, signal: AbortSignal): Promise<Answer | Failure> {
     const outcome = await this.#ask(place, hop, request, signal);
     if ("error" in outcome || outcome.status !== 401 || !hop.isTrusted || place.auth !== undefined) return outcome;
     if ((await this.#authorizer.refused?.(outcome.headers.get("www-authenticate") ?? undefined)) !== true)

@@ -5,10 +5,12 @@
  * extra headers are dropped permanently at the first redirect to another origin.
  */
 import { UsageError } from "../errors.ts";
-import { authOf, withoutAuth } from "./basic-auth.ts";
+import { authOf } from "./basic-auth.ts";
 import type { BasicAuth } from "./basic-auth.ts";
 import { CookieJar } from "./cookies.ts";
 import { redactUrl } from "./redact.ts";
+import type { Hop } from "./redirects.ts";
+import { spelledAs } from "./request-target.ts";
 
 export class Place {
   /** Safe to show. */
@@ -21,6 +23,7 @@ export class Place {
   readonly cookies: CookieJar;
   #current: URL;
   #isTrusted = true;
+  #redirectAuth: BasicAuth | undefined;
 
   private constructor(first: URL, auth: BasicAuth | undefined, name: string | undefined, cookies = new CookieJar()) {
     this.cookies = cookies;
@@ -41,13 +44,13 @@ export class Place {
     if (url.protocol !== "http:" && url.protocol !== "https:") {
       throw new UsageError(`${name ?? redactUrl(url)} is not an http or https URL`);
     }
-    return new Place(withoutAuth(url), authOf(url), name);
+    return new Place(spelledAs(url, text), authOf(url), name);
   }
 
   /** A place that can be pinned elsewhere without changing this one. */
   copy(): Place {
     const place = new Place(this.first, this.auth, this.isSecret ? this.name : undefined, this.cookies);
-    place.pin(this.#current, this.#isTrusted);
+    place.pin(this.#current, this.#isTrusted, this.#redirectAuth);
     return place;
   }
 
@@ -77,7 +80,13 @@ export class Place {
     return this.#current.href !== this.first.href;
   }
 
-  pin(url: URL, isTrusted: boolean): void {
+  /** Where the next request begins. */
+  get hop(): Hop {
+    return { url: this.#current, isTrusted: this.#isTrusted, auth: this.#redirectAuth };
+  }
+
+  pin(url: URL, isTrusted: boolean, auth?: BasicAuth): void {
+    this.#redirectAuth = auth;
     this.#current = url;
     this.#isTrusted = isTrusted;
   }

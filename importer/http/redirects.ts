@@ -5,13 +5,17 @@
  * anywhere. An upgrade from http to https on the same host keeps them.
  */
 import { SourceError } from "../errors.ts";
-import { withoutAuth } from "./basic-auth.ts";
+import { authOf } from "./basic-auth.ts";
+import type { BasicAuth } from "./basic-auth.ts";
 import { redactUrl } from "./redact.ts";
+import { spelledAs } from "./request-target.ts";
 
 export interface Hop {
   readonly url: URL;
   /** Whether credentials and extra headers are sent. */
   readonly isTrusted: boolean;
+  /** The user info of a redirect to this origin. */
+  readonly auth?: BasicAuth | undefined;
 }
 
 export interface RedirectRules {
@@ -37,12 +41,14 @@ export function nextHop(hops: readonly Hop[], location: string | null, rules: Re
   const first = hops[0];
   if (from === undefined || first === undefined) throw new Error("a redirect without a request");
   const name = redactUrl(first.url);
-  const named = location === null ? null : URL.parse(percentEncoded(location), from.url.href);
+  const text = percentEncoded(location ?? "");
+  const named = location === null ? null : URL.parse(text, from.url.href);
   if (named === null || (named.protocol !== "http:" && named.protocol !== "https:")) {
     throw new SourceError("SOURCE_UNAVAILABLE", `${name} redirects to a location that is not an http or https URL`);
   }
-  const url = withoutAuth(named);
-  if (rules.hasNewCookie !== true && hops.some((hop) => hop.url.href === url.href)) {
+  const url = spelledAs(named, text);
+  const auth = authOf(named) ?? (url.origin === from.url.origin ? from.auth : undefined);
+  if (rules.hasNewCookie !== true && hops.some((hop) => hop.url.href === url.href && hop.auth?.user === auth?.user)) {
     throw new SourceError("SOURCE_UNAVAILABLE", `${name} has a redirect loop through ${redactUrl(url)}`);
   }
   if (hops.length > MAX_REDIRECTS) {
@@ -54,7 +60,7 @@ export function nextHop(hops: readonly Hop[], location: string | null, rules: Re
     });
   }
   const isUpgrade = from.url.protocol === "http:" && url.protocol === "https:" && url.hostname === from.url.hostname;
-  return { url, isTrusted: from.isTrusted && (url.origin === from.url.origin || isUpgrade) };
+  return { url, isTrusted: from.isTrusted && (url.origin === from.url.origin || isUpgrade), ...(auth && { auth }) };
 }
 
 /** A header arrives as one character per byte; the URL parser would encode each of them as UTF-8 again. */

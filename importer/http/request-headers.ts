@@ -6,6 +6,7 @@ import { validateHeaderName, validateHeaderValue } from "node:http";
 import { UsageError } from "../errors.ts";
 import { basicAuthorizer } from "./authorization.ts";
 import type { Authorizer, Method } from "./authorization.ts";
+import { basicHeader } from "./basic-auth.ts";
 import type { HttpOptions } from "./http-options.ts";
 import type { Place } from "./place.ts";
 import type { Hop } from "./redirects.ts";
@@ -36,11 +37,15 @@ export async function requestHeaders(
     merged(own, merged(extra, Object.entries(request.headers ?? {}))),
     place.cookies.headerFor(hop.url),
   );
-  if (!hop.isTrusted) return unsigned;
   const asking = place.auth === undefined ? authorizer : basicAuthorizer(place.auth);
-  const auth = await asking.headers({ method: request.method, url: hop.url, headers: unsigned });
+  const auth = hop.isTrusted ? await asking.headers({ method: request.method, url: hop.url, headers: unsigned }) : [];
+  // The user's own credentials outrank those of a redirect.
+  const offered: [string, string][] = hop.auth === undefined ? [] : [["Authorization", basicHeader(hop.auth)]];
   return merged(
-    auth.map(([name, value]): [string, string] => [name, value]),
+    merged(
+      offered,
+      auth.map(([name, value]): [string, string] => [name, value]),
+    ),
     unsigned,
   );
 }

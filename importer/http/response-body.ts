@@ -35,6 +35,10 @@ export class ResponseBody implements ByteStream {
     if (length === 0 && !isChunked(headers)) ended();
   }
 
+  get lacksCloseNotify(): boolean {
+    return this.#socket.lacksCloseNotify;
+  }
+
   /** @throws SocketError, also if a body without a length ends in a reset */
   read(into: Uint8Array): number | Promise<number> {
     if (into.length === 0) return 0;

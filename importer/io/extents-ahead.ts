@@ -5,6 +5,7 @@
 import { aliasCheck } from "../../formats/alias-check.ts";
 import type { DiskImage, Extent } from "../../formats/disk-format.ts";
 import { driveParser } from "./drive-parser.ts";
+import type { Span } from "./pieces.ts";
 import type { RandomAccess } from "./random-access.ts";
 
 /** Windows that are parsed at once over the network. */
@@ -64,6 +65,19 @@ export async function* extentsAhead(
       if (offset >= window.end) break;
     }
     if (isRemote) length = nextLength(length, count, Math.min(firstLength, MIN_LENGTH));
+  }
+}
+
+/** The extents of one range, as the parser answers. */
+export async function* extentsOf(
+  image: DiskImage,
+  range: Span,
+  file: Pick<RandomAccess, "readAt">,
+): AsyncGenerator<readonly Extent[]> {
+  for (let { offset } = range, end = offset + range.length; offset < end;) {
+    const answer = await driveParser(image.extents(offset, end - offset), file);
+    yield answer;
+    offset = endOf(answer, offset);
   }
 }
 

@@ -1,6 +1,10 @@
 /**
  * The interface between a download, which fetches pieces of a remote file, and the code that consumes them.
  */
+import { MIB } from "../../formats/bytes.ts";
+
+/** A response reads through gaps up to this length. A longer one is worth a new request. */
+export const MAX_GAP = MIB;
 
 export interface Span {
   readonly offset: number;
@@ -30,4 +34,15 @@ export interface PieceDownloader {
    * @throws SourceError, Interrupted, or what the sink does
    */
   download<P extends Span>(pieces: Iterator<P>, sink: PieceSink<P>): Promise<void>;
+  /** Whether the download is a single response, which has the span just ahead. */
+  isAt(span: Span): boolean;
+  /** Reads a table between two calls of `download`. The next piece may lie in the gap before it. @returns its length */
+  readNext(into: Uint8Array, offset: number): Promise<number>;
+}
+
+export interface ReadCache {
+  /** Whether the bytes are here, once pending requests have ended. */
+  has(span: Span): Promise<boolean>;
+  /** Fetches them if the server allows a further connection. @throws SourceError, Interrupted */
+  prefetch(span: Span): Promise<void>;
 }

@@ -10,7 +10,7 @@ import fs from "node:fs";
 import type { FileSpan } from "../../formats/linked-image.ts";
 import { partitionPoint } from "../../formats/partition-point.ts";
 import { SourceError } from "../errors.ts";
-import type { PieceDownloader } from "./pieces.ts";
+import type { PieceDownloader, ReadCache } from "./pieces.ts";
 
 export interface RandomAccess {
   readonly size: number;
@@ -23,6 +23,8 @@ export interface RandomAccess {
   readonly spec: ReadSpec;
   /** Of a remote file: reads its data in long responses. */
   readonly downloader?: PieceDownloader | undefined;
+  /** Of a remote file: holds its tables. */
+  readonly cache?: ReadCache | undefined;
   /** Cancels pending reads. The descriptor is closed by its owner. */
   close(): void;
 }

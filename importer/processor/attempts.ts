@@ -1,14 +1,17 @@
 /**
  * Runs an import, and restarts it from the beginning where that can help: once as a single stream if the server's
- * ranges prove unusable, once if the source changed or a download cannot be resumed, and once for `keepsTar`. Each attempt gets
+ * ranges prove unusable, once with them if that avoids a spill file, once if the source changed or a download cannot be resumed, and once for `keepsTar`. Each attempt gets
  * a new source and target, so nothing of a failed one remains.
  *
- * The first attempt also ends if a redirect leads to another path, which may be another release of the image. Later
- * attempts follow it if a sample of the bytes is the same, so that a server whose paths keep changing can be read.
+ * The first attempt also ends if a redirect leads to another path, or the date changes under one ETag: that may be another
+ * release of the image. Later attempts go on if a sample of the bytes is the same, so that a server where these keep changing
+ * can be read.
  */
 import { DataProcessor } from "./data-processor.ts";
 import type { Report } from "./report.ts";
-import { hasMoved, holdsNoDisk, lacksRanges, mayRestart } from "./retry-hints.ts";
+import { FormatError } from "../../formats/errors.ts";
+import { SourceError } from "../errors.ts";
+import { RangesPreferred } from "./open-spill.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { errorText } from "../contract/outcome.ts";
 import type { PhaseRecord, Progress } from "../phases.ts";
@@ -39,8 +42,6 @@ export class ImportAttempts {
     this.#places = places;
     this.#options = options;
     this.#signal = signal;
-    const { download } = places.source;
-    if (download !== undefined && options.checksum === undefined) download.file.refusesMoves = true;
     this.#processor = this.#processorOf(places.source, places.target);
   }
 
@@ -71,22 +72,35 @@ export class ImportAttempts {
   #processorOf(source: Source, target: Target): DataProcessor {
     // A digest shows a mixed file by itself.
     const isVerified = (this.#options.checksum ?? source.integrity) !== undefined;
-    if (source.download !== undefined) source.download.file.refusesChanges = !isVerified && source.reopen !== undefined;
+    const isFirst = this.#restarts.length === 0;
+    if (source.download !== undefined) {
+      source.download.isOneStream = this.#options.asOneStream === true;
+      source.download.file.policy = {
+        refusesMoves: isFirst && this.#options.checksum === undefined,
+        refusesChanges: !isVerified && source.reopen !== undefined,
+        allowsOtherDates: !isFirst,
+      };
+    }
     return new DataProcessor(source, target, this.#options, this.#signal);
   }
 
   #isWorthAnother(error: unknown): boolean {
     if (this.#signal.aborted || this.#places.source.reopen === undefined) return false;
-    if (hasMoved(error)) return true;
-    if (lacksRanges(error) && this.#processor.readsRanges && this.#options.asOneStream !== true) {
+    const hints = error instanceof SourceError ? error.context : {};
+    if (hints.moved === true) return true;
+    if (error instanceof RangesPreferred) {
+      this.#options = { ...this.#options, insistsOnRanges: true };
+      return true;
+    }
+    if (hints.ranges === "unusable" && this.#processor.readsRanges && this.#options.asOneStream !== true) {
       this.#options = { ...this.#options, asOneStream: true };
       return true;
     }
-    if (holdsNoDisk(error) && this.#options.keepsTar === true) {
+    if (error instanceof FormatError && error.context["holdsDisk"] === false && this.#options.keepsTar === true) {
       this.#options = { ...this.#options, archives: false, keepsTar: false };
       return true;
     }
-    if (!mayRestart(error) || this.#fromZero) return false;
+    if (hints.restart !== "from-zero" || this.#fromZero) return false;
     this.#fromZero = true;
     return true;
   }

@@ -11,7 +11,7 @@ export class Meter {
   readonly #source: Source;
   #counted: CountedStream | undefined;
   #image: { readonly timed: CountedStream; readonly waitedBeforeMs: number } | undefined;
-  #disk: { readonly outlet: DiskOutlet; dataBytes: number } | undefined;
+  #disk: { readonly outlet: DiskOutlet; dataBytes: number; expected: number; share: number } | undefined;
   #reached = 0;
 
   constructor(source: Source) {
@@ -31,9 +31,10 @@ export class Meter {
 
   /** From now on progress counts bytes of the disk, less the holes that go through the returned outlet. */
   countDisk(outlet: DiskOutlet, virtualSize: number): DiskOutlet {
-    const disk = (this.#disk = { outlet, dataBytes: virtualSize });
+    const disk = (this.#disk = { outlet, dataBytes: virtualSize, expected: Infinity, share: 0 });
     return {
       ...outlet,
+      expect: (dataBytes) => void (disk.expected = Math.ceil(dataBytes)),
       zero(offset, length) {
         disk.dataBytes -= length;
         outlet.zero(offset, length);
@@ -55,10 +56,14 @@ export class Meter {
     if (this.#disk === undefined) {
       return { phase, done: this.streamedBytes ?? 0, total: this.#source.transferred?.().total ?? this.#source.size };
     }
-    const { pool, ledger } = this.#disk.outlet;
-    const { bytesWritten, bytesZeroed } = pool.totals();
-    const total = Math.max(0, this.#disk.dataBytes);
-    return { phase, done: Math.min(total, bytesWritten + bytesZeroed + (ledger?.skippedBytes ?? 0)), total };
+    const disk = this.#disk;
+    const { bytesWritten, bytesZeroed } = disk.outlet.pool.totals();
+    const done = bytesWritten + bytesZeroed + (disk.outlet.ledger?.skippedBytes ?? 0);
+    // An estimate may grow, but the share that is done must not fall.
+    const estimate = Math.min(disk.expected, disk.share > 0 ? Math.floor(done / disk.share) : Infinity);
+    const total = Math.max(0, Math.min(disk.dataBytes, estimate));
+    disk.share = Math.min(1, done / total);
+    return { phase, done: Math.min(total, done), total };
   }
 
   /** Undefined if the source is not read as a stream. */

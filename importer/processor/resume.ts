@@ -4,7 +4,6 @@
 import { createHash } from "node:crypto";
 import { Interrupted, SourceError } from "../errors.ts";
 import type { Target } from "../targets/target.ts";
-import { mayRestart } from "./retry-hints.ts";
 import type { Context, StateOf } from "./state.ts";
 
 /** Only a remote image with random access has a key. It is a hash, because the URL may be signed. */
@@ -28,7 +27,7 @@ export function resumeKey({ source }: Context, state: StateOf<"stream" | "random
 /** Called before the target is aborted: only an interrupt or a failing source leaves something worth continuing. */
 export function settleCheckpoint({ checkpoints }: Target, error: unknown): void {
   checkpoints?.close();
-  if (error instanceof Interrupted || (error instanceof SourceError && !mayRestart(error))) return;
+  if (error instanceof Interrupted || (error instanceof SourceError && error.context.restart === undefined)) return;
   try {
     checkpoints?.discard();
   } catch {

@@ -43,6 +43,8 @@ export interface RunOptions {
   readonly memoryLimit: number;
   /** Where a stream's spill file goes, if it needs one. */
   readonly spillFolder: SpillPlace;
+  /** A failure of range requests that may pass is waited out, instead of reading a stream. */
+  readonly insistsOnRanges?: boolean;
   /**
    * Called with a lower bound of the disk size, for a stream whose size is unknown until its end.
    * @param known `so far` if the bound is only what has been read, and not the announced length

@@ -8,23 +8,17 @@ import { quoted } from "../../formats/archives/shown-names.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { MIB } from "../../formats/bytes.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
-import { FormatError } from "../../formats/errors.ts";
-import type { CachedAccess } from "../download/cached-access.ts";
 import { UsageError } from "../errors.ts";
-import { driveParser } from "../io/drive-parser.ts";
-import { extentsAhead } from "../io/extents-ahead.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
 import type { Source } from "../sources/source.ts";
 import { followReferences } from "../unwrap/follow.ts";
 import type { FollowOptions } from "../unwrap/image-directory.ts";
-import { formatByHead, unwrapFile, unwrapStream, wrapperOf } from "../unwrap/unwrap.ts";
+import { unwrapFile, unwrapStream, wrapperOf } from "../unwrap/unwrap.ts";
 import type { Unwrapped, UnwrapOptions, OpenIndex } from "../unwrap/unwrap.ts";
+import { cacheTables } from "./cache-tables.ts";
 
 /** Usually holds the first tables, each of which would cost a round trip. */
 const REMOTE_HEAD_LENGTH = MIB / 2;
-
-/** Bounds the time for reading tables in advance, which needs no request if they repeat. */
-const MAX_EXTENTS_AHEAD = 2 ** 20;
 
 export interface UnwrapSourceOptions extends UnwrapOptions {
   /** Every byte must be read in order, for a checksum. */
@@ -33,8 +27,8 @@ export interface UnwrapSourceOptions extends UnwrapOptions {
   readonly follow?: FollowOptions | undefined;
   /** Set after range requests have failed. */
   readonly asOneStream: boolean;
-  /** The target has one, which is lost if the source is read as a stream. */
-  readonly hasCheckpoint?: boolean | undefined;
+  /** Reading a stream would cost a checkpoint or a spill file. */
+  readonly insistsOnRanges?: boolean | undefined;
   /** Wraps the stored bytes if they are read as a stream. */
   readonly passing: (stream: ByteStream) => ByteStream;
 }
@@ -75,32 +69,12 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
   const unwrapped = await download.tryRanges(
     first,
     async (file) => {
-      const opening = unwrapFile(file, options);
-      if (download.isPartial) return await opening;
-      // Opening tests ranges. Only a server that announces them gets further requests meanwhile, which saves a round trip.
-      if (download.file.representation.ranges !== "bytes") await opening;
-      // A link may expire, and a server may limit requests. Once the tables are here, the first GET can bring all the rest.
-      const [opened] = await Promise.all([opening, cacheTables(file, head, options)]);
+      // Opening tests ranges, and no other request goes beside it: a cold cache fetches the whole file for each.
+      const opened = await unwrapFile(file, options);
+      if (!download.isPartial) await cacheTables(file, opened.format);
       return opened;
     },
-    options.hasCheckpoint,
+    options.insistsOnRanges,
   );
   return unwrapped ?? (await streamed(check(first.stream)));
-}
-
-/** Reads as many tables as the cache holds. @throws SourceError; a damaged image is reported when it is read in earnest */
-async function cacheTables(cache: CachedAccess, head: Uint8Array, options: UnwrapOptions): Promise<void> {
-  const { size, spec } = cache;
-  // Every parser stops where the file seems to end.
-  const file = { size, spec, readAt: cache.readInAdvance.bind(cache) };
-  let count = 0;
-  try {
-    const format = formatByHead(head, options);
-    for await (const extents of extentsAhead(await driveParser(format.open(size), file), file)) {
-      count += extents.length;
-      if (count > MAX_EXTENTS_AHEAD) return;
-    }
-  } catch (error) {
-    if (!(error instanceof FormatError)) throw error;
-  }
 }

@@ -4,7 +4,7 @@
 import type { Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import type { RunOptions } from "./run-options.ts";
-import type { ImageInput } from "./state.ts";
+import type { Context, ImageInput } from "./state.ts";
 
 /** @throws FormatError FORMAT_INVALID in strict mode, if there is one */
 export function checkWarnings({ unwrapped, image }: ImageInput, options: RunOptions): readonly Warning[] {
@@ -19,6 +19,15 @@ export function checkStrict(warnings: readonly Warning[], { strict }: RunOptions
     remedy: "Without --strict this is a warning.",
     context: { warnings: warnings.map((warning) => warning.code) },
   });
+}
+
+/** Only a bare raw disk cannot tell by itself that its end is missing. */
+export function uncertainEndWarnings({ source, options }: Context, { unwrapped, image }: ImageInput): Warning[] {
+  const isProven = (options.checksum ?? source.integrity ?? source.capacity) !== undefined;
+  const isBare = image.format === "raw" && unwrapped.wrappers.length === 0;
+  if (source.download?.file.mayBeCut !== true || isProven || !isBare) return [];
+  const message = `${source.name} has no length and its TLS connection ended without close_notify, so the disk may be truncated; --checksum would prove it whole`;
+  return [{ code: "SOURCE_END_UNCONFIRMED", message }];
 }
 
 /** Notes about what was dropped or overridden. */

@@ -11,12 +11,16 @@ import { osPath } from "../system/os-path.ts";
 import { syncFolder } from "./sync-folder.ts";
 
 /** Raise it when a field or the meaning of a job changes. Version 1 has no `data`, so it starts from zero. */
-const VERSION = 2;
+const VERSION = 3;
+/** Has the same fields, but its jobs were planned in batches of extents in virtual order. */
+export const BATCHED_VERSION = 2;
 const MAX_LENGTH = 4096;
 
 const fdatasync = promisify(fs.fdatasync);
 
 export interface Checkpoint {
+  /** Of one that was restored. */
+  readonly version?: number;
   /** The number of leading jobs that are done. */
   readonly jobs: number;
   /** A hash of those jobs. */
@@ -80,8 +84,9 @@ export class CheckpointStore {
       throw toTargetError(error, "flush", name);
     });
     try {
-      if (await this.#replace({ version: VERSION, target: id(), source, jobs, plan, data }))
-        this.#stored = { source, jobs, plan, data };
+      const version = (this.isRestored ? this.#stored?.version : undefined) ?? VERSION;
+      if (await this.#replace({ version, target: id(), source, jobs, plan, data }))
+        this.#stored = { version, source, jobs, plan, data };
     } catch (error) {
       // The import does not depend on it, and an older checkpoint stays true.
       this.close();
@@ -137,10 +142,10 @@ function readCheckpoint(file: string, id: string): (Checkpoint & { readonly sour
       string,
       unknown
     >;
-    if (version !== VERSION || target !== id) return undefined;
+    if ((version !== VERSION && version !== BATCHED_VERSION) || target !== id) return undefined;
     if (typeof source !== "string" || typeof plan !== "string" || typeof data !== "string") return undefined;
     return typeof jobs === "number" && Number.isSafeInteger(jobs) && jobs > 0
-      ? { source, jobs, plan, data }
+      ? { version, source, jobs, plan, data }
       : undefined;
   } catch {
     return undefined;

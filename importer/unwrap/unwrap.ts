@@ -12,13 +12,13 @@ import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
-import { chooseFormat } from "../../formats/registry.ts";
 import { detectWrapper } from "../../formats/wrappers.ts";
 import type { Wrapper } from "../../formats/wrappers.ts";
 import { SourceError } from "../errors.ts";
 import { FileStream } from "../io/file-stream.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
 import type { RandomAccess } from "../io/random-access.ts";
+import type { Spill } from "../io/spill.ts";
 import type { Resources } from "../system/resources.ts";
 import { openMember } from "./archive-file.ts";
 import { openMemberStream, streamWalker } from "./archive-stream.ts";
@@ -27,6 +27,7 @@ import type { DetectOptions } from "./detect-image.ts";
 import { selectMember } from "./select-member.ts";
 import type { SelectOptions, Selection } from "./select-member.ts";
 import { selectedStream } from "./selected-stream.ts";
+import { spilledFile } from "./spilled-file.ts";
 
 /** Wrappers around a disk nest at most this deep. */
 export const MAX_WRAPPERS = 8;
@@ -42,10 +43,12 @@ export interface UnwrapOptions extends DecodeOptions, DetectOptions {
   readonly isTree?: boolean;
   /** Closing it cancels the search for a member. */
   readonly resources?: Resources;
+  /** For an archive that cannot be read without its index. `resources` closes it. */
+  readonly openSpill?: (() => Spill) | undefined;
 }
 
-/** Gives random access to the bytes of a stream, if their source has it. An optional one never disturbs the stream. */
-export type OpenIndex = (need: "required" | "optional") => Promise<RandomAccess | undefined>;
+/** Gives random access to the bytes of a stream, if their source has it. Only a required one is worth any disturbance of the stream. */
+export type OpenIndex = (need: "required" | "preferred" | "optional") => Promise<RandomAccess | undefined>;
 
 /** An unwrapped disk image: either a file or a stream. */
 export type Unwrapped = Detected &
@@ -60,6 +63,8 @@ interface Findings {
   readonly wrappers: string[];
   /** One of them has a slow decoder. */
   isSlow?: true;
+  /** Of an archive that was copied to a spill file. */
+  spilledBytes?: number;
   readonly warnings: Warning[];
   readonly notes: Warning[];
   /** Disk sizes that OVF descriptors state. */
@@ -127,12 +132,21 @@ export async function unwrapStream(
           file: undefined,
         };
       }
+      const openIndex = bytes === outer ? randomAccess : undefined;
+      const { openSpill, resources } = options;
+      const maySpill = openSpill !== undefined && "needsIndex" in wrapper && wrapper.needsIndex(head);
+      if (maySpill && (await openIndex?.("preferred")) === undefined) {
+        const file = await spilledFile(stream, openSpill(), "the spill file");
+        resources?.use(file);
+        await stream.close();
+        found.spilledBytes = (found.spilledBytes ?? 0) + file.size;
+        return await unwrapStream(new FileStream(file), options, () => Promise.resolve(file), found);
+      }
       addWrapper(found, wrapper);
       if ("decode" in wrapper) {
         bytes = wrapper.decode(stream, decoding);
         continue;
       }
-      const openIndex = bytes === outer ? randomAccess : undefined;
       const reading = { ...(openIndex && { randomAccess: () => openIndex("required") }), decoding };
       const selection = wrapper.name === "tar" ? undefined : await selectFromIndex(wrapper, openIndex, options);
       if (selection === undefined) {
@@ -186,11 +200,6 @@ export function wrapperOf(head: Uint8Array, options: UnwrapOptions): Wrapper | u
 
 function noFindings(): Findings {
   return { wrappers: [], warnings: [], notes: [], capacities: [] };
-}
-
-/** The format of a bare image, as far as its first bytes tell. @throws FormatError */
-export function formatByHead(head: Uint8Array, options: UnwrapOptions): DiskFormat {
-  return chooseFormat(innermost(options, noFindings()).format, head, undefined);
 }
 
 function innermost(

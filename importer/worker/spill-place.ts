@@ -3,7 +3,7 @@
  * target volume if it has room for both. Otherwise the worker requests a restart with a scratch volume.
  */
 import fs from "node:fs";
-import type { Spill } from "../engine/hold.ts";
+import type { Spill } from "../io/spill.ts";
 import { TargetError } from "../errors.ts";
 import { ScratchNeeded, spillInto } from "../engine/spill-file.ts";
 import type { Volume } from "../contract/target-size.ts";

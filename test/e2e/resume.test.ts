@@ -134,7 +134,7 @@ describe("--resume", () => {
     "a checksum": () => ({ options: { checksum: createHash("sha256").update(other).digest("hex") } }),
     "no --resume": () => ({ options: { resume: false } }),
     "a torn checkpoint": (_, file) => fs.truncateSync(file, 50),
-    "a newer checkpoint version": edited({ version: 3 }),
+    "a newer checkpoint version": edited({ version: 4 }),
     // As decant 0.1.0 wrote it, except for the two keys that depend on the port and the inode.
     "a checkpoint of version 1": edited({ ...(JSON.parse(VERSION_1) as object), data: undefined }),
     "one changed byte in the partial file": ({ folder }) => {

@@ -9,7 +9,7 @@ import type { Completion } from "../report.ts";
 import { sectorSizeWarnings } from "../sector-size.ts";
 import type { Before, Context, StateOf } from "../state.ts";
 import { verifyTarget } from "../verify.ts";
-import { checkStrict, checkWarnings, notesOf } from "../warnings.ts";
+import { checkStrict, checkWarnings, notesOf, uncertainEndWarnings } from "../warnings.ts";
 
 export async function complete(context: Context, state: Before<"Complete">): Promise<Completion> {
   if (state.outcome === "unpacked") return unpackedCompletion(state);
@@ -18,6 +18,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   await input.checksummed?.verify();
   await context.source.verify?.();
   input.unwrapped.warnings.push(...((await context.source.choiceWarnings?.()) ?? []));
+  input.unwrapped.warnings.push(...uncertainEndWarnings(context, input));
   // A streamed archive reveals its warnings only at its end.
   const warnings = checkWarnings(input, options);
   const deviceWarnings = checkStrict(sectorSizeWarnings(target, virtualSize), options);
@@ -40,7 +41,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
     size: finalSize,
     notes: [...notesOf(input, virtualSize, finalSize), ...(target.sideEffects ?? [])],
     bytesWritten: totals.bytesWritten + output.zeros.writtenZeros,
-    spilledBytes,
+    spilledBytes: spilledBytes + (input.unwrapped.spilledBytes ?? 0),
     resumedBytes: output.outlet.ledger?.skippedBytes ?? 0,
     warnings: [...warnings, ...deviceWarnings, ...(target.warnings ?? [])],
     totals,

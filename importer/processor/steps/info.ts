@@ -10,7 +10,7 @@ import type { DiskImage } from "../../../formats/disk-format.ts";
 import { FileStream } from "../../io/file-stream.ts";
 import { openSecondReading } from "../second-reading.ts";
 import type { Source } from "../../sources/source.ts";
-import { spillInto } from "../../engine/spill-file.ts";
+import { openSpill } from "../open-spill.ts";
 import type { UnwrapOptions } from "../../unwrap/unwrap.ts";
 import type { After, Context, ImageInput, Input } from "../state.ts";
 import { unwrapSource } from "../unwrap-source.ts";
@@ -51,9 +51,7 @@ export async function info(context: Context): Promise<After<"Info">> {
   if (file !== undefined) {
     return { outcome: "random-access", input: inputOf(await driveParser(format.open(file.size), file)), file };
   }
-  const copier = activities.use(
-    new StreamCopier(meter.timeImage(stream), new Slab(SLOTS), () => spillInto(options.spillFolder)),
-  );
+  const copier = activities.use(new StreamCopier(meter.timeImage(stream), new Slab(SLOTS), () => openSpill(context)));
   return { outcome: "stream", input: inputOf(await copier.drive(format.open(undefined))), copier };
 }
 
@@ -74,7 +72,8 @@ async function openInput(context: Context, unwrapping: UnwrapOptions): Promise<I
     // A checksum covers the stored bytes, so they must be read in order.
     inOrder: options.checksum !== undefined || options.unpackInto !== undefined,
     asOneStream: options.asOneStream === true,
-    hasCheckpoint: target.checkpoints?.exists,
+    insistsOnRanges: options.insistsOnRanges === true || target.checkpoints?.exists === true,
+    openSpill: options.spillFolder === undefined ? undefined : () => openSpill(context),
     follow: options.follow === true ? { resources: inputs, target: target.name } : undefined,
     passing(stream) {
       const counted = meter.countSource(activities.use(stream));

@@ -12,6 +12,7 @@ import { readDocument } from "../../http/document.ts";
 import type { HttpClient } from "../../http/http-client.ts";
 import type { Place } from "../../http/place.ts";
 import { representationOf } from "../../http/representation.ts";
+import { RemoteFile } from "../../download/remote-file.ts";
 import { ResumingReader } from "../../download/resuming-reader.ts";
 import { ExtentStream } from "./extent-stream.ts";
 import { clipExtents, MAX_LIST_LENGTH, parseExtents } from "./extents.ts";
@@ -49,7 +50,7 @@ export async function openServedDisk(client: HttpClient, place: Place): Promise<
   const extents = abilities.extents ? await askExtents(client, place) : undefined;
   const size = extents === undefined ? undefined : await askSize(client, place, extents.size);
   if (extents === undefined || size === undefined) return await openWhole(client, place);
-  const file = { client, place, representation: { ...UNVOUCHED, size }, resumes: 0 };
+  const file = new RemoteFile(client, place, { ...UNVOUCHED, size });
   const clipped = clipExtents(extents, size);
   const stream = new ExtentStream(file, clipped, abilities.readers);
   return {

@@ -37,7 +37,7 @@ const MAX_REPORT_INTERVAL_MS = 30_000;
 const GONE: readonly unknown[] = ["NotAuthenticated", "ManagedObjectNotFound", "InvalidState", "Timedout"];
 
 /** A new lease starts at the first byte. */
-const RESTART = { restart: "from-zero" };
+const RESTART = { restart: "from-zero" } as const;
 
 export class ExportLease {
   readonly #session: Session;

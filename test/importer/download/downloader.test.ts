@@ -81,11 +81,23 @@ describe("Downloader", () => {
       assert.deepEqual(requests(), [span(9 * MIB, 2 * MIB), span(0, 10)]);
     }));
 
-  it("does not read through the gaps between scattered clusters", () =>
+  it("reads through the gaps between scattered clusters once, but not a second time", () =>
     withRemote({}, async ({ downloader, requests }) => {
-      const pieces = Array.from({ length: 30 }, (_, index) => span(2 * MIB + index * 600_000, 65_536));
+      const pieces = Array.from({ length: 30 }, (_, index) => span(index * 600_000, 65_536));
+      await assertDownloads(downloader, pieces);
+      assert.deepEqual(requests(), []);
       await assertDownloads(downloader, pieces);
       assert.deepEqual(requests(), pieces);
+    }));
+
+  it("reads a table from the first response, and then a piece that lies in the gap before it", () =>
+    withRemote({}, async ({ downloader, requests }) => {
+      await assertDownloads(downloader, [span(0, 100_000)]);
+      const table = Buffer.alloc(4096);
+      await downloader.readNext(table, 131_072);
+      assert.ok(table.equals(BYTES.subarray(131_072, 135_168)));
+      await assertDownloads(downloader, [span(99_900, 20_000), span(135_168, MIB)]);
+      assert.deepEqual(requests(), []);
     }));
 
   it("gives each of several connections a long segment", () =>

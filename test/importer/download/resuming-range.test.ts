@@ -3,7 +3,6 @@ import { describe, it } from "node:test";
 import type { RemoteFile } from "../../../importer/download/remote-file.ts";
 import { Interrupted, SourceError } from "../../../importer/errors.ts";
 import type { HttpOptions } from "../../../importer/http/http-options.ts";
-import { lacksRanges } from "../../../importer/processor/retry-hints.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
 import { withClient } from "../../support/fakes/http-client.ts";
 import { readRange, remoteFile } from "../../support/fakes/remote-file.ts";
@@ -35,7 +34,7 @@ function first(...faults: readonly Fault[]): Pick<ServerSettings, "fault"> {
 function fails(code: string, unusable: boolean) {
   return (error: unknown): boolean => {
     assert.ok(error instanceof SourceError, String(error));
-    assert.deepEqual([error.code, lacksRanges(error)], [code, unusable], error.message);
+    assert.deepEqual([error.code, error.context.ranges === "unusable"], [code, unusable], error.message);
     return true;
   };
 }

@@ -7,7 +7,6 @@ import { readFully } from "../../../formats/byte-stream.ts";
 import { ResumingReader } from "../../../importer/download/resuming-reader.ts";
 import { Interrupted, SourceError } from "../../../importer/errors.ts";
 import { Place } from "../../../importer/http/place.ts";
-import { mayRestart } from "../../../importer/processor/retry-hints.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
 import { readAll, withClient } from "../../support/fakes/http-client.ts";
 import { readRange } from "../../support/fakes/remote-file.ts";
@@ -49,7 +48,7 @@ function isSourceError(code: string, restart: boolean, words: RegExp) {
   return (error: unknown): boolean => {
     assert.ok(error instanceof SourceError, String(error));
     assert.equal(error.code, code, error.message);
-    assert.equal(mayRestart(error), restart);
+    assert.equal(error.context.restart === "from-zero", restart);
     assert.match(error.message, words);
     return true;
   };

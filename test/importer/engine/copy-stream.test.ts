@@ -7,7 +7,7 @@ import { qcow2 } from "../../../formats/qcow2/qcow2.ts";
 import { raw } from "../../../formats/raw.ts";
 import { StreamCopier } from "../../../importer/engine/copy-stream.ts";
 import { MAX_HELD_BYTES } from "../../../importer/engine/hold.ts";
-import type { Spill } from "../../../importer/engine/hold.ts";
+import type { Spill } from "../../../importer/io/spill.ts";
 import { Slab, SLOT_LENGTH } from "../../../importer/engine/slab.ts";
 import { memoryDisk } from "../../support/fakes/memory-pool.ts";
 import { sparseStreamOf, streamOf } from "../../support/fakes/streams.ts";

@@ -2,11 +2,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { FormatError } from "../../../formats/errors.ts";
-import { FutureExtents } from "../../../importer/engine/future-extents.ts";
+import { FutureExtents, MAX_FUTURE_LENGTH } from "../../../importer/engine/future-extents.ts";
 import type { DataExtent } from "../../../importer/engine/planner.ts";
 import { plain } from "../../support/drivers/job-files.ts";
-
-const MAX_FUTURE = 1024 * 1024;
 
 describe("FutureExtents", () => {
   it("returns extents unchanged, lowest host offset first", () => {
@@ -54,15 +52,42 @@ describe("FutureExtents", () => {
     );
   });
 
-  it("rejects more than 2^20 pending extents", () => {
+  it("keeps any safe offsets and lengths", () => {
+    const number = fc.oneof(
+      fc.nat(100),
+      fc.maxSafeNat(),
+      fc.nat().map((count) => count * 512),
+    );
+    fc.assert(
+      fc.property(fc.uniqueArray(fc.tuple(number, number, number), { selector: (row) => row[2] }), (rows) => {
+        const future = new FutureExtents();
+        const extents = rows.map((row) => plain(...row));
+        for (const extent of extents) future.add(extent);
+        const sorted = extents.toSorted((a, b) => a.stored.offset - b.stored.offset);
+        assert.deepEqual(
+          extents.map(() => future.take()),
+          sorted,
+        );
+        assert.equal(future.byteLength, 0);
+      }),
+      { seed: 11 },
+    );
+  });
+
+  it("holds more than a million scattered clusters in ten bytes each", () => {
+    const [future, count] = [new FutureExtents(), 1_100_000];
+    for (let i = 0; i < count; i++) future.add(plain(i * 65_536, 65_536, ((i * 999_983) % count) * 65_536));
+    assert.ok(future.byteLength < 10 * count, `${future.byteLength} bytes`);
+    for (let i = 0; i < 1000; i++) assert.equal(future.take().stored.offset, i * 65_536);
+  });
+
+  it("rejects extents beyond its memory limit", () => {
     const future = new FutureExtents();
-    const extent = plain(0, 512, 7);
-    for (let i = 0; i < MAX_FUTURE; i++) future.add(extent);
+    future.byteLength = MAX_FUTURE_LENGTH;
+    future.add(plain(0, 512, 7));
     assert.throws(
-      () => future.add(extent),
+      () => future.nextOffset,
       (error) => error instanceof FormatError && error.code === "FORMAT_OUT_OF_BOUNDS" && error.remedy !== undefined,
     );
-    future.take();
-    future.add(extent);
   });
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { Hold, MAX_HELD_BYTES } from "../../../importer/engine/hold.ts";
-import type { Spill } from "../../../importer/engine/hold.ts";
+import type { Spill } from "../../../importer/io/spill.ts";
 
 const MIB = 1024 * 1024;
 

@@ -33,7 +33,7 @@ describe("connectionFailure", () => {
   it("names the proxy without its password", () => {
     const { error } = connectionFailure(systemError("ECONNREFUSED"), PLACE, new URL("http://me:secret@proxy:3128/"));
     assert.equal(error.message, "cannot read http://host/disk through the proxy proxy:3128");
-    assert.deepEqual(error.context, { errno: "ECONNREFUSED", proxy: true });
+    assert.deepEqual(error.context, { errno: "ECONNREFUSED", proxy: true, passing: true });
   });
 });
 
@@ -45,7 +45,7 @@ describe("statusFailure", () => {
       [failure.error.message, failure.mayRetry, failure.retryAfterMs],
       ["http://host/disk returned 503 Service Unavailable", true, 9000],
     );
-    assert.deepEqual(failure.error.context, { status: 503 });
+    assert.deepEqual(failure.error.context, { status: 503, passing: true });
     assert.equal(statusFailure({ status: 404, headers }, PLACE, 0).retryAfterMs, undefined);
     assert.equal(statusFailure({ status: 999, headers }, PLACE, 0).error.message, "http://host/disk returned 999");
   });

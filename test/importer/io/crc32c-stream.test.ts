@@ -3,7 +3,6 @@ import { describe, it } from "node:test";
 import { consequences } from "../../../importer/contract/outcome.ts";
 import { SourceError } from "../../../importer/errors.ts";
 import { Crc32cStream } from "../../../importer/io/crc32c-stream.ts";
-import { mayRestart } from "../../../importer/processor/retry-hints.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
 import { slowCrc32c } from "../../support/builders/vhdx.ts";
 import { readAll } from "../../support/fakes/http-client.ts";
@@ -36,7 +35,7 @@ describe("CRC-32C stream", () => {
       );
       assert.equal(await stream.read(Buffer.alloc(0)), 0);
       await assert.rejects(readAll(stream), (error) => {
-        assert.ok(error instanceof SourceError && mayRestart(error));
+        assert.ok(error instanceof SourceError && error.context.restart === "from-zero");
         assert.equal(consequences[error.code].retry, "transient");
         assert.match(
           error.message,

@@ -94,13 +94,9 @@ function onRanges(fault: Fault): Pick<ServerSettings, "fault"> {
   return { fault: (_, { headers }) => (headers.range === undefined ? undefined : fault) };
 }
 
-/** A qcow2 with 6 MiB of tables, one for each 2 MiB of its disk. */
-const MANY_TABLES = buildQcow2({
-  clusterBits: 12,
-  size: 1536 * 2 * MIB,
-  entries: (content) => new Map(Array.from({ length: 1536 }, (_, i) => [i * 512, (1n << 63n) | BigInt(content)])),
-  content: Buffer.alloc(4096, 1),
-});
+/** A qcow2 with 6 MiB of tables, one for each 512 MiB of its disk, behind 2 MiB of something else. */
+const MANY_TABLES = buildQcow2({ size: 96 * 512 * MIB, content: Buffer.alloc(8 * MIB) });
+for (let i = 0; i < 96; i++) MANY_TABLES.writeBigUInt64BE((1n << 63n) | BigInt(2 * MIB + i * 65_536), 65_536 + 8 * i);
 
 describe("unwrapSource", () => {
   it("opens a bare image for random access with one more request", async () => {
@@ -130,8 +126,8 @@ describe("unwrapSource", () => {
     ["serves a longer file", { bytes: Buffer.alloc(6 * MIB) }, 1],
     ["answers a range with 403, as for a single-use URL", { status: 403 }, 1],
     ["answers a range with 404", { status: 404 }, 1],
-    ["answers a range with 503", { status: 503 }, 1],
-    ["resets an extra connection", { hangsUp: true }, 1],
+    ["answers a range with 503", { status: 503 }, 2],
+    ["resets an extra connection", { hangsUp: true }, 2],
   ] as const) {
     it(`streams the first response if the server ${what}`, async () => {
       await withUnwrapped(onRanges(fault), async (result) => await assertOneGet(result, DISK, ranges));

@@ -1,7 +1,7 @@
 /**
  * A file of a test's server, as a first GET would have described it.
  */
-import type { RemoteFile } from "../../../importer/download/remote-file.ts";
+import { RemoteFile } from "../../../importer/download/remote-file.ts";
 import { ResumingReader } from "../../../importer/download/resuming-reader.ts";
 import type { HttpClient } from "../../../importer/http/http-client.ts";
 import { Place } from "../../../importer/http/place.ts";
@@ -10,7 +10,7 @@ import { representationOf } from "../../../importer/http/representation.ts";
 /** Of a server that says `etag: "one"`. */
 export function remoteFile(client: HttpClient, url: string, size: number): RemoteFile {
   const representation = representationOf(new Headers({ etag: '"one"', "content-length": String(size) }), 0);
-  return { client, place: Place.parse(url), representation, resumes: 0 };
+  return new RemoteFile(client, Place.parse(url), representation);
 }
 
 export function readRange(file: RemoteFile, offset: number, length: number, signal?: AbortSignal): Promise<Uint8Array> {

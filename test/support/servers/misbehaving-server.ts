@@ -35,6 +35,8 @@ export interface Fault {
   readonly resets?: boolean;
   /** Stops sending after this many body bytes, and keeps the connection open. */
   readonly stallAfter?: number;
+  /** The response waits for it. */
+  readonly after?: Promise<unknown>;
   /** Resets the connection before any answer. */
   readonly hangsUp?: boolean;
   /** Sends this many bytes at a time, with a millisecond between. */
@@ -99,6 +101,7 @@ async function answer(
   response: http.ServerResponse,
   count: { served: number },
 ): Promise<void> {
+  if (fault.after !== undefined) await fault.after;
   if (fault.hangsUp === true) {
     request.socket.resetAndDestroy();
     return;
@@ -119,7 +122,7 @@ async function answer(
     ...(range === undefined ? {} : { "content-range": `bytes ${range.start}-${range.end - 1}/${all.length}` }),
     ...fault.headers,
   };
-  if (fault.framing !== undefined) delete headers["content-length"];
+  if (fault.framing !== undefined && fault.headers?.["content-length"] === undefined) delete headers["content-length"];
   if (fault.framing === "until-closed") {
     response.useChunkedEncodingByDefault = false;
     response.shouldKeepAlive = false;

@@ -3,12 +3,25 @@
  */
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 import type { Dice } from "../builders/mutated-images.ts";
 import type { Fault } from "./misbehaving-server.ts";
 
 export function pick<T>(roll: Dice, choices: readonly T[]): T {
   return choices[roll(choices.length)] as T;
 }
+
+/** A server that works. */
+export const SOUND = {
+  validator: "strong",
+  framing: undefined,
+  ranges: "whole",
+  cuts: [],
+  refuses: "nothing",
+  redirect: "none",
+  changesAfter: Infinity,
+} as const;
 
 export function drawBehaviour(roll: Dice) {
   const drawn = {
@@ -37,6 +50,10 @@ export function drawBehaviour(roll: Dice) {
     redirect: pick(roll, ["none", "none", "fixed", "new query", "new path", "latest"] as const),
     /** The request after which the second version is served. */
     changesAfter: pick(roll, [Infinity, Infinity, 1 + roll(4)]),
+    /** The second version is written over the first, also under a response that is being sent. */
+    isInPlace: false,
+    /** A cache fetches the whole file for each request until it has answered a range. */
+    isCold: false,
   };
   // Chance rarely gives a cut body of unknown length, or a server good enough for extra connections to be used.
   const themes: readonly Partial<typeof drawn>[] = [
@@ -51,6 +68,15 @@ export function drawBehaviour(roll: Dice) {
       refusal: pick(roll, [drawn.refusal, { status: 403 }]),
       refusesAfter: 2 + roll(2),
     },
+    pick(roll, [
+      { ...SOUND, isCold: roll(2) === 0 },
+      {
+        ...SOUND,
+        refuses: pick(roll, ["one range", "two ranges"]),
+        refusal: pick(roll, [{ status: 503 }, { hangsUp: true }]),
+      },
+      { ...SOUND, changesAfter: 1, isInPlace: true },
+    ]),
   ];
   return { ...drawn, ...pick(roll, themes) };
 }
@@ -62,18 +88,26 @@ export function servesPlainGets({ cuts }: Behaviour): boolean {
   return cuts.length === 0;
 }
 
-/** @param versions of equal length */
-export function faultsOf(
-  behaviour: Behaviour,
-  versions: readonly [Buffer, Buffer],
-  roll: Dice,
-): (_: number, request: IncomingMessage) => Fault {
+/** Whether it serves one version with ranges, and any refusal passes. */
+export function isSound(behaviour: Behaviour): boolean {
+  const refuses = ["one range", "two ranges"].includes(behaviour.refuses) ? "nothing" : behaviour.refuses;
+  return isDeepStrictEqual({ ...behaviour, refuses }, { ...behaviour, ...SOUND });
+}
+
+/** How long a cold cache takes to answer a range. */
+const FILL_MS = 30;
+
+export function faultsOf(behaviour: Behaviour, versions: readonly [Buffer, Buffer], roll: Dice) {
   const { redirect, changesAfter, cuts, framing, ranges } = behaviour;
   const used = new Set<string>();
   let first: Socket | undefined;
-  let [number, links] = [0, 0];
-  return (_, { url = "", headers, socket }) => {
+  let [number, links, rangesOfRun, coldRequests] = [0, 0, 0, 0];
+  let isCold = behaviour.isCold;
+  const overwritten = behaviour.isInPlace ? Buffer.from(versions[0]) : undefined;
+  const fault = (_: number, { url = "", headers, socket }: IncomingMessage): Fault => {
     const version = number >= changesAfter ? 1 : 0;
+    if (version === 1) overwritten?.set(versions[1].subarray(0, overwritten.length));
+    coldRequests += Number(isCold === true);
     if (url.startsWith("/disk") && redirect !== "none") {
       links += 1;
       const location = {
@@ -90,7 +124,12 @@ export function faultsOf(
     number += 1;
     const isRange = headers.range !== undefined;
     if (!isRange) first = socket;
+    rangesOfRun = isRange ? rangesOfRun + 1 : 0;
+    // An attempt that insists on ranges is served.
+    const isPassing = (count: number) => isRange && rangesOfRun <= count && (count === 1 || number <= 3);
     const isRefused = {
+      "one range": isPassing(1),
+      "two ranges": isPassing(2),
       nothing: false,
       "some ranges": isRange && roll(3) === 0,
       "later ranges": isRange && number > behaviour.refusesAfter,
@@ -99,13 +138,16 @@ export function faultsOf(
     }[behaviour.refuses];
     if (isRefused) return behaviour.refusal;
     // Two releases have the same validator, as nginx gives to files of one size and date.
-    const answer = respond(behaviour, versions[version], redirect === "latest" ? 0 : version, headers);
+    const file = version === 0 ? (overwritten ?? versions[0]) : versions[1];
+    const answer = respond(behaviour, file, redirect === "latest" ? 0 : version, headers);
+    if (isCold && isRange) return { ...answer, after: sleep(FILL_MS).then(() => (isCold = false)) };
     if (!cuts.includes(number)) return answer;
     // A client cannot tell a clean close from the end of a body without a length, unless it can ask.
     const canAsk = ranges !== "ignored" && ranges !== "closed only" && behaviour.refuses === "nothing";
     const isTelling = framing !== "until-closed" || (canAsk && changesAfter === Infinity && redirect === "none");
     return { ...answer, cutAfter: roll(answer.bytes?.length ?? 0), resets: !isTelling || roll(2) === 0 };
   };
+  return { fault, coldRequests: () => coldRequests };
 }
 
 function respond(behaviour: Behaviour, file: Buffer, version: number, asked: IncomingMessage["headers"]): Fault {

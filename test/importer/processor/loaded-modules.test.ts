@@ -1,29 +1,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { describe, it } from "node:test";
-import { changed, noRanges } from "../../../importer/download/continuation.ts";
-import { SourceError } from "../../../importer/errors.ts";
-import { stallFailure } from "../../../importer/http/failure.ts";
-import { Place } from "../../../importer/http/place.ts";
-import { lacksRanges, mayRestart } from "../../../importer/processor/retry-hints.ts";
 import { ROOT } from "../../support/process/run-decant.ts";
-
-const PLACE = Place.parse("http://host/disk?sig=secret");
-
-describe("mayRestart and lacksRanges", () => {
-  it("are true only for a changed file or missing range support", () => {
-    for (const error of [changed(PLACE, "so"), noRanges(PLACE)])
-      assert.deepEqual([mayRestart(error), lacksRanges(error)], [true, true]);
-    for (const error of [
-      stallFailure(PLACE, 1000).error,
-      new SourceError("SOURCE_CHANGED", "x"),
-      new Error("x"),
-      undefined,
-    ]) {
-      assert.deepEqual([mayRestart(error), lacksRanges(error)], [false, false]);
-    }
-  });
-});
 
 /** The built-in Node.js modules that importing `modules` loads. */
 function loadedBy(...modules: readonly string[]): string[] {

@@ -1,0 +1,105 @@
+/**
+ * Proves that a new response continues what one reader has received. Where no validator vouches for it, because there is none
+ * or a redirect now leads elsewhere, it must repeat the reader's last bytes, and if those are zeros also a sample that is not.
+ */
+import { isZero } from "../../formats/bytes.ts";
+import type { SourceError } from "../errors.ts";
+import type { Place } from "../http/place.ts";
+import { changed } from "./continuation.ts";
+import { Overlap, sampleOf } from "./overlap.ts";
+import type { Sample } from "./overlap.ts";
+import type { RemoteFile } from "./remote-file.ts";
+
+/** What the reader does for the proof. */
+export interface Requests {
+  /** Replaces the response by one from `start` on. @returns the offset at which it ends */
+  open(place: Place, start: number): Promise<number>;
+  /** Reads so many bytes of that response. */
+  take(length: number): Promise<Uint8Array>;
+  /** Closes it, unless the reader is an extra one: a server with one slot would not answer beside it. @returns whether it did */
+  release(): boolean;
+  /** Reads a short range with a request of its own. */
+  fetch(file: RemoteFile, start: number, end: number): Promise<Uint8Array>;
+}
+
+export class Continuity {
+  readonly #file: RemoteFile;
+  readonly #requests: Requests;
+  readonly #isOpenEnded: boolean;
+  #overlap: Overlap | undefined;
+  /** What a short range has left of the overlap to compare. */
+  #uncompared: Uint8Array | undefined;
+  /** It was compared before the current response began, and the file may have changed in between. */
+  #unconfirmed: Sample | undefined;
+
+  /** @param isOpenEnded the reader reads to the end of the file */
+  constructor(file: RemoteFile, requests: Requests, isOpenEnded: boolean) {
+    this.#file = file;
+    this.#requests = requests;
+    this.#isOpenEnded = isOpenEnded;
+  }
+
+  /** Called with all bytes that the reader delivers. */
+  record(bytes: Uint8Array, offset: number): void {
+    const file = this.#file;
+    const hasNoValidator = file.representation.validator === undefined;
+    const mayCompare = hasNoValidator ? this.#isOpenEnded : !file.isVouchedFor(file.place, file.place.first);
+    if (mayCompare || file.place.isPinned) this.#overlap ??= new Overlap();
+    if (this.#overlap === undefined) return;
+    this.#overlap.push(bytes);
+    file.sample = sampleOf(bytes, offset) ?? file.sample;
+  }
+
+  /**
+   * Opens a response that continues at `position`, and reads it up to there.
+   * @returns the offset at which it ends, which may be before `position`; the next call then compares the rest
+   * @throws SourceError, Interrupted
+   */
+  async resume(position: number): Promise<number> {
+    const file = this.#file;
+    await this.confirm();
+    const repeated = this.#uncompared ?? this.#overlap?.bytes() ?? new Uint8Array(0);
+    const [place, start] = [file.place.copy(), position - repeated.length];
+    const requested = place.current;
+    const request = async (): Promise<number> => {
+      const end = await file.withoutMove(place, () => this.#requests.open(place, start));
+      const expected = repeated.subarray(0, end - start);
+      if (Buffer.compare(expected, await this.#requests.take(expected.length)) !== 0) throw differs(place, position);
+      return end;
+    };
+    let end = await request();
+    const isElsewhere = place.current.href !== requested.href;
+    const needsProof = isElsewhere || (repeated.length > 0 && !file.isVouchedFor(place, requested));
+    const { sample } = file;
+    if (needsProof && isZero(repeated) && sample !== undefined) {
+      const wasReleased = this.#requests.release();
+      await this.#compare(place, sample);
+      if (wasReleased) end = await request();
+      if (wasReleased && file.representation.validator === undefined) this.#unconfirmed = sample;
+    }
+    if (isElsewhere) file.place = place;
+    this.#uncompared = end > position ? undefined : repeated.subarray(end - start);
+    return end;
+  }
+
+  /** Called when a response has ended. @throws SourceError, Interrupted */
+  async confirm(): Promise<void> {
+    if (this.#unconfirmed !== undefined) await this.#compare(this.#file.place.copy(), this.#unconfirmed);
+    this.#unconfirmed = undefined;
+  }
+
+  /** Called after a failure, which makes a partial comparison void. */
+  reset(): void {
+    this.#uncompared = undefined;
+  }
+
+  async #compare(place: Place, { offset, bytes }: Sample): Promise<void> {
+    const end = offset + bytes.length;
+    if (Buffer.compare(bytes, await this.#requests.fetch(this.#file.copy(place), offset, end)) !== 0)
+      throw differs(place, end);
+  }
+}
+
+function differs(place: Place, end: number): SourceError {
+  return changed(place, `the data before byte ${end} differs from what was received earlier`);
+}

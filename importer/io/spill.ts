@@ -1,0 +1,9 @@
+/**
+ * Room for bytes of a stream that can be neither used yet nor kept in memory.
+ */
+
+export interface Spill {
+  write(bytes: Uint8Array, offset: number): void;
+  read(into: Uint8Array, offset: number): void;
+  close(): void;
+}

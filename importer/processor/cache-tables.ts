@@ -1,0 +1,53 @@
+/**
+ * Reads a remote image's tables before its data. A link may expire, and a server may limit requests; once the tables are here,
+ * the first GET can bring all the rest.
+ */
+import { MIB } from "../../formats/bytes.ts";
+import type { DiskFormat, DiskTables } from "../../formats/disk-format.ts";
+import { FormatError } from "../../formats/errors.ts";
+import type { CachedAccess } from "../download/cached-access.ts";
+import { driveParser } from "../io/drive-parser.ts";
+import { extentsAhead } from "../io/extents-ahead.ts";
+import { MAX_GAP } from "../io/pieces.ts";
+import { prefetchTables } from "../io/prefetch-tables.ts";
+
+/** Bounds the time for reading tables in advance, which needs no request if they repeat. */
+const MAX_EXTENTS_AHEAD = 2 ** 20;
+
+/** As many tables as the cache holds of a usual qcow2, which cover 24 GiB. */
+const MAX_TABLES = 48;
+const MAX_TABLES_LENGTH = 3 * MIB;
+
+/** Tables that the first GET brings too are fetched in advance only if they are this small a part of the file. */
+const MAX_SHARE = 1 / 8;
+
+/** Reads as many tables as the cache holds. @throws SourceError; a damaged image is reported when it is read in earnest */
+export async function cacheTables(cache: CachedAccess, format: DiskFormat): Promise<void> {
+  const { size, spec } = cache;
+  // Every parser stops where the file seems to end.
+  const file = { size, spec, readAt: cache.readInAdvance.bind(cache) };
+  let count = 0;
+  try {
+    const image = await driveParser(format.open(size), file);
+    if (image.tables !== undefined) return await cacheListed(cache, await driveParser(image.tables(), file));
+    for await (const extents of extentsAhead(image, file)) {
+      count += extents.length;
+      if (count > MAX_EXTENTS_AHEAD) return;
+    }
+  } catch (error) {
+    if (!(error instanceof FormatError)) throw error;
+  }
+}
+
+async function cacheListed(cache: CachedAccess, tables: DiskTables): Promise<void> {
+  if (tables.count === 0) return;
+  const first = tables.at(0);
+  const fitting = Math.min(tables.count, MAX_TABLES, Math.floor(MAX_TABLES_LENGTH / first.length));
+  const fetch = async (): Promise<void> => {
+    const some = { ...tables, count: fitting };
+    for (let index = 0; index < fitting;) index = await prefetchTables(cache, some, index);
+  };
+  if (first.offset > MAX_GAP) return await fetch();
+  // The tables precede their data, so the import need not wait. They help if one refers back to a reused cluster.
+  if (fitting === tables.count && fitting * first.length <= cache.size * MAX_SHARE) fetch().catch(() => undefined);
+}

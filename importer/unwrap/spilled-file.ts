@@ -1,0 +1,38 @@
+/**
+ * Copies a stream to a spill file, for an archive whose index is at its end.
+ */
+import { readFully } from "../../formats/byte-stream.ts";
+import type { ByteStream } from "../../formats/byte-stream.ts";
+import { MIB } from "../../formats/bytes.ts";
+import { Interrupted } from "../errors.ts";
+import type { RandomAccess } from "../io/random-access.ts";
+import type { Spill } from "../io/spill.ts";
+
+/** Closing the file closes the spill. @throws SourceError, TargetError, Interrupted */
+export async function spilledFile(stream: ByteStream, spill: Spill, name: string): Promise<RandomAccess> {
+  let [size, isClosed] = [0, false];
+  const close = (): void => {
+    if (!isClosed) spill.close();
+    isClosed = true;
+  };
+  try {
+    const block = Buffer.allocUnsafe(MIB);
+    for (let count; (count = await readFully(stream, block)) > 0; size += count)
+      spill.write(block.subarray(0, count), size);
+  } catch (error) {
+    close();
+    throw error;
+  }
+  return {
+    size,
+    // Only this thread can read it.
+    spec: { name, size, remote: true },
+    readAt(into, offset) {
+      if (isClosed) throw new Interrupted();
+      const wanted = into.subarray(0, Math.max(0, size - offset));
+      spill.read(wanted, offset);
+      return wanted.length;
+    },
+    close,
+  };
+}
