@@ -88,7 +88,7 @@ export class DataProcessor {
       settleCheckpoint(target, error);
       target.abort();
       await source.finish?.(false);
-      throw error;
+      throw source.explain?.(error) ?? error;
     }
   }
 

@@ -4,6 +4,7 @@
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import type { Download } from "../download/download.ts";
+import type { SourceError } from "../errors.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { SourceLocks } from "./source-locks.ts";
 
@@ -56,6 +57,8 @@ export interface Source {
   readonly integrity?: { readonly unchecked: ByteStream; readonly check: (bytes: ByteStream) => ByteStream };
   /** Called before the disk is committed: confirms that the transfer was complete. @throws SourceError */
   verify?(): Promise<void>;
+  /** Called with the error of a failed run. Returns a better one if the source knows the cause, such as an early end. */
+  explain?(error: unknown): SourceError | undefined;
   /** Called after the transfer: warnings about other disks that the source offers. Strict mode makes them errors. */
   choiceWarnings?(): Promise<readonly Warning[]>;
   /** Reopens the source after it was closed; undefined if it can be read only once. @throws the errors of opening */
