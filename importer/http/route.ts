@@ -10,6 +10,9 @@ import { CONNECT_OPTIONS } from "./local-lookup.ts";
 import { codeOf, SocketError } from "./redact.ts";
 import { connectPinned } from "./thumbprint.ts";
 
+/** A response may be silent for hours. Probes keep firewalls from dropping its connection, and detect a dead peer. */
+const KEEP_ALIVE_MS = 60_000;
+
 export interface Route {
   readonly url: URL;
   readonly proxy: Proxy | undefined;
@@ -40,7 +43,10 @@ function dial(url: URL, { tlsOptions, thumbprints }: Route, more: tls.Connection
   const address = { host: bareHost(url), port: portOf(url), ...CONNECT_OPTIONS };
   if (url.protocol === "http:") return (onread) => net.connect({ ...address, onread }).setNoDelay();
   const options = { ...tlsOptions(), ...address, servername: serverName(address.host), ...more };
-  return (onread) => connectPinned({ ...options, onread } as tls.ConnectionOptions, thumbprints).setNoDelay();
+  return (onread) =>
+    connectPinned({ ...options, onread } as tls.ConnectionOptions, thumbprints)
+      .setNoDelay()
+      .setKeepAlive(true, KEEP_ALIVE_MS);
 }
 
 /** A Host header names the server, as in Node.js's client. A certificate for the URL's own host is valid too. */
