@@ -46,6 +46,8 @@ export interface Progress {
   readonly total: number | undefined;
   /** Present while the server is unavailable and requests are being retried. */
   readonly reconnecting?: true;
+  /** Present while the server is available but sends nothing: what the source waits for. */
+  readonly waitingFor?: string;
 }
 
 /** Formats the table, and marks the phases and outcomes that a run went through. */

@@ -63,14 +63,15 @@ function lineDisplay(io: CommandIo): ProgressDisplay {
 }
 
 function describe(progress: Progress, rate: Rate): ProgressText {
-  const { phase, done, total } = progress;
-  const speed = progress.reconnecting ? 0 : rate.sample(done);
+  const { phase, done, total, waitingFor } = progress;
+  const wait = progress.reconnecting ? "server unavailable, retrying" : waitingFor && `waiting for ${waitingFor}`;
+  const speed = wait ? 0 : rate.sample(done);
   const known = total !== undefined && total > 0;
   return {
     phase,
     percent: known ? `${((100 * done) / total).toFixed(1)} %` : "",
     done: known ? `${showBytes(done)} of ${showBytes(total)}` : showBytes(done),
-    rate: speed > 0 ? `${showBytes(speed)}/s` : progress.reconnecting ? "server unavailable, retrying" : "",
+    rate: speed > 0 ? `${showBytes(speed)}/s` : (wait ?? ""),
     eta: known && speed > 0 ? `${showSeconds((total - done) / speed)} left` : "",
   };
 }

@@ -83,6 +83,10 @@ export class Call {
     return isReconnecting(this.#http.outage);
   }
 
+  get waitingFor(): string | undefined {
+    return this.#http.outage?.waitingFor;
+  }
+
   cancel(): void {
     this.#cancel.abort();
   }

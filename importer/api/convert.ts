@@ -120,8 +120,13 @@ async function runWithProgress(
   let failure: Error | undefined;
   const tick = (): void => {
     try {
-      if (!call.signal.aborted)
-        onProgress({ ...attempts.progress, ...(call.isReconnecting && { reconnecting: true }) });
+      const { signal, isReconnecting, waitingFor } = call;
+      if (!signal.aborted)
+        onProgress({
+          ...attempts.progress,
+          ...(isReconnecting && { reconnecting: true }),
+          ...(waitingFor && { waitingFor }),
+        });
     } catch (error) {
       // Thrown from a timer, it would end the process.
       failure = asError(error);

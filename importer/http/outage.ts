@@ -8,6 +8,8 @@ export interface OutagePolicy {
   readonly limitMs: number;
   /** The requests that are being retried. */
   waiting: number;
+  /** What a source waits for although its server is available. It completes "waiting for". */
+  waitingFor?: string | undefined;
 }
 
 export function outagePolicy(seconds = DEFAULT_OUTAGE_SECONDS): OutagePolicy {

@@ -60,9 +60,9 @@ export async function openWorkerSource(kind: ImageSourceKind, options: OpenWorke
   const sourceOptions = workerSourceOptions(kind, options);
   const { http } = sourceOptions;
   const endpoint = kind === "http" && servedName !== undefined ? endpointOfDisk(named, servedName) : named;
+  logOutages(http, log);
   // The kind is explicit, so an endpoint can never select a local file.
   const source = await openSource(endpoint, sourceOptions, kind);
-  logOutages(http, log);
   if (source.transport !== undefined) log.info("transport chosen", { transport: source.transport });
   const { environment, contentType = "" } = source;
   if (environment !== undefined) return { source, labels: () => Promise.resolve(labelsFromEnvironment(environment)) };
@@ -77,6 +77,7 @@ export async function openWorkerSource(kind: ImageSourceKind, options: OpenWorke
 function logOutages({ outage }: HttpOptions, log: Log): void {
   const check = (): void => {
     if (isReconnecting(outage)) log.warn("the server is unavailable; retrying");
+    else if (outage?.waitingFor !== undefined) log.info("waiting", { for: outage.waitingFor });
   };
   setInterval(check, OUTAGE_LOG_INTERVAL_MS).unref();
 }
