@@ -5,7 +5,6 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
-import { buffer } from "node:stream/consumers";
 import { it } from "node:test";
 import { convert } from "../../importer/index.ts";
 import type { Progress } from "../../importer/index.ts";
@@ -23,7 +22,9 @@ import {
 import { startDecant, until } from "../support/process/start-decant.ts";
 import { goProgram } from "../support/servers/go-programs.ts";
 import { forward, PASSWORD, rewrite, withVsphere } from "../support/servers/vsphere.ts";
-import type { Exchange, Vsphere } from "../support/servers/vsphere.ts";
+import type { Exchange } from "../support/servers/vsphere.ts";
+import { answer, faultOf, isLeasePoll, midway, on } from "../support/servers/vsphere-faults.ts";
+import type { Handler } from "../support/servers/vsphere-faults.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
 
@@ -32,8 +33,6 @@ const skip = simulator.skip || requireTools("openssl");
 const MIB = 1024 * 1024;
 const DISK = noise(0, 6 * MIB);
 const VMS = ["vm", "started"].map((name) => ({ name, uuid: name, disks: [{ file: `${name}/d.vmdk`, content: DISK }] }));
-
-type Handler = (exchange: Exchange) => Promise<unknown>;
 
 for (const kind of ["vCenter", "ESXi"] as const) {
   const vm = kind === "ESXi" ? "vm" : inDatacenter("vm");
@@ -99,7 +98,6 @@ for (const kind of ["vCenter", "ESXi"] as const) {
       }
 
       for (const [what, handler, ...expected] of [
-        ["ends early", midway(() => Promise.resolve(), "end"), "FORMAT_CORRUPT", /cannot be decompressed/],
         ["is no VMDK", answer(200, DISK), "FORMAT_UNRECOGNISED", /not vmdk/],
         [
           "has another size",
@@ -278,48 +276,7 @@ it("--resume continues a flat file, unless the VM was modified in between", { sk
   });
 });
 
-/** Handles the first `times` requests of this name. `flat` is a request for the flat file. */
-function on(vsphere: Vsphere, name: string, times: number, handler: Handler): void {
-  let count = 0;
-  vsphere.intercept = (exchange) => {
-    const isNamed = name === "flat" ? exchange.request.url?.includes("-flat.vmdk") === true : exchange.name === name;
-    return isNamed && count++ < times ? handler(exchange) : undefined;
-  };
-}
-
-function isLeasePoll({ name, body }: Exchange): boolean {
-  return name === "RetrievePropertiesEx" && body.includes("HttpNfcLease");
-}
-
-/** Sends half of the body, and goes on after `event`. */
-function midway(event: () => Promise<unknown>, ending: "continue" | "end" | "cut"): Handler {
-  return async ({ upstream, response }) => {
-    const original = await upstream();
-    const body = await buffer(original);
-    const half = body.length >> 1;
-    await new Promise((resolve) =>
-      response.writeHead(original.statusCode ?? 502, original.headers).write(body.subarray(0, half), resolve),
-    );
-    await event();
-    if (ending === "cut") response.destroy();
-    else response.end(ending === "continue" ? body.subarray(half) : "");
-  };
-}
-
-function answer(status: number, body: string | Buffer, headers: Record<string, string> = {}): Handler {
-  return ({ response }) => Promise.resolve(response.writeHead(status, headers).end(body));
-}
-
 function echoingFault(exchange: Exchange): Promise<unknown> {
   const password = PASSWORD.replace("&", "&amp;").replace("<", "&lt;");
   return answer(500, faultOf("SystemError", `${password} and ${exchange.request.headers.cookie}`))(exchange);
-}
-
-/** As vCenter writes it. */
-function faultOf(type: string, text: string): string {
-  return (
-    `<soapenv:Envelope xmlns:soapenv="http://schemas.xmlsoap.org/soap/envelope/" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance">` +
-    `<soapenv:Body><soapenv:Fault><faultcode>ServerFaultCode</faultcode><faultstring>${text}</faultstring>` +
-    `<detail><${type}Fault xmlns="urn:vim25" xsi:type="${type}"/></detail></soapenv:Fault></soapenv:Body></soapenv:Envelope>`
-  );
 }

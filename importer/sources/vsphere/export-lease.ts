@@ -4,19 +4,16 @@
  * A lease blocks operations on the VM until it is completed or aborted, and expires without progress reports. Its URLs grant
  * access by themselves, so they are never shown.
  */
+import { X509Certificate } from "node:crypto";
 import { children, childText, textOf } from "../../../formats/archives/xml.ts";
 import type { XmlNode } from "../../../formats/archives/xml.ts";
 import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 import { SourceError } from "../../errors.ts";
-import { causeOf } from "../../http/failure.ts";
-import { HttpClient } from "../../http/http-client.ts";
-import type { Answer } from "../../http/http-client.ts";
 import { pause } from "../../http/pace.ts";
 import { Place } from "../../http/place.ts";
-import { contentLength } from "../../http/representation.ts";
 import { parseThumbprint } from "../../http/thumbprint.ts";
-import { closeOnFailure, throwIfInterrupted } from "../../system/or-interrupted.ts";
 import type { VirtualDisk } from "./disks.ts";
+import { ExportStream } from "./export-stream.ts";
 import type { VmState } from "./inventory.ts";
 import { faultType } from "./session.ts";
 import type { Session } from "./session.ts";
@@ -36,14 +33,11 @@ const MAX_REPORT_INTERVAL_MS = 30_000;
 /** The faults of a lease that no longer exists. */
 const GONE: readonly unknown[] = ["NotAuthenticated", "ManagedObjectNotFound", "InvalidState", "Timedout"];
 
-/** A new lease starts at the first byte. */
-const RESTART = { restart: "from-zero" } as const;
-
 export class ExportLease {
   readonly #session: Session;
   readonly #reference: Reference;
   readonly #name: string;
-  #received = 0;
+  readonly #ending = new AbortController();
 
   private constructor(session: Session, reference: Reference, name: string) {
     this.#session = session;
@@ -65,37 +59,30 @@ export class ExportLease {
   }
 
   /**
-   * Starts the download, and keeps the lease alive until `signal` aborts.
+   * Starts the download, and keeps the lease alive until it is ended or `signal` aborts.
    * @throws SourceError, Interrupted
    */
   async open(disk: VirtualDisk, all: readonly VirtualDisk[], signal: AbortSignal): Promise<Transport> {
-    const { http, pace, authorizer } = this.#session;
     const info = await this.#readyInfo(signal);
-    void this.#keepAlive(childCount(info, "leaseTimeout") || DEFAULT_TIMEOUT_SECONDS, disk.capacity, signal);
     const device = deviceOf(
       info,
       disk.slot,
       all.map(({ slot }) => slot),
     );
     const place = this.#placeOf(childText(device, "url") ?? "");
-    // The verified server vouches for its host's certificate.
-    const vouched = parseThumbprint(childText(device, "sslThumbprint") ?? "") ?? [];
-    const thumbprints = [http.thumbprints ?? [], vouched].flat();
-    const client = new HttpClient({ ...http, thumbprints }, pace, {
-      headers: (request) => authorizer.headers(request),
-    });
-    const answer = await closeOnFailure(client, signal, () => this.#get(client, place));
-    const close = (): void => client.close();
-    return {
-      size: contentLength(answer.headers),
-      format: "vmdk",
-      stream: () => ({ read: (into) => this.#read(answer, into, signal), close }),
-      close,
-    };
+    const thumbprints = [this.#session.http.thumbprints ?? [], vouchedThumbprint(device) ?? []].flat();
+    const isHeld = (): Promise<boolean> => this.#isHeld(signal);
+    const stream = new ExportStream(this.#session, { name: this.#name, place, thumbprints, isHeld }, signal);
+    // A lower bound, since the length of the stream is unknown.
+    const percent = (): number => Math.min(99, Math.floor((100 * stream.received) / Math.max(1, disk.capacity)));
+    const timeoutSeconds = childCount(info, "leaseTimeout") || DEFAULT_TIMEOUT_SECONDS;
+    void this.#keepAlive(timeoutSeconds, percent, AbortSignal.any([signal, this.#ending.signal]));
+    return await stream.open();
   }
 
   /** @throws SourceError, Interrupted */
   async end(succeeded: boolean): Promise<void> {
+    this.#ending.abort();
     const method = succeeded ? "HttpNfcLeaseComplete" : "HttpNfcLeaseAbort";
     await this.#session.call(method, this.#reference, {}, { isOfSession: true });
   }
@@ -123,63 +110,37 @@ export class ExportLease {
     throw new SourceError("SOURCE_TLS", `${this.#name} is not offered over https`);
   }
 
-  async #get(client: HttpClient, place: Place): Promise<Answer> {
-    try {
-      return await client.get(place, { statuses: [200], isBulk: true });
-    } catch (error) {
-      if (!(error instanceof SourceError) || error.code === "SOURCE_TLS") throw error;
-      throw new SourceError("SOURCE_UNAVAILABLE", error.message, {
-        remedy:
-          "The disk comes from the VM's ESXi host: check that it is reachable under that name, and the VM's tasks.",
-        context: error.context,
-        cause: error.cause,
-      });
-    }
-  }
-
-  async #read({ body }: Answer, into: Uint8Array, signal: AbortSignal): Promise<number> {
-    let count: number;
-    try {
-      count = await body.read(into);
-    } catch (error) {
-      throwIfInterrupted(signal);
-      const how = body.stalledMs === undefined ? "was cut" : "stalled";
-      throw new SourceError("SOURCE_TRUNCATED", `${this.#name} ${how} after ${this.#received} bytes`, {
-        context: RESTART,
-        cause: causeOf(error),
-      });
-    }
-    this.#received += count;
-    if (count === 0 && into.length > 0) await this.#requireHeld(signal);
-    return count;
-  }
-
-  /** A host that gives up an export may end the response as if it were complete. */
-  async #requireHeld(signal: AbortSignal): Promise<void> {
+  async #isHeld(signal: AbortSignal): Promise<boolean> {
     try {
       const values = await this.#session.properties(this.#reference, ["state"], { signal, isOfSession: true });
-      if (textOf(values.get("state") ?? {}) === "ready") return;
+      return textOf(values.get("state") ?? {}) === "ready";
     } catch (error) {
-      if (!GONE.includes(faultType(error))) throw error;
+      if (GONE.includes(faultType(error))) return false;
+      throw error;
     }
-    throw new SourceError("SOURCE_UNAVAILABLE", `${this.#name} expired or was cancelled before it was complete`, {
-      remedy: "Check the VM's tasks in vSphere.",
-      context: RESTART,
-    });
   }
 
-  /** The percentage is a lower bound, since the length of the stream is unknown. */
-  async #keepAlive(timeoutSeconds: number, capacity: number, signal: AbortSignal): Promise<void> {
+  async #keepAlive(timeoutSeconds: number, percentDone: () => number, signal: AbortSignal): Promise<void> {
     const intervalMs = Math.min(MAX_REPORT_INTERVAL_MS, (timeoutSeconds * 1000) / REPORTS_PER_TIMEOUT);
     while (!signal.aborted) {
       try {
         await pause(intervalMs, this.#session.pace, signal);
-        const percent = String(Math.min(99, Math.floor((100 * this.#received) / Math.max(1, capacity))));
+        const percent = String(percentDone());
         await this.#session.call("HttpNfcLeaseProgress", this.#reference, { percent }, { signal, isOfSession: true });
       } catch {
         // If the lease has really ended, the stream reports it.
       }
     }
+  }
+}
+
+/** The verified server vouches for its host's certificate. Since vSphere 9 it may send that instead of a thumbprint. */
+function vouchedThumbprint(device: XmlNode): string | undefined {
+  const stated = parseThumbprint(childText(device, "sslThumbprint") ?? "");
+  try {
+    return stated ?? parseThumbprint(new X509Certificate(childText(device, "sslCertificate") ?? "").fingerprint256);
+  } catch {
+    return undefined;
   }
 }
 

@@ -13,6 +13,7 @@ import { Download } from "../../download/download.ts";
 import { ResumingReader } from "../../download/resuming-reader.ts";
 import { SourceError } from "../../errors.ts";
 import { readDocument } from "../../http/document.ts";
+import type { Document } from "../../http/document.ts";
 import { HttpClient } from "../../http/http-client.ts";
 import { Place } from "../../http/place.ts";
 import { driveParser } from "../../io/drive-parser.ts";
@@ -28,9 +29,11 @@ const MAX_DESCRIPTOR_LENGTH = 64 * KIB;
 /** ESXi answers 503 to more. */
 const MAX_CONNECTIONS = 4;
 
+const PRIVILEGES = "Give the user Datastore.Browse and Datastore.FileManagement on the datastore and its datacenter.";
+
 const REMEDIES: Readonly<Record<string, string>> = {
-  401: "Give the user Datastore.FileManagement on the datastore.",
-  403: "Give the user Datastore.FileManagement on the datastore.",
+  401: PRIVILEGES,
+  403: PRIVILEGES,
   404: "vSAN and vVols have no flat files.",
   500: "The file may be locked by a running VM.",
 };
@@ -51,16 +54,22 @@ export async function openFlatFile(
   const path = /^\[.*?\] (.+)$/s.exec(disk.file)?.[1]?.split("/");
   if (path === undefined || disk.datastore === undefined) throw unusable(disk, "is on no datastore");
   const { name: dsName, datacenter: dcPath } = await inventory.locateDatastore(disk.datastore);
-  const placeOf = (names: readonly string[]): Place => {
-    const query = `dcPath=${encodeURIComponent(dcPath)}&dsName=${encodeURIComponent(dsName)}`;
-    return Place.parse(`${session.url.origin}/folder/${names.map(encodeURIComponent).join("/")}?${query}`);
-  };
+  const placeOf = (names: readonly string[], query: string): Place =>
+    Place.parse(`${session.url.origin}/folder/${names.map(encodeURIComponent).join("/")}?${query}`);
   const client = new HttpClient({ ...session.http, maxConnections: MAX_CONNECTIONS }, session.pace, session.authorizer);
   const first = await closeOnFailure(client, signal, async () => {
-    const descriptor = await readDocument(client, placeOf(path), { statuses: [200] }, MAX_DESCRIPTOR_LENGTH);
+    const read = async (query: string): Promise<readonly [Document, string]> => [
+      await readDocument(client, placeOf(path, query), { statuses: [200] }, MAX_DESCRIPTOR_LENGTH),
+      query,
+    ];
+    const [preferred, other] = queriesOf(dcPath, dsName);
+    const [descriptor, query] = await read(preferred).catch((error: unknown) => {
+      if (other === preferred || !(error instanceof SourceError) || error.context["status"] !== 404) throw error;
+      return read(other);
+    });
     const reader = await ResumingReader.open(
       client,
-      placeOf([...path.slice(0, -1), await extentName(descriptor.bytes, disk)]),
+      placeOf([...path.slice(0, -1), await extentName(descriptor.bytes, disk)], query),
     );
     const { size } = reader.file.representation;
     if (size === disk.capacity) return reader;
@@ -82,6 +91,17 @@ export async function openFlatFile(
       client.close();
     },
   };
+}
+
+/**
+ * vSphere is reported to decode these values twice, and its simulator does so once. The spelling that cannot name another
+ * datastore comes first: decoded once too often, `a+b` is `a b` and `a&b` is `a`.
+ */
+function queriesOf(dcPath: string, dsName: string): readonly [string, string] {
+  const queryOf = (escape: (name: string) => string): string =>
+    `dcPath=${encodeURIComponent(dcPath.split("/").map(escape).join("/"))}&dsName=${encodeURIComponent(escape(dsName))}`;
+  const [once, twice] = [queryOf((name) => name), queryOf(encodeURIComponent)];
+  return /[&+]/.test(dcPath + dsName) ? [twice, once] : [once, twice];
 }
 
 /** @throws SourceError unless the descriptor has no parent, and one extent in its own directory */

@@ -163,7 +163,8 @@ export class Session {
       });
     }
     const reason = this.#shown(text === "" ? type : `${type}: ${text}`).replace(/\.$/, "");
-    return new SourceError("SOURCE_UNAVAILABLE", `${method} failed on ${host}: ${reason}`, { context });
+    const remedy = type === "TaskInProgress" ? { remedy: "Try again when the VM's other task has finished." } : {};
+    return new SourceError("SOURCE_UNAVAILABLE", `${method} failed on ${host}: ${reason}`, { ...remedy, context });
   }
 
   /** Cannot be interrupted, because the cookie is needed to end the session. */

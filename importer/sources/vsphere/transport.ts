@@ -4,4 +4,7 @@
 import type { Source } from "../source.ts";
 
 /** An open transfer. Closing it ends its requests, but nothing on the server. */
-export type Transport = Pick<Source, "size" | "stream" | "download" | "isGuestDisk" | "format" | "resumes" | "close">;
+export type Transport = Pick<
+  Source,
+  "size" | "stream" | "download" | "isGuestDisk" | "format" | "resumes" | "explain" | "close"
+>;

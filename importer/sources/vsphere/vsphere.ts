@@ -11,19 +11,19 @@ import { systemPace } from "../../http/pace.ts";
 import type { Pace } from "../../http/pace.ts";
 import { plainText } from "../../http/redact.ts";
 import { requireThumbprint } from "../../http/thumbprint.ts";
-import { throwIfInterrupted } from "../../system/or-interrupted.ts";
 import type { Resources } from "../../system/resources.ts";
 import type { DiskList, Source } from "../source.ts";
+import { chooseTransport } from "./choose-transport.ts";
+import type { ChosenDisk } from "./choose-transport.ts";
 import type { VirtualDisk } from "./disks.ts";
-import { ExportLease } from "./export-lease.ts";
-import { openFlatFile, whyNoFlatFile } from "./flat-file.ts";
+import { whyNoFlatFile } from "./flat-file.ts";
 import { Inventory } from "./inventory.ts";
 import type { VmState } from "./inventory.ts";
 import { chooseLogin, parseLocator } from "./locator.ts";
 import type { VmAddress } from "./locator.ts";
-import { faultType, Session } from "./session.ts";
-import type { Transport } from "./transport.ts";
+import { Session } from "./session.ts";
 import { SessionScope } from "./session-scope.ts";
+import { waitWhileBusy } from "./wait-while-busy.ts";
 
 export interface VsphereOptions {
   readonly http: HttpOptions;
@@ -45,16 +45,6 @@ export interface VsphereAddress {
   readonly login: BasicAuth;
 }
 
-/** The faults of an export that the user's role, the licence or the server does not allow. */
-const NOT_PERMITTED: readonly unknown[] = [
-  "NoPermission",
-  "RestrictedVersion",
-  "MethodDisabled",
-  "MethodNotFound",
-  "NotSupported",
-  "NotImplemented",
-];
-
 /** @param http its credentials are those of netrc @throws UsageError */
 export function addressOf(
   name: string,
@@ -67,14 +57,16 @@ export function addressOf(
 /** @throws SourceError, UsageError, Interrupted */
 export async function openVsphere(address: VsphereAddress, options: VsphereOptions): Promise<Source> {
   const scope = newScope(address, options);
-  return await scope.start(async () => {
+  // Another task may change the VM's disks, so each attempt reads them again.
+  const open = async (): Promise<Source> => {
     const inventory = new Inventory(scope.session, scope.signal);
     const state = await inventory.readState(await inventory.findVm(address.vm), options.snapshot);
     const disk = await inventory.chooseDisk(state, options.member);
     const refusal = refusalOf(state, disk);
     if (refusal !== undefined) throw refusal;
     const name = `${plainText(disk.file)} of ${nameOf(state, address)}`;
-    const { transport, how, verify } = await openTransport({ scope, inventory, state, disk, name });
+    const chosen = { scope, inventory, state, disk, name };
+    const { transport, how } = await chooseTransport(chosen);
     scope.transport = transport;
     return {
       ...transport,
@@ -84,13 +76,14 @@ export async function openVsphere(address: VsphereAddress, options: VsphereOptio
       capacity: disk.capacity,
       revision: state.snapshot?.reference.id ?? state.vm.revision,
       transport: how,
-      ...(verify && { verify }),
+      ...(scope.lease === undefined && { verify: () => requireUnchanged(chosen) }),
       warnings: () => scope.warnings,
       reopen: () => openVsphere(address, options),
       finish: (succeeded) => scope.end(succeeded),
       close: () => void scope.end(false),
     };
-  });
+  };
+  return await scope.start(() => waitWhileBusy(scope, open));
 }
 
 /** Starts no export. @throws as `openVsphere` */
@@ -145,54 +138,8 @@ function refusalOf({ vm, snapshot }: VmState, disk: VirtualDisk): SourceError | 
   });
 }
 
-interface Chosen {
-  readonly scope: SessionScope;
-  readonly inventory: Inventory;
-  readonly state: VmState;
-  readonly disk: VirtualDisk;
-  readonly name: string;
-}
-
-interface OpenTransport {
-  readonly transport: Transport;
-  /** For the log. */
-  readonly how: string;
-  readonly verify?: () => Promise<void>;
-}
-
-async function openTransport(chosen: Chosen): Promise<OpenTransport> {
-  const { scope, state, disk, name } = chosen;
-  throwIfInterrupted(scope.signal);
-  try {
-    scope.lease = await ExportLease.acquire(scope.session, state, name);
-    return { transport: await scope.lease.open(disk, state.disks, scope.signal), how: "export lease" };
-  } catch (error) {
-    if (!(error instanceof SourceError) || !NOT_PERMITTED.includes(faultType(error))) throw error;
-    await scope.lease?.end(false).catch(() => undefined);
-    scope.lease = undefined;
-    return await openInsteadOfExport(chosen, error);
-  }
-}
-
-async function openInsteadOfExport(chosen: Chosen, refused: SourceError): Promise<OpenTransport> {
-  const { scope, inventory, state, disk } = chosen;
-  const allowExport = "Allow the export, which needs the privilege VApp.Export on the VM.";
-  const reason = whyNoFlatFile(state, disk);
-  if (reason !== undefined)
-    throw new SourceError("SOURCE_DENIED", `${refused.message}, and ${reason}`, { remedy: allowExport });
-  try {
-    const transport = await openFlatFile(scope.session, inventory, disk, scope.signal);
-    return { transport, how: `datastore file, because ${refused.message}`, verify: () => requireUnchanged(chosen) };
-  } catch (error) {
-    if (!(error instanceof SourceError)) throw error;
-    const { code, message, remedy, context, cause } = error;
-    const remedies = remedy === undefined ? allowExport : `${allowExport} As for the datastore: ${remedy}`;
-    throw new SourceError(code, `${refused.message}, and ${message}`, { remedy: remedies, context, cause });
-  }
-}
-
 /** Unlike a lease, reading a file does not keep anybody from starting the VM or deleting the snapshot. */
-async function requireUnchanged({ inventory, state, disk, name }: Chosen): Promise<void> {
+async function requireUnchanged({ inventory, state, disk, name }: ChosenDisk): Promise<void> {
   const { vm } = await inventory.readState(state.vm.reference, undefined);
   const now = { ...state, vm };
   const isFrozen =

@@ -17,7 +17,7 @@ import { makeAuthority } from "./certificates.ts";
 import type { Authority } from "./certificates.ts";
 import { withServerProcess } from "./server-process.ts";
 
-/** Of every user. `reader` may not export. */
+/** Of every user. `reader` may not export; vsphere-simulator/export.go has other users with a fault or a quirk. */
 export const PASSWORD = `hunter2 <&>"'%é`;
 export const DATASTORE = "data store (1) & co";
 /** As the vSphere client shows it. */
@@ -104,6 +104,7 @@ export async function withVsphere<T>(
       password: PASSWORD,
       hostOrigin: hostOrigin ?? (isEsxi ? "https://*" : `https://127.0.0.1:${host.port}`),
       hostThumbprint: isEsxi ? "" : new X509Certificate(ownKeys.cert).fingerprint,
+      hostCertificate: ownKeys.cert,
       vms,
     };
     const file = path.join(root, "config.json");

@@ -21,12 +21,27 @@ type exporter struct {
 	*server
 }
 
+// What real servers are reported to answer to an export, by the user who gets it here.
+var faults = map[string]types.BaseMethodFault{
+	"free-licence": &types.RestrictedVersion{},
+	"missing-iso":  &types.FileNotFound{FileFault: types.FileFault{File: "[iso] gone.iso"}},
+	"vtpm":         &types.NotSupported{},
+	"backed-up":    &types.MethodDisabled{},
+	"busy":         &types.TaskInProgress{Task: types.ManagedObjectReference{Type: "Task", Value: "task-1"}},
+}
+
 func (s *server) hook(ctx *simulator.Context, method *simulator.Method) (mo.Reference, types.BaseMethodFault) {
 	if ctx.Session == nil || (method.Name != "ExportVm" && method.Name != "ExportSnapshot") {
 		return nil, nil
 	}
 	if ctx.Session.UserName == "reader" {
 		return nil, &types.NoPermission{Object: &method.This, PrivilegeId: "VApp.Export"}
+	}
+	if fault, ok := faults[ctx.Session.UserName]; ok {
+		return nil, fault
+	}
+	if s.Esxi && method.Name == "ExportSnapshot" && ctx.Session.UserName == "standalone" {
+		return nil, &types.NotSupported{}
 	}
 	// The simulator prefers the object that the method names to the hook's.
 	method.This = types.ManagedObjectReference{Type: "Exporter", Value: "exporter"}
@@ -70,6 +85,9 @@ func (e *exporter) lease(ctx *simulator.Context, vm *simulator.VirtualMachine, d
 	for at := range lease.Info.DeviceUrl {
 		device := &lease.Info.DeviceUrl[at]
 		device.Key, device.SslThumbprint = keys[at], e.HostThumbprint
+		if ctx.Session.UserName == "vsphere9" {
+			device.SslThumbprint, device.SslCertificate = "", e.HostCertificate
+		}
 		device.Url = e.HostOrigin + must(url.Parse(device.Url)).EscapedPath()
 	}
 	e.leases = append(e.leases, lease)

@@ -27,6 +27,7 @@ type config struct {
 	Folder, Datacenter, Datastore string
 	Password                      string
 	HostOrigin, HostThumbprint    string
+	HostCertificate               string
 	Vms                           []vmConfig
 }
 
@@ -93,8 +94,20 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
 		}
+		if strings.HasPrefix(r.URL.Path, "/folder/") && !s.Esxi {
+			r.URL.RawQuery = decodedAgain(r.URL.Query()).Encode()
+		}
 		s.model.Service.ServeMux.ServeHTTP(w, r)
 	}
+}
+
+// vCenter is reported to decode dcPath and dsName twice. The ESXi host here does not, so that both ways are tested.
+func decodedAgain(query url.Values) url.Values {
+	for key := range query {
+		inner, _ := url.ParseQuery(key + "=" + query.Get(key))
+		query.Set(key, inner.Get(key))
+	}
+	return query
 }
 
 func (s *server) sessions(ctx context.Context) map[string]bool {

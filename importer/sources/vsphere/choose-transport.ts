@@ -1,0 +1,96 @@
+/**
+ * Opens a disk by an export lease, or from its datastore if something prevents the export.
+ */
+import { SourceError } from "../../errors.ts";
+import type { SourceErrorCode } from "../../errors.ts";
+import { throwIfInterrupted } from "../../system/or-interrupted.ts";
+import type { VirtualDisk } from "./disks.ts";
+import { ExportLease } from "./export-lease.ts";
+import { openFlatFile, whyNoFlatFile } from "./flat-file.ts";
+import type { Inventory, VmState } from "./inventory.ts";
+import type { SessionScope } from "./session-scope.ts";
+import { faultType } from "./session.ts";
+import type { Transport } from "./transport.ts";
+
+export interface ChosenDisk {
+  readonly scope: SessionScope;
+  readonly inventory: Inventory;
+  readonly state: VmState;
+  readonly disk: VirtualDisk;
+  readonly name: string;
+}
+
+interface OpenTransport {
+  readonly transport: Transport;
+  /** For the log. */
+  readonly how: string;
+}
+
+/** Why there is no export. */
+interface Obstacle {
+  readonly code: SourceErrorCode;
+  readonly remedy: string;
+}
+
+/** Holds no lease if it fails. @throws SourceError, Interrupted */
+export async function chooseTransport(chosen: ChosenDisk): Promise<OpenTransport> {
+  const { scope, state, disk, name } = chosen;
+  throwIfInterrupted(scope.signal);
+  try {
+    scope.lease = await ExportLease.acquire(scope.session, state, name);
+    return { transport: await scope.lease.open(disk, state.disks, scope.signal), how: "export lease" };
+  } catch (error) {
+    if (!(error instanceof SourceError)) throw error;
+    await scope.lease?.end(false).catch(() => undefined);
+    scope.lease = undefined;
+    const obstacle = obstacleOf(error, chosen);
+    if (obstacle === undefined) throw error;
+    const why = error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message;
+    return await openFromDatastore(chosen, why, obstacle);
+  }
+}
+
+/** Undefined for any other failure, which may mean that the VM is changing. */
+function obstacleOf(error: SourceError, { scope, state }: ChosenDisk): Obstacle | undefined {
+  const denied = (remedy: string): Obstacle => ({ code: "SOURCE_DENIED", remedy });
+  if (error.context["hostUnreachable"] === true) return { code: error.code, remedy: error.remedy ?? "" };
+  switch (faultType(error) ?? "") {
+    case "NoPermission":
+      return denied("Allow the export, which needs the privilege VApp.Export on the VM.");
+    case "RestrictedVersion":
+      return denied(
+        "The host's licence does not allow an export through the API: assign a paid or evaluation licence.",
+      );
+    case "MethodDisabled":
+      return denied("Another program, such as a backup, has disabled exports of this VM: wait until it has finished.");
+    case "MethodNotFound":
+    case "NotImplemented":
+    case "NotSupported":
+      return denied(
+        scope.session.service.isEsxi && state.snapshot !== undefined
+          ? "Export the snapshot through vCenter, or power the VM off and import it without a snapshot."
+          : "If the VM has a vTPM or is encrypted, import a clone without them.",
+      );
+    case "FileNotFound":
+      return { code: error.code, remedy: "If that file is an ISO or floppy image, eject it from the VM's drive." };
+    default:
+      return undefined;
+  }
+}
+
+async function openFromDatastore(chosen: ChosenDisk, why: string, obstacle: Obstacle): Promise<OpenTransport> {
+  const { scope, inventory, state, disk } = chosen;
+  const reason = whyNoFlatFile(state, disk);
+  if (reason !== undefined) throw new SourceError(obstacle.code, `${why}, and ${reason}`, { remedy: obstacle.remedy });
+  try {
+    const transport = await openFlatFile(scope.session, inventory, disk, scope.signal);
+    return { transport, how: `datastore file, because ${why}` };
+  } catch (error) {
+    if (!(error instanceof SourceError)) throw error;
+    const { message, remedy, context, cause } = error;
+    // An export that is allowed remains the main problem, except that a rejected password must not be tried again.
+    const code = obstacle.code === "SOURCE_DENIED" || error.code === "SOURCE_LOGIN" ? error.code : obstacle.code;
+    const remedies = remedy === undefined ? obstacle.remedy : `${obstacle.remedy} As for the datastore: ${remedy}`;
+    throw new SourceError(code, `${why}, and ${message}`, { remedy: remedies, context, cause });
+  }
+}

@@ -1,0 +1,185 @@
+/**
+ * The download of an export from an ESXi host: one response without ranges, and usually without a length.
+ *
+ * A host sends nothing while it reads zeros, so silence is no error while the lease is held. Neither is the end of the
+ * response a success: a host that gives up may end it as if it were complete.
+ */
+import { FormatError } from "../../../formats/errors.ts";
+import { SourceError } from "../../errors.ts";
+import { causeOf } from "../../http/failure.ts";
+import { HttpClient } from "../../http/http-client.ts";
+import type { Answer } from "../../http/http-client.ts";
+import type { HttpOptions } from "../../http/http-options.ts";
+import { Place } from "../../http/place.ts";
+import { contentLength } from "../../http/representation.ts";
+import { closeOnFailure, throwIfInterrupted } from "../../system/or-interrupted.ts";
+import type { Session } from "./session.ts";
+import type { Transport } from "./transport.ts";
+
+/** Enough for 8 TB of zeros at 100 MB/s. */
+const MAX_SILENCE_MS = 24 * 3600 * 1000;
+
+/** A new lease starts at the first byte. */
+const RESTART = { restart: "from-zero" };
+
+export interface Export {
+  /** For messages. */
+  readonly name: string;
+  readonly place: Place;
+  /** Of certificates that the host may have. */
+  readonly thumbprints: readonly string[];
+  /** @throws SourceError if the server does not tell */
+  readonly isHeld: () => Promise<boolean>;
+}
+
+export class ExportStream {
+  received = 0;
+  readonly #session: Session;
+  readonly #export: Export;
+  readonly #signal: AbortSignal;
+  readonly #client: HttpClient;
+  /** The lease ended while the host was silent. */
+  #isLost = false;
+  #hasEnded = false;
+
+  constructor(session: Session, source: Export, signal: AbortSignal) {
+    this.#session = session;
+    this.#export = source;
+    this.#signal = signal;
+    this.#client = this.#newClient({ stallMs: MAX_SILENCE_MS });
+  }
+
+  /** @throws SourceError, Interrupted */
+  async open(): Promise<Transport> {
+    const answering = this.#get();
+    const answer = await closeOnFailure(this.#client, this.#signal, () => this.#earlyAnswer(answering));
+    const close = (): void => this.#client.close();
+    return {
+      size: answer && contentLength(answer.headers),
+      format: "vmdk",
+      stream: () => ({ read: (into) => this.#read(answering, into), close }),
+      explain: (error) => this.#explain(error),
+      close,
+    };
+  }
+
+  #newClient(overrides: Partial<HttpOptions>): HttpClient {
+    const { http, pace, authorizer } = this.#session;
+    const options = { ...http, thumbprints: this.#export.thumbprints, ...overrides };
+    return new HttpClient(options, pace, { headers: (request) => authorizer.headers(request) });
+  }
+
+  async #get(): Promise<Answer> {
+    try {
+      return await this.#client.get(this.#export.place, { statuses: [200], isBulk: true });
+    } catch (error) {
+      if (!(error instanceof SourceError) || error.code === "SOURCE_TLS") throw error;
+      throw hostFailure(error);
+    }
+  }
+
+  /** @returns undefined if the host is reachable, but has not answered within the stall timeout */
+  async #earlyAnswer(answering: Promise<Answer>): Promise<Answer | undefined> {
+    const late = Promise.withResolvers<undefined>();
+    using _ = setTimeout(() => late.resolve(undefined), this.#session.http.stallMs);
+    const answer = await Promise.race([answering, late.promise]);
+    if (answer !== undefined) return answer;
+    const probe = this.#newClient({});
+    try {
+      return await Promise.race([answering, this.#requireReachable(probe)]);
+    } finally {
+      probe.close();
+    }
+  }
+
+  /** A firewall that drops packets is as silent as a host that reads zeros, but only the host answers another request. */
+  async #requireReachable(probe: HttpClient): Promise<undefined> {
+    const { first, name } = this.#export.place;
+    await probe.get(Place.parse(first.origin, name), { statuses: [], repeats: false }).catch((error: unknown) => {
+      if (!(error instanceof SourceError)) throw error;
+      if (isUnreachable(error)) throw hostFailure(error);
+    });
+    return undefined;
+  }
+
+  async #read(answering: Promise<Answer>, into: Uint8Array): Promise<number> {
+    const { name, isHeld } = this.#export;
+    const count = await this.#whileHeld(() => this.#receive(answering, into));
+    this.received += count;
+    if (count > 0 || into.length === 0) return count;
+    if (!(await isHeld())) throw leaseLost(name);
+    this.#hasEnded = true;
+    return 0;
+  }
+
+  async #receive(answering: Promise<Answer>, into: Uint8Array): Promise<number> {
+    const { body } = await answering;
+    try {
+      return await body.read(into);
+    } catch (error) {
+      const how = body.stalledMs === undefined ? "was cut" : "stalled";
+      throw new SourceError("SOURCE_TRUNCATED", `${this.#export.name} ${how} after ${this.received} bytes`, {
+        context: RESTART,
+        cause: causeOf(error),
+      });
+    }
+  }
+
+  /** Checks the lease after each stall timeout. */
+  async #whileHeld(receive: () => Promise<number>): Promise<number> {
+    const { outage, stallMs } = this.#session.http;
+    let isChecking = false;
+    const check = async (): Promise<void> => {
+      if (outage !== undefined) outage.waitingFor = "the ESXi host to send data";
+      if (isChecking) return;
+      isChecking = true;
+      // The host goes on while vCenter is unavailable.
+      const isHeld = await this.#export.isHeld().catch(() => true);
+      isChecking = false;
+      if (isHeld) return;
+      this.#isLost = true;
+      this.#client.close();
+    };
+    using _ = setInterval(() => void check(), stallMs);
+    try {
+      return await receive();
+    } catch (error) {
+      throwIfInterrupted(this.#signal);
+      throw this.#isLost ? leaseLost(this.#export.name) : error;
+    } finally {
+      if (outage !== undefined) outage.waitingFor = undefined;
+    }
+  }
+
+  /** Only the image's parser can tell that the response ended early. Strict mode's errors are about a complete image. */
+  #explain(error: unknown): SourceError | undefined {
+    if (!this.#hasEnded || !(error instanceof FormatError) || "warnings" in error.context) return undefined;
+    const message = `${this.#export.name} ended after ${this.received} bytes without a complete disk`;
+    return new SourceError("SOURCE_TRUNCATED", message, {
+      remedy: "Check the VM's tasks in vSphere.",
+      context: RESTART,
+      cause: error,
+    });
+  }
+}
+
+/** Whether a request got no response from its server. */
+function isUnreachable({ context }: SourceError): boolean {
+  return ["errno", "stalled", "proxy"].some((key) => key in context);
+}
+
+/** A 404 or 401 here says nothing about the user's input. */
+function hostFailure(error: SourceError): SourceError {
+  return new SourceError("SOURCE_UNAVAILABLE", error.message, {
+    remedy: "The export comes from the VM's ESXi host: check that it is reachable under that name, and the VM's tasks.",
+    context: { ...error.context, hostUnreachable: isUnreachable(error) },
+    cause: error.cause,
+  });
+}
+
+function leaseLost(name: string): SourceError {
+  return new SourceError("SOURCE_UNAVAILABLE", `${name} expired or was cancelled before it was complete`, {
+    remedy: "Check the VM's tasks in vSphere.",
+    context: RESTART,
+  });
+}

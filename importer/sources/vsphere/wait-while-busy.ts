@@ -1,0 +1,35 @@
+/**
+ * Waits for a busy VM or server as for an outage. The disks of one VM are often imported at the same time.
+ */
+import { SourceError } from "../../errors.ts";
+import { pause } from "../../http/pace.ts";
+import { retryDelayMs } from "../../http/retry-delay.ts";
+import type { SessionScope } from "./session-scope.ts";
+import { faultType } from "./session.ts";
+
+/** Repeats `work` until the outage timeout. @throws its last error; Interrupted */
+export async function waitWhileBusy<T>({ session, signal }: SessionScope, work: () => Promise<T>): Promise<T> {
+  const { http, pace } = session;
+  const { outage } = http;
+  const started = pace.ticks();
+  try {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await work();
+      } catch (error) {
+        const awaited = awaitedAfter(error);
+        if (awaited === undefined || outage === undefined) throw error;
+        if (Number(pace.ticks() - started) / 1e6 >= outage.limitMs) throw error;
+        outage.waitingFor = awaited;
+        await pause(retryDelayMs(attempt, pace.random(), undefined), pace, signal);
+      }
+    }
+  } finally {
+    if (outage !== undefined) outage.waitingFor = undefined;
+  }
+}
+
+function awaitedAfter(error: unknown): string | undefined {
+  if (faultType(error) === "TaskInProgress") return "another task of the VM";
+  return error instanceof SourceError && error.context["status"] === 503 ? "a busy server" : undefined;
+}
