@@ -19,7 +19,7 @@ import {
 import { runDecant } from "../support/process/run-decant.ts";
 import { goProgram } from "../support/servers/go-programs.ts";
 import { withProxy } from "../support/servers/http-proxy.ts";
-import { DATASTORE, flatDescriptor, PASSWORD, withVsphere } from "../support/servers/vsphere.ts";
+import { DATACENTER, DATASTORE, flatDescriptor, PASSWORD, withVsphere } from "../support/servers/vsphere.ts";
 import type { VmConfig } from "../support/servers/vsphere.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireTools } from "../support/tools.ts";
@@ -107,6 +107,27 @@ for (const kind of ["vCenter", "ESXi"] as const) {
       await t.test("finds a VM by its instance or BIOS UUID, unless two share it", async () => {
         for (const uuid of [UUID, INSTANCE_UUID]) await importsAs(vsphere, `?uuid=${uuid}`, FIRST);
         await failsWith(vsphere, "?uuid=twin", ["USAGE", /several VMs .* Use the VM's instance UUID/]);
+      });
+
+      await t.test("finds a VM by ovftool's queries", async () => {
+        await importsAs(vsphere, `?bios=${UUID}`, FIRST);
+        const [, id] =
+          /Machine">([\w-]+)</.exec(vsphere.exchanges.find(({ name }) => name === "ExportVm")?.body ?? "") ?? [];
+        await importsAs(vsphere, `?moref=vim.VirtualMachine:${id}`, FIRST);
+        const datacenter = kind === "ESXi" ? "" : encodeURIComponent(DATACENTER);
+        await importsAs(vsphere, `${datacenter}?ds=[${DATASTORE}] plain/vm.vmx`, FIRST);
+        for (const query of [`bios=${INSTANCE_UUID}`, "moref=vm-0", `ds=[${DATASTORE}] none.vmx`])
+          await failsWith(vsphere, `?${query}`, ["SOURCE_NOT_FOUND", /no VM on/]);
+      });
+
+      await t.test("lists the VMs of a folder", async () => {
+        const folder = kind === "ESXi" ? "ha-datacenter/vm" : inDatacenter("");
+        await failsWith(vsphere, folder, ["SOURCE_NOT_FOUND", /a folder that holds "plain", "three", "a \[b\] 100% /]);
+      });
+
+      await t.test("does not obey GOVC_INSECURE, and names its equivalent", async () => {
+        const options = { thumbprint: undefined, env: { ...loginEnv(), GOVC_INSECURE: "1" } };
+        await failsWith(vsphere, vm("plain"), ["SOURCE_TLS", /GOVC_INSECURE; its equivalent is --insecure/], options);
       });
 
       await t.test("finds a snapshot by name, path or ID, and its disk by a file of any state", async () => {

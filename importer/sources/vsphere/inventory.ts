@@ -1,5 +1,5 @@
 /**
- * Looks up a VM, its snapshots and its disks. It only reads, and refuses every ambiguous name.
+ * Looks up a VM's snapshots and disks. It only reads, and refuses every ambiguous name.
  */
 import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 import { children, childText, textOf } from "../../../formats/archives/xml.ts";
@@ -7,7 +7,7 @@ import type { XmlNode } from "../../../formats/archives/xml.ts";
 import { SourceError, UsageError } from "../../errors.ts";
 import { disksNamed, isSameDisk, parseDisks } from "./disks.ts";
 import type { VirtualDisk } from "./disks.ts";
-import type { VmAddress } from "./locator.ts";
+import { shownName } from "./object-names.ts";
 import type { Session } from "./session.ts";
 import { child, referenceOf } from "./soap.ts";
 import type { Reference } from "./soap.ts";
@@ -51,22 +51,6 @@ export class Inventory {
   constructor(session: Session, signal: AbortSignal) {
     this.#session = session;
     this.#options = { signal };
-  }
-
-  /** @throws SourceError SOURCE_NOT_FOUND; UsageError if several VMs have the UUID */
-  async findVm(address: VmAddress): Promise<Reference> {
-    const { host } = this.#session.url;
-    const found = "uuid" in address ? await this.#byUuid(address.uuid) : await this.#byPath(address.path);
-    const [vm, another] = found.filter(({ type }) => type === "VirtualMachine");
-    const what = "uuid" in address ? `the UUID ${quoted(address.uuid)}` : `the path ${quoted(address.path.join("/"))}`;
-    if (another !== undefined) {
-      throw new UsageError(`several VMs on ${host} have ${what}`, { remedy: "Use the VM's instance UUID." });
-    }
-    if (vm !== undefined) return vm;
-    const check = "uuid" in address ? "the UUID" : "the path (DATACENTER/vm/FOLDER/NAME; on ESXi, NAME)";
-    throw new SourceError("SOURCE_NOT_FOUND", `no VM on ${host} has ${what}`, {
-      remedy: `Check ${check}, and that the user has a role on the VM.`,
-    });
   }
 
   /** @param snapshotName its ID, name or path in the tree @throws SourceError, UsageError */
@@ -125,23 +109,6 @@ export class Inventory {
     return { name: ancestry[0]?.name ?? "", datacenter: names.reverse().join("/") };
   }
 
-  /** Clones share a BIOS UUID, and FindByUuid would return any of them. */
-  async #byUuid(uuid: string): Promise<Reference[]> {
-    const instances = await this.#search("FindAllByUuid", { uuid, vmSearch: true, instanceUuid: true });
-    if (instances.length > 0) return instances;
-    return await this.#search("FindAllByUuid", { uuid, vmSearch: true, instanceUuid: false });
-  }
-
-  async #byPath(path: readonly string[]): Promise<Reference[]> {
-    const whole = this.#session.service.isEsxi && path.length === 1 ? ["ha-datacenter", "vm", ...path] : path;
-    return await this.#search("FindByInventoryPath", { inventoryPath: whole.map(apiName).join("/") });
-  }
-
-  async #search(method: string, values: Readonly<Record<string, string | boolean>>): Promise<Reference[]> {
-    const result = await this.#session.call(method, this.#session.service.searchIndex, values, this.#options);
-    return children(result, "returnval").flatMap((node) => referenceOf(node) ?? []);
-  }
-
   async #named({ vm, disks }: VmState, name: string): Promise<VirtualDisk[]> {
     const own = disksNamed(disks, name);
     if (own.length > 0) return own;
@@ -185,13 +152,4 @@ function chooseSnapshot({ name: vmName, snapshots }: VirtualMachine, name: strin
   throw new SourceError("SOURCE_NOT_FOUND", `the VM ${quoted(vmName)} has no snapshot ${quoted(name)}`, {
     remedy: names.length === 0 ? "It has no snapshots." : `Its snapshots are ${listed(names)}.`,
   });
-}
-
-/** The API escapes these three characters in the names of its objects. */
-function apiName(name: string): string {
-  return name.replaceAll(/[%/\\]/g, (character) => encodeURIComponent(character).toLowerCase());
-}
-
-function shownName(name: string): string {
-  return name.replaceAll(/%(?:25|2f|5c)/gi, (escape) => decodeURIComponent(escape));
 }

@@ -1,5 +1,5 @@
 /**
- * Parses ovftool's locators: `vi://[USER[:PASSWORD]@]HOST[:PORT]/PATH`, and `vi://HOST/?uuid=UUID`.
+ * Parses ovftool's locators: `vi://[USER[:PASSWORD]@]HOST[:PORT][/PATH][?KEY=VALUE]`.
  *
  * The path is not parsed as that of a URL, because `?`, `#` and `..` are valid in the name of a VM.
  */
@@ -8,8 +8,12 @@ import { UsageError } from "../../errors.ts";
 import { authOf } from "../../http/basic-auth.ts";
 import type { BasicAuth } from "../../http/basic-auth.ts";
 
-/** `path` has the names as the vSphere client shows them. */
-export type VmAddress = { readonly uuid: string } | { readonly path: readonly string[] };
+/** Paths have the names as the vSphere client shows them. */
+export type VmAddress =
+  | { readonly path: readonly string[] }
+  | { readonly uuid: string; readonly isBios?: boolean }
+  | { readonly id: string }
+  | { readonly vmxFile: string; readonly datacenter: readonly string[] };
 
 export interface Locator {
   /** `https://host/sdk` */
@@ -21,17 +25,39 @@ export interface Locator {
 
 /** @throws UsageError, which does not quote the text: any part of an invalid one could be a password */
 export function parseLocator(text: string): Locator {
-  const [, authority = "", rest = ""] = /^vi:\/\/([^/]*)(.*)$/is.exec(text) ?? [];
-  const server = /[?#\\]/.test(authority) ? null : URL.parse(`https://${authority}`);
-  const uuid = /^\/\?uuid=([\w-]+)$/.exec(rest)?.[1];
-  const path = rest.split("/").filter((name) => name !== "");
-  if (server === null || path.length === 0) {
+  const [, base = text, key, value = ""] = /^(.*?)\?(uuid|bios|moref|ds|ip|dns)=(.*)$/s.exec(text) ?? [];
+  const [, userInfo = "", host = "", rest = ""] = /^vi:\/\/([^/]*@)?([^/]*)(.*)$/is.exec(base) ?? [];
+  // A Windows account is written CORP\user.
+  const authority = userInfo.replaceAll("\\", "%5C") + host;
+  // The query would be a part of the password.
+  const isInUserInfo = rest === "" && /^[^/]*@/.test(value);
+  const server = /[?#\\]/.test(authority) || isInUserInfo ? null : URL.parse(`https://${authority}`);
+  const path = rest.split("/").flatMap((name) => (name === "" ? [] : percentDecoded(name)));
+  const vm = server === null ? undefined : vmAddressOf(path, key, percentDecoded(value));
+  if (server === null || vm === undefined) {
     throw new UsageError("the vi:// URL is invalid", {
       remedy: "Write vi://VCENTER/DATACENTER/vm/NAME, vi://ESXI/NAME or vi://HOST/?uuid=UUID.",
     });
   }
-  const vm = uuid === undefined ? { path: path.map(percentDecoded) } : { uuid };
   return { url: new URL("/sdk", server.origin), vm, auth: authOf(server) };
+}
+
+function vmAddressOf(path: readonly string[], key: string | undefined, value: string): VmAddress | undefined {
+  if (key === undefined) return path.length === 0 ? undefined : { path };
+  if (key === "uuid" || key === "bios")
+    return /^[\w-]+$/.test(value) ? { uuid: value, ...(key === "bios" && { isBios: true }) } : undefined;
+  if (key === "moref") {
+    const id = /^(?:(?:vim\.)?VirtualMachine:)?([\w-]+)$/.exec(value)?.[1];
+    return id === undefined ? undefined : { id };
+  }
+  if (key === "ds") {
+    // ovftool's manual writes [datastore]/folder/vm.vmx.
+    const [, datastore, file] = /^(\[.+?\])[ /]?(.+)$/s.exec(value) ?? [];
+    return file === undefined ? undefined : { vmxFile: `${datastore} ${file}`, datacenter: path };
+  }
+  throw new UsageError(`a VM cannot be selected with ?${key}=`, {
+    remedy: `Use its path or UUID, which govc vm.info -vm.${key} shows.`,
+  });
 }
 
 /** A percent sign outside a valid escape stays. */

@@ -23,6 +23,7 @@ import { chooseLogin, parseLocator } from "./locator.ts";
 import type { VmAddress } from "./locator.ts";
 import { Session } from "./session.ts";
 import { SessionScope } from "./session-scope.ts";
+import { VmFinder } from "./vm-finder.ts";
 import { waitWhileBusy } from "./wait-while-busy.ts";
 
 export interface VsphereOptions {
@@ -43,7 +44,16 @@ export interface VsphereAddress {
   readonly url: URL;
   readonly vm: VmAddress;
   readonly login: BasicAuth;
+  /** Added to the remedy of a TLS error. */
+  readonly tlsHints?: readonly string[];
 }
+
+/** A variable that is left over from another tool must not change whom decant trusts. */
+const GOVC_TLS_OPTIONS = {
+  GOVC_INSECURE: "--insecure",
+  GOVC_TLS_CA_CERTS: "--cacert",
+  GOVC_TLS_KNOWN_HOSTS: "--thumbprint",
+};
 
 /** @param http its credentials are those of netrc @throws UsageError */
 export function addressOf(
@@ -51,7 +61,14 @@ export function addressOf(
   { env, http }: { readonly env: Readonly<Record<string, string | undefined>>; readonly http: HttpOptions },
 ): VsphereAddress {
   const locator = parseLocator(name);
-  return { ...locator, login: chooseLogin(locator, env, http.auth?.kind === "basic" ? http.auth : undefined) };
+  const tlsHints = Object.entries(GOVC_TLS_OPTIONS)
+    .filter(([variable]) => !/^(?:0|false|)$/i.test(env[variable] ?? ""))
+    .map(([variable, option]) => `decant ignores ${variable}; its equivalent is ${option}.`);
+  return {
+    ...locator,
+    tlsHints,
+    login: chooseLogin(locator, env, http.auth?.kind === "basic" ? http.auth : undefined),
+  };
 }
 
 /** @throws SourceError, UsageError, Interrupted */
@@ -59,8 +76,7 @@ export async function openVsphere(address: VsphereAddress, options: VsphereOptio
   const scope = newScope(address, options);
   // Another task may change the VM's disks, so each attempt reads them again.
   const open = async (): Promise<Source> => {
-    const inventory = new Inventory(scope.session, scope.signal);
-    const state = await inventory.readState(await inventory.findVm(address.vm), options.snapshot);
+    const { inventory, state } = await lookUp(scope, address, options);
     const disk = await inventory.chooseDisk(state, options.member);
     const refusal = refusalOf(state, disk);
     if (refusal !== undefined) throw refusal;
@@ -83,18 +99,19 @@ export async function openVsphere(address: VsphereAddress, options: VsphereOptio
       close: () => void scope.end(false),
     };
   };
-  return await scope.start(() => waitWhileBusy(scope, open));
+  return await scope.start(() => waitWhileBusy(scope, open)).catch(withGovcHint(address));
 }
 
 /** Starts no export. @throws as `openVsphere` */
 export async function listVsphereDisks(address: VsphereAddress, options: VsphereOptions): Promise<DiskList> {
   const scope = newScope(address, options);
-  const { state, disks } = await scope.start(async () => {
-    const inventory = new Inventory(scope.session, scope.signal);
-    const state = await inventory.readState(await inventory.findVm(address.vm), options.snapshot);
-    const { member } = options;
-    return { state, disks: member === undefined ? state.disks : [await inventory.chooseDisk(state, member)] };
-  });
+  const { state, disks } = await scope
+    .start(async () => {
+      const { inventory, state } = await lookUp(scope, address, options);
+      const { member } = options;
+      return { state, disks: member === undefined ? state.disks : [await inventory.chooseDisk(state, member)] };
+    })
+    .catch(withGovcHint(address));
   await scope.end(true);
   const refusals = disks.flatMap((disk) => refusalOf(state, disk) ?? []);
   const warnings = new Map(refusals.map(({ code, message, remedy }) => [`${message}. ${remedy}`, code]));
@@ -116,6 +133,24 @@ function newScope({ url, login }: VsphereAddress, options: VsphereOptions): Sess
   const scope = new SessionScope(new Session(url, login, { ...http, thumbprints }, pace), signal);
   resources?.use({ close: () => scope.end(false) });
   return scope;
+}
+
+async function lookUp(
+  { session, signal }: SessionScope,
+  { vm }: VsphereAddress,
+  { snapshot }: VsphereOptions,
+): Promise<{ readonly inventory: Inventory; readonly state: VmState }> {
+  const inventory = new Inventory(session, signal);
+  return { inventory, state: await inventory.readState(await new VmFinder(session, signal).find(vm), snapshot) };
+}
+
+/** Who takes the login from govc's variables may expect the others to apply too. */
+function withGovcHint({ tlsHints = [] }: VsphereAddress): (error: unknown) => never {
+  return (error) => {
+    if (!(error instanceof SourceError) || error.code !== "SOURCE_TLS" || tlsHints.length === 0) throw error;
+    const { code, message, remedy = [], context } = error;
+    throw new SourceError(code, message, { remedy: [tlsHints, remedy].flat().join(" "), context });
+  };
 }
 
 function nameOf({ vm, snapshot }: VmState, { url }: VsphereAddress): string {

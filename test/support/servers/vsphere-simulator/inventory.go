@@ -55,7 +55,7 @@ func (s *server) createInventory() {
 		if wanted.Running {
 			check(must(remote.PowerOn(ctx)).Wait(ctx))
 		}
-		vm.Name = wanted.Name
+		vm.Name, vm.Config.Files.VmPathName = wanted.Name, s.onDatastore(wanted.Name+"/vm.vmx")
 	}
 }
 
