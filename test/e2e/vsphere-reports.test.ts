@@ -3,6 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import fs from "node:fs";
 import { it } from "node:test";
 import { defaultHttpOptions } from "../../importer/http/http-options.ts";
 import { outagePolicy } from "../../importer/http/outage.ts";
@@ -54,6 +55,18 @@ it("a vCenter that behaves as reported", { skip }, async (t) => {
         onProgress: (one) => void seen.push(one),
       });
       assert.deepEqual([warnings, countOf(vsphere, "ExportVm"), seen.at(-1)?.waitingFor], [[], 1, undefined]);
+    });
+
+    await t.test("keeps the connection to the host alive with TCP probes", async () => {
+      let hasProbes = false;
+      on(vsphere, "export", 1, async (exchange) => {
+        await until(() => (hasProbes = hasKeepAliveTimer(exchange.request.socket.remotePort ?? 0))).catch(
+          () => undefined,
+        );
+        await forward(exchange);
+      });
+      await importsAs(vsphere, VM, DISK);
+      assert.ok(hasProbes);
     });
 
     await t.test("waits for the first byte of a host that answers other requests", async () => {
@@ -157,6 +170,12 @@ it("an ESXi host that exports no snapshot and locks the flat file points to vCen
     });
   });
 });
+
+/** In the kernel's table, the state 01 is "established" and the timer 02 is that of keep-alive. */
+function hasKeepAliveTimer(localPort: number): boolean {
+  const port = localPort.toString(16).padStart(4, "0");
+  return new RegExp(`: \\w+:${port} \\S+ 01 \\S+ 02:`, "i").test(fs.readFileSync("/proc/net/tcp", "latin1"));
+}
 
 /** Opens and closes the source, with a clock that skips the waits between attempts. */
 async function transportOf(vsphere: Vsphere, user: string, uuid = "vm", snapshot?: string): Promise<string> {

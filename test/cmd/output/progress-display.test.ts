@@ -57,6 +57,11 @@ describe("progressDisplay", () => {
     assert.deepEqual(JSON.parse(lines[20] ?? ""), { phase: "Convert", done: 21 });
   });
 
+  it("shows what the source waits for", (context) => {
+    const lines = linesOf(context, "plain", 5, () => ({ phase: "Info", done: 1536, total: 0, waitingFor: "a host" }));
+    assert.deepEqual(lines, ["Info  1.50 KiB  waiting for a host\n"]);
+  });
+
   it("omits the percentage and remaining time when the total is unknown", (context) => {
     for (const total of [undefined, 0]) {
       const lines = linesOf(context, "plain", 5, () => ({ phase: "Info", done: 1536, total }));
