@@ -20,7 +20,7 @@ import type { Transport } from "./transport.ts";
 const MAX_SILENCE_MS = 24 * 3600 * 1000;
 
 /** A new lease starts at the first byte. */
-const RESTART = { restart: "from-zero" };
+const RESTART = { restart: "from-zero" } as const;
 
 export interface Export {
   /** For messages. */
