@@ -1,5 +1,5 @@
 /**
- * Lists of checksums such as SHA256SUMS, in the forms of GNU coreutils, BSD and OpenSSL, plain or clearsigned.
+ * Lists of checksums such as SHA256SUMS, in the forms of GNU coreutils, BSD, OpenSSL and PowerShell, plain or clearsigned.
  */
 import { listed, quoted } from "../../formats/archives/shown-names.ts";
 import { UsageError } from "../errors.ts";
@@ -20,15 +20,27 @@ interface ChecksumEntry extends Checksum {
 const MAX_LINE_LENGTH = 4400;
 const MAX_ENTRIES = 50_000;
 
+const SEPARATOR = /[/\\]/;
+
 const GNU_LINE = /^(?<hex>[\da-f]{32,128})(?:[ \t]+\*?(?<name>.*))?$/is;
 const BSD_LINE = /^(?<tag>[\w-]+) ?\((?<name>.*)\) ?= ?(?<hex>[\da-f]{32,128})$/is;
+/** Get-FileHash as a table, and through Export-Csv. */
+const TABLE_LINE = /^(?<tag>\w+) +(?<hex>[\da-f]{32,128})(?: +(?<name>.*))?$/is;
+const CSV_LINE = /^"(?<tag>\w+)"[,;]"(?<hex>[\da-f]{32,128})"[,;]"(?<name>.*)"$/is;
+/** Get-FileHash through Format-List, up to the path. */
+const LIST_RECORD = /^Algorithm +: (\w+) *\r?\nHash +: (\w+) *\r?\nPath +: /gm;
+
+/** Gentoo names the algorithm in a comment above GNU lines. These have the lengths of supported ones. */
+const FOREIGN_HEADING = /^# (?:BLAKE|WHIRLPOOL|SHA3[-_]|RMD|STREEBOG)\w* HASH/i;
 
 /** Lines that are no checksum of a supported algorithm are skipped. @throws UsageError */
 export function parseChecksumList(text: string): ChecksumList {
   const signed = signedText(text);
   const entries: ChecksumEntry[] = [];
-  for (const [line] of (signed ?? text).matchAll(/[^\r\n]+/g)) {
-    const entry = line.length > MAX_LINE_LENGTH ? undefined : entryOf(line.trim());
+  let isForeign = false;
+  for (const [line] of (signed ?? text).replaceAll(LIST_RECORD, "$1 $2 ").matchAll(/[^\r\n]+/g)) {
+    if (line.startsWith("#")) isForeign = FOREIGN_HEADING.test(line);
+    const entry = line.length > MAX_LINE_LENGTH ? undefined : entryOf(line.trim(), isForeign);
     if (entry !== undefined && entries.push(entry) > MAX_ENTRIES) {
       throw new UsageError(`the checksum file has more than ${MAX_ENTRIES} entries`);
     }
@@ -38,6 +50,7 @@ export function parseChecksumList(text: string): ChecksumList {
 
 /**
  * Finds the strongest checksum of a file. Among entries with its name, those that share most of its directories count.
+ * A list of one file applies whatever its name, since a wrong checksum cannot pass.
  * @param file its path; undefined if it has none, and the list must then be of one file
  * @param listName safe to show
  * @throws UsageError
@@ -49,9 +62,9 @@ export function findChecksum({ entries }: ChecksumList, file: string | undefined
   if (file === undefined && names.length > 1) {
     throw new UsageError(`${listName} lists several files, and the source has no file name`, { remedy });
   }
-  const wanted = file?.split("/").reverse() ?? [];
-  // A name of "-" is what sha256sum prints for a pipe.
-  const isForAny = file === undefined || names.every((name) => name === "" || name === "-");
+  const wanted = file?.split(SEPARATOR).reverse() ?? [];
+  // openSUSE lists a "Current" image under the name of its build. A name of "-" is what sha256sum prints for a pipe.
+  const isForAny = names.length === 1 || names.every((name) => name === "" || name === "-");
   const matches = isForAny ? entries : best(entries, ({ name }) => closeness(name, wanted));
   const [first, ...others] = best(matches, ({ hex }) => hex.length);
   const shown = file === undefined ? "the source" : quoted(wanted[0] ?? "");
@@ -74,14 +87,19 @@ function signedText(text: string): string | undefined {
   return rest.slice(Math.max(0, headersEnd), end < 0 ? undefined : end).replaceAll(/^- /gm, "");
 }
 
-function entryOf(line: string): ChecksumEntry | undefined {
+/** @param isForeign a line that names no algorithm has an unsupported one */
+function entryOf(line: string, isForeign: boolean): ChecksumEntry | undefined {
   // coreutils starts a line with a backslash if it has escaped the name.
   const isEscaped = line.startsWith("\\");
   const plain = isEscaped ? line.slice(1) : line;
-  const { tag, name = "", hex = "" } = (GNU_LINE.exec(plain) ?? BSD_LINE.exec(plain))?.groups ?? {};
+  const {
+    tag,
+    name = "",
+    hex = "",
+  } = (GNU_LINE.exec(plain) ?? BSD_LINE.exec(plain) ?? TABLE_LINE.exec(plain) ?? CSV_LINE.exec(plain))?.groups ?? {};
   const algorithms = Object.keys(HEX_LENGTHS) as Checksum["algorithm"][];
   const algorithm = algorithms.find((known) => HEX_LENGTHS[known] === hex.length);
-  if (algorithm === undefined) return undefined;
+  if (algorithm === undefined || (isForeign && tag === undefined)) return undefined;
   if (tag !== undefined && tag.toLowerCase().replace(/^sha2?-/, "sha") !== algorithm) return undefined;
   return { algorithm, hex: hex.toLowerCase(), name: isEscaped ? unescaped(name) : name };
 }
@@ -96,7 +114,7 @@ function unescaped(name: string): string {
  */
 function closeness(name: string, wanted: readonly string[]): number {
   const parts = name
-    .split("/")
+    .split(SEPARATOR)
     .filter((part) => part !== "." && part !== "")
     .reverse();
   const shared = parts.findIndex((part, index) => part !== wanted[index]);

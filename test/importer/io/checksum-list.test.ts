@@ -44,9 +44,27 @@ describe("a checksum list", () => {
     assert.equal(find(`${A}  /build/d\n${B}  e\n`, "/x/d"), A);
   });
 
-  it("applies to any source if it names no file, and to a nameless source if it names one", () => {
-    for (const text of [`${A}\n`, `${A}  -\n`]) assert.equal(find(text, "d"), A);
+  it("applies to any source if it names no file or only one", () => {
+    for (const text of [`${A}\n`, `${A}  -\n`, `${A}  d-Build6.63\n`]) assert.equal(find(text, "d"), A);
     assert.equal(find(`${A}  d\n`, undefined), A);
+  });
+
+  it("skips the algorithms that Gentoo's comments name, although they have the length of SHA-512", () => {
+    const section = (name: string, hex: string): string => `# ${name} HASH\n${hex}${hex}  d\n${B}${B}  e\n`;
+    assert.equal(find(section("BLAKE2B", B) + section("SHA512", A) + section("WHIRLPOOL", B), "d"), A + A);
+    assert.throws(() => find(section("BLAKE2B", B), "d"), { code: "USAGE", message: /contains no/ });
+  });
+
+  it("is parsed as PowerShell's Get-FileHash writes it: a table, a list or CSV", () => {
+    for (const [heading, record] of [
+      ["Algorithm       Hash     Path\r\n---------       ----     ----\r\n", "SHA256          HEX       NAME  \r\n"],
+      ["\r\n", "Algorithm : SHA256\r\nHash      : HEX\r\nPath      : NAME\r\n\r\n"],
+      ['"Algorithm","Hash","Path"\r\n', '"SHA256","HEX","NAME"\r\n'],
+    ] as const) {
+      const entry = (hex: string, name: string): string =>
+        record.replace("HEX", hex.toUpperCase()).replace("NAME", name);
+      assert.equal(find(heading + entry(B, "C:\\My VMs\\e") + entry(A, "C:\\My VMs\\d"), "/x/d"), A);
+    }
   });
 
   it("is read only inside its PGP-signed part, if it has one", () => {
@@ -60,7 +78,7 @@ describe("a checksum list", () => {
   it("is rejected if the checksum is missing or ambiguous, or the list is too long", () => {
     for (const [text, file, message] of [
       ["<html>", "d", /contains no/],
-      [`${A}  old-d\n`, "d", /no checksum for "d", only for "old-d"/],
+      [`${A}  old-d\n${B}  e\n`, "d", /no checksum for "d", only for "old-d", "e"/],
       [`${A}  d\n${B}  d\n`, "d", /different checksums/],
       [`${A}  a/d\n${B}  b/d\n`, "/c/d", /different checksums/],
       [`${A}  d\n${B}  e\n`, undefined, /no file name/],
