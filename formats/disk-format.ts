@@ -101,7 +101,13 @@ export interface ExtentLink {
   readonly size: number;
   /** Undefined for an extent of zeros. `open` sees the file from `offset` on. */
   readonly file:
-    | { readonly name: string; readonly offset: number; readonly open: (hostSize: number) => Parsing<DiskImage> }
+    | {
+        readonly name: string;
+        /** Counts if there is no file of `name`. */
+        readonly otherName?: string | undefined;
+        readonly offset: number;
+        readonly open: (hostSize: number) => Parsing<DiskImage>;
+      }
     | undefined;
 }
 

@@ -296,7 +296,9 @@ export class MemberChoice {
   /** True if the extent of the descriptor `name` is a member that can be copied as it is. */
   #hasExtent(name: string, extent: MemberClass["extent"]): boolean {
     if (extent === undefined) return false;
-    const found = this.#members.get(name.slice(0, name.lastIndexOf("/") + 1) + extent.name);
+    const folder = name.slice(0, name.lastIndexOf("/") + 1);
+    const found =
+      this.#members.get(folder + extent.name) ?? this.#members.get(folder + (extent.otherName ?? extent.name));
     return found?.kind === "raw" && found.size === extent.size;
   }
 

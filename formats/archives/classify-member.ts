@@ -27,7 +27,7 @@ export interface MemberClass {
   readonly minSize?: number | undefined;
   /** It has a disk format's signature, a partition table, or the signature of a type that is no disk. */
   readonly isCertain?: boolean | undefined;
-  /** It is the disk only if no other file may be: a cloud-init volume, or a document in a zip container. */
+  /** It is the disk only if no other file may be: a cloud-init volume, firmware state, or a document in a zip container. */
   readonly isCompanion?: true | undefined;
   /** It is a VMDK descriptor, and this file is its whole disk. */
   readonly extent?: FlatExtent | undefined;

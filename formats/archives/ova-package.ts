@@ -70,7 +70,9 @@ export class OvaPackage {
   /** True if the descriptor's `href` means the member `name`. */
   refersTo(href: string, name: string): boolean {
     const folder = folderOf(this.#descriptor?.name ?? "");
-    return spellingsOf(href).some((path) => folder + path === name);
+    // An oVirt appliance has the layout of an export domain.
+    const images = folder.replace(/(?<=^|\/)master\/vms\/[^/]+\/$/, "images/");
+    return spellingsOf(href).some((path) => folder + path === name || images + path === name);
   }
 
   /** True if a manifest has been read that applies, or may apply once the descriptor arrives. */

@@ -64,7 +64,9 @@ function toDisk(disk: XmlNode, files: ReadonlyMap<string, XmlNode>): OvfDisk {
   const id = required(disk, "diskId", "Disk");
   const parent = attribute(disk, "parentRef");
   const fileRef = attribute(disk, "fileRef");
-  const file = fileRef === undefined ? undefined : files.get(fileRef);
+  // oVirt's appliances name the file by its href.
+  const byHref = (): XmlNode | undefined => [...files.values()].find((one) => attribute(one, "href") === fileRef);
+  const file = fileRef === undefined ? undefined : (files.get(fileRef) ?? byHref());
   if (fileRef !== undefined && file === undefined) {
     throw new FormatError(
       "FORMAT_INVALID",

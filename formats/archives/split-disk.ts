@@ -48,9 +48,9 @@ export class SplitDisk {
     }
   }
 
-  /** The member names of the extents. */
+  /** The member names that the extents may have. */
   get names(): string[] {
-    return this.#extents.flatMap(({ file }) => (file === undefined ? [] : [this.#resolve(file.name)]));
+    return this.#extents.flatMap(({ file }) => this.#namesOf(file));
   }
 
   /**
@@ -64,21 +64,26 @@ export class SplitDisk {
       spans.set(name, { start, size });
       start += size;
     }
-    const missing = this.names.find((name) => !spans.has(name));
+    const placed = this.#extents.map((link) => ({
+      ...link,
+      span: this.#namesOf(link.file)
+        .map((name) => spans.get(name))
+        .find((span) => span !== undefined),
+    }));
+    const missing = this.#namesOf(placed.find(({ file, span }) => file !== undefined && span === undefined)?.file).at(
+      -1,
+    );
     if (missing !== undefined) {
       const message = `the extent ${quoted(missing)} of the VMDK ${quoted(this.#name)} is not in the archive`;
       throw new FormatError("FORMAT_INVALID", message, {
         remedy: "Pack the descriptor together with all its extents.",
       });
     }
-    const placed = this.#extents.map((link) => ({
-      ...link,
-      span: link.file && spans.get(this.#resolve(link.file.name)),
-    }));
     return splitFormat(vmdk, placed);
   }
 
-  #resolve(extent: string): string {
-    return this.#name.slice(0, this.#name.lastIndexOf("/") + 1) + memberName(extent);
+  #namesOf(file: ExtentLink["file"]): string[] {
+    const folder = this.#name.slice(0, this.#name.lastIndexOf("/") + 1);
+    return [file?.name, file?.otherName].flatMap((name) => (name === undefined ? [] : folder + memberName(name)));
   }
 }

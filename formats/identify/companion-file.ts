@@ -15,12 +15,17 @@ const LABEL_OFFSETS = [ISO_DESCRIPTOR + 40, 43, 71];
 /** The first member of an Office Open XML, OpenDocument, EPUB or Java file. */
 const PACKAGE_PART = /^(?:\[Content_Types\]\.xml$|mimetype$|(?:_rels|docProps|word|xl|ppt|META-INF)\/)/;
 
+/** The first member of VirtualBox's .nvram file, which is a tar. */
+const VIRTUALBOX_STATE = /^(?:efi\/nvram|TpmEmuTpms\/permall)\0/;
+/** Where Hyper-V's .vmgs file, a small fixed VHD, has its signature: at the start, or in its first GPT partition. */
+const GUEST_STATE_OFFSETS = [0, 34 * 512];
+
 /**
- * A cloud-init volume, or a document or program in a zip container.
+ * A cloud-init volume, a VM's firmware state, or a document or program in a zip container.
  * @param head the first 64 KiB of the file, or all of it
  */
 export function isCompanionFile(head: Uint8Array): boolean {
-  return isSeedVolume(head) || isZipPackage(head);
+  return isSeedVolume(head) || isFirmwareState(head) || isZipPackage(head);
 }
 
 /** A UEFI firmware volume, such as OVMF's code and variables, or VMware's NVRAM file. */
@@ -35,6 +40,12 @@ function isSeedVolume(head: Uint8Array): boolean {
   const directory = isIso ? latin1(head, ISO_DESCRIPTOR, head.length) : "";
   if (directory.includes("EL TORITO")) return false;
   return LABEL_OFFSETS.some((at) => SEED_LABEL.test(latin1(head, at, 11))) || /meta[-_]dat/i.test(directory);
+}
+
+function isFirmwareState(head: Uint8Array): boolean {
+  return (
+    VIRTUALBOX_STATE.test(latin1(head, 0, 100)) || GUEST_STATE_OFFSETS.some((at) => hasMagic(head, "GUESTRTS", at))
+  );
 }
 
 function isZipPackage(head: Uint8Array): boolean {

@@ -4,7 +4,7 @@
  * VMware "Virtual Disk Format 5.0", "The Descriptor File". It is either a separate file or embedded in a sparse extent.
  * It is untrusted, so text from it is shortened and sanitized before it is displayed.
  */
-import { isUtf8 } from "node:buffer";
+import { isAscii, isUtf8 } from "node:buffer";
 import { ascii } from "../bytes.ts";
 import { FormatError } from "../errors.ts";
 import { decodeText, toUtf8 } from "../text.ts";
@@ -30,6 +30,8 @@ export interface DescribedExtent {
   readonly sizeInSectors: number;
   /** As written in the descriptor; empty for `ZERO`. */
   readonly fileName: string;
+  /** The name in the declared encoding, if that differs. Editors leave the declaration stale, so either may be right. */
+  readonly declaredName?: string;
   /** Where a flat extent starts in its file. */
   readonly offsetInSectors?: number;
 }
@@ -59,7 +61,9 @@ export function parseDescriptor(stored: Uint8Array, isStrict = false): Descripto
   const bytes = toUtf8(stored);
   const nul = bytes.indexOf(0);
   const content = bytes.subarray(0, nul < 0 ? bytes.length : nul);
-  const text = isUtf8(content) ? content.toString() : ascii(content);
+  // Either gives the same bytes back.
+  const lossless = isUtf8(content) ? "utf8" : "latin1";
+  const text = content.toString(lossless);
   const values = new Map<string, string>();
   const extents: DescribedExtent[] = [];
   for (const line of text.split(/\r\n|\r|\n/).map((raw) => raw.trim())) {
@@ -83,8 +87,24 @@ export function parseDescriptor(stored: Uint8Array, isStrict = false): Descripto
     parentCid: values.get("parentcid")?.toLowerCase(),
     parentFileName: values.get("parentfilenamehint"),
     createType: values.get("createtype"),
-    extents,
+    extents: extents.map((extent) => {
+      const name = Buffer.from(extent.fileName, lossless);
+      const fileName = lossless === "utf8" ? extent.fileName : ascii(name);
+      const declaredName = decoded(name, values.get("encoding")) ?? fileName;
+      return { ...extent, fileName, ...(declaredName !== fileName && { declaredName }) };
+    }),
   };
+}
+
+/** Undefined for an unknown encoding, or bytes that are invalid in it. */
+function decoded(name: Uint8Array, encoding: string | undefined): string | undefined {
+  // Every encoding that VMware writes extends ASCII.
+  if (encoding === undefined || isAscii(name)) return undefined;
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(name);
+  } catch {
+    return undefined;
+  }
 }
 
 /**

@@ -12,6 +12,8 @@ const MAX_FILE_NAME_LENGTH = 255;
 export interface FlatExtent {
   /** Relative to the descriptor's directory. */
   readonly name: string;
+  /** Counts if there is no file of `name`. */
+  readonly otherName?: string;
   readonly size: number;
 }
 
@@ -25,7 +27,9 @@ export function onlyFlatExtent(head: Uint8Array): FlatExtent | undefined {
     if (extent === undefined || others.length > 0 || !["FLAT", "VMFS"].includes(extent.type)) return undefined;
     if (extent.offsetInSectors !== undefined || extent.fileName.length > MAX_FILE_NAME_LENGTH) return undefined;
     // A copy, since a substring would keep the whole descriptor in memory.
-    return { name: Buffer.from(extent.fileName).toString(), size: extent.sizeInSectors * SECTOR };
+    const name = Buffer.from(extent.fileName).toString();
+    const { declaredName: otherName, sizeInSectors } = extent;
+    return { name, ...(otherName !== undefined && { otherName }), size: sizeInSectors * SECTOR };
   } catch (error) {
     if (error instanceof FormatError) return undefined;
     throw error;

@@ -67,7 +67,13 @@ export function linkedExtents(bytes: Uint8Array, size: number): ExtentLink[] {
   return extents;
 }
 
-function linkTo({ type, fileName: name, sizeInSectors, offsetInSectors = 0 }: DescribedExtent): ExtentLink {
+function linkTo({
+  type,
+  fileName: name,
+  declaredName,
+  sizeInSectors,
+  offsetInSectors = 0,
+}: DescribedExtent): ExtentLink {
   const size = sizeInSectors * SECTOR;
   if (type === "ZERO") return { size, file: undefined };
   if (!["FLAT", "VMFS", "SPARSE"].includes(type)) {
@@ -89,7 +95,7 @@ function linkTo({ type, fileName: name, sizeInSectors, offsetInSectors = 0 }: De
     }
     return yield* header === undefined ? namedRaw.open(size) : openSparse(header, hostSize, []);
   }
-  return { size, file: { name, offset: offsetInSectors * SECTOR, open } };
+  return { size, file: { name, otherName: declaredName, offset: offsetInSectors * SECTOR, open } };
 }
 
 function sparseHeaderOf(start: Uint8Array): SparseHeader {

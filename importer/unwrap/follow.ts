@@ -10,6 +10,7 @@ import type { DiskPart, DiskView } from "../../formats/linked-image.ts";
 import { diskFormats } from "../../formats/registry.ts";
 import { extentPart } from "../../formats/split-image.ts";
 import { detectWrapper } from "../../formats/wrappers.ts";
+import { SourceError } from "../errors.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import { JoinedFiles } from "../io/joined-files.ts";
 import { openLocalAccess } from "../io/random-access.ts";
@@ -96,7 +97,7 @@ class Chain {
   async #openExtents(extents: readonly ExtentLink[], descriptor: ImageFilePart, depth: number): Promise<DiskView> {
     const parts: DiskPart[] = [];
     for (const extent of extents) {
-      const span = extent.file && this.#directory.open(extent.file.name, descriptor.path);
+      const span = extent.file && this.#openExtent(extent.file, descriptor);
       if (span !== undefined) {
         if (this.#layers.has(span.fd))
           throw new FormatError("FORMAT_INVALID", `the descriptor loops at ${nameOf(span)}`);
@@ -107,6 +108,15 @@ class Chain {
       parts.push(extentPart({ ...extent, span }, depth, () => undefined));
     }
     return concatenate(parts);
+  }
+
+  #openExtent({ name, otherName }: NonNullable<ExtentLink["file"]>, descriptor: ImageFilePart): ImageFilePart {
+    try {
+      return this.#directory.open(name, descriptor.path);
+    } catch (error) {
+      if (otherName === undefined || !(error instanceof SourceError) || error.code !== "SOURCE_NOT_FOUND") throw error;
+      return this.#directory.open(otherName, descriptor.path);
+    }
   }
 }
 
