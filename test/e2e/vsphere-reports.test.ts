@@ -73,6 +73,7 @@ it("a vCenter that behaves as reported", { skip }, async (t) => {
       on(vsphere, "export", 1, (exchange) => until(() => polls() >= 2).then(() => forward(exchange)));
       const { notes } = await importsAs(vsphere, VM, DISK, IMPATIENT);
       assert.equal(notes[0]?.message, "transport: export lease");
+      assert.equal(vsphere.exchanges.filter(({ request }) => request.url?.startsWith("/nfc/")).length, 1);
     });
 
     await t.test("starts a new export if the lease ends during the silence", async () => {
