@@ -35,6 +35,7 @@ const LOCAL = "qemu-img -W -m 16";
 const HTTP = `curl; ${LOCAL}`;
 export const HTTP_CHECKSUM = `curl; openssl; ${LOCAL}`;
 export const EXPORT = `curl the export; ${LOCAL}`;
+export const PIPE = "curl | decant";
 const REGISTRY = "skopeo + tar + qemu-img -W -m 16";
 
 const CPU_LOCAL = 1;
@@ -86,6 +87,8 @@ const MAIN_ROWS: readonly Row[] = [
 /** They get fewer rounds, so that a full run stays within 20 minutes. */
 const SECONDARY_ROWS: readonly Row[] = [
   row("quick", "blocks.raw.xz", "http", 1.3, { line: "curl | xz", window: WINDOW }),
+  row("full", "4k.qcow2", "http 100 ms", 0.8, { line: PIPE }),
+  row("full", "aged.qcow2", "http 100 ms", 0.8, { line: PIPE }),
   row("full", "tenfold.qcow2", "local", 1),
   row("quick", "zlib.qcow2", "registry", 2.5),
   row("quick", "optimized.vmdk", "vsphere", 2, { line: EXPORT }),

@@ -5,7 +5,7 @@
  */
 import { decantWith } from "../cmd/bench/decant-contender.ts";
 import type { Contender } from "../cmd/bench/peers.ts";
-import { DATA_ALONE, EXPORT, HTTP_CHECKSUM } from "./goals.ts";
+import { DATA_ALONE, EXPORT, HTTP_CHECKSUM, PIPE } from "./goals.ts";
 import type { Row } from "./goals.ts";
 
 /** As `peer` of an entry. */
@@ -44,6 +44,10 @@ export function contendersBeside(row: Row, options: BesideOptions): Contender[] 
   if (row.line === DATA_ALONE) found.push(limit(DATA_ALONE, convertLine(`"$ALONE" "$TARGET"`, threads)));
   if (row.line === HTTP_CHECKSUM)
     found.push({ ...limit(HTTP_CHECKSUM, CHECKSUM_LINE), peer: "curl", writesDisk: true });
+  if (row.line === PIPE) {
+    const line = `curl -sSfg --url "$SOURCE" | ${convertLine(`- "$TARGET"`, threads)}`;
+    found.push({ ...limit(PIPE, line), writesDisk: true });
+  }
   if (row.line === EXPORT) found.push({ ...limit(EXPORT, EXPORT_LINE), peer: "curl", writesDisk: true });
   return withLimits ? [...found, ...limits(row, threads, isDiskKept)] : found;
 }

@@ -49,12 +49,26 @@ for at in $(seq 0 9); do
 done
 qemu-img convert -f raw -O qcow2 "$OUT.tenfold" "$OUT"`.trim();
 
+/**
+ * The clusters of a compact qcow2, written again as by a guest: copy-on-read allocates them in shuffled runs, so that
+ * `qemu-img check` finds 27 % of them fragmented.
+ */
+const AGED = `
+qemu-img create -q -f qcow2 -b "$FROM" -F qcow2 "$OUT"
+qemu-img map --output=json "$FROM" | awk -F'[:,]' '
+  BEGIN { srand(1) }
+  /"data": true/ { for (at = $2; at < $2 + $4; at += 65536) { if (rand() < 0.27) key = rand(); printf "%.9f %d read -q %.0f 64k\\n", key, n++, at } }
+' | sort -k1,1n -k2,2n | cut -d' ' -f3- | qemu-io -C -t unsafe -f qcow2 "$OUT" > /dev/null
+qemu-img rebase -u -b "" "$OUT"`.trim();
+
 const of = (disk: string, line: string, from = disk): Recipe => ({ from, line, disk });
 
 export const RECIPES: Readonly<Record<string, Recipe>> = {
   "plain.qcow2": of("disk.raw", convert("qcow2")),
   "zlib.qcow2": of("disk.raw", convert("qcow2", " -c")),
   "zstd.qcow2": of("disk.raw", convert("qcow2", " -c -o compression_type=zstd")),
+  "4k.qcow2": of("disk.raw", convert("qcow2", " -o cluster_size=4096")),
+  "aged.qcow2": of("disk.raw", AGED, "plain.qcow2"),
   "optimized.vmdk": of("disk.raw", convert("vmdk", " -o subformat=streamOptimized")),
   "raw.gz": of("disk.raw", `gzip -6 -c "$FROM" > "$OUT"`),
   "raw.zst": of("disk.raw", `zstd -q -3 -c "$FROM" > "$OUT"`),

@@ -11,6 +11,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { MIB } from "../../formats/bytes.ts";
 import { convert } from "../../importer/index.ts";
 import type { ConvertOptions } from "../../importer/index.ts";
+import { agedQcow2 } from "../support/builders/aged-qcow2.ts";
 import { dice } from "../support/builders/mutated-images.ts";
 import { isolatedEnv } from "../support/isolation.ts";
 import { startDecant } from "../support/process/start-decant.ts";
@@ -24,6 +25,13 @@ import { requireLoopDevices, requireTools } from "../support/tools.ts";
 const CHECKPOINT = ".disk.raw.decant-resume";
 const PARTIAL = ".disk.raw.decant-partial";
 const VERSION_1 = '{"version":1,"jobs":24,"plan":"c3ea81b40ec55c18e72158c93c135bad5480d419ce586d57387bf2dcd4807cb7"}';
+/** As decant 0.2.0 wrote it for the image in its test, whose jobs are planned differently now. */
+const VERSION_2 = {
+  version: 2,
+  jobs: 25,
+  plan: "6d4a42db2b7d1f1d98589c23bf345963400f5b7f7094704d48c5fe21cbf247a9",
+  data: "66d1fb9b7f675e5b518e283584e7df8bbb18cce056b6dc12597866855cba6348",
+};
 const KILLS = Number(process.env["RESUME_KILLS"] ?? 2);
 
 /** No two blocks are equal, and every tenth MiB is zeros. */
@@ -157,6 +165,19 @@ describe("--resume", () => {
         assert.deepEqual(fs.readdirSync(fixture.folder), ["disk.raw"]);
       }));
   }
+
+  it("continues from a checkpoint of version 2", () =>
+    withFixture(async (fixture) => {
+      const disk = Buffer.alloc(48 * MIB, "decant");
+      const bytes = agedQcow2(disk, { clusterBits: 12, scattered: 27 }, dice(1));
+      const target = path.join(fixture.folder, "disk.raw");
+      fixture.serve(({ headers }) => ({ bytes, ...(headers.range === undefined && { stallAfter: 40 * MIB }) }));
+      edited(VERSION_2)(fixture, await interrupt(fixture, target));
+      overwrite(path.join(fixture.folder, PARTIAL), 0, disk);
+      fixture.serve({ bytes });
+      assert.deepEqual(codesOf(await run(fixture, target)), ["RESUMED"]);
+      assert.ok(fs.readFileSync(target).equals(disk));
+    }));
 
   it("zeroes stray bytes in the partial file where the disk has holes", () =>
     withFixture(async (fixture) => {

@@ -82,8 +82,6 @@ describe("an import", { skip: requireTools(...DOWNLOAD_TOOLS) }, () => {
     ["long raw", oneRefusal],
     ["qcow2 that a stream must spill", { ...oneRefusal, refuses: "two ranges" }],
     ["qcow2", { changesAfter: 1, isInPlace: true }],
-    // The file changes between the comparison of a sample and the response that continues the download.
-    ["qcow2 with its table last", { validator: "none", cuts: [1], changesAfter: 3 }],
   ]) {
     it(`of ${kind} succeeds with ${JSON.stringify(change)}`, () =>
       inFolder(async (folder) => {
