@@ -3,12 +3,12 @@
  * the first GET can bring all the rest.
  */
 import { MIB } from "../../formats/bytes.ts";
-import type { DiskFormat, DiskTables } from "../../formats/disk-format.ts";
+import type { DiskFormat, DiskImage, DiskTables, Extent } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import type { CachedAccess } from "../download/cached-access.ts";
 import { driveParser } from "../io/drive-parser.ts";
-import { extentsAhead } from "../io/extents-ahead.ts";
-import { MAX_GAP } from "../io/pieces.ts";
+import { extentsAhead, extentsOf } from "../io/extents-ahead.ts";
+import { endOf, MAX_GAP } from "../io/pieces.ts";
 import { prefetchTables } from "../io/prefetch-tables.ts";
 
 /** Bounds the time for reading tables in advance, which needs no request if they repeat. */
@@ -29,7 +29,7 @@ export async function cacheTables(cache: CachedAccess, format: DiskFormat): Prom
   let count = 0;
   try {
     const image = await driveParser(format.open(size), file);
-    if (image.tables !== undefined) return await cacheListed(cache, await driveParser(image.tables(), file));
+    if (image.tables !== undefined) return await cacheListed(cache, image, await driveParser(image.tables(), file));
     for await (const extents of extentsAhead(image, file)) {
       count += extents.length;
       if (count > MAX_EXTENTS_AHEAD) return;
@@ -39,7 +39,7 @@ export async function cacheTables(cache: CachedAccess, format: DiskFormat): Prom
   }
 }
 
-async function cacheListed(cache: CachedAccess, tables: DiskTables): Promise<void> {
+async function cacheListed(cache: CachedAccess, image: DiskImage, tables: DiskTables): Promise<void> {
   if (tables.count === 0) return;
   const first = tables.at(0);
   const fitting = Math.min(tables.count, MAX_TABLES, Math.floor(MAX_TABLES_LENGTH / first.length));
@@ -47,7 +47,20 @@ async function cacheListed(cache: CachedAccess, tables: DiskTables): Promise<voi
     const some = { ...tables, count: fitting };
     for (let index = 0; index < fitting;) index = await prefetchTables(cache, some, index);
   };
-  if (first.offset > MAX_GAP) return await fetch();
-  // The tables precede their data, so the import need not wait. They help if one refers back to a reused cluster.
+  if (!(await beginsInOrder(cache, image, tables))) return await fetch();
+  // The import need not wait for these. They help if a later one refers back to a reused cluster.
   if (fitting === tables.count && fitting * first.length <= cache.size * MAX_SHARE) fetch().catch(() => undefined);
+}
+
+/** The first table precedes its data, and that the second table, as in an image that was converted and never used. */
+async function beginsInOrder(cache: CachedAccess, image: DiskImage, tables: DiskTables): Promise<boolean> {
+  const { offset, maps } = tables.at(0);
+  if (offset > MAX_GAP) return false;
+  const end = tables.count > 1 ? tables.at(1).offset : Infinity;
+  for await (const extents of extentsOf(image, maps, cache)) {
+    const isBeyond = (extent: Extent): boolean =>
+      extent.kind === "data" && extent.stored.encoding !== "inline" && endOf(extent.stored) > end;
+    if (extents.some(isBeyond)) return false;
+  }
+  return true;
 }

@@ -43,7 +43,8 @@ function assertOutcome(drawn, { error, report, ...outcome }) {
 
 /** @returns what the release did better, if anything */
 function lossAgainst(release, ours) {
-  if (!release.isRight) return undefined;
+  // Only an import that has a checkpoint is interrupted.
+  if (!release.isRight || (ours.wasInterrupted && !release.wasInterrupted)) return undefined;
   if (!ours.isRight) return `it failed: ${ours.error?.message}`;
   if (ours.report.spilledBytes > 0 && release.report.spilledBytes === 0) return "it spilled";
   if (ours.wasInterrupted && ours.report.resumedBytes === 0 && release.report.resumedBytes > 0)
@@ -69,7 +70,9 @@ describe("an import", { skip: requireTools(...DOWNLOAD_TOOLS) }, () => {
         const outcome = await runCase(drawn, ROOT, folder);
         assertOutcome(drawn, outcome);
         successes += Number(outcome.isRight);
-        const loss = release && lossAgainst(await runCase(drawn, release, folder), outcome);
+        // Once the file has changed, a restart is right whatever it costs.
+        const isCompared = release !== undefined && drawn.behaviour.changesAfter === Infinity;
+        const loss = isCompared && lossAgainst(await runCase(drawn, release, folder), outcome);
         if (loss) losses.push(`${loss}: ${describeCase(drawn)}`);
       }
       context.diagnostic(`${successes} of ${runs} imports succeeded`);

@@ -60,7 +60,7 @@ const RECIPES: Readonly<Record<string, Recipe>> = {
   "qcow2 with its table last": [4, (disk) => tableLast(disk, 2 * MIB)],
   "fragmented qcow2": [8, aged({ clusterBits: 10, scattered: 27 })],
   "qcow2 with freed clusters": [8, aged({ clusterBits: 12, scattered: 5, freedEvery: 10 })],
-  "qcow2 with reused clusters": [8, aged({ clusterBits: 12, freedEvery: 300, reuses: true })],
+  "qcow2 with reused clusters": [8, aged({ clusterBits: 12, scattered: 5, freedEvery: 300, reuses: true })],
   gzip: [4, (disk) => gzipSync(disk, { level: 0 })],
   zstd: [4, EVERY_COMPRESSION.zst],
   xz: [4, EVERY_COMPRESSION.xz],

@@ -74,7 +74,7 @@ export async function runCase({ seed, kind, behaviour }: Case, root: string, fol
     const { error, report } = wasInterrupted ? await run(false) : first;
     const disk = fs.existsSync(target) ? fs.readFileSync(target) : undefined;
     // Another version restarts the import, and so does an interrupt, which takes a link that still works.
-    const needsLiveLink = behaviour.changesAfter !== Infinity || wasInterrupted || kind.includes("reused");
+    const needsLiveLink = behaviour.changesAfter !== Infinity || wasInterrupted;
     return {
       error,
       report,
