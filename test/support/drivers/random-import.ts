@@ -6,7 +6,7 @@ import path from "node:path";
 import { versionsOf, DOWNLOADS } from "../builders/downloads.ts";
 import { dice } from "../builders/mutated-images.ts";
 import { withServer } from "../servers/misbehaving-server.ts";
-import { drawBehaviour, faultsOf, pick, servesPlainGets } from "../servers/random-server.ts";
+import { drawBehaviour, faultsOf, isSound, pick, servesPlainGets } from "../servers/random-server.ts";
 import type { Behaviour } from "../servers/random-server.ts";
 
 /** Long enough for a checkpoint, at which they are interrupted. */
@@ -65,11 +65,15 @@ export async function runCase({ seed, kind, behaviour }: Case, root: string, fol
   using own = fs.mkdtempDisposableSync(path.join(folder, "run-"));
   const target = path.join(own.path, "disk.raw");
   const origin = faultsOf(behaviour, files, roll);
-  return await withServer({ bytes: files[0], fault: origin.fault }, async (server) => {
+  // A passing refusal waits for the run that has a checkpoint to lose.
+  let isSpared = RESUMED.includes(kind) && isSound(behaviour);
+  const fault = (number, request) => (isSpared ? { headers: { etag: '"0"' } } : origin.fault(number, request));
+  return await withServer({ bytes: files[0], fault }, async (server) => {
     // Nothing in the URL tells that it expires: some services sign the path.
     const url = `${server.origin}/disk${!expires && roll(4) === 0 ? "?token=1" : ""}`;
     const run = (stops: boolean) => importOnce(root, url, target, queues ? 250 : 60_000, stops);
     const first = await run(RESUMED.includes(kind));
+    isSpared = false;
     const wasInterrupted = first.error?.name === "Interrupted";
     const { error, report } = wasInterrupted ? await run(false) : first;
     const disk = fs.existsSync(target) ? fs.readFileSync(target) : undefined;
