@@ -94,7 +94,7 @@ describe("the installed package", { skip: requireTools("qemu-img", "git") }, () 
 
   it("holds only launchers, built code, declarations and documents", () => {
     const expected =
-      /^package\/(bin\/(decant|node24)|dist\/.*\.(c?js|js\.cache|d\.ts)|(docs\/)?[\w-]+\.(md|svg)|LICENSE|package\.json)$/;
+      /^package\/(bin\/(decant|node24)|dist\/.*\.(c?js|js\.cache|d\.ts)|(docs\/)?[\w-]+\.(md|svg)|LICENSE|NOTICE|package\.json)$/;
     assert.deepEqual(
       packed.filter((file) => !expected.test(file)),
       [],

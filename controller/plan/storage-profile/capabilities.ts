@@ -1,253 +1,146 @@
 /**
- * What the storage behind a provisioner can do, as data. Keys are those of provisioner-key.ts: a provisioner's
- * name, with a suffix where the parameters of a storage class make the difference.
+ * What the storage behind a StorageClass can do: one table of provisioners, conditions on their parameters, and capabilities.
+ *
+ * The facts were collected from storage vendors by KubeVirt's Containerized Data Importer (CDI), so a class gets the same
+ * defaults under either controller.
  */
 import type { ClaimPropertySet, CloneStrategy } from "../../api/cdi.ts";
-import type { AccessMode, VolumeMode } from "../../api/kube.ts";
+import type { StorageClass } from "../../api/kube.ts";
 
 export interface Capabilities {
   /** In order of preference. */
   readonly sets: readonly ClaimPropertySet[];
-  readonly cloneStrategy: CloneStrategy | undefined;
-  /** What a DataImportCron keeps its images as. */
-  readonly cronFormat: "snapshot" | undefined;
-  /** The smallest volume, a quantity. */
-  readonly minimumSize: string | undefined;
-  /** Images of a DataImportCron are ReadWriteOnce, whatever the sets say. */
-  readonly readWriteOnceForCron: boolean;
-}
-
-type SetName = `${keyof typeof ACCESS_MODES}/${keyof typeof VOLUME_MODES}`;
-
-interface Row {
-  readonly keys: readonly string[];
-  readonly sets: readonly SetName[];
   readonly cloneStrategy?: CloneStrategy;
+  /** What a DataImportCron keeps its images as. */
   readonly cronFormat?: "snapshot";
+  /** The smallest volume, a quantity. */
   readonly minimumSize?: string;
+  /** Images of a DataImportCron are ReadWriteOnce, whatever the sets say. */
   readonly readWriteOnceForCron?: boolean;
 }
 
-const ACCESS_MODES = {
-  RWX: "ReadWriteMany",
-  RWO: "ReadWriteOnce",
-  ROX: "ReadOnlyMany",
-} as const satisfies Record<string, AccessMode>;
+/** A pattern that a parameter must be set to, or its allowed values, where undefined means unset. */
+type Condition = RegExp | readonly (string | undefined)[];
 
-const VOLUME_MODES = { Block: "Block", FS: "Filesystem" } as const satisfies Record<string, VolumeMode>;
-
-const TABLE: readonly Row[] = [
-  {
-    keys: [
-      "kubevirt.io.hostpath-provisioner",
-      "kubevirt.io/hostpath-provisioner",
-      "k8s.io/minikube-hostpath",
-      "kubernetes.io/storageos",
-      "storageos",
-      "driver.longhorn.io/fs",
-      "directpv-min-io",
-      "rancher.io/local-path",
-      "openebs.io/local",
-      "microk8s.io/hostpath",
-      "docker.io/hostpath",
-    ],
-    sets: ["RWO/FS"],
-  },
-  {
-    keys: [
-      "kubevirt.io.hostpath-provisioner/overlay",
-      "nfs.csi.k8s.io",
-      "k8s-sigs.io/nfs-subdir-external-provisioner",
-      "kubernetes.io/azure-file",
-      "file.csi.azure.com",
-      "manila.csi.openstack.org",
-    ],
-    sets: ["RWX/FS"],
-  },
-  { keys: ["kubernetes.io/rbd"], sets: ["RWX/Block", "RWO/Block", "RWO/FS"] },
-  {
-    keys: [
-      "rbd.csi.ceph.com",
-      "csi.hpe.com",
-      "block.csi.ibm.com",
-      "pxd.portworx.com/pure_block",
-      "infinibox-csi-driver/iscsiorfibrechannel",
-      "infinibox-csi-driver/nvme",
-      "blockvolume.csi.oraclecloud.com",
-    ],
-    sets: ["RWX/Block", "RWO/Block", "RWO/FS"],
-    cloneStrategy: "csi-clone",
-  },
-  {
-    keys: ["rook-ceph.rbd.csi.ceph.com", "openshift-storage.rbd.csi.ceph.com"],
-    sets: ["RWX/Block", "RWO/Block", "RWO/FS"],
-    cloneStrategy: "csi-clone",
-    cronFormat: "snapshot",
-  },
-  {
-    keys: [
-      "cephfs.csi.ceph.com",
-      "rook-ceph.cephfs.csi.ceph.com",
-      "openshift-storage.cephfs.csi.ceph.com",
-      "spectrumscale.csi.ibm.com",
-      "pxd.portworx.com/nfs",
-      "pxd.portworx.com/pure_fa_file",
-      "infinibox-csi-driver/nfs",
-    ],
-    sets: ["RWX/FS", "RWO/FS"],
-    cloneStrategy: "csi-clone",
-  },
-  {
-    keys: ["linstor.csi.linbit.com", "csi-unity.dellemc.com", "csi.huawei.com"],
-    sets: ["RWX/Block", "RWO/Block", "RWO/FS", "ROX/Block", "ROX/FS"],
-  },
-  {
-    keys: [
-      "csi-unity.dellemc.com/nfs",
-      "csi-vxflexos.dellemc.com/nfs",
-      "csi-powermax.dellemc.com/nfs",
-      "csi-powerstore.dellemc.com/nfs",
-      "csi.huawei.com/nfs",
-    ],
-    sets: ["RWX/FS", "RWO/FS", "ROX/FS"],
-  },
-  {
-    keys: ["csi-vxflexos.dellemc.com"],
-    sets: ["RWX/Block", "RWO/Block", "RWO/FS", "ROX/Block", "ROX/FS"],
-    cloneStrategy: "csi-clone",
-  },
-  { keys: ["csi-isilon.dellemc.com"], sets: ["RWX/FS", "RWO/FS", "ROX/FS"], cloneStrategy: "csi-clone" },
-  {
-    keys: ["csi-powermax.dellemc.com"],
-    sets: ["RWX/Block", "RWO/Block", "RWO/FS", "ROX/Block"],
-    cloneStrategy: "csi-clone",
-  },
-  {
-    keys: ["csi-powerstore.dellemc.com"],
-    sets: ["RWX/Block", "RWO/Block", "RWO/FS", "ROX/Block"],
-    cloneStrategy: "copy",
-  },
-  {
-    keys: [
-      "kubernetes.io/aws-ebs",
-      "ebs.csi.aws.com",
-      "kubernetes.io/azure-disk",
-      "disk.csi.azure.com",
-      "driver.longhorn.io",
-    ],
-    sets: ["RWO/Block"],
-  },
-  { keys: ["ebs.csi.aws.com/io1"], sets: ["RWO/Block"], minimumSize: "4Gi" },
-  { keys: ["ebs.csi.aws.com/io2"], sets: ["RWX/Block", "RWO/Block", "RWO/FS"], minimumSize: "4Gi" },
-  { keys: ["ebs.csi.aws.com/gp"], sets: ["RWO/Block"], minimumSize: "1Gi" },
-  {
-    keys: ["efs.csi.aws.com", "kubernetes.io/portworx-volume/nfs", "driver.longhorn.io/nfs"],
-    sets: ["RWX/FS", "RWO/FS"],
-  },
-  {
-    keys: ["kubernetes.io/gce-pd", "cinder.csi.openstack.org", "csi.ovirt.org", "csi.vsphere.vmware.com"],
-    sets: ["RWO/Block", "RWO/FS"],
-  },
-  {
-    keys: ["pd.csi.storage.gke.io"],
-    sets: ["RWO/Block", "RWO/FS"],
-    cloneStrategy: "snapshot",
-    cronFormat: "snapshot",
-    readWriteOnceForCron: true,
-  },
-  {
-    keys: ["pd.csi.storage.gke.io/hyperdisk"],
-    sets: ["RWX/Block", "RWO/Block", "RWO/FS"],
-    cloneStrategy: "snapshot",
-    cronFormat: "snapshot",
-    minimumSize: "4Gi",
-    readWriteOnceForCron: true,
-  },
-  {
-    keys: ["hspc.csi.hitachi.com", "csi.san.synology.com/iscsi"],
-    sets: ["RWX/Block", "RWO/Block", "RWO/FS"],
-    cloneStrategy: "csi-clone",
-    minimumSize: "1Gi",
-  },
-  {
-    keys: ["vpc.block.csi.ibm.io", "topolvm.cybozu.com", "topolvm.io"],
-    sets: ["RWO/Block", "RWO/FS"],
-    cloneStrategy: "copy",
-  },
-  {
-    keys: ["vpc.file.csi.ibm.io", "csi.trident.netapp.io/ontap-nas"],
-    sets: ["RWX/FS", "RWO/FS"],
-    cloneStrategy: "snapshot",
-    cronFormat: "snapshot",
-  },
-  {
-    keys: ["vpc.file.csi.ibm.io/dp2"],
-    sets: ["RWX/FS", "RWO/FS"],
-    cloneStrategy: "snapshot",
-    cronFormat: "snapshot",
-    minimumSize: "10Gi",
-  },
-  {
-    keys: ["vpc.file.csi.ibm.io/dp2-rwo"],
-    sets: ["RWO/FS"],
-    cloneStrategy: "snapshot",
-    cronFormat: "snapshot",
-    minimumSize: "10Gi",
-  },
-  {
-    keys: ["vpc.file.csi.ibm.io/rfs", "csi.trident.netapp.io/gcnv-flex"],
-    sets: ["RWX/FS", "RWO/FS"],
-    cloneStrategy: "snapshot",
-    cronFormat: "snapshot",
-    minimumSize: "1Gi",
-  },
-  {
-    keys: ["vpc.file.csi.ibm.io/rfs-rwo"],
-    sets: ["RWO/FS"],
-    cloneStrategy: "snapshot",
-    cronFormat: "snapshot",
-    minimumSize: "1Gi",
-  },
-  { keys: ["kubernetes.io/portworx-volume"], sets: ["RWX/Block", "RWX/FS", "RWO/Block", "RWO/FS"] },
-  { keys: ["pxd.portworx.com"], sets: ["RWX/Block", "RWX/FS", "RWO/Block", "RWO/FS"], cloneStrategy: "csi-clone" },
-  { keys: ["csi.trident.netapp.io/ontap-san"], sets: ["RWX/Block"], cloneStrategy: "snapshot", cronFormat: "snapshot" },
-  { keys: ["csi.vsphere.vmware.com/nfs"], sets: ["RWX/FS", "RWO/Block", "RWO/FS"] },
-  { keys: ["kubesan.gitlab.io"], sets: ["RWX/Block", "ROX/Block", "RWO/Block", "RWO/FS"], cloneStrategy: "csi-clone" },
-  { keys: ["driver.longhorn.io/migratable"], sets: ["RWX/Block", "RWO/Block"] },
-  {
-    keys: ["csi.san.synology.com/nfs", "csi.san.synology.com/smb"],
-    sets: ["RWX/FS", "RWO/FS"],
-    cloneStrategy: "csi-clone",
-    minimumSize: "1Gi",
-  },
-  { keys: ["xspc.csi.hpe.com"], sets: [], minimumSize: "1Gi" },
+type Row = readonly [
+  provisioners: string | readonly string[],
+  parameters: Readonly<Record<string, Condition>>,
+  capabilities: Capabilities,
 ];
 
-const BY_KEY: ReadonlyMap<string, Capabilities> = new Map(
-  TABLE.flatMap((row) => row.keys.map((key): [string, Capabilities] => [key, capabilitiesOfRow(row)])),
-);
+const RWX_BLOCK: ClaimPropertySet = { accessModes: ["ReadWriteMany"], volumeMode: "Block" };
+const RWO_BLOCK: ClaimPropertySet = { accessModes: ["ReadWriteOnce"], volumeMode: "Block" };
+const ROX_BLOCK: ClaimPropertySet = { accessModes: ["ReadOnlyMany"], volumeMode: "Block" };
+const RWX_FILE: ClaimPropertySet = { accessModes: ["ReadWriteMany"], volumeMode: "Filesystem" };
+const RWO_FILE: ClaimPropertySet = { accessModes: ["ReadWriteOnce"], volumeMode: "Filesystem" };
+const ROX_FILE: ClaimPropertySet = { accessModes: ["ReadOnlyMany"], volumeMode: "Filesystem" };
 
-/** @returns undefined for a key that is not in the table */
-export function capabilitiesOf(key: string): Capabilities | undefined {
-  return BY_KEY.get(key);
+/** The usual kinds of storage. */
+const DISK = { sets: [RWO_BLOCK, RWO_FILE] };
+const SHARED_DISK = { sets: [RWX_BLOCK, RWO_BLOCK, RWO_FILE] };
+const SHARED_FILES = { sets: [RWX_FILE, RWO_FILE] };
+const SAN = { sets: [RWX_BLOCK, RWO_BLOCK, RWO_FILE, ROX_BLOCK, ROX_FILE] };
+const NAS = { sets: [RWX_FILE, RWO_FILE, ROX_FILE] };
+const PORTWORX = { sets: [RWX_BLOCK, RWX_FILE, RWO_BLOCK, RWO_FILE] };
+
+const CLONES = { cloneStrategy: "csi-clone" } as const;
+const COPIES = { cloneStrategy: "copy" } as const;
+const SNAPSHOTS = { cloneStrategy: "snapshot", cronFormat: "snapshot" } as const;
+
+const ANY = {};
+const FS_TYPE = "csi.storage.k8s.io/fstype";
+const NFS_V3 = { sharedv4_mount_options: /^(?=.*vers=3\.0)(?=.*nolock)/s };
+
+/** The first row that matches decides. */
+// oxfmt-ignore
+const TABLE: readonly Row[] = [
+  // Local volumes and plain NFS
+  ["kubevirt.io.hostpath-provisioner", { overlayCSI: /^/ }, { sets: [RWX_FILE] }],
+  [["kubevirt.io.hostpath-provisioner", "kubevirt.io/hostpath-provisioner"], ANY, { sets: [RWO_FILE] }],
+  [["k8s.io/minikube-hostpath", "microk8s.io/hostpath", "docker.io/hostpath"], ANY, { sets: [RWO_FILE] }],
+  [["rancher.io/local-path", "openebs.io/local", "directpv-min-io"], ANY, { sets: [RWO_FILE] }],
+  [["topolvm.io", "topolvm.cybozu.com"], ANY, { ...DISK, ...COPIES }],
+  [["nfs.csi.k8s.io", "k8s-sigs.io/nfs-subdir-external-provisioner"], ANY, { sets: [RWX_FILE] }],
+
+  // Software-defined storage
+  ["kubernetes.io/rbd", ANY, SHARED_DISK],
+  ["rbd.csi.ceph.com", ANY, { ...SHARED_DISK, ...CLONES }],
+  [["rook-ceph.rbd.csi.ceph.com", "openshift-storage.rbd.csi.ceph.com"], ANY, { ...SHARED_DISK, ...CLONES, cronFormat: "snapshot" }],
+  [["cephfs.csi.ceph.com", "rook-ceph.cephfs.csi.ceph.com", "openshift-storage.cephfs.csi.ceph.com"], ANY, { ...SHARED_FILES, ...CLONES }],
+  ["driver.longhorn.io", { migratable: ["true"] }, { sets: [RWX_BLOCK, RWO_BLOCK] }],
+  ["driver.longhorn.io", { nfsOptions: /./s }, SHARED_FILES],
+  ["driver.longhorn.io", { fsType: /./s }, { sets: [RWO_FILE] }],
+  ["driver.longhorn.io", ANY, { sets: [RWO_BLOCK] }],
+  ["kubesan.gitlab.io", ANY, { sets: [RWX_BLOCK, ROX_BLOCK, RWO_BLOCK, RWO_FILE], ...CLONES }],
+  ["linstor.csi.linbit.com", ANY, SAN],
+  ["kubernetes.io/portworx-volume", NFS_V3, SHARED_FILES],
+  ["kubernetes.io/portworx-volume", ANY, PORTWORX],
+  ["pxd.portworx.com", NFS_V3, { ...SHARED_FILES, ...CLONES }],
+  ["pxd.portworx.com", { backend: ["pure_fa_file"] }, { ...SHARED_FILES, ...CLONES }],
+  ["pxd.portworx.com", { backend: ["pure_block"] }, { ...SHARED_DISK, ...CLONES }],
+  ["pxd.portworx.com", ANY, { ...PORTWORX, ...CLONES }],
+  [["storageos", "kubernetes.io/storageos"], ANY, { sets: [RWO_FILE] }],
+
+  // Clouds and hypervisors
+  ["ebs.csi.aws.com", { type: ["gp2", "gp3"] }, { sets: [RWO_BLOCK], minimumSize: "1Gi" }],
+  ["ebs.csi.aws.com", { type: ["io1"] }, { sets: [RWO_BLOCK], minimumSize: "4Gi" }],
+  ["ebs.csi.aws.com", { type: ["io2"] }, { ...SHARED_DISK, minimumSize: "4Gi" }],
+  [["ebs.csi.aws.com", "kubernetes.io/aws-ebs"], ANY, { sets: [RWO_BLOCK] }],
+  ["efs.csi.aws.com", ANY, SHARED_FILES],
+  [["disk.csi.azure.com", "kubernetes.io/azure-disk"], ANY, { sets: [RWO_BLOCK] }],
+  [["file.csi.azure.com", "kubernetes.io/azure-file"], ANY, { sets: [RWX_FILE] }],
+  ["pd.csi.storage.gke.io", { type: ["hyperdisk-balanced", "hyperdisk-balanced-high-availability"] }, { ...SHARED_DISK, ...SNAPSHOTS, minimumSize: "4Gi", readWriteOnceForCron: true }],
+  ["pd.csi.storage.gke.io", ANY, { ...DISK, ...SNAPSHOTS, readWriteOnceForCron: true }],
+  ["kubernetes.io/gce-pd", ANY, DISK],
+  ["vpc.block.csi.ibm.io", ANY, { ...DISK, ...COPIES }],
+  ["vpc.file.csi.ibm.io", { profile: ["dp2"], vmState: ["true"] }, { sets: [RWO_FILE], ...SNAPSHOTS, minimumSize: "10Gi" }],
+  ["vpc.file.csi.ibm.io", { profile: ["dp2"] }, { ...SHARED_FILES, ...SNAPSHOTS, minimumSize: "10Gi" }],
+  ["vpc.file.csi.ibm.io", { profile: ["rfs"], vmState: ["true"] }, { sets: [RWO_FILE], ...SNAPSHOTS, minimumSize: "1Gi" }],
+  ["vpc.file.csi.ibm.io", { profile: ["rfs"] }, { ...SHARED_FILES, ...SNAPSHOTS, minimumSize: "1Gi" }],
+  ["vpc.file.csi.ibm.io", ANY, { ...SHARED_FILES, ...SNAPSHOTS }],
+  ["blockvolume.csi.oraclecloud.com", ANY, { ...SHARED_DISK, ...CLONES }],
+  [["cinder.csi.openstack.org", "csi.ovirt.org"], ANY, DISK],
+  ["manila.csi.openstack.org", ANY, { sets: [RWX_FILE] }],
+  ["csi.vsphere.vmware.com", { [FS_TYPE]: /nfs/ }, { sets: [RWX_FILE, RWO_BLOCK, RWO_FILE] }],
+  ["csi.vsphere.vmware.com", ANY, DISK],
+
+  // Arrays
+  ["csi-isilon.dellemc.com", ANY, { ...NAS, ...CLONES }],
+  [["csi-powermax.dellemc.com", "csi-powerstore.dellemc.com", "csi-vxflexos.dellemc.com"], { [FS_TYPE]: ["nfs"] }, NAS],
+  ["csi-powermax.dellemc.com", ANY, { sets: [RWX_BLOCK, RWO_BLOCK, RWO_FILE, ROX_BLOCK], ...CLONES }],
+  ["csi-powerstore.dellemc.com", ANY, { sets: [RWX_BLOCK, RWO_BLOCK, RWO_FILE, ROX_BLOCK], ...COPIES }],
+  ["csi-vxflexos.dellemc.com", ANY, { ...SAN, ...CLONES }],
+  ["csi-unity.dellemc.com", { protocol: /^nfs$/i }, NAS],
+  ["csi-unity.dellemc.com", ANY, SAN],
+  ["hspc.csi.hitachi.com", ANY, { ...SHARED_DISK, ...CLONES, minimumSize: "1Gi" }],
+  ["csi.hpe.com", ANY, { ...SHARED_DISK, ...CLONES }],
+  ["xspc.csi.hpe.com", ANY, { sets: [], minimumSize: "1Gi" }],
+  ["csi.huawei.com", { protocol: ["nfs"] }, NAS],
+  ["csi.huawei.com", ANY, SAN],
+  ["block.csi.ibm.com", ANY, { ...SHARED_DISK, ...CLONES }],
+  ["spectrumscale.csi.ibm.com", ANY, { ...SHARED_FILES, ...CLONES }],
+  ["infinibox-csi-driver", { storage_protocol: ["iscsi", "fc", "nvme"] }, { ...SHARED_DISK, ...CLONES }],
+  ["infinibox-csi-driver", { storage_protocol: ["nfs", "nfs_treeq"] }, { ...SHARED_FILES, ...CLONES }],
+  ["csi.trident.netapp.io", { backendType: /^ontap-nas/ }, { ...SHARED_FILES, ...SNAPSHOTS }],
+  ["csi.trident.netapp.io", { backendType: /^ontap-san/ }, { sets: [RWX_BLOCK], ...SNAPSHOTS }],
+  ["csi.trident.netapp.io", { backendType: ["google-cloud-netapp-volumes"], selector: /(?:^|[;,])\s*performance=flex\s*(?:[;,]|$)/ }, { ...SHARED_FILES, ...SNAPSHOTS, minimumSize: "1Gi" }],
+  ["csi.san.synology.com", { protocol: [undefined, "", "iscsi"] }, { ...SHARED_DISK, ...CLONES, minimumSize: "1Gi" }],
+  ["csi.san.synology.com", { protocol: ["smb", "nfs", "nfs_treeq"] }, { ...SHARED_FILES, ...CLONES, minimumSize: "1Gi" }],
+];
+
+/** @returns undefined if the table does not have the provisioner, or not with these parameters */
+export function capabilitiesOf({ provisioner, parameters = {} }: StorageClass): Capabilities | undefined {
+  const holds = ([name, condition]: [string, Condition]): boolean => {
+    const value = parameters[name];
+    return condition instanceof RegExp ? value !== undefined && condition.test(value) : condition.includes(value);
+  };
+  return rowsOf(provisioner).find(([, conditions]) => Object.entries(conditions).every(holds))?.[2];
 }
 
-/** For tests, and for whoever wants to see them all. */
-export function capabilityKeys(): readonly string[] {
-  return [...BY_KEY.keys()];
+export function isKnownProvisioner(provisioner: string): boolean {
+  return rowsOf(provisioner).length > 0;
 }
 
-function capabilitiesOfRow({
-  sets,
-  cloneStrategy,
-  cronFormat,
-  minimumSize,
-  readWriteOnceForCron = false,
-}: Row): Capabilities {
-  return { sets: sets.map(setOf), cloneStrategy, cronFormat, minimumSize, readWriteOnceForCron };
-}
-
-function setOf(name: SetName): ClaimPropertySet {
-  const [accessMode, volumeMode] = name.split("/") as [keyof typeof ACCESS_MODES, keyof typeof VOLUME_MODES];
-  return { accessModes: [ACCESS_MODES[accessMode]], volumeMode: VOLUME_MODES[volumeMode] };
+function rowsOf(provisioner: string): Row[] {
+  return TABLE.filter(([provisioners]) => [provisioners].flat().includes(provisioner));
 }

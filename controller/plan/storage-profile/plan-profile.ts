@@ -13,9 +13,8 @@ import { withTimes } from "../common/condition-times.ts";
 import type { Finding } from "../common/condition-times.ts";
 import { replacingPatch } from "../common/replacing-patch.ts";
 import { chooseSnapshotClass } from "../common/storage-class.ts";
-import { capabilitiesOf } from "./capabilities.ts";
+import { capabilitiesOf, isKnownProvisioner } from "./capabilities.ts";
 import type { Capabilities } from "./capabilities.ts";
-import { provisionerKey, UNKNOWN_KEY } from "./provisioner-key.ts";
 
 export interface ObservedProfile {
   readonly now: Date;
@@ -47,7 +46,7 @@ const MAX_SETS = 8;
 export function planProfile(observed: ObservedProfile): readonly Action[] {
   const { storageClass, profile } = observed;
   if (storageClass === undefined || storageClass.metadata.deletionTimestamp !== undefined) return deletion(profile);
-  const capabilities = capabilitiesOf(provisionerKey(storageClass));
+  const capabilities = capabilitiesOf(storageClass);
   const annotations = annotationsFor(observed, storageClass, capabilities);
   if (profile === undefined) {
     const { name } = storageClass.metadata;
@@ -157,7 +156,7 @@ function recognition(storageClass: StorageClass, capabilities: Capabilities | un
     const message = `Provisioner ${provisioner} is known`;
     return { type, status: "True", reason: "RecognizedProvisioner", message };
   }
-  if (provisionerKey(storageClass) === UNKNOWN_KEY) {
+  if (isKnownProvisioner(provisioner)) {
     const message = `Provisioner ${provisioner} is known, but not with these parameters of the storage class`;
     return { type, status: "False", reason: "UnrecognizedStorageClassParameters", message };
   }
