@@ -26,7 +26,7 @@ export class Download {
   usesRanges = false;
   /** The trial of ranges ended with a failure that may pass. */
   mayHaveRanges = false;
-  /** Ranges have failed in an earlier attempt, so the first GET is never given up for them. */
+  /** Ranges have proved useless, so the image is read from the first GET, which is never given up for them. */
   isOneStream = false;
   readonly #first: ResumingReader;
   #connections: Connections | undefined;
@@ -105,10 +105,12 @@ export class Download {
         return result;
       } catch (error) {
         if (!(error instanceof SourceError) || !connections.keepsFirstGet) throw error;
+        if (this.file.change !== undefined) throw this.file.change;
         if (error.context.passing !== true) return undefined;
         // A server with one slot answers 503, or not at all, for as long as the first GET is open.
         if (attempt > 1 || error.context.stalled === true) {
-          this.mayHaveRanges = !insists;
+          // A 500 for every range is a common way of not supporting them.
+          this.mayHaveRanges = !insists && error.context.status !== 500;
           if (!insists) return undefined;
           [connections.keepsFirstGet, this.usesRanges] = [false, true];
         }

@@ -13,6 +13,8 @@ export interface FirstGet {
   readonly representation: Representation;
   /** The length of the body, if the server states it. */
   readonly end: number | undefined;
+  /** A length beside chunks. They override it (RFC 9112, 6.3), but a proxy may have ended them early. */
+  readonly minEnd?: number | undefined;
   readonly isUnframed: boolean;
 }
 
@@ -43,8 +45,11 @@ function describe(answer: Answer, nowMs: number): FirstGet | undefined {
   const { status, headers } = answer;
   const representation = representationOf(headers, nowMs);
   const length = contentLength(headers);
-  if (status === 200)
-    return { answer, representation, end: length, isUnframed: length === undefined && !isChunked(headers) };
+  if (status === 200 && isChunked(headers)) {
+    const unsized = { ...representation, size: undefined };
+    return { answer, representation: unsized, end: undefined, minEnd: length, isUnframed: false };
+  }
+  if (status === 200) return { answer, representation, end: length, isUnframed: length === undefined };
   const { start, end, total } = parseContentRange(headers.get("content-range")) ?? {};
   if (status !== 206 || start !== 0 || end !== (length ?? end)) return undefined;
   return { answer, representation: { ...representation, size: total, ranges: "bytes" }, end, isUnframed: false };

@@ -25,6 +25,7 @@ interface Response {
   readonly body: BodyReader;
   /** The offset at which the body must end, if the server has said so. */
   readonly end: number | undefined;
+  readonly minEnd?: number | undefined;
   /** It ends when its connection closes, as a cut one does. */
   readonly isUnframed?: boolean;
 }
@@ -112,9 +113,9 @@ export class ResumingReader implements ByteStream {
     this.disconnect();
   }
 
-  #adopt({ answer, end, isUnframed, representation }: FirstGet): void {
+  #adopt({ answer, end, minEnd, isUnframed, representation }: FirstGet): void {
     this.#isFirstGet = true;
-    this.#response = { body: answer.body, end, isUnframed };
+    this.#response = { body: answer.body, end, minEnd, isUnframed };
     this.#step = (answer.status === 206 ? this.file.client.options.firstLength : undefined) ?? Infinity;
     this.headers = answer.headers;
     this.file.representation = representation;
@@ -193,10 +194,13 @@ export class ResumingReader implements ByteStream {
   }
 
   /** The one place that decides whether a body is complete. @returns undefined if it has ended */
-  async #readResponse({ body, end = Infinity, isUnframed }: Response, into: Uint8Array): Promise<number | undefined> {
+  async #readResponse(
+    { body, end = Infinity, minEnd = 0, isUnframed }: Response,
+    into: Uint8Array,
+  ): Promise<number | undefined> {
     const count = await this.#receive(into.subarray(0, end - this.#position));
     if (count === 0) {
-      if (end !== Infinity) throw this.#truncated(undefined);
+      if (end !== Infinity || this.#position < minEnd) throw this.#truncated(undefined);
       this.disconnect();
       if (isUnframed === true && (await this.#findsMore())) return undefined;
       // A 416 has set the end if it confirmed it.

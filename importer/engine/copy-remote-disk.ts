@@ -8,13 +8,19 @@ import type { DiskImage, DiskTables, Extent } from "../../formats/disk-format.ts
 import { driveParser } from "../io/drive-parser.ts";
 import { extentsAhead, extentsOf } from "../io/extents-ahead.ts";
 import type { PieceDownloader, ReadCache } from "../io/pieces.ts";
-import { prefetchTables } from "../io/prefetch-tables.ts";
+import { FEW_TABLES, prefetchTables } from "../io/prefetch-tables.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { SourceError } from "../errors.ts";
 import { routeExtent } from "./disk-outlet.ts";
 import type { DiskOutlet } from "./disk-outlet.ts";
 import { JobDownload } from "./download-jobs.ts";
 import { FileSweep } from "./file-sweep.ts";
+
+/**
+ * A gap between extents holds refcounts or padding, or else data of a later table, which then costs a request. Reading on to a
+ * table saves one, so each allows a few gaps. None does if all the tables are prefetched anyway.
+ */
+const GAPS_PER_TABLE = 3;
 
 interface Network {
   readonly downloader: PieceDownloader;
@@ -79,11 +85,11 @@ export class RemoteCopier {
   async #approach(tables: DiskTables, index: number): Promise<boolean> {
     const [table, sweep, { ledger }] = [tables.at(index), this.#sweep, this.#outlet];
     const { cache, downloader } = this.#network;
-    const isReached = await sweep.planTowards(table);
-    const isOnTheWay = isReached && ledger?.isReadingBack !== true && downloader.isAt(sweep.nextInput ?? table);
-    if (isOnTheWay) await sweep.run();
+    const isReached = await sweep.planTowards(table, tables.count > FEW_TABLES ? GAPS_PER_TABLE : 0);
+    const isFlowing = ledger?.isReadingBack !== true && downloader.isAt(sweep.nextInput ?? table);
+    if (isFlowing) await sweep.run();
     if (await cache.has(table)) return false;
-    if (isOnTheWay) return true;
+    if (isFlowing && isReached) return true;
     try {
       await prefetchTables(cache, tables, index);
       return false;

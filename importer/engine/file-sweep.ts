@@ -24,13 +24,6 @@ const BATCH_ROWS = 8192;
 /** With about a million waiting extents, the download begins although further tables are unread. */
 const EARLY_START_LENGTH = 8 * MIB;
 
-/**
- * A gap between extents holds refcounts or padding, or else data of a later table, which then costs a request. Reading on to a
- * table saves one, so each table allows a few gaps.
- */
-const GAPS_PER_TABLE = 2;
-const FIRST_GAPS = 8;
-
 export class FileSweep {
   readonly #planner: JobPlanner;
   readonly #run: (jobs: IterableIterator<FileJob>) => Promise<void>;
@@ -41,7 +34,8 @@ export class FileSweep {
   /** The end of the planned extents, and of those and the tables on their way. */
   #dataEnd = 0;
   #position = 0;
-  #allowedGaps = FIRST_GAPS;
+  /** The first gap holds the header. */
+  #allowedGaps = 1;
   #ready: FileJob[] = [];
   #readyRows = 0;
 
@@ -73,13 +67,14 @@ export class FileSweep {
 
   /**
    * Plans the extents that lead to a table, up to the first gap that later tables have to explain.
+   * @param gaps how many more may be crossed once it is reached
    * @returns whether they reach it
    */
-  async planTowards(table: Span): Promise<boolean> {
+  async planTowards(table: Span, gaps: number): Promise<boolean> {
     await this.planBefore(table.offset, (offset) => this.#crossesGapTo(offset));
     if (this.#ahead.nextOffset < table.offset || !this.#crossesGapTo(table.offset)) return false;
     this.#position = Math.max(this.#position, endOf(table));
-    this.#allowedGaps += GAPS_PER_TABLE;
+    this.#allowedGaps += gaps;
     return true;
   }
 

@@ -8,7 +8,7 @@ import { SourceError } from "../errors.ts";
 import { authOf } from "./basic-auth.ts";
 import type { BasicAuth } from "./basic-auth.ts";
 import { redactUrl } from "./redact.ts";
-import { spelledAs } from "./request-target.ts";
+import { requestTarget, spelledAs } from "./request-target.ts";
 
 export interface Hop {
   readonly url: URL;
@@ -48,7 +48,7 @@ export function nextHop(hops: readonly Hop[], location: string | null, rules: Re
   }
   const url = spelledAs(named, text);
   const auth = authOf(named) ?? (url.origin === from.url.origin ? from.auth : undefined);
-  if (rules.hasNewCookie !== true && hops.some((hop) => hop.url.href === url.href && hop.auth?.user === auth?.user)) {
+  if (rules.hasNewCookie !== true && hops.some((hop) => isSameUrl(hop.url, url) && hop.auth?.user === auth?.user)) {
     throw new SourceError("SOURCE_UNAVAILABLE", `${name} has a redirect loop through ${redactUrl(url)}`);
   }
   if (hops.length > MAX_REDIRECTS) {
@@ -61,6 +61,11 @@ export function nextHop(hops: readonly Hop[], location: string | null, rules: Re
   }
   const isUpgrade = from.url.protocol === "http:" && url.protocol === "https:" && url.hostname === from.url.hostname;
   return { url, isTrusted: from.isTrusted && (url.origin === from.url.origin || isUpgrade), ...(auth && { auth }) };
+}
+
+/** A server may redirect to another spelling. */
+function isSameUrl(one: URL, other: URL): boolean {
+  return one.origin === other.origin && requestTarget(one) === requestTarget(other);
 }
 
 /** A header arrives as one character per byte; the URL parser would encode each of them as UTF-8 again. */

@@ -6,6 +6,9 @@ import type { DiskTables } from "../../formats/disk-format.ts";
 import { endOf } from "./pieces.ts";
 import type { ReadCache, Span } from "./pieces.ts";
 
+/** As many as the cache holds of a usual qcow2, which cover 24 GiB. */
+export const FEW_TABLES = 48;
+
 const MAX_REQUESTS = 8;
 
 /** Half of the cache. */

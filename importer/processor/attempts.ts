@@ -8,20 +8,16 @@
  * can be read.
  */
 import { DataProcessor } from "./data-processor.ts";
+import { reopenAtRest } from "./reopen-at-rest.ts";
 import type { Report } from "./report.ts";
 import { FormatError } from "../../formats/errors.ts";
-import { SourceError } from "../errors.ts";
+import { asError, SourceError } from "../errors.ts";
 import { RangesPreferred } from "./open-spill.ts";
-import { orInterrupted } from "../system/or-interrupted.ts";
 import { errorText } from "../contract/outcome.ts";
 import type { PhaseRecord, Progress } from "../phases.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { Source } from "../sources/source.ts";
 import type { Target } from "../targets/target.ts";
-
-/** An overwritten file must stay the same for so long, within five minutes. */
-const REST_MS = 5000;
-const MAX_LOOKS = 60;
 
 export interface ImportPlaces {
   readonly source: Source;
@@ -37,6 +33,7 @@ export class ImportAttempts {
   #processor: DataProcessor;
   #options: RunOptions;
   #fromZero = false;
+  #wasOverwritten = false;
 
   constructor(places: ImportPlaces, options: RunOptions, signal: AbortSignal) {
     this.#places = places;
@@ -74,7 +71,7 @@ export class ImportAttempts {
     const isVerified = (this.#options.checksum ?? source.integrity) !== undefined;
     const isFirst = this.#restarts.length === 0;
     if (source.download !== undefined) {
-      source.download.isOneStream = this.#options.asOneStream === true;
+      source.download.isOneStream ||= this.#options.asOneStream === true;
       source.download.file.policy = {
         refusesMoves: isFirst && this.#options.checksum === undefined,
         refusesChanges: !isVerified && source.reopen !== undefined,
@@ -92,6 +89,8 @@ export class ImportAttempts {
       this.#options = { ...this.#options, insistsOnRanges: true };
       return true;
     }
+    // Only a second change casts doubt on the server's ranges.
+    if (this.#processor.wasOverwritten && !this.#wasOverwritten) return (this.#wasOverwritten = true);
     if (hints.ranges === "unusable" && this.#processor.readsRanges && this.#options.asOneStream !== true) {
       this.#options = { ...this.#options, asOneStream: true };
       return true;
@@ -106,32 +105,18 @@ export class ImportAttempts {
   }
 
   async #startAgain(error: unknown): Promise<void> {
-    this.#restarts.push(`restarted from the beginning: ${errorText(error)}`);
-    const source = await (this.#processor.wasOverwritten ? this.#reopenAtRest(error) : this.#reopen(error));
+    // These come before most of the download, and leave no doubt about the disk.
+    const isEarly = this.#processor.wasOverwritten && this.#processor.phases.length === 0;
+    if (!isEarly && !(error instanceof RangesPreferred))
+      this.#restarts.push(`restarted from the beginning: ${errorText(error)}`);
+    const reopen = async (): Promise<Source> =>
+      await (this.#places.source.reopen?.() ?? Promise.reject(asError(error)));
+    const source = await reopenAtRest(reopen, this.#processor.source, this.#signal);
     try {
       this.#processor = this.#processorOf(source, this.#places.reopenTarget());
     } catch (failure) {
       source.close();
       throw failure;
     }
-  }
-
-  async #reopen(error: unknown): Promise<Source> {
-    const reopening = this.#places.source.reopen?.();
-    if (reopening === undefined) throw error;
-    return await orInterrupted(reopening, this.#signal, (late) => late.close());
-  }
-
-  /** A file that is still being written would give half a disk. */
-  async #reopenAtRest(error: unknown): Promise<Source> {
-    for (let looks = 0, before; looks < MAX_LOOKS; looks++) {
-      const source = await this.#reopen(error);
-      const { download, size, version } = source;
-      if (download?.isFresh !== true || before === `${size} ${version}`) return source;
-      before = `${size} ${version}`;
-      source.close();
-      await orInterrupted(download.file.client.pace.delay(REST_MS, this.#signal), this.#signal, () => undefined);
-    }
-    throw error;
   }
 }

@@ -9,13 +9,11 @@ import type { CachedAccess } from "../download/cached-access.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import { extentsAhead, extentsOf } from "../io/extents-ahead.ts";
 import { endOf, MAX_GAP } from "../io/pieces.ts";
-import { prefetchTables } from "../io/prefetch-tables.ts";
+import { FEW_TABLES, prefetchTables } from "../io/prefetch-tables.ts";
 
 /** Bounds the time for reading tables in advance, which needs no request if they repeat. */
 const MAX_EXTENTS_AHEAD = 2 ** 20;
 
-/** As many tables as the cache holds of a usual qcow2, which cover 24 GiB. */
-const MAX_TABLES = 48;
 const MAX_TABLES_LENGTH = 3 * MIB;
 
 /** Tables that the first GET brings too are fetched in advance only if they are this small a part of the file. */
@@ -42,7 +40,7 @@ export async function cacheTables(cache: CachedAccess, format: DiskFormat): Prom
 async function cacheListed(cache: CachedAccess, image: DiskImage, tables: DiskTables): Promise<void> {
   if (tables.count === 0) return;
   const first = tables.at(0);
-  const fitting = Math.min(tables.count, MAX_TABLES, Math.floor(MAX_TABLES_LENGTH / first.length));
+  const fitting = Math.min(tables.count, FEW_TABLES, Math.floor(MAX_TABLES_LENGTH / first.length));
   const fetch = async (): Promise<void> => {
     const some = { ...tables, count: fitting };
     for (let index = 0; index < fitting;) index = await prefetchTables(cache, some, index);

@@ -49,6 +49,10 @@ export class DataProcessor {
     return this.#context.meter.progress(this.#phase);
   }
 
+  get source(): Source {
+    return this.#context.source;
+  }
+
   /** Whether the image is read with range requests instead of as one stream. */
   get readsRanges(): boolean {
     return this.#context.source.download?.usesRanges === true || this.wasOverwritten;

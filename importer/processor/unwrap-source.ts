@@ -41,8 +41,9 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
     name: source.name,
     verbatim: source.isGuestDisk === true,
   };
-  const { asOneStream, passing } = options;
   const { download } = source;
+  const { passing } = options;
+  const asOneStream = options.asOneStream || download?.isOneStream === true;
   const randomAccess: OpenIndex = async (need) =>
     source.file ?? (asOneStream && need === "optional" ? undefined : await download?.index(need));
   const streamed = (stream: ByteStream): Promise<Unwrapped> => unwrapStream(passing(stream), options, randomAccess);

@@ -51,6 +51,11 @@ describe("the first GET brings the tables and the data of a qcow2", { skip: requ
     assert.ok((await assertImportsOnFirstGet(bytes, 10)) <= 10);
   });
 
+  it("with few tables, of which a later one refers to a reused cluster", async () => {
+    const bytes = agedQcow2(DISK, { clusterBits: 12, freedEvery: 600, reuses: true }, dice(1));
+    await assertImportsOnFirstGet(bytes, 7);
+  });
+
   it("with many freed clusters, once ranges are refused", async () => {
     const requests = await assertImportsOnFirstGet(agedQcow2(DISK, { clusterBits: 10, freedEvery: 10 }, dice(1)));
     assert.ok(requests > 2 && requests < 40, `${requests} requests`);

@@ -1,0 +1,76 @@
+/**
+ * Restarts of an import whose file is rewritten, on a clock that does not wait.
+ */
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { describe, it } from "node:test";
+import { MIB } from "../../../formats/bytes.ts";
+import { ImportAttempts } from "../../../importer/processor/attempts.ts";
+import { openHttp } from "../../../importer/sources/http.ts";
+import { openTarget } from "../../../importer/targets/open-target.ts";
+import { noise } from "../../support/builders/noise.ts";
+import { plainRun } from "../../support/drivers/run-options.ts";
+import { withClient } from "../../support/fakes/http-client.ts";
+import { withServer } from "../../support/servers/misbehaving-server.ts";
+import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
+
+const [OLD, NEXT] = [noise(0, 6 * MIB), noise(1, 6 * MIB)];
+
+const justWritten = (bytes, etag) => ({
+  bytes,
+  headers: { etag: `"${etag}"`, "last-modified": new Date().toUTCString() },
+});
+
+/** @param fault is given the number of plain GETs so far, and of all requests */
+function importFrom(fault) {
+  let gets = 0;
+  const settings = {
+    bytes: OLD,
+    etag: '"old"',
+    fault: (number, { headers }) => fault((gets += Number(headers.range === undefined)), number),
+  };
+  return withTemporaryFolder((folder) =>
+    withServer(settings, ({ origin }) =>
+      withClient({}, async (client) => {
+        const open = () => openTarget(path.join(folder, "disk.raw"), {});
+        const places = { source: await openHttp(origin, client), target: open(), reopenTarget: open };
+        const { phases } = await new ImportAttempts(places, plainRun, new AbortController().signal).run();
+        const usedRanges = phases.some(({ phase }) => phase === "Convert");
+        return { disk: fs.readFileSync(path.join(folder, "disk.raw")), usedRanges, gets };
+      }),
+    ),
+  );
+}
+
+describe("a restart", () => {
+  for (const [who, requests] of [
+    ["an extra connection", 1],
+    ["the cut first GET", 2],
+  ]) {
+    it(`waits until a file has stopped growing if ${who} shows the change`, async () => {
+      const { disk } = await importFrom((gets, number) => {
+        if (number <= requests) return number === 1 ? { cutAfter: 2 * MIB } : {};
+        const length = Math.min(6, gets) * MIB;
+        return justWritten(NEXT.subarray(0, length), length);
+      });
+      assert.ok(disk.equals(NEXT));
+    });
+  }
+
+  it("uses ranges again, so that it can be resumed", async () => {
+    const { disk, usedRanges } = await importFrom((_, number) => (number === 1 ? {} : justWritten(NEXT, 2)));
+    assert.ok(disk.equals(NEXT) && usedRanges);
+  });
+
+  it("fails if an old file goes on changing", async () => {
+    const changing = importFrom((_, number) => (number === 1 ? {} : justWritten(NEXT, number)));
+    await assert.rejects(changing, { code: "SOURCE_CHANGED", message: /still being written/ });
+  });
+
+  it("reads a file that is new for every request from one GET", async () => {
+    const { disk, gets } = await importFrom((_, number) => justWritten(OLD, number));
+    assert.ok(disk.equals(OLD));
+    assert.equal(gets, 4);
+  });
+});
