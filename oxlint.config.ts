@@ -3,6 +3,7 @@
  */
 import { defineConfig } from "oxlint";
 import type { OxlintOverride } from "oxlint";
+import { FORMAT_NAMES } from "./formats/disk-format.ts";
 
 interface Ban {
   readonly regex?: string;
@@ -53,7 +54,10 @@ const IMPORTER: Ban[] = [
   TERMINAL,
   KUBERNETES,
   folders("cmd|controller|images|test|bench", "importer/ imports only formats/."),
-  { regex: "formats/(?:vdi\\.ts|(?:qcow2|vmdk|vpc|vhdx|vdi)/)", message: "Get disk formats from formats/registry.ts." },
+  {
+    regex: `formats/(?:${FORMAT_NAMES.filter((name) => name !== "raw").join("|")})(?:\\.ts|/)`,
+    message: "Get disk formats from formats/registry.ts.",
+  },
 ];
 const CONTROLLER: Ban[] = [
   NATIVE,

@@ -73,9 +73,11 @@ export interface Warning {
   readonly message: string;
 }
 
+/** As qemu-img names them. */
+export const FORMAT_NAMES = ["raw", "qcow2", "vmdk", "vpc", "vhdx", "vdi", "parallels"] as const;
+
 export interface DiskFormat {
-  /** qemu-img's name. */
-  readonly name: "raw" | "qcow2" | "vmdk" | "vpc" | "vhdx" | "vdi";
+  readonly name: (typeof FORMAT_NAMES)[number];
   /**
    * @param head the first HEAD_LENGTH bytes of the file, or all of it
    * @param tail the last TAIL_LENGTH bytes where they are known (a fixed VHD is known by its footer)

@@ -3,6 +3,7 @@
  */
 import type { DiskFormat } from "./disk-format.ts";
 import { FormatError } from "./errors.ts";
+import { parallels } from "./parallels.ts";
 import { qcow2 } from "./qcow2/qcow2.ts";
 import { namedRaw, raw, streamedFixedVhd } from "./raw.ts";
 import { vdi } from "./vdi.ts";
@@ -10,7 +11,7 @@ import { vhdx } from "./vhdx/vhdx.ts";
 import { vmdk } from "./vmdk/vmdk.ts";
 import { vpc } from "./vpc/vpc.ts";
 
-export const diskFormats: readonly DiskFormat[] = [qcow2, vdi, vhdx, vmdk, vpc, raw];
+export const diskFormats: readonly DiskFormat[] = [qcow2, parallels, vdi, vhdx, vmdk, vpc, raw];
 
 /** The first format that recognises the file; raw if none does. */
 export function detectFormat(head: Uint8Array, tail: Uint8Array | undefined): DiskFormat {

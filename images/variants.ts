@@ -5,11 +5,13 @@
  * `sample.ovf`, and writes the image to `out`. Variants that these tools cannot write (a VHDX log, 4096-byte sectors, a
  * grain directory in the footer) are built in memory under test/support.
  */
+import { FORMAT_NAMES } from "../formats/disk-format.ts";
+import type { DiskFormat } from "../formats/disk-format.ts";
 export interface Variant {
   /** The path relative to images/. `.gz` is appended if the image is stored gzipped. */
   readonly name: string;
   /** The disk format inside all wrappers. */
-  readonly format: "raw" | "qcow2" | "vmdk" | "vpc" | "vhdx" | "vdi";
+  readonly format: DiskFormat["name"];
   /** Outermost first. Default: none. */
   readonly wrappers?: readonly string[];
   readonly command: string;
@@ -107,6 +109,11 @@ const otherDisks: readonly Variant[] = [
   image("vhdx/fixed.vhdx", `${VHDX} -o subformat=fixed,block_size=1M patterned.raw out`, "fixed"),
   image("vdi/dynamic.vdi", `${VDI} patterned.raw out`, "dynamic"),
   image("vdi/static.vdi", `${VDI} -o static=on patterned.raw out`, "static"),
+  image(
+    "parallels/expanding.hds",
+    "qemu-img convert -f raw -O parallels -o cluster_size=64k patterned.raw out",
+    "expanding",
+  ),
 ];
 
 const compressed: readonly Variant[] = [
@@ -200,8 +207,7 @@ function raw(name: string, wrappers: readonly string[], command: string, feature
 
 function formatOf(name: string): Variant["format"] {
   const folder = name.slice(0, name.indexOf("/"));
-  const formats = ["raw", "qcow2", "vmdk", "vpc", "vhdx", "vdi"] as const;
-  const found = formats.find((format) => format === folder);
+  const found = FORMAT_NAMES.find((format) => format === folder);
   if (found === undefined) throw new Error(`${name} is in no format's folder`);
   return found;
 }

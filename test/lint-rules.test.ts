@@ -51,6 +51,7 @@ const LINES: readonly (readonly [file: string, line: string, rule: string | unde
   ["controller/kube/up.ts", 'import { a } from "../plan/a.ts";', IMPORT_RULE],
   ["controller/reconcile/down.ts", 'import { a } from "../plan/a.ts";', undefined],
   ["cmd/convert.ts", 'import { a } from "../importer/engine/a.ts";', IMPORT_RULE],
+  ["importer/parallels.ts", 'import { parallels } from "../formats/parallels.ts";', IMPORT_RULE],
   ["cmd/native.ts", 'import koffi from "koffi";', IMPORT_RULE],
   ["cmd/tests.ts", 'import { answer } from "../test/support/helper.ts";', IMPORT_RULE],
   ["cmd/camelCase.ts", "export const a = 1;", "unicorn(filename-case)"],
@@ -63,7 +64,8 @@ describe("lint rules", () => {
   let report = "";
   before(() => {
     folder = mkdtempSync(path.join(os.tmpdir(), "decant-lint-"));
-    for (const name of ["oxlint.config.ts", "package.json", "tsconfig.json"])
+    mkdirSync(path.join(folder, "formats"));
+    for (const name of ["oxlint.config.ts", "formats/disk-format.ts", "package.json", "tsconfig.json"])
       copyFileSync(path.join(ROOT, name), path.join(folder, name));
     symlinkSync(path.join(ROOT, "node_modules"), path.join(folder, "node_modules"));
     for (const [file, line] of LINES) {

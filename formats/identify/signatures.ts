@@ -65,7 +65,6 @@ export const SHIFTED_IMAGE: Signature = framed(
 /** At the start of the file. Filesystems, LVM and LUKS are absent on purpose: a raw disk may start with them. */
 export const HEAD_SIGNATURES: readonly Signature[] = [
   qemu("a QED image", /^QED\0/, "qed"),
-  qemu("a Parallels image", /^(?:WithoutFreeSpace|WithouFreSpacExt)/, "parallels"),
   qemu("a Bochs image", /^Bochs Virtual HD Image/, "bochs"),
   container("a Bochs sparse image", /^\xce\x8a\x46\x02[\x01\x02]\0\0\0/, "bximage -func=convert -imgmode=flat FILE"),
   qemu("a cloop image", /^#!\/bin\/sh\n#[VLZ]\d\.0 Format/, "cloop"),

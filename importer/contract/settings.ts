@@ -73,7 +73,7 @@ export const settings = {
     meaning: "1: terminal errors exit with a failure even under decant's controller",
     default: "off",
   },
-  DECANT_FORMAT: { meaning: "the disk format: raw, qcow2, vmdk, vpc, vhdx or vdi", default: "detected" },
+  DECANT_FORMAT: { meaning: "the disk format, named as for --format", default: "detected" },
   DECANT_MEMBER: { meaning: "the archive member or container image file that holds the disk", default: "detected" },
   DECANT_STALL_SECONDS: {
     meaning: "seconds without data before reconnecting",

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { HEAD_LENGTH, TAIL_LENGTH } from "../../formats/disk-format.ts";
+import { FORMAT_NAMES } from "../../formats/disk-format.ts";
 import { detectFormat, diskFormats } from "../../formats/registry.ts";
 import { sampleBytes, samples } from "../support/builders/sample-images.ts";
 
@@ -27,7 +28,7 @@ describe("detectFormat", () => {
 
   it("uses qemu-img's names, once each, with raw last", () => {
     const names = diskFormats.map((format) => format.name);
-    assert.deepEqual(names.toSorted(), ["qcow2", "raw", "vdi", "vhdx", "vmdk", "vpc"]);
+    assert.deepEqual(names.toSorted(), FORMAT_NAMES.toSorted());
     assert.equal(names.at(-1), "raw");
   });
 });

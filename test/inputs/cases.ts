@@ -178,7 +178,7 @@ export const VARIANTS: readonly Case[] = [
   ],
   ["root filesystem with a disk", `${ROOTFS}; mv disk.img usr; tar -czf out etc usr`, /root filesystem/],
   ["a note alone in a zip", "infozip README", /text file/],
-  ["Parallels", "image parallels out", /Parallels/],
+
   ["uncompressed DMG", Buffer.concat([DISK, KOLY]), /DMG/],
   ["JSON in UTF-16", Buffer.from('\ufeff {"message": "denied"}', "utf16le"), /JSON/],
   ["plain text", latin1("Not Found"), /text file/],

@@ -39,11 +39,11 @@ describe("decant convert from a file, stdin and HTTP", { skip }, () => {
     });
   }
 
-  it("reads a large 7z from a file or URL, also with --checksum, and refuses it on stdin", async () => {
+  it("reads a large 7z from a file or URL, also with --checksum, and spills it from stdin", async () => {
     const disk = partitionedDisk(12 << 20, 9 << 20);
     const file = make("sevenzip -mx=0 large README", { ...FILES, large: disk });
     const bytes = fs.readFileSync(file);
-    await expectFrom("-", file, /7z.*index at the end/);
+    await expectFrom("-", file, disk);
     await withServer({ bytes, etag: '"a"' }, async ({ origin }) => {
       for (const args of [[], forceStreaming(bytes), ["--limit-rate=10G"]]) {
         for (const source of [file, `${origin}/image`]) await expectFrom(source, file, disk, args);
