@@ -143,6 +143,8 @@ export const ANNOTATIONS = {
   storageClass: "decant.dev/storage-class",
   /** On a snapshot: the class in which it is restored for a copy. */
   restoreClass: "decant.dev/restore-class",
+  /** On a clone's temporary PVC or snapshot: `true` once the storage is known to have copied the right source. */
+  copyAccepted: "decant.dev/copy-accepted",
   /** On a clone's target: `<pvc|snapshot>/<namespace>/<name>`, fixed once a DataSource is resolved. */
   cloneSource: "decant.dev/clone-source",
   /** On a clone's temporary objects: the target's `<namespace>/<name>`. */

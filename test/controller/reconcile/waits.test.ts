@@ -416,13 +416,62 @@ describe("a clone by the storage", () => {
     [CSI_CLASS, "create VolumeSnapshot"],
     [CLONING_CLASS, "create PersistentVolumeClaim tmp-pvc"],
   ]) {
-    it(`finishes although its source is deleted after "${write}"`, async () => {
+    const copyIn = (cluster) =>
+      [...cluster.all("VolumeSnapshot"), ...cluster.all(PVC)].find(({ metadata }) => metadata.name.startsWith("tmp-"));
+
+    async function requested() {
       const cluster = await goldenCluster();
       await start(cluster, fromClaim("base"), className);
       await untilWrite(cluster, write);
+      return cluster;
+    }
+
+    function deleteSourceUnseen(cluster): void {
+      cluster.model.remove(vm(cluster, "base") ?? cluster.find(PVC, GOLDEN, "base"));
+      cluster.runWithoutController(20);
+    }
+
+    it(`finishes although its source is deleted once the copy was seen, on ${className}`, async () => {
+      const cluster = await requested();
+      await cluster.run(200, () => ANNOTATIONS.copyAccepted in copyIn(cluster).metadata.annotations);
+      deleteSourceUnseen(cluster);
+      assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+    });
+
+    it(`keeps a copy that was not seen beside its source until a user accepts it, on ${className}`, async () => {
+      const cluster = await requested();
       cluster.runWithoutController(10);
-      cluster.model.remove(vm(cluster, "base"));
-      cluster.runWithoutController(10);
+      deleteSourceUnseen(cluster);
+      await cluster.api.create(ADMIN, dataVolumeIn(GOLDEN, "base", fromUrl("other")));
+      assert.deepEqual(await outcome(cluster), ["CloneWithoutSource", undefined]);
+      assert.match(messages(cluster), new RegExp(`${copyIn(cluster).metadata.name} may hold.*copy-accepted=true`));
+      await cluster.annotate(copyIn(cluster), { [ANNOTATIONS.copyAccepted]: "true" });
+      assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
+    });
+
+    it(`does not hand over the copy of a replacement that came and went unseen, on ${className}`, async () => {
+      const cluster = await goldenCluster();
+      const { model } = cluster;
+      // The storage does not get to the request.
+      const step = model.step.bind(model);
+      const ofKind = model.ofKind.bind(model);
+      model.step = (first) => {
+        model.ofKind = (kind) => ofKind(kind).filter(({ metadata }) => !metadata.name.startsWith("tmp-"));
+        const hasStepped = step(first);
+        model.ofKind = ofKind;
+        return hasStepped;
+      };
+      await start(cluster, fromClaim("base"), className);
+      await cluster.settle(2);
+      deleteSourceUnseen(cluster);
+      await cluster.api.create(ADMIN, claimIn(GOLDEN, "base"));
+      model.step = step;
+      cluster.runWithoutController(20);
+      deleteSourceUnseen(cluster);
+      assert.equal(cluster.contentOf(copyIn(cluster)), "empty");
+      assert.deepEqual(await outcome(cluster), ["CloneWithoutSource", undefined]);
+      model.remove(copyIn(cluster));
+      await cluster.api.create(ADMIN, dataVolumeIn(GOLDEN, "base", fromUrl("base")));
       assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
     });
   }

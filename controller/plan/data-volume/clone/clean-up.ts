@@ -3,7 +3,7 @@
  */
 import type { CloneStrategy } from "../../../api/cdi.ts";
 import { cloneObjectNames, cloneTargetUid } from "../../../api/clone-objects.ts";
-import { isSameSource, storageSource } from "../../../api/clone-source.ts";
+import { storageSource } from "../../../api/clone-source.ts";
 import type { CloneSource } from "../../../api/clone-source.ts";
 import type { Lookup } from "../../../api/kinds.ts";
 import type { Claim, KubeObject, Pod, Snapshot } from "../../../api/kube.ts";
@@ -21,7 +21,6 @@ import { wasProvisionedFor } from "../target/static-volumes.ts";
 import { removeWorker } from "../worker/worker-removal.ts";
 import { hasFinishedTarget } from "./grant.ts";
 import { checkTemporaryObject, copiesOnly } from "./permission.ts";
-import type { FoundSource } from "./source.ts";
 import type { Clone } from "./temporary-objects.ts";
 
 /**
@@ -102,8 +101,11 @@ export function currentObjects({ namespace }: CloneSource, target: Claim, lookup
  * Removes what was made for another source or strategy. An empty PVC for a copy must not pass for the storage's clone.
  * @returns whether there is any, so that the clone has to wait
  */
-export function removeOutdatedObjects(clone: Clone<CloneSource>, strategy: CloneStrategy): boolean {
-  const { draft, source, target, names } = clone;
+export function removeOutdatedObjects(
+  { draft, source, names }: Clone<CloneSource>,
+  strategy: CloneStrategy,
+  objects: readonly KubeObject[],
+): boolean {
   const restoredFrom = strategy === "snapshot" ? "snapshot" : source.kind;
   const isCopied = ({ status }: Snapshot): boolean =>
     status?.readyToUse === true ||
@@ -116,54 +118,17 @@ export function removeOutdatedObjects(clone: Clone<CloneSource>, strategy: Clone
     return (name === names.prep) !== (strategy === "copy");
   };
   const isOutdated = (object: KubeObject): boolean => !isOfStrategy(object) || !copiesOnly(source, object, draft.now);
-  return discardAll(draft, currentObjects(source, target, draft.now.lookup).filter(isOutdated));
+  return discardAll(draft, objects.filter(isOutdated));
 }
 
 /** @returns whether the clone has to wait for that */
-export function removeCopyOfSuccessor(draft: DataVolumeDraft, source: CloneSource, target: Claim): boolean {
-  const current = currentObjects(source, target, draft.now.lookup);
-  return current.some((object) => readsSuccessor(object, source, draft.now.lookup)) && discardAll(draft, current);
-}
-
-/** Whether this is still the source that the temporary objects were made from, and will stay. */
-export function isOriginal(source: FoundSource, target: Claim, lookup: Lookup): boolean {
-  const { object } = source;
-  const fromStorage = currentObjects(source, target, lookup).filter(
-    (one) => one.kind !== "Pod" && isSameSource(storageSource(one as Claim | Snapshot), source),
-  );
-  return !isLeaving(object) && !fromStorage.some((one) => isOlder(one, object));
-}
-
-function isOlder(a: KubeObject | undefined, b: KubeObject | undefined): boolean {
-  return Date.parse(a?.metadata.creationTimestamp ?? "") < Date.parse(b?.metadata.creationTimestamp ?? "");
-}
-
-function discardAll(draft: DataVolumeDraft, objects: readonly KubeObject[]): boolean {
+export function discardAll(draft: DataVolumeDraft, objects: readonly KubeObject[]): boolean {
   const outdated = objects.filter((object) => cloneTargetUid(object) !== undefined);
   for (const object of outdated) {
     if (object.kind === "Pod") removeWorker(draft, object as Pod);
     else discard(draft, object as Claim | Snapshot);
   }
   return outdated.length > 0;
-}
-
-/** The storage finds the source by name, so it may copy a new one that has passed no check. */
-function readsSuccessor(object: KubeObject, source: CloneSource, lookup: Lookup): boolean {
-  if (object.kind === "Pod" || !isSameSource(storageSource(object as Claim | Snapshot), source)) return false;
-  const found = lookup.get(
-    source.kind === "pvc" ? "PersistentVolumeClaim" : "VolumeSnapshot",
-    source.namespace,
-    source.name,
-  );
-  const data =
-    object.kind === "VolumeSnapshot"
-      ? lookup.get(
-          "VolumeSnapshotContent",
-          undefined,
-          (object as Snapshot).status?.boundVolumeSnapshotContentName ?? "",
-        )
-      : lookup.get("PersistentVolume", undefined, (object as Claim).spec.volumeName ?? "");
-  return isOlder(object, found) && !isOlder(data, found);
 }
 
 /** A PVC whose temporary snapshot was deleted would wait for ever, so the clone starts again. */

@@ -28,9 +28,10 @@ import { FRESH_START } from "../worker/retry.ts";
 import { mayFill } from "../worker/start-worker.ts";
 import { provideCertificate } from "../worker/transfer-pod.ts";
 import { isWorkerOf } from "../worker/worker-removal.ts";
-import { currentObjects, isOriginal, removeCopyOfSuccessor, removeOutdatedObjects } from "./clean-up.ts";
+import { currentObjects, removeOutdatedObjects } from "./clean-up.ts";
 import { checkFit } from "./clone-target.ts";
 import { planCopy, stopCopy } from "./copy.ts";
+import { checkOrigin, isReplaced } from "./origin.ts";
 import { checkTemporaryObject, checkPermission } from "./permission.ts";
 import {
   SOURCE_RETRY_MS,
@@ -114,25 +115,24 @@ function advance(draft: DataVolumeDraft, target: Claim): CloneProgress {
   const phase = "Pending";
   const recorded = recordSource(draft, target);
   if ("reason" in recorded) return { phase, blocker: recorded };
-  const found = findSource(recorded, draft.now);
-  const source = ("reason" in found || found.kind !== "pvc" ? undefined : checkPopulated(draft, found)) ?? found;
-  const blocker = "reason" in source ? source : undefined;
-  if (removeCopyOfSuccessor(draft, recorded, target)) return { phase, blocker };
-  const original = "reason" in source || !isOriginal(source, target, lookup) ? undefined : source;
-  const snapshot = temporarySnapshot(draft.now, recorded);
-  // What may be the last copy of a disk is finished as it was begun, whatever the strategy is by now.
-  const keptStrategy = (original ?? snapshot) === undefined ? storageCopyOf(draft.now, recorded) : undefined;
-  const readable = original ?? snapshot ?? source;
-  if ("reason" in readable && keptStrategy === undefined) return { phase, blocker };
-
+  const objects = currentObjects(recorded, target, lookup);
   // removeUnpermittedObjects has deleted them, and the clone starts again once they are gone.
-  const stale = currentObjects(recorded, target, lookup).find(
-    (object) => checkTemporaryObject(object, draft.now) !== undefined,
-  );
-  if (stale !== undefined) return { phase, blocker: checkTemporaryObject(stale, draft.now) };
+  const stale = objects.map((object) => checkTemporaryObject(object, draft.now)).find((one) => one !== undefined);
+  if (stale !== undefined) return { phase, blocker: stale };
+  const doubted = checkOrigin(draft, recorded, objects);
+  if (doubted !== undefined) return doubted;
 
   const readiness =
     fillPath(target) === "populator" ? primeReadiness(target, cluster) : inPlaceReadiness(target, draft.now);
+  const found = findSource(recorded, draft.now);
+  const source = ("reason" in found || found.kind !== "pvc" ? undefined : checkPopulated(draft, found)) ?? found;
+  const isLost = "reason" in source || isLeaving(source.object) || isReplaced(recorded, source.object, objects);
+  const snapshot = temporarySnapshot(draft.now, recorded);
+  const readable = isLost ? (snapshot ?? source) : source;
+  // What may be the last copy of a disk is finished as it was begun, whatever the strategy is by now.
+  const keptStrategy = isLost && snapshot === undefined ? storageCopyOf(draft.now, recorded) : undefined;
+  if ("reason" in readable && keptStrategy === undefined) return { phase, blocker: readable };
+
   if (readiness.is === "waiting") return { phase };
   if (readiness.is === "refused") return { phase, blocker: { reason: "ErrCreatingPVCPrime", message: readiness.why } };
   const refused =
@@ -162,7 +162,7 @@ function advance(draft: DataVolumeDraft, target: Claim): CloneProgress {
     names: cloneObjectNames(target.metadata.uid ?? ""),
     selectedNode: readiness.selectedNode,
   };
-  return removeOutdatedObjects(clone, strategy) ? { phase } : takeStep(clone, strategy, snapshot ?? source);
+  return removeOutdatedObjects(clone, strategy, objects) ? { phase } : takeStep(clone, strategy, snapshot ?? source);
 }
 
 /** @param source what to read: the temporary snapshot once there is one, as the source may have changed since */

@@ -77,6 +77,10 @@ export const REMEDIES: readonly Remedy[] = [
       await cluster.annotate(dataVolume, { [ANNOTATIONS.retry]: cluster.model.version });
     },
   ],
+  [
+    /^CloneWithoutSource: .* so (\w+) (\w+)\/(\S+) may hold another disk.* delete it to start again/,
+    ({ cluster }, _, kind, namespace, name) => cluster.model.remove(cluster.find(kind, namespace, name)),
+  ],
   [/^(?:CloneUnauthorized|CloneWithoutSource): .* to "renew"/, renew],
   [
     /^CloneWithoutSource: The source pvc (\S+) doesn't exist in namespace (\w+): the clone starts when it does/,

@@ -1,0 +1,62 @@
+/**
+ * The storage finds a source by name, whenever it gets to the request, and does not say what it found. So its copy counts only if
+ * the source of the request was still there once the copy existed. Any other copy may be of a replacement that has passed no
+ * check, or the last one of the original, so a user decides.
+ */
+import { describeSource, isSameSource, storageSource } from "../../../api/clone-source.ts";
+import type { CloneSource } from "../../../api/clone-source.ts";
+import type { Claim, KubeObject, Snapshot } from "../../../api/kube.ts";
+import { annotationsOf } from "../../../api/metadata.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import type { DataVolumeDraft } from "../draft.ts";
+import { discardAll } from "./clean-up.ts";
+import { withoutSource } from "./source.ts";
+import type { CloneProgress } from "./temporary-objects.ts";
+
+/** @param objects the clone's temporary objects @returns undefined if the clone may use them */
+export function checkOrigin(
+  draft: DataVolumeDraft,
+  source: CloneSource,
+  objects: readonly KubeObject[],
+): CloneProgress | undefined {
+  const kind = source.kind === "pvc" ? "PersistentVolumeClaim" : "VolumeSnapshot";
+  const found = draft.now.lookup.get(kind, source.namespace, source.name);
+  for (const copy of storageCopies(source, objects)) {
+    if (annotationsOf(copy)[ANNOTATIONS.copyAccepted] === "true") continue;
+    const isOriginal = found !== undefined && !isOlder(copy, found);
+    if (!hasData(copy)) {
+      if (found !== undefined && !isOriginal && discardAll(draft, objects)) return { phase: "Pending" };
+    } else if (isOriginal) draft.annotate(copy, { [ANNOTATIONS.copyAccepted]: "true" });
+    else {
+      // A pod would keep the user from deleting the copy.
+      discardAll(
+        draft,
+        objects.filter((object) => object.kind === "Pod"),
+      );
+      const name = `${copy.kind} ${source.namespace}/${copy.metadata.name}`;
+      const cause = `The source ${describeSource(source)} was deleted before its copy was seen, so ${name} may hold another disk of that name`;
+      const remedy = `Annotate it with ${ANNOTATIONS.copyAccepted}=true to use it, or delete it to start again`;
+      return { phase: "Pending", blocker: withoutSource(`${cause}. ${remedy}`) };
+    }
+  }
+  return undefined;
+}
+
+/** Whether the object that has the source's name is newer than what the storage was asked to make of it. */
+export function isReplaced(source: CloneSource, found: KubeObject, objects: readonly KubeObject[]): boolean {
+  return storageCopies(source, objects).some((copy) => isOlder(copy, found));
+}
+
+function storageCopies(source: CloneSource, objects: readonly KubeObject[]): readonly (Claim | Snapshot)[] {
+  const stored = objects.filter((object): object is Claim | Snapshot => object.kind !== "Pod");
+  return stored.filter((object) => isSameSource(storageSource(object), source));
+}
+
+/** A snapshot's content names its volume, long before it may be ready. */
+function hasData(copy: Claim | Snapshot): boolean {
+  return Boolean(copy.kind === "VolumeSnapshot" ? copy.status?.boundVolumeSnapshotContentName : copy.spec.volumeName);
+}
+
+function isOlder(a: KubeObject, b: KubeObject): boolean {
+  return Date.parse(a.metadata.creationTimestamp ?? "") < Date.parse(b.metadata.creationTimestamp ?? "");
+}
