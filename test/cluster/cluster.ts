@@ -109,6 +109,8 @@ async function withNamespace<T>(api: Api, use: (namespace: string) => Promise<T>
     return await use(name);
   } finally {
     await api.request("DELETE", `/api/v1/namespaces/${name}`);
+    // The namespace controller starts after five seconds, and pauses again if it then finds pods.
+    await api.request("DELETE", `/api/v1/namespaces/${name}/pods`);
     await api.untilGone(`/api/v1/namespaces/${name}`, GONE_MS);
   }
 }

@@ -14,15 +14,24 @@ import { startCluster, stopCluster } from "./start-cluster.ts";
 const FORBIDDEN = 3;
 
 /**
- * Files that change no cluster-wide setting and leave the controller running. They mostly wait for pods, so several run at
- * once. Every other file has the cluster to itself; a restore, for one, makes PVs that any pending PVC could bind.
+ * Files that need the same state of the cluster, and leave it so. They mostly wait for pods, so several run at once where they can.
+ * Every other file runs first and alone: it changes a setting, a node or the installation, or makes PVs that any PVC could bind.
  */
-const CONCURRENT = [
-  "test/cluster/{*,crds/*}.test.ts",
-  "test/cluster/e2e/{clone-permissions,deleted-objects,golden-images,kubectl-view}.test.ts",
-  "test/cluster/e2e/{import-paths,import-sources,recoverable-errors,terminal-errors,vsphere,waits}.test.ts",
+const GROUPS = [
+  // The deployed controller is scaled down, and each file runs its own.
+  { concurrency: 1, files: ["e2e/{interrupted-handover,killed-at-each-step,other-controllers}"] },
+  // With the feature gate HonorWaitForFirstConsumer.
+  { concurrency: 3, files: ["e2e/{clone,objects,upload}"] },
+  // Without it.
+  {
+    concurrency: 3,
+    files: [
+      "{*,crds/*}",
+      "e2e/{clone-permissions,deleted-objects,existing-disks,golden-images,hand-made-claims,kubectl-view}",
+      "e2e/{import-paths,import-sources,recoverable-errors,terminal-errors,vsphere,waits}",
+    ],
+  },
 ];
-const CONCURRENCY = 3;
 
 process.chdir(ROOT);
 process.exitCode = await main(process.argv.slice(2));
@@ -50,13 +59,12 @@ async function main(args: readonly string[]): Promise<number> {
 function runTests(args: readonly string[]): number {
   const files = testFiles([...args, "--tier=cluster"]);
   if (files.length === 0) throw new Error(`no test file matches ${args.join(" ")}`);
-  const concurrent = files.filter((file) => CONCURRENT.some((pattern) => path.matchesGlob(file, pattern)));
-  const exclusive = files.filter((file) => !concurrent.includes(file));
-  // The exclusive files go first and install the controller; without them the others would race to install it.
-  const groups = [
-    [exclusive, 1],
-    [concurrent, exclusive.length > 0 ? CONCURRENCY : 1],
-  ] as const;
+  const shared = GROUPS.map(({ concurrency, files: patterns }) => {
+    const group = files.filter((file) => patterns.some((one) => path.matchesGlob(file, `test/cluster/${one}.test.ts`)));
+    return [group, concurrency] as const;
+  });
+  const exclusive = files.filter((file) => !shared.some(([group]) => group.includes(file)));
+  const groups = [[exclusive, 1] as const, ...shared];
   const options = args.filter((arg) => arg.startsWith("-"));
   // A failing group does not hide the next one's results.
   const statuses = groups.map(([group, concurrency]) => {

@@ -28,7 +28,8 @@ const SECRET = "hunter2";
 /** Only the proxy knows it. */
 const FAR = "images.elsewhere.test";
 
-describe("CDIConfig", { skip }, () => {
+// No setting changes the outcome of another test.
+describe("CDIConfig", { skip, concurrency: true }, () => {
   const cluster = clusterWithController();
 
   it("sends imports through an HTTPS proxy with a password and a private CA, except for noProxy hosts", async () => {

@@ -3,9 +3,13 @@
  * Whoever comes first installs it; it stays until the cluster goes.
  */
 import { randomUUID } from "node:crypto";
+import { once } from "node:events";
 import fs from "node:fs";
+import net from "node:net";
 import path from "node:path";
 import { after, before } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 import type { CdiConfig } from "../../../controller/api/cdi.ts";
 import { GATE_HONOR_WAIT_FOR_FIRST_CONSUMER } from "../../../controller/api/names.ts";
 import { ROOT } from "../../support/process/run-decant.ts";
@@ -23,26 +27,46 @@ const CONFIG = "/apis/cdi.kubevirt.io/v1beta1/cdiconfigs/config";
 const SOURCES_ANNOTATION = "test.decant/sources";
 export const TOKEN_API = "apiservice/v1beta1.upload.cdi.kubevirt.io";
 const READY = "180s";
+const LOCK_POLL_MS = 200;
 
 /**
- * For a `describe`: the running cluster, with the controller before the first test, closed after the last one.
- * @param atEnd what else is to be done after the last one
+ * For a `describe`: the running cluster, with the controller and exactly these feature gates before the first test. Both stay
+ * after the last one, because files that run at the same time share them.
  */
-export function clusterWithController(atEnd?: (cluster: Cluster) => Promise<void>): Cluster {
+export function clusterWithController(featureGates: readonly string[] = []): Cluster {
   const cluster = openCluster();
-  before(async () => await deployController(cluster));
-  after(async () => {
-    await atEnd?.(cluster);
-    cluster.close();
+  before(async () => {
+    await inTurn(async () => {
+      await deployController(cluster);
+      const { spec } = await cluster.api.get<CdiConfig>(CONFIG);
+      if (!isDeepStrictEqual(spec.featureGates ?? [], featureGates)) await set(cluster, { featureGates });
+    });
   });
+  after(() => cluster.close());
   return cluster;
 }
 
-/** The same with the feature gate HonorWaitForFirstConsumer, which earlier tests may have turned off. */
 export function clusterHonoringConsumers(): Cluster {
-  const cluster = clusterWithController(async () => await set(cluster, { featureGates: null }));
-  before(async () => await set(cluster, { featureGates: [GATE_HONOR_WAIT_FOR_FIRST_CONSUMER] }));
-  return cluster;
+  return clusterWithController([GATE_HONOR_WAIT_FOR_FIRST_CONSUMER]);
+}
+
+/** A lock among processes. The kernel frees an abstract socket's name when its process dies. */
+async function inTurn(use: () => Promise<void>): Promise<void> {
+  const lock = net.createServer();
+  for (;;) {
+    try {
+      await once(lock.listen("\0decant-test-controller"), "listening");
+      break;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
+      await sleep(LOCK_POLL_MS);
+    }
+  }
+  try {
+    await use();
+  } finally {
+    await once(lock.close(), "close");
+  }
 }
 
 /** Runs `use` while CDIConfig has these feature gates and no others; after it there are none. */
@@ -60,11 +84,12 @@ export async function withSettings<T>(
   settings: CdiConfig["spec"],
   use: () => Promise<T>,
 ): Promise<T> {
-  await set(cluster, settings);
+  await inTurn(async () => await set(cluster, settings));
   try {
     return await use();
   } finally {
-    await set(cluster, Object.fromEntries(Object.keys(settings).map((name) => [name, null])));
+    const unset = Object.fromEntries(Object.keys(settings).map((name) => [name, null]));
+    await inTurn(async () => await set(cluster, unset));
   }
 }
 
@@ -74,6 +99,13 @@ async function set(cluster: Cluster, settings: object): Promise<void> {
   await cluster.api.request("PATCH", CONFIG, { spec: { ...settings, uploadProxyURLOverride: address } });
   await cluster.api.until<CdiConfig>(CONFIG, (found) => found?.status?.uploadProxyURL === address);
   await cluster.api.request("PATCH", CONFIG, { spec: { uploadProxyURLOverride: null } });
+}
+
+/** Whether the controller of these sources is installed, and scaled to zero. */
+export async function isScaledDown(cluster: Cluster): Promise<boolean> {
+  const found = await cluster.api.find<any>(DEPLOYMENT);
+  const sources = found?.spec.template.metadata.annotations?.[SOURCES_ANNOTATION];
+  return found?.spec.replicas === 0 && sources === (await cluster.loadDecantImage());
 }
 
 /** Returns when all replicas that the Deployment is to have are ready. */

@@ -12,7 +12,7 @@ import { requireRunningCluster } from "../cluster.ts";
 import { claim } from "../objects.ts";
 import { CSI_IMMEDIATE, CSI_WAIT } from "../storage.ts";
 import { createConsumer } from "./consumer.ts";
-import { clusterWithController, withFeatureGates } from "./controller.ts";
+import { clusterWithController } from "./controller.ts";
 import { withHistory } from "./history.ts";
 import { Imports } from "./imports.ts";
 import { withServedImages } from "./served-images.ts";
@@ -22,7 +22,7 @@ const DISK = baseDisk(4 * 1024 * 1024);
 const NODE = "node-2";
 const IMMEDIATE = { [ANNOTATIONS.immediateBind]: "" };
 
-describe("hand-made PVCs with a dataSourceRef", { skip }, () => {
+describe("hand-made PVCs with a dataSourceRef", { skip, concurrency: true }, () => {
   const cluster = clusterWithController();
 
   it("each get the disk when two share one VolumeImportSource, which is kept", async () => {
@@ -42,32 +42,30 @@ describe("hand-made PVCs with a dataSourceRef", { skip }, () => {
 
   // With the gate off, a DataVolume's PVC would get the immediate binding annotation. A hand-made one does not.
   it("wait for a selected node on WaitForFirstConsumer storage unless they request immediate binding", async () => {
-    await withFeatureGates(cluster, [], async () => {
-      await cluster.withNamespace(async (namespace) => {
-        const imports = new Imports(cluster, namespace);
-        await withHistory(cluster, namespace, async (history) => {
-          const nodeOfWorker = async (name: string): Promise<string | undefined> => {
-            return (await history.untilMade("pods", await imports.workerName(name))).spec.nodeName;
-          };
-          const consume = async (name: string): Promise<void> => {
-            await createConsumer(cluster, `uses-${name}`, { namespace, claims: [name], node: NODE, use: "holds" });
-          };
-          await createSource(imports, "blank", { blank: {} });
-          await createClaim(imports, "node", "blank", CSI_WAIT);
-          await createClaim(imports, "annotation", "blank", CSI_WAIT, IMMEDIATE);
-          await createClaim(imports, "both", "late", CSI_WAIT, IMMEDIATE);
-          await consume("both");
-          await imports.untilClaim("both", ({ metadata }) => metadata.annotations?.[ANNOTATIONS.selectedNode] === NODE);
-          await createSource(imports, "late", { blank: {} });
-          assert.equal(await nodeOfWorker("both"), NODE);
-          assert.equal(await nodeOfWorker("annotation"), undefined);
-          assert.deepEqual(history.states("persistentvolumeclaims", await imports.primeName("node")), []);
-          await consume("node");
-          assert.equal(await nodeOfWorker("node"), NODE);
-          for (const name of ["node", "annotation", "both"]) {
-            await imports.untilClaim(name, ({ status }) => status?.phase === "Bound");
-          }
-        });
+    await cluster.withNamespace(async (namespace) => {
+      const imports = new Imports(cluster, namespace);
+      await withHistory(cluster, namespace, async (history) => {
+        const nodeOfWorker = async (name: string): Promise<string | undefined> => {
+          return (await history.untilMade("pods", await imports.workerName(name))).spec.nodeName;
+        };
+        const consume = async (name: string): Promise<void> => {
+          await createConsumer(cluster, `uses-${name}`, { namespace, claims: [name], node: NODE, use: "holds" });
+        };
+        await createSource(imports, "blank", { blank: {} });
+        await createClaim(imports, "node", "blank", CSI_WAIT);
+        await createClaim(imports, "annotation", "blank", CSI_WAIT, IMMEDIATE);
+        await createClaim(imports, "both", "late", CSI_WAIT, IMMEDIATE);
+        await consume("both");
+        await imports.untilClaim("both", ({ metadata }) => metadata.annotations?.[ANNOTATIONS.selectedNode] === NODE);
+        await createSource(imports, "late", { blank: {} });
+        assert.equal(await nodeOfWorker("both"), NODE);
+        assert.equal(await nodeOfWorker("annotation"), undefined);
+        assert.deepEqual(history.states("persistentvolumeclaims", await imports.primeName("node")), []);
+        await consume("node");
+        assert.equal(await nodeOfWorker("node"), NODE);
+        for (const name of ["node", "annotation", "both"]) {
+          await imports.untilClaim(name, ({ status }) => status?.phase === "Bound");
+        }
       });
     });
   });

@@ -2,7 +2,7 @@
  * Runs the controller in this process with its service account, so that it can be killed between two API calls. The
  * deployed one is scaled to zero. All runs share one identity, so each takes over the Lease at once.
  */
-import { before } from "node:test";
+import { after, before } from "node:test";
 import { isMap } from "../../../controller/api/merge-patch.ts";
 import type { CallSubject } from "../../../controller/kube/api-client.ts";
 import { connect } from "../../../controller/kube/cluster.ts";
@@ -10,14 +10,9 @@ import { settings } from "../../support/cluster/objects.ts";
 import { startController } from "../../support/cluster/run-controller.ts";
 import type { StartedController } from "../../support/cluster/run-controller.ts";
 import { DECANT_IMAGE } from "../../support/process/decant-tarball.ts";
+import { openCluster } from "../cluster.ts";
 import type { Cluster } from "../cluster.ts";
-import {
-  clusterWithController,
-  CONTROLLER_NAME,
-  CONTROLLER_NAMESPACE,
-  deployController,
-  TOKEN_API,
-} from "./controller.ts";
+import { CONTROLLER_NAME, CONTROLLER_NAMESPACE, deployController, isScaledDown, TOKEN_API } from "./controller.ts";
 
 /** A call that the controller is about to make. */
 export interface Call extends CallSubject {
@@ -31,12 +26,14 @@ const PATIENCE_MS = 150_000;
 /** Of the controller's log. */
 const SHOWN_LINES = 20;
 
-/** For a `describe`: the running cluster, with CRDs and rights but no controller, which is back after the last test. */
+/** For a `describe`: the running cluster, with CRDs and rights but no controller. The next file that needs one deploys it. */
 export function clusterWithoutController(): Cluster {
-  const cluster = clusterWithController(deployController);
+  const cluster = openCluster();
+  after(() => cluster.close());
   before(async () => {
+    if (!(await isScaledDown(cluster))) await deployController(cluster);
     // An APIService without a backend keeps namespaces from being deleted.
-    await cluster.kubectl(["delete", TOKEN_API]);
+    await cluster.kubectl(["delete", "--ignore-not-found", TOKEN_API]);
     await scale(cluster, 0);
     const pods = `/api/v1/namespaces/${CONTROLLER_NAMESPACE}/pods?labelSelector=app.kubernetes.io/component%3Dcontroller`;
     const isEmpty = (list: { readonly items: readonly object[] } | undefined): boolean => list?.items.length === 0;

@@ -8,7 +8,6 @@ import type { DataVolume, HttpSource } from "../../../controller/api/cdi.ts";
 import type { Pod, StringMap } from "../../../controller/api/kube.ts";
 import {
   ANNOTATIONS,
-  GATE_HONOR_WAIT_FOR_FIRST_CONSUMER,
   GROUP,
   importSourceName,
   primeName,
@@ -19,7 +18,7 @@ import { imageOf } from "../../support/builders/qemu-images.ts";
 import { requireTools } from "../../support/tools.ts";
 import { requireRunningCluster } from "../cluster.ts";
 import { LOCAL_PATH } from "../storage.ts";
-import { clusterWithController, withFeatureGates } from "./controller.ts";
+import { clusterHonoringConsumers } from "./controller.ts";
 import { withHistory } from "./history.ts";
 import type { History } from "./history.ts";
 import type { Imports } from "./imports.ts";
@@ -56,7 +55,7 @@ interface Given {
 }
 
 describe("a succeeded import", { skip }, () => {
-  const cluster = clusterWithController();
+  const cluster = clusterHonoringConsumers();
 
   it("in place has CDI's fields on the DataVolume, PVC and pod", async () => {
     await withServedImages(cluster, async ({ imports, urlOf, write }) => {
@@ -205,25 +204,23 @@ describe("a succeeded import", { skip }, () => {
 
   /** Runs `use` after an import that sets every option that reaches the worker. */
   async function withPrime(use: (given: Given) => Promise<void>): Promise<void> {
-    await withFeatureGates(cluster, [GATE_HONOR_WAIT_FOR_FIRST_CONSUMER], async () => {
-      await withServedImages(cluster, async ({ imports, urlOf, write }) => {
-        write("disk", DISK);
-        await createMounted(imports);
-        const http = {
-          url: urlOf("disk"),
-          secretRef: "login",
-          certConfigMap: "authority",
-          checksum: `sha256:${createHash("sha256").update(DISK).digest("hex")}`,
-          extraHeaders: ["X-Plain: plain"],
-          secretExtraHeaders: ["headers"],
-        };
-        const annotations = { "k8s.v1.cni.cncf.io/networks": "none" };
-        const spec = { priorityClassName: PRIORITY, serviceAccountName: "reader", preallocation: true };
-        await withHistory(cluster, imports.namespace, async (history) => {
-          await imports.start("dv1", { http }, { annotations, labels: LABELS_OF_USER, spec });
-          const dataVolume = await imports.untilSucceeded("dv1");
-          await use({ imports, history, http, annotations, dataVolume });
-        });
+    await withServedImages(cluster, async ({ imports, urlOf, write }) => {
+      write("disk", DISK);
+      await createMounted(imports);
+      const http = {
+        url: urlOf("disk"),
+        secretRef: "login",
+        certConfigMap: "authority",
+        checksum: `sha256:${createHash("sha256").update(DISK).digest("hex")}`,
+        extraHeaders: ["X-Plain: plain"],
+        secretExtraHeaders: ["headers"],
+      };
+      const annotations = { "k8s.v1.cni.cncf.io/networks": "none" };
+      const spec = { priorityClassName: PRIORITY, serviceAccountName: "reader", preallocation: true };
+      await withHistory(cluster, imports.namespace, async (history) => {
+        await imports.start("dv1", { http }, { annotations, labels: LABELS_OF_USER, spec });
+        const dataVolume = await imports.untilSucceeded("dv1");
+        await use({ imports, history, http, annotations, dataVolume });
       });
     });
   }

@@ -41,10 +41,7 @@ describe("releases", { skip }, () => {
     await cluster.loadDecantImage();
     await cluster.kubectl(["delete", "--ignore-not-found", "-k", path.join(ROOT, "deploy")]);
   });
-  after(async () => {
-    await deployController(cluster);
-    cluster.close();
-  });
+  after(() => cluster.close());
 
   it("the chart in another namespace imports across an upgrade, clones, uploads, and leaves the disks when uninstalled", async (t) => {
     const release = async (command: string, ...rest: string[]) =>

@@ -12,13 +12,13 @@ import { requireTools } from "../../support/tools.ts";
 import { requireRunningCluster } from "../cluster.ts";
 import { LOCAL_PATH } from "../storage.ts";
 import { assertHoldsGuestDisk, startSource } from "./clones.ts";
-import { clusterWithController, deployController } from "./controller.ts";
+import { clusterWithController } from "./controller.ts";
 import { withServedImages } from "./served-images.ts";
 
 const skip = requireRunningCluster() || requireTools("nginx");
 
 describe("kubectl delete -k deploy/", { skip }, () => {
-  const cluster = clusterWithController(deployController);
+  const cluster = clusterWithController();
   const report = async () => (await runCommand(doctor, ["--cluster", "--kubeconfig", cluster.kubeconfig])).stdout;
 
   it("leaves the disks, and nothing that blocks the cluster", async () => {

@@ -3,14 +3,14 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ANNOTATIONS, GATE_HONOR_WAIT_FOR_FIRST_CONSUMER } from "../../../controller/api/names.ts";
+import { ANNOTATIONS } from "../../../controller/api/names.ts";
 import { baseDisk } from "../../support/builders/base-disk.ts";
 import { imageOf } from "../../support/builders/qemu-images.ts";
 import { requireTools } from "../../support/tools.ts";
 import { requireRunningCluster } from "../cluster.ts";
 import { CSI_WAIT, LOCAL_PATH } from "../storage.ts";
 import { createConsumer, diskFile, assertDiskMatches, untilRunning } from "./consumer.ts";
-import { clusterWithController, withFeatureGates } from "./controller.ts";
+import { clusterHonoringConsumers } from "./controller.ts";
 import { withHistory } from "./history.ts";
 import type { Imports } from "./imports.ts";
 import { slowly, withServedImages } from "./served-images.ts";
@@ -26,8 +26,8 @@ const GROWN_ON_EXT4 = { least: 20 * MIB, most: GROWN };
 const TAINT = { key: "test.decant/reserved", value: "yes", effect: "NoSchedule" };
 const TOLERATION = { key: TAINT.key, operator: "Exists", effect: TAINT.effect };
 
-describe("an import to WaitForFirstConsumer storage", { skip }, () => {
-  const cluster = clusterWithController();
+describe("an import to WaitForFirstConsumer storage", { skip, concurrency: true }, () => {
+  const cluster = clusterHonoringConsumers();
 
   it("through a prime PVC waits for a consumer, and creates the disk on its node", async () => {
     await withImages(async ({ imports, file, url }) => {
@@ -36,7 +36,13 @@ describe("an import to WaitForFirstConsumer storage", { skip }, () => {
         await imports.start("disk", { http: { url } }, { storageClass: CSI_WAIT });
         await imports.until("disk", ({ status }) => status?.phase === "PendingPopulation");
         assert.deepEqual(await imports.all("pods"), []);
-        await createConsumer(cluster, "consumer", { namespace, claims: ["disk"], node: "node-2" });
+        // The other test taints the node meanwhile.
+        await createConsumer(cluster, "consumer", {
+          namespace,
+          claims: ["disk"],
+          node: "node-2",
+          tolerations: [TOLERATION],
+        });
         await imports.untilSucceeded("disk");
         const pod = await untilRunning(cluster, namespace, "consumer");
         assert.equal(pod.spec.nodeName, "node-2");
@@ -76,17 +82,15 @@ describe("an import to WaitForFirstConsumer storage", { skip }, () => {
     });
   });
 
-  /** Runs `use` with an image that is served, while the gate is on. */
+  /** Runs `use` with an image that is served. */
   async function withImages(use: (given: { imports: Imports; file: string; url: string }) => Promise<void>) {
-    await withFeatureGates(cluster, [GATE_HONOR_WAIT_FOR_FIRST_CONSUMER], async () => {
-      await withServedImages(
-        cluster,
-        async ({ imports, urlOf, write }) => {
-          await use({ imports, file: write("disk.qcow2", IMAGE), url: urlOf("disk.qcow2") });
-        },
-        slowly(),
-      );
-    });
+    await withServedImages(
+      cluster,
+      async ({ imports, urlOf, write }) => {
+        await use({ imports, file: write("disk.qcow2", IMAGE), url: urlOf("disk.qcow2") });
+      },
+      slowly(),
+    );
   }
 
   async function nodesOf(imports: Imports, name: string): Promise<string> {
