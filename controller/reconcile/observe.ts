@@ -19,7 +19,7 @@ import { Turns } from "./turns.ts";
 /** The facts about an import that are not cached objects. */
 export type Asides = Pick<
   ObservedDataVolume,
-  "pending" | "workerWarning" | "proxyCopy" | "rejected" | "progress" | "grant" | "primeEvents" | "deletedNodes"
+  "pending" | "workerWarning" | "proxyCopy" | "rejected" | "progress" | "grant" | "primeEvents" | "lostNodes"
 >;
 
 export interface ObserveOptions {

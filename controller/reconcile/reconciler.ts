@@ -27,11 +27,12 @@ import { planDataSource } from "../plan/data-source/plan-data-source.ts";
 import { fillPath } from "../plan/data-volume/claim-to-fill.ts";
 import type { ObservedDataVolume } from "../plan/data-volume/observed.ts";
 import { selectedNodes } from "../plan/data-volume/prime/deleted-node.ts";
+import { nodesOfUnreadyPods } from "../plan/data-volume/stalled-objects.ts";
 import { claimWithProxyCopy } from "../plan/data-volume/worker/proxy-config-map.ts";
 import { planProfile } from "../plan/storage-profile/plan-profile.ts";
-import { DeletedNodes } from "./deleted-nodes.ts";
 import { execute, NAMESPACE_TERMINATING } from "./executor.ts";
 import type { Execution, ExecutorOptions } from "./executor.ts";
+import { LostNodes } from "./lost-nodes.ts";
 import { observeCron, cloningDataVolumes } from "./observe-cron.ts";
 import { clusterFacts, observe } from "./observe.ts";
 import type { Asides } from "./observe.ts";
@@ -84,7 +85,7 @@ export class Reconciler {
   readonly #certificates: ProxyCertificates;
   readonly #copies: ProxyCopies;
   readonly #turns: Turns;
-  readonly #nodes: DeletedNodes;
+  readonly #nodes: LostNodes;
   /** Oldest first. */
   readonly #refused = new Map<string, Refused>();
 
@@ -93,7 +94,7 @@ export class Reconciler {
     this.#options = options;
     this.#executor = { client, cache, events, secrets: new WorkerSecrets(options) };
     this.#turns = new Turns(cache, now);
-    this.#nodes = new DeletedNodes(client, now);
+    this.#nodes = new LostNodes(client, now);
     this.#certificates = new ProxyCertificates({ client, log, now, namespace });
     this.#copies = new ProxyCopies({ client, log });
     this.#facts = clusterFacts(cache, settings, this.#certificates, isCrowded, this.#turns);
@@ -209,10 +210,10 @@ export class Reconciler {
     const said = this.#pending.newestWarning(claim) ?? this.#pending.newest(claim);
     const pending = said === undefined ? undefined : { claim: claim.metadata.name, ...said };
     const workerWarning = worker === undefined ? undefined : this.#pending.newestWarning(worker);
-    const deletedNodes = await this.#nodes.among(selectedNodes(first));
+    const lostNodes = await this.#nodes.among([...selectedNodes(first), ...nodesOfUnreadyPods(first)]);
     const primeEvents = prime === undefined ? [] : await this.#pending.takeNew(prime);
     return {
-      plan: plan({ pending, workerWarning, proxyCopy, primeEvents, deletedNodes }),
+      plan: plan({ pending, workerWarning, proxyCopy, primeEvents, lostNodes }),
       askAgainMs: soonest(...claimsDue, workerDue, certificatesDue),
     };
   }

@@ -50,8 +50,8 @@ export interface ObservedDataVolume {
   readonly rejected: Rejection | undefined;
   /** Events of the prime that have not been copied to the target yet. */
   readonly primeEvents?: readonly { readonly isWarning: boolean; readonly reason: string; readonly message: string }[];
-  /** Those of the selected nodes that do not exist. */
-  readonly deletedNodes?: readonly string[];
+  /** Of the nodes that the plan asks about, those that do not exist or do not respond. */
+  readonly lostNodes?: ReadonlyMap<string, "deleted" | "silent">;
   /** The last progress scraped from the worker: `45.31%`. */
   readonly progress: string | undefined;
   /** The DataVolume's verified permission to clone from another namespace. */

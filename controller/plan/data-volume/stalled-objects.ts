@@ -5,8 +5,10 @@
 import { cloneTargetUid } from "../../api/clone-objects.ts";
 import type { Claim, KubeObject, Pod, Snapshot } from "../../api/kube.ts";
 import { hasEnded } from "../../api/pods.ts";
+import { ageMs } from "../../api/time.ts";
 import { deleteData } from "../common/delete-data.ts";
 import type { DataVolumeDraft } from "./draft.ts";
+import type { ObservedDataVolume } from "./observed.ts";
 
 /** After a pod's grace period, or after it got its node. */
 const PATIENCE_MS = 60_000;
@@ -52,6 +54,16 @@ export function keptBy({ now: { lookup } }: DataVolumeDraft, object: KubeObject)
   return finalizers.length === 0 ? "" : `, and stays until these finalizers are removed: ${finalizers.join(", ")}`;
 }
 
+/** The node controller does not mark a pod that is unready already, so only its Node shows whether the kubelet is gone. */
+export function nodesOfUnreadyPods({ worker, cloneObjects, now }: ObservedDataVolume): readonly string[] {
+  const pods = [worker, ...cloneObjects].filter((object): object is Pod => object?.kind === "Pod");
+  return pods.flatMap((pod) => (isUnready(pod) && ageMs(pod, now) >= PATIENCE_MS ? (pod.spec.nodeName ?? []) : []));
+}
+
+function isUnready(pod: Pod): boolean {
+  return !hasEnded(pod) && pod.status?.conditions?.find(({ type }) => type === "Ready")?.status === "False";
+}
+
 function isNodeSilent(draft: DataVolumeDraft, pod: Pod): boolean {
   const { metadata, spec, status } = pod;
   if (spec.nodeName === undefined || hasEnded(pod)) return false;
@@ -59,6 +71,8 @@ function isNodeSilent(draft: DataVolumeDraft, pod: Pod): boolean {
   // The node controller changes Ready alone. A kubelet gives a reason.
   const ready = condition("Ready");
   if (ready?.status === "False" && !ready.reason && condition("ContainersReady")?.status === "True") return true;
+  if (draft.now.lostNodes?.get(spec.nodeName) === "silent") return true;
+  if (isUnready(pod)) draft.again(PATIENCE_MS);
   const isUnseen = status?.phase === "Pending" && status.containerStatuses === undefined;
   return isUnseen && isOverdue(draft, condition("PodScheduled")?.lastTransitionTime ?? metadata.creationTimestamp);
 }

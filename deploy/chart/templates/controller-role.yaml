@@ -71,7 +71,7 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     verbs: [create]
-  # Whether the node that a worker would be pinned to still exists.
+  # Whether a worker's node still exists and responds.
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get]

@@ -5,12 +5,17 @@ import { storageSource } from "../../../api/clone-source.ts";
 import type { Claim } from "../../../api/kube.ts";
 import { annotationsOf, isLeaving } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
+import { operationOf } from "../../common/claim-state.ts";
 import { discard } from "../stalled-objects.ts";
+import { warnOnce } from "../claim-events.ts";
 import { claimToFill, fillPath } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { hasEndedForGood, isRetryDue } from "../worker/retry.ts";
 import { wantsPrime } from "./prime.ts";
+
+/** Nodes are not watched. */
+const RETRY_MS = 30_000;
 
 /** The nodes that the next pod or prime would be pinned to. Kubernetes removes a pod whose Node is gone. */
 export function selectedNodes(now: ObservedDataVolume): readonly string[] {
@@ -20,8 +25,8 @@ export function selectedNodes(now: ObservedDataVolume): readonly string[] {
   return [...new Set([target, claimToFill(now)].flatMap((one) => annotationsOf(one)[ANNOTATIONS.selectedNode] || []))];
 }
 
-export function isOnDeletedNode(claim: Claim | undefined, { deletedNodes = [] }: ObservedDataVolume): boolean {
-  return deletedNodes.includes(annotationsOf(claim)[ANNOTATIONS.selectedNode] ?? "");
+export function isOnDeletedNode(claim: Claim | undefined, { lostNodes }: ObservedDataVolume): boolean {
+  return lostNodes?.get(annotationsOf(claim)[ANNOTATIONS.selectedNode] ?? "") === "deleted";
 }
 
 /** The volume may have been local to that node, so it is not reused. @returns whether the pass has to wait for that */
@@ -33,10 +38,30 @@ export function leaveDeletedNode(draft: DataVolumeDraft): boolean {
   if (prime !== undefined && (holdsDisk(prime) || (hasEndedForGood(prime) && !isRetryDue(now, prime)))) return false;
   const pinned = [prime, target].filter((claim) => isOnDeletedNode(claim, now) && !isLeaving(claim));
   if (pinned.length === 0) return false;
-  if (prime !== undefined && pinned.includes(prime) && !discard(draft, prime)) return true;
-  if (pinned.includes(target)) draft.annotate(target, { [ANNOTATIONS.selectedNode]: undefined });
   const node = annotationsOf(pinned[0])[ANNOTATIONS.selectedNode];
+  // The scheduler selects only nodes that exist, but a user may name one that has not joined yet.
+  if (annotationsOf(dataVolume)[ANNOTATIONS.selectedNode] === node) {
+    const remedy = `Let it join, or remove the annotation ${ANNOTATIONS.selectedNode} from the DataVolume`;
+    return waitForUser(draft, target, `Node ${node} does not exist. ${remedy}`);
+  }
+  if (prime !== undefined && pinned.includes(prime)) {
+    // Its result would have gone with its pod, and only the user can send it again.
+    if (operationOf(target) === "upload" && prime.status?.phase === "Bound") {
+      draft.annotate(prime, { [ANNOTATIONS.podReady]: "false", [ANNOTATIONS.uploadAddress]: undefined });
+      const cause = `Node ${node} is gone, and PVC ${prime.metadata.name} may hold an upload that ended unseen`;
+      return waitForUser(draft, target, `${cause}. Save what you need of it, and delete it to upload again`);
+    }
+    if (!discard(draft, prime)) return true;
+  }
+  if (pinned.includes(target)) draft.annotate(target, { [ANNOTATIONS.selectedNode]: undefined });
   draft.event(dataVolume ?? target, "Warning", "NodeDeleted", `Node ${node} is gone: the disk is filled on another`);
+  return true;
+}
+
+function waitForUser(draft: DataVolumeDraft, target: Claim, message: string): true {
+  if (draft.now.dataVolume === undefined) warnOnce(draft, target, "NodeNotReady", message);
+  else draft.problem("NodeNotReady", message, { condition: "Running" });
+  draft.again(RETRY_MS);
   return true;
 }
 

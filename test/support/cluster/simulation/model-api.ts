@@ -43,7 +43,13 @@ export class ModelApi {
         resourceVersion: model.version,
       }),
       find: async ({ kind }, name, namespace) =>
-        kind === "Node" && name === model.nodeName ? { kind, metadata: { name } } : model.find(kind, name, namespace),
+        kind === "Node" && name === model.nodeName
+          ? {
+              kind,
+              metadata: { name },
+              status: { conditions: [{ type: "Ready", status: model.isNodeLost ? "Unknown" : "True" }] },
+            }
+          : model.find(kind, name, namespace),
       get: async ({ kind }, name, namespace) => this.#get({ kind, name, namespace }),
       create: async (object) => await this.create(user, object),
       patch: async (key, patch, preconditions, part) => await this.patch(user, key, patch, preconditions, part),

@@ -39,6 +39,10 @@ export const CLUSTER_REMEDIES: readonly Remedy[] = [
     ({ cluster: { model } }, _, node) => node === model.nodeName && model.deleteNode(),
   ],
   [
+    /^NodeNotReady: .* PVC (\S+) may hold an upload.* delete it to upload again/,
+    ({ cluster }, { metadata }, name) => cluster.model.remove(cluster.find(PVC, metadata.namespace, name)),
+  ],
+  [
     /^ErrExceededQuota: .*exceeded quota: (\w+)/,
     ({ cluster: { api } }, _, namespace) => api.podQuotas.get(namespace) < 2 && api.podQuotas.set(namespace, 2),
   ],

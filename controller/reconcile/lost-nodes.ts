@@ -1,0 +1,59 @@
+/**
+ * Asks whether a Node exists and responds. Nodes are not watched: they are large, and few plans need one.
+ */
+import { NODE } from "../api/kinds.ts";
+import type { KubeObject } from "../api/kube.ts";
+import type { ApiClient } from "../kube/api-client.ts";
+import { ApiError } from "../kube/api-error.ts";
+
+/** Kubernetes waits 40 s before it removes the pods of a deleted Node, so the plan after that asks again. */
+const KNOWN_FOR_MS = 30_000;
+
+/** The name comes from an annotation. */
+const NODE_NAME = /^[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?$/;
+
+interface Node extends KubeObject {
+  readonly status?: { readonly conditions?: readonly { readonly type: string; readonly status: string }[] };
+}
+
+type Loss = "deleted" | "silent";
+
+export class LostNodes {
+  readonly #client: Pick<ApiClient, "find">;
+  readonly #now: () => number;
+  /** When each was found responding, oldest first. */
+  readonly #found = new Map<string, number>();
+
+  constructor(client: Pick<ApiClient, "find">, now: () => number) {
+    this.#client = client;
+    this.#now = now;
+  }
+
+  async among(names: readonly string[]): Promise<ReadonlyMap<string, Loss>> {
+    for (const [name, at] of this.#found) {
+      if (this.#now() - at < KNOWN_FOR_MS) break;
+      this.#found.delete(name);
+    }
+    const lost = new Map<string, Loss>();
+    for (const name of new Set(names)) {
+      if (!NODE_NAME.test(name) || this.#found.has(name)) continue;
+      const loss = await this.#lossOf(name);
+      if (loss === undefined) this.#found.set(name, this.#now());
+      else lost.set(name, loss);
+    }
+    return lost;
+  }
+
+  async #lossOf(name: string): Promise<Loss | undefined> {
+    try {
+      const node: Node | undefined = await this.#client.find(NODE, name);
+      if (node === undefined) return "deleted";
+      const ready = node.status?.conditions?.find(({ type }) => type === "Ready");
+      return ready?.status === "Unknown" ? "silent" : undefined;
+    } catch (error) {
+      // The ClusterRole of an earlier release lacks this permission.
+      if (error instanceof ApiError && error.status === 403) return undefined;
+      throw error;
+    }
+  }
+}
