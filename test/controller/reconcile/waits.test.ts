@@ -26,32 +26,15 @@ import {
   goldenCluster,
   importOf,
   publish,
-  stateOf,
   userPod,
 } from "../../support/cluster/simulation/objects.ts";
-import { backUp, loseNode, regainNode, restoreNamespace } from "../../support/cluster/simulation/other-programs.ts";
+import { BASE, IMMEDIATE, messages, outcome, start, target, vm } from "../../support/cluster/simulation/one-disk.ts";
+import { backUp, restoreNamespace } from "../../support/cluster/simulation/other-programs.ts";
 
-const BASE = `${GOLDEN} http://images.example.org/base`;
 const { copy: COPY_CLASS, "csi-clone": CLONING_CLASS } = STRATEGY_CLASSES;
-const IMMEDIATE = { [ANNOTATIONS.immediateBind]: "" };
 
-const vm = (cluster, name = "vm") => cluster.all("DataVolume").find(({ metadata }) => metadata.name === name);
-const target = (cluster, name = "vm") => cluster.find(PVC, vm(cluster, name).metadata.namespace, name);
-const messages = (cluster) =>
-  vm(cluster)
-    .status.conditions.map(({ message }) => message)
-    .join("\n");
 const restore = async (cluster, namespace, fromSnapshots = false) =>
   await restoreNamespace(cluster, namespace, true, async () => undefined, fromSnapshots);
-
-async function start(cluster, from, className = CSI_CLASS, { namespace = TEAM, user = ADMIN, annotations = {} } = {}) {
-  await cluster.api.create(user, dataVolumeIn(namespace, "vm", from, className, annotations));
-}
-
-async function outcome(cluster, name = "vm") {
-  await cluster.settle(20);
-  return [stateOf(vm(cluster, name)), cluster.contentOf(target(cluster, name))];
-}
 
 async function setStrategy(cluster, className, cloneStrategy) {
   await cluster.patch(cluster.find("StorageProfile", undefined, className), { spec: { cloneStrategy } });
@@ -168,7 +151,13 @@ describe("a restored PVC that waits for a consumer", () => {
     await restore(cluster, GOLDEN, true);
     assert.deepEqual(await outcome(cluster, "disk"), ["WaitForFirstConsumer", undefined]);
     assert.doesNotMatch(JSON.stringify(vm(cluster, "disk").status), /set the annotation/);
-    await start(cluster, fromClaim("disk"));
+    await start(cluster, fromClaim("disk"), WAITING_CSI_CLASS);
+    await cluster.settle(3);
+    assert.deepEqual(
+      [target(cluster, "disk").status.phase, vm(cluster).status.phase],
+      ["Pending", "PendingPopulation"],
+    );
+    await cluster.annotate(vm(cluster), IMMEDIATE);
     assert.deepEqual(await outcome(cluster), ["Succeeded", BASE]);
     assert.deepEqual(cluster.all("Pod"), []);
   });
@@ -200,55 +189,6 @@ it("a cron finishes an import whose PVC was restored without its DataVolume", as
   cluster.model.imageFor = () => "image";
   for (const object of [claim, ...backUp([cron], false)]) await cluster.api.create(ADMIN, object);
   assert.deepEqual(await outcome(cluster, importOf(1)), ["Succeeded", "image"]);
-});
-
-describe("a lost node", () => {
-  async function onLostNode(className, annotations = {}) {
-    const cluster = await goldenCluster();
-    cluster.model.imageFor = () => undefined;
-    await start(cluster, fromUrl("os"), className, { annotations });
-    await cluster.settle();
-    if (className === WAITING_CSI_CLASS) await cluster.api.create(ADMIN, userPod(TEAM, "vm-pod", "vm"));
-    await cluster.settle();
-    await loseNode(cluster);
-    await cluster.settle();
-    assert.equal(stateOf(vm(cluster)), "NodeNotReady");
-    assert.match(messages(cluster), /is on node node-1, /);
-    cluster.model.imageFor = () => "image";
-    return cluster;
-  }
-
-  for (const [className, annotations] of [
-    [CSI_CLASS],
-    [LOCAL_CLASS],
-    [WAITING_CSI_CLASS],
-    [WAITING_CSI_CLASS, IMMEDIATE],
-  ] as const) {
-    const what = `${className}${annotations ? " with immediate binding" : ""}`;
-    it(`is named, and left once its Node is deleted, on ${what}`, async () => {
-      const cluster = await onLostNode(className, annotations);
-      cluster.model.deleteNode();
-      assert.deepEqual(await outcome(cluster), ["Succeeded", "image"]);
-    });
-  }
-
-  it("that comes back goes on with its worker", async () => {
-    const cluster = await onLostNode(WAITING_CSI_CLASS);
-    await regainNode(cluster);
-    assert.deepEqual(await outcome(cluster), ["Succeeded", "image"]);
-    assert.equal(cluster.model.created.filter((one) => one.startsWith("Pod importer-prime")).length, 3);
-  });
-
-  it("does not hold a cron's next import back", async () => {
-    const cluster = await goldenCluster({}, [1]);
-    cluster.model.imageFor = () => undefined;
-    await publish(cluster, 2);
-    await cluster.settle();
-    await loseNode(cluster);
-    await publish(cluster, 3);
-    await cluster.settle();
-    assert.ok(vm(cluster, importOf(3)));
-  });
 });
 
 it("a prime that stays Terminating names the pod that keeps it", async () => {

@@ -94,7 +94,7 @@ function sourceSize(draft: DataVolumeDraft, source: FoundSource): SourceSize | B
     if (source.restoreSize > 0) return { bytes: source.restoreSize, isFilesystem };
     return { reason: "CloneValidationFailed", message: `${describeSource(source)} has no restoreSize: request a size` };
   }
-  const unfinished = checkPopulated(draft, source);
+  const unfinished = checkPopulated(draft, source, true);
   if (unfinished !== undefined) return unfinished;
   const diskSize = isFilesystem && contentOf(source.object) === "kubevirt" ? detectSize(draft, source) : 0;
   if (typeof diskSize !== "number") return diskSize;

@@ -125,7 +125,8 @@ function advance(draft: DataVolumeDraft, target: Claim): CloneProgress {
   const readiness =
     fillPath(target) === "populator" ? primeReadiness(target, cluster) : inPlaceReadiness(target, draft.now);
   const found = findSource(recorded, draft.now);
-  const source = ("reason" in found || found.kind !== "pvc" ? undefined : checkPopulated(draft, found)) ?? found;
+  const isClaim = !("reason" in found) && found.kind === "pvc";
+  const source = (isClaim ? checkPopulated(draft, found, readiness.is === "ready") : undefined) ?? found;
   const isLost = "reason" in source || isLeaving(source.object) || isReplaced(recorded, source.object, objects);
   const snapshot = temporarySnapshot(draft.now, recorded);
   const readable = isLost ? (snapshot ?? source) : source;

@@ -115,15 +115,20 @@ export function claimSource(object: Claim, lookup: Lookup): ClaimSource {
   };
 }
 
-/** A source that is still being filled would be copied half written. */
-export function checkPopulated(draft: DataVolumeDraft, source: ClaimSource): Blocker | undefined {
+/**
+ * A source that is still being filled would be copied half written.
+ * @param isNeeded whether a restored source is bound now, which takes the choice of its node from its own VM
+ */
+export function checkPopulated(draft: DataVolumeDraft, source: ClaimSource, isNeeded: boolean): Blocker | undefined {
   const { object } = source;
   const { lookup } = draft.now;
   const isBound = object.status?.phase === "Bound";
   if (isBound && isPopulated(object, lookup)) return undefined;
   const state = isBound || diskState(object, lookup) === "unfinished" ? "populated" : "bound";
   const message = `The source ${describeSource(source)} is not ${state} yet. ${sourceRemedy(source, lookup)}`;
-  return bindRestoredClaim(draft, object, draft.now) ?? { reason: "ImportPVCNotReady", message };
+  return (
+    (isNeeded ? bindRestoredClaim(draft, object, draft.now) : undefined) ?? { reason: "ImportPVCNotReady", message }
+  );
 }
 
 function sourceRemedy({ namespace, name, object }: ClaimSource, lookup: Lookup): string {
