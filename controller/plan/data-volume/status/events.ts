@@ -80,7 +80,9 @@ function successEvent({ now: { name }, operation, isPrePopulated, isExternal }: 
 
 function boundEvent(view: StatusView, bound: Condition, isSaidByPhase: boolean): StatusEvent | undefined {
   const { reason = "", message = "" } = bound;
-  if (bound.status === "True") return isSaidByPhase ? undefined : normal(reason, message);
+  // Neither says more than that the PVC goes its way.
+  if (bound.status === "True" || message === `PVC ${view.now.name} Pending`)
+    return isSaidByPhase ? undefined : normal(reason, message);
   if (reason === "" || reason === "NotFound" || reason === "ClaimLost") return undefined;
   const { problem, now } = view;
   const isWarning =

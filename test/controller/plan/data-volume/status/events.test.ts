@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { DataVolumeStatus } from "../../../../../controller/api/cdi.ts";
-import { ANNOTATIONS } from "../../../../../controller/api/names.ts";
+import { ANNOTATIONS, GROUP } from "../../../../../controller/api/names.ts";
 import type { Problem } from "../../../../../controller/plan/data-volume/draft.ts";
 import { claim, dataVolume, primeOf } from "../../../../support/cluster/objects.ts";
 import { ownClaim, ownPopulatedClaim, statusPass } from "../../../../support/cluster/status-pass.ts";
@@ -31,6 +31,12 @@ type Row = readonly [name: string, before: DataVolumeStatus, seen: Seen, events:
 const ROWS: readonly Row[] = [
   ["emits nothing before there is a PVC", {}, {}, []],
   ["emits Pending for a new pending PVC", {}, { target: ownClaim() }, ["Normal Pending: PVC fedora Pending"]],
+  [
+    "emits only CloneScheduled for the new pending PVC of a clone",
+    {},
+    { target: ownClaim({ spec: { dataSourceRef: { apiGroup: GROUP, kind: "VolumeCloneSource", name: "source" } } }) },
+    ["Normal CloneScheduled: Clone into fedora scheduled"],
+  ],
   ["emits Bound when the PVC is bound", PENDING, bound(), ["Normal Bound: PVC fedora Bound"]],
   [
     "emits only ImportScheduled when the PVC is bound and the pod is pending",
