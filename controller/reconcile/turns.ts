@@ -10,10 +10,8 @@ import { ageMs } from "../api/time.ts";
 import type { ClusterCache } from "../kube/cache.ts";
 import type { CopyCounts, TurnCounts, WorkerCounts } from "../plan/common/cluster-facts.ts";
 import { workerStatus } from "../plan/common/pod/running-state.ts";
+import { STUCK_AFTER_MS } from "../plan/data-volume/clone/turn.ts";
 import { workerNameOf } from "../plan/data-volume/worker/object-name.ts";
-
-/** A worker that has not started by then gives up its turn. */
-const STUCK_AFTER_MS = 120_000;
 
 /** Those that wait ask every five seconds. */
 const WAITING_MS = 7000;

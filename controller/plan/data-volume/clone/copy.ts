@@ -4,6 +4,7 @@
  */
 import { usableSpace } from "../../../../importer/contract/target-size.ts";
 import { TRANSFER_PORT } from "../../../../importer/contract/transfer.ts";
+import type { Placement } from "../../../api/cdi.ts";
 import type { Blocker } from "../../../api/clone-source.ts";
 import { defined } from "../../../api/defined.ts";
 import type { Claim, EnvironmentVariable, Pod } from "../../../api/kube.ts";
@@ -72,8 +73,10 @@ export function planCopy(clone: Clone): CloneProgress {
   if (isLeaving(claim) || (hasEndedForGood(claim) && !isRetryDue(draft.now, claim))) return stop({ phase });
 
   const { worker } = draft.now;
+  const isDue = worker === undefined && mayFill(claim, draft.now);
+  const placement = isDue ? checkStart(draft, claim) : undefined;
   // A sender would only take room in a quota, which may be what the receiver lacks.
-  if (worker === undefined && mayFill(claim, draft.now) && checkStart(draft, claim) === undefined)
+  if (isDue && placement === undefined)
     return outwaitsRival(
       clone,
       claimToFill(draft.now) ?? claim,
@@ -85,7 +88,9 @@ export function planCopy(clone: Clone): CloneProgress {
   if (worker !== undefined && dialled === undefined) return { phase };
   if (worker === undefined && sender === undefined && canShareOnePod(clone, source, claim)) {
     const deleted = checkNotDeleted(source);
-    return deleted ? { phase, blocker: deleted } : { phase, startPod: receiver(clone, source, undefined) };
+    return deleted
+      ? { phase, blocker: deleted }
+      : { phase, startPod: placement && receiver(clone, source, placement, undefined) };
   }
 
   // A sender that is to be retained exits when the receiver hangs up, a moment before that reports its own result.
@@ -109,7 +114,7 @@ export function planCopy(clone: Clone): CloneProgress {
       phase,
       blocker: restoreError(clone, source) ?? (hasSender ? podTrouble(draft, sender, draft.now.now) : undefined),
     };
-  return { phase, startPod: receiver(clone, source, address) };
+  return { phase, startPod: placement && receiver(clone, source, placement, address) };
 }
 
 /** Removes the pods of a copy that must not continue. A worker that has failed for good is left to its own step. */
@@ -208,8 +213,10 @@ function senderPod(clone: Clone, source: ClaimSource): Pod {
 }
 
 /** @param address of the sender; undefined: the worker mounts the source */
-function receiver(clone: Clone, source: ClaimSource, address: string | undefined): StartWorker {
+function receiver(clone: Clone, source: ClaimSource, placement: Placement, address: string | undefined): StartWorker {
   return (draft, claim) => {
+    // A sender has taken the turn already.
+    if (address === undefined && waitsForCloneTurn(clone)) return;
     const { target } = clone;
     const { cluster, now } = draft.now;
     const { uid = "" } = target.metadata;
@@ -237,8 +244,7 @@ function receiver(clone: Clone, source: ClaimSource, address: string | undefined
         env: [...receiverEnvironment(claim, source, cluster), { name: "OWNER_UID", value: uid }],
         ports: [METRICS_PORT],
       },
-      // A sender has taken the turn already.
-      mustWait: () => address === undefined && waitsForCloneTurn(clone),
+      placement,
     });
   };
 }

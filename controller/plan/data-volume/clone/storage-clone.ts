@@ -40,32 +40,31 @@ const PRE_RESIZE_CAPACITY = "volume.alpha.kubernetes.io/pre-resize-capacity";
 type StorageStrategy = Exclude<CloneStrategy, "copy">;
 
 /** The strategy by which the storage has got the source's content, in a bound PVC or a ready snapshot; undefined before that. */
-export function storageCopyOf(
-  { lookup, target }: ObservedDataVolume,
-  { namespace }: CloneSource,
-): CloneStrategy | undefined {
+export function storageCopyOf(now: ObservedDataVolume, source: CloneSource): CloneStrategy | undefined {
+  const { lookup, target } = now;
   const names = cloneObjectNames(target?.metadata.uid ?? "");
   const originOf = (name: string): CloneSource | undefined => {
-    const claim = lookup.get("PersistentVolumeClaim", namespace, name);
+    const claim = lookup.get("PersistentVolumeClaim", source.namespace, name);
     return claim?.status?.phase === "Bound" && !isLeaving(claim) ? storageSource(claim) : undefined;
   };
   if (originOf(names.restored) !== undefined) return "copy";
   if (target === undefined || fillPath(target) !== "populator") return undefined;
   const origin = originOf(names.claim);
   if (origin !== undefined) return origin.kind === "pvc" ? "csi-clone" : "snapshot";
-  const snapshot = lookup.get("VolumeSnapshot", namespace, names.snapshot);
-  return snapshot?.status?.readyToUse === true && !isLeaving(snapshot) ? "snapshot" : undefined;
+  return readySnapshot(now, source) && "snapshot";
 }
 
-/** The snapshot that was taken of the source, once it is ready. */
-export function temporarySnapshot(
-  { lookup, target }: ObservedDataVolume,
-  { namespace }: CloneSource,
-): SnapshotSource | undefined {
+/** The snapshot that was taken of the source, once it can be read. */
+export function temporarySnapshot(now: ObservedDataVolume, source: CloneSource): SnapshotSource | undefined {
+  const object = readySnapshot(now, source);
+  const found = object && snapshotSource(object, now.lookup);
+  return found === undefined || "reason" in found ? undefined : found;
+}
+
+function readySnapshot({ lookup, target }: ObservedDataVolume, { namespace }: CloneSource): Snapshot | undefined {
   if (target === undefined || fillPath(target) !== "populator") return undefined;
   const object = lookup.get("VolumeSnapshot", namespace, cloneObjectNames(target.metadata.uid ?? "").snapshot);
-  const found = object && !isLeaving(object) ? snapshotSource(object, lookup) : undefined;
-  return found === undefined || "reason" in found ? undefined : found;
+  return object?.status?.readyToUse === true && !isLeaving(object) ? object : undefined;
 }
 
 /** Takes the next step with the temporary PVC or snapshot. @returns undefined if there is neither */

@@ -43,7 +43,7 @@ export interface CloneProgress {
   readonly phase: ClonePhase;
   readonly blocker?: Blocker | undefined;
   /** Set when a copy is ready for its worker. */
-  readonly startPod?: StartWorker;
+  readonly startPod?: StartWorker | undefined;
 }
 
 export function temporaryMetadata({ draft, target, source }: Clone<CloneSource>, name: string): ObjectMeta {

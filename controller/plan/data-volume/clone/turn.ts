@@ -9,8 +9,8 @@ import { LOOKS_AGAIN_AFTER_MS, reportWait } from "../worker/start-worker.ts";
 import { readyAddress } from "../worker/transfer-pod.ts";
 import type { Clone } from "./temporary-objects.ts";
 
-/** A sender that has not started by then holds no other back. */
-const START_MS = 120_000;
+/** A pod that has not started by then gives up its turn, and holds no other back. */
+export const STUCK_AFTER_MS = 120_000;
 
 /** Ask only if the copy's first pod would be created otherwise: the next turn is kept for a namespace that asks. */
 export function waitsForCloneTurn({ draft, target }: Clone): boolean {
@@ -27,7 +27,7 @@ export function waitsForCloneTurn({ draft, target }: Clone): boolean {
 export function waitsForQuota(clone: Clone, claim: Claim): boolean {
   const { draft } = clone;
   const waits = rivalsOf(clone, claim).some(
-    (pod) => ageMs(pod, draft.now.now) < START_MS || readyAddress(pod) !== undefined,
+    (pod) => ageMs(pod, draft.now.now) < STUCK_AFTER_MS || readyAddress(pod) !== undefined,
   );
   if (waits) draft.again(LOOKS_AGAIN_AFTER_MS);
   return waits;

@@ -7,10 +7,10 @@ import { parseGoBool } from "../../../api/go-bool.ts";
 import type { Claim } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
+import { passedOn } from "../../../api/reasons.ts";
 import { ageMs } from "../../../api/time.ts";
-import { finding } from "../../common/condition-times.ts";
 import type { Finding } from "../../common/condition-times.ts";
-import { problemIn } from "./finding.ts";
+import { problemIn, workFinding } from "./finding.ts";
 import type { DataVolumePhase } from "./phase.ts";
 import type { StatusView } from "./status-view.ts";
 
@@ -28,23 +28,23 @@ export function boundFinding(view: StatusView, phase: DataVolumePhase): Finding 
   const problem = problemIn("Bound", view, phase);
   if (problem !== undefined) return problem;
   const isHeldBack = parseGoBool(annotations[ANNOTATIONS.bound]) === false;
-  const reason = annotations[ANNOTATIONS.boundReason];
+  const reason = passedOn(annotations[ANNOTATIONS.boundReason] ?? "");
   const message = annotations[ANNOTATIONS.boundMessage] ?? "";
   switch (claimPhase) {
     case undefined:
-      return finding("Bound", "False", "NotFound", missingText(view));
+      return workFinding("Bound", "False", "NotFound", missingText(view));
     case "Lost":
-      return finding("Bound", "False", "ClaimLost", "Claim Lost");
+      return workFinding("Bound", "False", "ClaimLost", "Claim Lost");
     case "Bound":
-      return finding("Bound", "True", "Bound", `PVC ${now.name} Bound`);
+      return workFinding("Bound", "True", "Bound", `PVC ${now.name} Bound`);
     case "Pending": {
-      if (isHeldBack) return finding("Bound", "False", reason, pendingText(view, ofPrime(view, message)));
+      if (isHeldBack) return workFinding("Bound", "False", reason, pendingText(view, ofPrime(view, message)));
       const news = pendingNews(view);
-      if (news === undefined) return finding("Bound", "False", "Pending", `PVC ${now.name} Pending`);
-      return finding("Bound", "False", news.reason, pendingText(view, news.message));
+      if (news === undefined) return workFinding("Bound", "False", "Pending", `PVC ${now.name} Pending`);
+      return workFinding("Bound", "False", passedOn(news.reason), pendingText(view, news.message));
     }
     default:
-      return finding("Bound", "False");
+      return workFinding("Bound", "False");
   }
 }
 

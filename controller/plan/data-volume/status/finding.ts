@@ -2,10 +2,19 @@
  * Builds a DataVolume's conditions: truncates their texts, and assigns the pass's problem to one of them.
  */
 import { ANNOTATIONS } from "../../../api/names.ts";
+import type { Reason } from "../../../api/reasons.ts";
 import { finding } from "../../common/condition-times.ts";
 import type { Finding } from "../../common/condition-times.ts";
 import type { DataVolumePhase } from "./phase.ts";
 import type { StatusView } from "./status-view.ts";
+
+/** Takes only documented reasons, and those that are marked as passed on. */
+export const workFinding: (
+  type: "Bound" | "Running",
+  status: Finding["status"],
+  reason?: Reason,
+  message?: string,
+) => Finding = finding;
 
 /**
  * The pass's problem, if it belongs in this condition. Once the PVC is bound, problems appear under Running. A finished import

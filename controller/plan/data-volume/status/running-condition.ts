@@ -4,9 +4,9 @@
  */
 import { parseGoBool } from "../../../api/go-bool.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
-import { finding } from "../../common/condition-times.ts";
+import { passedOn } from "../../../api/reasons.ts";
 import type { Finding } from "../../common/condition-times.ts";
-import { problemIn } from "./finding.ts";
+import { problemIn, workFinding } from "./finding.ts";
 import type { DataVolumePhase } from "./phase.ts";
 import type { StatusView } from "./status-view.ts";
 
@@ -17,14 +17,14 @@ export function runningFinding(view: StatusView, phase: DataVolumePhase): Findin
   if (problem !== undefined) return problem;
   const { annotations } = view;
   if (parseGoBool(annotations[ANNOTATIONS.podSchedulable]) === false) {
-    return finding("Running", "False", "Unschedulable", unschedulableText(view));
+    return workFinding("Running", "False", "Unschedulable", unschedulableText(view));
   }
-  const reason = annotations[ANNOTATIONS.runningReason];
+  const reason = passedOn(annotations[ANNOTATIONS.runningReason] ?? "");
   const message = annotations[ANNOTATIONS.runningMessage];
   const text = annotations[ANNOTATIONS.running];
   const isRunning = text === undefined ? false : parseGoBool(text);
-  if (isRunning === undefined) return finding("Running", "Unknown", reason, message);
-  return finding("Running", isRunning ? "True" : "False", reason, message);
+  if (isRunning === undefined) return workFinding("Running", "Unknown", reason, message);
+  return workFinding("Running", isRunning ? "True" : "False", reason, message);
 }
 
 /** The scheduler's message says why each node does not fit. */

@@ -12,7 +12,7 @@ import { claimToFill } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import { planPrime } from "../prime/prime.ts";
 import { planWorker } from "../worker/plan-worker.ts";
-import { startReceiver } from "../worker/start-worker.ts";
+import { checkStart, mayFill, startReceiver } from "../worker/start-worker.ts";
 import {
   OPEN_PORT_ANNOTATION,
   provideCertificate,
@@ -43,12 +43,14 @@ export function planUpload(draft: DataVolumeDraft): void {
 
 function startUploadWorker(draft: DataVolumeDraft, claim: Claim): void {
   const { target, dataVolume, cluster, now } = draft.now;
-  if (target === undefined) return;
+  const placement = mayFill(claim, draft.now) ? checkStart(draft, claim) : undefined;
+  if (target === undefined || placement === undefined) return;
   const request = { ...readRequest(claim), ...readOverrides(dataVolume ?? target) };
   const metadata = workerMetadata(claim, target);
   startReceiver(draft, claim, {
     metadata: { ...metadata, annotations: { ...metadata.annotations, ...OPEN_PORT_ANNOTATION } },
     args: taskArgs("upload", draft.now, `--uid=${target.metadata.uid}`),
+    placement,
     attachments: [targetAttachment(claim)],
     mounts: [tlsMount(metadata.name, now)],
     container: {

@@ -74,18 +74,11 @@ export function startWorker(draft: DataVolumeDraft, claim: Claim): void {
   draft.create(workerPod({ claim, target, request, placement, cluster }), "worker");
 }
 
-/** Starts a clone or upload worker, if the PVC may be filled now. Limits on imports do not apply to these. */
-export function startReceiver(
-  draft: DataVolumeDraft,
-  claim: Claim,
-  { mustWait, ...task }: Omit<TaskPod, "role" | "placement" | "nodeName"> & { readonly mustWait?: () => boolean },
-): void {
+/** Starts a clone or upload worker with the placement from checkStart. Limits on imports do not apply to these. */
+export function startReceiver(draft: DataVolumeDraft, claim: Claim, task: Omit<TaskPod, "role" | "nodeName">): void {
   const { target, cluster } = draft.now;
-  const placement = mayFill(claim, draft.now) ? checkStart(draft, claim) : undefined;
-  if (placement === undefined || mustWait?.() === true) return;
   noteRetry(draft, claim);
-  const pod = taskPod({ ...task, role: POD_ROLES.receiver, placement, nodeName: pinnedNode(claim, target) }, cluster);
-  draft.create(pod, "worker");
+  draft.create(taskPod({ ...task, role: POD_ROLES.receiver, nodeName: pinnedNode(claim, target) }, cluster), "worker");
 }
 
 /** Not recorded on the PVC: the wait is temporary and concerns the controller. */
