@@ -224,6 +224,9 @@ export const EVENTS: Record<string, (world: World, a: number, b: number) => unkn
   },
   async veleroRestore({ cluster, invariants }, a, b) {
     const namespace = pick([GOLDEN, TEAM], a);
+    // A backup would miss the snapshots of a restore under way. A real provisioner reports that; the model's does not.
+    const isRestoring = ({ metadata, status }) => metadata.name.startsWith("velero-") && status === undefined;
+    if (cluster.all("VolumeSnapshot", namespace).some(isRestoring)) return;
     await regainNode(cluster);
     for (const object of cluster.model.all()) if (object.metadata.namespace === namespace) invariants.excuse(object);
     // A DataVolume that had not finished goes on as it was admitted.
