@@ -103,7 +103,7 @@ export const REMEDIES: readonly Remedy[] = [
   // Its source has a remedy of its own.
   [/^ImportPVCNotReady: .*Its DataVolume says what it waits for/, () => undefined],
   [
-    /^ImportPVCNotReady: The source PVC (\w+)\/(\S+) .*start a pod that uses it/,
+    /^ImportPVCNotReady: The source PVC (\w+)\/(\S+) is not \w+ yet\. See its events.*start a pod that uses it/,
     async ({ cluster }, _, namespace, name) => {
       if (!cluster.find("Pod", namespace, `vm-${name}`))
         await cluster.api.create(ADMIN, userPod(namespace, `vm-${name}`, name));
