@@ -31,6 +31,7 @@ export class ImportAttempts {
   readonly #signal: AbortSignal;
   readonly #restarts: string[] = [];
   #processor: DataProcessor;
+  #target: Target;
   #options: RunOptions;
   #fromZero = false;
   #wasOverwritten = false;
@@ -39,6 +40,7 @@ export class ImportAttempts {
     this.#places = places;
     this.#options = options;
     this.#signal = signal;
+    this.#target = places.target;
     this.#processor = this.#processorOf(places.source, places.target);
   }
 
@@ -113,7 +115,10 @@ export class ImportAttempts {
       await (this.#places.source.reopen?.() ?? Promise.reject(asError(error)));
     const source = await reopenAtRest(reopen, this.#processor.source, this.#signal);
     try {
-      this.#processor = this.#processorOf(source, this.#places.reopenTarget());
+      const target = this.#places.reopenTarget();
+      target.takeOver?.(this.#target);
+      this.#target = target;
+      this.#processor = this.#processorOf(source, target);
     } catch (failure) {
       source.close();
       throw failure;

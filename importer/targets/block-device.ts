@@ -1,9 +1,9 @@
 /**
  * A block device as a target.
  *
- * The device is not assumed to be zeroed. Its first and last MiB are zeroed before any write, and the disk's first MiB
- * is held in memory until commit, so that a killed run or a power loss leaves nothing bootable. A commit preserves data
- * beyond the end of a shorter disk, except for the header of an old backup GPT. All writes are whole logical sectors.
+ * The device is not assumed to be zeroed. The disk's first and last MiB are zeroed before any write, and its first MiB
+ * is held in memory until commit, so that a killed run or a power loss leaves nothing bootable. Behind the disk only the
+ * header of an old backup GPT is ever written, however the run ends. All writes are whole logical sectors.
  */
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
@@ -16,7 +16,7 @@ import { deviceGeometry } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
 import { osPath } from "../system/os-path.ts";
 import { CheckpointStore } from "./checkpoint-store.ts";
-import { rereadPartitions, staleBackupGpt } from "./device-partitions.ts";
+import { findBackupGpt, isBackupOf, MAX_SECTOR_SIZE, rereadPartitions } from "./device-partitions.ts";
 import { deviceUse } from "./device-use.ts";
 import { DeviceZeroing } from "./device-zeroing.ts";
 import { dropCache } from "./page-cache.ts";
@@ -104,10 +104,10 @@ class BlockDeviceTarget implements Target {
   /** Writes past the held head, directly to the device. */
   readonly #unheld: PositionedWriter;
   readonly #zeroing: DeviceZeroing;
-  #size: number | undefined;
-  /** The device's ends before `begin`. Commit restores whatever lies beyond a shorter disk. */
-  #oldEnds: readonly { readonly offset: number; readonly bytes: Uint8Array }[] = [];
-  #begun = false;
+  /** The disk's end as far as it is known, in whole sectors; 0 before `begin`. */
+  #end = 0;
+  /** The last sector, if it held a backup GPT that was zeroed. */
+  #oldBackup: Uint8Array | undefined;
   #isVerifying = false;
   #open = true;
 
@@ -168,12 +168,26 @@ class BlockDeviceTarget implements Target {
       this.#discardCheckpoint();
       this.#mark = newMark();
     }
-    this.#begun = true;
-    this.#oldEnds = this.#ends().map(([offset, length]) => ({ offset, bytes: this.#readBefore(offset, length) }));
+    // A disk of unknown size has at least one sector.
+    this.#end = alignUp(virtualSize ?? 1, this.sectorSize);
     this.#zeroEnds();
+    this.#removeBackupGpt();
     if (this.checkpoints?.isInUse === true) this.#writeMark();
     // Flushed before any data, so that the old content cannot boot after a power loss.
     this.flush();
+  }
+
+  reach(size: number): void {
+    const known = this.#end;
+    this.#end = Math.max(known, Math.min(alignUp(size, this.sectorSize), this.capacity));
+    const headEnd = Math.min(this.#end, this.#head.length);
+    if (headEnd <= known) return;
+    this.#unheld.zeroes(known, headEnd - known);
+    this.flush();
+  }
+
+  takeOver(aborted: Target): void {
+    if (aborted instanceof BlockDeviceTarget && aborted.#rdev === this.#rdev) this.#oldBackup = aborted.#oldBackup;
   }
 
   writeAt(bytes: Uint8Array, offset: number): void {
@@ -210,6 +224,7 @@ class BlockDeviceTarget implements Target {
 
   resize(size: number): void {
     this.#fits(size);
+    this.#end = alignUp(size, this.sectorSize);
   }
 
   flush(): void {
@@ -228,13 +243,8 @@ class BlockDeviceTarget implements Target {
   commit(): void {
     this.flush();
     this.#discardCheckpoint();
-    const end = alignUp(this.#size ?? this.capacity, this.sectorSize);
-    const head = this.#head.subarray(0, Math.min(this.#head.length, end));
-    for (const { offset, bytes } of this.#oldEnds) {
-      const behind = Math.max(0, end - offset);
-      if (offset + bytes.length === this.capacity) this.#removeBackupGpt(bytes.subarray(behind), head);
-      if (behind < bytes.length) this.#unheld.write(bytes.subarray(behind), offset + behind);
-    }
+    const head = this.#head.subarray(0, this.#end);
+    this.#settleBackupGpt(head);
     this.#unheld.write(head, 0);
     this.flush();
     if (this.#isVerifying) this.#verifyHead(head);
@@ -253,9 +263,8 @@ class BlockDeviceTarget implements Target {
     if (!this.#open) return;
     this.#open = false;
     try {
-      if (this.#begun) {
+      if (this.#end > 0) {
         this.#zeroEnds();
-        this.#zeroDiskTail();
         if (this.checkpoints?.exists === true) this.#writeMark();
         fs.fsyncSync(this.#fd);
       }
@@ -269,10 +278,23 @@ class BlockDeviceTarget implements Target {
     }
   }
 
-  #removeBackupGpt(tail: Uint8Array, head: Uint8Array): void {
-    const header = staleBackupGpt(tail, this.capacity, head);
-    if (header === undefined) return;
-    header.fill(0);
+  /** Firmware and partitioning tools would restore the old table from it. */
+  #removeBackupGpt(): void {
+    const start = Math.max(0, this.capacity - MAX_SECTOR_SIZE);
+    const sector = findBackupGpt(this.#readBefore(start, this.capacity - start), this.capacity);
+    if (sector === undefined) return;
+    this.#oldBackup = sector;
+    this.#unheld.zeroes(this.capacity - sector.length, sector.length);
+  }
+
+  /** An image of this device that was cut after its last partition gets its backup back. */
+  #settleBackupGpt(head: Uint8Array): void {
+    const sector = this.#oldBackup;
+    if (sector === undefined || this.capacity - sector.length < this.#end) return;
+    if (isBackupOf(sector, head)) {
+      this.#unheld.write(sector, this.capacity - sector.length);
+      return;
+    }
     const message = `removed the backup GPT of the previous content from the last sector of ${this.name}`;
     this.sideEffects.push({ code: "OLD_GPT_REMOVED", message });
   }
@@ -299,17 +321,12 @@ class BlockDeviceTarget implements Target {
     }
   }
 
+  /** The disk's first and last MiB. */
   #zeroEnds(): void {
-    for (const [offset, length] of this.#ends()) this.#unheld.zeroes(offset, length);
-  }
-
-  /** The device's first and last MiB. */
-  #ends(): readonly (readonly [offset: number, length: number])[] {
-    const tail = Math.max(this.#head.length, this.capacity - BOOT_AREA);
-    return [
-      [0, this.#head.length],
-      [tail, this.capacity - tail],
-    ];
+    const headEnd = Math.min(this.#head.length, this.#end);
+    const tail = Math.max(headEnd, this.#end - BOOT_AREA);
+    this.#unheld.zeroes(0, headEnd);
+    this.#unheld.zeroes(tail, this.#end - tail);
   }
 
   #readBefore(offset: number, length: number): Uint8Array {
@@ -321,15 +338,7 @@ class BlockDeviceTarget implements Target {
     }
   }
 
-  /** A disk shorter than the device has its backup GPT at its own end. */
-  #zeroDiskTail(): void {
-    const end = Math.min(this.capacity, alignUp(this.#size ?? this.capacity, this.sectorSize));
-    const start = Math.max(this.#head.length, end - BOOT_AREA);
-    if (end > start) this.#unheld.zeroes(start, end - start);
-  }
-
   #fits(size: number): void {
-    this.#size = size;
     if (alignUp(size, this.sectorSize) <= this.capacity) return;
     throw new TargetError(
       "TARGET_TOO_SMALL",

@@ -8,24 +8,22 @@ import { deviceFolder } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
 import { partitionsOf } from "./device-use.ts";
 
+export const MAX_SECTOR_SIZE = Math.max(...SECTOR_SIZES);
+
 /**
- * Finds the header of a backup GPT that does not belong to the new disk. Firmware and partitioning tools would restore
- * the old table from it.
- * @param tail the device's last bytes, as far as they lie behind the new disk
- * @param head the new disk's first bytes
- * @returns its sector, as a part of `tail`
+ * @param tail the device's last bytes
+ * @returns the last sector, if it is the header of a backup GPT for this device
  */
-export function staleBackupGpt(tail: Uint8Array, capacity: number, head: Uint8Array): Uint8Array | undefined {
-  for (const sectorSize of SECTOR_SIZES.filter((size) => size <= tail.length)) {
-    const sector = tail.subarray(-sectorSize);
-    const backup = readGptHeader(sector);
-    if (backup?.ownSector !== capacity / sectorSize - 1) continue;
-    // An image of this device that was cut after its last partition.
-    const primary = readPartitionTable(head)?.gpt;
-    const isOwn = primary?.otherSector === backup.ownSector && primary.entriesCrc === backup.entriesCrc;
-    return isOwn ? undefined : sector;
-  }
-  return undefined;
+export function findBackupGpt(tail: Uint8Array, capacity: number): Uint8Array | undefined {
+  return SECTOR_SIZES.filter((size) => size <= tail.length)
+    .map((size) => tail.subarray(-size))
+    .find((sector) => readGptHeader(sector)?.ownSector === capacity / sector.length - 1);
+}
+
+/** @param head a disk's first bytes */
+export function isBackupOf(sector: Uint8Array, head: Uint8Array): boolean {
+  const [backup, primary] = [readGptHeader(sector), readPartitionTable(head)?.gpt];
+  return backup !== undefined && primary?.otherSector === backup.ownSector && primary.entriesCrc === backup.entriesCrc;
 }
 
 export interface WrittenDevice {

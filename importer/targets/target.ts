@@ -38,12 +38,16 @@ export interface Target {
   readonly checkpoints?: CheckpointStore | undefined;
 
   /**
-   * Called before the first write. Checks the size, sets the length, preallocates, and zeroes a device's first and last
-   * MiB.
+   * Called before the first write. Checks the size, sets the length, preallocates, and on a device zeroes the disk's
+   * first and last MiB.
    * @param virtualSize the final disk size; undefined if unknown until the stream ends
    * @throws TargetError TARGET_TOO_SMALL or TARGET_NO_SPACE with both sizes; TARGET_IO
    */
   begin(virtualSize: number | undefined): void;
+  /** If `begin` had no size: the disk has at least this one. Called before those bytes are written. @throws TargetError */
+  reach?(size: number): void;
+  /** Called before `begin` when an import restarts, with the target of the failed attempt. */
+  takeOver?(aborted: Target): void;
   /** Writes all of `bytes`, and keeps no reference to them. @throws TargetError */
   writeAt(bytes: Uint8Array, offset: number): void;
   /**

@@ -12,7 +12,9 @@ export async function transfer(context: Context, state: Before<"Transfer">): Pro
   const checkFits = (end: number): void => {
     output.outlet.checkFits(end);
     context.meter.reach(end);
-    if (input.image.virtualSize === undefined) context.options.checkRoom?.(end, "so far");
+    if (input.image.virtualSize !== undefined) return;
+    context.options.checkRoom?.(end, "so far");
+    context.target.reach?.(end);
   };
   const result = await copier.copy(input.image, { ...output.outlet, checkFits });
   context.meter.reach(input.image.virtualSize ?? 0);

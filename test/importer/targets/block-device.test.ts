@@ -42,10 +42,11 @@ for (const sectorSize of [512, 4096] as const) {
       });
     });
 
-    it("rejects writes past its end, and zeroes its first and last MiB on abort", async () => {
+    it("rejects writes past its end, and zeroes the ends of what a stream has reached on abort", async () => {
       await withLoopDevice({ size: DISK_SIZE, sectorSize }, (device) => {
         const target = openTarget(device);
         target.begin(undefined);
+        target.reach(DISK_SIZE);
         target.writeAt(Buffer.alloc(512, 1), 0);
         assert.throws(() => target.writeAt(new Uint8Array(1024), DISK_SIZE - 512), { code: "TARGET_TOO_SMALL" });
         assert.throws(() => target.resize(DISK_SIZE + 1), { code: "TARGET_TOO_SMALL" });
@@ -107,15 +108,16 @@ for (const sectorSize of [512, 4096] as const) {
       });
     });
 
-    it("zeroes the last MiB of both a smaller disk and the device on abort", async () => {
+    it("zeroes the ends of a smaller disk on abort, and nothing behind it", async () => {
       await withLoopDevice({ size: DISK_SIZE + 4 * MIB, sectorSize }, (device) => {
+        const before = readDevice(device);
         const target = openTarget(device);
         writeDisk(target, false);
         target.abort();
         const after = readDevice(device);
         assertEmpty(after.subarray(0, MIB));
         assertEmpty(after.subarray(DISK_SIZE - MIB, DISK_SIZE));
-        assertEmpty(after.subarray(after.length - MIB));
+        assertSame(after.subarray(DISK_SIZE), before.subarray(DISK_SIZE));
       });
     });
 
