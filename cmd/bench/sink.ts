@@ -10,7 +10,7 @@ import { deviceFolder } from "../../importer/system/kernel.ts";
 import { NULL_TARGET } from "../../importer/targets/null.ts";
 import { openTarget } from "../../importer/targets/open-target.ts";
 import { partialPath } from "../../importer/targets/partial-file.ts";
-import { isSameStorage } from "../../importer/targets/same-file.ts";
+import { isSameStorage } from "../../importer/system/same-storage.ts";
 import { digestContent } from "./content-digest.ts";
 
 export type SinkKind = "null" | "file" | "device";

@@ -17,7 +17,7 @@ import { piecesFrom } from "../sources/piece-names.ts";
 import type { Source } from "../sources/source.ts";
 import { Resources } from "../system/resources.ts";
 import { openTarget } from "../targets/open-target.ts";
-import { isSameStorage } from "../targets/same-file.ts";
+import { isSameStorage } from "../system/same-storage.ts";
 import { adoptSource, Call, nameOf } from "./call.ts";
 import { CONVERT_RULES } from "./check-options.ts";
 import { defaultThreads } from "./defaults.ts";
@@ -101,6 +101,10 @@ function openPlaces(source: Source, targetName: string, options: ConvertOptions,
   if (source.path !== undefined && isSameStorage(source.path, targetName)) {
     throw new UsageError(`the target ${targetName} is the same as the source`);
   }
+  const { checksumFile } = options;
+  const others = [...(source.paths?.() ?? []), ...(checksumFile === undefined ? [] : [nameOf(checksumFile)])];
+  const shared = others.find((file) => isSameStorage(file, targetName));
+  if (shared !== undefined) throw new UsageError(`the target ${targetName} is the same as ${shared}, which is read`);
   const { force = false, preallocate = "off", direct = false, assumeZero = false, resume = false } = options;
   const stateFolder = env["DECANT_STATE_DIR"] || undefined;
   const settings = { force, preallocate, direct, resume, stateFolder };

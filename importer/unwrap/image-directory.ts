@@ -9,6 +9,7 @@ import { FormatError } from "../../formats/errors.ts";
 import { errnoName, SourceError, UsageError } from "../errors.ts";
 import type { FilePart } from "../io/random-access.ts";
 import type { Resources } from "../system/resources.ts";
+import { isSameStorage } from "../system/same-storage.ts";
 
 /** A split VMDK of 8 TiB. */
 const MAX_FILES = 4096;
@@ -16,7 +17,7 @@ const MAX_FILES = 4096;
 export interface FollowOptions {
   /** Takes the descriptors. */
   readonly resources: Resources;
-  /** The path of the target, which must not be one of the files. */
+  /** The path of the target, which must not share storage with any of the files. */
   readonly target?: string | undefined;
 }
 
@@ -32,7 +33,7 @@ export class ImageDirectory {
   /** The same before links are resolved. */
   readonly #given: string;
   readonly #resources: Resources;
-  readonly #target: fs.BigIntStats | undefined;
+  readonly #target: string | undefined;
   readonly #byInode = new Map<string, ImageFilePart>();
   #opened = 0;
 
@@ -40,7 +41,7 @@ export class ImageDirectory {
     this.#root = fs.realpathSync.native(path.dirname(image));
     this.#given = path.resolve(path.dirname(image));
     this.#resources = resources;
-    this.#target = target === undefined ? undefined : fs.statSync(target, { bigint: true, throwIfNoEntry: false });
+    this.#target = target;
   }
 
   /**
@@ -56,7 +57,7 @@ export class ImageDirectory {
     const named = path.isAbsolute(name) ? name : `${path.dirname(referrer)}/${name}`;
     const { fd, stat } = this.#openInside(named, quoted(name));
     const inode = `${stat.dev}:${stat.ino}`;
-    if (inode === `${this.#target?.dev}:${this.#target?.ino}`)
+    if (this.#target !== undefined && isSameStorage(`/proc/self/fd/${fd}`, this.#target))
       throw new UsageError(`the target is ${quoted(name)}, one of the image's own files`);
     const known = this.#byInode.get(inode);
     if (known !== undefined) return { ...known, path: named };

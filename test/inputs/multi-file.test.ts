@@ -2,12 +2,15 @@
  * Images stored in several files: numbered pieces, an OVF descriptor with its files, and an OCI layout.
  */
 import assert from "node:assert/strict";
+import { hash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { convert, inspect } from "../../importer/index.ts";
 import { buildImage, buildLayer, file, ociArchive } from "../support/builders/container-image.ts";
 import { buildOvf, manifestOf } from "../support/builders/ova.ts";
+import { withLoopDevice } from "../support/system/loop-device.ts";
+import { requireLoopDevices } from "../support/tools.ts";
 import { partitionedDisk, skip, inputBuilder } from "./input-builder.ts";
 
 const DISK = partitionedDisk(2 << 20, 600_000);
@@ -133,6 +136,23 @@ describe("an OVF descriptor with --follow", { skip }, () => {
   });
 });
 
+describe("a target that shares storage with a file that is read", { skip }, () => {
+  it("is refused if it is a loop device over a backing file", { skip: requireLoopDevices() }, async () => {
+    const top = buildFile("top", `qemu-img create -f qcow2 -u -b backing.img -F raw top 1M`);
+    await withLoopDevice({ size: 1 << 20, folder: path.dirname(top) }, async (device, backing) => {
+      const before = fs.readFileSync(backing);
+      await assert.rejects(convert(top, device, { follow: true }), { code: "USAGE" });
+      assert.ok(fs.readFileSync(backing).equals(before));
+    });
+  });
+
+  it("is refused if it is the checksum list", async () => {
+    const list = buildFile("SUMS", "", { SUMS: `${hash("sha256", DISK)}  disk.img\n` });
+    const source = path.join(list, "../disk.img");
+    await assert.rejects(convert(source, list, { checksumFile: list, force: true }), { code: "USAGE" });
+  });
+});
+
 describe("an OCI layout in a directory", { skip }, () => {
   const files = { "image.tar": ociArchive(buildImage([buildLayer([file("disk/disk.img", DISK)])])) };
   const unpack = "mkdir layout; tar xf image.tar -C layout";
@@ -140,6 +160,11 @@ describe("an OCI layout in a directory", { skip }, () => {
   it("converts its disk", async () => {
     const layout = buildFile("layout", unpack, files);
     await assertDisk(`oci:${layout}`, { follow: false }, `${layout}.raw`);
+  });
+
+  it("refuses to overwrite one of its files", async () => {
+    const layout = buildFile("layout", unpack, files);
+    await assert.rejects(convert(`oci:${layout}`, `${layout}/index.json`, { force: true }), { code: "USAGE" });
   });
 
   it("is refused if a blob is missing", async () => {

@@ -25,7 +25,7 @@ import type { ImageConfig } from "./image-config.ts";
 import type { ImageStore, StoredBlob } from "./image-store.ts";
 import { isNotALayer, Layer } from "./layer.ts";
 import type { Descriptor, ImageManifest } from "./manifest.ts";
-import { OciArchive } from "./oci-archive.ts";
+import { layoutPaths, OciArchive } from "./oci-archive.ts";
 import { parseImageReference } from "./reference.ts";
 import type { ImageReference, RegistryReference } from "./reference.ts";
 import { RegistryStore } from "./registry-store.ts";
@@ -274,6 +274,7 @@ function sourceOf(store: ImageStore, reference: ImageReference, disk: OpenedDisk
   return {
     name: reference.name,
     path: reference.kind === "archive" ? reference.path : undefined,
+    paths: () => (reference.kind === "archive" ? layoutPaths(reference) : []),
     size,
     file: undefined,
     environment: config.environment,

@@ -168,6 +168,12 @@ function directoryFiles(path: string): LayoutFiles {
   };
 }
 
+/** The files of a layout in a directory. */
+export function layoutPaths({ path, isDirectory }: ArchiveReference): string[] {
+  if (isDirectory !== true) return [];
+  return fs.globSync([INDEX, "blobs/*/*"], { cwd: path }).map((name) => `${path}/${name}`);
+}
+
 function blobName({ algorithm, hex }: ContentDigest): string {
   return `blobs/${algorithm}/${hex}`;
 }

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
-import { isSameStorage } from "../../../importer/targets/same-file.ts";
+import { isSameStorage } from "../../../importer/system/same-storage.ts";
 import { addPartition, withFolder, withLoopDevice } from "../../support/system/loop-device.ts";
 import { requireLoopDevices } from "../../support/tools.ts";
 

@@ -6,8 +6,8 @@
  */
 import fs from "node:fs";
 import path from "node:path";
-import { deviceFolder, deviceNumber } from "../system/kernel.ts";
-import { osPath } from "../system/os-path.ts";
+import { deviceFolder, deviceNumber } from "./kernel.ts";
+import { osPath } from "./os-path.ts";
 
 /** Deeper than any real device stack. */
 const MAX_DEPTH = 16;
@@ -26,11 +26,11 @@ interface Storage {
   readonly liesOn: ReadonlySet<string>;
 }
 
-function storageOf(stat: fs.Stats | undefined): Storage | undefined {
+function storageOf(stat: fs.BigIntStats | undefined): Storage | undefined {
   if (stat === undefined) return undefined;
   const liesOn = new Set<string>();
   if (stat.isBlockDevice()) {
-    const identity = addDevice(deviceFolder(stat.rdev), deviceNumber(stat.rdev), liesOn, 0);
+    const identity = addDevice(deviceFolder(Number(stat.rdev)), deviceNumber(Number(stat.rdev)), liesOn, 0);
     return { identity, liesOn };
   }
   const identity = fileIdentity(stat);
@@ -38,7 +38,7 @@ function storageOf(stat: fs.Stats | undefined): Storage | undefined {
   return { identity, liesOn };
 }
 
-function fileIdentity(stat: fs.Stats): string {
+function fileIdentity(stat: fs.BigIntStats): string {
   return `file ${stat.dev} ${stat.ino}`;
 }
 
@@ -46,7 +46,7 @@ function fileIdentity(stat: fs.Stats): string {
 function addDevice(folder: string, number: string, into: Set<string>, depth: number): string {
   const backing = depth > MAX_DEPTH ? undefined : backingFile(folder);
   if (backing?.isBlockDevice() === true) {
-    return addDevice(deviceFolder(backing.rdev), deviceNumber(backing.rdev), into, depth + 1);
+    return addDevice(deviceFolder(Number(backing.rdev)), deviceNumber(Number(backing.rdev)), into, depth + 1);
   }
   const identity = backing === undefined ? `device ${number}` : fileIdentity(backing);
   into.add(identity);
@@ -58,7 +58,7 @@ function addDevice(folder: string, number: string, into: Set<string>, depth: num
   return identity;
 }
 
-function backingFile(folder: string): fs.Stats | undefined {
+function backingFile(folder: string): fs.BigIntStats | undefined {
   const name = readOrNothing(`${folder}/loop/backing_file`);
   return name === undefined ? undefined : statOrNothing(name);
 }
@@ -80,9 +80,9 @@ function readOrNothing(file: string): string | undefined {
   }
 }
 
-function statOrNothing(name: string): fs.Stats | undefined {
+function statOrNothing(name: string): fs.BigIntStats | undefined {
   try {
-    return fs.statSync(osPath(name));
+    return fs.statSync(osPath(name), { bigint: true });
   } catch {
     return undefined;
   }
