@@ -128,6 +128,21 @@ describe("docs/library.md", () => {
   });
 });
 
+describe("docs/warnings.md", () => {
+  it("has every warning and note code, and no other", () => {
+    const codes = globSync("{cmd,formats,importer}/**/*.ts", { cwd: ROOT })
+      .map(read)
+      .filter((text) => /\bWarning\b|\b(?:warnings|notes)\b|onNote/.test(text))
+      .flatMap((text) =>
+        [...text.matchAll(/(?:\bcode(?::| =) |^ +\[(?="\w+_))"([A-Z][A-Z\d_]+)"/gm)].map((found) => found[1]),
+      )
+      .filter((code) => !(code in consequences) && !code.startsWith("ERR_"));
+    const rows = [...read("docs/warnings.md").matchAll(/^\| `(\w+)`/gm)].map((found) => found[1]);
+    // SOURCE_IN_USE is an error code too.
+    assert.deepEqual(new Set(rows), new Set([...codes, "SOURCE_IN_USE"]));
+  });
+});
+
 describe("docs/worker.md", () => {
   const page = readFileSync(path.join(ROOT, "docs", "worker.md"), "utf8");
 

@@ -61,14 +61,14 @@ export async function convert(
       message: "--resume has no effect on a device without DECANT_STATE_DIR",
     });
   }
-  const attempts = new ImportAttempts(places, runOptions, call.signal);
   const { onProgress } = options;
   const isPiece = options.follow !== true && opened.path !== undefined && piecesFrom(opened.path) !== undefined;
   if (isPiece)
     call.warnings.push({ code: "SOURCE_MAY_BE_PIECE", message: `only ${opened.name} was read. ${JOIN_PIECES}` });
+  const attempts = new ImportAttempts(places, { ...runOptions, warnings: call.warnings }, call.signal);
   const running = onProgress === undefined ? attempts.run() : runWithProgress(attempts, call, onProgress);
   const report = await running.catch((error: unknown) => {
-    if (!isPiece || !(error instanceof FormatError)) throw error;
+    if (!isPiece || !(error instanceof FormatError) || "warnings" in error.context) throw error;
     throw new FormatError(error.code, error.message, {
       remedy: JOIN_PIECES,
       context: error.context,
@@ -90,7 +90,7 @@ export async function convert(
     seconds: Math.round(performance.now() - started) / 1000,
     phases: report.phases,
     stages: stagesOf(report, opened.path !== undefined),
-    warnings: [...call.warnings, ...report.warnings],
+    warnings: report.warnings,
     notes: [...(listed?.notes ?? []), ...report.notes],
     target: places.target.name,
     ...(report.digest === undefined ? {} : { digest: report.digest }),

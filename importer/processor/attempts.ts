@@ -16,6 +16,7 @@ import { RangesPreferred } from "./open-spill.ts";
 import { errorText } from "../contract/outcome.ts";
 import type { PhaseRecord, Progress } from "../phases.ts";
 import type { RunOptions } from "./run-options.ts";
+import { checkStrict } from "./warnings.ts";
 import type { Source } from "../sources/source.ts";
 import type { Target } from "../targets/target.ts";
 
@@ -29,10 +30,10 @@ export interface ImportPlaces {
 export class ImportAttempts {
   readonly #places: ImportPlaces;
   readonly #signal: AbortSignal;
-  readonly #restarts: string[] = [];
   #processor: DataProcessor;
   #target: Target;
   #options: RunOptions;
+  #hasRestarted = false;
   #fromZero = false;
   #wasOverwritten = false;
 
@@ -58,9 +59,7 @@ export class ImportAttempts {
   async run(): Promise<Report> {
     for (;;) {
       try {
-        const report = await this.#processor.run();
-        const warnings = this.#restarts.map((message) => ({ code: "SOURCE_RESTARTED", message }));
-        return { ...report, warnings: [...warnings, ...report.warnings] };
+        return await this.#processor.run();
       } catch (error) {
         if (!this.#isWorthAnother(error)) throw error;
         await this.#startAgain(error);
@@ -71,7 +70,7 @@ export class ImportAttempts {
   #processorOf(source: Source, target: Target): DataProcessor {
     // A digest shows a mixed file by itself.
     const isVerified = (this.#options.checksum ?? source.integrity) !== undefined;
-    const isFirst = this.#restarts.length === 0;
+    const isFirst = !this.#hasRestarted;
     if (source.download !== undefined) {
       source.download.isOneStream ||= this.#options.asOneStream === true;
       source.download.file.policy = {
@@ -109,8 +108,12 @@ export class ImportAttempts {
   async #startAgain(error: unknown): Promise<void> {
     // These come before most of the download, and leave no doubt about the disk.
     const isEarly = this.#processor.wasOverwritten && this.#processor.phases.length === 0;
-    if (!isEarly && !(error instanceof RangesPreferred))
-      this.#restarts.push(`restarted from the beginning: ${errorText(error)}`);
+    if (!isEarly && !(error instanceof RangesPreferred)) {
+      const restart = { code: "SOURCE_RESTARTED", message: `restarted from the beginning: ${errorText(error)}` };
+      checkStrict([restart], this.#options);
+      this.#options = { ...this.#options, warnings: [...(this.#options.warnings ?? []), restart] };
+      this.#hasRestarted = true;
+    }
     const reopen = async (): Promise<Source> =>
       await (this.#places.source.reopen?.() ?? Promise.reject(asError(error)));
     const source = await reopenAtRest(reopen, this.#processor.source, this.#signal);

@@ -4,8 +4,8 @@
 import type { Warning } from "../../formats/disk-format.ts";
 import type { Totals } from "../engine/counters.ts";
 import type { PhaseRecord } from "../phases.ts";
-import type { RunOptions } from "./run-options.ts";
 import type { Context } from "./state.ts";
+import { allWarnings } from "./warnings.ts";
 
 /** Sizes are in bytes. */
 export interface Report {
@@ -57,36 +57,21 @@ export type Completion = Pick<
   | "digest"
 >;
 
-export function reportOf(
-  { source, target, options, meter }: Context,
-  completion: Completion,
-  phases: readonly PhaseRecord[],
-): Report {
+export function reportOf(context: Context, completion: Completion, phases: readonly PhaseRecord[]): Report {
+  const { source, meter } = context;
   const { totals, virtualSize, bytesWritten, resumedBytes, warnings, notes } = completion;
   const resumed = { code: "RESUMED", message: `kept ${resumedBytes} bytes of the disk from an earlier run` };
   const transport =
     source.transport === undefined ? [] : [{ code: "TRANSPORT", message: `transport: ${source.transport}` }];
-  const targetNotes = [...target.notes, ...reflinkNotes(options, totals)];
   return {
     ...completion,
     bytesRead: meter.streamedBytes ?? totals.bytesRead,
     bytesZeroed: Math.max(0, virtualSize - bytesWritten - resumedBytes),
     resumes: meter.resumes,
-    warnings: [
-      ...(source.warnings?.() ?? []),
-      ...warnings,
-      ...targetNotes.map((message) => ({ code: "TARGET_NOTE", message })),
-    ],
+    warnings: allWarnings(context, warnings),
     notes: [...transport, ...(resumedBytes === 0 ? [] : [resumed]), ...notes],
     phases,
     waitedForSourceMs: meter.sourceWaitMs,
     unwrapMs: meter.unwrapMs,
   };
-}
-
-function reflinkNotes({ reflink }: RunOptions, { bytesWritten, bytesShared }: Totals): string[] {
-  if (reflink !== true || bytesShared > 0 || bytesWritten === 0) return [];
-  return [
-    "no blocks were shared: --reflink needs an uncompressed image with aligned data, on the same XFS or Btrfs filesystem as the target",
-  ];
 }

@@ -2,7 +2,7 @@
  * The policy of one conversion, as the library or the worker sets it.
  */
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
-import type { DiskFormat } from "../../formats/disk-format.ts";
+import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import type { Checksum } from "../io/checksum.ts";
 import type { Phase } from "../phases.ts";
 import type { SpillPlace } from "../engine/spill-file.ts";
@@ -37,6 +37,8 @@ export interface RunOptions {
   readonly onPhase?: (phase: Phase) => void;
   readonly threads: number;
   readonly decoders: DecoderChoice;
+  /** Those from before the run: about the settings, and about earlier attempts. */
+  readonly warnings?: readonly Warning[];
   /** Warnings are errors. */
   readonly strict: boolean;
   /** The largest zstd window or xz dictionary, in bytes. */

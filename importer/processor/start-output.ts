@@ -11,8 +11,10 @@ import { openJobPool } from "../engine/open-job-pool.ts";
 import { ZeroRanges } from "../engine/zero-ranges.ts";
 import { throwIfInterrupted } from "../system/or-interrupted.ts";
 import { EarlyFlush } from "../targets/early-flush.ts";
+import { oldSignatureWarnings } from "../targets/old-signatures.ts";
 import { resumeKey } from "./resume.ts";
 import type { Context, Input, Output, StateOf } from "./state.ts";
+import { checkWarnings } from "./warnings.ts";
 
 /** Smaller image files are converted on the main thread: starting workers takes 50 ms. */
 const SMALL_IMAGE = 8 * MIB;
@@ -27,7 +29,10 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
   const key = target.checkpoints && resumeKey(context, state);
   const store = key === undefined ? undefined : target.checkpoints;
   const restored = key === undefined ? undefined : store?.restore(key, virtualSize ?? 0);
-  target.begin(virtualSize === undefined ? undefined : options.finalSize(virtualSize));
+  const finalSize = virtualSize === undefined ? undefined : options.finalSize(virtualSize);
+  // Complete finds these too, but by then the device's old content is gone.
+  if (options.strict && finalSize !== undefined) checkWarnings(context, oldSignatureWarnings(target, finalSize));
+  target.begin(finalSize);
   // Checkpoints flush as well, and the kernel reports a write error to only one of two flushes.
   const earlyFlush = store !== undefined ? undefined : target.writer && new EarlyFlush(target.writer, context.fail);
   // Its errors reach the run through `fail`, and an interrupt must not wait for a slow flush.

@@ -1,24 +1,50 @@
 /**
- * Warnings about an image and its wrappers, which strict mode turns into errors, and notes, which it does not.
+ * Collects the warnings of a run, which strict mode turns into errors, and its notes, which it does not.
  */
 import type { Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
+import type { Totals } from "../engine/counters.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { Context, ImageInput } from "./state.ts";
 
-/** @throws FormatError FORMAT_INVALID in strict mode, if there is one */
-export function checkWarnings({ unwrapped, image }: ImageInput, options: RunOptions): readonly Warning[] {
-  return checkStrict([...unwrapped.warnings, ...image.warnings], options);
+/**
+ * Every warning so far. The report and strict mode both use this list, so that neither can miss one.
+ * @param found those of the image and the disk, which the steps find
+ */
+export function allWarnings({ options, source, target }: Context, found: readonly Warning[]): Warning[] {
+  return [
+    ...(options.warnings ?? []),
+    ...(source.warnings?.() ?? []),
+    ...found,
+    ...(target.warnings ?? []),
+    ...target.notes.map((message) => ({ code: "TARGET_NOTE", message })),
+  ];
+}
+
+/** @throws FormatError FORMAT_INVALID in strict mode, if there is a warning */
+export function checkWarnings(context: Context, found: readonly Warning[]): void {
+  checkStrict(allWarnings(context, found), context.options);
 }
 
 /** @throws FormatError FORMAT_INVALID in strict mode, if there is one */
-export function checkStrict(warnings: readonly Warning[], { strict }: RunOptions): readonly Warning[] {
+export function checkStrict(warnings: readonly Warning[], { strict }: RunOptions): void {
   const [first] = warnings;
-  if (first === undefined || !strict) return warnings;
+  if (first === undefined || !strict) return;
   throw new FormatError("FORMAT_INVALID", `${first.message} [${first.code}]`, {
     remedy: "Without --strict this is a warning.",
     context: { warnings: warnings.map((warning) => warning.code) },
   });
+}
+
+export function imageWarnings({ unwrapped, image }: ImageInput): Warning[] {
+  return [...unwrapped.warnings, ...image.warnings];
+}
+
+export function reflinkWarnings({ reflink }: RunOptions, { bytesWritten, bytesShared }: Totals): Warning[] {
+  if (reflink !== true || bytesShared > 0 || bytesWritten === 0) return [];
+  const message =
+    "no blocks were shared: --reflink needs an uncompressed image with aligned data, on the same XFS or Btrfs filesystem as the target";
+  return [{ code: "TARGET_NOTE", message }];
 }
 
 /** Only a bare raw disk cannot tell by itself that its end is missing. */

@@ -25,7 +25,7 @@ describe("decant convert arguments", { skip }, () => {
       assert.deepEqual([result?.size, result?.warnings], [20 << 20, []], size);
     }
     for (const size of ["20M", "20MB"]) {
-      const converted = await convertImage(DISK, { args: ["--strict", "--size", size] });
+      const converted = await convertImage(DISK, { args: ["--size", size] });
       assert.equal(converted.size, 20_000_256);
       assert.match(converted.result?.warnings[0]?.message ?? "", /write 20Mi/);
     }

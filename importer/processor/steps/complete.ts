@@ -4,12 +4,13 @@
 import { performance } from "node:perf_hooks";
 import { Counters } from "../../engine/counters.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
+import { oldSignatureWarnings } from "../../targets/old-signatures.ts";
 import { digestTarget } from "../digest.ts";
 import type { Completion } from "../report.ts";
 import { sectorSizeWarnings } from "../sector-size.ts";
 import type { Before, Context, StateOf } from "../state.ts";
 import { verifyTarget } from "../verify.ts";
-import { checkStrict, checkWarnings, notesOf, uncertainEndWarnings } from "../warnings.ts";
+import { checkWarnings, imageWarnings, notesOf, reflinkWarnings, uncertainEndWarnings } from "../warnings.ts";
 
 export async function complete(context: Context, state: Before<"Complete">): Promise<Completion> {
   if (state.outcome === "unpacked") return unpackedCompletion(state);
@@ -17,11 +18,17 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   const { input, output, virtualSize, finalSize, spilledBytes } = state;
   await input.checksummed?.verify();
   await context.source.verify?.();
-  input.unwrapped.warnings.push(...((await context.source.choiceWarnings?.()) ?? []));
-  input.unwrapped.warnings.push(...uncertainEndWarnings(context, input));
-  // A streamed archive reveals its warnings only at its end.
-  const warnings = checkWarnings(input, options);
-  const deviceWarnings = checkStrict(sectorSizeWarnings(target, virtualSize), options);
+  const totals = output.outlet.pool.totals();
+  const warnings = [
+    // A streamed archive reveals its warnings only at its end.
+    ...imageWarnings(input),
+    ...((await context.source.choiceWarnings?.()) ?? []),
+    ...uncertainEndWarnings(context, input),
+    ...sectorSizeWarnings(target, virtualSize),
+    ...oldSignatureWarnings(target, finalSize),
+    ...reflinkWarnings(options, totals),
+  ];
+  checkWarnings(context, warnings);
   let started = performance.now();
   await output.earlyFlush?.close();
   throwIfInterrupted(signal);
@@ -29,11 +36,12 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   const flushMs = performance.now() - started;
   if (options.verify) await verifyTarget(context, state);
   const digest = options.digest ? await digestTarget(context, finalSize, input.secondReading) : undefined;
+  // Flushing and verifying may have added some.
+  checkWarnings(context, warnings);
   // The last point at which an interrupt leaves no disk.
   throwIfInterrupted(signal);
   started = performance.now();
   target.commit();
-  const totals = output.outlet.pool.totals();
   return {
     wrappers: input.unwrapped.wrappers,
     format: input.image.format,
@@ -43,7 +51,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
     bytesWritten: totals.bytesWritten + output.zeros.writtenZeros,
     spilledBytes: spilledBytes + (input.unwrapped.spilledBytes ?? 0),
     resumedBytes: output.outlet.ledger?.skippedBytes ?? 0,
-    warnings: [...warnings, ...deviceWarnings, ...(target.warnings ?? [])],
+    warnings,
     totals,
     flushMs: flushMs + performance.now() - started,
     digest,

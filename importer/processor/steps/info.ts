@@ -14,7 +14,7 @@ import { openSpill } from "../open-spill.ts";
 import type { UnwrapOptions } from "../../unwrap/unwrap.ts";
 import type { After, Context, ImageInput, Input } from "../state.ts";
 import { unwrapSource } from "../unwrap-source.ts";
-import { checkWarnings } from "../warnings.ts";
+import { checkWarnings, imageWarnings } from "../warnings.ts";
 
 /** A stream has 12 MiB in flight. More slots cost memory and were no faster. */
 const SLOTS = 12;
@@ -44,7 +44,7 @@ export async function info(context: Context): Promise<After<"Info">> {
   const inputOf = (image: DiskImage): ImageInput => {
     checkCapacity(context.source, image);
     const input = { ...opened, image, secondReading };
-    checkWarnings(input, options);
+    checkWarnings(context, imageWarnings(input));
     return input;
   };
   const { file, stream, format } = unwrapped;

@@ -44,6 +44,23 @@ describe("partition tables on a block device", { skip: requireLoopDevices() || r
     });
   }
 
+  it("warns of an old RAID signature behind the disk, and keeps it", async () => {
+    await withLoopDevice({ size: SIZE, fill: "zeros" }, async (device) => {
+      for (const [back, magic] of [
+        [8192, "\xfc\x4e\x2b\xa9"],
+        [65_536, "\xfc\x4e\x2b\xa9"],
+        [1024, "Intel Raid ISM Cfg Sig. "],
+      ] as const) {
+        const old = Buffer.alloc(SIZE);
+        old.write(magic, SIZE - back, "latin1");
+        fs.writeFileSync(device, old);
+        assert.deepEqual(await codesOf(Buffer.alloc(MIB), device), ["OLD_SIGNATURE_KEPT"]);
+        assert.ok(fs.readFileSync(device).equals(old));
+        assert.deepEqual(await codesOf(old, device), [], "the disk's own signature");
+      }
+    });
+  });
+
   it("makes the kernel reread the partition table, or warns without kernel calls", async () => {
     await withLoopDevice({ size: SIZE, fill: "zeros" }, (device) => {
       for (const [kernelCalls, number] of [

@@ -1,0 +1,56 @@
+/**
+ * Finds the metadata that RAID and its like keep at a device's end. With it, blkid and udev take the device for what it
+ * was before, and may hide the partitions of a new disk.
+ */
+import { alignDown, hasMagic, MIB } from "../../formats/bytes.ts";
+import type { Warning } from "../../formats/disk-format.ts";
+import type { Target } from "./target.ts";
+
+const KIB = 1024;
+const SECTOR = 512;
+
+type Signature = readonly [name: string, magics: readonly string[], offsets: (capacity: number) => readonly number[]];
+
+const sectorsBeforeEnd =
+  (...counts: number[]): Signature[2] =>
+  (capacity) =>
+    counts.map((count) => capacity - count * SECTOR);
+
+const SIGNATURES: readonly Signature[] = [
+  [
+    "Linux RAID",
+    ["\xfc\x4e\x2b\xa9", "\xa9\x2b\x4e\xfc"],
+    // Metadata 0.90 and 1.0.
+    (capacity) => [alignDown(capacity, 64 * KIB) - 64 * KIB, alignDown(capacity, 4 * KIB) - 8 * KIB],
+  ],
+  ["Intel RAID", ["Intel Raid ISM Cfg Sig. "], sectorsBeforeEnd(2, 16)],
+  ["DDF RAID", ["\xde\x11\xde\x11", "\x11\xde\x11\xde"], sectorsBeforeEnd(1, 257)],
+  ["LSI RAID", ["$XIDE$"], sectorsBeforeEnd(1)],
+  ["NVIDIA RAID", ["NVIDIA"], sectorsBeforeEnd(2)],
+  ["Promise RAID", ["Promise Technology, Inc."], sectorsBeforeEnd(63, 255, 256, 16, 399, 591, 675, 735, 911, 974, 991)],
+  ["DRBD", ["\x83\x74\x02\x6b", "\x83\x74\x02\x6c", "\x83\x74\x02\x6d"], (capacity) => [capacity - 4 * KIB + 60]],
+  [
+    "ZFS",
+    ["\x0c\xb1\xba\0\0\0\0\0", "\0\0\0\0\0\xba\xb1\x0c"],
+    // Any uberblock in the second half of the last two labels.
+    (capacity) =>
+      [256 * KIB, 512 * KIB].flatMap((back) =>
+        Array.from({ length: 128 }, (_, slot) => alignDown(capacity, 256 * KIB) - back + (128 + slot) * KIB),
+      ),
+  ],
+];
+
+/** @throws TargetError TARGET_IO */
+export function oldSignatureWarnings(target: Target, diskSize: number): Warning[] {
+  const { kind, name, capacity = 0 } = target;
+  const start = Math.max(diskSize, capacity - MIB);
+  if (kind !== "block-device" || start >= capacity) return [];
+  const tail = new Uint8Array(capacity - start);
+  target.readAt(tail, start);
+  return SIGNATURES.filter(([, magics, offsets]) =>
+    offsets(capacity).some((at) => at >= start && magics.some((magic) => hasMagic(tail, magic, at - start))),
+  ).map(([signature]) => ({
+    code: "OLD_SIGNATURE_KEPT",
+    message: `${name} has an old ${signature} signature behind the disk, which may hide the disk's partitions; wipefs ${name} lists it, and wipefs --offset erases it`,
+  }));
+}
