@@ -13,7 +13,7 @@ import type { ImportPlaces } from "../processor/attempts.ts";
 import { ImportAttempts } from "../processor/attempts.ts";
 import type { Report } from "../processor/report.ts";
 import type { RunOptions } from "../processor/run-options.ts";
-import { piecesFrom } from "../sources/piece-names.ts";
+import { piecesAround } from "../sources/piece-names.ts";
 import type { Source } from "../sources/source.ts";
 import { Resources } from "../system/resources.ts";
 import { openTarget } from "../targets/open-target.ts";
@@ -54,6 +54,9 @@ export async function convert(
   const runOptions = { ...given, checksum: listed?.checksum ?? given.checksum };
   // With a checksum, a redirect from https to http is safe.
   const opened = await call.open(pending, { allowsDowngrade: runOptions.checksum !== undefined });
+  const isPiece = options.follow !== true && opened.path !== undefined && (await mayBePiece(opened.path));
+  if (isPiece)
+    call.warnings.push({ code: "SOURCE_MAY_BE_PIECE", message: `only ${opened.name} was read. ${JOIN_PIECES}` });
   const places = openPlaces(opened, targetName, options, call);
   if (options.resume === true && places.target.kind === "block-device" && places.target.checkpoints === undefined) {
     call.warnings.push({
@@ -62,9 +65,6 @@ export async function convert(
     });
   }
   const { onProgress } = options;
-  const isPiece = options.follow !== true && opened.path !== undefined && piecesFrom(opened.path) !== undefined;
-  if (isPiece)
-    call.warnings.push({ code: "SOURCE_MAY_BE_PIECE", message: `only ${opened.name} was read. ${JOIN_PIECES}` });
   const attempts = new ImportAttempts(places, { ...runOptions, warnings: call.warnings }, call.signal);
   const running = onProgress === undefined ? attempts.run() : runWithProgress(attempts, call, onProgress);
   const report = await running.catch((error: unknown) => {
@@ -95,6 +95,16 @@ export async function convert(
     target: places.target.name,
     ...(report.digest === undefined ? {} : { digest: report.digest }),
   };
+}
+
+async function mayBePiece(file: string): Promise<boolean> {
+  const found = piecesAround(file);
+  if (found === undefined) return false;
+  const { judgePieces } = await import("../sources/piece-evidence.ts");
+  const verdict = await judgePieces(path.dirname(file), found);
+  return found.names[0] === path.basename(file)
+    ? verdict !== "whole" && verdict !== "likely-whole"
+    : verdict === "pieces";
 }
 
 function openPlaces(source: Source, targetName: string, options: ConvertOptions, { env }: Call): ImportPlaces {

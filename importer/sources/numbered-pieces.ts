@@ -1,23 +1,26 @@
 /**
  * A file that was cut into numbered pieces, as one source.
  */
-import { classifyHead, mayBeDisk } from "../../formats/archives/classify-member.ts";
+import path from "node:path";
 import { quoted } from "../../formats/archives/shown-names.ts";
-import { SourceError } from "../errors.ts";
+import type { Warning } from "../../formats/disk-format.ts";
+import { requiredSize } from "../../formats/identify/required-size.ts";
+import { SourceError, UsageError } from "../errors.ts";
 import { FileStream } from "../io/file-stream.ts";
 import { JoinedFiles } from "../io/joined-files.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { readHead } from "../unwrap/detect-image.ts";
-import { accessTo, nameOf } from "../unwrap/follow.ts";
+import { nameOf } from "../unwrap/follow.ts";
 import { ImageDirectory } from "../unwrap/image-directory.ts";
-import type { FollowOptions, ImageFilePart } from "../unwrap/image-directory.ts";
-import { piecesFrom } from "./piece-names.ts";
+import type { FollowOptions } from "../unwrap/image-directory.ts";
+import { judgePieces } from "./piece-evidence.ts";
+import { piecesAround } from "./piece-names.ts";
 import type { Source } from "./source.ts";
 
 /**
  * @param first the path of `source`, whose bytes `file` has
- * @returns undefined unless it is the first of several pieces
- * @throws SourceError if a piece is missing or short; FormatError and UsageError as `ImageDirectory.open`
+ * @returns undefined if it is read alone, and without a doubt
+ * @throws SourceError if a piece is missing or short; UsageError if it is unclear what to join; as `ImageDirectory.open`
  */
 export async function joinPieces(
   source: Source,
@@ -25,13 +28,26 @@ export async function joinPieces(
   file: RandomAccess,
   options: FollowOptions,
 ): Promise<Source | undefined> {
-  const found = piecesFrom(first);
+  const found = piecesAround(first);
   if (found === undefined) return undefined;
-  const { names, missing } = found;
+  const { names, gap } = found;
+  const verdict = await judgePieces(path.dirname(first), found);
+  const [start = "", second = gap?.next ?? ""] = names;
+  if (start !== path.basename(first)) {
+    if (verdict !== "pieces") return undefined;
+    throw new UsageError(`${source.name} is not the first piece`, { remedy: `Give ${quoted(start)} as the source.` });
+  }
+  if (verdict === "whole") return undefined;
+  if (verdict === "likely-whole")
+    return withDoubt(source, `only ${source.name} was read; if ${quoted(second)} continues it, join them with cat`);
+  if (verdict === "unclear") {
+    throw new UsageError(`cannot tell whether ${quoted(second)} continues ${source.name} or is another disk`, {
+      remedy: "Join the pieces with cat, or omit --follow to read this file alone.",
+    });
+  }
   const directory = new ImageDirectory(first, options);
   const pieces = names.map((name) => directory.open(`./${name}`, first));
-  if (pieces[1] !== undefined && (await areAlike(file, pieces[1]))) return undefined;
-  if (missing !== undefined) throw incomplete(`the piece ${quoted(missing)} is missing`);
+  if (gap !== undefined) throw incomplete(`the piece ${quoted(gap.missing)} is missing`);
   // `split -n` spreads the remainder, so lengths may differ by one byte.
   const odd = pieces.slice(0, -1).find(({ size }) => size === 0 || Math.abs(size - file.size) > 1);
   if (odd !== undefined) throw incomplete(`${nameOf(odd)} has ${odd.size} bytes, but the first piece has ${file.size}`);
@@ -40,14 +56,21 @@ export async function joinPieces(
   const name = `${source.name} to ${names.at(-1)}`;
   const size = pieces.reduce((sum, piece) => sum + piece.size, 0);
   const joined = new JoinedFiles({ name, size, parts: directory.parts }, directory.parts);
-  return { ...source, name, size, file: joined, stream: () => new FileStream(joined) };
+  const required = requiredSize(await readHead(joined));
+  // After a shorter piece there is no other.
+  if (required !== undefined && required.minSize > size && pieces.at(-1)?.size === file.size)
+    throw incomplete(
+      `the last piece is missing: the ${required.name} describes ${required.minSize} bytes, not ${size}`,
+    );
+  const whole = { ...source, name, size, file: joined, stream: () => new FileStream(joined) };
+  return verdict === "pieces"
+    ? whole
+    : withDoubt(whole, `${name} were joined; if they are separate disks, omit --follow`);
 }
 
-/** Numbered files that each begin a disk of the same kind are separate images. */
-async function areAlike(first: RandomAccess, second: ImageFilePart): Promise<boolean> {
-  const one = classifyHead(await readHead(first));
-  const other = classifyHead(await readHead(accessTo(second)));
-  return mayBeDisk(one) && one.kind === other.kind && one.isCertain === other.isCertain;
+function withDoubt(source: Source, message: string): Source {
+  const doubt: Warning = { code: "SOURCE_MAY_BE_PIECE", message };
+  return { ...source, warnings: () => [...(source.warnings?.() ?? []), doubt] };
 }
 
 function incomplete(message: string): SourceError {

@@ -1,49 +1,107 @@
 /**
- * The names of numbered pieces, as `split` and 7-Zip give them: `disk.001`, `disk.002` or `disk.aa`, `disk.ab`.
+ * Finds the numbered files that a file belongs to, as `split`, 7-Zip and people name them: `disk.001`, `disk.part1`, `xaa`.
  */
 import fs from "node:fs";
 import path from "node:path";
 
-const FIRST_PIECE = /^(.*(?:[._-]|part)|x)(0+[01]|aa+)$/s;
+const DECIMAL = "0123456789";
+const HEXADECIMAL = "0123456789abcdef";
+const LETTERS = "abcdefghijklmnopqrstuvwxyz";
+
+/** Stem, counter and extensions of a first piece; the first pattern that finds other files counts. */
+const FIRST_PIECE = [
+  /^(.*?)(0*[01]|a+|A+)()$/s,
+  /^(.*?)(0*[01]|aa+)((?:\.[a-z][a-z\d]*){1,2})$/s,
+  // The stem may end like the counter: `split disk.ova data` begins with `dataaa`.
+  /^(.*)(00|aa)()$/s,
+];
+
+const LATER_PIECE = /^(.*(?:[._-]|part)|x)(\d[\da-f]*|[a-z]{2})$/s;
 
 /** How many names beyond the last piece are tried, to notice a gap. */
 const MAX_GAP = 16;
 
 export interface PieceNames {
-  /** Those that exist without a gap, the first included. */
+  /** Those that exist without a gap, from the first on. */
   readonly names: readonly string[];
-  /** The first name of a gap. */
-  readonly missing: string | undefined;
+  /** The first name of a gap, and the first that exists behind it. */
+  readonly gap: { readonly missing: string; readonly next: string } | undefined;
+  /** `split`: as programs name pieces. `counted`: as they or people may (`disk-01`). `other`: as in `disk1.img`. */
+  readonly style: "split" | "counted" | "other";
 }
 
-/** Undefined unless `first` is a regular file that is named like the first of several pieces. */
-export function piecesFrom(first: string): PieceNames | undefined {
-  const [, stem, start] = FIRST_PIECE.exec(path.basename(first)) ?? [];
-  if (stem === undefined || start === undefined || fs.statSync(first, { throwIfNoEntry: false })?.isFile() !== true)
-    return undefined;
-  const exists = (counter: string): boolean => fs.existsSync(`${path.dirname(first)}/${stem}${counter}`);
-  if (start.endsWith("1") && exists(start.replace(/1$/, "0"))) return undefined;
+/** Undefined unless `file` is a regular file that is named like one of several pieces. */
+export function piecesAround(file: string): PieceNames | undefined {
+  const own = path.basename(file);
+  const exists = (name: string): boolean => isFile(`${path.dirname(file)}/${name}`);
+  const [, stem = "", counter = ""] = LATER_PIECE.exec(own) ?? [];
+  const starts = /^\d/.test(counter) ? ["0", "1"] : ["a"];
+  const firsts = starts.flatMap((start) =>
+    [counter.length, 1].map((width) => stem + start.padStart(width, start === "a" ? "a" : "0")),
+  );
+  for (const first of new Set(counter === "" ? [own] : [...firsts, own])) {
+    for (const pattern of FIRST_PIECE) {
+      const match = pattern.exec(first);
+      const found = match !== null && exists(first) ? piecesFrom(match, exists) : undefined;
+      if (found?.names.includes(own) === true) return found;
+    }
+  }
+  return undefined;
+}
 
-  const names = [stem + start];
+function piecesFrom(
+  [, stem = "", start = "", suffix = ""]: RegExpExecArray,
+  exists: (name: string) => boolean,
+): PieceNames | undefined {
+  const nameOf = (counter: string): string => stem + counter + suffix;
+  const has = (counter: string | undefined): boolean => counter !== undefined && exists(nameOf(counter));
+  const digits = digitsOf(start, has);
+  const names = [nameOf(start)];
   let last = start;
-  for (let next; (next = [successor(last), widened(last)].find((one) => one !== undefined && exists(one))); last = next)
-    names.push(stem + next);
-  const beyond = Array.from({ length: MAX_GAP }, () => (last = successor(last)));
-  if (beyond.some(exists)) return { names, missing: `${stem}${beyond[0]}` };
-  return names.length > 1 ? { names, missing: undefined } : undefined;
+  for (let next; (next = [successor(last, digits), widened(last, digits)].find(has)); last = next)
+    names.push(nameOf(next));
+  // Single letters are extensions too.
+  const reach = /^\D$/.test(start) ? 2 : MAX_GAP;
+  const beyond = Array.from({ length: reach }, () => (last = successor(last, digits)));
+  const next = beyond.find(has);
+  if (next === undefined && names.length === 1) return undefined;
+  const gap = next === undefined ? undefined : { missing: nameOf(beyond[0] ?? ""), next: nameOf(next) };
+  return { names, gap, style: styleOf(stem, start, suffix) };
 }
 
-function successor(counter: string): string {
-  if (/\d/.test(counter)) return String(Number(counter) + 1).padStart(counter.length, "0");
-  const kept = counter.replace(/z+$/, "");
-  const raised =
-    kept === "" ? "a" : kept.slice(0, -1) + String.fromCodePoint((kept.codePointAt(kept.length - 1) ?? 0) + 1);
-  return raised + "a".repeat(counter.length - kept.length);
+function digitsOf(start: string, has: (counter: string) => boolean): string {
+  if (/^a/i.test(start)) return start.startsWith("a") ? LETTERS : LETTERS.toUpperCase();
+  return HEXADECIMAL.slice(DECIMAL.length)
+    .split("")
+    .some((digit) => has(digit.padStart(start.length, "0")))
+    ? HEXADECIMAL
+    : DECIMAL;
+}
+
+function styleOf(stem: string, start: string, suffix: string): PieceNames["style"] {
+  if (/part[._-]?$/i.test(stem) || start.startsWith("aa")) return "split";
+  if (suffix !== "" || !/[._-]$|^x$/.test(stem)) return "other";
+  return /^00+$/.test(start) || (start.length > 2 && stem.endsWith(".")) || stem === "x" ? "split" : "counted";
+}
+
+function successor(counter: string, digits: string): string {
+  if (counter === "") return digits.startsWith("0") ? "1" : digits.charAt(0);
+  const raised = digits.charAt(digits.indexOf(counter.slice(-1)) + 1);
+  return raised === "" ? successor(counter.slice(0, -1), digits) + digits.charAt(0) : counter.slice(0, -1) + raised;
 }
 
 /** GNU split lengthens its counter before it runs out: 9000 follows 89, and zaaa follows yz. */
-function widened(counter: string): string | undefined {
+function widened(counter: string, digits: string): string | undefined {
+  const [before, top] = [digits.slice(-2, -1), digits.slice(-1)];
+  if (!new RegExp(`^${top}*${before}${top}+$`).test(counter)) return undefined;
   const half = counter.length / 2;
-  if (/^9*89+$/.test(counter)) return "9".repeat(half) + "0".repeat(half + 2);
-  return /^z*yz+$/.test(counter) ? "z".repeat(half) + "a".repeat(half + 2) : undefined;
+  return top.repeat(half) + digits.charAt(0).repeat(half + 2);
+}
+
+function isFile(file: string): boolean {
+  try {
+    return fs.statSync(file).isFile();
+  } catch {
+    return false;
+  }
 }

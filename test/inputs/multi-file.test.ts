@@ -35,6 +35,21 @@ describe("numbered pieces with --follow", { skip }, () => {
     ["a raw disk with alphabetic suffixes", "disk.aa", "split -b 300001 disk.img disk."],
     ["a raw disk with split's default names", "xaa", "split -n 7 disk.img"],
     ["more than 100 pieces with two-digit suffixes", "d.00", "split -d -b 16k disk.img d."],
+    ["hexadecimal suffixes", "d.00", "split -x -b 100k disk.img d."],
+    [
+      "counters without padding",
+      "d.part1",
+      "split -d -b 190k disk.img x; n=0; for f in x*; do mv $f d.part$((n+=1)); done",
+    ],
+    ["counters of one letter", "d.a", "split -a1 -b 1M disk.img d."],
+    ["counters without a separator", "dataaa", "split -b 1M disk.img data"],
+    ["counters before an extension", "d00.img", "split -d -b 1M --additional-suffix=.img disk.img d"],
+    [
+      "a stream-optimized VMDK",
+      "v-01",
+      "image vmdk v -o subformat=streamOptimized; split --numeric-suffixes=1 -n 2 v v-",
+    ],
+    ["a fixed VHD", "v.aa", "image vpc v -o subformat=fixed,force_size=on; split -b 1M v v."],
     ["a qcow2", "q.001", "image qcow2 q -c; split -a3 --numeric-suffixes=1 -b 100k q q."],
     ["a tar", "t.part00", "image qcow2 q; tar cf - q | split -d -b 250000 - t.part"],
     ["a sparse tar", "t.00", "fallocate -d disk.img; tar cSf - disk.img | split -d -b 250000 - t."],
@@ -43,7 +58,7 @@ describe("numbered pieces with --follow", { skip }, () => {
     ["a zip archive", "s.zip.001", "7zz a -v200k s.zip disk.img"],
   ]) {
     it(`joins ${what}`, async () => {
-      const { source } = await assertDisk(buildFile(first, line));
+      const { source } = await assertDisk(buildFile(first, line), { strict: true });
       assert.match(source, / to \S+$/);
     });
   }
@@ -56,6 +71,7 @@ describe("numbered pieces with --follow", { skip }, () => {
   for (const [fault, change, message] of [
     ["a missing second piece", "rm d.01", /"d\.01" is missing/],
     ["a missing later piece", "rm d.03", /"d\.03" is missing/],
+    ["a missing last piece", "rm d.05", /last piece is missing/],
     ["a short piece", "truncate -s 100k d.02", /"d\.02" has 102400 bytes/],
     ["a piece that is a link to another", "ln -f d.01 d.02", /same file/],
   ] as const) {
@@ -86,8 +102,38 @@ describe("numbered pieces with --follow", { skip }, () => {
     await assert.rejects(convert(compressed, "null:"), { code: "FORMAT_CORRUPT", remedy: /--follow/ });
   });
 
-  it("does not join numbered disks that are each whole", async () => {
-    await assertDisk(buildFile("vm.01", "cp disk.img vm.01; cp disk.img vm.02"));
+  it("refuses a later piece", async () => {
+    await assertRefused(buildFile("d.01", split), "USAGE", /not the first piece/);
+  });
+
+  for (const [what, line] of [
+    ["a copy", "cp disk.img vm.01; cp disk.img vm.02"],
+    ["a blank disk", "cp disk.img vm.01; truncate -s 2M vm.02"],
+    ["a gap", "cp disk.img vm.01; truncate -s 1M vm.03"],
+    ["a blank disk, as an overlay", "qemu-img create -f qcow2 -b disk.img -F raw vm.01; truncate -s 64k vm.02"],
+    ["a blank disk, as a fixed VHD", "image vpc vm.01 -o subformat=fixed,force_size=on; truncate -s 1M vm.02"],
+    ["an image, compressed", "gzip < disk.img > vm.01; qemu-img create -f qcow2 vm.02 1M"],
+  ]) {
+    it(`reads a whole disk alone, and without a warning, beside ${what}`, async () => {
+      const first = buildFile("vm.01", line);
+      assert.equal((await assertDisk(first, { strict: true })).source, first);
+      if (!line.includes("-b disk.img")) await convert(first, "null:", { strict: true });
+    });
+  }
+
+  it("warns if only the names tell whether a disk's unused end continues in the next file", async () => {
+    for (const [first, second, size] of [
+      ["d-01", "d-02", 3 << 20],
+      ["d.aa", "d.ab", 4 << 20],
+    ] as const) {
+      const line = `cp disk.img ${first}; truncate -s 3M ${first}; truncate -s 1M ${second}`;
+      const { virtualSize, warnings } = await convert(buildFile(first, line), "null:", { follow: true });
+      assert.deepEqual([virtualSize, warnings[0]?.code], [size, "SOURCE_MAY_BE_PIECE"]);
+    }
+  });
+
+  it("refuses to guess if nothing tells", async () => {
+    await assertRefused(buildFile("d-01", "truncate -s 1M d-01 d-02"), "USAGE", /cannot tell/);
   });
 });
 

@@ -1,0 +1,109 @@
+/**
+ * Decides whether numbered files are pieces of one file, or separate disks.
+ *
+ * The first file's own structure decides where it can, then what the next file begins with, and only then names and lengths.
+ */
+import fs from "node:fs";
+import { classifyHead, mayBeDisk } from "../../formats/archives/classify-member.ts";
+import type { MemberClass } from "../../formats/archives/classify-member.ts";
+import { TAIL_LENGTH } from "../../formats/disk-format.ts";
+import type { DiskFormat, Extent } from "../../formats/disk-format.ts";
+import { FormatError } from "../../formats/errors.ts";
+import { requiredSize } from "../../formats/identify/required-size.ts";
+import { detectFormat } from "../../formats/registry.ts";
+import { SourceError } from "../errors.ts";
+import { driveParser } from "../io/drive-parser.ts";
+import { extentsAhead } from "../io/extents-ahead.ts";
+import type { RandomAccess } from "../io/random-access.ts";
+import { readHead } from "../unwrap/detect-image.ts";
+import { openFile } from "./file.ts";
+import type { PieceNames } from "./piece-names.ts";
+
+export type Verdict = "whole" | "likely-whole" | "unclear" | "likely-pieces" | "pieces";
+
+const SECTOR = 512;
+
+interface Examined extends MemberClass {
+  readonly size: number;
+  /** What its own structure says of its length. `spare`: a raw disk with unused space at its end. */
+  readonly length: "complete" | "short" | "spare" | "unknown";
+}
+
+export async function judgePieces(folder: string, { names, gap, style }: PieceNames): Promise<Verdict> {
+  const paths = [...names, ...(gap === undefined ? [] : [gap.next])].map((name) => `${folder}/${name}`);
+  const next = await reading(paths[1], async (file) => classifyHead(await readHead(file)));
+  const first = await reading(paths[0], (file) => examine(file, next));
+  if (first === undefined || first.length === "complete") return "whole";
+
+  const sizes = paths.map((file) => fs.statSync(file).size);
+  if (first.minSize === sizes.reduce((sum, size) => sum + size)) return "pieces";
+  // `split -n` may give the remainder to the last piece.
+  const isNextLarger = (sizes[1] ?? 0) > first.size + sizes.length;
+  if (first.length === "short") {
+    if (first.kind !== "raw" || !(isNextLarger || (next?.isCertain === true && mayBeDisk(next)))) return "pieces";
+    return style === "split" ? "likely-pieces" : "likely-whole";
+  }
+  // A boot sector's two bytes alone occur by chance.
+  const beginsDisk = next !== undefined && mayBeDisk(next) && (next.kind !== "raw" || next.minSize !== undefined);
+  if (beginsDisk || isNextLarger) {
+    // Pieces that were cut by hand may have any length, and one may happen to begin with a partition.
+    const mayBeCut = style === "split" && (first.kind === "unknown" || !beginsDisk) && first.length !== "spare";
+    return mayBeCut ? "likely-pieces" : "whole";
+  }
+  if (first.kind === "wrapped") return style === "other" && gap !== undefined ? "whole" : "pieces";
+  if (first.length === "unknown" && style === "split") return "pieces";
+  const hasShortLast = sizes.length > 2 && sizes[1] === first.size && (sizes.at(-1) ?? 0) < first.size;
+  if (style !== "other" && first.size % SECTOR !== 0) return "pieces";
+  if (style === "split" || (style === "counted" && hasShortLast)) return "likely-pieces";
+  return first.length === "spare" || style === "other" ? "likely-whole" : "unclear";
+}
+
+/** Undefined if the file cannot be opened, which is reported only if it is needed. */
+async function reading<T>(path: string | undefined, use: (file: RandomAccess) => Promise<T>): Promise<T | undefined> {
+  using stack = new DisposableStack();
+  try {
+    const { file } = stack.adopt(openFile(path ?? ""), (source) => source.close());
+    return file && (await use(file));
+  } catch (error) {
+    if (error instanceof SourceError) return undefined;
+    throw error;
+  }
+}
+
+async function examine(file: RandomAccess, next: MemberClass | undefined): Promise<Examined> {
+  const { size } = file;
+  const head = await readHead(file);
+  const content = classifyHead(head);
+  const withLength = (length: Examined["length"]): Examined => ({ ...content, size, length });
+  // Two images are two disks, even if the first is damaged.
+  if (content.kind === "image" && next?.kind === "image") return withLength("complete");
+  if (content.kind === "wrapped") return withLength("unknown");
+  const tail = new Uint8Array(Math.min(TAIL_LENGTH, size));
+  await file.readAt(tail, size - tail.length);
+  const format = detectFormat(head, tail);
+  if (format.name !== "raw") return withLength((await isCompleteImage(file, format)) ? "complete" : "short");
+  const required = requiredSize(head)?.minSize ?? 0;
+  if (required > size) return withLength("short");
+  // A GPT also states where its backup is.
+  const described = Math.max(required, content.minSize ?? 0);
+  if (described === size) return withLength("complete");
+  return withLength(described === 0 ? "unknown" : "spare");
+}
+
+async function isCompleteImage(file: RandomAccess, format: DiskFormat): Promise<boolean> {
+  // A grain's length is only a bound, which may exceed a complete file.
+  const isOutside = (extent: Extent): boolean =>
+    extent.kind === "data" &&
+    extent.stored.encoding !== "inline" &&
+    extent.stored.offset + (extent.stored.encoding === "vmdk-grain" ? 1 : extent.stored.length) > file.size;
+  try {
+    const links = format.links && (await driveParser(format.links(file.size), file));
+    if (links?.kind === "extents") return true;
+    const image = links?.image ?? (await driveParser(format.open(file.size), file));
+    for await (const extents of extentsAhead(image, file)) if (extents.some(isOutside)) return false;
+    return true;
+  } catch (error) {
+    if (error instanceof FormatError) return false;
+    throw error;
+  }
+}
