@@ -14,8 +14,9 @@ import type { MemberClass } from "./classify-member.ts";
 import type { ArchiveEntry } from "./compressed-archive.ts";
 import { MAX_MANIFEST_LENGTH, manifestTooLong } from "./manifest.ts";
 import type { DigestAlgorithm, ManifestDigest } from "./manifest.ts";
-import { doubtAbout, refuseXvaPiece, rivalOf } from "./member-doubts.ts";
+import { doubtAbout, misnamedOf, refuseXvaPiece, rivalOf } from "./member-doubts.ts";
 import type { ClassifiedMember } from "./member-doubts.ts";
+import { cleaned, isArchiveName, isCalled, leadsInto } from "./member-names.ts";
 import { OvaChunks } from "./ova-chunks.ts";
 import { digestDiffers, OvaPackage } from "./ova-package.ts";
 import type { HashBytes } from "./ova-package.ts";
@@ -23,7 +24,7 @@ import { MAX_OVF_LENGTH, tooLong } from "./ova.ts";
 import { listed, quoted } from "./shown-names.ts";
 
 export interface MemberChoiceOptions {
-  /** `--member`: a member's whole name, or its base name where that is unique. */
+  /** `--member`: a member's whole name, its last parts where they are unique, or the name of an OVF descriptor. */
   readonly member: string | undefined;
   readonly hash: HashBytes;
 }
@@ -49,6 +50,9 @@ export interface ChosenMember {
 
 /** Names are kept to the end because the descriptor may come last. This allows 65,536 names of 128 characters. */
 const MAX_NAMES_LENGTH = 8 * 1024 * 1024;
+
+/** In a stream, a `maybe` up to this size is buffered; a larger one is chosen at once, unless it is known to be no disk. */
+export const MAX_KEPT_MEMBER = 8 * 1024 * 1024;
 
 const NAME_IT = "Select one with --member NAME.";
 const NO_DISK = { holdsDisk: false } as const;
@@ -98,14 +102,18 @@ class Remembered implements ClassifiedMember {
  * bootable before `finish`. If that names another member, throw `tooLate`.
  *
  * In both cases, check every member with `checkMemberEnd` once the file's length is known, and call `checkDigest` last.
- * Only the digests of the disk and the descriptor are verified. With `member` the descriptor is not read, so errors in
- * it do not matter.
+ * Only the digests of the disk and the descriptor are verified. With `member` the descriptor counts only for a disk in
+ * chunks, so errors in it do not matter.
  */
 export class MemberChoice {
   readonly #options: MemberChoiceOptions;
-  readonly #ova = new OvaPackage();
+  /** The descriptor that was named in place of a member. The others, and their manifests, are skipped. */
+  readonly #descriptor: string | undefined;
+  readonly #ova: OvaPackage;
   readonly #members = new Map<string, Remembered>();
   readonly #others: string[] = []; // the first few names that do not match `member`, for the error message
+  /** The first two members that may be archives with `member` in them. */
+  readonly #inner: Remembered[] = [];
   readonly #doubts: Warning[] = [];
   readonly #extentsOf = new Map<string, readonly string[]>();
   #chunks: OvaChunks | undefined;
@@ -115,7 +123,9 @@ export class MemberChoice {
   #taken: { readonly name: string; readonly index: number } | undefined;
 
   constructor(options: MemberChoiceOptions) {
-    this.#options = options;
+    this.#descriptor = isDescriptor(options.member ?? "") ? options.member : undefined;
+    this.#options = this.#descriptor === undefined ? options : { ...options, member: undefined };
+    this.#ova = new OvaPackage(this.#options.member);
   }
 
   /**
@@ -125,12 +135,16 @@ export class MemberChoice {
     const { name, size = 0 } = member;
     const index = this.#count++;
     if (MACOS_METADATA.test(name) && content.kind === "document") return "skip";
+    if (this.#isOfOtherPackage(name)) return "skip";
     this.#sawDescriptor ||= isDescriptor(name);
     this.#remember(name, new Remembered(member, content, index));
     const verdict =
       this.#options.member === undefined ? this.#judge(name, size, content) : this.#judgeNamed(name, size);
     if (verdict === "take" || verdict === "maybe") this.#taken = { name, index };
-    return verdict;
+    // A stream keeps a small member, but could not take back a large one.
+    const isKept =
+      this.#taken === undefined && this.#inner[0]?.index === index && (member.size ?? Infinity) <= MAX_KEPT_MEMBER;
+    return isKept ? "maybe" : verdict;
   }
 
   /**
@@ -141,9 +155,11 @@ export class MemberChoice {
   learn(name: string, bytes: Uint8Array): void {
     if (isManifest(name)) {
       this.#ova.addManifest(name, bytes);
-    } else {
+    } else if (this.#options.member === undefined) {
       this.#ova.addDescriptor(name, bytes);
       this.#ova.onlyDisk();
+    } else if (isInChunks(this.#options.member, bytes)) {
+      this.#ova.addDescriptor(name, bytes);
     }
   }
 
@@ -185,6 +201,10 @@ export class MemberChoice {
    *         FORMAT_INVALID (the archive is empty, or the OVA's disk is missing), FORMAT_CORRUPT (the descriptor's digest)
    */
   finish(): ChosenMember {
+    if (this.#descriptor !== undefined && !this.#sawDescriptor) throw this.#noSuchFile(this.#descriptor);
+    const [inner, second] = this.#inner;
+    if (this.#members.size === 0 && inner !== undefined && second === undefined)
+      return { name: inner.name, index: inner.index, digest: undefined, warnings: [] };
     const name = this.#options.member === undefined ? this.#decide() : this.#decideNamed(this.#options.member);
     const { index = 0, size = 0 } = this.#members.get(name) ?? {};
     if (!this.#sawDescriptor) return { name, index, digest: undefined, warnings: this.#doubts };
@@ -203,14 +223,24 @@ export class MemberChoice {
   /** The error for a stream whose provisional choice was wrong and whose source cannot be read again. */
   tooLate(chosen: ChosenMember): FormatError {
     const message = `the disk ${quoted(chosen.name)} was identified only after the stream had passed it`;
+    const isInner = this.#inner[0]?.index === chosen.index;
+    const name = isInner ? `${chosen.name}/${this.#options.member}` : chosen.name;
     return new FormatError("FORMAT_UNSUPPORTED", message, {
-      remedy: `Select it with --member ${quoted(chosen.name)}.`,
+      remedy: `Select it with --member ${listed([name])}.`,
     });
+  }
+
+  #isOfOtherPackage(name: string): boolean {
+    if (this.#descriptor === undefined || !(isDescriptor(name) || isManifest(name))) return false;
+    if (isCalled(name.replace(/\.\w+$/, ""), this.#descriptor.replace(/\.\w+$/, ""))) return false;
+    if (this.#others.length < MAX_OTHERS) this.#others.push(name);
+    return true;
   }
 
   #remember(name: string, member: Remembered): void {
     const { member: wanted } = this.#options;
-    if (wanted !== undefined && !isCalled(name, wanted)) {
+    if (wanted !== undefined && !isCalled(name, wanted) && !leadsInto(name, wanted)) {
+      if (isArchiveName(name) && this.#inner.length < 2) this.#inner.push(member);
       if (this.#others.length < MAX_OTHERS) this.#others.push(name);
       return;
     }
@@ -230,6 +260,7 @@ export class MemberChoice {
     }
     if (isManifest(name)) return readManifest(size);
     if (this.#ova.hasDescriptor) return this.#ova.refersTo(this.#ova.onlyDisk().href, name) ? "take" : "skip";
+    if (this.#descriptor !== undefined) return "skip";
     const taken = this.#taken;
     const rival = taken === undefined || taken.name === name ? undefined : this.#members.get(taken.name);
     // A VMDK descriptor is never the disk itself, so it must not stand in the way of its extent.
@@ -240,7 +271,8 @@ export class MemberChoice {
 
   #judgeNamed(name: string, size: number): Verdict {
     const wanted = cleaned(this.#options.member ?? "");
-    if (name === wanted) return "take";
+    if (name === wanted || leadsInto(name, wanted)) return "take";
+    if (isDescriptor(name) && size <= MAX_OVF_LENGTH && !this.#ova.hasDescriptor) return "read";
     if (isManifest(name)) return readManifest(size);
     const isFirst = this.#taken === undefined || this.#taken.name === name;
     return isCalled(name, wanted) && isFirst ? "maybe" : "skip";
@@ -285,7 +317,7 @@ export class MemberChoice {
     const rest = members.filter((member) => member !== disk);
     const doubt = doubtAbout(disk, rest);
     if (doubt !== undefined) throw ambiguous(`${doubt}; it contains`, names);
-    const rival = rivalOf(disk, rest);
+    const rival = rivalOf(disk, rest) ?? misnamedOf(rest);
     if (rival !== undefined) {
       const message = `took ${quoted(disk.name)} for the disk, and ignored the unidentified ${quoted(rival.name)}`;
       this.#doubts.push({ code: "ARCHIVE_MEMBER_IGNORED", message });
@@ -306,14 +338,16 @@ export class MemberChoice {
     const wanted = cleaned(member);
     if (this.#members.has(wanted)) return wanted;
     const [first, ...others] = this.#members.keys();
-    if (first === undefined) {
-      const more = this.#count > this.#others.length ? " and more" : "";
-      const message = `the archive has no file ${quoted(member)}; it contains ${listed(this.#others) || "no files"}${more}`;
-      throw new FormatError("FORMAT_UNRECOGNISED", message, { context: { members: this.#others } });
-    }
+    if (first === undefined) throw this.#noSuchFile(member);
     if (others.length > 0)
       throw ambiguous(`${others.length + 1} files are named ${quoted(member)}`, [first, ...others]);
     return first;
+  }
+
+  #noSuchFile(member: string): FormatError {
+    const more = this.#count > this.#others.length ? " and more" : "";
+    const message = `the archive has no file ${quoted(member)}; it contains ${listed(this.#others) || "no files"}${more}`;
+    return new FormatError("FORMAT_UNRECOGNISED", message, { context: { members: this.#others } });
   }
 
   #warnings(name: string, size: number, isListed: boolean): Warning[] {
@@ -321,6 +355,10 @@ export class MemberChoice {
     if (this.#ova.hasManifest && !isListed) {
       const message = `the OVA's manifest does not list ${quoted(name)}, so its checksum is not verified`;
       warnings.push({ code: "OVA_DISK_NOT_IN_MANIFEST", message });
+    }
+    if (this.#ova.hasOnlyOtherManifests && this.#options.member === undefined) {
+      const message = `no manifest has the name of the OVF descriptor, so ${quoted(name)} is not verified`;
+      warnings.push({ code: "OVA_MANIFEST_UNCHECKED", message });
     }
     const declared = this.#options.member === undefined ? this.#ova.onlyDisk().fileSize : undefined;
     if (declared !== undefined && declared !== size) {
@@ -364,6 +402,18 @@ function ambiguous(what: string, names: readonly string[], context: object = {})
   });
 }
 
+/** False too for a descriptor that cannot be read. */
+function isInChunks(member: string, descriptor: Uint8Array): boolean {
+  try {
+    const ova = new OvaPackage(member);
+    ova.addDescriptor("", descriptor);
+    return ova.onlyDisk().chunkSize !== undefined;
+  } catch (error) {
+    if (error instanceof FormatError) return false;
+    throw error;
+  }
+}
+
 function readManifest(size: number): Verdict {
   if (size > MAX_MANIFEST_LENGTH) throw manifestTooLong(size);
   return "read";
@@ -375,13 +425,4 @@ function isDescriptor(name: string): boolean {
 
 function isManifest(name: string): boolean {
   return /\.mf$/i.test(name);
-}
-
-/** True if `wanted` is the full name or the base name. */
-function isCalled(name: string, wanted: string): boolean {
-  return name === cleaned(wanted) || name.slice(name.lastIndexOf("/") + 1) === cleaned(wanted);
-}
-
-function cleaned(name: string): string {
-  return name.replace(/^(?:\.?\/)+/, "");
 }

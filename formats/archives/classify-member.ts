@@ -34,7 +34,11 @@ export interface MemberClass {
 }
 
 /** A file with such a name is meant to be the disk, even if it holds an error page or a Git LFS pointer. */
-const DISK_NAME = /\.(?:img|raw|qcow2?|vmdk|vhdx?|vdi|iso)(?:\.(?:gz|xz|zst|bz2|lz4))?$/i;
+const DISK_NAME = /(?<!-ctk)\.(?:img|raw|qcow2?|vmdk|vhdx?|vdi|iso|ova)(?:\.(?:gz|xz|zst|bz2|lz4|lzma|zip|7z))?$/i;
+
+export function isDiskName(name: string): boolean {
+  return DISK_NAME.test(name);
+}
 
 /** @param head the first 64 KiB of the content, or all of it */
 export function classifyHead(head: Uint8Array): MemberClass {
@@ -81,10 +85,11 @@ export async function classifyMember(head: Uint8Array, options: DecodeOptions): 
   }
 }
 
-/** True for a file of a container image or artifact that gives way to any other: a note, a program, a cloud-init volume. */
+/** True for a file of a container image or artifact that gives way to any other: a note, a marker, a program, a cloud-init volume. */
 export async function isBesideDisk(name: string, head: Uint8Array, options: DecodeOptions): Promise<boolean> {
   const { kind, isCompanion = false } = await classifyMember(head, options);
-  return isCompanion || ((kind === "document" || head.length === 0) && !DISK_NAME.test(name));
+  const isTiny = kind === "unknown" && head.length < HEAD_LENGTH;
+  return isCompanion || ((kind === "document" || isTiny) && !isDiskName(name));
 }
 
 export function mayBeDisk({ kind }: MemberClass): boolean {

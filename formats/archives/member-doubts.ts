@@ -2,6 +2,7 @@
  * Reasons not to trust the one member of an archive that looks like a disk.
  */
 import { FormatError } from "../errors.ts";
+import { isDiskName, mayBeDisk } from "./classify-member.ts";
 import type { MemberClass } from "./classify-member.ts";
 import { quoted } from "./shown-names.ts";
 
@@ -16,6 +17,8 @@ const PIECE_COUNTER = /\d+|(?<=^x|\/x|[._-]|part)[a-z]{2}$/g;
 /** Returns a reason to doubt that `disk` is the whole disk, or undefined. */
 export function doubtAbout(disk: ClassifiedMember, others: readonly ClassifiedMember[]): string | undefined {
   if (isRootFilesystem([disk, ...others])) return "the archive is a root filesystem, not a disk image";
+  const misnamed = disk.isCompanion === true ? misnamedOf(others) : undefined;
+  if (misnamed !== undefined) return `${quoted(misnamed.name)} is named like a disk, but does not look like one`;
   // An image needs no such check: its tables reveal missing parts.
   if (disk.kind !== "image") {
     const stem = disk.name.replace(PIECE_COUNTER, "#");
@@ -34,6 +37,11 @@ export function rivalOf(disk: ClassifiedMember, others: readonly ClassifiedMembe
     .sort((a, b) => b.size - a.size);
   if (disk.kind !== "image" && rest.reduce((sum, { size }) => sum + size, 0) > disk.size) return rest[0];
   return rest.find(({ kind, size }) => kind === "unknown" && size > 0 && size >= disk.size && size % 512 === 0);
+}
+
+/** A member that was probably meant to be the disk, but holds something else, such as an error page. */
+export function misnamedOf(others: readonly ClassifiedMember[]): ClassifiedMember | undefined {
+  return others.find((other) => isDiskName(other.name) && !mayBeDisk(other));
 }
 
 function isRootFilesystem(members: readonly ClassifiedMember[]): boolean {

@@ -8,6 +8,7 @@
 import { FormatError } from "../errors.ts";
 import { parseManifest } from "./manifest.ts";
 import type { DigestAlgorithm, ManifestDigest } from "./manifest.ts";
+import { isCalled, spellingsOf } from "./member-names.ts";
 import { parseOvf } from "./ova.ts";
 import type { OvfDisk } from "./ova.ts";
 import { listed, quoted } from "./shown-names.ts";
@@ -25,6 +26,12 @@ export class OvaPackage {
   /** A disk in chunks needs a lookup for each of them. */
   #parsed: { readonly bytes: Uint8Array; readonly digests: Map<string, ManifestDigest> } | undefined;
   readonly #manifests = new Map<string, Uint8Array>();
+  readonly #wanted: string | undefined;
+
+  /** @param wanted only the disk whose file has this name counts */
+  constructor(wanted?: string) {
+    this.#wanted = wanted;
+  }
 
   get hasDescriptor(): boolean {
     return this.#descriptor !== undefined;
@@ -48,7 +55,7 @@ export class OvaPackage {
    * @throws FormatError FORMAT_UNSUPPORTED if there are several or none, or if it cannot be read on its own
    */
   onlyDisk(): OvfDisk & { readonly href: string } {
-    const disks = (this.#descriptor?.disks ?? []).filter(hasFile);
+    const disks = this.#disks();
     const [disk, ...others] = disks;
     if (disk === undefined) {
       throw new FormatError("FORMAT_UNSUPPORTED", "the OVF descriptor lists no disk file", { remedy: NAME_IT });
@@ -65,6 +72,16 @@ export class OvaPackage {
       throw new FormatError("FORMAT_UNSUPPORTED", message, { remedy: "Export the virtual machine without snapshots." });
     }
     return disk;
+  }
+
+  /** False if the descriptor has no disk of the wanted name. */
+  get hasDisk(): boolean {
+    return this.#disks().length > 0;
+  }
+
+  /** True if there are manifests, but none is the descriptor's. */
+  get hasOnlyOtherManifests(): boolean {
+    return this.#manifests.size > 0 && !this.hasManifest;
   }
 
   /** True if the descriptor's `href` means the member `name`. */
@@ -103,6 +120,13 @@ export class OvaPackage {
       throw digestDiffers(name, digest.algorithm);
   }
 
+  #disks(): (OvfDisk & { readonly href: string })[] {
+    const wanted = this.#wanted;
+    return (this.#descriptor?.disks ?? [])
+      .filter(hasFile)
+      .filter(({ href }) => wanted === undefined || spellingsOf(href).some((name) => isCalled(name, wanted)));
+  }
+
   /** Returns the only manifest, or the one with the same base name as the descriptor. */
   #manifestBytes(): { readonly name: string; readonly bytes: Uint8Array } | undefined {
     const [first, ...others] = [...this.#manifests].map(([name, bytes]) => ({ name, bytes }));
@@ -122,24 +146,10 @@ export function digestDiffers(name: string, algorithm: DigestAlgorithm): FormatE
   );
 }
 
-/** The file names that a reference may mean. */
-export function spellingsOf(href: string): readonly string[] {
-  return [href, decoded(href)].map((path) => path.replace(/^(?:\.\/)+/, ""));
-}
-
 function hasFile(disk: OvfDisk): disk is OvfDisk & { readonly href: string } {
   return disk.href !== undefined;
 }
 
 function folderOf(name: string): string {
   return name.slice(0, name.lastIndexOf("/") + 1);
-}
-
-/** Percent-decodes `href`, or returns it unchanged if it is not validly encoded. */
-function decoded(href: string): string {
-  try {
-    return decodeURIComponent(href);
-  } catch {
-    return href;
-  }
 }

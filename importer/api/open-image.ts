@@ -29,7 +29,7 @@ export async function unwrapImage({ options, decoding, resources }: Call, source
   const unwrapped = await unwrapSource(source, {
     ...decoding,
     format: options.format,
-    member: options.member,
+    member: source.usedMember === true ? undefined : options.member,
     archives: true,
     follow: options.follow === true ? { resources } : undefined,
     resources,

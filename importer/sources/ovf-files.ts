@@ -6,10 +6,14 @@ import path from "node:path";
 import { pipeline } from "node:stream/promises";
 import { pack } from "tar-stream";
 import { classifyHead } from "../../formats/archives/classify-member.ts";
+import { MAX_MANIFEST_LENGTH } from "../../formats/archives/manifest.ts";
+import { spellingsOf } from "../../formats/archives/member-names.ts";
 import { MAX_OVF_LENGTH, tooLong } from "../../formats/archives/ova.ts";
 import { chunkName } from "../../formats/archives/ova-chunks.ts";
-import { OvaPackage, spellingsOf } from "../../formats/archives/ova-package.ts";
+import { OvaPackage } from "../../formats/archives/ova-package.ts";
 import { quoted } from "../../formats/archives/shown-names.ts";
+import type { Warning } from "../../formats/disk-format.ts";
+import { decodeText } from "../../formats/text.ts";
 import { asError } from "../errors.ts";
 import { openLocalAccess } from "../io/random-access.ts";
 import type { RandomAccess } from "../io/random-access.ts";
@@ -36,13 +40,13 @@ export async function openOvfFiles(
   if (file.size > MAX_OVF_LENGTH) throw tooLong(file.size);
   const bytes = new Uint8Array(file.size);
   await file.readAt(bytes, 0);
-  const ova = new OvaPackage();
+  const ova = new OvaPackage(options.member);
   const own = path.basename(descriptor);
   ova.addDescriptor(own, bytes);
 
   const exists = (name: string): boolean => fs.existsSync(`${path.dirname(descriptor)}/${name}`);
   const manifests = [".mf", ".MF"].map((suffix) => own.replace(/\.ovf$/i, suffix)).filter(exists);
-  const disk = options.member === undefined ? diskFiles(ova, exists) : [options.member];
+  const disk = options.member === undefined || ova.hasDisk ? diskFiles(ova, exists) : [options.member];
   const directory = new ImageDirectory(descriptor, options);
   const files = [own, ...manifests.slice(0, 1), ...disk].map((name) => ({
     name,
@@ -58,7 +62,28 @@ export async function openOvfFiles(
   };
   packAll().catch((error: unknown) => archive.destroy(asError(error)));
   const size = files.reduce((sum, { part }) => sum + part.size, 0);
-  return { ...source, size, file: undefined, stream: () => packed.stream() };
+  const unchecked = manifests.length === 0 ? uncheckedManifests(path.dirname(descriptor), disk[0] ?? "") : [];
+  const warnings = (): Warning[] => [...(source.warnings?.() ?? []), ...unchecked];
+  return { ...source, size, file: undefined, stream: () => packed.stream(), warnings };
+}
+
+/** A descriptor that was renamed leaves its manifest behind. Those of other machines do not list this disk. */
+function uncheckedManifests(folder: string, disk: string): Warning[] {
+  const listsDisk = (file: string): boolean => {
+    try {
+      const stat = fs.statSync(file);
+      return stat.isFile() && stat.size <= MAX_MANIFEST_LENGTH && decodeText(fs.readFileSync(file)).includes(disk);
+    } catch {
+      return false;
+    }
+  };
+  return fs
+    .globSync("*.[mM][fF]", { cwd: folder })
+    .filter((name) => listsDisk(`${folder}/${name}`))
+    .map((name) => ({
+      code: "OVA_MANIFEST_UNCHECKED",
+      message: `the manifest ${quoted(name)} was not checked, because it does not have the name of the OVF descriptor`,
+    }));
 }
 
 /** At least one name, so that opening it reports a missing file. */

@@ -25,6 +25,8 @@ export interface Source {
   readonly download?: Download;
   /** A hypervisor serves the guest's own bytes, which may start like any image. */
   readonly isGuestDisk?: boolean;
+  /** `--member` has selected these bytes, so it does not apply to an archive in them. */
+  readonly usedMember?: boolean;
   /** The format that a hypervisor exports. Anything else is an error. */
   readonly format?: DiskFormat["name"];
   /** The disk's size in bytes, as a hypervisor states it. An image of another size is an error. */

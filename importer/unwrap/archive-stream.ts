@@ -6,7 +6,7 @@
  * look like a disk is buffered in case no better one follows.
  */
 import type { Archive } from "../../formats/archives/archive.ts";
-import { checkDigest } from "../../formats/archives/choose-member.ts";
+import { checkDigest, MAX_KEPT_MEMBER } from "../../formats/archives/choose-member.ts";
 import type { ChosenMember } from "../../formats/archives/choose-member.ts";
 import type { ArchiveContext, CompressedArchive } from "../../formats/archives/compressed-archive.ts";
 import { bytesStream } from "../../formats/byte-stream.ts";
@@ -21,12 +21,11 @@ import { MemberWalker } from "./member-walker.ts";
 import type { ListEntries } from "./member-walker.ts";
 import { tarEntries } from "./tar-entries.ts";
 
-/** A fallback candidate up to this size is buffered; a larger one is chosen at once, unless it is known to be no disk. */
-export const MAX_KEPT_MEMBER = 8 * 1024 * 1024;
-
 export interface MemberStreamOptions extends Partial<Omit<ArchiveContext, "pause">> {
   /** The disk is declared to be raw, so it may begin like any document. */
   readonly isRaw?: boolean;
+  /** Called with the name of the member that is delivered. */
+  readonly onTaken?: (name: string) => void;
   /** Called at the end of the archive, with its warnings. */
   readonly onChosen?: (chosen: ChosenMember) => void;
 }
@@ -45,6 +44,7 @@ export async function openMemberStream(
   };
   try {
     const taken = await untilTaken(walker, options.isRaw === true);
+    options.onTaken?.(taken.name);
     // Hashing for a manifest that may come later would double the time of an archive that has its own CRCs.
     const hashes = archive.name === "tar" || walker.choice.sawPackageFiles;
     const digests = new MemberDigests(hashes ? walker.choice.digestsWanted : []);
@@ -91,6 +91,7 @@ function refusedDocument(start: Uint8Array): ByteStream {
 }
 
 interface Taken {
+  readonly name: string;
   readonly index: number;
   readonly content: ByteStream;
 }
@@ -113,13 +114,13 @@ async function untilTaken(walker: MemberWalker, isRaw: boolean): Promise<Taken> 
     const { verdict, content } = await walker.consider(entry);
     if (verdict !== "take" && verdict !== "maybe") continue;
     const { index } = entry;
-    const { size = MAX_KEPT_MEMBER } = entry.member;
+    const { name, size = MAX_KEPT_MEMBER } = entry.member;
     const mayBeRaw = isRaw || content.isCertain !== true;
-    if (verdict === "take" || (size > MAX_KEPT_MEMBER && mayBeRaw)) return { index, content: entry.open() };
+    if (verdict === "take" || (size > MAX_KEPT_MEMBER && mayBeRaw)) return { name, index, content: entry.open() };
     const length = Math.min(size, MAX_KEPT_MEMBER);
     const { head, stream } = await PeekedStream.peek(entry.open(), length + 1);
-    if (head.length > length && mayBeRaw) return { index, content: stream };
-    kept = { index, content: head.length > length ? refusedDocument(head) : bytesStream(head) };
+    if (head.length > length && mayBeRaw) return { name, index, content: stream };
+    kept = { name, index, content: head.length > length ? refusedDocument(head) : bytesStream(head) };
   }
   const chosen = walker.choice.finish();
   if (kept?.index !== chosen.index) throw walker.choice.tooLate(chosen);

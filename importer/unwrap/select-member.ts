@@ -1,13 +1,13 @@
 /**
  * Chooses the disk of an archive with random access, before any of it is written.
  */
+import { MAX_KEPT_MEMBER } from "../../formats/archives/choose-member.ts";
 import type { ChosenMember } from "../../formats/archives/choose-member.ts";
 import { IndexUnusable } from "../../formats/archives/compressed-archive.ts";
 import { SplitDisk } from "../../formats/archives/split-disk.ts";
 import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import type { Resources } from "../system/resources.ts";
-import { MAX_KEPT_MEMBER } from "./archive-stream.ts";
 import { MemberWalker } from "./member-walker.ts";
 import type { ListEntries } from "./member-walker.ts";
 

@@ -7,6 +7,7 @@
  */
 import type { ChosenMember } from "../../formats/archives/choose-member.ts";
 import type { CompressedArchive } from "../../formats/archives/compressed-archive.ts";
+import { wantedWithin } from "../../formats/archives/member-names.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
@@ -83,11 +84,12 @@ interface Detected extends Findings {
  */
 export async function unwrapFile(
   outer: RandomAccess,
-  options: UnwrapOptions,
+  given: UnwrapOptions,
   counted: (stream: ByteStream) => ByteStream = (stream) => stream,
 ): Promise<Unwrapped> {
   const found = noFindings();
   let file = outer;
+  let options = given;
   for (;;) {
     const head = await readHead(file);
     const wrapper = wrapperOf(head, options);
@@ -101,6 +103,7 @@ export async function unwrapFile(
       return await unwrapStream(counted(new FileStream(file)), options, () => Promise.resolve(file), found);
     addWrapper(found, wrapper);
     addMember(found, member);
+    options = within(member.name, options);
     if (member.split !== undefined) return { ...found, ...member.split, file: member.file, stream: undefined };
     if (member.checkedStream !== undefined)
       return await unwrapStream(counted(member.checkedStream), options, undefined, found);
@@ -114,10 +117,11 @@ export async function unwrapFile(
  */
 export async function unwrapStream(
   outer: ByteStream,
-  options: UnwrapOptions,
+  given: UnwrapOptions,
   randomAccess?: OpenIndex,
   found: Findings = noFindings(),
 ): Promise<Unwrapped> {
+  let options = given;
   const decoding = { ...options, onNote: (note: Warning) => void found.notes.push(note) };
   let bytes = outer;
   try {
@@ -153,12 +157,14 @@ export async function unwrapStream(
         bytes = await openMemberStream(wrapper, stream, options.member, {
           ...reading,
           isRaw: options.format === "raw",
+          onTaken: (name) => (options = within(name, options)),
           onChosen: (chosen) => addMember(found, chosen),
         });
         continue;
       }
       addMember(found, selection.chosen);
       bytes = selectedStream(wrapper.name, stream, streamWalker(wrapper, stream, options.member, reading), selection);
+      options = within(selection.chosen.name, options);
       if (selection.split !== undefined) return { ...found, ...selection.split, file: undefined, stream: bytes };
     }
   } catch (error) {
@@ -185,6 +191,10 @@ async function selectFromIndex(
     if (error instanceof SourceError) return undefined;
     throw error;
   }
+}
+
+function within(member: string, options: UnwrapOptions): UnwrapOptions {
+  return { ...options, member: wantedWithin(member, options.member) };
 }
 
 function selecting(options: UnwrapOptions): Omit<SelectOptions, "member"> {

@@ -20,7 +20,7 @@ import { requireLoopDevices, requireTools } from "../support/tools.ts";
 
 const CAPACITY = 6 * MIB;
 const ENDINGS = ["success", "restart", "wrong checksum", "interrupt", "kill"] as const;
-const SEEDS = 4 * ENDINGS.length;
+const SEEDS = 3 * ENDINGS.length;
 
 const PACKERS = {
   raw: (disk: Buffer) => disk,

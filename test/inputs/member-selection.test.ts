@@ -16,6 +16,7 @@ import {
 } from "../support/builders/container-image.ts";
 import type { BuiltImage, BuiltLayer } from "../support/builders/container-image.ts";
 import { noise } from "../support/builders/noise.ts";
+import { buildOvf } from "../support/builders/ova.ts";
 import { buildTar } from "../support/builders/tar.ts";
 import type { TarEntry } from "../support/builders/tar.ts";
 import { convertFile, convertImage } from "../support/drivers/convert-image.ts";
@@ -36,6 +37,7 @@ SEED.writeUInt16LE(2048, 32_896);
 
 const COMPANIONS = {
   "seed.iso": SEED,
+  ".keep": Buffer.from("1\n"),
   README: Buffer.from("Boot this disk.\n"),
   "OVMF_VARS.fd": Buffer.alloc(512 << 10).fill("_FVH", 40, 44),
 };
@@ -80,6 +82,15 @@ describe("a companion file next to the disk", () => {
     assertRefusal(await convert(buildImage(layers)), "FORMAT_UNRECOGNISED", [/text file/]);
   });
 
+  it("does not silently replace an archive's member that is named like a disk and is none", async () => {
+    for (const content of ["<html><body>404</body></html>", ""]) {
+      const broken = file("vm/disk.qcow2", content);
+      await expectRefusal(buildTar([broken, file("vm/seed.iso", SEED)]), "FORMAT_UNSUPPORTED", [/named like a disk/]);
+      const { stream } = await expectDisk(buildTar([broken, file("vm/tools.img", DISK)]), DISK);
+      assert.equal(stream.result?.warnings[0]?.code, "ARCHIVE_MEMBER_IGNORED");
+    }
+  });
+
   it("is ignored if it is an Office document", { skip }, async () => {
     const line = "mkdir word; echo text > word/document.xml; zip -q a.docx word/document.xml; infozip a.docx disk.img";
     await expectDisk(fs.readFileSync(make(line)), DISK);
@@ -90,6 +101,56 @@ describe("a companion file next to the disk", () => {
       fs.readFileSync(make("sevenzip -mf=BCJ2 tool; sevenzip -mf=off disk.img", { tool: noise(1, length) }));
     await expectDisk(archive(4096), DISK);
     await expectRefusal(archive(2 * DISK.length), "FORMAT_UNSUPPORTED", [/BCJ2/]);
+  });
+});
+
+describe("every name that a refusal lists selects its disk", () => {
+  const pair = [file("a.img", DISK), file("b.img", OTHER)];
+  const ovfOf = (names: string[], chunkSize?: number): string =>
+    buildOvf({ disks: names.map((name) => ({ name, content: name.includes("b") ? OTHER : DISK, chunkSize })) });
+  const inner = pair.map((one, index) => file(`${index}.ova`, buildTar([one])));
+
+  async function assertNamesWork(run: (...args: string[]) => Promise<ConvertedImage>): Promise<void> {
+    const names = [...(await run()).message.matchAll(/"([^"]+)"/g)].map((found) => found[1]);
+    assert.equal(names.length, 2);
+    for (const [index, disk] of [DISK, OTHER].entries()) assertDisk(await run("--member", names[index]), disk);
+  }
+
+  for (const [what, entries] of Object.entries({
+    "long paths": pair.map((one) => ({ ...one, prefix: "d".repeat(120) })),
+    "two inner archives": inner,
+    "two disks in an inner archive": [file("vm.ova", buildTar(pair))],
+    "percent-encoded references": [
+      file("vm/vm.ovf", ovfOf(["d/a%201", "d/b%201"])),
+      file("vm/d/a 1", DISK),
+      file("vm/d/b 1", OTHER),
+    ],
+    "disks in chunks": [
+      file("vm.ovf", ovfOf(["a", "b"], OTHER.length)),
+      file("a.000000000", DISK.subarray(0, OTHER.length)),
+      file("a.000000001", DISK.subarray(OTHER.length)),
+      file("b.000000000", OTHER),
+    ],
+    "two descriptors": [file("1.ovf", ovfOf(["a.img"])), file("2.ovf", ovfOf(["b.img"])), ...pair],
+  })) {
+    it(`in a file and in a stream: ${what}`, async () => {
+      for (const archive of [buildTar(entries), zlib.gzipSync(buildTar(entries))])
+        await assertNamesWork((...args) => convertImage(archive, { args }));
+    });
+  }
+
+  it("in a container image with two archives, or with an archive of two disks", async () => {
+    for (const files of [
+      pair.map((one, index) => file(`disk/${index}.ova`, buildTar([one]))),
+      [file("disk/vm.ova", buildTar(pair))],
+    ])
+      await assertNamesWork((...args) => convert(buildImage([buildLayer(files)]), ...args));
+  });
+
+  it("with the inner archive's name in front, if a stream cannot keep that", async () => {
+    const archive = zlib.gzipSync(buildTar([file("vm.ova", buildTar([...pair, file("c", Buffer.alloc(8 << 20))]))]));
+    assert.match((await convertImage(archive, { args: ["--member=b.img"] })).message, /--member "vm.ova\/b.img"/);
+    assertDisk(await convertImage(archive, { args: ["--member=vm.ova/b.img"] }), OTHER);
   });
 });
 

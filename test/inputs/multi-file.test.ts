@@ -147,6 +147,12 @@ describe("an OVF descriptor with --follow", { skip }, () => {
     await assertDisk(buildFile("vm.ovf", "", files), { strict: true });
   });
 
+  it("warns that the manifest was not checked if the descriptor was renamed", async () => {
+    const { warnings } = await assertDisk(buildFile("new.ovf", "mv vm.ovf new.ovf", files));
+    assert.match(warnings[0].message, /"vm.mf" was not checked/);
+    await assertDisk(buildFile("vm.ovf", "rm vm.mf; echo 'SHA1(other)= 0' > other.mf", files), { strict: true });
+  });
+
   it("finds a file whose name is percent-encoded", async () => {
     await assertDisk(buildFile("vm.ovf", "rm vm.mf", { ...files, "vm.ovf": ovf.replaceAll("my disk", "my%20disk") }));
   });
@@ -154,6 +160,7 @@ describe("an OVF descriptor with --follow", { skip }, () => {
   it("joins the chunks of its disk", async () => {
     const chunked = buildOvf({ disks: [{ ...disk, name: "d", chunkSize: 900_000 }] });
     await assertDisk(buildFile("vm.ovf", "split -d -a9 -b 900000 disk.img d.", { "vm.ovf": chunked }));
+    await assertDisk(buildFile("vm.ovf", "split -d -a9 -b 900000 disk.img d.", { "vm.ovf": chunked }), { member: "d" });
   });
 
   it("needs --member to choose among several disks", async () => {

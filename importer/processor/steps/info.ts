@@ -27,7 +27,7 @@ export async function info(context: Context): Promise<After<"Info">> {
     memoryLimit: options.memoryLimit,
     threads: options.threads,
     format: isTree ? undefined : options.format,
-    member: options.member,
+    member: context.source.usedMember === true ? undefined : options.member,
     archives: options.archives && !isTree,
     unwrap: options.unwrap,
     mayBeCut: context.source.download !== undefined && context.source.size === undefined,

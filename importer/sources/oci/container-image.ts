@@ -10,6 +10,7 @@ import { DEFAULT_MEMORY_LIMIT } from "../../../formats/codecs/codec.ts";
 import type { ByteStream } from "../../../formats/byte-stream.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
+import { isArchiveName } from "../../../formats/archives/member-names.ts";
 import { listed, quoted } from "../../../formats/archives/shown-names.ts";
 import { CountedStream } from "../../io/counted-stream.ts";
 import { SourceError, UsageError } from "../../errors.ts";
@@ -77,6 +78,7 @@ export async function openContainerImage(text: string, options: ContainerImageOp
     const source = await openManifest(store, manifest, reference, { ...options, member });
     return {
       ...source,
+      usedMember: member === undefined || source.usedMember === true,
       choiceWarnings: async () => [...warnings, ...((await source.choiceWarnings?.()) ?? [])],
       reopen: () => openContainerImage(text, { ...options, asOneStream: true }),
     };
@@ -176,12 +178,8 @@ async function openArtifact(
   const { digest, size } = descriptor;
   const blob = await store.blob(descriptor);
   const stream = new VerifiedStream(blob.stream, { digest, size, what: `blob ${digest.text}` });
-  return sourceOf(store, reference, {
-    size,
-    stream,
-    config: NO_CONFIG,
-    resumes: () => blob.resumes(),
-  });
+  const source = sourceOf(store, reference, { size, stream, config: NO_CONFIG, resumes: () => blob.resumes() });
+  return { ...source, usedMember: options.member !== undefined && isSelected(descriptor, options.member) };
 }
 
 async function openImage(
@@ -194,7 +192,7 @@ async function openImage(
   checkArchitecture(options.architecture, config.architecture);
   refuseBootc(config);
   const reading = new LayerReading(store, manifest, options);
-  const disk = await findDisk(reading.openers(), options.member, decodingOf(options));
+  const { disk, usedMember } = await findDiskOrArchive(reading, options);
   const total = reading.bytes + disk.rest;
   const source = sourceOf(store, reference, {
     size: disk.size,
@@ -203,7 +201,26 @@ async function openImage(
     resumes: () => reading.resumes,
     transferred: () => ({ bytes: reading.bytes, total: Math.max(total, reading.bytes), waitedMs: reading.waitedMs }),
   });
-  return { ...source, choiceWarnings: () => lowerLayerWarnings(disk) };
+  return { ...source, usedMember, choiceWarnings: () => lowerLayerWarnings(disk) };
+}
+
+/** If the image has no file `member`, that may be in its only file, such as an OVA. */
+async function findDiskOrArchive(
+  reading: LayerReading,
+  options: ContainerImageOptions,
+): Promise<{ readonly disk: FoundDisk; readonly usedMember: boolean }> {
+  const find = (member: string | undefined): Promise<FoundDisk> =>
+    findDisk(reading.openers(), member, decodingOf(options));
+  try {
+    return { disk: await find(options.member), usedMember: true };
+  } catch (error) {
+    if (options.member === undefined || !(error instanceof FormatError) || error.code !== "FORMAT_UNRECOGNISED")
+      throw error;
+    const disk = await find(undefined).catch(() => undefined);
+    if (disk !== undefined && isArchiveName(disk.path)) return { disk, usedMember: false };
+    await disk?.stream.close();
+    throw error;
+  }
 }
 
 /** The disk does not depend on the lower layers, so a failure to read them is only a warning. */

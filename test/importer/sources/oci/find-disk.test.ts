@@ -93,7 +93,7 @@ describe("findDisk", () => {
   });
 
   it("accepts names with spaces or non-ASCII letters, and long names", async () => {
-    for (const name of ["disk/my disk.img", "disk/дiск ü.img", `disk/%zz.img`, `disk/${"n".repeat(300)}`]) {
+    for (const name of ["disk/my disk.img", "disk/дiск ü.img", `disk/%zz.img`, `disk/${"n".repeat(300)}.img`]) {
       const entries = name.length > 100 ? [longName(name), file("cut", "yes")] : [file(name, "yes")];
       assert.deepEqual(await search([entries]), { path: name, content: "yes", opened: [0] });
     }
@@ -204,7 +204,11 @@ describe("findDisk", () => {
     await refused([growing], "FORMAT_UNSUPPORTED", circle);
     const two = [symbolicLink("disk/x", "/a"), symbolicLink("disk/y", "/b"), file("a", ""), file("b", "")];
     await refused([two], "FORMAT_UNSUPPORTED", /has 2 files/);
-    await refused([[file("disk/x", "a"), symbolicLink("disk/y", "/b")]], "FORMAT_UNSUPPORTED", /"disk\/x", "disk\/y"$/);
+    await refused(
+      [[file("disk/x.img", "a"), symbolicLink("disk/y", "/b")]],
+      "FORMAT_UNSUPPORTED",
+      /"disk\/x.img", "disk\/y"$/,
+    );
   });
 
   it("rejects a disk that appears twice in one layer", async () => {
