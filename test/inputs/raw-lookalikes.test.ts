@@ -2,14 +2,17 @@
  * Inputs that could pass for a raw disk, and are something else or incomplete.
  */
 import assert from "node:assert/strict";
+import { hash } from "node:crypto";
 import fs from "node:fs";
 import { describe, it } from "node:test";
 import zlib from "node:zlib";
+import { convert } from "../../importer/index.ts";
 import { noise } from "../support/builders/noise.ts";
 import { buildQcow2 } from "../support/builders/qcow2.ts";
 import { buildFooter } from "../support/builders/vhd.ts";
 import { convertImage } from "../support/drivers/convert-image.ts";
 import { expectDisk, expectRefusal } from "../support/drivers/expect-conversion.ts";
+import { withServer } from "../support/servers/misbehaving-server.ts";
 import { partitionedDisk, skip, inputBuilder } from "./input-builder.ts";
 
 const DISK = partitionedDisk(128 << 10);
@@ -81,6 +84,17 @@ describe("a raw disk that is shorter than its partition table or filesystem", ()
     for (const [at, text] of fields) bytes.write(text, at, "latin1");
     return bytes;
   };
+
+  it("fails as a download without a length, unless a checksum proves it whole", async () => {
+    const bytes = DISK.subarray(0, 100 << 10);
+    await withServer({ bytes, fault: () => ({ framing: "chunked" }) }, async ({ origin }) => {
+      await assert.rejects(convert(origin, "null:"), { code: "SOURCE_TRUNCATED" });
+      await assert.rejects(convert(origin, "null:", { checksum: hash("sha256", DISK) }), { code: "SOURCE_CHECKSUM" });
+      const { warnings } = await convert(origin, "null:", { checksum: hash("sha256", bytes) });
+      assert.equal(warnings[0]?.code, "RAW_SHORTER_THAN_LAYOUT");
+    });
+  });
+
   for (const [name, short] of [
     ["partition table", DISK.subarray(0, 64 << 10)],
     ["ISO 9660", volume([32_768, "\x01CD001"], [32_848, "\0\x01"], [32_896, "\0\x08"])],

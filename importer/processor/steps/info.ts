@@ -30,7 +30,8 @@ export async function info(context: Context): Promise<After<"Info">> {
     member: context.source.usedMember === true ? undefined : options.member,
     archives: options.archives && !isTree,
     unwrap: options.unwrap,
-    mayBeCut: context.source.download !== undefined && context.source.size === undefined,
+    // A checksum proves the download whole, or fails it.
+    mayBeCut: context.source.download !== undefined && (context.source.size ?? options.checksum) === undefined,
     isTree,
     resources: activities,
   };
