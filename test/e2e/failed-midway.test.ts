@@ -97,19 +97,24 @@ describe("a conversion that fails midway", { skip: requireTools("qemu-img", "xz"
 
       if (!isFirst) continue;
 
-      it(`zeroes a device's first and last MiB: ${name}, from ${source}`, { skip: requireLoopDevices() }, async () => {
-        await withTmpfs(64 * MIB, async (folder) => {
-          await withLoopDevice({ size: 14 * MIB, folder }, async (device, backing) => {
-            const image = images.get(name) ?? assert.fail(name);
-            const result = await run(folder, image, source, [...(args?.(image) ?? [])], [device]);
-            assertFailed(result, exit, message);
-            const left = readFileSync(backing);
-            const zeros = Buffer.alloc(MIB);
-            assert.ok(left.subarray(0, MIB).equals(zeros), "the first MiB is not zeroed");
-            assert.ok(left.subarray(-MIB).equals(zeros), "the last MiB is not zeroed");
+      it(
+        `zeroes a device's first MiB, and keeps its end: ${name}, from ${source}`,
+        { skip: requireLoopDevices() },
+        async () => {
+          await withTmpfs(64 * MIB, async (folder) => {
+            await withLoopDevice({ size: 14 * MIB, folder }, async (device, backing) => {
+              const image = images.get(name) ?? assert.fail(name);
+              const behind = readFileSync(backing).subarray(disk.length);
+              const result = await run(folder, image, source, [...(args?.(image) ?? [])], [device]);
+              assertFailed(result, exit, message);
+              const left = readFileSync(backing);
+              const zeros = Buffer.alloc(MIB);
+              assert.ok(left.subarray(0, MIB).equals(zeros), "the first MiB is not zeroed");
+              assert.ok(left.subarray(disk.length).equals(behind), "bytes behind the disk have changed");
+            });
           });
-        });
-      });
+        },
+      );
     }
   }
 });

@@ -88,7 +88,7 @@ describe("a signal to decant convert", { skip: requireTools("qemu-img") }, () =>
 });
 
 describe("a signal while a device is written", { skip: requireLoopDevices() || requireTools("qemu-img") }, () => {
-  it("leaves its first and its last MiB zeroed", async () => {
+  it("leaves the disk's first and last MiB zeroed", async () => {
     const image = imageOf(disk, "qcow2");
     await withLoopDevice({ size: 20 * MIB }, async (device, backing) => {
       const decant = startDecant(["convert", "-", device], { stdin: "pipe" });
@@ -104,7 +104,6 @@ describe("a signal while a device is written", { skip: requireLoopDevices() || r
       const left = readFileSync(backing);
       const zeros = Buffer.alloc(MIB);
       assert.ok(left.subarray(0, MIB).equals(zeros), "the first MiB");
-      assert.ok(left.subarray(-MIB).equals(zeros), "the device's last MiB");
       assert.ok(left.subarray(15 * MIB, 16 * MIB).equals(zeros), "the disk's last MiB");
     });
   });

@@ -214,7 +214,7 @@ async function assertMismatch(env: Env, algorithm: Algorithm, actual: string): P
 
 describe("a checksum mismatch on a block volume", { skip: requireLoopDevices(), concurrency: 3 }, () => {
   for (const { name, serve, algorithms } of ROWS.filter((row) => row.onDevice === true)) {
-    it(`zeroes the first and last MiB: ${name}`, async () => {
+    it(`zeroes the disk's first and last MiB: ${name}`, async () => {
       await serve(async (env) => {
         await withLoopDevice({ size: 12 * MIB }, async (device, backing) => {
           await withTemporaryFolder(async (folder) => {
@@ -228,7 +228,7 @@ describe("a checksum mismatch on a block volume", { skip: requireLoopDevices(), 
             const after = fs.readFileSync(backing);
             const zeros = Buffer.alloc(MIB);
             assert.ok(after.subarray(0, MIB).equals(zeros), "the first MiB");
-            assert.ok(after.subarray(-MIB).equals(zeros), "the last MiB");
+            assert.ok(after.subarray(disk.length - MIB, disk.length).equals(zeros), "the last MiB");
             assert.ok(after.subarray(MIB, 2 * MIB).equals(disk.subarray(MIB, 2 * MIB)), "it was being written");
           });
         });
