@@ -136,7 +136,7 @@ async function linksOf(file: RandomAccess, format: DiskFormat): Promise<Links | 
   return format.links && (await driveParser(format.links(file.size), file));
 }
 
-export function accessTo(part: ImageFilePart): RandomAccess {
+function accessTo(part: ImageFilePart): RandomAccess {
   return openLocalAccess({ fd: part.fd, name: nameOf(part), size: part.size });
 }
 
