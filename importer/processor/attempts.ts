@@ -11,7 +11,7 @@ import { DataProcessor } from "./data-processor.ts";
 import { reopenAtRest } from "./reopen-at-rest.ts";
 import type { Report } from "./report.ts";
 import { FormatError } from "../../formats/errors.ts";
-import { asError, SourceError } from "../errors.ts";
+import { SourceError } from "../errors.ts";
 import { RangesPreferred } from "./open-spill.ts";
 import { errorText } from "../contract/outcome.ts";
 import type { PhaseRecord, Progress } from "../phases.ts";
@@ -114,8 +114,8 @@ export class ImportAttempts {
       this.#options = { ...this.#options, warnings: [...(this.#options.warnings ?? []), restart] };
       this.#hasRestarted = true;
     }
-    const reopen = async (): Promise<Source> =>
-      await (this.#places.source.reopen?.() ?? Promise.reject(asError(error)));
+    const reopen = this.#places.source.reopen?.bind(this.#places.source);
+    if (reopen === undefined) throw error;
     const source = await reopenAtRest(reopen, this.#processor.source, this.#signal);
     try {
       const target = this.#places.reopenTarget();

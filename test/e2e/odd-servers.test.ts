@@ -183,7 +183,7 @@ describe("a body without a length over TLS", { skip: requireTools("openssl") }, 
     ["may be cut without close_notify", disk, "destroy", {}, ["SOURCE_END_UNCONFIRMED"]],
     ["is whole if its wrapper says so", gzipSync(disk), "destroy", {}, []],
     ["is whole if its checksum matches", disk, "destroy", { checksum: hash("sha256", disk) }, []],
-  ]) {
+  ] as const) {
     it(what, () =>
       withTemporaryFolder(async (folder) => {
         const tls = makeAuthority(folder).issue("IP:127.0.0.1");

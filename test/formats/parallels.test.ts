@@ -47,7 +47,7 @@ describe("a Parallels image", { skip: requireTools("qemu-img") }, () => {
     ["a disk larger than its clusters", { 36: 4 * 63 + 1 }, "FORMAT_INVALID"],
     ["a cluster beyond its end", { 72: 1000 }, "FORMAT_CORRUPT"],
     ["two entries for one cluster", { 72: 1 + 63 }, "FORMAT_CORRUPT"],
-  ]) {
+  ] as const) {
     it(`is refused with ${what}`, () => expectRefusal(oldImage(fields), code, []));
   }
 });

@@ -81,11 +81,11 @@ describe("an import", { skip: requireTools(...DOWNLOAD_TOOLS) }, () => {
 
   const oneRefusal = { refuses: "one range", refusal: { status: 503 } };
   for (const [kind, change] of [
-    ...DOWNLOADS.map((name) => [name, { isCold: true }]),
+    ...DOWNLOADS.map((name) => [name, { isCold: true }] as const),
     ["long raw", oneRefusal],
     ["qcow2 that a stream must spill", { ...oneRefusal, refuses: "two ranges" }],
     ["qcow2", { changesAfter: 1, isInPlace: true }],
-  ]) {
+  ] as const) {
     it(`of ${kind} succeeds with ${JSON.stringify(change)}`, () =>
       inFolder(async (folder) => {
         const drawn = { seed: 0, kind, behaviour: { ...SOUND, ...change } };

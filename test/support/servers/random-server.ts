@@ -107,7 +107,7 @@ export function faultsOf(behaviour: Behaviour, versions: readonly [Buffer, Buffe
   const fault = (_: number, { url = "", headers, socket }: IncomingMessage): Fault => {
     const version = number >= changesAfter ? 1 : 0;
     if (version === 1) overwritten?.set(versions[1].subarray(0, overwritten.length));
-    coldRequests += Number(isCold === true);
+    coldRequests += isCold ? 1 : 0;
     if (url.startsWith("/disk") && redirect !== "none") {
       links += 1;
       const location = {
