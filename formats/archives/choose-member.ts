@@ -24,7 +24,7 @@ import { MAX_OVF_LENGTH, tooLong } from "./ova.ts";
 import { listed, quoted } from "./shown-names.ts";
 
 export interface MemberChoiceOptions {
-  /** `--member`: a member's whole name, its last parts where they are unique, or the name of an OVF descriptor. */
+  /** `--member`: a member's whole name, its base name or OVF reference where that is unique, or the name of an OVF descriptor. */
   readonly member: string | undefined;
   readonly hash: HashBytes;
 }
@@ -107,7 +107,7 @@ class Remembered implements ClassifiedMember {
  */
 export class MemberChoice {
   readonly #options: MemberChoiceOptions;
-  /** The descriptor that was named in place of a member. The others, and their manifests, are skipped. */
+  /** The descriptor that was named in place of a member. The others are skipped. */
   readonly #descriptor: string | undefined;
   readonly #ova: OvaPackage;
   readonly #members = new Map<string, Remembered>();
@@ -135,7 +135,7 @@ export class MemberChoice {
     const { name, size = 0 } = member;
     const index = this.#count++;
     if (MACOS_METADATA.test(name) && content.kind === "document") return "skip";
-    if (this.#isOfOtherPackage(name)) return "skip";
+    if (this.#isOtherDescriptor(name)) return "skip";
     this.#sawDescriptor ||= isDescriptor(name);
     this.#remember(name, new Remembered(member, content, index));
     const verdict =
@@ -230,16 +230,22 @@ export class MemberChoice {
     });
   }
 
-  #isOfOtherPackage(name: string): boolean {
-    if (this.#descriptor === undefined || !(isDescriptor(name) || isManifest(name))) return false;
-    if (isCalled(name.replace(/\.\w+$/, ""), this.#descriptor.replace(/\.\w+$/, ""))) return false;
+  #isOtherDescriptor(name: string): boolean {
+    if (this.#descriptor === undefined || !isDescriptor(name)) return false;
+    if (isCalled(name, this.#descriptor)) return false;
     if (this.#others.length < MAX_OTHERS) this.#others.push(name);
     return true;
   }
 
+  /** A path is a member's whole name, unless it may be the reference of a descriptor in some folder. */
+  #isCalled(name: string, wanted: string): boolean {
+    const path = cleaned(wanted);
+    return path.includes("/") && !this.#sawDescriptor ? name === path : isCalled(name, wanted);
+  }
+
   #remember(name: string, member: Remembered): void {
     const { member: wanted } = this.#options;
-    if (wanted !== undefined && !isCalled(name, wanted) && !leadsInto(name, wanted)) {
+    if (wanted !== undefined && !this.#isCalled(name, wanted) && !leadsInto(name, wanted)) {
       if (isArchiveName(name) && this.#inner.length < 2) this.#inner.push(member);
       if (this.#others.length < MAX_OTHERS) this.#others.push(name);
       return;
@@ -275,7 +281,7 @@ export class MemberChoice {
     if (isDescriptor(name) && size <= MAX_OVF_LENGTH && !this.#ova.hasDescriptor) return "read";
     if (isManifest(name)) return readManifest(size);
     const isFirst = this.#taken === undefined || this.#taken.name === name;
-    return isCalled(name, wanted) && isFirst ? "maybe" : "skip";
+    return this.#isCalled(name, wanted) && isFirst ? "maybe" : "skip";
   }
 
   #decide(): string {

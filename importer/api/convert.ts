@@ -13,6 +13,7 @@ import type { ImportPlaces } from "../processor/attempts.ts";
 import { ImportAttempts } from "../processor/attempts.ts";
 import type { Report } from "../processor/report.ts";
 import type { RunOptions } from "../processor/run-options.ts";
+import { otherLayerWarnings } from "../sources/parallels-layers.ts";
 import { piecesAround } from "../sources/piece-names.ts";
 import type { Source } from "../sources/source.ts";
 import { Resources } from "../system/resources.ts";
@@ -57,6 +58,7 @@ export async function convert(
   const isPiece = options.follow !== true && opened.path !== undefined && (await mayBePiece(opened.path));
   if (isPiece)
     call.warnings.push({ code: "SOURCE_MAY_BE_PIECE", message: `only ${opened.name} was read. ${JOIN_PIECES}` });
+  if (opened.path !== undefined) call.warnings.push(...otherLayerWarnings(opened.path));
   const places = openPlaces(opened, targetName, options, call);
   if (options.resume === true && places.target.kind === "block-device" && places.target.checkpoints === undefined) {
     call.warnings.push({

@@ -1,6 +1,7 @@
 /**
  * Lists of checksums such as SHA256SUMS, in the forms of GNU coreutils, BSD, OpenSSL and PowerShell, plain or clearsigned.
  */
+import { extname } from "node:path";
 import { listed, quoted } from "../../formats/archives/shown-names.ts";
 import { UsageError } from "../errors.ts";
 import { HEX_LENGTHS } from "./checksum.ts";
@@ -50,7 +51,7 @@ export function parseChecksumList(text: string): ChecksumList {
 
 /**
  * Finds the strongest checksum of a file. Among entries with its name, those that share most of its directories count.
- * A list of one file applies whatever its name, since a wrong checksum cannot pass.
+ * A list of one file also applies to another name with its extension; a mismatch shows only once the target is overwritten.
  * @param file its path; undefined if it has none, and the list must then be of one file
  * @param listName safe to show
  * @throws UsageError
@@ -64,7 +65,8 @@ export function findChecksum({ entries }: ChecksumList, file: string | undefined
   }
   const wanted = file?.split(SEPARATOR).reverse() ?? [];
   // openSUSE lists a "Current" image under the name of its build. A name of "-" is what sha256sum prints for a pipe.
-  const isForAny = names.length === 1 || names.every((name) => name === "" || name === "-");
+  const isRenamed = names.length === 1 && [extname(names[0] ?? ""), ""].includes(extname(wanted[0] ?? ""));
+  const isForAny = isRenamed || names.every((name) => name === "" || name === "-");
   const matches = isForAny ? entries : best(entries, ({ name }) => closeness(name, wanted));
   const [first, ...others] = best(matches, ({ hex }) => hex.length);
   const shown = file === undefined ? "the source" : quoted(wanted[0] ?? "");

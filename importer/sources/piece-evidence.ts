@@ -22,6 +22,7 @@ import type { PieceNames } from "./piece-names.ts";
 export type Verdict = "whole" | "likely-whole" | "unclear" | "likely-pieces" | "pieces";
 
 const SECTOR = 512;
+const GRAIN_MARKER_LENGTH = 12;
 
 interface Examined extends MemberClass {
   readonly size: number;
@@ -33,29 +34,33 @@ export async function judgePieces(folder: string, { names, gap, style }: PieceNa
   const paths = [...names, ...(gap === undefined ? [] : [gap.next])].map((name) => `${folder}/${name}`);
   const next = await reading(paths[1], async (file) => classifyHead(await readHead(file)));
   const first = await reading(paths[0], (file) => examine(file, next));
-  if (first === undefined || first.length === "complete") return "whole";
+  if (first === undefined) return "whole";
+  // A filesystem may happen to end where a piece does.
+  if (first.length === "complete") return style === "split" && first.kind === "raw" ? "likely-whole" : "whole";
 
   const sizes = paths.map((file) => fs.statSync(file).size);
   if (first.minSize === sizes.reduce((sum, size) => sum + size)) return "pieces";
   // `split -n` may give the remainder to the last piece.
   const isNextLarger = (sizes[1] ?? 0) > first.size + sizes.length;
-  if (first.length === "short") {
-    if (first.kind !== "raw" || !(isNextLarger || (next?.isCertain === true && mayBeDisk(next)))) return "pieces";
-    return style === "split" ? "likely-pieces" : "likely-whole";
-  }
   // A boot sector's two bytes alone occur by chance.
   const beginsDisk = next !== undefined && mayBeDisk(next) && (next.kind !== "raw" || next.minSize !== undefined);
   if (beginsDisk || isNextLarger) {
+    if (style !== "split") return first.length === "short" && first.kind === "raw" ? "likely-whole" : "whole";
     // Pieces that were cut by hand may have any length, and one may happen to begin with a partition.
-    const mayBeCut = style === "split" && (first.kind === "unknown" || !beginsDisk) && first.length !== "spare";
-    return mayBeCut ? "likely-pieces" : "whole";
+    const mayBeCut =
+      first.length === "short" || (first.length !== "spare" && (first.kind === "unknown" || !beginsDisk));
+    return mayBeCut ? "likely-pieces" : "likely-whole";
   }
-  if (first.kind === "wrapped") return style === "other" && gap !== undefined ? "whole" : "pieces";
-  if (first.length === "unknown" && style === "split") return "pieces";
   const hasShortLast = sizes.length > 2 && sizes[1] === first.size && (sizes.at(-1) ?? 0) < first.size;
-  if (style !== "other" && first.size % SECTOR !== 0) return "pieces";
-  if (style === "split" || (style === "counted" && hasShortLast)) return "likely-pieces";
-  return first.length === "spare" || style === "other" ? "likely-whole" : "unclear";
+  // A truncated disk must not be completed from its neighbour, so such names need the exact size above.
+  if (style === "other") {
+    if (first.length === "short" || hasShortLast) return "unclear";
+    return first.length === "unknown" && first.kind !== "wrapped" ? "likely-whole" : "whole";
+  }
+  if (first.length === "short" || first.kind === "wrapped" || first.size % SECTOR !== 0) return "pieces";
+  if (style === "split") return first.length === "unknown" ? "pieces" : "likely-pieces";
+  if (hasShortLast) return "likely-pieces";
+  return first.length === "spare" ? "likely-whole" : "unclear";
 }
 
 /** Undefined if the file cannot be opened, which is reported only if it is needed. */
@@ -91,19 +96,26 @@ async function examine(file: RandomAccess, next: MemberClass | undefined): Promi
 }
 
 async function isCompleteImage(file: RandomAccess, format: DiskFormat): Promise<boolean> {
-  // A grain's length is only a bound, which may exceed a complete file.
-  const isOutside = (extent: Extent): boolean =>
-    extent.kind === "data" &&
-    extent.stored.encoding !== "inline" &&
-    extent.stored.offset + (extent.stored.encoding === "vmdk-grain" ? 1 : extent.stored.length) > file.size;
   try {
     const links = format.links && (await driveParser(format.links(file.size), file));
     if (links?.kind === "extents") return true;
     const image = links?.image ?? (await driveParser(format.open(file.size), file));
-    for await (const extents of extentsAhead(image, file)) if (extents.some(isOutside)) return false;
+    for await (const extents of extentsAhead(image, file))
+      for (const extent of extents) if (await endsOutside(extent, file)) return false;
     return true;
   } catch (error) {
     if (error instanceof FormatError) return false;
     throw error;
   }
+}
+
+async function endsOutside(extent: Extent, file: RandomAccess): Promise<boolean> {
+  if (extent.kind !== "data" || extent.stored.encoding === "inline") return false;
+  const { encoding, offset, length } = extent.stored;
+  if (offset + length <= file.size) return false;
+  if (encoding !== "vmdk-grain") return true;
+  // A grain's length is only a bound. Its marker ends with the real one.
+  const marker = Buffer.alloc(GRAIN_MARKER_LENGTH);
+  await file.readAt(marker, offset);
+  return offset + marker.length + marker.readUInt32LE(marker.length - 4) > file.size;
 }

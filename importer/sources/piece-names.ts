@@ -26,7 +26,7 @@ export interface PieceNames {
   readonly names: readonly string[];
   /** The first name of a gap, and the first that exists behind it. */
   readonly gap: { readonly missing: string; readonly next: string } | undefined;
-  /** `split`: as programs name pieces. `counted`: as they or people may (`disk-01`). `other`: as in `disk1.img`. */
+  /** `split`: as programs name pieces. `counted`: as they or people may (`disk-01`). `other`: as in `disk1.img` and `vm-disk-0`. */
   readonly style: "split" | "counted" | "other";
 }
 
@@ -80,6 +80,7 @@ function digitsOf(start: string, has: (counter: string) => boolean): string {
 
 function styleOf(stem: string, start: string, suffix: string): PieceNames["style"] {
   if (/part[._-]?$/i.test(stem) || start.startsWith("aa")) return "split";
+  if (start.length === 1) return "other";
   if (suffix !== "" || !/[._-]$|^x$/.test(stem)) return /^00+$/.test(start) ? "counted" : "other";
   return /^00+$/.test(start) || (start.length > 2 && stem.endsWith(".")) || stem === "x" ? "split" : "counted";
 }

@@ -84,6 +84,16 @@ it("a vCenter that behaves as reported", { skip }, async (t) => {
       assert.match(warnings[0]?.message ?? "", /expired or was cancelled/);
     });
 
+    await t.test("gives up a silent export if the state of its lease cannot be read", async () => {
+      let isSilent = false;
+      const silence = ({ response }: Exchange) => midway(() => ((isSilent = true), once(response, "close")), "cut");
+      vsphere.intercept = (exchange) => {
+        if (exchange.name === "export") return silence(exchange)(exchange);
+        return isSilent && isLeasePoll(exchange) ? answer(500, faultOf("SystemError", ""))(exchange) : undefined;
+      };
+      await failsWith(vsphere, VM, ["SOURCE_UNAVAILABLE", /SystemError/], IMPATIENT);
+    });
+
     // Empty; in the header; in a grain; before the end-of-stream marker.
     for (const length of [0, 100, 100_000, EXPORT.length - 512]) {
       await t.test(`takes a new lease after a response that ends cleanly at byte ${length}`, async () => {

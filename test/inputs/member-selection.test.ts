@@ -16,7 +16,7 @@ import {
 } from "../support/builders/container-image.ts";
 import type { BuiltImage, BuiltLayer } from "../support/builders/container-image.ts";
 import { noise } from "../support/builders/noise.ts";
-import { buildOvf } from "../support/builders/ova.ts";
+import { buildOvf, ovaEntries } from "../support/builders/ova.ts";
 import { buildTar } from "../support/builders/tar.ts";
 import type { TarEntry } from "../support/builders/tar.ts";
 import { convertFile, convertImage } from "../support/drivers/convert-image.ts";
@@ -101,6 +101,20 @@ describe("a companion file next to the disk", () => {
       fs.readFileSync(make("sevenzip -mf=BCJ2 tool; sevenzip -mf=off disk.img", { tool: noise(1, length) }));
     await expectDisk(archive(4096), DISK);
     await expectRefusal(archive(2 * DISK.length), "FORMAT_UNSUPPORTED", [/BCJ2/]);
+  });
+});
+
+describe("--member", () => {
+  it("takes a path for a whole name, not for the end of another", async () => {
+    const archive = buildTar([file("old/vm/disk.img", OTHER), file("other.img", DISK)]);
+    await expectRefusal(archive, "FORMAT_UNRECOGNISED", [/has no file/], { args: ["--member=vm/disk.img"] });
+  });
+
+  it("checks the only manifest if it names a descriptor of another name", async () => {
+    const [ovf, manifest] = ovaEntries({ disks: [{ name: "a.img", content: DISK }], manifest: "sha256" });
+    const damaged = file("a.img", Buffer.from(DISK).fill(1, 9000, 9001));
+    const archive = buildTar([{ ...ovf, name: "new.ovf" }, manifest, damaged]);
+    await expectRefusal(archive, "FORMAT_CORRUPT", [], { args: ["--member=new.ovf"] });
   });
 });
 

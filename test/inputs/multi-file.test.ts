@@ -132,6 +132,31 @@ describe("numbered pieces with --follow", { skip }, () => {
     }
   });
 
+  for (const [what, first, line] of [
+    ["a raw disk", "d1.img", "head -c 1500k disk.img > d1.img; truncate -s 1M d2.img"],
+    ["an image", "d-0", "image qcow2 q; head -c 600k q > d-0; truncate -s 600k d-1 d-2 d-3 d-4"],
+    ["an image beside a larger disk", "d-01", "image qcow2 q; head -c 600k q > d-01; cp disk.img d-02"],
+  ]) {
+    it(`does not complete ${what} that is truncated from its neighbour`, async () => {
+      await assert.rejects(convert(buildFile(first, line), "null:", { follow: true }), { code: /USAGE|FORMAT_/ });
+    });
+  }
+
+  it("warns if what it reads alone is named like a piece", async () => {
+    for (const [first, line] of [
+      ["d.001", "cp disk.img d.001; truncate -s 1M d.002"],
+      ["d.aa.gz", "split -b 1M --filter='gzip > $FILE.gz' disk.img d."],
+    ]) {
+      const { warnings } = await convert(buildFile(first, line), "null:", { follow: true });
+      assert.equal(warnings[0]?.code, "SOURCE_MAY_BE_PIECE");
+    }
+  });
+
+  it("warns of the other layers beside a Parallels image", async () => {
+    const top = buildFile("top.hds", "image parallels top.hds; cp top.hds base.hds");
+    assert.equal((await assertDisk(top)).warnings[0]?.code, "PARALLELS_OTHER_LAYERS");
+  });
+
   it("refuses to guess if nothing tells", async () => {
     await assertRefused(buildFile("d-01", "truncate -s 1M d-01 d-02"), "USAGE", /cannot tell/);
     await assertRefused(buildFile("d00.bin", "truncate -s 1M d00.bin d01.bin"), "USAGE", /cannot tell/);

@@ -112,7 +112,11 @@ export class ExportLease {
 
   async #isHeld(signal: AbortSignal): Promise<boolean> {
     try {
-      const values = await this.#session.properties(this.#reference, ["state"], { signal, isOfSession: true });
+      const values = await this.#session.properties(this.#reference, ["state"], {
+        signal,
+        isOfSession: true,
+        policy: "continuation",
+      });
       return textOf(values.get("state") ?? {}) === "ready";
     } catch (error) {
       if (GONE.includes(faultType(error))) return false;

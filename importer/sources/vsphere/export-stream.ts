@@ -5,7 +5,7 @@
  * response a success: a host that gives up may end it as if it were complete.
  */
 import { FormatError } from "../../../formats/errors.ts";
-import { SourceError } from "../../errors.ts";
+import { asError, SourceError } from "../../errors.ts";
 import { causeOf } from "../../http/failure.ts";
 import { HttpClient } from "../../http/http-client.ts";
 import type { Answer } from "../../http/http-client.ts";
@@ -38,8 +38,8 @@ export class ExportStream {
   readonly #export: Export;
   readonly #signal: AbortSignal;
   readonly #client: HttpClient;
-  /** The lease ended while the host was silent. */
-  #isLost = false;
+  /** Why the wait for a silent host has ended. */
+  #failure: Error | undefined;
   #hasEnded = false;
 
   constructor(session: Session, source: Export, signal: AbortSignal) {
@@ -128,16 +128,18 @@ export class ExportStream {
   /** Checks the lease after each stall timeout. */
   async #whileHeld(receive: () => Promise<number>): Promise<number> {
     const { outage, stallMs } = this.#session.http;
-    let isChecking = false;
+    let [isChecking, isWaiting] = [false, true];
     const check = async (): Promise<void> => {
       if (outage !== undefined) outage.waitingFor = "the ESXi host to send data";
       if (isChecking) return;
       isChecking = true;
-      // The host goes on while vCenter is unavailable.
-      const isHeld = await this.#export.isHeld().catch(() => true);
+      // The question waits out an outage of vCenter, during which the host goes on.
+      const failure = await this.#export
+        .isHeld()
+        .then((isHeld) => (isHeld ? undefined : leaseLost(this.#export.name)), asError);
       isChecking = false;
-      if (isHeld) return;
-      this.#isLost = true;
+      if (failure === undefined || !isWaiting) return;
+      this.#failure = failure;
       this.#client.close();
     };
     using _ = setInterval(() => void check(), stallMs);
@@ -145,8 +147,9 @@ export class ExportStream {
       return await receive();
     } catch (error) {
       throwIfInterrupted(this.#signal);
-      throw this.#isLost ? leaseLost(this.#export.name) : error;
+      throw this.#failure ?? error;
     } finally {
+      isWaiting = false;
       if (outage !== undefined) outage.waitingFor = undefined;
     }
   }

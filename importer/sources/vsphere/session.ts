@@ -36,6 +36,8 @@ export interface CallOptions {
   readonly creates?: boolean;
   /** The target belongs to this session, so another login cannot help. */
   readonly isOfSession?: boolean;
+  /** A transfer is under way, so an outage is waited out. */
+  readonly policy?: "continuation";
 }
 
 interface Service {
@@ -189,7 +191,7 @@ export class Session {
   }
 
   async #send(method: string, target: Reference, values: Arguments, options: CallOptions): Promise<XmlNode> {
-    const { signal, creates = false } = options;
+    const { signal, policy, creates = false } = options;
     const cookies = this.#cookies;
     const headers = {
       "Content-Type": "text/xml; charset=utf-8",
@@ -203,7 +205,7 @@ export class Session {
     const answer = await readDocument(
       this.#client,
       place,
-      { ...request, ...(signal && { signal }) },
+      { ...request, ...(signal && { signal }), ...(policy && { policy }) },
       MAX_RESPONSE_LENGTH,
     );
     cookies.store(this.url, answer.headers.get("set-cookie"));
