@@ -51,10 +51,11 @@ export async function judgePieces(folder: string, { names, gap, style }: PieceNa
       first.length === "short" || (first.length !== "spare" && (first.kind === "unknown" || !beginsDisk));
     return mayBeCut ? "likely-pieces" : "likely-whole";
   }
-  const hasShortLast = sizes.length > 2 && sizes[1] === first.size && (sizes.at(-1) ?? 0) < first.size;
+  const isSeries = sizes.length > 2 && sizes[1] === first.size;
+  const hasShortLast = isSeries && (sizes.at(-1) ?? 0) < first.size;
   // A truncated disk must not be completed from its neighbour, so such names need the exact size above.
   if (style === "other") {
-    if (first.length === "short" || hasShortLast) return "unclear";
+    if (first.length === "short" || hasShortLast || (isSeries && first.kind === "unknown")) return "unclear";
     return first.length === "unknown" && first.kind !== "wrapped" ? "likely-whole" : "whole";
   }
   if (first.length === "short" || first.kind === "wrapped" || first.size % SECTOR !== 0) return "pieces";
@@ -112,8 +113,7 @@ async function isCompleteImage(file: RandomAccess, format: DiskFormat): Promise<
 async function endsOutside(extent: Extent, file: RandomAccess): Promise<boolean> {
   if (extent.kind !== "data" || extent.stored.encoding === "inline") return false;
   const { encoding, offset, length } = extent.stored;
-  if (offset + length <= file.size) return false;
-  if (encoding !== "vmdk-grain") return true;
+  if (encoding !== "vmdk-grain" || offset + length < file.size) return offset + length > file.size;
   // A grain's length is only a bound. Its marker ends with the real one.
   const marker = Buffer.alloc(GRAIN_MARKER_LENGTH);
   await file.readAt(marker, offset);

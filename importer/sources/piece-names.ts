@@ -80,7 +80,7 @@ function digitsOf(start: string, has: (counter: string) => boolean): string {
 
 function styleOf(stem: string, start: string, suffix: string): PieceNames["style"] {
   if (/part[._-]?$/i.test(stem) || start.startsWith("aa")) return "split";
-  if (start.length === 1) return "other";
+  if (start.length === 1 && !/\.$|^x$/.test(stem)) return "other";
   if (suffix !== "" || !/[._-]$|^x$/.test(stem)) return /^00+$/.test(start) ? "counted" : "other";
   return /^00+$/.test(start) || (start.length > 2 && stem.endsWith(".")) || stem === "x" ? "split" : "counted";
 }

@@ -159,6 +159,7 @@ describe("numbered pieces with --follow", { skip }, () => {
 
   it("refuses to guess if nothing tells", async () => {
     await assertRefused(buildFile("d-01", "truncate -s 1M d-01 d-02"), "USAGE", /cannot tell/);
+    await assertRefused(buildFile("d_0", "truncate -s 1M d_0 d_1 d_2"), "USAGE", /cannot tell/);
     await assertRefused(buildFile("d00.bin", "truncate -s 1M d00.bin d01.bin"), "USAGE", /cannot tell/);
   });
 });
