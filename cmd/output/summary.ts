@@ -19,7 +19,7 @@ export function summaryText(result: ConvertResult, maxRssBytes: number): string 
     lines.push(`  ${showBytes(result.bytesShared)} of the data is shared with the image`);
   if (result.spilledBytes > 0) {
     lines.push(
-      `  ${showBytes(result.spilledBytes)} went through a spill file, because the image's tables or index come long after its data`,
+      `  ${showBytes(result.spilledBytes)} went through a spill file, because the image's tables come long after its data`,
     );
   }
   if (result.resumes > 0) {

@@ -35,7 +35,7 @@ export function rangeHeaders(range: ByteRange, validator: string | undefined): R
 }
 
 /** Some servers send a range with the status 200. Its length must bear that out. */
-function isWholeFile({ status, headers }: Head): boolean {
+export function isWholeFile({ status, headers }: Head): boolean {
   const { start = 0, end = 0, total = 0 } = parseContentRange(headers.get("content-range")) ?? {};
   return status === 200 && !(end - start < total && contentLength(headers) === end - start);
 }

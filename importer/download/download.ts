@@ -83,13 +83,13 @@ export class Download {
   /**
    * Opens the file for random access on trial.
    * @param head the first bytes of `body`, which is the first GET from its first byte
-   * @param use  reads from the file with extra connections only
+   * @param use  reads from the file; on trial with extra connections only
    * @param insists much depends on ranges, so a failure that may pass is waited out, at the price of the first GET
    * @returns undefined if they fail; `body` is then untouched
    */
   async tryRanges<T>(
     { head, stream: body }: { readonly head: Uint8Array; readonly stream: ByteStream },
-    use: (file: CachedAccess) => Promise<T>,
+    use: (file: CachedAccess, isOnTrial: boolean) => Promise<T>,
     insists = false,
   ): Promise<T | undefined> {
     const connections = this.#connect(body);
@@ -98,7 +98,7 @@ export class Download {
     connections.keepsFirstGet = true;
     for (let attempt = 1; ; attempt++) {
       try {
-        const result = await use(file);
+        const result = await use(file, connections.keepsFirstGet);
         if (this.isPartial) this.#first.disconnect();
         connections.keepsFirstGet = false;
         this.usesRanges = true;

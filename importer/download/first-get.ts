@@ -7,6 +7,7 @@ import type { Answer, HttpClient } from "../http/http-client.ts";
 import type { Place } from "../http/place.ts";
 import { contentLength, isChunked, representationOf } from "../http/representation.ts";
 import type { Representation } from "../http/representation.ts";
+import { isWholeFile } from "./continuation.ts";
 
 export interface FirstGet {
   readonly answer: Answer;
@@ -49,8 +50,8 @@ function describe(answer: Answer, nowMs: number): FirstGet | undefined {
     const unsized = { ...representation, size: undefined };
     return { answer, representation: unsized, end: undefined, minEnd: length, isUnframed: false };
   }
-  if (status === 200) return { answer, representation, end: length, isUnframed: length === undefined };
+  if (isWholeFile(answer)) return { answer, representation, end: length, isUnframed: length === undefined };
   const { start, end, total } = parseContentRange(headers.get("content-range")) ?? {};
-  if (status !== 206 || start !== 0 || end !== (length ?? end)) return undefined;
+  if (status === 416 || start !== 0 || end !== (length ?? end)) return undefined;
   return { answer, representation: { ...representation, size: total, ranges: "bytes" }, end, isUnframed: false };
 }

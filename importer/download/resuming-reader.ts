@@ -116,7 +116,8 @@ export class ResumingReader implements ByteStream {
   #adopt({ answer, end, minEnd, isUnframed, representation }: FirstGet): void {
     this.#isFirstGet = true;
     this.#response = { body: answer.body, end, minEnd, isUnframed };
-    this.#step = (answer.status === 206 ? this.file.client.options.firstLength : undefined) ?? Infinity;
+    this.#step =
+      (end !== undefined && end !== representation.size ? this.file.client.options.firstLength : undefined) ?? Infinity;
     this.headers = answer.headers;
     this.file.representation = representation;
   }

@@ -72,7 +72,7 @@ export class ImportAttempts {
     const isVerified = (this.#options.checksum ?? source.integrity) !== undefined;
     const isFirst = !this.#hasRestarted;
     if (source.download !== undefined) {
-      source.download.isOneStream ||= this.#options.asOneStream === true;
+      source.download.isOneStream = this.#options.asOneStream === true;
       source.download.file.policy = {
         refusesMoves: isFirst && this.#options.checksum === undefined,
         refusesChanges: !isVerified && source.reopen !== undefined,

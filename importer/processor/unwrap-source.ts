@@ -8,6 +8,7 @@ import { quoted } from "../../formats/archives/shown-names.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { MIB } from "../../formats/bytes.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
+import type { Wrapper } from "../../formats/wrappers.ts";
 import { UsageError } from "../errors.ts";
 import { PeekedStream } from "../io/peeked-stream.ts";
 import type { Source } from "../sources/source.ts";
@@ -19,6 +20,9 @@ import { cacheTables } from "./cache-tables.ts";
 
 /** Usually holds the first tables, each of which would cost a round trip. */
 const REMOTE_HEAD_LENGTH = MIB / 2;
+
+/** These wrappers show a mix of two versions by themselves, so the first GET may go on beside any other version. */
+const CHECKSUMMED: readonly (Wrapper["name"] | undefined)[] = ["gzip", "xz", "bzip2", "zip", "7z"];
 
 export interface UnwrapSourceOptions extends UnwrapOptions {
   /** Every byte must be read in order, for a checksum. */
@@ -41,9 +45,8 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
     name: source.name,
     verbatim: source.isGuestDisk === true,
   };
+  const { asOneStream, passing } = options;
   const { download } = source;
-  const { passing } = options;
-  const asOneStream = options.asOneStream || download?.isOneStream === true;
   const randomAccess: OpenIndex = async (need) =>
     source.file ?? (asOneStream && need === "optional" ? undefined : await download?.index(need));
   const streamed = (stream: ByteStream): Promise<Unwrapped> => unwrapStream(passing(stream), options, randomAccess);
@@ -65,14 +68,16 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
   const { unchecked = source.stream(), check = (bytes: ByteStream) => bytes } = source.integrity ?? {};
   if (options.inOrder) return await streamed(check(download.inOrder(unchecked)));
   const { head, stream } = await PeekedStream.peek(unchecked, HEAD_LENGTH);
-  if (wrapperOf(head, options) !== undefined) return await streamed(check(download.inOrder(stream)));
+  const wrapper = wrapperOf(head, options);
+  if (CHECKSUMMED.includes(wrapper?.name)) download.file.policy = { ...download.file.policy, refusesChanges: false };
+  if (wrapper !== undefined) return await streamed(check(download.inOrder(stream)));
   const first = download.isPartial ? { head, stream } : await PeekedStream.peek(stream, REMOTE_HEAD_LENGTH);
   const unwrapped = await download.tryRanges(
     first,
-    async (file) => {
+    async (file, isOnTrial) => {
       // Opening tests ranges, and no other request goes beside it: a cold cache fetches the whole file for each.
       const opened = await unwrapFile(file, options);
-      if (!download.isPartial) await cacheTables(file, opened.format);
+      if (isOnTrial && !download.isPartial) await cacheTables(file, opened.format);
       return opened;
     },
     options.insistsOnRanges,

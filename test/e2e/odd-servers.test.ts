@@ -9,7 +9,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
 import { MIB } from "../../formats/bytes.ts";
-import { convert } from "../../importer/index.ts";
+import { convert, inspect } from "../../importer/index.ts";
 import { versionsOf } from "../support/builders/downloads.ts";
 import { isolatedEnv } from "../support/isolation.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
@@ -200,4 +200,17 @@ describe("a body without a length over TLS", { skip: requireTools("openssl") }, 
       }),
     );
   }
+});
+
+it("inspect finds the size of a file whose ranges have the status 200", async () => {
+  const bytes = diskOf(5 * MIB);
+  const fault = (_, { headers }) => {
+    const [start, last] = headers.range.match(/\d+/g).map(Number);
+    const range = { "content-range": `bytes ${start}-${last}/${bytes.length}` };
+    return { bytes: bytes.subarray(start, last + 1), ignoresRange: true, headers: range };
+  };
+  const found = await withServer({ bytes, etag: '"1"', fault }, ({ origin }) =>
+    inspect(origin, { env: isolatedEnv() }),
+  );
+  assert.equal(found.storedSize, bytes.length);
 });

@@ -179,6 +179,20 @@ describe("--resume", () => {
       assert.ok(fs.readFileSync(target).equals(disk));
     }));
 
+  it("continues a used qcow2 from a server that now allows only one connection", () =>
+    withFixture(async (fixture) => {
+      const bytes = agedQcow2(DISK, { clusterBits: 12, scattered: 27 }, dice(1));
+      const target = path.join(fixture.folder, "disk.raw");
+      fixture.serve(({ headers }) => ({ bytes, ...(headers.range === undefined && { stallAfter: 40 * MIB }) }));
+      await interrupt(fixture, target);
+      let first;
+      fixture.serve(({ socket }) =>
+        (first ??= socket) !== socket && first.readyState === "open" ? { status: 503 } : { bytes },
+      );
+      assert.deepEqual(codesOf(await run(fixture, target)), ["RESUMED"]);
+      assert.ok(fs.readFileSync(target).equals(DISK));
+    }));
+
   it("zeroes stray bytes in the partial file where the disk has holes", () =>
     withFixture(async (fixture) => {
       const target = path.join(fixture.folder, "disk.raw");

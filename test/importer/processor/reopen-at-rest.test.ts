@@ -9,11 +9,13 @@ import { MIB } from "../../../formats/bytes.ts";
 import { ImportAttempts } from "../../../importer/processor/attempts.ts";
 import { openHttp } from "../../../importer/sources/http.ts";
 import { openTarget } from "../../../importer/targets/open-target.ts";
+import { versionsOf } from "../../support/builders/downloads.ts";
 import { noise } from "../../support/builders/noise.ts";
 import { plainRun } from "../../support/drivers/run-options.ts";
 import { withClient } from "../../support/fakes/http-client.ts";
 import { withServer } from "../../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
+import { requireTools } from "../../support/tools.ts";
 
 const [OLD, NEXT] = [noise(0, 6 * MIB), noise(1, 6 * MIB)];
 
@@ -63,14 +65,26 @@ describe("a restart", () => {
     assert.ok(disk.equals(NEXT) && usedRanges);
   });
 
-  it("fails if an old file goes on changing", async () => {
-    const changing = importFrom((_, number) => (number === 1 ? {} : justWritten(NEXT, number)));
+  it("waits for a file that grows without a date", async () => {
+    const { disk } = await importFrom((gets, number) => {
+      const length = Math.min(6, gets) * MIB;
+      return number === 1 ? {} : { bytes: NEXT.subarray(0, length), headers: { etag: `"${length}"` } };
+    });
+    assert.ok(disk.equals(NEXT));
+  });
+
+  it("fails if a file of one size goes on changing", async () => {
+    const changing = importFrom((_, number) => justWritten(NEXT, number));
     await assert.rejects(changing, { code: "SOURCE_CHANGED", message: /still being written/ });
   });
 
-  it("reads a file that is new for every request from one GET", async () => {
-    const { disk, gets } = await importFrom((_, number) => justWritten(OLD, number));
-    assert.ok(disk.equals(OLD));
-    assert.equal(gets, 4);
-  });
+  it(
+    "is not needed for an archive that is new for every request, and checks itself",
+    { skip: requireTools("zip") },
+    async () => {
+      const { files, disks } = versionsOf("zip");
+      const { disk, gets } = await importFrom((_, number) => justWritten(files[0], number));
+      assert.deepEqual([disk.equals(disks[0]), gets], [true, 1]);
+    },
+  );
 });
