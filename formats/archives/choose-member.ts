@@ -362,7 +362,7 @@ export class MemberChoice {
       const message = `the OVA's manifest does not list ${quoted(name)}, so its checksum is not verified`;
       warnings.push({ code: "OVA_DISK_NOT_IN_MANIFEST", message });
     }
-    if (this.#ova.hasOnlyOtherManifests && this.#options.member === undefined) {
+    if (this.#ova.hasOnlyOtherManifests) {
       const message = `no manifest has the name of the OVF descriptor, so ${quoted(name)} is not verified`;
       warnings.push({ code: "OVA_MANIFEST_UNCHECKED", message });
     }

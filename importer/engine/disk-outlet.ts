@@ -43,16 +43,18 @@ export function routeExtent(extent: Extent, outlet: DiskOutlet): DataExtent | un
   return undefined;
 }
 
+/** @throws TargetError TARGET_TOO_SMALL */
+export function checkFits({ capacity, name }: Target, end: number): void {
+  if (capacity === undefined || end <= capacity) return;
+  throw new TargetError("TARGET_TOO_SMALL", `the disk does not fit on ${name} (${capacity} bytes)`, {
+    context: { capacity, end },
+  });
+}
+
 export function diskOutlet(target: Target, pool: JobPool, zeros: ZeroRanges, sums?: DiskSums): DiskOutlet {
   return {
     pool,
-    checkFits(end) {
-      const { capacity, name } = target;
-      if (capacity === undefined || end <= capacity) return;
-      throw new TargetError("TARGET_TOO_SMALL", `the disk does not fit on ${name} (${capacity} bytes)`, {
-        context: { capacity, end },
-      });
-    },
+    checkFits: (end) => checkFits(target, end),
     zero: (offset, length) => zeros.add(offset, length),
     settle: () => zeros.settle(),
     inline(bytes, offset) {

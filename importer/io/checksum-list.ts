@@ -1,7 +1,6 @@
 /**
  * Lists of checksums such as SHA256SUMS, in the forms of GNU coreutils, BSD, OpenSSL and PowerShell, plain or clearsigned.
  */
-import { extname } from "node:path";
 import { listed, quoted } from "../../formats/archives/shown-names.ts";
 import { UsageError } from "../errors.ts";
 import { HEX_LENGTHS } from "./checksum.ts";
@@ -20,6 +19,9 @@ interface ChecksumEntry extends Checksum {
 /** Room for a path of PATH_MAX. It bounds the time of the patterns. */
 const MAX_LINE_LENGTH = 4400;
 const MAX_ENTRIES = 50_000;
+
+/** In the name of one build, or of a link to the newest. */
+const BUILD_OR_ALIAS = /(?:build|snapshot)[._-]?\d|current|latest/i;
 
 const SEPARATOR = /[/\\]/;
 
@@ -51,7 +53,7 @@ export function parseChecksumList(text: string): ChecksumList {
 
 /**
  * Finds the strongest checksum of a file. Among entries with its name, those that share most of its directories count.
- * A list of one file also applies to another name with its extension; a mismatch shows only once the target is overwritten.
+ * Another name is refused here, since a mismatch would show only once the target is overwritten.
  * @param file its path; undefined if it has none, and the list must then be of one file
  * @param listName safe to show
  * @throws UsageError
@@ -65,8 +67,8 @@ export function findChecksum({ entries }: ChecksumList, file: string | undefined
   }
   const wanted = file?.split(SEPARATOR).reverse() ?? [];
   // openSUSE lists a "Current" image under the name of its build. A name of "-" is what sha256sum prints for a pipe.
-  const isRenamed = names.length === 1 && [extname(names[0] ?? ""), ""].includes(extname(wanted[0] ?? ""));
-  const isForAny = isRenamed || names.every((name) => name === "" || name === "-");
+  const isRenamed = names.length === 1 && BUILD_OR_ALIAS.test(`${names[0]} ${wanted[0]}`);
+  const isForAny = file === undefined || isRenamed || names.every((name) => name === "" || name === "-");
   const matches = isForAny ? entries : best(entries, ({ name }) => closeness(name, wanted));
   const [first, ...others] = best(matches, ({ hex }) => hex.length);
   const shown = file === undefined ? "the source" : quoted(wanted[0] ?? "");

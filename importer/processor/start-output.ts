@@ -3,7 +3,7 @@
  */
 import { GIB, MIB } from "../../formats/bytes.ts";
 import { TAIL_LENGTH } from "../../formats/disk-format.ts";
-import { diskOutlet } from "../engine/disk-outlet.ts";
+import { checkFits, diskOutlet } from "../engine/disk-outlet.ts";
 import { DiskSums } from "../engine/disk-sums.ts";
 import { JobLedger } from "../engine/job-ledger.ts";
 import type { JobPool } from "../engine/job-pool.ts";
@@ -82,7 +82,9 @@ function startPool(
 }
 
 /** An uncompressed raw stream has the size that the server states, less a possible VHD footer. */
-function checkMinimumSize({ source, options }: Context, { unwrapped }: Input): void {
+function checkMinimumSize({ source, target, options }: Context, { unwrapped }: Input): void {
+  // Growing the disk to a size that does not fit would zero the whole device first.
+  if (target.capacity !== undefined) checkFits(target, options.finalSize(0));
   if (unwrapped.wrappers.length > 0 || source.size === undefined) return;
   options.checkRoom?.(Math.max(0, source.size - TAIL_LENGTH));
 }

@@ -55,10 +55,13 @@ export async function judgePieces(folder: string, { names, gap, style }: PieceNa
   const hasShortLast = isSeries && (sizes.at(-1) ?? 0) < first.size;
   // A truncated disk must not be completed from its neighbour, so such names need the exact size above.
   if (style === "other") {
-    if (first.length === "short" || hasShortLast || (isSeries && first.kind === "unknown")) return "unclear";
+    // People count from one, and `split` from 00.
+    const mayBeSplit = first.kind === "unknown" && (isSeries || /00(?:\.\w+)*$/.test(names[0] ?? ""));
+    if (first.length === "short" || hasShortLast || mayBeSplit) return "unclear";
     return first.length === "unknown" && first.kind !== "wrapped" ? "likely-whole" : "whole";
   }
-  if (first.length === "short" || first.kind === "wrapped" || first.size % SECTOR !== 0) return "pieces";
+  if (first.length === "short") return style === "split" ? "pieces" : "likely-pieces";
+  if (first.kind === "wrapped" || first.size % SECTOR !== 0) return "pieces";
   if (style === "split") return first.length === "unknown" ? "pieces" : "likely-pieces";
   if (hasShortLast) return "likely-pieces";
   return first.length === "spare" ? "likely-whole" : "unclear";

@@ -80,9 +80,11 @@ function digitsOf(start: string, has: (counter: string) => boolean): string {
 
 function styleOf(stem: string, start: string, suffix: string): PieceNames["style"] {
   if (/part[._-]?$/i.test(stem) || start.startsWith("aa")) return "split";
-  if (start.length === 1 && !/\.$|^x$/.test(stem)) return "other";
-  if (suffix !== "" || !/[._-]$|^x$/.test(stem)) return /^00+$/.test(start) ? "counted" : "other";
-  return /^00+$/.test(start) || (start.length > 2 && stem.endsWith(".")) || stem === "x" ? "split" : "counted";
+  // A counter behind an extension, except for the `.1` of a second download.
+  if (/\.[a-z][a-z\d]*\.$/i.test(stem) && start !== "1") return "split";
+  if (!/\.$|^x$/.test(stem) && (suffix !== "" || start.length === 1 || !/[_-]$/.test(stem))) return "other";
+  const isPadded = /^00+$/.test(start) || (start.length > 2 && stem.endsWith(".")) || stem === "x";
+  return isPadded && suffix === "" ? "split" : "counted";
 }
 
 function successor(counter: string, digits: string): string {

@@ -8,6 +8,7 @@
 import type { ChosenMember } from "../../formats/archives/choose-member.ts";
 import type { CompressedArchive } from "../../formats/archives/compressed-archive.ts";
 import { wantedWithin } from "../../formats/archives/member-names.ts";
+import { quoted } from "../../formats/archives/shown-names.ts";
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
@@ -36,6 +37,8 @@ export const MAX_WRAPPERS = 8;
 export interface UnwrapOptions extends DecodeOptions, DetectOptions {
   /** The archive member that was named. */
   readonly member: string | undefined;
+  /** The member in which `member` is still to be found. */
+  readonly outerMember?: string;
   /** If false, a tar is treated as a raw disk, as in CDI's importer. */
   readonly archives: boolean;
   /** The bytes are a guest's own: nothing is unwrapped or detected. */
@@ -194,7 +197,7 @@ async function selectFromIndex(
 }
 
 function within(member: string, options: UnwrapOptions): UnwrapOptions {
-  return { ...options, member: wantedWithin(member, options.member) };
+  return { ...options, member: wantedWithin(member, options.member), outerMember: member };
 }
 
 function selecting(options: UnwrapOptions): Omit<SelectOptions, "member"> {
@@ -212,10 +215,16 @@ function noFindings(): Findings {
   return { wrappers: [], warnings: [], notes: [], capacities: [] };
 }
 
+/** @throws FormatError FORMAT_UNRECOGNISED if the named member was to be in what has turned out to be no archive */
 function innermost(
-  { format, verbatim, isTree, unwrap, mayBeCut, name = "the source" }: UnwrapOptions,
+  { member, outerMember, format, verbatim, isTree, unwrap, mayBeCut, name = "the source" }: UnwrapOptions,
   { wrappers }: Findings,
 ): DetectOptions {
+  if (member !== undefined && outerMember !== undefined)
+    throw new FormatError(
+      "FORMAT_UNRECOGNISED",
+      `the archive has no file ${quoted(member)}, and ${quoted(outerMember)} is no archive`,
+    );
   return {
     format: verbatim === true || isTree === true ? "raw" : format,
     name: wrappers.length === 0 ? name : `the content of ${name}`,

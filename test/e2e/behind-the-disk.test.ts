@@ -105,3 +105,13 @@ describe("an import onto a larger device", { skip: requireLoopDevices() || requi
     }
   });
 });
+
+it("a --size beyond the device is refused before a stream is written", { skip: requireLoopDevices() }, () =>
+  withLoopDevice({ size: CAPACITY }, async (device) => {
+    const before = fs.readFileSync(device);
+    await withServer({ bytes: PACKERS.gzip(noise(0, MIB)) }, ({ origin }) =>
+      assert.rejects(convert(origin, device, { size: 2 * CAPACITY }), { code: "TARGET_TOO_SMALL" }),
+    );
+    assert.ok(fs.readFileSync(device).equals(before));
+  }),
+);

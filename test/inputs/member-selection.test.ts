@@ -110,6 +110,11 @@ describe("--member", () => {
     await expectRefusal(archive, "FORMAT_UNRECOGNISED", [/has no file/], { args: ["--member=vm/disk.img"] });
   });
 
+  it("does not fall back to a compressed disk that is named like an archive", async () => {
+    const archive = buildTar([file("disk1.tar.gz", zlib.gzipSync(DISK))]);
+    await expectRefusal(archive, "FORMAT_UNRECOGNISED", [/has no file/], { args: ["--member=disk2.tar.gz"] });
+  });
+
   it("checks the only manifest if it names a descriptor of another name", async () => {
     const [ovf, manifest] = ovaEntries({ disks: [{ name: "a.img", content: DISK }], manifest: "sha256" });
     const damaged = file("a.img", Buffer.from(DISK).fill(1, 9000, 9001));

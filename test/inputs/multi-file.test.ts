@@ -46,9 +46,10 @@ describe("numbered pieces with --follow", { skip }, () => {
     ["counters before an extension", "d00.img", "split -d -b 1M --additional-suffix=.img disk.img d"],
     [
       "a stream-optimized VMDK",
-      "v-01",
-      "image vmdk v -o subformat=streamOptimized; split --numeric-suffixes=1 -n 2 v v-",
+      "v.vmdk.01",
+      "image vmdk v -o subformat=streamOptimized; split --numeric-suffixes=1 -n 2 v v.vmdk.",
     ],
+    ["one digit behind an extension", "d.img.gz.0", "gzip < disk.img | split -d -a1 -b 400k - d.img.gz."],
     ["a fixed VHD", "v.aa", "image vpc v -o subformat=fixed,force_size=on; split -b 1M v v."],
     ["a qcow2", "q.001", "image qcow2 q -c; split -a3 --numeric-suffixes=1 -b 100k q q."],
     ["a tar", "t.part00", "image qcow2 q; tar cf - q | split -d -b 250000 - t.part"],
@@ -125,6 +126,7 @@ describe("numbered pieces with --follow", { skip }, () => {
     for (const [first, second, size] of [
       ["d-01", "d-02", 3 << 20],
       ["d.aa", "d.ab", 4 << 20],
+      ["d.img.01", "d.img.02", 4 << 20],
     ] as const) {
       const line = `cp disk.img ${first}; truncate -s 3M ${first}; truncate -s 1M ${second}`;
       const { virtualSize, warnings } = await convert(buildFile(first, line), "null:", { follow: true });
@@ -135,6 +137,11 @@ describe("numbered pieces with --follow", { skip }, () => {
   for (const [what, first, line] of [
     ["a raw disk", "d1.img", "head -c 1500k disk.img > d1.img; truncate -s 1M d2.img"],
     ["an image", "d-0", "image qcow2 q; head -c 600k q > d-0; truncate -s 600k d-1 d-2 d-3 d-4"],
+    [
+      "an image with an extension",
+      "d00.qcow2",
+      "image qcow2 q; head -c 600k q > d00.qcow2; truncate -s 600k d01.qcow2 d02.qcow2 d03.qcow2",
+    ],
     ["an image beside a larger disk", "d-01", "image qcow2 q; head -c 600k q > d-01; cp disk.img d-02"],
   ]) {
     it(`does not complete ${what} that is truncated from its neighbour`, async () => {

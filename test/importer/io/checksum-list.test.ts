@@ -44,7 +44,7 @@ describe("a checksum list", () => {
     assert.equal(find(`${A}  /build/d\n${B}  e\n`, "/x/d"), A);
   });
 
-  it("applies to any source if it names no file or only one", () => {
+  it("applies to any source if it names no file or only one build", () => {
     for (const text of [`${A}\n`, `${A}  -\n`, `${A}  d-Build6.63\n`]) assert.equal(find(text, "d"), A);
     assert.equal(find(`${A}  d\n`, undefined), A);
   });
@@ -80,6 +80,7 @@ describe("a checksum list", () => {
       ["<html>", "d", /contains no/],
       [`${A}  old-d\n${B}  e\n`, "d", /no checksum for "d", only for "old-d", "e"/],
       [`${A}  d.img\n`, "d.img.gz", /no checksum for "d.img.gz", only for "d.img"/],
+      [`${A}  a.img\n`, "b.img", /no checksum for "b.img", only for "a.img"/],
       [`${A}  d\n${B}  d\n`, "d", /different checksums/],
       [`${A}  a/d\n${B}  b/d\n`, "/c/d", /different checksums/],
       [`${A}  d\n${B}  e\n`, undefined, /no file name/],
