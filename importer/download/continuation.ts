@@ -44,14 +44,14 @@ export function isWholeFile({ status, headers }: Head): boolean {
  * Whether a response shows that the file was written since `startedMs`. A refusal in the form of a web page does not, nor does a
  * copy of the same size and an earlier date, which each server behind a balancer gives its own validator.
  */
-export function showsChange(answer: Head, whole: Representation, startedMs = 0): boolean {
+export function showsChange(answer: Head, whole: Representation, startedMs = 0, isBySize = false): boolean {
   const now = representationOf(answer.headers, 0);
   if (isWholeFile(answer) && now.contentType !== whole.contentType) return false;
   const size = isWholeFile(answer) ? now.size : parseContentRange(answer.headers.get("content-range"))?.total;
   if (size !== undefined && size !== (whole.size ?? size)) return true;
   // Dates are rounded down to a second.
   const isEarlier = Date.parse(now.lastModified ?? "") < startedMs - 1000;
-  return !isEarlier && (answer.status === 412 || !isSame(whole, now));
+  return !isBySize && !isEarlier && (answer.status === 412 || !isSame(whole, now));
 }
 
 /** The whole file came although its ETag is the one in If-Range. Some servers take only a date there, and others no range. */

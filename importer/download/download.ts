@@ -59,7 +59,7 @@ export class Download {
   /** Its date is that recent, so that a program may still be writing it. */
   get isFresh(): boolean {
     const { representation, startedMs } = this.file;
-    return Math.abs(startedMs - Date.parse(representation.lastModified ?? "")) < FRESH_MS;
+    return startedMs - Date.parse(representation.lastModified ?? "") < FRESH_MS;
   }
 
   /** Time spent waiting for data that is read by random access. */

@@ -22,8 +22,11 @@ import type { Sample } from "./overlap.ts";
 export interface ChangePolicy {
   /** A redirect to another path fails. Otherwise the new URL is trusted if it repeats bytes that were received. */
   readonly refusesMoves?: boolean;
-  /** Once any response shows another version, all readers fail: the first GET may be reading a file that is overwritten. */
-  readonly refusesChanges?: boolean;
+  /**
+   * Once any response shows another version, all readers fail: the first GET may be reading a file that is overwritten.
+   * `of-size`: only another size counts, since the content has checksums of its own.
+   */
+  readonly refusesChanges?: boolean | "of-size";
   /** Another date under the same strong ETag is trusted if the response repeats bytes that were received. */
   readonly allowsOtherDates?: boolean;
 }
@@ -131,8 +134,9 @@ export class RemoteFile {
 
   /** An extra connection's failure would otherwise count as a refusal. */
   #noteChange(answer: Answer, place: Place): void {
-    if (this.policy.refusesChanges !== true || place.resource !== this.place.resource) return;
-    if (showsChange(answer, this.representation, this.startedMs))
+    const { refusesChanges = false } = this.policy;
+    if (refusesChanges === false || place.resource !== this.place.resource) return;
+    if (showsChange(answer, this.representation, this.startedMs, refusesChanges === "of-size"))
       this.#change ??= changed(place, "another request found another version");
   }
 }

@@ -108,7 +108,7 @@ export class ImportAttempts {
   async #startAgain(error: unknown): Promise<void> {
     // These come before most of the download, and leave no doubt about the disk.
     const isEarly = this.#processor.wasOverwritten && this.#processor.phases.length === 0;
-    if (!isEarly && !(error instanceof RangesPreferred)) {
+    if ((!isEarly || this.#options.asOneStream === true) && !(error instanceof RangesPreferred)) {
       const restart = { code: "SOURCE_RESTARTED", message: `restarted from the beginning: ${errorText(error)}` };
       checkStrict([restart], this.#options);
       this.#options = { ...this.#options, warnings: [...(this.#options.warnings ?? []), restart] };

@@ -16,14 +16,18 @@ export async function reopenAtRest(
   signal: AbortSignal,
 ): Promise<Source> {
   const outage = failed.download?.file.client.options.outage;
+  const comparesEtags = failed.download?.file.policy.refusesChanges === true;
+  // A file that is being written never has the same state twice. Servers behind a balancer do, by turns.
+  const seen = [failed];
   try {
-    for (let looks = 0, before = failed; looks < MAX_LOOKS; looks++) {
+    for (let looks = 0; looks < MAX_LOOKS; looks++) {
       const source = await orInterrupted(reopen(), signal, (late) => late.close());
-      const { download, size, version } = source;
-      // Servers behind a balancer differ in their versions of an old file, but not in its size.
-      if (download === undefined || (size === before.size && (!download.isFresh || version === before.version)))
-        return source;
-      before = source;
+      const { download, size } = source;
+      // A date alone proves nothing: scripts send the time of the request.
+      const isAlike = (other: Source): boolean =>
+        size === other.size && (!comparesEtags || download?.isFresh !== true || etagOf(source) === etagOf(other));
+      if (download === undefined || seen.some(isAlike)) return source;
+      seen.push(source);
       source.close();
       if (outage !== undefined) outage.waitingFor = "the source to stop changing";
       await orInterrupted(download.file.client.pace.delay(REST_MS, signal), signal, () => undefined);
@@ -34,4 +38,8 @@ export async function reopenAtRest(
   throw new SourceError("SOURCE_CHANGED", `${failed.name} is still being written after five minutes`, {
     remedy: "Try again once it is complete. If the server generates it for each request, pass its checksum.",
   });
+}
+
+function etagOf({ download }: Source): string | undefined {
+  return download?.file.representation.etag;
 }

@@ -21,7 +21,7 @@ import { cacheTables } from "./cache-tables.ts";
 /** Usually holds the first tables, each of which would cost a round trip. */
 const REMOTE_HEAD_LENGTH = MIB / 2;
 
-/** These wrappers show a mix of two versions by themselves, so the first GET may go on beside any other version. */
+/** These wrappers show a mix of two versions by themselves, though not that more of their members have been appended. */
 const CHECKSUMMED: readonly (Wrapper["name"] | undefined)[] = ["gzip", "xz", "bzip2", "zip", "7z"];
 
 export interface UnwrapSourceOptions extends UnwrapOptions {
@@ -69,7 +69,8 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
   if (options.inOrder) return await streamed(check(download.inOrder(unchecked)));
   const { head, stream } = await PeekedStream.peek(unchecked, HEAD_LENGTH);
   const wrapper = wrapperOf(head, options);
-  if (CHECKSUMMED.includes(wrapper?.name)) download.file.policy = { ...download.file.policy, refusesChanges: false };
+  if (CHECKSUMMED.includes(wrapper?.name) && download.file.policy.refusesChanges === true)
+    download.file.policy = { ...download.file.policy, refusesChanges: "of-size" };
   if (wrapper !== undefined) return await streamed(check(download.inOrder(stream)));
   const first = download.isPartial ? { head, stream } : await PeekedStream.peek(stream, REMOTE_HEAD_LENGTH);
   const unwrapped = await download.tryRanges(

@@ -43,7 +43,7 @@ describe("a response of another version", () => {
   });
 
   it("ends in one stream if the ETag changes with every request", async () => {
-    await assertImports({ bytes: old, fault: (number) => ({ headers: { etag: `"${number}"` } }) }, old, 0);
+    await assertImports({ bytes: old, fault: (number) => ({ headers: { etag: `"${number}"` } }) }, old, 1);
   });
 
   it("is not assumed of servers that have had the file for long, each with its own ETag and date", async () => {

@@ -73,6 +73,30 @@ describe("a restart", () => {
     assert.ok(disk.equals(NEXT));
   });
 
+  it("after a cut does not wait for a server that sends the time of each request", async () => {
+    const { disk, gets } = await importFrom((_, number) => ({
+      ...(number === 1 && { cutAfter: MIB }),
+      headers: { etag: undefined, "last-modified": new Date(Date.now() + 1000 * number).toUTCString() },
+    }));
+    assert.deepEqual([disk.equals(OLD), gets], [true, 2]);
+  });
+
+  it("does not wait long for servers that have two releases by turns", async () => {
+    const { disk } = await importFrom((gets, number) =>
+      gets % 2 === 0 || number === 2 ? { bytes: NEXT.subarray(MIB), headers: { etag: '"next"' } } : {},
+    );
+    assert.ok(disk.equals(OLD));
+  });
+
+  it("follows a checksummed archive that has grown", { skip: requireTools("zip") }, async () => {
+    const { files, disks } = versionsOf("zip");
+    const shorter = files[0].subarray(0, -1);
+    const { disk } = await importFrom((_, number) =>
+      number === 1 ? justWritten(shorter, 1) : justWritten(files[1], 2),
+    );
+    assert.ok(disk.equals(disks[1]));
+  });
+
   it("fails if a file of one size goes on changing", async () => {
     const changing = importFrom((_, number) => justWritten(NEXT, number));
     await assert.rejects(changing, { code: "SOURCE_CHANGED", message: /still being written/ });
