@@ -166,3 +166,20 @@ describe("Connections.readAt", () => {
     }
   });
 });
+
+it("a server with one slot is asked anew for what lies behind a long gap", async () => {
+  const bytes = baseDisk(12 << 20);
+  // After one refusal no extra connection is tried, as the clock stands still.
+  const fault = (number) => (number === 2 ? { status: 503 } : undefined);
+  await withServer({ bytes, etag: '"one"', fault }, ({ origin, requests }) =>
+    withClient({}, async (client) => {
+      const first = await ResumingReader.open(client, Place.parse(origin));
+      const file = new Connections(first, first, bytes.length);
+      await file.readAt(new Uint8Array(10), bytes.length - 10);
+      for (const offset of [0, 10 << 20])
+        await file.readRun({ offset, length: 10 }, (fill) => fill(new Uint8Array(10), offset));
+      assert.match(requests.at(-1).headers.range, /^bytes=10485760-/);
+      file.close();
+    }),
+  );
+});
