@@ -109,7 +109,8 @@ const rows: readonly Row[] = [
     what: "drops the first response and then ignores Range",
     transfers: ["stream"],
     server: () => afterCut({ ignoresRange: true }),
-    check: (server) => assert.equal(server.requests.length, 3),
+    // The range is tried with and without If-Range.
+    check: (server) => assert.equal(server.requests.length, 4),
   },
   {
     what: "ignores Range and drops every response",
