@@ -1,7 +1,7 @@
 /**
- * Runs an import, and restarts it from the beginning where that can help: once as a single stream if the server's
- * ranges prove unusable, once with them if that avoids a spill file, once if the source changed or a download cannot be resumed, and once for `keepsTar`. Each attempt gets
- * a new source and target, so nothing of a failed one remains.
+ * Runs an import, and restarts it from the beginning where that can help, once for each cause: the source changed, its ranges
+ * prove unusable, they would avoid a spill file, a download cannot be resumed, or `keepsTar`. Each attempt gets a new source and
+ * target, so nothing of a failed one remains.
  *
  * The first attempt also ends if a redirect leads to another path, or the date changes under one ETag: that may be another
  * release of the image. Later attempts go on if a sample of the bytes is the same, so that a server where these keep changing
@@ -107,8 +107,10 @@ export class ImportAttempts {
 
   async #startAgain(error: unknown): Promise<void> {
     // These come before most of the download, and leave no doubt about the disk.
-    const isEarly = this.#processor.wasOverwritten && this.#processor.phases.length === 0;
-    if ((!isEarly || this.#options.asOneStream === true) && !(error instanceof RangesPreferred)) {
+    const { source: failed, phases } = this.#processor;
+    const isEarlyChange = error === failed.download?.file.change && phases.length === 0;
+    const isHarmless = error instanceof RangesPreferred || (isEarlyChange && this.#options.asOneStream !== true);
+    if (!isHarmless) {
       const restart = { code: "SOURCE_RESTARTED", message: `restarted from the beginning: ${errorText(error)}` };
       checkStrict([restart], this.#options);
       this.#options = { ...this.#options, warnings: [...(this.#options.warnings ?? []), restart] };
@@ -116,7 +118,7 @@ export class ImportAttempts {
     }
     const reopen = this.#places.source.reopen?.bind(this.#places.source);
     if (reopen === undefined) throw error;
-    const source = await reopenAtRest(reopen, this.#processor.source, this.#signal);
+    const source = await reopenAtRest(reopen, failed, this.#signal);
     try {
       const target = this.#places.reopenTarget();
       target.takeOver?.(this.#target);
