@@ -13,6 +13,7 @@ const HELP = `Usage: decant import [-v=N] [-alsologtostderr] [--explain]
 
 Imports one image into one volume, configured by environment variables. docs/worker.md lists them; these are enough to try it:
 
+  mkdir -p /tmp/volume
   IMPORTER_SOURCE=http IMPORTER_ENDPOINT=https://example.org/disk.qcow2 PREALLOCATION=false \\
     DECANT_DATA_DIR=/tmp/volume DECANT_TERMINATION_LOG=/tmp/message decant import
 
