@@ -46,6 +46,8 @@ export class RemoteFile {
   sample: Sample | undefined;
   /** Its body had no length and ended with a TLS connection that was not shut down, as a cut one does. */
   mayBeCut = false;
+  /** An extra connection was shown another version, whether or not that ended the download. */
+  wasSeenChanged = false;
   #change: SourceError | undefined;
   /** The server answers If-Range with the whole file although that is unchanged. */
   #ignoresIfRange = false;
@@ -136,6 +138,7 @@ export class RemoteFile {
   #noteChange(answer: Answer, place: Place): void {
     const { refusesChanges = false } = this.policy;
     if (refusesChanges === false || place.resource !== this.place.resource) return;
+    this.wasSeenChanged ||= showsChange(answer, this.representation, this.startedMs);
     if (showsChange(answer, this.representation, this.startedMs, refusesChanges === "of-size"))
       this.#change ??= changed(place, "another request found another version");
   }

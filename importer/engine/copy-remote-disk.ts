@@ -95,8 +95,9 @@ export class RemoteCopier {
       return false;
     } catch (error) {
       if (!(error instanceof SourceError)) throw error;
-      // Reading on plans other jobs than a later run would, which would cost it the checkpoint.
-      const keepsPlan = ledger !== undefined && (ledger.isReadingBack || error.context.passing === true);
+      // Reading on plans other jobs than another run would. A resumed import keeps its checkpoint, since its link has lasted.
+      const isResumed = ledger !== undefined && (ledger.isReadingBack || ledger.skippedBytes > 0);
+      const keepsPlan = isResumed && (ledger.isReadingBack || error.context.passing === true);
       if (keepsPlan || (await cache.has(table))) return false;
     }
     // The link may have expired, so the open response must not be given up.

@@ -91,7 +91,8 @@ export class ImportAttempts {
       return true;
     }
     // Only a second change casts doubt on the server's ranges.
-    if (this.#processor.wasOverwritten && !this.#wasOverwritten) return (this.#wasOverwritten = true);
+    const mayBeMixed = this.#processor.wasOverwritten && (error instanceof SourceError || error instanceof FormatError);
+    if (mayBeMixed && !this.#wasOverwritten) return (this.#wasOverwritten = true);
     if (hints.ranges === "unusable" && this.#processor.readsRanges && this.#options.asOneStream !== true) {
       this.#options = { ...this.#options, asOneStream: true };
       return true;

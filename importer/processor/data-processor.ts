@@ -60,7 +60,7 @@ export class DataProcessor {
 
   /** An extra connection has seen that the source was written during the import. */
   get wasOverwritten(): boolean {
-    return this.#context.source.download?.file.change !== undefined;
+    return this.#context.source.download?.file.wasSeenChanged === true;
   }
 
   /** The phases completed so far. */

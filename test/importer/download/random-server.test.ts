@@ -84,6 +84,8 @@ describe("an import", { skip: requireTools(...DOWNLOAD_TOOLS) }, () => {
     ...DOWNLOADS.map((name) => [name, { isCold: true }] as const),
     ["long raw", oneRefusal],
     ["qcow2 that a stream must spill", { ...oneRefusal, refuses: "two ranges" }],
+    ["qcow2 with 4 KiB clusters", { refuses: "an expired link", refusal: { status: 503 }, refusesAfter: 2 }],
+    ["7z", { changesAfter: 1, isInPlace: true }],
     ["qcow2", { changesAfter: 1, isInPlace: true }],
   ] as const) {
     it(`of ${kind} succeeds with ${JSON.stringify(change)}`, () =>
