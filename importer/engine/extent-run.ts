@@ -14,26 +14,32 @@ const MORE = 0x80;
 const NEGATIVE = 0x40;
 const IN_SECTORS = 0x20;
 
+/** The most extents in a run. */
+export const RUN_EXTENTS = 512;
+
+/** Shared, since a growing array for each run would leave a megabyte of garbage. A difference takes at most eight bytes. */
+const packed = new Uint8Array(RUN_EXTENTS * (1 + 8 * FIELDS));
+
 export class ExtentRun {
   readonly #bytes: Uint8Array;
   readonly #current = Array.from({ length: FIELDS }, () => 0);
   #at = 0;
 
-  /** @param extents at least one */
+  /** @param extents from one to RUN_EXTENTS */
   constructor(extents: readonly DataExtent[]) {
-    const bytes: number[] = [];
-    let before = this.#current;
+    let [before, length] = [this.#current, 0];
     for (const extent of extents.toSorted((a, b) => a.stored.offset - b.stored.offset)) {
-      const [fields, maskAt] = [fieldsOf(extent), bytes.push(0) - 1];
+      const [fields, maskAt] = [fieldsOf(extent), length++];
+      packed[maskAt] = 0;
       for (let field = 0; field < FIELDS; field++) {
         const difference = (fields[field] ?? 0) - (before[field] ?? 0);
         if (difference === 0) continue;
-        bytes[maskAt] = (bytes[maskAt] ?? 0) | (1 << field);
-        pack(difference, bytes);
+        packed[maskAt] = (packed[maskAt] ?? 0) | (1 << field);
+        length = pack(difference, length);
       }
       before = fields;
     }
-    this.#bytes = new Uint8Array(bytes);
+    this.#bytes = packed.slice(0, length);
     this.advance();
   }
 
@@ -47,11 +53,11 @@ export class ExtentRun {
   }
 
   get current(): DataExtent {
-    const [hostOffset = 0, offset = 0, length = 0, saved = 0, packed = 0, skip = 0] = this.#current;
-    const encoding = ENCODINGS[packed % 8] ?? "plain";
+    const [hostOffset = 0, offset = 0, length = 0, saved = 0, format = 0, skip = 0] = this.#current;
+    const encoding = ENCODINGS[format % 8] ?? "plain";
     if (encoding === "plain")
       return { offset, length, stored: { encoding, offset: hostOffset, length: length - saved } };
-    const decodedLength = Math.floor(packed / 8);
+    const decodedLength = Math.floor(format / 8);
     return { offset, length, stored: { encoding, offset: hostOffset, length: length - saved, decodedLength, skip } };
   }
 
@@ -77,17 +83,20 @@ export class ExtentRun {
 
 function fieldsOf({ offset, length, stored }: DataExtent): number[] {
   const isPlain = stored.encoding === "plain";
-  const packed = isPlain ? 0 : stored.decodedLength * 8 + ENCODINGS.indexOf(stored.encoding);
-  return [stored.offset, offset, length, length - stored.length, packed, isPlain ? 0 : stored.skip];
+  const format = isPlain ? 0 : stored.decodedLength * 8 + ENCODINGS.indexOf(stored.encoding);
+  return [stored.offset, offset, length, length - stored.length, format, isPlain ? 0 : stored.skip];
 }
 
-function pack(difference: number, bytes: number[]): void {
+/** @returns where it ends */
+function pack(difference: number, start: number): number {
+  let at = start;
   const isInSectors = difference % SECTOR === 0;
   const value = Math.abs(difference) / (isInSectors ? SECTOR : 1);
   let byte = (difference < 0 ? NEGATIVE : 0) | (isInSectors ? IN_SECTORS : 0) | (value % 32);
   for (let rest = Math.floor(value / 32); rest > 0; rest = Math.floor(rest / 128)) {
-    bytes.push(byte | MORE);
+    packed[at++] = byte | MORE;
     byte = rest % 128;
   }
-  bytes.push(byte);
+  packed[at] = byte;
+  return at + 1;
 }

@@ -16,7 +16,7 @@ import { UNSURE_TAIL } from "./stream-buffer.ts";
 
 /** Jobs are collected up to these limits, so that several connections have work. */
 const MAX_READY_JOBS = 1024;
-const MAX_READY_ROWS = 32_768;
+const MAX_READY_ROWS = 16_384;
 
 /** Rows that the planner sorts at a time. They arrive sorted, so more would only take memory. */
 const BATCH_ROWS = 8192;

@@ -3,7 +3,7 @@
  */
 import { MIB } from "../../formats/bytes.ts";
 import { FormatError } from "../../formats/errors.ts";
-import { ExtentRun } from "./extent-run.ts";
+import { ExtentRun, RUN_EXTENTS } from "./extent-run.ts";
 import type { DataExtent } from "./planner.ts";
 
 /** The most memory that waiting extents take. That is over 15 million of them, or a terabyte of scattered 64 KiB clusters. */
@@ -11,9 +11,6 @@ export const MAX_FUTURE_LENGTH = 160 * MIB;
 
 /** What a run costs beside its bytes. */
 const RUN_OVERHEAD = 384;
-
-/** Extents that are added one after another are packed together, up to this many. */
-const RUN_EXTENTS = 4096;
 
 export class FutureExtents {
   /** The memory in use. */

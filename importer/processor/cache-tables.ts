@@ -45,6 +45,9 @@ async function cacheListed(cache: CachedAccess, image: DiskImage, tables: DiskTa
     const some = { ...tables, count: fitting };
     for (let index = 0; index < fitting;) index = await prefetchTables(cache, some, index);
   };
+  // Tables that lie together at the start arrive on the first GET before any data.
+  if (first.offset <= MAX_GAP && endOf(tables.at(tables.count - 1)) <= first.offset + tables.count * first.length)
+    return;
   if (!(await beginsInOrder(cache, image, tables))) return await fetch();
   // The import need not wait for these. They help if a later one refers back to a reused cluster.
   if (fitting === tables.count && fitting * first.length <= cache.size * MAX_SHARE) fetch().catch(() => undefined);
