@@ -51,6 +51,8 @@ const VERDICTS = {
   shortRawBesideDisk: row(JOIN_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN),
   mayBeCutBesideDisk: row(JOIN_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE, WHOLE),
   besideDisk: row(WHOLE_WARN, WHOLE, WHOLE, WHOLE, WHOLE),
+  // Joined, they would end inside a sector, as no raw disk does.
+  rawBesideWrapped: row(WHOLE_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN),
   // A truncated disk must not be completed from its neighbour.
   short: row(JOIN, JOIN_WARN, JOIN_WARN, REFUSE, REFUSE),
   // A wrapper notices by itself if it is cut or followed by other data.
@@ -87,7 +89,8 @@ export async function judgePieces(folder: string, { names, gap, style }: PieceNa
 function evidenceOf(first: FirstFile, next: NextFile | undefined, sizes: readonly number[]): Evidence {
   const { kind, length, size } = first;
   if (length === "complete") return kind === "raw" ? "completeRaw" : "completeImage";
-  if (first.minSize === sizes.reduce((sum, one) => sum + one)) return "totalIsStated";
+  const total = sizes.reduce((sum, one) => sum + one);
+  if (first.minSize === total) return "totalIsStated";
   // `split -n` may give the remainder to the last piece.
   const isNextLarger = (sizes[1] ?? 0) > size + sizes.length;
   // A boot sector's two bytes alone occur by chance, and a guest's filesystem is full of compressed files.
@@ -100,6 +103,7 @@ function evidenceOf(first: FirstFile, next: NextFile | undefined, sizes: readonl
   if (length === "short") return "short";
   if (kind === "wrapped") return "wrapped";
   if (size % SECTOR !== 0) return "partialSector";
+  if (next?.kind === "wrapped" && total % SECTOR !== 0) return "rawBesideWrapped";
   // Most disks end with zeros, and most without a known layout begin with zeros.
   if (first.endsWithData && next?.beginsWithData === true) return "dataAcrossCut";
   if (length !== "spare") return "none";

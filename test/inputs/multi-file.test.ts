@@ -201,6 +201,12 @@ describe("numbered pieces with --follow", { skip }, () => {
       assert.equal((await convert(source, "null:", { follow: true })).virtualSize, 2 * contents.data.length);
     });
 
+    it("does not append a compressed file of its own", async () => {
+      const source = buildFile("d.img.0", "", { "d.img.0": contents.data, "d.img.1": gzipSync(contents.blank) });
+      const { virtualSize, warnings } = await convert(source, "null:", { follow: true });
+      assert.deepEqual([virtualSize, warnings[0]?.code], [contents.data.length, "SOURCE_MAY_BE_PIECE"]);
+    });
+
     it("warns if the first is read alone only because the next is larger", async () => {
       const source = buildFile("d.01", "", { "d.01": contents.data, "d.02": noise(1, 1 << 17) });
       assert.equal((await convert(source, "null:", { follow: true })).warnings[0]?.code, "SOURCE_MAY_BE_PIECE");
