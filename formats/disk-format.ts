@@ -133,6 +133,8 @@ export interface Identity {
   readonly ids: readonly string[];
   /** Changes with every write, but the hypervisor also leaves it stale when it merges snapshots, so it is only a hint. */
   readonly revision?: string | undefined;
+  /** Every new disk has it, so it does not tell images apart. */
+  readonly isDefault?: boolean;
 }
 
 export interface ExtentLink {

@@ -13,6 +13,8 @@ import { decodeText, toUtf8 } from "../text.ts";
 export const MAX_DESCRIPTOR_LENGTH = 256 * 1024; // usual: 10 KiB
 
 const NO_PARENT = "ffffffff";
+/** The content ID that VMware gives every new disk. */
+const NEW_DISK_CID = "fffffffe";
 const READABLE_TYPES = ["monolithicSparse", "streamOptimized"];
 const MAX_NAMES_SHOWN = 8;
 const MAX_NAME_LENGTH = 100;
@@ -106,7 +108,8 @@ function parentOf(
   extents: readonly DescribedExtent[],
 ): SnapshotLink | undefined {
   const cid = values.get("parentcid")?.toLowerCase() ?? NO_PARENT;
-  if (names.length > 0 || cid !== NO_PARENT) return { names, identity: { ids: cidOf(cid) } };
+  if (names.length > 0 || cid !== NO_PARENT)
+    return { names, identity: { ids: cidOf(cid), ...(cid === NEW_DISK_CID && { isDefault: true }) } };
   // VirtualBox sets neither field in a snapshot, only a UUID. An export or a flat disk is whole, whatever that says.
   const mayBeSnapshot = values.get("createtype") !== "streamOptimized" && extents.some(({ type }) => type === "SPARSE");
   const ids = mayBeSnapshot ? uuidOf(values.get("ddb.uuid.parent")) : [];

@@ -23,7 +23,8 @@ export async function findParent(
   format: DiskFormat,
   directory: ImageDirectory,
 ): Promise<{ readonly parent: ImageFilePart; readonly warnings: Warning[] }> {
-  const candidates = candidatesFor(link, child, format, directory);
+  const recorded = recordedPaths(link, child).filter((file) => directory.has(file) && !isSameStorage(file, child.path));
+  const candidates = recorded.length > 0 ? recorded : search(link, child, format, directory);
   if (candidates.length > MAX_CANDIDATES) {
     const message = `more than ${MAX_CANDIDATES} files could be the parent of ${nameOf(child)}`;
     throw new FormatError("FORMAT_OUT_OF_BOUNDS", message, { remedy: "Give the VM's files a directory of their own." });
@@ -51,13 +52,26 @@ export async function findParent(
   if (found === undefined) throw isNamed && other !== undefined ? changed(link, child, other) : missing(link, child);
   const parent = directory.open(`./${path.basename(found)}`, found);
   const { revision } = await identify(accessTo(parent), format);
-  if (link.identity.revision === undefined || link.identity.revision === revision) return { parent, warnings: [] };
-  const message = `${nameOf(parent)} was written after its snapshot ${nameOf(child)} was taken; the disk is right only if that was the merge of a deleted snapshot`;
-  return { parent, warnings: [{ code: "PARENT_MODIFIED", message }] };
+  const warnings: Warning[] = [];
+  if (link.identity.revision !== undefined && link.identity.revision !== revision) {
+    const message = `${nameOf(parent)} was written after its snapshot ${nameOf(child)} was taken; the disk is right only if that was the merge of a deleted snapshot`;
+    warnings.push({ code: "PARENT_MODIFIED", message });
+  }
+  if (link.identity.isDefault === true && recorded.length === 0) {
+    const message = `${quoted(found)} was taken for the parent of ${nameOf(child)} by its name alone: it is not at the recorded path, and any new disk has ${idOf(link.identity)}`;
+    warnings.push({ code: "PARENT_NOT_VERIFIED", message });
+  }
+  return { parent, warnings };
 }
 
-/** The files at the recorded path, else all of that name. None is preferred: ESXi gives every new disk the same content ID. */
-function candidatesFor(
+function recordedPaths({ names }: SnapshotLink, child: ImageFilePart): string[] {
+  return names
+    .map((name) => name.replaceAll("\\", "/"))
+    .map((name) => (path.isAbsolute(name) ? name : `${path.dirname(child.path)}/${name}`));
+}
+
+/** All files of the recorded name, or of the format if there is none. None is preferred, since identities may be equal. */
+function search(
   { names }: SnapshotLink,
   child: ImageFilePart,
   { snapshots }: DiskFormat,
@@ -65,11 +79,7 @@ function candidatesFor(
 ): readonly string[] {
   const files = directory.list();
   if (names.length === 0) return files.filter((file) => snapshots?.imageName.test(path.basename(file)));
-  const named = files.filter((file) => isNamedBy(names, file) && !isSameStorage(file, child.path));
-  const folder = path.resolve(path.dirname(child.path));
-  const recorded = names.map((name) => path.resolve(folder, name.replaceAll("\\", "/")));
-  const atRecordedPath = named.filter((file) => recorded.includes(path.resolve(file)));
-  return atRecordedPath.length > 0 ? atRecordedPath : named;
+  return files.filter((file) => isNamedBy(names, file) && !isSameStorage(file, child.path));
 }
 
 /** Windows and macOS ignore case, and macOS decomposes accents. */

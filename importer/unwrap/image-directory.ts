@@ -82,6 +82,11 @@ export class ImageDirectory {
     return { ...part, path: `${path.dirname(this.#image)}/${inside}` };
   }
 
+  /** True if the path leads to something inside the directory. */
+  has(file: string): boolean {
+    return fs.existsSync(file) && this.#contains(fs.realpathSync.native(file));
+  }
+
   /** Reads a file without making it one of the image's. @throws as `open` */
   async peek<T>(file: string, read: (access: RandomAccess) => Promise<T>): Promise<T> {
     await using resources = new Resources();

@@ -227,6 +227,33 @@ describe("a VMware snapshot", () => {
     }
   });
 
+  it("takes the parent at the recorded path at any depth and through a link, not another of its name", async () => {
+    for (const hint of ["a/b/c/vm.vmdk", "link\\vm.vmdk"]) {
+      await withChain("vmfsSparse", async (site) => {
+        replaceIn(site.files[1] ?? "", '"vm.vmdk"', `"${hint}"`);
+        move(site.folder, BASE_FILES, "a/b/c");
+        fs.symlinkSync("a/b/c", path.join(site.folder, "link"));
+        fs.cpSync(path.join(site.folder, "a/b/c"), path.join(site.folder, "other"), { recursive: true });
+        edit(path.join(site.folder, "other/vm-flat.vmdk"), (bytes) => bytes.fill(7));
+        await assertRead(site);
+      });
+    }
+  });
+
+  it("warns if a parent with a new disk's CID is not at the recorded path", async () => {
+    for (const [name, warnings] of [
+      ["vm.vmdk", []],
+      ["../template/vm.vmdk", ["PARENT_NOT_VERIFIED"]],
+      ["/vmfs/volumes/5f/template/vm.vmdk", ["PARENT_NOT_VERIFIED"]],
+    ] as const) {
+      await withChain("vmfsSparse", async (site) => {
+        site.rewrite(0, { id: 0xfffffffe });
+        site.rewrite(1, { parent: { name, id: 0xfffffffe } });
+        assert.deepEqual(await warningsOf(site.top), warnings);
+      });
+    }
+  });
+
   it("makes its parent's flat extent warn, but not another disk with the same CID or a file of another name", () =>
     withChain("seSparse", async ({ folder, base, files }) => {
       assert.deepEqual(await warningsOf(path.join(folder, "vm-flat.vmdk")), ["SOURCE_HAS_SNAPSHOT"]);
