@@ -19,27 +19,27 @@ import { CONVERT_RULES } from "./check-options.ts";
 
 const MAX_LIST_LENGTH = 4 * MIB;
 
-export interface ListedChecksum {
-  readonly checksum: Checksum;
+export interface ChecksumFile {
+  /** @throws UsageError unless the list has one checksum for the source */
+  checksumOf(source: PendingSource): Checksum;
   readonly notes: readonly Warning[];
 }
 
 /**
- * @param source the file to look up
- * @param base the call's source, if `source` is an overlay
+ * Reads the list once for all images, since it may be a pipe.
  * @throws UsageError, SourceError, Interrupted
  */
 export async function readChecksumFile(
   file: string,
   source: PendingSource,
+  overlays: readonly string[],
   call: Call,
-  base = source,
-): Promise<ListedChecksum> {
+): Promise<ChecksumFile> {
   const name = nameOf(file);
   if (name === "-" && source === "-")
     throw new UsageError("standard input cannot be both the source and the checksum file");
   await using resources = new Resources();
-  const isElsewhere = isOtherServer(base, name);
+  const isElsewhere = isOtherServer(name, [source, ...overlays]);
   const options = { ...call.options, ...(isElsewhere && { headers: undefined, service: undefined }), forceShare: true };
   const opened = await new Call(options, CONVERT_RULES, resources).open(name);
   const bytes = Buffer.allocUnsafe(MAX_LIST_LENGTH + 1);
@@ -50,14 +50,15 @@ export async function readChecksumFile(
   const list = parseChecksumList(decodeText(bytes.subarray(0, length)));
   const message = `${opened.name} is signed, but the signature was not verified; gpg --verify does that`;
   return {
-    checksum: findChecksum(list, pathOf(source, call), opened.name),
+    checksumOf: (image) => findChecksum(list, pathOf(image, call), opened.name),
     notes: list.isSigned ? [{ code: "SIGNATURE_NOT_VERIFIED", message }] : [],
   };
 }
 
-/** Headers may hold a token, and are meant for the source's server if it has one. */
-export function isOtherServer(source: PendingSource, name: string): boolean {
-  return serverOf(source) !== undefined && serverOf(source) !== serverOf(name);
+/** Headers and request signatures are credentials, and are meant only for the server of the first remote image. */
+export function isOtherServer(name: string, images: readonly PendingSource[]): boolean {
+  const server = images.map(serverOf).find((one) => one !== undefined);
+  return server !== undefined && server !== serverOf(name);
 }
 
 function serverOf(name: PendingSource): string | undefined {

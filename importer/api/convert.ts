@@ -52,12 +52,14 @@ export async function convert(
   const listed =
     options.checksumFile === undefined
       ? undefined
-      : await (await import("./checksum-file.ts")).readChecksumFile(options.checksumFile, pending, call);
-  const runOptions = { ...given, checksum: listed?.checksum ?? given.checksum };
+      : await (
+          await import("./checksum-file.ts")
+        ).readChecksumFile(options.checksumFile, pending, (options.overlays ?? []).map(nameOf), call);
+  const runOptions = { ...given, checksum: listed?.checksumOf(pending) ?? given.checksum };
   const overlays =
     options.overlays?.[0] === undefined
       ? []
-      : await (await import("./overlays.ts")).probeOverlays(pending, targetName, options, call, runOptions);
+      : await (await import("./overlays.ts")).probeOverlays(pending, targetName, options, call, runOptions, listed);
   // With a checksum, a redirect from https to http is safe.
   const open = (): Promise<Source> => call.open(pending, { allowsDowngrade: runOptions.checksum !== undefined });
   const opened = await open();

@@ -1,6 +1,7 @@
 /**
  * The option `overlays` of convert(): what it excludes, and how its sources are opened.
  */
+import fs from "node:fs";
 import { MAX_OVERLAYS } from "../contract/overlay-list.ts";
 import { UsageError } from "../errors.ts";
 import { probeOverlay } from "../processor/overlays/overlay.ts";
@@ -9,7 +10,8 @@ import { isSameStorage } from "../system/same-storage.ts";
 import { NULL_TARGET } from "../targets/null.ts";
 import { nameOf } from "./call.ts";
 import type { Call, PendingSource } from "./call.ts";
-import { isOtherServer, readChecksumFile } from "./checksum-file.ts";
+import { isOtherServer } from "./checksum-file.ts";
+import type { ChecksumFile } from "./checksum-file.ts";
 import type { ConvertOptions } from "./types.ts";
 
 /** @throws UsageError, SourceError, FormatError, Interrupted */
@@ -19,19 +21,18 @@ export async function probeOverlays(
   options: ConvertOptions,
   call: Call,
   decoding: Decoding,
+  list: ChecksumFile | undefined,
 ): Promise<Overlay[]> {
-  const { checksumFile } = options;
   const names = (options.overlays ?? []).map(nameOf);
   checkExclusions(target, options);
   checkNames(names, base, target);
   const overlays: Overlay[] = [];
   for (const name of names) {
-    const listed = checksumFile === undefined ? undefined : await readChecksumFile(checksumFile, name, call, base);
-    // The source's headers, and the keys that `service` signs requests with, are only for its own server.
-    const elsewhere = isOtherServer(base, name) && { headers: [], service: undefined };
-    const http = { allowsDowngrade: listed !== undefined, ...elsewhere };
+    const checksum = list?.checksumOf(name);
+    const elsewhere = isOtherServer(name, [base, ...names]) && { headers: [], service: undefined };
+    const http = { allowsDowngrade: checksum !== undefined, ...elsewhere };
     const overlay = await probeOverlay(() => call.open(name, http), decoding, call.signal);
-    overlays.push({ ...overlay, checksum: listed?.checksum });
+    overlays.push({ ...overlay, checksum });
   }
   return overlays;
 }
@@ -54,6 +55,9 @@ function checkNames(names: readonly string[], base: PendingSource, target: strin
   // By number, since a URL may be signed.
   for (const [index, name] of names.entries()) {
     if (isSameStorage(name, target)) throw new UsageError(`the target ${target} is the same as overlay ${index + 1}`);
+    // Opening a named pipe would wait for a writer.
+    if (fs.existsSync(name) && fs.statSync(name).isFIFO())
+      throw new UsageError(`overlay ${index + 1} can be read only once`, { remedy: "Specify a file or a URL." });
     if (earlier.some((other) => other === name || isSameStorage(other, name)))
       throw new UsageError(`overlay ${index + 1} is the same as the source or an earlier overlay`);
     earlier.push(name);

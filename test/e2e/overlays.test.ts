@@ -5,6 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
+import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { Readable } from "node:stream";
@@ -223,6 +224,48 @@ describe("a chain of overlays", { skip }, () => {
         ),
     );
   });
+
+  it("sends headers only to the first overlay's server if the base is local", () =>
+    withFolder(async (folder) => {
+      const { images } = backupChain(BASE, [...ZEROING, ...ZEROING]);
+      const [base] = save(folder, images);
+      const list = Buffer.from(images.map((bytes, index) => `${sha256(bytes)}  ${index}.qcow2\n`).join(""));
+      const tokens = ({ requests }: MisbehavingServer) => new Set(requests.map(({ headers }) => headers["x-token"]));
+      await withImages(
+        images,
+        () => undefined,
+        (own, ownServer) =>
+          withImages(
+            [...images, list],
+            () => undefined,
+            async (other, otherServer) => {
+              const options = { headers: { "x-token": "secret" }, checksumFile: other[3] };
+              await convert(base, "null:", { ...options, overlays: [own[1], other[2]] });
+              assert.deepEqual([tokens(ownServer), tokens(otherServer)], [new Set(["secret"]), new Set([undefined])]);
+            },
+          ),
+      );
+    }));
+
+  it("reads a checksum list from a pipe, and refuses a named pipe as an overlay without waiting for it", () =>
+    withFolder(async (folder) => {
+      const { images } = backupChain(BASE, ZEROING);
+      const [base, ...overlays] = save(folder, images);
+      const pipe = path.join(folder, "pipe");
+      execFileSync("mkfifo", [pipe]);
+      await assert.rejects(convert(base, "null:", { overlays: [pipe] }), { code: "USAGE", message: /only once/ });
+      const list = images.map((bytes, index) => `${sha256(bytes)}  ${index}.qcow2\n`).join("");
+      await Promise.all([fs.promises.writeFile(pipe, list), convert(base, "null:", { overlays, checksumFile: pipe })]);
+    }));
+
+  it("accepts an overlay that is given through a link to its directory", () =>
+    withFolder(async (folder) => {
+      const [base, overlay] = save(folder, backupChain(BASE, ZEROING).images);
+      execFileSync("qemu-img", ["rebase", "-u", "-F", "qcow2", "-b", path.basename(base), overlay]);
+      fs.symlinkSync(".", path.join(folder, "latest"));
+      const overlays = [path.join(folder, "latest", path.basename(overlay))];
+      assert.deepEqual((await convert(base, "null:", { overlays })).warnings, []);
+    }));
 
   it("fails on an overlay's header warning before it changes a device, in strict mode", () =>
     withFolder((folder) =>

@@ -54,11 +54,12 @@ function mayMeanOther(parent: string, overlay: Named, below: Named): boolean {
   const folderOf = (image: Named): string =>
     path.normalize(path.dirname(image.path === undefined ? unescape(image.name) : path.resolve(image.path)));
   const [folder, folderBelow] = [folderOf(overlay), folderOf(below)];
-  if (!path.isAbsolute(parent) && !PROTOCOL.test(parent))
-    return path.join(folder, path.dirname(parent)) !== folderBelow;
-  if (path.dirname(parent) === folderBelow) return false;
+  const isRelative = !path.isAbsolute(parent) && !PROTOCOL.test(parent);
+  const named = isRelative ? path.join(folder, parent) : parent;
+  if (path.dirname(named) === folderBelow) return false;
   // For a remote overlay, a warning would tell its author which files exist here.
-  if (overlay.path !== undefined && fs.existsSync(parent)) return !isSameStorage(parent, below.path ?? "");
+  if (overlay.path !== undefined && fs.existsSync(named)) return !isSameStorage(named, below.path ?? "");
+  if (isRelative) return true;
   // More than a common file name must match, unless the files were moved into one directory.
   const beside = { name: path.join(folder, path.basename(parent)), path: undefined };
   return folder !== folderBelow && sharedEnd(parent, beside) >= sharedEnd(parent, below);
