@@ -1,11 +1,11 @@
 /**
  * The option `overlays` of convert(): what it excludes, and how its sources are opened.
  */
-import fs from "node:fs";
 import { MAX_OVERLAYS } from "../contract/overlay-list.ts";
 import { UsageError } from "../errors.ts";
 import { probeOverlay } from "../processor/overlays/overlay.ts";
 import type { Decoding, Overlay } from "../processor/overlays/overlay.ts";
+import { isFifo } from "../sources/file.ts";
 import { isSameStorage } from "../system/same-storage.ts";
 import { NULL_TARGET } from "../targets/null.ts";
 import { nameOf } from "./call.ts";
@@ -56,7 +56,7 @@ function checkNames(names: readonly string[], base: PendingSource, target: strin
   for (const [index, name] of names.entries()) {
     if (isSameStorage(name, target)) throw new UsageError(`the target ${target} is the same as overlay ${index + 1}`);
     // Opening a named pipe would wait for a writer.
-    if (fs.existsSync(name) && fs.statSync(name).isFIFO())
+    if (isFifo(name))
       throw new UsageError(`overlay ${index + 1} can be read only once`, { remedy: "Specify a file or a URL." });
     if (earlier.some((other) => other === name || isSameStorage(other, name)))
       throw new UsageError(`overlay ${index + 1} is the same as the source or an earlier overlay`);

@@ -37,7 +37,7 @@ export async function openPath(path: string, signal: AbortSignal, locks?: Source
   return sourceOf(path, fd, locks);
 }
 
-function isFifo(path: string): boolean {
+export function isFifo(path: string): boolean {
   try {
     return fs.statSync(osPath(path)).isFIFO();
   } catch {
