@@ -51,7 +51,7 @@ const VERDICTS = {
   shortRawBesideDisk: row(JOIN_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN),
   mayBeCutBesideDisk: row(JOIN_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE, WHOLE),
   besideDisk: row(WHOLE_WARN, WHOLE, WHOLE, WHOLE, WHOLE),
-  // Joined, they would end inside a sector, as no raw disk does.
+  // Joined, they would end inside a sector, which is rare for a raw disk.
   rawBesideWrapped: row(WHOLE_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN),
   // A truncated disk must not be completed from its neighbour.
   short: row(JOIN, JOIN_WARN, JOIN_WARN, REFUSE, REFUSE),
@@ -83,10 +83,16 @@ export async function judgePieces(folder: string, { names, gap, style }: PieceNa
   const first = await reading(paths[0], (file) => examineFirst(file, next));
   if (first === undefined) return "whole";
   const sizes = paths.map((file) => fs.statSync(file).size);
-  return VERDICTS[evidenceOf(first, next, sizes)][style];
+  return VERDICTS[evidenceOf(first, next, sizes, /\D\d$/.test(names[0] ?? ""))][style];
 }
 
-function evidenceOf(first: FirstFile, next: NextFile | undefined, sizes: readonly number[]): Evidence {
+/** @param isSingleDigit the names end with one digit, which people use more often than `split` does */
+function evidenceOf(
+  first: FirstFile,
+  next: NextFile | undefined,
+  sizes: readonly number[],
+  isSingleDigit: boolean,
+): Evidence {
   const { kind, length, size } = first;
   if (length === "complete") return kind === "raw" ? "completeRaw" : "completeImage";
   const total = sizes.reduce((sum, one) => sum + one);
@@ -103,7 +109,7 @@ function evidenceOf(first: FirstFile, next: NextFile | undefined, sizes: readonl
   if (length === "short") return "short";
   if (kind === "wrapped") return "wrapped";
   if (size % SECTOR !== 0) return "partialSector";
-  if (next?.kind === "wrapped" && total % SECTOR !== 0) return "rawBesideWrapped";
+  if (isSingleDigit && next?.kind === "wrapped" && total % SECTOR !== 0) return "rawBesideWrapped";
   // Most disks end with zeros, and most without a known layout begin with zeros.
   if (first.endsWithData && next?.beginsWithData === true) return "dataAcrossCut";
   if (length !== "spare") return "none";

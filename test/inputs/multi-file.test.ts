@@ -201,6 +201,13 @@ describe("numbered pieces with --follow", { skip }, () => {
       assert.equal((await convert(source, "null:", { follow: true })).virtualSize, 2 * contents.data.length);
     });
 
+    it("joins them if a compressed file begins at the cut and the disk ends inside a sector", async () => {
+      const rest = Buffer.concat([gzipSync("a guest's file"), contents.data], 1000);
+      const source = buildFile("d.001", "", { "d.001": contents.data, "d.002": rest });
+      const { source: joined, warnings } = await convert(source, "null:", { follow: true });
+      assert.deepEqual([joined, warnings[0]?.code], [`${source} to d.002`, "SOURCE_MAY_BE_PIECE"]);
+    });
+
     it("does not append a compressed file of its own", async () => {
       const source = buildFile("d.img.0", "", { "d.img.0": contents.data, "d.img.1": gzipSync(contents.blank) });
       const { virtualSize, warnings } = await convert(source, "null:", { follow: true });
