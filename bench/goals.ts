@@ -84,7 +84,7 @@ const MAIN_ROWS: readonly Row[] = [
   row("quick", "raw.gz", "http", 2, { line: "curl | igzip | dd conv=sparse" }),
 ];
 
-/** They get fewer rounds, so that a full run stays within 20 minutes. */
+/** They get fewer rounds, so that a full run takes about 20 minutes. */
 const SECONDARY_ROWS: readonly Row[] = [
   row("quick", "blocks.raw.xz", "http", 1.3, { line: "curl | xz", window: WINDOW }),
   row("full", "4k.qcow2", "http 100 ms", 0.8, { line: PIPE }),

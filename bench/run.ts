@@ -2,7 +2,6 @@
  * `npm run bench`: benchmarks decant against other tools on a generated corpus and local servers, and checks the goals of goals.ts.
  * Results are saved to bench/results after each workload. It needs a quiet machine, and no test depends on its figures.
  */
-import { execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
@@ -39,7 +38,7 @@ const USAGE = `Usage: npm run bench -- [options]
 Benchmarks decant against the fastest other tools, and reports which goals hold.
 
   (no option)           a 4 GiB disk with 600 MB of files
-  --quick               a 1 GiB disk and fewer rows; two minutes
+  --quick               a 1 GiB disk and fewer rows; a few minutes
   --only zlib,registry  the rows of these names, or whose names contain one of them
   --runs 3              rounds; default 5, quick 2; at most 3 for the secondary rows
   --limits              also the portable decoders, and disk, decoder and network alone
@@ -157,14 +156,13 @@ async function raceRow(row: Row, name: string, stage: Stage, results: Results): 
   const threads = hasQuota ? 1 : stage.settings.threads;
   const conditions = { threads, load: await backgroundLoad() };
   try {
-    warmPageCache(stage.corpus.make(row.image));
     using quota = hasQuota ? openCpuQuota(0.75) : undefined;
     const sources = [await benchSource(row, name, stage, { threads, cpuGroup: quota?.door ?? "" })];
     const options = {
       sources,
       to: stage.targetOf(row),
       runs,
-      warmup: 0,
+      warmup: 1,
       threads: [threads],
       peers: undefined,
       command,
@@ -188,6 +186,7 @@ async function benchSource(
   const [file, disk] = [corpus.make(row.image), corpus.diskOf(row.image)];
   return {
     name,
+    file,
     expected: await corpus.digestOf(row.image),
     lines: [row.line],
     more: contendersBeside(row, { threads, isDiskKept: disk !== undefined, withLimits: settings.withLimits }),
@@ -200,11 +199,6 @@ async function benchSource(
       CPU_GROUP: cpuGroup,
     },
   };
-}
-
-/** Replaces a warm-up round, which would run every command once more. */
-function warmPageCache(file: string): void {
-  execFileSync("cat", [file], { stdio: "ignore" });
 }
 
 function say(text: string): void {

@@ -36,6 +36,8 @@ export interface BenchmarkOptions {
 
 export interface BenchSource {
   readonly name: string;
+  /** The file behind `name`, if a server on this machine serves it. */
+  readonly file?: string;
   /** Expected digest of the disk (see content-digest.ts), if known independently of decant. */
   readonly expected?: string | undefined;
   /** Names of the peer commands to run; undefined runs all. */
@@ -102,7 +104,7 @@ async function prepareCase(
   const { contenders, leftOut } = choosePeers(subject, sink.kind, options.peers, hasTool);
   return {
     // Some tools read a leading dash as an option, and a colon as a protocol.
-    name: subject.place === "file" ? path.resolve(name) : name,
+    ...(subject.place === "file" ? { name: path.resolve(name), file: name } : { name }),
     work: { source, wrappers, format: format ?? "raw", storedBytes: storedSize, virtualSize },
     peers: [...contenders.filter((one) => lines?.includes(one.name) ?? true), ...more],
     leftOut,

@@ -15,7 +15,7 @@ import type { Contender } from "./peers.ts";
 import { Samples } from "./samples.ts";
 import { allocatedBelow, fileSink } from "./sink.ts";
 import type { Sink } from "./sink.ts";
-import { warmMemory } from "./warm-memory.ts";
+import { warmMemory, warmPageCache } from "./warm-memory.ts";
 
 export interface RaceOptions {
   readonly sink: Sink;
@@ -36,6 +36,8 @@ export interface RaceOptions {
 export interface BenchCase {
   /** The source as passed to the tools. It may contain a password. */
   readonly name: string;
+  /** The image, if it is a file on this machine. */
+  readonly file?: string;
   readonly work: Pick<Work, "source" | "wrappers" | "format" | "storedBytes" | "virtualSize">;
   readonly peers: readonly Contender[];
   readonly leftOut: readonly LeftOut[];
@@ -121,6 +123,7 @@ class CaseRunner {
     fs.mkdirSync(scratch);
     try {
       sink.prepare();
+      if (this.#benchCase.file !== undefined) warmPageCache(this.#benchCase.file);
       warmMemory(this.#mostMemory);
       const { run, measured } = await this.#measure(tally.contender, sink, scratch);
       const own = tally.contender.peer === "decant" ? ownFigures(measured.stdout) : null;

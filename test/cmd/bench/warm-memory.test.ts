@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import os from "node:os";
 import { it } from "node:test";
-import { warmMemory } from "../../../cmd/bench/warm-memory.ts";
+import { warmMemory, warmPageCache } from "../../../cmd/bench/warm-memory.ts";
 
 /** The page faults of this process's finished children. */
 const childFaults = (): number => Number(fs.readFileSync("/proc/self/stat", "latin1").split(") ")[1].split(" ")[8]);
@@ -15,4 +15,21 @@ it("warmMemory touches memory in another process, but at most half of what is av
   warmMemory(os.totalmem());
   const faults = childFaults() - before;
   assert.ok(faults > 0 && faults < 2 ** 24 / 4096, `${faults} faults`);
+});
+
+/** The bytes that this process and its finished children have read. */
+const bytesRead = (): number => Number(/^rchar: (\d+)/.exec(fs.readFileSync("/proc/self/io", "latin1"))?.[1]);
+
+it("warmPageCache reads a regular file whole, unless it exceeds half of the available memory", (t) => {
+  const { size } = fs.statSync(process.execPath);
+  const readFor = (file: string, available: number): number => {
+    t.mock.method(process, "availableMemory", () => available);
+    const before = bytesRead();
+    warmPageCache(file);
+    return bytesRead() - before;
+  };
+  assert.ok(readFor(process.execPath, 2 * size) >= size);
+  assert.ok(readFor(process.execPath, 2 * size - 1) < size);
+  assert.ok(readFor("/dev/zero", 2 * size) < size);
+  assert.ok(readFor("/no/such/file", 2 * size) < size);
 });
