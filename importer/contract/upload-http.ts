@@ -28,7 +28,8 @@ export const SERVER_LIMITS = {
   handshakeTimeout: 10_000,
   headersTimeout: 10_000,
   requestTimeout: 0,
-  keepAliveTimeout: 30_000,
+  // A request that crosses our close fails, so the client must close first: the API server after 90 s, ingress-nginx after 60 s.
+  keepAliveTimeout: 120_000,
   connectionsCheckingInterval: 1000,
 } as const;
 

@@ -5,12 +5,13 @@
 import type { IncomingMessage } from "node:http";
 import { finished } from "node:stream";
 import type { Readable } from "node:stream";
-import { HttpError, SERVER_LIMITS, UPLOAD_OPTIONS, headerOf } from "../../contract/upload-http.ts";
+import { HttpError, UPLOAD_OPTIONS, headerOf } from "../../contract/upload-http.ts";
 import { asError } from "../../errors.ts";
 import { requireSuccess } from "./upload-slot.ts";
 import type { UploadSlot } from "./upload-slot.ts";
 
 const FORM_LIMITS = { parts: 32, fieldSize: 1024 };
+const FORM_STALL_MS = 30_000;
 
 /** @throws HttpError */
 export async function receivePost(request: IncomingMessage, isForm: boolean, slot: UploadSlot): Promise<void> {
@@ -32,7 +33,7 @@ export async function receivePost(request: IncomingMessage, isForm: boolean, slo
 async function openForm(request: IncomingMessage): Promise<Readable> {
   const { default: busboy } = await import("busboy");
   try {
-    request.socket.setTimeout(SERVER_LIMITS.keepAliveTimeout);
+    request.socket.setTimeout(FORM_STALL_MS);
     return await new Promise((resolve, reject) => {
       const form = busboy({ headers: request.headers, limits: FORM_LIMITS });
       form.on("file", (name, part) => {

@@ -77,6 +77,13 @@ async function withServer(use, configured = {}) {
 }
 
 describe("ExtensionServer", () => {
+  it("keeps an idle connection for longer than the API server's 90 seconds", async () => {
+    await withServer(async ({ open }) => {
+      const [response] = await once(open("/admit", { headers: { connection: "keep-alive" } }).end("{}"), "response");
+      assert.ok(Number(/^timeout=(\d+)/.exec(response.resume().headers["keep-alive"])[1]) > 90);
+    });
+  });
+
   it("issues tokens only through the API server, to users who may upload", async () => {
     await withServer(async ({ server, keyring, frontCa, post }) => {
       const { uid } = server.create(claim()).metadata;
