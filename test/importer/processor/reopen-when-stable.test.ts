@@ -61,8 +61,10 @@ describe("a restart", () => {
   }
 
   it("uses ranges again, so that it can be resumed", async () => {
-    const { disk, usedRanges } = await importFrom((_, number) => (number === 1 ? {} : justWritten(NEXT, 2)));
-    assert.ok(disk.equals(NEXT) && usedRanges);
+    // One date for all requests: another would be a second change.
+    const next = justWritten(NEXT, 2);
+    const { disk, usedRanges } = await importFrom((_, number) => (number === 1 ? {} : next));
+    assert.deepEqual([disk.equals(NEXT), usedRanges], [true, true]);
   });
 
   it("waits for a file that grows without a date", async () => {
