@@ -1,4 +1,4 @@
-# Exposes the upload proxy through an ingress controller. Then set CDIConfig's uploadProxyURLOverride to https://upload.example.com.
+# Exposes the upload proxy through an ingress controller. CDIConfig then publishes its host.
 # The annotations are ingress-nginx's; other controllers need their equivalents.
 apiVersion: networking.k8s.io/v1
 kind: Ingress

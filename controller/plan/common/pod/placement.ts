@@ -1,6 +1,6 @@
 /**
- * Where worker pods may run: as the CDI object's `workload` says, and as annotations of the DataVolume add (`decant.dev/…`,
- * JSON as in a pod's spec). The worker is often the first consumer of its claim, so this decides where the disk ends up.
+ * Where worker pods may run: as the CDI object's `workload` says, unless annotations of the DataVolume (`decant.dev/…`, JSON as
+ * in a pod's spec) extend or override it. The worker is often the first consumer of its claim, so this decides where the disk ends up.
  *
  * A placement that cannot be read starts no worker: one that runs anywhere might bind the volume where it is of no use.
  */
