@@ -29,6 +29,7 @@ import { OWNER, OWNER_LABEL } from "../crds/definition.ts";
 import { ApiError } from "../kube/api-error.ts";
 import { CDI_LEASE_NAME, isLive } from "../kube/leader.ts";
 import { unsupportedSource } from "../plan/data-volume/target/unsupported.ts";
+import { providesDisks } from "../plan/storage-profile/capabilities.ts";
 import { checkBackups } from "./check-backups.ts";
 import { listAll, namesOf } from "./check.ts";
 import type { Check, Client } from "./check.ts";
@@ -121,6 +122,7 @@ async function checkInstallation(client: Client, now: Date): Promise<readonly Ch
   const deployment = async (name: string): Promise<Check> => {
     const found: Deployment | undefined = await client.find(DEPLOYMENT, name, namespace);
     if (found === undefined) return { name, found: "not installed", remedy: install };
+    if (name === PROXY_DEPLOYMENT && found.spec?.replicas === 0) return { name, found: "0 replicas; uploads are off" };
     const { replicas = 0, readyReplicas: ready = 0, updatedReplicas = 0 } = found.status ?? {};
     // Old pods stay ready while their successors fail.
     const old = replicas - updatedReplicas;
@@ -189,6 +191,7 @@ async function checkStorage(client: Client): Promise<readonly Check[]> {
     const status = profiles.find(({ metadata }) => metadata.name === name)?.status;
     if (status === undefined)
       return { name, found: "no StorageProfile", remedy: "The controller creates it once it runs" };
+    if (!providesDisks(storageClass.provisioner)) return { name, found: "not for disks" };
     const isCsi = drivers.some(({ metadata }) => metadata.name === storageClass.provisioner);
     const preferred = override ?? status.cloneStrategy ?? "snapshot";
     const fallback = isCsi

@@ -17,6 +17,7 @@ import { workerStatus } from "../plan/common/pod/running-state.ts";
 import { defaultClass, profileOf } from "../plan/common/storage-class.ts";
 import { preferredStrategy } from "../plan/data-volume/clone/strategy.ts";
 import { hasTerminalError } from "../plan/data-volume/worker/retry.ts";
+import { providesDisks } from "../plan/storage-profile/capabilities.ts";
 
 export interface ClusterMetricsSources {
   readonly cache: ClusterCache;
@@ -27,9 +28,6 @@ export interface ClusterMetricsSources {
 
 /** CDI's threshold for its alert. */
 const TOLERATED_RESTARTS = 3;
-
-/** Provisioners of buckets and snapshots, whose profiles nobody needs to complete. */
-const NO_DISKS = /\/(?:bucket|obc)$|^stork-snapshot$/;
 
 /** Reasons of Bound and Running that need nobody's help. Any other blocks a DataVolume. */
 const ORDINARY_REASONS: readonly string[] = [
@@ -122,7 +120,7 @@ function profileInfo(storageClass: StorageClass, facts: ClusterFacts): Sample[] 
   const labels: Record<(typeof PROFILE_LABELS)[number], string> = {
     storageclass: metadata.name,
     provisioner,
-    complete: String(sets.length > 0 || provisioner === NO_PROVISIONER || NO_DISKS.test(provisioner)),
+    complete: String(sets.length > 0 || provisioner === NO_PROVISIONER || !providesDisks(provisioner)),
     default: String(annotationsOf(storageClass)[ANNOTATIONS.defaultClass] === "true"),
     virtdefault: String(annotationsOf(storageClass)[ANNOTATIONS.defaultVirtClass] === "true"),
     rwx: String(rwx),

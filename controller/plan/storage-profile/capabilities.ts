@@ -144,3 +144,8 @@ export function isKnownProvisioner(provisioner: string): boolean {
 function rowsOf(provisioner: string): Row[] {
   return TABLE.filter(([provisioners]) => [provisioners].flat().includes(provisioner));
 }
+
+/** False for provisioners of buckets and snapshots, whose profiles nobody needs to complete. */
+export function providesDisks(provisioner: string): boolean {
+  return !/\/(?:bucket|obc)$|^stork-snapshot$/.test(provisioner);
+}

@@ -6,7 +6,7 @@ import { checkCluster } from "../../../controller/doctor/check-cluster.ts";
 import { ApiClient } from "../../../controller/kube/api-client.ts";
 import { CDI_LEASE_NAME } from "../../../controller/kube/leader.ts";
 import { WRITES, withFakeCluster } from "../../support/cluster/fake-cluster.ts";
-import { CSI_CLASS, LOCAL_CLASS, dataVolume } from "../../support/cluster/objects.ts";
+import { CSI_CLASS, LOCAL_CLASS, dataVolume, storageClass } from "../../support/cluster/objects.ts";
 import { startController } from "../../support/cluster/run-controller.ts";
 
 async function problemsOf(server, client: Parameters<typeof checkCluster>[0] = new ApiClient(server.connect())) {
@@ -59,11 +59,13 @@ describe("checkCluster", () => {
 
   it("reports each storage class's clone strategy and missing access modes", async () => {
     await withFakeCluster(async ({ server }) => {
+      server.create(storageClass({ name: "buckets", provisioner: "rook-ceph.ceph.rook.io/bucket" }));
       const controller = startController(server.connect());
       await controller.started;
       await controller.stop();
       const { checks, problems } = await problemsOf(server);
       assert.equal(checks[0].remedy, "Run kubectl apply -k deploy/");
+      assert.equal(problems.buckets, undefined);
       assert.equal(
         problems[CSI_CLASS],
         "no default access mode; binding Immediate; clones by copy (no VolumeSnapshotClass)",
@@ -104,6 +106,18 @@ describe("checkCluster", () => {
         find: async (kind, ...rest) => (kind.kind === "Deployment" ? { status } : await api.find(kind, ...rest)),
       });
       assert.equal(problems["decant-controller"], "rollout unfinished: 2 of 3 pods are outdated");
+    });
+  });
+
+  it("accepts an upload proxy without replicas, but not a controller", async () => {
+    await withFakeCluster(async ({ server }) => {
+      const api = new ApiClient(server.connect());
+      const stopped = { spec: { replicas: 0 } };
+      const { problems } = await problemsOf(server, {
+        list: api.list.bind(api),
+        find: async (kind, ...rest) => (kind.kind === "Deployment" ? stopped : await api.find(kind, ...rest)),
+      });
+      assert.deepEqual([problems["decant-controller"], problems["decant-upload-proxy"]], ["0 ready", undefined]);
     });
   });
 
