@@ -26,6 +26,8 @@ const CONFIG = "/apis/cdi.kubevirt.io/v1beta1/cdiconfigs/config";
 /** Says of which sources the running one is made: the image's name is always the same. */
 const SOURCES_ANNOTATION = "test.decant/sources";
 export const TOKEN_API = "apiservice/v1beta1.upload.cdi.kubevirt.io";
+/** Both nodes claim all of the machine's cores, so a request buys a fraction of its worth, and workers would starve the webhook. */
+const CPU_REQUEST = "250m";
 const READY = "180s";
 const LOCK_POLL_MS = 200;
 
@@ -121,6 +123,8 @@ export async function deployController(cluster: Cluster): Promise<void> {
     fs.cpSync(path.join(ROOT, "deploy"), deploy, { recursive: true });
     const file = path.join(deploy, "kustomization.yaml");
     fs.writeFileSync(file, fs.readFileSync(file, "utf8").replace(/newTag: .*/, "newTag: test"));
+    const manifest = path.join(deploy, "deployment.yaml");
+    fs.writeFileSync(manifest, fs.readFileSync(manifest, "utf8").replace(/cpu: .*/, `cpu: ${CPU_REQUEST}`));
     await cluster.kubectl(["apply", "-k", deploy]);
   });
   const annotations = { [SOURCES_ANNOTATION]: sources };
