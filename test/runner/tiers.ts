@@ -11,6 +11,8 @@ export type Tier = (typeof TIERS)[number];
 const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   ["test/cluster/**", "cluster"],
   ["test/slow/**", "slow"],
+  // test/formats streams small images of each kind.
+  ["test/oracle/streams.test.ts", "slow"],
   ["test/virtctl/**", "virtctl"],
   // A sample of whole processes, so that the fast tier covers the command line and the worker.
   ["test/e2e/{urls,interrupted,threads}.test.ts", "fast"],
@@ -19,7 +21,7 @@ const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   // They need a Go program, a registry or a browser.
   ["test/{importer/sources/s3/s3,importer/sources/gcs/gcs,bench/servers,cmd/bench/result-page}.test.ts", "integration"],
   // Exhaustive, and slow for that.
-  ["test/oracle/{convert,map,streams,builders,snapshots}.test.ts", "integration"],
+  ["test/oracle/{convert,map,builders,snapshots}.test.ts", "integration"],
   ["test/hostile/{bombs,prefixes,wrappers,path-and-stream,one-byte}.test.ts", "integration"],
   ["test/regressions/{target,s3}-cases.test.ts", "integration"],
 ];
