@@ -5,6 +5,7 @@
  *   npm test -- --tier=fast --tier=integration          tiers, see runner/tiers.ts
  *   npm test -- test/formats --test-name-pattern=qcow2  folders or files of any tier; other options go to node
  *   npm test -- --coverage                              with a coverage table, and coverage/lcov.info
+ *   npm test -- --no-build                              keeps dist/, which another run may be using
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import os from "node:os";
@@ -39,7 +40,7 @@ async function main(args: readonly string[]): Promise<number> {
     console.error(`no test file matches ${args.join(" ")}; the tiers are ${TIERS.join(", ")}`);
     return 2;
   }
-  execFileSync(process.execPath, ["bin/bundle.ts"], { stdio: "inherit" });
+  if (!args.includes("--no-build")) execFileSync(process.execPath, ["bin/bundle.ts"], { stdio: "inherit" });
   installTools(files.map(tierOf));
   const fixtures = new Map(files.flatMap(fixturesOf));
   if (fixtures.size > 0) console.error(`preparing ${[...fixtures.keys()].join(", ")}; the first time can take minutes`);
@@ -74,5 +75,5 @@ function nodeOptions(args: readonly string[], concurrency: number): string[] {
     report("spec", "stdout");
     report("./test/runner/skip-reporter.ts", "stderr");
   }
-  return [...options, ...args.filter((arg) => /^-(?!-tier=|-coverage$)/.test(arg))];
+  return [...options, ...args.filter((arg) => /^-(?!-tier=|-coverage$|-no-build$)/.test(arg))];
 }

@@ -1,17 +1,12 @@
 /**
  * `npm run test:cluster`: the tests in test/cluster, or those that are named, on a cluster that is started for them and
- * stopped after them. One that is up already (`npm run cluster:up`) is used, and stays. Exits with 3 where nodes cannot run at
- * all, whatever is installed, as in most containers.
+ * stopped after them. One that is up already (`npm run cluster:up`) is used, and stays.
  */
 import { spawnSync } from "node:child_process";
 import path from "node:path";
 import { testFiles } from "../runner/test-files.ts";
 import { ROOT } from "../support/process/run-decant.ts";
-import { hasLoopDevices } from "../support/tools.ts";
-import { requireCgroups } from "./setup/cgroups.ts";
 import { startCluster, stopCluster } from "./setup/start-cluster.ts";
-
-const FORBIDDEN = 3;
 
 /**
  * Files that need the same state of the cluster, and leave it so. They mostly wait for pods, so several run at once where they can.
@@ -39,11 +34,6 @@ process.exitCode = await main(process.argv.slice(2));
 async function main(args: readonly string[]): Promise<number> {
   // An interrupt ends the tests, not what comes after them.
   process.on("SIGINT", () => undefined);
-  const forbidden = requireCgroups() || (!hasLoopDevices() && "needs loop devices");
-  if (forbidden !== false) {
-    console.error(`there can be no cluster here: it ${forbidden}`);
-    return FORBIDDEN;
-  }
   let isOurs = false;
   try {
     isOurs = await startCluster();

@@ -1,6 +1,17 @@
-/** `npm run cluster:up`: brings the test cluster up, or says in one sentence why it cannot. */
+/**
+ * `npm run cluster:up`: brings the test cluster up, or says in one sentence why it cannot. Exits with 3 where nodes cannot run
+ * at all, whatever is installed, as in most containers.
+ */
+import { hasLoopDevices } from "../support/tools.ts";
+import { requireCgroups } from "./setup/cgroups.ts";
 import { startCluster } from "./setup/start-cluster.ts";
 import { readState } from "./state.ts";
+
+const forbidden = requireCgroups() || (!hasLoopDevices() && "needs loop devices");
+if (forbidden !== false) {
+  console.error(`there can be no cluster here: it ${forbidden}`);
+  process.exit(3);
+}
 
 const began = Date.now();
 try {

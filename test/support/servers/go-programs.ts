@@ -191,7 +191,8 @@ async function build(go: string, { script, args, cwd }: Recipe, program: string)
     fs.mkdirSync(folder);
     const command = `if [ ! -e "$0" ]; then { ${script}; } && mv "$3" "$0"; fi`;
     await run("flock", [`${program}.lock`, "sh", "-ec", command, program, go, folder, unfinished, ...args], {
-      env: { CGO_ENABLED: "0" },
+      // Less garbage collection makes the compiler faster.
+      env: { CGO_ENABLED: "0", GOGC: "400" },
       timeoutMs: BUILD_TIMEOUT_MS,
       cwd,
     });
