@@ -44,7 +44,8 @@ export const parallels: DiskFormat = {
 
 const ONE_LAYER: Warning = {
   code: "PARALLELS_ONE_LAYER",
-  message: "only this file was read: if the VM has snapshots or a split disk, it is not the whole disk",
+  message:
+    "only this file was read: it is not the whole disk if the VM has snapshots or a split disk, or is a linked clone",
 };
 
 const NOT_CLOSED: Warning = {
@@ -57,7 +58,6 @@ class ParallelsImage implements DiskImage {
   readonly virtualSize: number;
   readonly features: readonly string[];
   readonly warnings: readonly Warning[];
-  readonly notes = [ONE_LAYER];
   readonly exclusiveBlockSize: number;
   readonly #header: Header;
   readonly #hostSize: number;
@@ -66,7 +66,7 @@ class ParallelsImage implements DiskImage {
   constructor(header: Header, hostSize = Number.MAX_SAFE_INTEGER) {
     this.virtualSize = header.virtualSize;
     this.features = [`cluster size ${sizeText(header.clusterSize)}`];
-    this.warnings = header.isInUse ? [NOT_CLOSED] : [];
+    this.warnings = header.isInUse ? [ONE_LAYER, NOT_CLOSED] : [ONE_LAYER];
     this.exclusiveBlockSize = header.clusterSize;
     this.#header = header;
     this.#hostSize = hostSize;

@@ -14,7 +14,6 @@ import { importOf } from "../processor/overlays/chain-import.ts";
 import type { Import } from "../processor/overlays/chain-import.ts";
 import type { Report } from "../processor/report.ts";
 import type { RunOptions } from "../processor/run-options.ts";
-import { otherLayerWarnings } from "../sources/parallels-layers.ts";
 import { piecesAround } from "../sources/piece-names.ts";
 import type { Source } from "../sources/source.ts";
 import { Resources } from "../system/resources.ts";
@@ -66,8 +65,7 @@ export async function convert(
   const isPiece = options.follow !== true && opened.path !== undefined && (await mayBePiece(opened.path));
   if (isPiece)
     call.warnings.push({ code: "SOURCE_MAY_BE_PIECE", message: `only ${opened.name} was read. ${JOIN_PIECES}` });
-  if (opened.path !== undefined)
-    call.warnings.push(...otherLayerWarnings(opened.path), ...(await newerSnapshotWarnings(opened.path)));
+  if (opened.path !== undefined) call.warnings.push(...(await newerSnapshotWarnings(opened.path)));
   const endpoints = openEndpoints(opened, targetName, options, call);
   if (
     options.resume === true &&

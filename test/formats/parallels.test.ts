@@ -35,9 +35,12 @@ describe("a Parallels image", { skip: requireTools("qemu-img") }, () => {
     await expectDisk(image, rawOf(image, "parallels"));
   });
 
-  it("has a warning if it was not closed", () => {
+  it("always warns that it may be one layer, and also if it was not closed", () => {
     const codes = (image) => openImage(parallels, image).warnings.map(({ code }) => code);
-    assert.deepEqual([codes(oldImage()), codes(oldImage({ 44: 0x746f6e59 }))], [[], ["PARALLELS_IN_USE"]]);
+    assert.deepEqual(
+      [codes(oldImage()), codes(oldImage({ 44: 0x746f6e59 }))],
+      [["PARALLELS_ONE_LAYER"], ["PARALLELS_ONE_LAYER", "PARALLELS_IN_USE"]],
+    );
   });
 
   for (const [what, fields, code] of [
