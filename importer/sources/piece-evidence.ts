@@ -11,6 +11,7 @@ import { GRAIN_MARKER_LENGTH, TAIL_LENGTH } from "../../formats/disk-format.ts";
 import type { DiskFormat, Extent } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { requiredSize } from "../../formats/identify/required-size.ts";
+import { readPartitionTable } from "../../formats/partition-table.ts";
 import { detectFormat } from "../../formats/registry.ts";
 import { SourceError } from "../errors.ts";
 import { driveParser } from "../io/drive-parser.ts";
@@ -47,7 +48,9 @@ const VERDICTS = {
   // A filesystem may happen to end where a piece does.
   completeRaw: row(WHOLE_WARN, WHOLE, WHOLE, WHOLE, WHOLE),
   totalIsStated: row(JOIN, JOIN, JOIN, JOIN, JOIN),
-  // Pieces that were cut by hand may have any length, and one may happen to begin with a partition.
+  // A piece may happen to begin with a partition, or with a guest's image file.
+  shortRawBesideVolume: row(JOIN_WARN, JOIN_WARN, JOIN_WARN, WHOLE_WARN, WHOLE_WARN),
+  // Pieces that were cut by hand may have any length.
   shortRawBesideDisk: row(JOIN_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN),
   mayBeCutBesideDisk: row(JOIN_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE, WHOLE),
   besideDisk: row(WHOLE_WARN, WHOLE, WHOLE, WHOLE, WHOLE),
@@ -75,6 +78,7 @@ interface FirstFile extends MemberClass {
 
 interface NextFile extends MemberClass {
   readonly beginsWithData: boolean;
+  readonly isPartitioned: boolean;
 }
 
 export async function judgePieces(folder: string, { names, gap, style }: PieceNames): Promise<Verdict> {
@@ -103,7 +107,9 @@ function evidenceOf(
   const beginsDisk =
     next?.kind === "image" || next?.minSize !== undefined || (next?.kind === "wrapped" && kind === "wrapped");
   if (beginsDisk || isNextLarger) {
-    if (length === "short") return kind === "raw" ? "shortRawBesideDisk" : "mayBeCutBesideDisk";
+    if (length === "short" && kind === "raw")
+      return isNextLarger || next?.isPartitioned === true ? "shortRawBesideDisk" : "shortRawBesideVolume";
+    if (length === "short") return "mayBeCutBesideDisk";
     return length === "unknown" && (kind === "unknown" || !beginsDisk) ? "mayBeCutBesideDisk" : "besideDisk";
   }
   if (length === "short") return "short";
@@ -130,7 +136,8 @@ async function reading<T>(path: string | undefined, use: (file: RandomAccess) =>
 
 async function examineNext(file: RandomAccess): Promise<NextFile> {
   const head = await readHead(file);
-  return { ...classifyHead(head), beginsWithData: !isZero(head.subarray(0, SECTOR)) };
+  const isPartitioned = (readPartitionTable(head)?.end ?? 0) > 0;
+  return { ...classifyHead(head), beginsWithData: !isZero(head.subarray(0, SECTOR)), isPartitioned };
 }
 
 async function examineFirst(file: RandomAccess, next: MemberClass | undefined): Promise<FirstFile> {

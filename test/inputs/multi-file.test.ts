@@ -162,9 +162,22 @@ describe("numbered pieces with --follow", { skip }, () => {
     }
   });
 
-  it("warns of the other layers beside a Parallels image", async () => {
-    const top = buildFile("top.hds", "image parallels top.hds; cp top.hds base.hds");
-    assert.equal((await assertDisk(top)).warnings[0]?.code, "PARALLELS_OTHER_LAYERS");
+  it("warns of a Parallels image under any name or wrapper, since it may be one layer of a disk", async () => {
+    for (const name of ["root.hdd", "vm.tar"]) {
+      const source = buildFile(name, "image parallels root.hdd; tar -cf vm.tar root.hdd");
+      assert.equal((await assertDisk(source)).warnings[0]?.code, "PARALLELS_ONE_LAYER");
+    }
+  });
+
+  it("joins a truncated raw disk to a file that begins with a filesystem, but not to a partitioned disk", async () => {
+    for (const [second, size] of [
+      ["mke2fs -qF d.02 1200k", 2700 << 10],
+      ["cp d.01 d.02", 1500 << 10],
+    ] as const) {
+      const source = buildFile("d.01", `head -c 1500k disk.img > d.01; ${second}`);
+      const { virtualSize, warnings } = await convert(source, "null:", { follow: true });
+      assert.deepEqual([virtualSize, warnings[0]?.code], [size, "SOURCE_MAY_BE_PIECE"]);
+    }
   });
 
   describe("files without a known layout", () => {
