@@ -55,9 +55,12 @@ function mayMeanOther(parent: string, overlay: Named, below: Named): boolean {
     path.normalize(path.dirname(image.path === undefined ? unescape(image.name) : path.resolve(image.path)));
   const [folder, folderBelow] = [folderOf(overlay), folderOf(below)];
   const isRelative = !path.isAbsolute(parent) && !PROTOCOL.test(parent);
-  const named = isRelative ? path.join(folder, parent) : parent;
-  if (path.dirname(named) === folderBelow) return false;
+  // Not normalised: `..` after a symlink leads to the parent of its target.
+  const named = isRelative ? `${folder}/${parent}` : parent;
   // For a remote overlay, a warning would tell its author which files exist here.
+  const resolve = (name: string): string =>
+    overlay.path !== undefined && fs.existsSync(name) ? fs.realpathSync.native(name) : path.normalize(name);
+  if (resolve(path.dirname(named)) === resolve(folderBelow)) return false;
   if (overlay.path !== undefined && fs.existsSync(named)) return !isSameStorage(named, below.path ?? "");
   if (isRelative) return true;
   // More than a common file name must match, unless the files were moved into one directory.

@@ -1,8 +1,10 @@
 /** Which backing file names agree with the order of a chain. */
 import assert from "node:assert/strict";
+import fs from "node:fs";
 import { describe, it } from "node:test";
 import { checkOrder } from "../../../../importer/processor/overlays/order.ts";
 import { openBlank } from "../../../../importer/sources/blank.ts";
+import { withTemporaryFolder } from "../../../support/system/temporary-folder.ts";
 
 type Link = readonly [name: string, parent?: string];
 
@@ -54,6 +56,17 @@ describe("checkOrder", () => {
     const [existing, name] = [import.meta.filename, "order.test.ts"];
     assert.deepEqual(check(`/copy/${name}`, ["/copy/mon", existing]), ["OVERLAY_PARENT_MOVED"]);
     assert.deepEqual(check(`https://a.test/${name}`, ["https://a.test/mon", existing]), []);
+  });
+
+  it("resolves a symlink before `..`, as the kernel does", async () => {
+    await withTemporaryFolder(async (root) => {
+      fs.mkdirSync(`${root}/week1/daily`, { recursive: true });
+      fs.mkdirSync(`${root}/week2`);
+      fs.symlinkSync("../week1/daily", `${root}/week2/daily`);
+      const overlay = [`${root}/week2/daily/mon`, "../full"] as const;
+      assert.deepEqual(check(`${root}/week1/full`, overlay), []);
+      assert.deepEqual(check(`${root}/week2/full`, overlay), ["OVERLAY_PARENT_MOVED"]);
+    });
   });
 
   it("takes a pipe for any backing file but another overlay", () => {
