@@ -182,6 +182,16 @@ describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, 
     });
   });
 
+  it("ends after SIGTERM although a client has sent half a request", async () => {
+    await withUploadCluster(async (cluster) => {
+      const socket = tls.connect(cluster.endpoint as tls.ConnectionOptions).on("error", () => undefined);
+      await new Promise((resolve) => socket.resume().write("GET /heal", resolve));
+      await send(post(cluster, "wrong"));
+      cluster.proxy.child.kill();
+      assert.equal((await cluster.proxy.ended).status, 0);
+    });
+  });
+
   it("answers the same 503 for an unreachable worker and for another PVC's worker", async () => {
     await withUploadCluster(async (cluster) => {
       cluster.createClaim(READY);

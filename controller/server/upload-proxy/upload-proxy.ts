@@ -4,6 +4,7 @@
 import { once } from "node:events";
 import type { ServerResponse } from "node:http";
 import https from "node:https";
+import net from "node:net";
 import os from "node:os";
 import {
   HttpError,
@@ -81,7 +82,10 @@ export async function runUploadProxy(options: ProxyOptions): Promise<void> {
     probePort === undefined ? undefined : await serveHealth({ port: probePort, isReady, metrics: proxy.metrics });
   log.info("listening", { port: await listen(server, options.port), probePort: probes?.port });
   if (!signal.aborted) await once(signal, "abort");
-  await once(server.close(), "close");
+  // The HTTPS server's own close stops enforcing headersTimeout, so half a request would delay the exit.
+  net.Server.prototype.close.call(server);
+  server.closeIdleConnections();
+  await once(server, "close");
   await probes?.close();
 }
 
