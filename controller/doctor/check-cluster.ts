@@ -180,6 +180,12 @@ async function checkRestartCounters(client: Client, namespace: string): Promise<
   return checks;
 }
 
+function isDefault(storageClass: StorageClass): boolean {
+  return [ANNOTATIONS.defaultClass, ANNOTATIONS.defaultVirtClass].some(
+    (name) => annotationsOf(storageClass)[name] === "true",
+  );
+}
+
 async function checkStorage(client: Client): Promise<readonly Check[]> {
   const classes = await listAll<StorageClass>(client, CACHED_KINDS.StorageClass);
   const profiles = await listAll<StorageProfile>(client, CACHED_KINDS.StorageProfile);
@@ -191,7 +197,10 @@ async function checkStorage(client: Client): Promise<readonly Check[]> {
     const status = profiles.find(({ metadata }) => metadata.name === name)?.status;
     if (status === undefined)
       return { name, found: "no StorageProfile", remedy: "The controller creates it once it runs" };
-    if (!providesDisks(storageClass.provisioner)) return { name, found: "not for disks" };
+    if (!providesDisks(storageClass.provisioner)) {
+      const remedy = isDefault(storageClass) ? "Make another class the default" : undefined;
+      return { name, found: "not for disks", remedy };
+    }
     const isCsi = drivers.some(({ metadata }) => metadata.name === storageClass.provisioner);
     const preferred = override ?? status.cloneStrategy ?? "snapshot";
     const fallback = isCsi
@@ -210,12 +219,9 @@ async function checkStorage(client: Client): Promise<readonly Check[]> {
         : `Set spec.claimPropertySets with kubectl edit storageprofile ${name}, or give accessModes in each DataVolume`,
     };
   });
-  const hasDefault = classes.some((one) =>
-    [ANNOTATIONS.defaultClass, ANNOTATIONS.defaultVirtClass].some((name) => annotationsOf(one)[name] === "true"),
-  );
   return [
     ...checks,
-    ...(hasDefault ? [] : [{ name: "default class", found: "none; each DataVolume must name its class" }]),
+    ...(classes.some(isDefault) ? [] : [{ name: "default class", found: "none; each DataVolume must name its class" }]),
   ];
 }
 

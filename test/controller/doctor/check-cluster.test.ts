@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { LEASE, WEBHOOK_CONFIGURATION } from "../../../controller/api/kinds.ts";
-import { API_VERSION, GROUP } from "../../../controller/api/names.ts";
+import { ANNOTATIONS, API_VERSION, GROUP } from "../../../controller/api/names.ts";
 import { checkCluster } from "../../../controller/doctor/check-cluster.ts";
 import { ApiClient } from "../../../controller/kube/api-client.ts";
 import { CDI_LEASE_NAME } from "../../../controller/kube/leader.ts";
@@ -59,13 +59,17 @@ describe("checkCluster", () => {
 
   it("reports each storage class's clone strategy and missing access modes", async () => {
     await withFakeCluster(async ({ server }) => {
-      server.create(storageClass({ name: "buckets", provisioner: "rook-ceph.ceph.rook.io/bucket" }));
+      const provisioner = "rook-ceph.ceph.rook.io/bucket";
+      server.create(storageClass({ name: "buckets", provisioner }));
+      server.create(
+        storageClass({ name: "chosen", provisioner, annotations: { [ANNOTATIONS.defaultVirtClass]: "true" } }),
+      );
       const controller = startController(server.connect());
       await controller.started;
       await controller.stop();
       const { checks, problems } = await problemsOf(server);
       assert.equal(checks[0].remedy, "Run kubectl apply -k deploy/");
-      assert.equal(problems.buckets, undefined);
+      assert.deepEqual([problems.buckets, problems.chosen], [undefined, "not for disks"]);
       assert.equal(
         problems[CSI_CLASS],
         "no default access mode; binding Immediate; clones by copy (no VolumeSnapshotClass)",
