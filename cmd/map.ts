@@ -11,7 +11,7 @@ import type { CommandIo } from "./output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import { addConnectionOptions, libraryOptions, printWarnings } from "./options/connection-options.ts";
 import { drawMap } from "./output/draw-map.ts";
-import { writeOutputFile } from "./output/output-file.ts";
+import { checkOutputFile, writeOutputFile } from "./output/output-file.ts";
 import {
   exitCodesHelp,
   followOption,
@@ -53,6 +53,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     ...flags
   } = command.opts<ImageOptions & ConnectionFlags & { json?: boolean; output?: string; svg?: string }>();
   if (json && svg !== undefined) throw new UsageError("--json and --svg are mutually exclusive");
+  if (svg !== undefined) checkOutputFile(svg);
   const opened = await openMap(command.args[0] ?? "", libraryOptions(flags, io));
   try {
     printWarnings(opened.warnings, io);

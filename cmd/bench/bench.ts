@@ -5,9 +5,10 @@ import fs from "node:fs";
 import path from "node:path";
 import { InvalidArgumentError, Option } from "commander";
 import { defaultThreads, MAX_THREADS_ASKED } from "../../importer/api/defaults.ts";
-import { toTargetError, UsageError } from "../../importer/errors.ts";
+import { UsageError } from "../../importer/errors.ts";
 import { EXIT_OK } from "../../importer/contract/outcome.ts";
 import type { BenchReport } from "./bench-report.ts";
+import { checkOutputFile, writeOutputFile } from "../output/output-file.ts";
 import { benchmark } from "./benchmark.ts";
 import { PEER_NAMES } from "./peers.ts";
 import { resultTable } from "./result-table.ts";
@@ -71,6 +72,7 @@ async function runBenchmark(args: readonly string[], io: CommandIo): Promise<num
   const options = command.opts<BenchOptions>();
   const files = [options.json, options.html].filter((file) => file !== undefined);
   files.forEach(checkFolder);
+  files.forEach(checkOutputFile);
   const say = printStatus(io);
   const { runs, warmup, to } = options;
   const result = await benchmark(
@@ -87,10 +89,10 @@ async function runBenchmark(args: readonly string[], io: CommandIo): Promise<num
     say,
   ).finally(() => say(undefined));
   io.stdout.write(resultTable(result, io.stdout.columns)); // first, because writing the files may fail
-  if (options.json !== undefined) writeReport(options.json, `${JSON.stringify(result, undefined, 2)}\n`);
+  if (options.json !== undefined) writeOutputFile(options.json, `${JSON.stringify(result, undefined, 2)}\n`);
   if (options.html !== undefined) {
     const { resultPage } = await import("./result-page.ts");
-    writeReport(options.html, resultPage(result));
+    writeOutputFile(options.html, resultPage(result));
   }
   return isEqual(result) ? EXIT_OK : EXIT_UNEQUAL;
 }
@@ -139,14 +141,6 @@ function peers(text: string): BenchOptions["peers"] {
 /** Fails early, so that the results of a long benchmark are not lost. */
 function checkFolder(file: string): void {
   if (!fs.existsSync(path.dirname(path.resolve(file)))) throw new UsageError(`the directory of ${file} does not exist`);
-}
-
-function writeReport(file: string, text: string): void {
-  try {
-    fs.writeFileSync(file, text);
-  } catch (error) {
-    throw toTargetError(error, "write", file);
-  }
 }
 
 /** Prints status: one overwritten line on a terminal, separate lines elsewhere. Undefined clears it. */

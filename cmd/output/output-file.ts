@@ -1,14 +1,42 @@
 /**
- * Writes a result to a file that the command line names.
+ * Writes a report to a file that the command line names.
  */
 import fs from "node:fs";
-import { toTargetError } from "../../importer/errors.ts";
+import { HEAD_LENGTH } from "../../formats/disk-format.ts";
+import { detectFormat } from "../../formats/registry.ts";
+import { toTargetError, UsageError } from "../../importer/errors.ts";
 import { osPath } from "../../importer/system/os-path.ts";
+
+/** A report replaces only text: `--json *.qcow2` takes the first image for its file. @throws UsageError, TargetError */
+export function checkOutputFile(file: string): void {
+  if (!fs.existsSync(osPath(file)) || !withErrors(file, mayBeImage)) return;
+  throw new UsageError(`${file} may be an image, and a report would overwrite it`, {
+    remedy: "Name the report's file after the option, and then the source.",
+  });
+}
 
 /** @throws TargetError */
 export function writeOutputFile(file: string, text: string): void {
+  withErrors(file, (name) => fs.writeFileSync(name, text));
+}
+
+function mayBeImage(file: fs.PathLike): boolean {
+  const stat = fs.statSync(file);
+  if (!stat.isFile() || stat.size === 0) return stat.isBlockDevice();
+  const buffer = new Uint8Array(HEAD_LENGTH);
+  const fd = fs.openSync(file, "r");
   try {
-    fs.writeFileSync(osPath(file), text);
+    const head = buffer.subarray(0, fs.readSync(fd, buffer));
+    // A VMDK descriptor is text.
+    return head.includes(0) || detectFormat(head, undefined).name !== "raw";
+  } finally {
+    fs.closeSync(fd);
+  }
+}
+
+function withErrors<T>(file: string, use: (name: fs.PathLike) => T): T {
+  try {
+    return use(osPath(file));
   } catch (error) {
     throw toTargetError(error, "write", file);
   }

@@ -87,6 +87,24 @@ describe("decant map", () => {
     });
   });
 
+  it("replaces an earlier SVG file, but no image or descriptor", async () => {
+    await onSample("qcow2/zlib.qcow2", async (file) => {
+      for (const [content, expected] of [
+        ["<svg/>", 0],
+        [sampleBytes("qcow2/zlib.qcow2"), 2],
+        [Buffer.alloc(512), 2],
+        ['# Disk DescriptorFile\nversion=1\ncreateType="monolithicFlat"\n', 2],
+      ] as const) {
+        fs.writeFileSync(`${file}.old`, content);
+        const { status } = await runCommand(map, ["--svg", `${file}.old`, file]);
+        assert.deepEqual(
+          [status, fs.readFileSync(`${file}.old`).equals(Buffer.from(content))],
+          [expected, expected === 2],
+        );
+      }
+    });
+  });
+
   it("exits 3 for an image with a backing file", async () => {
     const { status, stderr } = await onSample("qcow2/backing-file.qcow2", (file) => runCommand(map, [file]));
     assert.equal(status, 3);

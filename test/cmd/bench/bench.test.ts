@@ -290,6 +290,7 @@ describe("decant bench refuses", { skip }, () => {
     await refuses(["--peers", "cp", source], 2, /Unknown peer "cp"; expected one of qemu-img, curl, nbdkit/);
     await refuses(["--json", "/nowhere/at/all.json", source], 2, /the directory of \S+ does not exist/);
     await refuses(["--to", source, path.join(folder, "raw.gz")], 2, /exists/);
+    for (const option of ["--json", "--html"]) await refuses([option, source, source], 2, /may be an image/);
     await refuses(["--to", source, source], 2, /is one of the sources/);
     await refuses(["--to", "/nowhere/disk.raw", source], 2, /the directory \S+ does not exist/);
     await refuses([path.join(folder, "none")], 5, /none does not exist/);
