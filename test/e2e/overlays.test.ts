@@ -310,7 +310,10 @@ describe("a chain of overlays", { skip }, () => {
       fs.writeFileSync(checksumFile, images.map((bytes, index) => `${sha256(bytes)}  ${index}.qcow2\n`).join(""));
       await convert(base, "null:", { overlays, checksumFile });
       fs.appendFileSync(overlays[0], "x");
-      await assert.rejects(convert(base, "null:", { overlays, checksumFile }), { code: "SOURCE_CHECKSUM" });
+      await assert.rejects(convert(base, "null:", { overlays, checksumFile }), {
+        code: "SOURCE_CHECKSUM",
+        message: /^overlay \S+\/1\.qcow2: the source's sha256 is /,
+      });
     }));
 });
 

@@ -92,7 +92,8 @@ export function* reopenOverlay(
 
 /** Names the overlay in an error about its content. Other errors name their file already. */
 export function inOverlay(name: string, error: unknown): unknown {
-  if (!(error instanceof FormatError)) return error;
-  const { code, message, remedy, context, cause } = error;
-  return new FormatError(code, `overlay ${name}: ${message}`, { ...(remedy && { remedy }), context, cause });
+  const isAboutContent =
+    error instanceof FormatError || (error instanceof SourceError && error.code === "SOURCE_CHECKSUM");
+  if (isAboutContent) error.message = `overlay ${name}: ${error.message}`;
+  return error;
 }
