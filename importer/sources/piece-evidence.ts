@@ -49,7 +49,7 @@ const VERDICTS = {
   completeRaw: row(WHOLE_WARN, WHOLE, WHOLE, WHOLE, WHOLE),
   totalIsStated: row(JOIN, JOIN, JOIN, JOIN, JOIN),
   // A piece may happen to begin with a partition, or with a guest's image file.
-  shortRawBesideVolume: row(JOIN_WARN, JOIN_WARN, JOIN_WARN, WHOLE_WARN, WHOLE_WARN),
+  shortRawBesideItsRest: row(JOIN_WARN, JOIN_WARN, JOIN_WARN, WHOLE_WARN, WHOLE_WARN),
   // Pieces that were cut by hand may have any length.
   shortRawBesideDisk: row(JOIN_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE_WARN),
   mayBeCutBesideDisk: row(JOIN_WARN, WHOLE_WARN, WHOLE_WARN, WHOLE, WHOLE),
@@ -74,11 +74,12 @@ interface FirstFile extends MemberClass {
   /** What its own structure says of its length. `spare`: a raw disk with unused space at its end. */
   readonly length: "complete" | "short" | "spare" | "unknown";
   readonly endsWithData: boolean;
+  /** The size of the partition that begins where this file ends, if one does. */
+  readonly roomAtCut: number | undefined;
 }
 
 interface NextFile extends MemberClass {
   readonly beginsWithData: boolean;
-  readonly isPartitioned: boolean;
 }
 
 export async function judgePieces(folder: string, { names, gap, style }: PieceNames): Promise<Verdict> {
@@ -100,15 +101,21 @@ function evidenceOf(
   const { kind, length, size } = first;
   if (length === "complete") return kind === "raw" ? "completeRaw" : "completeImage";
   const total = sizes.reduce((sum, one) => sum + one);
-  if (first.minSize === total) return "totalIsStated";
   // `split -n` may give the remainder to the last piece.
   const isNextLarger = (sizes[1] ?? 0) > size + sizes.length;
   // A boot sector's two bytes alone occur by chance, and a guest's filesystem is full of compressed files.
   const beginsDisk =
     next?.kind === "image" || next?.minSize !== undefined || (next?.kind === "wrapped" && kind === "wrapped");
+  const beginsPartition = next?.kind !== "image" && (next?.minSize ?? 0) <= (first.roomAtCut ?? -1);
+  const isTotalStated = first.minSize === total;
+  if (isTotalStated && (!beginsDisk || beginsPartition)) return "totalIsStated";
   if (beginsDisk || isNextLarger) {
-    if (length === "short" && kind === "raw")
-      return isNextLarger || next?.isPartitioned === true ? "shortRawBesideDisk" : "shortRawBesideVolume";
+    if (kind === "raw" && (length === "short" || isTotalStated)) {
+      const lengthsFit = isTotalStated || (sizes.length > 2 && sizes[1] === size);
+      // Both have a partition table, or both a bare filesystem, as two attempts at one download do.
+      const isAlike = next?.kind === kind && next.isCertain === first.isCertain;
+      return beginsPartition || (lengthsFit && !isAlike) ? "shortRawBesideItsRest" : "shortRawBesideDisk";
+    }
     if (length === "short") return "mayBeCutBesideDisk";
     return length === "unknown" && (kind === "unknown" || !beginsDisk) ? "mayBeCutBesideDisk" : "besideDisk";
   }
@@ -136,8 +143,7 @@ async function reading<T>(path: string | undefined, use: (file: RandomAccess) =>
 
 async function examineNext(file: RandomAccess): Promise<NextFile> {
   const head = await readHead(file);
-  const isPartitioned = (readPartitionTable(head)?.end ?? 0) > 0;
-  return { ...classifyHead(head), beginsWithData: !isZero(head.subarray(0, SECTOR)), isPartitioned };
+  return { ...classifyHead(head), beginsWithData: !isZero(head.subarray(0, SECTOR)) };
 }
 
 async function examineFirst(file: RandomAccess, next: MemberClass | undefined): Promise<FirstFile> {
@@ -147,7 +153,14 @@ async function examineFirst(file: RandomAccess, next: MemberClass | undefined): 
   await file.readAt(tail, size - tail.length);
   const content = classifyHead(head);
   const endsWithData = !isZero(tail.subarray(-SECTOR));
-  const withLength = (length: FirstFile["length"]): FirstFile => ({ ...content, size, length, endsWithData });
+  const roomAtCut = partitionSizeAt(head, size);
+  const withLength = (length: FirstFile["length"]): FirstFile => ({
+    ...content,
+    size,
+    length,
+    endsWithData,
+    roomAtCut,
+  });
   // Two images are two disks, even if the first is damaged.
   if (content.kind === "image" && next?.kind === "image") return withLength("complete");
   if (content.kind === "wrapped") return withLength("unknown");
@@ -159,6 +172,12 @@ async function examineFirst(file: RandomAccess, next: MemberClass | undefined): 
   const described = Math.max(required, content.minSize ?? 0);
   if (described === size) return withLength("complete");
   return withLength(described === 0 ? "unknown" : "spare");
+}
+
+function partitionSizeAt(head: Uint8Array, offset: number): number | undefined {
+  const { partitions = [], sectorSize = SECTOR } = readPartitionTable(head) ?? {};
+  const partition = partitions.find(({ startInSectors }) => startInSectors * sectorSize === offset);
+  return partition && partition.sizeInSectors * sectorSize;
 }
 
 async function isCompleteImage(file: RandomAccess, format: DiskFormat): Promise<boolean> {

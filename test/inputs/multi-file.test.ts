@@ -169,15 +169,45 @@ describe("numbered pieces with --follow", { skip }, () => {
     }
   });
 
-  it("joins a truncated raw disk to a file that begins with a filesystem, but not to a partitioned disk", async () => {
-    for (const [second, size] of [
-      ["mke2fs -qF d.02 1200k", 2700 << 10],
-      ["cp d.01 d.02", 1500 << 10],
+  describe("a raw disk that ends too early, beside a file that begins like a disk", () => {
+    const twoPartitions = Buffer.alloc(3 << 20);
+    twoPartitions.write("00000000830000000100000000020000" + "00000000830000000008000000080000", 446, "hex");
+    twoPartitions.write("55aa", 510, "hex");
+    const atPartition = "head -c 1M two > d.01";
+    const cutFilesystem = "mke2fs -qF fs 2M; head -c 1M fs > d.01";
+    const guestImage = "qemu-img create -f qcow2 d.02 1M; truncate -s 1M d.02";
+
+    for (const [what, line, kibibytes] of [
+      ["joins a partition's filesystem", `${atPartition}; mke2fs -qF d.02 1M; truncate -s 4k d.03`, 2052],
+      [
+        "joins a partition's filesystem in a larger last piece",
+        `${atPartition}; mke2fs -qF d.02 1M; truncate -s 2M d.02`,
+        3072,
+      ],
+      ["joins a guest's image file if the total is stated", `${cutFilesystem}; ${guestImage}`, 2048],
+      ["joins a guest's image file among equal pieces", `${cutFilesystem}; ${guestImage}; truncate -s 4k d.03`, 2052],
+      ["does not join a filesystem that exceeds the partition", `${atPartition}; mke2fs -qF d.02 2M`, 1024],
+      ["does not join a copy that is cut at a partition", `${atPartition}; cp d.01 d.02`, 1024],
+      ["does not join two copies of its first half", `${cutFilesystem}; cp d.01 d.02`, 1024],
+      ["does not join another filesystem", `${cutFilesystem}; mke2fs -qF d.02 1M; cp d.02 d.03`, 1024],
+      ["does not join a data disk", "head -c 1500k disk.img > d.01; mke2fs -qF d.02 1200k", 1500],
     ] as const) {
-      const source = buildFile("d.01", `head -c 1500k disk.img > d.01; ${second}`);
-      const { virtualSize, warnings } = await convert(source, "null:", { follow: true });
-      assert.deepEqual([virtualSize, warnings[0]?.code], [size, "SOURCE_MAY_BE_PIECE"]);
+      it(`${what}, and warns`, async () => {
+        const source = buildFile("d.01", line, { two: twoPartitions });
+        const { virtualSize, warnings } = await convert(source, "null:", { follow: true });
+        assert.deepEqual([virtualSize, warnings[0]?.code], [kibibytes << 10, "SOURCE_MAY_BE_PIECE"]);
+      });
     }
+
+    it("joins a partition's filesystem without a warning if the total is stated", async () => {
+      const source = buildFile("d.01", `${atPartition}; mke2fs -qF d.02 1M`, { two: twoPartitions });
+      assert.equal((await convert(source, "null:", { follow: true, strict: true })).virtualSize, 2 << 20);
+    });
+
+    it("reads the other file alone without a warning", async () => {
+      const source = buildFile("d.02", "head -c 1500k disk.img > d.01; mke2fs -qF d.02 1200k");
+      assert.equal((await convert(source, "null:", { strict: true })).virtualSize, 1200 << 10);
+    });
   });
 
   describe("files without a known layout", () => {
