@@ -2,7 +2,9 @@
  * Writes a report to a file that the command line names.
  */
 import fs from "node:fs";
+import { SECTOR } from "../../formats/bytes.ts";
 import { HEAD_LENGTH } from "../../formats/disk-format.ts";
+import { isText } from "../../formats/identify/identify.ts";
 import { detectFormat } from "../../formats/registry.ts";
 import { toTargetError, UsageError } from "../../importer/errors.ts";
 import { osPath } from "../../importer/system/os-path.ts";
@@ -27,8 +29,9 @@ function mayBeImage(file: fs.PathLike): boolean {
   const fd = fs.openSync(file, "r");
   try {
     const head = buffer.subarray(0, fs.readSync(fd, buffer));
-    // A VMDK descriptor is text.
-    return head.includes(0) || detectFormat(head, undefined).name !== "raw";
+    // A raw disk may begin with a fill pattern, and the descriptors of VMDK and OVF are text.
+    const isBinary = head.length < SECTOR ? head.includes(0) : !isText(head);
+    return isBinary || detectFormat(head, undefined).name !== "raw" || /\.ovf$/i.test(String(file));
   } finally {
     fs.closeSync(fd);
   }

@@ -93,6 +93,7 @@ describe("decant map", () => {
         ["<svg/>", 0],
         [sampleBytes("qcow2/zlib.qcow2"), 2],
         [Buffer.alloc(512), 2],
+        [Buffer.alloc(1 << 17, 0xff), 2],
         ['# Disk DescriptorFile\nversion=1\ncreateType="monolithicFlat"\n', 2],
       ] as const) {
         fs.writeFileSync(`${file}.old`, content);
@@ -102,6 +103,13 @@ describe("decant map", () => {
           [expected, expected === 2],
         );
       }
+    });
+  });
+
+  it("does not replace an OVF descriptor", async () => {
+    await onSample("qcow2/zlib.qcow2", async (file) => {
+      fs.writeFileSync(`${file}.ovf`, "<Envelope/>");
+      assert.equal((await runCommand(map, ["--svg", `${file}.ovf`, file])).status, 2);
     });
   });
 
