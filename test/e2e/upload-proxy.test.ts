@@ -192,6 +192,13 @@ describe("the upload proxy", { skip: requireTools("openssl"), concurrency: 3 }, 
     });
   });
 
+  it("closes the connection of a request with an unknown expectation", async () => {
+    await withUploadCluster(async (cluster) => {
+      const { status, headers } = await send(post(cluster, "wrong", { expect: "other", connection: "keep-alive" }));
+      assert.deepEqual([status, headers.connection], [417, "close"]);
+    });
+  });
+
   it("answers the same 503 for an unreachable worker and for another PVC's worker", async () => {
     await withUploadCluster(async (cluster) => {
       cluster.createClaim(READY);

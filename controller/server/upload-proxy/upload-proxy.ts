@@ -76,6 +76,8 @@ export async function runUploadProxy(options: ProxyOptions): Promise<void> {
       reply(response, 500, "internal error");
     });
   });
+  // Node's own reply leaves the connection open for the rest of the body, which would delay the exit.
+  server.on("checkExpectation", (_, response) => reply(response, 417, "unknown expectation", { connection: "close" }));
   using _ = credentials.watch(() => server.setSecureContext(credentials.serving().pem));
   const isReady = (): boolean => server.listening;
   const probes =
