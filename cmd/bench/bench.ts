@@ -140,7 +140,7 @@ function peers(text: string): BenchOptions["peers"] {
 
 /** Fails early, so that the results of a long benchmark are not lost. */
 function checkFolder(file: string): void {
-  if (!fs.existsSync(path.dirname(path.resolve(file)))) throw new UsageError(`the directory of ${file} does not exist`);
+  if (!fs.existsSync(path.dirname(file))) throw new UsageError(`the directory of ${file} does not exist`);
 }
 
 /** Prints status: one overwritten line on a terminal, separate lines elsewhere. Undefined clears it. */

@@ -5,6 +5,7 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { absolutePath } from "../../importer/system/os-path.ts";
 import { FormatError } from "../../formats/errors.ts";
 import type { Inspection } from "../../importer/api/types.ts";
 import { UsageError } from "../../importer/errors.ts";
@@ -104,7 +105,7 @@ async function prepareCase(
   const { contenders, leftOut } = choosePeers(subject, sink.kind, options.peers, hasTool);
   return {
     // Some tools read a leading dash as an option, and a colon as a protocol.
-    ...(subject.place === "file" ? { name: path.resolve(name), file: name } : { name }),
+    ...(subject.place === "file" ? { name: absolutePath(name), file: name } : { name }),
     work: { source, wrappers, format: format ?? "raw", storedBytes: storedSize, virtualSize },
     peers: [...contenders.filter((one) => lines?.includes(one.name) ?? true), ...more],
     leftOut,

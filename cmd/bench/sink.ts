@@ -8,6 +8,7 @@ import path from "node:path";
 import { SECTOR } from "../../formats/bytes.ts";
 import { UsageError } from "../../importer/errors.ts";
 import { deviceFolder } from "../../importer/system/kernel.ts";
+import { absolutePath } from "../../importer/system/os-path.ts";
 import { NULL_TARGET } from "../../importer/targets/null.ts";
 import { openTarget } from "../../importer/targets/open-target.ts";
 import { partialPath } from "../../importer/targets/partial-file.ts";
@@ -39,7 +40,7 @@ const SECTORS_WRITTEN = 6;
  */
 export function openSink(name: string, sources: readonly string[]): Sink {
   if (name === NULL_TARGET) return nullSink();
-  const target = path.resolve(name);
+  const target = absolutePath(name);
   if (sources.some((source) => isSameStorage(source, target))) throw new UsageError(`${name} is one of the sources`);
   openTarget(target).abort(); // fails early on any target that convert would refuse
   const stat = fs.statSync(target, { throwIfNoEntry: false });

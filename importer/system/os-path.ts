@@ -40,7 +40,9 @@ export function realPath(name: string): string {
   return nameFromBytes(fs.realpathSync.native(osPath(name), "buffer"));
 }
 
-/** Like path.resolve. */
+/** Like path.resolve, but `..` after a symbolic link leads to the parent of its target, as it does for the kernel. */
 export function absolutePath(name: string): string {
-  return path.isAbsolute(name) ? path.resolve(name) : path.resolve(realPath("."), name);
+  const enter = (folder: string, segment: string): string =>
+    path.join(segment === ".." && fs.existsSync(osPath(folder)) ? realPath(folder) : folder, segment);
+  return name.split("/").reduce(enter, path.isAbsolute(name) ? "/" : realPath("."));
 }

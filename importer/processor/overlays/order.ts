@@ -9,6 +9,7 @@ import { quoted } from "../../../formats/archives/shown-names.ts";
 import type { Warning } from "../../../formats/disk-format.ts";
 import { FormatError } from "../../../formats/errors.ts";
 import type { Source } from "../../sources/source.ts";
+import { absolutePath, osPath, realPath } from "../../system/os-path.ts";
 import { isSameStorage } from "../../system/same-storage.ts";
 import { isRereadable } from "./overlay.ts";
 import type { Overlay } from "./overlay.ts";
@@ -52,16 +53,16 @@ export function checkOrder(base: Source, overlays: readonly Overlay[]): Warning[
 /** False if the name leads to the directory of the image below, or is an old absolute path with no better meaning. */
 function mayMeanOther(parent: string, overlay: Named, below: Named): boolean {
   const folderOf = (image: Named): string =>
-    path.normalize(path.dirname(image.path === undefined ? unescape(image.name) : path.resolve(image.path)));
+    path.normalize(path.dirname(image.path === undefined ? unescape(image.name) : absolutePath(image.path)));
   const [folder, folderBelow] = [folderOf(overlay), folderOf(below)];
   const isRelative = !path.isAbsolute(parent) && !PROTOCOL.test(parent);
   // Not normalised: `..` after a symlink leads to the parent of its target.
   const named = isRelative ? `${folder}/${parent}` : parent;
   // For a remote overlay, a warning would tell its author which files exist here.
   const resolve = (name: string): string =>
-    overlay.path !== undefined && fs.existsSync(name) ? fs.realpathSync.native(name) : path.normalize(name);
+    overlay.path !== undefined && fs.existsSync(osPath(name)) ? realPath(name) : path.normalize(name);
   if (resolve(path.dirname(named)) === resolve(folderBelow)) return false;
-  if (overlay.path !== undefined && fs.existsSync(named)) return !isSameStorage(named, below.path ?? "");
+  if (overlay.path !== undefined && fs.existsSync(osPath(named))) return !isSameStorage(named, below.path ?? "");
   if (isRelative) return true;
   // More than a common file name must match, unless the files were moved into one directory.
   const beside = { name: path.join(folder, path.basename(parent)), path: undefined };
@@ -79,7 +80,7 @@ export function checkCovers({ name, virtualSize }: Overlay, sizeBelow: number): 
 function sharedEnd(parent: string, image: Named): number {
   const reversed = (text: string): string[] => text.replace(WRAPPER_SUFFIXES, "").split("/").reverse();
   const wanted = reversed(parent);
-  const spellings = image.path === undefined ? [image.name, unescape(image.name)] : [path.resolve(image.path)];
+  const spellings = image.path === undefined ? [image.name, unescape(image.name)] : [absolutePath(image.path)];
   const counts = spellings.map((spelling) => {
     const segments = reversed(spelling);
     const different = wanted.findIndex((segment, at) => segment !== segments[at]);

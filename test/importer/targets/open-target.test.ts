@@ -57,6 +57,17 @@ describe("openTarget", () => {
     });
   });
 
+  it("creates a file where `..` after a symlink leads, and leaves the file beside the symlink", async () => {
+    await withFolder((folder) => {
+      fs.mkdirSync(path.join(folder, "week/day"), { recursive: true });
+      fs.symlinkSync("week/day", path.join(folder, "latest"));
+      fs.writeFileSync(path.join(folder, "disk.raw"), "other");
+      const disk = writeDisk(openTarget(`${folder}/latest/../disk.raw`, { force: true }));
+      assertSame(fs.readFileSync(path.join(folder, "week/disk.raw")), disk);
+      assert.equal(fs.readFileSync(path.join(folder, "disk.raw"), "utf8"), "other");
+    });
+  });
+
   it("fails with TARGET_DENIED in a directory that is not writable", { skip: requireRoot() }, async () => {
     await withFolder((folder) => {
       const name = path.join(folder, "disk.raw");

@@ -66,6 +66,19 @@ describe("checkOrder", () => {
       const overlay = [`${root}/week2/daily/mon`, "../full"] as const;
       assert.deepEqual(check(`${root}/week1/full`, overlay), []);
       assert.deepEqual(check(`${root}/week2/full`, overlay), ["OVERLAY_PARENT_MOVED"]);
+      const above = [`${root}/week2/daily/../mon`, "full"] as const;
+      assert.deepEqual(check(`${root}/week1/full`, above), []);
+      assert.deepEqual(check(`${root}/week2/full`, above), ["OVERLAY_PARENT_MOVED"]);
+    });
+  });
+
+  it("tells directories apart whose names are not UTF-8", async () => {
+    await withTemporaryFolder(async (root) => {
+      for (const byte of [0xe4, 0xf6]) {
+        fs.mkdirSync(Buffer.concat([Buffer.from(`${root}/`), Buffer.of(byte)]));
+        fs.symlinkSync(Buffer.of(byte), `${root}/${byte}`);
+      }
+      assert.deepEqual(check(`${root}/228/full`, [`${root}/246/mon`, "full"]), ["OVERLAY_PARENT_MOVED"]);
     });
   });
 
