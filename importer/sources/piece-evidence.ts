@@ -11,7 +11,7 @@ import { GRAIN_MARKER_LENGTH, TAIL_LENGTH } from "../../formats/disk-format.ts";
 import type { DiskFormat, Extent } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
 import { requiredSize } from "../../formats/identify/required-size.ts";
-import { readPartitionTable } from "../../formats/partition-table.ts";
+import { readGptHeader, readPartitionTable, SECTOR_SIZES } from "../../formats/partition-table.ts";
 import { detectFormat } from "../../formats/registry.ts";
 import { SourceError } from "../errors.ts";
 import { driveParser } from "../io/drive-parser.ts";
@@ -47,7 +47,8 @@ const VERDICTS = {
   completeImage: row(WHOLE, WHOLE, WHOLE, WHOLE, WHOLE),
   // A filesystem may happen to end where a piece does.
   completeRaw: row(WHOLE_WARN, WHOLE, WHOLE, WHOLE, WHOLE),
-  totalIsStated: row(JOIN, JOIN, JOIN, JOIN, JOIN),
+  // Disks have round sizes, so those of a VM may add up to it by chance.
+  totalIsStated: row(JOIN, JOIN, JOIN, JOIN_WARN, JOIN_WARN),
   // A piece may happen to begin with a partition, or with a guest's image file.
   shortRawBesideItsRest: row(JOIN_WARN, JOIN_WARN, JOIN_WARN, WHOLE_WARN, WHOLE_WARN),
   // Pieces that were cut by hand may have any length.
@@ -76,10 +77,15 @@ interface FirstFile extends MemberClass {
   readonly endsWithData: boolean;
   /** The size of the partition that begins where this file ends, if one does. */
   readonly roomAtCut: number | undefined;
+  /** The next file begins with the same bytes, as a second attempt at a download does. */
+  readonly isRepeated: boolean;
 }
 
 interface NextFile extends MemberClass {
+  readonly head: Uint8Array;
   readonly beginsWithData: boolean;
+  /** It describes more than it holds, as the backup of a superblock does. */
+  readonly isShort: boolean;
 }
 
 export async function judgePieces(folder: string, { names, gap, style }: PieceNames): Promise<Verdict> {
@@ -88,6 +94,8 @@ export async function judgePieces(folder: string, { names, gap, style }: PieceNa
   const first = await reading(paths[0], (file) => examineFirst(file, next));
   if (first === undefined) return "whole";
   const sizes = paths.map((file) => fs.statSync(file).size);
+  if (first.minSize === sum(sizes) && (await reading(paths.at(-1), (file) => endsWithGpt(file, sum(sizes)))))
+    return JOIN;
   return VERDICTS[evidenceOf(first, next, sizes, /\D\d$/.test(names[0] ?? ""))][style];
 }
 
@@ -100,20 +108,21 @@ function evidenceOf(
 ): Evidence {
   const { kind, length, size } = first;
   if (length === "complete") return kind === "raw" ? "completeRaw" : "completeImage";
-  const total = sizes.reduce((sum, one) => sum + one);
+  const total = sum(sizes);
   // `split -n` may give the remainder to the last piece.
   const isNextLarger = (sizes[1] ?? 0) > size + sizes.length;
   // A boot sector's two bytes alone occur by chance, and a guest's filesystem is full of compressed files.
   const beginsDisk =
     next?.kind === "image" || next?.minSize !== undefined || (next?.kind === "wrapped" && kind === "wrapped");
   const beginsPartition = next?.kind !== "image" && (next?.minSize ?? 0) <= (first.roomAtCut ?? -1);
-  const isTotalStated = first.minSize === total;
+  const isTotalStated = length === "short" && first.minSize === total;
   if (isTotalStated && (!beginsDisk || beginsPartition)) return "totalIsStated";
   if (beginsDisk || isNextLarger) {
-    if (kind === "raw" && (length === "short" || isTotalStated)) {
-      const lengthsFit = isTotalStated || (sizes.length > 2 && sizes[1] === size);
-      // Both have a partition table, or both a bare filesystem, as two attempts at one download do.
-      const isAlike = next?.kind === kind && next.isCertain === first.isCertain;
+    if (length === "short" && kind === "raw") {
+      if (first.isRepeated) return "besideDisk";
+      const lengthsFit = isTotalStated || Math.abs((sizes[1] ?? 0) - size) <= 1;
+      // Both have a partition table, or both a bare filesystem.
+      const isAlike = next?.kind === kind && next.isCertain === first.isCertain && !next.isShort;
       return beginsPartition || (lengthsFit && !isAlike) ? "shortRawBesideItsRest" : "shortRawBesideDisk";
     }
     if (length === "short") return "mayBeCutBesideDisk";
@@ -143,24 +152,20 @@ async function reading<T>(path: string | undefined, use: (file: RandomAccess) =>
 
 async function examineNext(file: RandomAccess): Promise<NextFile> {
   const head = await readHead(file);
-  return { ...classifyHead(head), beginsWithData: !isZero(head.subarray(0, SECTOR)) };
+  const isShort = (requiredSize(head)?.minSize ?? 0) > file.size;
+  return { ...classifyHead(head), head, beginsWithData: !isZero(head.subarray(0, SECTOR)), isShort };
 }
 
-async function examineFirst(file: RandomAccess, next: MemberClass | undefined): Promise<FirstFile> {
+async function examineFirst(file: RandomAccess, next: NextFile | undefined): Promise<FirstFile> {
   const { size } = file;
   const head = await readHead(file);
   const tail = new Uint8Array(Math.min(TAIL_LENGTH, size));
   await file.readAt(tail, size - tail.length);
   const content = classifyHead(head);
   const endsWithData = !isZero(tail.subarray(-SECTOR));
-  const roomAtCut = partitionSizeAt(head, size);
-  const withLength = (length: FirstFile["length"]): FirstFile => ({
-    ...content,
-    size,
-    length,
-    endsWithData,
-    roomAtCut,
-  });
+  const isRepeated = next !== undefined && Buffer.compare(head, next.head) === 0;
+  const facts = { ...content, size, endsWithData, roomAtCut: partitionSizeAt(head, size), isRepeated };
+  const withLength = (length: FirstFile["length"]): FirstFile => ({ ...facts, length });
   // Two images are two disks, even if the first is damaged.
   if (content.kind === "image" && next?.kind === "image") return withLength("complete");
   if (content.kind === "wrapped") return withLength("unknown");
@@ -178,6 +183,17 @@ function partitionSizeAt(head: Uint8Array, offset: number): number | undefined {
   const { partitions = [], sectorSize = SECTOR } = readPartitionTable(head) ?? {};
   const partition = partitions.find(({ startInSectors }) => startInSectors * sectorSize === offset);
   return partition && partition.sizeInSectors * sectorSize;
+}
+
+/** True if the file ends with the backup GPT of a disk of that size. */
+async function endsWithGpt(file: RandomAccess, diskSize: number): Promise<boolean> {
+  const tail = new Uint8Array(Math.min(Math.max(...SECTOR_SIZES), file.size));
+  await file.readAt(tail, file.size - tail.length);
+  return SECTOR_SIZES.some((sector) => readGptHeader(tail.subarray(-sector))?.ownSector === diskSize / sector - 1);
+}
+
+function sum(sizes: readonly number[]): number {
+  return sizes.reduce((total, one) => total + one);
 }
 
 async function isCompleteImage(file: RandomAccess, format: DiskFormat): Promise<boolean> {

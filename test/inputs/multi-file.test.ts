@@ -11,8 +11,9 @@ import { convert, inspect } from "../../importer/index.ts";
 import { buildImage, buildLayer, file, ociArchive } from "../support/builders/container-image.ts";
 import { noise } from "../support/builders/noise.ts";
 import { buildOvf, manifestOf } from "../support/builders/ova.ts";
+import { partitionedDisk as diskByFdisk } from "../support/builders/partitioned-disk.ts";
 import { withLoopDevice } from "../support/system/loop-device.ts";
-import { requireLoopDevices } from "../support/tools.ts";
+import { requireLoopDevices, requireTools } from "../support/tools.ts";
 import { partitionedDisk, skip, inputBuilder } from "./input-builder.ts";
 
 const DISK = partitionedDisk(2 << 20, 600_000);
@@ -45,7 +46,6 @@ describe("numbered pieces with --follow", { skip }, () => {
     ],
     ["counters of one letter", "d.a", "split -a1 -b 1M disk.img d."],
     ["counters without a separator", "dataaa", "split -b 1M disk.img data"],
-    ["counters before an extension", "d00.img", "split -d -b 1M --additional-suffix=.img disk.img d"],
     [
       "a stream-optimized VMDK",
       "v.vmdk.01",
@@ -66,6 +66,26 @@ describe("numbered pieces with --follow", { skip }, () => {
     });
   }
 
+  it("joins counters before an extension with a warning, since the sizes of disks may add up by chance", async () => {
+    const { warnings } = await assertDisk(buildFile("d00.img", "split -d -b 1M --additional-suffix=.img disk.img d"));
+    assert.equal(warnings[0]?.code, "SOURCE_MAY_BE_PIECE");
+  });
+
+  it(
+    "takes a GPT's size for the total only if the last file ends with its backup",
+    { skip: requireTools("fdisk") },
+    async () => {
+      for (const sectorSize of [512, 4096]) {
+        const files = { g: await diskByFdisk("gpt", sectorSize) };
+        const cut = "split -d -a1 -b 6M g vm-1-disk-";
+        const joined = await convert(buildFile("vm-1-disk-0", cut, files), "null:", { follow: true, strict: true });
+        assert.equal(joined.virtualSize, 8 << 20);
+        const shrunk = buildFile("vm-1-disk-0", `${cut}; cp other vm-1-disk-1`, { ...files, other: noise(0, 2 << 20) });
+        assert.equal((await convert(shrunk, "null:", { follow: true })).virtualSize, 6 << 20);
+      }
+    },
+  );
+
   const split = "split -d -b 400k disk.img d.";
   it("reports the size of all pieces", async () => {
     assert.equal((await inspect(buildFile("d.00", split), { follow: true })).storedSize, DISK.length);
@@ -84,7 +104,7 @@ describe("numbered pieces with --follow", { skip }, () => {
   }
 
   it("refuses a piece that links out of the directory", async () => {
-    const line = `mkdir in; cd in; split -d -b 1M ../disk.img d.; ln -sf ../disk.img d.01`;
+    const line = `mkdir in; cd in; split -d -b 1M ../disk.img d.; mv d.01 ..; ln -s ../d.01 d.01`;
     await assertRefused(buildFile("in/d.00", line), "FORMAT_UNSUPPORTED", /outside/);
   });
 
@@ -169,46 +189,73 @@ describe("numbered pieces with --follow", { skip }, () => {
     }
   });
 
-  describe("a raw disk that ends too early, beside a file that begins like a disk", () => {
-    const twoPartitions = Buffer.alloc(3 << 20);
-    twoPartitions.write("00000000830000000100000000020000" + "00000000830000000008000000080000", 446, "hex");
-    twoPartitions.write("55aa", 510, "hex");
-    const atPartition = "head -c 1M two > d.01";
-    const cutFilesystem = "mke2fs -qF fs 2M; head -c 1M fs > d.01";
-    const guestImage = "qemu-img create -f qcow2 d.02 1M; truncate -s 1M d.02";
+  describe(
+    "a raw disk that ends too early, beside a file that begins like a disk",
+    { skip: requireTools("mke2fs") },
+    () => {
+      const twoPartitions = Buffer.alloc(3 << 20);
+      twoPartitions.write("00000000830000000100000000020000" + "00000000830000000008000000080000", 446, "hex");
+      twoPartitions.write("55aa", 510, "hex");
+      const atPartition = "head -c 1M two > d.01";
+      const cutFilesystem = "mke2fs -qF fs 2M; head -c 1M fs > d.01";
+      const guestImage = "qemu-img create -f qcow2 d.02 1M; truncate -s 1M d.02";
 
-    for (const [what, line, kibibytes] of [
-      ["joins a partition's filesystem", `${atPartition}; mke2fs -qF d.02 1M; truncate -s 4k d.03`, 2052],
-      [
-        "joins a partition's filesystem in a larger last piece",
-        `${atPartition}; mke2fs -qF d.02 1M; truncate -s 2M d.02`,
-        3072,
-      ],
-      ["joins a guest's image file if the total is stated", `${cutFilesystem}; ${guestImage}`, 2048],
-      ["joins a guest's image file among equal pieces", `${cutFilesystem}; ${guestImage}; truncate -s 4k d.03`, 2052],
-      ["does not join a filesystem that exceeds the partition", `${atPartition}; mke2fs -qF d.02 2M`, 1024],
-      ["does not join a copy that is cut at a partition", `${atPartition}; cp d.01 d.02`, 1024],
-      ["does not join two copies of its first half", `${cutFilesystem}; cp d.01 d.02`, 1024],
-      ["does not join another filesystem", `${cutFilesystem}; mke2fs -qF d.02 1M; cp d.02 d.03`, 1024],
-      ["does not join a data disk", "head -c 1500k disk.img > d.01; mke2fs -qF d.02 1200k", 1500],
-    ] as const) {
-      it(`${what}, and warns`, async () => {
-        const source = buildFile("d.01", line, { two: twoPartitions });
-        const { virtualSize, warnings } = await convert(source, "null:", { follow: true });
-        assert.deepEqual([virtualSize, warnings[0]?.code], [kibibytes << 10, "SOURCE_MAY_BE_PIECE"]);
+      for (const [what, line, kibibytes] of [
+        ["joins a partition's filesystem", `${atPartition}; mke2fs -qF d.02 1M; truncate -s 4k d.03`, 2052],
+        [
+          "joins a partition's filesystem in a larger last piece",
+          `${atPartition}; mke2fs -qF d.02 1M; truncate -s 2M d.02`,
+          3072,
+        ],
+        ["joins a guest's image file if the total is stated", `${cutFilesystem}; ${guestImage}`, 2048],
+        ["joins a guest's image file among equal pieces", `${cutFilesystem}; ${guestImage}; truncate -s 4k d.03`, 2052],
+        ["does not join a filesystem that exceeds the partition", `${atPartition}; mke2fs -qF d.02 2M`, 1024],
+        [
+          "joins a filesystem that is cut at a backup superblock",
+          `${cutFilesystem}; tune2fs -L b fs; head -c 1M fs > d.02`,
+          2048,
+        ],
+        [
+          "joins a logical partition in an equal piece",
+          "head -c 1100k disk.img > d.01; mke2fs -qF d.02 900k; truncate -s 1100k d.02",
+          2200,
+        ],
+        ["does not join another filesystem", `${cutFilesystem}; mke2fs -qF d.02 1M; cp d.02 d.03`, 1024],
+        ["does not join a data disk", "head -c 1500k disk.img > d.01; mke2fs -qF d.02 1200k", 1500],
+      ] as const) {
+        it(`${what}, and warns`, async () => {
+          const source = buildFile("d.01", line, { two: twoPartitions });
+          const { virtualSize, warnings } = await convert(source, "null:", { follow: true });
+          assert.deepEqual([virtualSize, warnings[0]?.code], [kibibytes << 10, "SOURCE_MAY_BE_PIECE"]);
+        });
+      }
+
+      it("joins a partition's filesystem without a warning if the total is stated", async () => {
+        const source = buildFile("d.01", `${atPartition}; mke2fs -qF d.02 1M`, { two: twoPartitions });
+        assert.equal((await convert(source, "null:", { follow: true, strict: true })).virtualSize, 2 << 20);
       });
-    }
 
-    it("joins a partition's filesystem without a warning if the total is stated", async () => {
-      const source = buildFile("d.01", `${atPartition}; mke2fs -qF d.02 1M`, { two: twoPartitions });
-      assert.equal((await convert(source, "null:", { follow: true, strict: true })).virtualSize, 2 << 20);
-    });
+      it("does not join a second attempt at its download, under any name", async () => {
+        for (const [first, second] of [
+          ["d.01", "d.02"],
+          ["d.001", "d.002"],
+        ]) {
+          for (const line of [atPartition, cutFilesystem]) {
+            const source = buildFile(first, `${line}; mv d.01 half; cp half ${first}; cp half ${second}`, {
+              two: twoPartitions,
+            });
+            const { virtualSize, warnings } = await convert(source, "null:", { follow: true });
+            assert.deepEqual([virtualSize, warnings.at(-1)?.code], [1 << 20, "RAW_SHORTER_THAN_LAYOUT"]);
+          }
+        }
+      });
 
-    it("reads the other file alone without a warning", async () => {
-      const source = buildFile("d.02", "head -c 1500k disk.img > d.01; mke2fs -qF d.02 1200k");
-      assert.equal((await convert(source, "null:", { strict: true })).virtualSize, 1200 << 10);
-    });
-  });
+      it("reads the other file alone without a warning", async () => {
+        const source = buildFile("d.02", "head -c 1500k disk.img > d.01; mke2fs -qF d.02 1200k");
+        assert.equal((await convert(source, "null:", { strict: true })).virtualSize, 1200 << 10);
+      });
+    },
+  );
 
   describe("files without a known layout", () => {
     const contents = { blank: Buffer.alloc(1 << 16), data: noise(0, 1 << 16) };
