@@ -1,7 +1,6 @@
 /**
  * Gets a source's checksum from a list at a path or URL.
  */
-import path from "node:path";
 import { unescape } from "node:querystring";
 import { readFully } from "../../formats/byte-stream.ts";
 import { MIB } from "../../formats/bytes.ts";
@@ -12,6 +11,7 @@ import { findChecksum, parseChecksumList } from "../io/checksum-list.ts";
 import type { Checksum } from "../io/checksum.ts";
 import { sourceTypeOf } from "../sources/registry.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
+import { absolutePath } from "../system/os-path.ts";
 import { Resources } from "../system/resources.ts";
 import { Call, nameOf } from "./call.ts";
 import type { PendingSource } from "./call.ts";
@@ -71,7 +71,7 @@ function pathOf(source: PendingSource, { options }: Call): string | undefined {
   if (typeof source !== "string") return undefined;
   const type = sourceTypeOf(source, options.service);
   if (type === "file")
-    return /^\/(?:dev\/(?:stdin$|fd\/)|proc\/self\/fd\/)/.test(source) ? undefined : path.resolve(source);
+    return /^\/(?:dev\/(?:stdin$|fd\/)|proc\/self\/fd\/)/.test(source) ? undefined : absolutePath(source);
   if (type !== "http" && type !== "s3" && type !== "gcs") return undefined;
   return /^https?:/i.test(source) ? unescape(URL.parse(source)?.pathname ?? "") : source;
 }

@@ -96,16 +96,19 @@ function statTarget(name: string): fs.Stats | undefined {
 }
 
 function checkFolder(name: string): void {
-  if (name === "" || name.endsWith("/")) throw new UsageError(`"${name}" is not a file name`);
+  if (/(?:^|\/)\.{0,2}$/.test(name)) throw new UsageError(`"${name}" is not a file name`);
   if (fs.lstatSync(osPath(name), { throwIfNoEntry: false }) !== undefined) {
     throw new UsageError(`${name} is a dangling symbolic link`, { remedy: "Remove it, or specify the file directly." });
   }
   if (!fs.existsSync(osPath(path.dirname(absolutePath(name))))) throw noFolder(name, undefined);
+  // `missing/../disk` does not exist, so no check has seen the file that it would replace.
+  if (fs.lstatSync(osPath(absolutePath(name)), { throwIfNoEntry: false }) !== undefined)
+    throw noFolder(name, undefined);
   refuseMissingDevice(name);
 }
 
 function noFolder(name: string, cause: unknown): UsageError {
-  return new UsageError(`the directory ${path.dirname(absolutePath(name))} does not exist`, {
+  return new UsageError(`the directory ${path.dirname(name)} does not exist`, {
     context: { path: name },
     cause,
   });

@@ -69,7 +69,7 @@ describe("decant convert refuses, and changes no file, for", { skip: requireTool
       name: "a target in a missing directory",
       args: ["image", "no/disk.raw"],
       exit: 2,
-      message: /the directory \/.*\/no does not exist \[/,
+      message: /the directory no does not exist \[/,
     },
     {
       name: "a target under a file",

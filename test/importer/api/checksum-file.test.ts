@@ -35,6 +35,17 @@ describe("--checksum with a list", () => {
     });
   });
 
+  it("takes the line of the file that `..` after a symlink leads to", async () => {
+    await withFolder(async (folder) => {
+      fs.mkdirSync(`${folder}/week/day`, { recursive: true });
+      fs.symlinkSync("week/day", `${folder}/latest`);
+      fs.writeFileSync(`${folder}/week/my disk`, image);
+      fs.writeFileSync(`${folder}/SUMS`, `${"0".repeat(64)}  my disk\n${line.replace("my disk", "week/my disk")}`);
+      const args = ["--checksum", `${folder}/SUMS`, `${folder}/latest/../my disk`, "null:"];
+      assert.equal((await runCommand(convertCommand, args)).status, 0);
+    });
+  });
+
   it("finds a URL's name in a remote list, and sends headers to the source's server only", async () => {
     const bytes = Buffer.from(`${"0".repeat(64)}  other\n${line}`);
     await withServer({ bytes }, (other) =>

@@ -20,6 +20,8 @@ describe("openTarget", () => {
     { what: "a name with a trailing slash", name: "new/", message: /is not a file name$/ },
     { what: "a missing directory", name: "missing/disk.raw", message: /the directory .*missing does not exist$/ },
     { what: "a path under a regular file", name: "file/disk.raw", message: /the directory .*file does not exist$/ },
+    { what: "a missing directory's own entry", name: "missing/.", message: /is not a file name$/ },
+    { what: "a file behind a missing directory", name: "missing/../file", message: /missing\/\.\. does not exist$/ },
     { what: "a dangling symlink", name: "dangling", message: /is a dangling symbolic link$/ },
     { what: "a FIFO", name: "pipe", message: /neither a file nor a block device$/, remedy: /null:/ },
   ];
