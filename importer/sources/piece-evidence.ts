@@ -48,7 +48,7 @@ const VERDICTS = {
   // A filesystem may happen to end where a piece does.
   completeRaw: row(WHOLE_WARN, WHOLE, WHOLE, WHOLE, WHOLE),
   // Disks have round sizes, so those of a VM may add up to it by chance.
-  totalIsStated: row(JOIN, JOIN, JOIN, JOIN_WARN, JOIN_WARN),
+  totalIsStated: row(JOIN, JOIN, JOIN, JOIN_WARN, WHOLE_WARN),
   // A piece may happen to begin with a partition, or with a guest's image file.
   shortRawBesideItsRest: row(JOIN_WARN, JOIN_WARN, JOIN_WARN, WHOLE_WARN, WHOLE_WARN),
   // Pieces that were cut by hand may have any length.
@@ -84,8 +84,8 @@ interface FirstFile extends MemberClass {
 interface NextFile extends MemberClass {
   readonly head: Uint8Array;
   readonly beginsWithData: boolean;
-  /** It describes more than it holds, as the backup of a superblock does. */
-  readonly isShort: boolean;
+  /** It begins with a filesystem that is larger than the file, as a piece does that is cut at a backup superblock. */
+  readonly isShortVolume: boolean;
 }
 
 export async function judgePieces(folder: string, { names, gap, style }: PieceNames): Promise<Verdict> {
@@ -122,8 +122,9 @@ function evidenceOf(
       if (first.isRepeated) return "besideDisk";
       const lengthsFit = isTotalStated || Math.abs((sizes[1] ?? 0) - size) <= 1;
       // Both have a partition table, or both a bare filesystem.
-      const isAlike = next?.kind === kind && next.isCertain === first.isCertain && !next.isShort;
-      return beginsPartition || (lengthsFit && !isAlike) ? "shortRawBesideItsRest" : "shortRawBesideDisk";
+      const isAlike = next?.kind === kind && next.isCertain === first.isCertain;
+      const mayBeRest = beginsPartition || (!isNextLarger && next?.isShortVolume === true) || (lengthsFit && !isAlike);
+      return mayBeRest ? "shortRawBesideItsRest" : "shortRawBesideDisk";
     }
     if (length === "short") return "mayBeCutBesideDisk";
     return length === "unknown" && (kind === "unknown" || !beginsDisk) ? "mayBeCutBesideDisk" : "besideDisk";
@@ -152,8 +153,9 @@ async function reading<T>(path: string | undefined, use: (file: RandomAccess) =>
 
 async function examineNext(file: RandomAccess): Promise<NextFile> {
   const head = await readHead(file);
-  const isShort = (requiredSize(head)?.minSize ?? 0) > file.size;
-  return { ...classifyHead(head), head, beginsWithData: !isZero(head.subarray(0, SECTOR)), isShort };
+  const content = classifyHead(head);
+  const isShortVolume = content.isCertain !== true && (requiredSize(head)?.minSize ?? 0) > file.size;
+  return { ...content, head, beginsWithData: !isZero(head.subarray(0, SECTOR)), isShortVolume };
 }
 
 async function examineFirst(file: RandomAccess, next: NextFile | undefined): Promise<FirstFile> {

@@ -86,6 +86,11 @@ describe("numbered pieces with --follow", { skip }, () => {
     },
   );
 
+  it("does not join a VM's disks because their sizes add up to what a truncated one states", async () => {
+    const source = buildFile("vm-1-disk-0", "head -c 1M disk.img > vm-1-disk-0; truncate -s 1M vm-1-disk-1");
+    assert.equal((await convert(source, "null:", { follow: true })).virtualSize, 1 << 20);
+  });
+
   const split = "split -d -b 400k disk.img d.";
   it("reports the size of all pieces", async () => {
     assert.equal((await inspect(buildFile("d.00", split), { follow: true })).storedSize, DISK.length);
@@ -221,6 +226,12 @@ describe("numbered pieces with --follow", { skip }, () => {
           2200,
         ],
         ["does not join another filesystem", `${cutFilesystem}; mke2fs -qF d.02 1M; cp d.02 d.03`, 1024],
+        [
+          "joins a partition's backup superblock",
+          "head -c 1500k disk.img > d.01; mke2fs -qF fs 2M; head -c 600k fs > d.02",
+          2100,
+        ],
+        ["does not join another truncated disk", `${atPartition}; head -c 1M disk.img > d.02`, 1024],
         ["does not join a data disk", "head -c 1500k disk.img > d.01; mke2fs -qF d.02 1200k", 1500],
       ] as const) {
         it(`${what}, and warns`, async () => {
