@@ -47,6 +47,8 @@ const VERDICTS = {
   completeImage: row(WHOLE, WHOLE, WHOLE, WHOLE, WHOLE),
   // A filesystem may happen to end where a piece does.
   completeRaw: row(WHOLE_WARN, WHOLE, WHOLE, WHOLE, WHOLE),
+  // Data may lie behind the last partition.
+  completeRawBesideData: row(WHOLE_WARN, WHOLE_WARN, WHOLE, WHOLE, WHOLE),
   // Disks have round sizes, so those of a VM may add up to it by chance.
   totalIsStated: row(JOIN, JOIN, JOIN, JOIN_WARN, WHOLE_WARN),
   // A piece may happen to begin with a partition, or with a guest's image file.
@@ -107,14 +109,19 @@ function evidenceOf(
   isSingleDigit: boolean,
 ): Evidence {
   const { kind, length, size } = first;
-  if (length === "complete") return kind === "raw" ? "completeRaw" : "completeImage";
+  if (length === "complete") {
+    if (kind !== "raw") return "completeImage";
+    return next?.kind === "unknown" && next.beginsWithData ? "completeRawBesideData" : "completeRaw";
+  }
   const total = sum(sizes);
   // `split -n` may give the remainder to the last piece.
   const isNextLarger = (sizes[1] ?? 0) > size + sizes.length;
   // A boot sector's two bytes alone occur by chance, and a guest's filesystem is full of compressed files.
   const beginsDisk =
     next?.kind === "image" || next?.minSize !== undefined || (next?.kind === "wrapped" && kind === "wrapped");
-  const beginsPartition = next?.kind !== "image" && (next?.minSize ?? 0) <= (first.roomAtCut ?? -1);
+  // A partition table at the cut may be nested or extended, but then the files must add up to a whole disk.
+  const isOtherDisk = next?.kind === "image" || (next?.isCertain === true && total < (first.minSize ?? 0));
+  const beginsPartition = !isOtherDisk && (next?.minSize ?? 0) <= (first.roomAtCut ?? -1);
   const isTotalStated = length === "short" && first.minSize === total;
   if (isTotalStated && (!beginsDisk || beginsPartition)) return "totalIsStated";
   if (beginsDisk || isNextLarger) {
