@@ -7,7 +7,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { deviceFolder, deviceNumber } from "./kernel.ts";
-import { osPath } from "./os-path.ts";
+import { absolutePath, osPath } from "./os-path.ts";
 
 /** Deeper than any real device stack. */
 const MAX_DEPTH = 16;
@@ -82,7 +82,9 @@ function readOrNothing(file: string): string | undefined {
 
 function statOrNothing(name: string): fs.BigIntStats | undefined {
   try {
-    return fs.statSync(osPath(name), { bigint: true });
+    // A target named `missing/../disk` is written as `disk`.
+    const options = { bigint: true, throwIfNoEntry: false } as const;
+    return fs.statSync(osPath(name), options) ?? fs.statSync(osPath(absolutePath(name)), options);
   } catch {
     return undefined;
   }

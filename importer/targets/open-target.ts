@@ -56,8 +56,14 @@ export function openTarget(name: string, options: TargetOptions = {}): Target {
     return openBlockDevice(name, { preallocate, direct, assumeZero, stateFolder, kernel, rereadsPartitions: true });
   if (stat === undefined) {
     checkFolder(name);
+    // `missing/../disk` is written as `disk`, which may exist.
+    const resolved = absolutePath(name);
+    const existing = statTarget(resolved);
+    if (force && existing?.isFile() === true) return openTarget(resolved, options);
+    if (existing !== undefined) throw noFolder(name, undefined);
+    refuseMissingDevice(name);
     const mode = NEW_FILE_MODE & ~(options.umask ?? process.umask());
-    return openFileTarget(name, absolutePath(name), {
+    return openFileTarget(name, resolved, {
       preallocate,
       force,
       direct,
@@ -97,14 +103,18 @@ function statTarget(name: string): fs.Stats | undefined {
 
 function checkFolder(name: string): void {
   if (/(?:^|\/)\.{0,2}$/.test(name)) throw new UsageError(`"${name}" is not a file name`);
-  if (fs.lstatSync(osPath(name), { throwIfNoEntry: false }) !== undefined) {
-    throw new UsageError(`${name} is a dangling symbolic link`, { remedy: "Remove it, or specify the file directly." });
+  // Behind such a link, `..` would lead to the wrong directory.
+  const prefixes = Array.from(name.matchAll(/[^/]+/g), (segment) => name.slice(0, segment.index) + segment[0]);
+  const link = prefixes.find(isDangling);
+  if (link !== undefined) {
+    throw new UsageError(`${link} is a dangling symbolic link`, { remedy: "Remove it, or specify the file directly." });
   }
   if (!fs.existsSync(osPath(path.dirname(absolutePath(name))))) throw noFolder(name, undefined);
-  // `missing/../disk` does not exist, so no check has seen the file that it would replace.
-  if (fs.lstatSync(osPath(absolutePath(name)), { throwIfNoEntry: false }) !== undefined)
-    throw noFolder(name, undefined);
-  refuseMissingDevice(name);
+}
+
+function isDangling(name: string): boolean {
+  const file = absolutePath(name);
+  return statTarget(file) === undefined && fs.lstatSync(osPath(file), { throwIfNoEntry: false }) !== undefined;
 }
 
 function noFolder(name: string, cause: unknown): UsageError {

@@ -113,6 +113,17 @@ describe("numbered pieces with --follow", { skip }, () => {
     await assertRefused(buildFile("in/d.00", line), "FORMAT_UNSUPPORTED", /outside/);
   });
 
+  it("replaces a file behind a missing directory with --force, unless it is read", async () => {
+    const first = buildFile("d.00", `${split}; : > old; chmod 600 old`);
+    const behind = (name) => first.replace(/d\.00$/, `missing/../${name}`);
+    const options = { follow: true, force: true };
+    for (const name of ["d.00", "d.02"])
+      await assert.rejects(convert(first, behind(name), options), { code: "USAGE", message: /image's own files/ });
+    await convert(first, behind("old"), options);
+    const old = first.replace(/d\.00$/, "old");
+    assert.deepEqual([fs.readFileSync(old).equals(DISK), fs.statSync(old).mode & 0o777], [true, 0o600]);
+  });
+
   it("refuses to overwrite a piece", async () => {
     const first = buildFile("d.00", split);
     await assert.rejects(convert(first, first.replace(/0$/, "2"), { follow: true, force: true }), { code: "USAGE" });
@@ -148,6 +159,11 @@ describe("numbered pieces with --follow", { skip }, () => {
       if (!line.includes("-b disk.img")) await convert(first, "null:", { strict: true });
     });
   }
+
+  it("warns if data may continue behind the last partition in the next file", async () => {
+    const source = buildFile("d-01", "cp disk.img d-01; cp rest d-02", { rest: noise(0, 1 << 20) });
+    assert.equal((await assertDisk(source)).warnings[0]?.code, "SOURCE_MAY_BE_PIECE");
+  });
 
   it("warns if only the names tell whether a disk's unused end continues in the next file", async () => {
     for (const [first, second, size] of [
@@ -232,6 +248,11 @@ describe("numbered pieces with --follow", { skip }, () => {
           2100,
         ],
         ["does not join another truncated disk", `${atPartition}; head -c 1M disk.img > d.02`, 1024],
+        [
+          "does not join a smaller partitioned disk",
+          `${atPartition}; head -c 512k two > d.02; dd if=/dev/zero of=d.02 bs=1 seek=462 count=16 conv=notrunc`,
+          1024,
+        ],
         ["does not join a data disk", "head -c 1500k disk.img > d.01; mke2fs -qF d.02 1200k", 1500],
       ] as const) {
         it(`${what}, and warns`, async () => {

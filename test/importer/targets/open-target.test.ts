@@ -23,6 +23,7 @@ describe("openTarget", () => {
     { what: "a missing directory's own entry", name: "missing/.", message: /is not a file name$/ },
     { what: "a file behind a missing directory", name: "missing/../file", message: /missing\/\.\. does not exist$/ },
     { what: "a dangling symlink", name: "dangling", message: /is a dangling symbolic link$/ },
+    { what: "a name behind a dangling symlink", name: "dangling/../file", message: /dangling is a dangling/ },
     { what: "a FIFO", name: "pipe", message: /neither a file nor a block device$/, remedy: /null:/ },
   ];
   for (const { what, name, message, remedy } of refused) {
@@ -82,6 +83,20 @@ describe("openTarget", () => {
       const args = ["--no-warnings", "--input-type=module", "-e", script];
       const text = execFileSync(process.execPath, args, { encoding: "utf8" });
       assert.match(text, /^TARGET_DENIED cannot create .*disk\.raw: permission denied$/m);
+    });
+  });
+
+  it("opens an absolute name from a deleted working directory", async () => {
+    await withFolder((folder) => {
+      const before = process.cwd();
+      fs.mkdirSync(`${folder}/gone`);
+      process.chdir(`${folder}/gone`);
+      try {
+        fs.rmdirSync(`${folder}/gone`);
+        assert.doesNotThrow(() => openTarget(`${folder}/disk.raw`).abort());
+      } finally {
+        process.chdir(before);
+      }
     });
   });
 });
