@@ -2,8 +2,9 @@
  * A server program on the loopback interface, started for one test and stopped after it.
  */
 import { spawn } from "node:child_process";
+import { randomInt } from "node:crypto";
+import { once } from "node:events";
 import net from "node:net";
-import type { AddressInfo } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { NO_CLOUD_METADATA } from "../isolation.ts";
 
@@ -64,11 +65,30 @@ export async function isListening(port: number): Promise<boolean> {
   });
 }
 
-/** A port that is free now; another process may still take it. */
+/**
+ * A port for a program that binds it later. It is below Linux's ephemeral range and Kubernetes' node ports, so the kernel
+ * gives it to no other socket meanwhile, and a lock keeps other test processes from it until this one ends.
+ */
 export async function freePort(): Promise<number> {
+  for (let attempt = 0; attempt < 1000; attempt++) {
+    const port = randomInt(20_000, 30_000);
+    const lock = await tryListen({ path: `\0decant-test-port-${port}` });
+    const probe = lock?.unref() && (await tryListen({ port, host: "127.0.0.1" }));
+    if (probe === undefined) continue;
+    await once(probe.close(), "close");
+    return port;
+  }
+  throw new Error("no port is free");
+}
+
+/** Undefined if the address is in use. */
+async function tryListen(address: net.ListenOptions): Promise<net.Server | undefined> {
   const server = net.createServer();
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
+  try {
+    await once(server.listen(address), "listening");
+    return server;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "EADDRINUSE") return undefined;
+    throw error;
+  }
 }
