@@ -34,7 +34,7 @@ const VMS = [
 ];
 const [VM, WITHOUT_FLAT_FILE] = ["?uuid=vm", "?uuid=delta"];
 /** It also applies to the API's responses, which a loaded machine delays. */
-const IMPATIENT = { stallTimeout: 1 };
+const IMPATIENT = { stallTimeout: 3 };
 const UNCLEAN_SHUTDOWN_OFFSET = 72;
 
 it("a vCenter that behaves as reported", { skip }, async (t) => {

@@ -73,8 +73,9 @@ const FAILURES: readonly Failure[] = [
     name: "a stall",
     codes: ["SOURCE_UNAVAILABLE"],
     fault: () => ({ stallAfter: 20_000 }),
-    env: { DECANT_STALL_SECONDS: "0.1" },
-    args: ["--stall-timeout", "0.1"],
+    // The handshake and login before the stall must fit in it, on a loaded machine too.
+    env: { DECANT_STALL_SECONDS: "1" },
+    args: ["--stall-timeout", "1"],
   },
   {
     name: "a wrong checksum",

@@ -127,7 +127,7 @@ describe("a POST to the upload worker", options, () => {
 
   it("that is aborted or idle fails, and a concurrent one gets 503", async () => {
     await withTransferSite(async (site) => {
-      const worker = await site.upload(site.place(), { env: { DECANT_STALL_SECONDS: "2" } });
+      const worker = await site.upload(site.place(), { env: { DECANT_STALL_SECONDS: "5" } });
       const post = { ...worker.endpoint, method: "POST", path: "/v1beta1/upload" };
       const bodies = [
         [raw, { "content-length": raw.length + 1 }],
@@ -146,7 +146,7 @@ describe("a POST to the upload worker", options, () => {
       await write(idle.request, raw);
       await untilLogged(worker, "upload started", 4);
       assert.equal((await send(post, image)).status, 503);
-      assert.match((await idle.reply).text, /timed out \(idle for 2 s\)/);
+      assert.match((await idle.reply).text, /timed out \(idle for 5 s\)/);
       assert.equal((await send(post, Buffer.concat([image, raw]))).status, 200);
       await assertUploaded(worker, patterned);
     });

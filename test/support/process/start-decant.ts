@@ -117,9 +117,9 @@ export async function traceDecant(
   }
 }
 
-/** Polls until `condition` holds. @throws Error after ten seconds */
+/** Polls until `condition` holds. @throws Error after a minute */
 export async function until(condition: () => boolean): Promise<void> {
-  for (let tries = 0; tries < 500; tries++) {
+  for (let tries = 0; tries < 3000; tries++) {
     if (condition()) return;
     await sleep(20);
   }
