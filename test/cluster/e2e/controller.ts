@@ -5,7 +5,6 @@
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import fs from "node:fs";
-import net from "node:net";
 import path from "node:path";
 import { after, before } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -13,6 +12,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { CdiConfig } from "../../../controller/api/cdi.ts";
 import { GATE_HONOR_WAIT_FOR_FIRST_CONSUMER } from "../../../controller/api/names.ts";
 import { ROOT } from "../../support/process/run-decant.ts";
+import { tryListen } from "../../support/servers/server-process.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { openCluster } from "../cluster.ts";
 import type { Cluster } from "../cluster.ts";
@@ -54,16 +54,8 @@ export function clusterHonoringConsumers(): Cluster {
 
 /** A lock among processes. The kernel frees an abstract socket's name when its process dies. */
 async function inTurn(use: () => Promise<void>): Promise<void> {
-  const lock = net.createServer();
-  for (;;) {
-    try {
-      await once(lock.listen("\0decant-test-controller"), "listening");
-      break;
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
-      await sleep(LOCK_POLL_MS);
-    }
-  }
+  let lock;
+  while ((lock = await tryListen({ path: "\0decant-test-controller" })) === undefined) await sleep(LOCK_POLL_MS);
   try {
     await use();
   } finally {

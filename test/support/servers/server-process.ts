@@ -82,7 +82,7 @@ export async function freePort(): Promise<number> {
 }
 
 /** Undefined if the address is in use. */
-async function tryListen(address: net.ListenOptions): Promise<net.Server | undefined> {
+export async function tryListen(address: net.ListenOptions): Promise<net.Server | undefined> {
   const server = net.createServer();
   try {
     await once(server.listen(address), "listening");
