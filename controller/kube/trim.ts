@@ -115,10 +115,12 @@ function trimWorker(pod: Pod, spec: Partial<Pod["spec"]>): Pod {
   };
 }
 
+const READ_CONDITIONS: readonly string[] = ["Ready", "ContainersReady", "PodReadyToStartContainers"];
+
 function trimCondition(condition: PodCondition): readonly PodCondition[] {
   const { type, status, reason } = condition;
   if (type === "PodScheduled") return [condition];
-  return type === "Ready" || type === "ContainersReady" ? [{ type, status, ...defined({ reason }) }] : [];
+  return READ_CONDITIONS.includes(type) ? [{ type, status, ...defined({ reason }) }] : [];
 }
 
 /** The containers' mounts are dropped, so `readOnly` stands for them too. */

@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ANNOTATIONS, GROUP } from "../../../controller/api/names.ts";
+import { trim } from "../../../controller/kube/trim.ts";
 import { isFailing } from "../../../controller/plan/common/pod/pod-settings.ts";
 import { diskIdentity, requestFrom } from "../../../controller/plan/common/pod/worker-request.ts";
 import { STRATEGY_CLASSES } from "../../support/cluster/clone-run.ts";
@@ -165,8 +166,9 @@ describe("a changed setting", () => {
     });
   }
 
-  it("counts a pod without a sandbox as failing, unless it has ended", () => {
-    const pod = (phase, status) => ({ status: { phase, conditions: [{ type: "PodReadyToStartContainers", status }] } });
+  it("counts a cached pod without a sandbox as failing, unless it has ended", async () => {
+    const [worker] = (await importing("endless")).all("Pod");
+    const pod = (phase, status) => trim("Pod", { ...worker, status: { phase, conditions: [{ type: "PodReadyToStartContainers", status }] } });
     const pods = [pod("Pending", "False"), pod("Pending", "True"), pod("Succeeded", "False")];
     assert.deepEqual(
       pods.map((one) => isFailing(one)),
