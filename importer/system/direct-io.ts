@@ -47,6 +47,15 @@ export function canAlignBuffers(): boolean {
   return (load() ?? loadKernel()) !== undefined;
 }
 
+/** Adds a note if not. */
+export function canUseDirectIo(notes: string[]): boolean {
+  if (canAlignBuffers()) return true;
+  notes.push(
+    "O_DIRECT needs the package @ronomon/direct-io or koffi, and neither is installed; writing through the page cache",
+  );
+  return false;
+}
+
 /**
  * Zeroed memory at an address that is a multiple of `alignment`.
  * @param length    a multiple of `alignment`, or of a device's sector

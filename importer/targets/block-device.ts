@@ -10,7 +10,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { alignUp, hex } from "../../formats/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
-import { canAlignBuffers } from "../system/direct-io.ts";
+import { canUseDirectIo } from "../system/direct-io.ts";
 import { errnoName, TargetError, toTargetError } from "../errors.ts";
 import { deviceGeometry } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
@@ -68,11 +68,7 @@ export function openBlockDevice(name: string, options: BlockDeviceOptions): Targ
 }
 
 function openDescriptor(name: string, wantsDirect: boolean, notes: string[]): { fd: number; direct: boolean } {
-  const direct = wantsDirect && canAlignBuffers();
-  if (wantsDirect && !direct)
-    notes.push(
-      "O_DIRECT needs the package @ronomon/direct-io or koffi, and neither is installed; writing through the page cache",
-    );
+  const direct = wantsDirect && canUseDirectIo(notes);
   try {
     // On a device, O_EXCL fails if it is mounted or another device is stacked on it.
     return { fd: fs.openSync(osPath(name), O_RDWR | O_EXCL | (direct ? O_DIRECT : 0)), direct };

@@ -9,7 +9,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { isZero } from "../../formats/bytes.ts";
 import type { Warning } from "../../formats/disk-format.ts";
-import { canAlignBuffers } from "../system/direct-io.ts";
+import { canUseDirectIo } from "../system/direct-io.ts";
 import { errnoName, TargetError, toTargetError, UsageError } from "../errors.ts";
 import { isUnsupported, kernelError } from "../system/kernel.ts";
 import type { Kernel } from "../system/kernel.ts";
@@ -17,13 +17,13 @@ import { osPath } from "../system/os-path.ts";
 import { CheckpointStore, removeCheckpoint } from "./checkpoint-store.ts";
 import { DeviceZeroing } from "./device-zeroing.ts";
 import { refuseIrreplaceable } from "./file-path-checks.ts";
-import { clearHiddenAttribute } from "./hidden-attribute.ts";
 import { dropCache } from "./page-cache.ts";
 import { checkpointPath, createPartial, leadsTo, partialPath, reopenPartial } from "./partial-file.ts";
 import { PositionedWriter, readFully } from "./positioned-writer.ts";
 import type { WriterSpec } from "./positioned-writer.ts";
 import { refusalOf } from "./refused-attributes.ts";
 import { allocateLocks } from "./shared-locks.ts";
+import { clearHiddenAttribute, ignoresFallocate } from "./smb.ts";
 import { syncFolder } from "./sync-folder.ts";
 import { lockReplaced } from "./target-locks.ts";
 import { readTarget } from "./target-reader.ts";
@@ -76,15 +76,6 @@ export function openFileTarget(name: string, finalPath: string, options: FileOpt
     target?.abort();
     throw toTargetError(error, "create", name);
   }
-}
-
-/** Adds a note if not. */
-function canUseDirectIo(notes: string[]): boolean {
-  if (canAlignBuffers()) return true;
-  notes.push(
-    "O_DIRECT needs the package @ronomon/direct-io or koffi, and neither is installed; writing through the page cache",
-  );
-  return false;
 }
 
 function openPartial(partial: string, direct: boolean, kernel: Kernel | undefined): { fd: number; isDirect: boolean } {
@@ -306,13 +297,15 @@ class FileTarget implements Target {
 
   /** Preallocates the part by which the disk has grown. */
   #reserve(size: number): void {
-    const { preallocate } = this.#options;
+    const { preallocate, kernel } = this.#options;
     if (preallocate === "off" || size <= this.#reserved) return;
     this.#checkSpace(size);
     this.#reserved = size;
     if (preallocate === "full" || !this.#startsZeroed) return;
     const errno =
-      this.#options.kernel === undefined ? "ENOSYS" : this.#options.kernel.fallocate(this.#fd, "allocate", 0, size);
+      kernel === undefined || ignoresFallocate(path.dirname(this.#finalPath))
+        ? "ENOSYS"
+        : kernel.fallocate(this.#fd, "allocate", 0, size);
     if (errno === undefined) return;
     if (!isUnsupported(errno))
       throw toTargetError(kernelError(errno, "fallocate"), `preallocate ${size} bytes for`, this.name);

@@ -178,7 +178,7 @@ class Attempt {
   #removeLeftovers(config: WorkerConfig): void {
     const { paths, log } = this.#worker;
     const keepsDisk = unpacksArchive(config) || config.checkpoint.previous !== undefined;
-    for (const path of removeLeftovers(paths, keepsDisk, resumes(config), config.imageSize))
+    for (const path of removeLeftovers(paths, { keepsDisk, resumes: resumes(config), needed: config.imageSize }))
       log.info("removed a leftover of an earlier attempt", { path });
   }
 

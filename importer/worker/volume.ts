@@ -28,19 +28,23 @@ export function volumeKind(paths: WorkerPaths): Volume["kind"] {
   }
 }
 
+interface LeftoverOptions {
+  /** Keep disk.img, because it is being continued or belongs to an archive's tree. */
+  readonly keepsDisk?: boolean;
+  /** Keep a partial disk that has a checkpoint. */
+  readonly resumes?: boolean;
+  /** The free space beyond which there is no need to wait for that of the leftovers. */
+  readonly needed?: number | undefined;
+}
+
 /**
  * Removes leftovers of earlier attempts from a filesystem volume and the scratch directory.
- * @param keepsDisk keep disk.img, because it is being continued or belongs to an archive's tree
- * @param resumes keep a partial disk that has a checkpoint
- * @param needed the free space beyond which there is no need to wait for that of the leftovers
  * @returns the removed files, for the log
  * @throws TargetError TARGET_BUSY if another process is writing there, else by errno
  */
 export function removeLeftovers(
   paths: WorkerPaths,
-  keepsDisk: boolean,
-  resumes = false,
-  needed = Infinity,
+  { keepsDisk = false, resumes = false, needed = Infinity }: LeftoverOptions = {},
 ): readonly string[] {
   const disk = path.join(paths.data, DISK_NAME);
   const partial = partialPath(disk);

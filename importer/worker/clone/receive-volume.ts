@@ -48,7 +48,7 @@ export class VolumeReceiver {
       throw new UsageError("cannot clone files to a block volume, which can only hold a disk");
     }
 
-    removeLeftovers(paths, false, false, this.#total);
+    removeLeftovers(paths, { needed: this.#total });
     const write = async (): Promise<void> => {
       if (diskSize !== undefined) requireCapacity(diskSize, probeVolume(kind, paths, this.#config));
       const target = diskSize === undefined ? undefined : openWorkerTarget(kind, paths, this.#config);

@@ -168,7 +168,8 @@ describe("a changed setting", () => {
 
   it("counts a cached pod without a sandbox as failing, unless it has ended", async () => {
     const [worker] = (await importing("endless")).all("Pod");
-    const pod = (phase, status) => trim("Pod", { ...worker, status: { phase, conditions: [{ type: "PodReadyToStartContainers", status }] } });
+    const pod = (phase, status) =>
+      trim("Pod", { ...worker, status: { phase, conditions: [{ type: "PodReadyToStartContainers", status }] } });
     const pods = [pod("Pending", "False"), pod("Pending", "True"), pod("Succeeded", "False")];
     assert.deepEqual(
       pods.map((one) => isFailing(one)),

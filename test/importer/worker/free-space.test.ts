@@ -20,7 +20,7 @@ describe("the space of a leftover", { skip }, () => {
       for (let at = 64 * MIB; at > 0; at -= 32_768) fs.writeSync(fd, Buffer.alloc(4096, 1), 0, 4096, at);
       fs.fsyncSync(fd);
       fs.closeSync(fd);
-      removeLeftovers(workerPaths({ DECANT_DATA_DIR: data, DECANT_SCRATCH_DIR: path.join(data, "none") }), false);
+      removeLeftovers(workerPaths({ DECANT_DATA_DIR: data, DECANT_SCRATCH_DIR: path.join(data, "none") }));
       assert.ok(freeSpace(data) > before - 2 * MIB);
     });
   });

@@ -58,10 +58,10 @@ describe("removeLeftovers", () => {
       fs.mkdirSync(paths.data);
       fs.mkdirSync(paths.scratch);
       for (const name of [...leftovers, ...others]) fs.writeFileSync(path.join(folder, name), "x");
-      const removed = removeLeftovers(paths, false).map((name) => path.relative(folder, name));
+      const removed = removeLeftovers(paths).map((name) => path.relative(folder, name));
       assert.deepEqual([...removed].sort(), [...leftovers].sort());
       for (const name of others) assert.ok(fs.existsSync(path.join(folder, name)), name);
-      assert.deepEqual(removeLeftovers(paths, false), []);
+      assert.deepEqual(removeLeftovers(paths), []);
     });
   });
 
@@ -71,13 +71,13 @@ describe("removeLeftovers", () => {
       const disk = path.join(paths.data, "disk.img");
       fs.mkdirSync(paths.data);
       fs.writeFileSync(disk, "x");
-      assert.deepEqual(removeLeftovers(paths, true), []);
+      assert.deepEqual(removeLeftovers(paths, { keepsDisk: true }), []);
       fs.unlinkSync(disk);
       fs.mkdirSync(disk);
-      assert.deepEqual(removeLeftovers(paths, false), []);
+      assert.deepEqual(removeLeftovers(paths), []);
       fs.rmdirSync(disk);
       fs.symlinkSync("nowhere", disk);
-      assert.deepEqual(removeLeftovers(paths, false), [disk]);
+      assert.deepEqual(removeLeftovers(paths), [disk]);
     });
   });
 
@@ -88,7 +88,7 @@ describe("removeLeftovers", () => {
       fs.mkdirSync(paths.data);
       const options = { preallocate: "off", force: true, direct: false, mode: 0o660, owner: undefined } as const;
       const target = openFileTarget(disk, disk, { ...options, kernel: loadKernel() });
-      assert.throws(() => removeLeftovers(paths, false), isTargetError("TARGET_BUSY", /another process is writing/));
+      assert.throws(() => removeLeftovers(paths), isTargetError("TARGET_BUSY", /another process is writing/));
       target.abort();
     });
   });

@@ -29,6 +29,12 @@ describe("SMB", () => {
     }
   });
 
+  it("gets a preallocated disk", () => {
+    convert(`--preallocate=falloc ${QCOW2} /mnt/smb/full`);
+    assertDisk("/srv/smb/full");
+    assert.ok(fs.statSync("/srv/smb/full").blocks * 512 >= 32 * MIB);
+  });
+
   it("keeps the new disk if another program has the old one open", () => {
     fs.writeFileSync("/mnt/smb/open", "old");
     const fd = fs.openSync("/mnt/smb/open", "r");
@@ -70,6 +76,13 @@ describe("dm-thin", () => {
       assert.ok(mappedMib(volume) < 8, `${mappedMib(volume)} MiB mapped for 3 MiB of data`);
     });
   }
+
+  it("leaves no hole in a used pool with zeroing turned off", () => {
+    const volume = thinVolume("dirty", 32, 40, { isDirty: true });
+    convert(`${QCOW2} ${volume}`);
+    assertDisk(volume);
+    assert.equal(mappedMib(volume), 32);
+  });
 
   it("reports a full pool", () => {
     assert.throws(() => convert(`${QCOW2} ${thinVolume("full", 32, 2)}`), /TARGET_NO_SPACE/);

@@ -36,9 +36,12 @@ export function mountShares(): void {
     mount -i -t cifs //127.0.0.1/share /mnt/smb -o ip=127.0.0.1,username=root,password=test,vers=3.0`);
 }
 
-/** A new thin volume, whose pool fails writes once it is full. */
-export function thinVolume(name: string, mib: number, poolMib: number): string {
-  const pool = `0 ${poolMib * 2048} thin-pool ${loopDevice(8)} ${loopDevice(poolMib)} 128 0 1 error_if_no_space`;
+/** A new thin volume, whose pool fails writes once it is full. A dirty pool holds old data, and does not zero it. */
+export function thinVolume(name: string, mib: number, poolMib: number, { isDirty = false } = {}): string {
+  const data = loopDevice(poolMib);
+  if (isDirty) fs.writeFileSync(data, Buffer.alloc(poolMib * 1024 * 1024, "old"), { flush: true });
+  const features = isDirty ? "2 error_if_no_space skip_block_zeroing" : "1 error_if_no_space";
+  const pool = `0 ${poolMib * 2048} thin-pool ${loopDevice(8)} ${data} 128 0 ${features}`;
   sh(`modprobe dm-thin-pool
     dmsetup create ${name}-pool --table '${pool}'
     dmsetup message ${name}-pool 0 create_thin 0

@@ -1,6 +1,7 @@
 /**
- * Samba marks a new dot file as hidden, and the mark survives a rename. Other programs then cannot overwrite the file.
+ * Where a file on SMB differs from a local one.
  */
+import fs from "node:fs";
 import type { Kernel } from "../system/kernel.ts";
 import { osPath } from "../system/os-path.ts";
 
@@ -9,7 +10,18 @@ const HIDDEN = 0x02;
 /** Stands for no attributes, because 0 means "unchanged". */
 const NORMAL = 0x80;
 
-/** Does nothing on other filesystems. A failure leaves the disk usable, so it is ignored. */
+/** CIFS_SUPER_MAGIC and SMB2_SUPER_MAGIC. */
+const SMB_TYPES: readonly number[] = [0xff534d42, 0xfe534d42];
+
+/** On SMB fallocate succeeds by setting the length, for which Samba by default allocates nothing. */
+export function ignoresFallocate(folder: string): boolean {
+  return SMB_TYPES.includes(fs.statfsSync(osPath(folder)).type);
+}
+
+/**
+ * Samba marks a new dot file as hidden, and the mark survives a rename. Other programs then cannot overwrite the file.
+ * Does nothing on other filesystems. A failure leaves the disk usable, so it is ignored.
+ */
 export function clearHiddenAttribute(file: string, kernel: Kernel | undefined): void {
   const path = Buffer.from(osPath(file));
   const value = Buffer.alloc(4);
