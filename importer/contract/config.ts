@@ -44,6 +44,8 @@ export interface WorkerConfig {
   readonly secretKey: string | undefined;
   /** Accompanies temporary credentials, such as those of AWS. */
   readonly sessionToken: string | undefined;
+  /** A mounted Secret, whose keys replace the three above. */
+  readonly secretDir: string | undefined;
   /** Path of a service account's JSON. */
   readonly googleCredentials: string | undefined;
   readonly certDir: string | undefined;
@@ -135,6 +137,7 @@ export function readConfig(env: Environment, secretHeaders: readonly string[] = 
     accessKey: credential("IMPORTER_ACCESS_KEY_ID"),
     secretKey: credential("IMPORTER_SECRET_KEY"),
     sessionToken: credential("IMPORTER_SESSION_TOKEN"),
+    secretDir: given("DECANT_SECRET_DIR"),
     googleCredentials: given("GOOGLE_APPLICATION_CREDENTIALS"),
     certDir: given("IMPORTER_CERT_DIR"),
     proxyCertDir: given("IMPORTER_PROXY_CERT_DIR") ?? settings.IMPORTER_PROXY_CERT_DIR.default,

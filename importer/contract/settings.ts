@@ -77,6 +77,7 @@ export const settings = {
     meaning: "1: s3 and gcs may use the node's cloud identity",
     default: "only s3, under CDI's controller",
   },
+  DECANT_SECRET_DIR: { meaning: "a mounted Secret with the credentials", default: "none" },
   DECANT_FORMAT: { meaning: "the disk format, named as for --format", default: "detected" },
   DECANT_MEMBER: { meaning: "the archive member or container image file that holds the disk", default: "detected" },
   DECANT_OVERLAYS: { meaning: "paths of qcow2 overlays, relative to the endpoint, oldest first", default: "none" },

@@ -3,14 +3,15 @@
  */
 import type { Worker } from "./run-worker.ts";
 import type { TerminationMessage } from "../contract/termination.ts";
-import { readConfig, requireEndpoint, requireSource } from "../contract/config.ts";
-import { readSecretHeaders } from "./secret-headers.ts";
+import { requireEndpoint, requireSource } from "../contract/config.ts";
 import { UsageError } from "../errors.ts";
 import { sourceDigest } from "../sources/registry.ts";
 import { workerSourceOptions } from "./open-worker-source.ts";
+import { readSourceConfig } from "./source-secret.ts";
 
-export async function runPoll({ env, paths, engine, log, signal }: Worker): Promise<TerminationMessage> {
-  const config = readConfig(env, readSecretHeaders(paths.extraHeaders));
+export async function runPoll(worker: Worker): Promise<TerminationMessage> {
+  const { env, engine, log, signal } = worker;
+  const config = readSourceConfig(worker);
   const kind = requireSource(config);
   if (kind === "none") throw new UsageError("a blank disk cannot be polled");
   const options = { config, servedName: undefined, env, decoding: engine, signal, log };

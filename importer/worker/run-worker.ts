@@ -6,7 +6,6 @@
  */
 import {
   hasOwnController,
-  readConfig,
   refuseContentType,
   reportsTerminalErrors,
   requireSource,
@@ -41,7 +40,7 @@ import type { ImageSourceKind, WorkerSource } from "./open-worker-source.ts";
 import { overlayUrls } from "./overlay-urls.ts";
 import type { WorkerPaths } from "./paths.ts";
 import { makeDoneFile, waitForReadyFile } from "./ready-file.ts";
-import { readSecretHeaders } from "./secret-headers.ts";
+import { readSourceConfig } from "./source-secret.ts";
 import { syncDisk } from "./sync-disk.ts";
 import { writeTerminationLog } from "./termination-log.ts";
 import { probeVolume, removeLeftovers, volumeKind } from "./volume.ts";
@@ -124,8 +123,8 @@ class Attempt {
   }
 
   async run(): Promise<Ending> {
-    const { env, paths, log } = this.#worker;
-    const config = readConfig(env, readSecretHeaders(paths.extraHeaders));
+    const { paths, log } = this.#worker;
+    const config = readSourceConfig(this.#worker);
     this.#config = config;
     log.hide(secretsOf(config));
     const kind = volumeKind(paths);

@@ -4,12 +4,12 @@
 import type { CloneContent, TlsCredentials } from "../contract/transfer.ts";
 import type { Worker } from "./run-worker.ts";
 import type { Ending, TerminationMessage } from "../contract/termination.ts";
-import { readConfig, secretsOf } from "../contract/config.ts";
-import { readSecretHeaders } from "./secret-headers.ts";
+import { secretsOf } from "../contract/config.ts";
 import { NO_SITE } from "../contract/failure-text.ts";
 import { EXIT_OK } from "../contract/outcome.ts";
 import { encodeMessage, failureEnding } from "../contract/termination.ts";
 import { Interrupted, UsageError, asError } from "../errors.ts";
+import { readSourceConfig } from "./source-secret.ts";
 import { writeTerminationLog } from "./termination-log.ts";
 import { requireDeviceAccess } from "./volume.ts";
 import fs from "node:fs";
@@ -33,11 +33,11 @@ export type Task = (worker: Worker, options: TaskOptions) => Promise<Termination
 
 /** Writes the termination message. @returns the exit status */
 export async function runTask(task: Task, worker: Worker, options: TaskOptions): Promise<number> {
-  const { env, log, paths, signal } = worker;
+  const { log, paths, signal } = worker;
   let secrets: readonly string[] = [];
   let ending: Ending;
   try {
-    secrets = secretsOf(readConfig(env, readSecretHeaders(paths.extraHeaders)));
+    secrets = secretsOf(readSourceConfig(worker));
     log.hide(secrets);
     // A server must fail before it listens: only a new container gets the device with another owner.
     requireDeviceAccess(options.source, "source");

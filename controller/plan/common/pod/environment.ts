@@ -11,7 +11,8 @@ import { PROXY_CERT_DIR, proxyCertificatesFor } from "./proxy-certificates.ts";
 import type { WorkerRequest } from "./worker-request.ts";
 
 export const CERT_DIR = "/certs";
-export const GOOGLE_DIR = "/google";
+const GOOGLE_DIR = "/google";
+const SECRET_DIR = "/secret";
 export const SHARED_DIR = "/shared";
 export const READY_FILE = `${SHARED_DIR}/ready`;
 export const DONE_FILE = `${SHARED_DIR}/done`;
@@ -96,13 +97,23 @@ function isInsecure({ source, endpoint, skipsVerification }: WorkerRequest, { co
   return config?.spec.insecureRegistries?.includes(host) === true;
 }
 
-function credentials({ source, secret }: WorkerRequest): EnvironmentVariable[] {
-  if (secret === undefined) return [];
+/** Where the Secret of `secretRef` is mounted. */
+export function secretDir({ source }: WorkerRequest): string {
+  return source === "gcs" ? GOOGLE_DIR : SECRET_DIR;
+}
+
+function credentials({ source, secret, nodePull }: WorkerRequest): EnvironmentVariable[] {
+  if (secret === undefined || nodePull) return [];
   if (source === "gcs") return [envVar("GOOGLE_APPLICATION_CREDENTIALS", `${GOOGLE_DIR}/credentials.json`)];
   const fromSecret = (name: string, key: string): EnvironmentVariable => {
-    return { name, valueFrom: { secretKeyRef: { name: secret, key } } };
+    return { name, valueFrom: { secretKeyRef: { name: secret, key, optional: true } } };
   };
-  return [fromSecret("IMPORTER_ACCESS_KEY_ID", "accessKeyId"), fromSecret("IMPORTER_SECRET_KEY", "secretKey")];
+  return [
+    envVar("DECANT_SECRET_DIR", SECRET_DIR),
+    // An older worker image reads only these.
+    fromSecret("IMPORTER_ACCESS_KEY_ID", "accessKeyId"),
+    fromSecret("IMPORTER_SECRET_KEY", "secretKey"),
+  ];
 }
 
 function envVar(name: string, value = ""): EnvironmentVariable {

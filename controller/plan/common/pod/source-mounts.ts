@@ -2,14 +2,14 @@
  * What a pod mounts to reach an import's source.
  */
 import type { ClusterFacts } from "../cluster-facts.ts";
-import { CERT_DIR, GOOGLE_DIR } from "./environment.ts";
+import { CERT_DIR, secretDir } from "./environment.ts";
 import type { Mount } from "./pod-spec.ts";
 import { PROXY_CERT_DIR, PROXY_CERT_VOLUME, proxyCertificatesFor, proxyConfigMapName } from "./proxy-certificates.ts";
 import type { WorkerRequest } from "./worker-request.ts";
 
 /** The certificates and credentials of the source. @param ownerName names the copy of the proxy's certificates */
 export function sourceMounts(ownerName: string, request: WorkerRequest, cluster: ClusterFacts): readonly Mount[] {
-  const { secret, certConfigMap, source } = request;
+  const { secret, certConfigMap, nodePull } = request;
   const mounts: Mount[] = [];
   if (certConfigMap !== undefined) {
     mounts.push({ volume: { name: "cdi-cert-vol", configMap: { name: certConfigMap } }, path: CERT_DIR });
@@ -18,8 +18,8 @@ export function sourceMounts(ownerName: string, request: WorkerRequest, cluster:
     const name = proxyConfigMapName(ownerName);
     mounts.push({ volume: { name: PROXY_CERT_VOLUME, configMap: { name } }, path: PROXY_CERT_DIR });
   }
-  if (source === "gcs" && secret !== undefined) {
-    mounts.push({ volume: { name: "cdi-secret-vol", secret: { secretName: secret } }, path: GOOGLE_DIR });
+  if (secret !== undefined && !nodePull) {
+    mounts.push({ volume: { name: "cdi-secret-vol", secret: { secretName: secret } }, path: secretDir(request) });
   }
   for (const [index, secretName] of request.secretExtraHeaders.entries()) {
     const name = `cdi-secret-extra-headers-vol-${index}`;
