@@ -13,6 +13,7 @@ import { systemClock } from "../controller/kube/queue.ts";
 import type { ControllerSettings } from "../controller/plan/common/cluster-facts.ts";
 import { runController } from "../controller/run.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
+import { quantityInBytes } from "../importer/contract/quantity.ts";
 import { UsageError } from "../importer/errors.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import type { CommandIo } from "./output/command-io.ts";
@@ -57,6 +58,7 @@ interface ControllerOptions {
   readonly maxImports: string;
   readonly maxImportsPerNode: string;
   readonly maxClones: string;
+  readonly maxMeasuredSize: string;
   readonly metricsPort: string;
   readonly apiPort?: string;
   readonly peerNamespaces: string;
@@ -79,6 +81,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
       .option("--max-imports <n>", "maximum number of importer pods; 0 means unlimited", "0")
       .option("--max-imports-per-node <n>", "maximum number of importer pods per node; 0 means unlimited", "0")
       .option("--max-clones <n>", "maximum number of clones that pods copy at a time; 0 means unlimited", "0")
+      .option("--max-measured-size <size>", "largest disk that is imported without a size", "1Ti")
       .option(
         "--metrics-port <port>",
         "port of /healthz, /readyz and /metrics; 0 picks a free one",
@@ -156,6 +159,7 @@ function settingsOf(options: ControllerOptions, env: CommandIo["env"]): GivenSet
     maxImports: wholeNumber("--max-imports", options.maxImports, MAX_IMPORTS),
     maxImportsPerNode: wholeNumber("--max-imports-per-node", options.maxImportsPerNode, MAX_IMPORTS),
     maxClones: wholeNumber("--max-clones", options.maxClones, MAX_IMPORTS),
+    maxMeasuredSize: quantity("--max-measured-size", options.maxMeasuredSize),
     restartsTerminalErrors: options.restartTerminalErrors === true,
     allowsNodeIdentity: options.allowNodeIdentity === true,
     recommendedLabels: Object.fromEntries(
@@ -176,6 +180,12 @@ function imageFinder(options: ControllerOptions, env: CommandIo["env"]): GivenSe
 function pullPolicy(text: string): string {
   if (PULL_POLICIES.includes(text)) return text;
   throw new UsageError(`--image-pull-policy must be one of ${PULL_POLICIES.join(", ")}, got ${JSON.stringify(text)}`);
+}
+
+function quantity(option: string, text: string): number {
+  const bytes = quantityInBytes(text);
+  if (bytes !== undefined && Number.isSafeInteger(bytes)) return bytes;
+  throw new UsageError(`${option} must be a quantity such as 500Gi, got ${JSON.stringify(text)}`);
 }
 
 function wholeNumber(option: string, text: string, max: number): number {

@@ -15,6 +15,7 @@ const HELP = `Tasks:
   clone         copy a volume from --source or --sender
   clone-source  serve --source to a clone in another pod
   clone-size    report the length of disk.img in --source
+  measure       report the disk size of an import source
   poll          report the digest of an import source
 
 The controller starts these. They read the environment and write the termination message as decant import does.
@@ -25,6 +26,7 @@ const TASKS = {
   clone: async () => (await import("../importer/worker/clone/run-clone.ts")).runClone,
   "clone-source": async () => (await import("../importer/worker/clone/run-clone.ts")).runCloneSource,
   "clone-size": async () => (await import("../importer/worker/clone/run-clone.ts")).runCloneSize,
+  measure: async () => (await import("../importer/worker/run-measure.ts")).runMeasure,
   poll: async () => (await import("../importer/worker/run-poll.ts")).runPoll,
 } satisfies Record<string, () => Promise<Task>>;
 

@@ -156,6 +156,8 @@ export const ANNOTATIONS = {
   settingsHash: "decant.dev/settings",
   /** A hash of the request that a worker was made from, that failed terminally on a PVC, or that a cron's import was made from. */
   requestHash: "decant.dev/request",
+  /** On a PVC: the size in bytes that its DataVolume requested when the PVC was last sized. */
+  sizedFor: "decant.dev/sized-for",
   /** On a pod: the node that it would be tied to, had that not been cordoned. */
   cordonedNode: "decant.dev/cordoned-node",
   /** On a DataImportCron: why the last poll failed. */

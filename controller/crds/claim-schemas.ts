@@ -35,6 +35,24 @@ function sizeOf(claim: string, field = "requests"): string {
   return `string(${claim}.resources.${field}['storage'])`;
 }
 
+/**
+ * Root rules that let a size be added or raised.
+ * @param spec the path of a DataVolume's spec
+ * @param floor the path of a size down to which it may be lowered, while that field exists
+ */
+export function growthRules(spec: string, floor?: string): readonly Rule[] {
+  return ["pvc", "storage"].map((field) => {
+    const [now, before] = [`self.${spec}.${field}`, `oldSelf.${spec}.${field}`];
+    const isAtLeast = (size: string): string => `!quantity(${sizeOf(now)}).isLessThan(quantity(${size}))`;
+    const isUndone = floor && `${present(`oldSelf.${floor}`)} && ${isAtLeast(`oldSelf.${floor}`)}`;
+    const isEnough = [isAtLeast(sizeOf(before)), isUndone ?? []].flat().join(" || ");
+    return {
+      rule: `!(${hasSize(before)}) || (${hasSize(now)} && (${isEnough}))`,
+      message: `the spec cannot be changed to a smaller size, or to none: ${field}.resources.requests.storage can only be raised`,
+    };
+  });
+}
+
 const hasMinimumSize: Rule = {
   rule: `!(${hasSize("self")}) || (isQuantity(${sizeOf("self")}) && !quantity(${sizeOf("self")}).isLessThan(quantity('1Mi')))`,
   message: "resources.requests.storage must be at least 1Mi",
@@ -135,8 +153,6 @@ function claim(properties: Readonly<Record<string, Schema>>, description: string
   const isSame = [
     unchanged(Object.fromEntries(plain)),
     ...EXACT.map(identical),
-    `(${hasSize("self")}) == (${hasSize("oldSelf")})`,
-    `(!(${hasSize("self")}) || quantity(${sizeOf("self")}) == quantity(${sizeOf("oldSelf")}))`,
     `(${hasSize("self", "limits")}) == (${hasSize("oldSelf", "limits")})`,
     `(!(${hasSize("self", "limits")}) || quantity(${sizeOf("self", "limits")}) == quantity(${sizeOf("oldSelf", "limits")}))`,
   ];

@@ -1,8 +1,8 @@
 /**
  * The DataVolume CRD.
  */
-import { nonEmptyList, present, isTrue } from "./cel.ts";
-import { hasSize, pvcSchema, storageSchema } from "./claim-schemas.ts";
+import { nonEmptyList, present, isTrue, nonEmptyString } from "./cel.ts";
+import { hasSize, pvcSchema, storageSchema, growthRules } from "./claim-schemas.ts";
 import { AGE, define } from "./definition.ts";
 import { flag, list, nameOf, object, oneOf, text, integer } from "./schema.ts";
 import type { Rule, Schema } from "./schema.ts";
@@ -73,6 +73,8 @@ const HAS_DATA_SOURCE = ["pvc", "storage"]
   .flatMap((claim) => ["dataSource", "dataSourceRef"].map((name) => present(`self.${claim}.${name}`)))
   .join(" || ");
 const IS_CLONE = ["self.sourceRef", "self.source.pvc", "self.source.snapshot"].map(present).join(" || ");
+const HAS_URL = ["http", "s3", "gcs", "registry"].map((kind) => nonEmptyString(`self.source.${kind}.url`)).join(" || ");
+const IS_MEASURABLE = `!(${isArchive}) && (${HAS_URL})`;
 
 const rules: readonly Rule[] = [
   { rule: "has(self.pvc) != has(self.storage)", message: "give exactly one of pvc and storage" },
@@ -81,8 +83,9 @@ const rules: readonly Rule[] = [
     message: "give the size in pvc.resources.requests.storage",
   },
   {
-    rule: `!has(self.storage) || (${hasSize("self.storage")}) || ${IS_CLONE}`,
-    message: "give the size in storage.resources.requests.storage; only a copy may go without",
+    rule: `!has(self.storage) || (${hasSize("self.storage")}) || ${IS_CLONE} || (${IS_MEASURABLE})`,
+    message:
+      "give the size in storage.resources.requests.storage; only a clone, or a disk image with a url in http, s3, gcs or registry, may go without",
   },
   {
     rule: `!(${HAS_DATA_SOURCE}) || !(has(self.source) || has(self.sourceRef))`,
@@ -109,6 +112,7 @@ export const dataVolumeStatusSchema: Schema = object(
     phase: text("The current phase."),
     progress: text("Progress in percent, or N/A."),
     restartCount: integer("How often the worker has restarted."),
+    appliedSize: text("While an expansion is refused, the size that the spec may go back to.", { maxLength: 16 }),
     conditions: conditionsOf("Ready, Bound or Running"),
   },
   { description: "The phase, progress and conditions." },
@@ -121,6 +125,7 @@ export const dataVolumeDefinition = define({
   shortNames: ["dv", "dvs"],
   inAll: true,
   statusSubresource: true,
+  rules: growthRules("spec", "status.appliedSize"),
   columns: [
     { name: "Phase", type: "string", jsonPath: ".status.phase", description: "How far it is" },
     { name: "Progress", type: "string", jsonPath: ".status.progress", description: "How much has come, or N/A" },
@@ -134,7 +139,7 @@ export const dataVolumeDefinition = define({
   ],
   spec: withChangeAdvice(
     dataVolumeSpecSchema,
-    "use another name, or edit the PVC to enlarge a disk. Deleting a DataVolume destroys its PVC and all data on it",
+    "only its size can be raised, so use another name. Deleting a DataVolume destroys its PVC and all data on it",
   ),
   status: dataVolumeStatusSchema,
 });

@@ -2,6 +2,7 @@
  * DataSource, a name for a claim or snapshot to copy, and DataImportCron, which keeps one up to date.
  */
 import { countOf, present } from "./cel.ts";
+import { growthRules } from "./claim-schemas.ts";
 import { dataVolumeSpecSchema, dataVolumeStatusSchema } from "./data-volume.ts";
 import { define, hasShortName } from "./definition.ts";
 import { MAX_LABEL, list, map, timestamp, nameOf, object, oneOf, text, integer } from "./schema.ts";
@@ -126,7 +127,7 @@ export const dataImportCronDefinition = define({
   columns: [
     { name: "Format", type: "string", jsonPath: ".status.sourceFormat", description: "What images are kept as" },
   ],
-  rules: [hasShortName],
+  rules: [hasShortName, ...growthRules("spec.template.spec")],
   spec: withChangeAdvice(
     object(cronProperties, {
       description: "The source and the schedule.",

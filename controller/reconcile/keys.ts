@@ -195,7 +195,8 @@ function podKeys(pod: Pod, cache: ClusterCache, counts: (claim: Claim) => boolea
   if (cloneTargetUid(pod) !== undefined) return cloneObjectKeys(pod, cache);
   if (owner?.kind === "DataImportCron") return [cronKey(namespace, owner.name)];
   const mounted = mountedClaims(pod);
-  const names = owner?.kind === "PersistentVolumeClaim" ? [owner.name, ...mounted] : mounted;
+  const names =
+    owner?.kind === "PersistentVolumeClaim" || owner?.kind === DATA_VOLUME ? [owner.name, ...mounted] : mounted;
   const counted = names.filter((name) => {
     const claim = cache.claims.get(namespace, name);
     return claim === undefined || counts(claim);

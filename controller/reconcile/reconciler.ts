@@ -29,6 +29,8 @@ import { planDataSource } from "../plan/data-source/plan-data-source.ts";
 import { fillPath } from "../plan/data-volume/claim-to-fill.ts";
 import type { ObservedDataVolume } from "../plan/data-volume/observed.ts";
 import { selectedNodes } from "../plan/data-volume/prime/deleted-node.ts";
+import { isMeasured } from "../plan/data-volume/size/measure.ts";
+import { findMeasuringPod } from "../plan/data-volume/size/measuring-pod.ts";
 import { nodesOfUnreadyPods } from "../plan/data-volume/stalled-objects.ts";
 import { claimUsingProxyConfigMap } from "../plan/data-volume/worker/proxy-config-map.ts";
 import { planProfile } from "../plan/storage-profile/plan-profile.ts";
@@ -194,6 +196,12 @@ export class Reconciler {
         annotationsOf(current)[ANNOTATIONS.cloneGrant] === annotationsOf(dataVolume)[ANNOTATIONS.cloneGrant];
       return isSame ? planWithOmitted(observeWith({ ...known, grant: verified }), omitted) : [];
     };
+    if (target === undefined && dataVolume !== undefined && isMeasured(dataVolume)) {
+      await this.#certificates.refresh(this.#facts.config);
+      const pod = findMeasuringPod(first);
+      const refreshInMs = pod && (await this.#pending.refresh(pod));
+      return { plan: plan({ workerWarning: pod && this.#pending.newestWarning(pod) }), refreshInMs };
+    }
     // A PVC that is not ours to fill needs only the cache.
     if (target === undefined || (dataVolume === undefined && fillPath(target) === "none")) return { plan: plan({}) };
 

@@ -11,6 +11,7 @@ import type { ClusterCache } from "../kube/cache.ts";
 import type { CopyCounts, TurnCounts, WorkerCounts } from "../plan/common/cluster-facts.ts";
 import { workerStatus } from "../plan/common/pod/running-state.ts";
 import { STUCK_AFTER_MS } from "../plan/data-volume/clone/turn.ts";
+import { measuringPodName } from "../plan/data-volume/size/measuring-pod.ts";
 import { workerNameOf } from "../plan/data-volume/worker/object-name.ts";
 
 /** A namespace that has not asked for this long no longer waits. Waiting imports ask every five seconds. */
@@ -104,12 +105,18 @@ export class Turns {
 
   /** Counts only real workers that run or are new, since anybody can label a pod or request one that cannot start. */
   #isWorking(pod: Pod): boolean {
-    const [claim] = this.#cache.claims.by("uid", pod.metadata.ownerReferences?.[0]?.uid ?? "");
-    if (claim === undefined || claim.metadata.namespace !== pod.metadata.namespace) return false;
-    if (workerNameOf(claim) !== pod.metadata.name) return false;
+    if (this.#expectedName(pod) !== pod.metadata.name) return false;
     const status = workerStatus(pod);
     if (status?.state?.running !== undefined) return true;
     return (status?.restartCount ?? 0) === 0 && this.#isNew(pod);
+  }
+
+  /** The name that a worker of the pod's owner has. */
+  #expectedName({ metadata: { namespace, ownerReferences: [owner] = [] } }: Pod): string | undefined {
+    const [claim] = this.#cache.claims.by("uid", owner?.uid ?? "");
+    if (claim !== undefined) return claim.metadata.namespace === namespace ? workerNameOf(claim) : undefined;
+    const dataVolume = this.#cache.dataVolumes.get(namespace, owner?.name ?? "");
+    return dataVolume && measuringPodName(dataVolume);
   }
 
   #isSender(pod: Pod): boolean {

@@ -60,25 +60,35 @@ function openTargetOrClose(openTarget: () => Target, source: Source): Target {
 function runOptions(source: Source, { config, volume, paths, engine, log }: ImportSettings): RunOptions {
   let diskSize: number | undefined;
   return {
-    ...engine,
+    ...readingOptions(config, engine),
     finalSize(virtualSize) {
       requireRoom(virtualSize, volume);
       diskSize = finalDiskSize(virtualSize, volume);
       return diskSize;
     },
     checkRoom: (leastSize, known) => requireRoom(leastSize, volume, known ?? "at least"),
+    checksum: requireChecksum(config),
+    onPhase: (phase) => log.info("phase started", { phase }),
+    unpackInto: unpacksArchive(config) ? paths.data : undefined,
+    spillFolder: () => openSpill({ paths, kind: volume.kind, diskSize: () => diskSize, storedSize: source.size, log }),
+  };
+}
+
+/** The options that decide which disk is read, and how. */
+export function readingOptions(
+  config: WorkerConfig,
+  engine: EngineChoice,
+): Omit<RunOptions, "finalSize" | "checksum" | "spillFolder"> {
+  return {
+    ...engine,
     format: namedFormat(config),
     member: config.member,
     // A raw disk may begin with a tar, and another controller has no annotation to say so.
     keepsTar: !config.ownController && config.member === undefined,
     archives: config.ownController || config.member !== undefined || config.format !== "raw",
-    checksum: requireChecksum(config),
-    onPhase: (phase) => log.info("phase started", { phase }),
     verify: false,
     digest: false,
     strict: false,
-    unpackInto: unpacksArchive(config) ? paths.data : undefined,
-    spillFolder: () => openSpill({ paths, kind: volume.kind, diskSize: () => diskSize, storedSize: source.size, log }),
   };
 }
 

@@ -44,6 +44,8 @@ export interface OpenWorkerSourceOptions {
   readonly log: Log;
   /** See SourceOptions. */
   readonly resources?: Resources;
+  /** See HttpOptions. */
+  readonly firstLength?: number;
 }
 
 /** Short, because the disk is finished and the sidecar responds either at once or never. */
@@ -117,13 +119,13 @@ function httpOptionsFor(kind: ImageSourceKind, config: WorkerConfig): HttpOption
 
 export function workerSourceOptions(
   kind: ImageSourceKind,
-  { config, env, decoding, signal, resources }: OpenWorkerSourceOptions,
+  { config, env, decoding, signal, resources, firstLength }: OpenWorkerSourceOptions,
 ): SourceOptions {
   const { accessKey, secretKey, checkpoint, thumbprint, uuid = "", backingFile = "", diskId = "" } = config;
   const usesNode = allowsNodeIdentity(env);
   const anonymousRemedy = usesNode === false ? NO_NODE_IDENTITY : undefined;
   return {
-    http: httpOptionsFor(kind, config),
+    http: { ...httpOptionsFor(kind, config), firstLength },
     env,
     signal,
     resources,

@@ -42,8 +42,17 @@ describe("an upgrade from 0.1.0", () => {
       const writes = server.calls.filter(isWrite);
       const ofFinished = writes.filter(({ name }) => name.startsWith("finished"));
       assert.deepEqual(
-        ofFinished.map(({ name, body }) => [name, body["status"]?.conditions[0].type]),
-        [["finished-in-place", "decant.dev/Populated"]],
+        ofFinished
+          .map(({ name, body }) => [
+            name,
+            body["status"]?.conditions[0].type ?? Object.keys(body["spec"] ?? body["metadata"].annotations).join(),
+          ])
+          .sort(),
+        [
+          ["finished", ANNOTATIONS.sizedFor],
+          ["finished-in-place", "decant.dev/Populated"],
+          ["finished-in-place", ANNOTATIONS.sizedFor],
+        ],
       );
       assert.equal(
         writes.filter(({ verb, name }) => verb === "create" && name.startsWith("importer-")).length,

@@ -56,6 +56,8 @@ export interface ControllerSettings {
   readonly maxImports: number;
   readonly maxImportsPerNode: number;
   readonly maxClones: number;
+  /** The largest disk, in bytes, that is imported without a size. */
+  readonly maxMeasuredSize: number;
   /** Importers exit with a failure on terminal errors too, and are restarted, as CDI's are. */
   readonly restartsTerminalErrors?: boolean;
   /** Import and poll workers may use their node's cloud identity. */

@@ -7,7 +7,7 @@ import type { DataVolume, DataImportCron } from "../../api/cdi.ts";
 import { cloneTargetUid } from "../../api/clone-objects.ts";
 import { storageSource, asSource } from "../../api/clone-source.ts";
 import type { Lookup } from "../../api/kinds.ts";
-import type { KubeObject, Claim, Snapshot } from "../../api/kube.ts";
+import type { KubeObject, Claim, Snapshot, Pod } from "../../api/kube.ts";
 import { annotationsOf, isTerminating } from "../../api/metadata.ts";
 import { ANNOTATIONS, LABELS, primeName } from "../../api/names.ts";
 import { controllerOf, isControlledBy } from "../../api/ownership.ts";
@@ -20,8 +20,11 @@ export type DataObject = Claim | Snapshot | DataVolume;
 export interface Evidence {
   /** What the object was made for; `target`: it is a temporary object of some target PVC. */
   readonly madeFor: DataImportCron | DataVolume | "target";
-  /** `failed` counts only for an object that has never held a finished disk. */
-  readonly cause: "failed" | "retired";
+  /**
+   * Only `retired` counts for an object that may have held a finished disk. A `replaced` one is created again under its name,
+   * so whatever only waits for it does not hold it.
+   */
+  readonly cause: "failed" | "replaced" | "retired";
   /** Permitted, unfinished clones of it. */
   readonly clones?: readonly KubeObject[];
 }
@@ -40,11 +43,17 @@ export function deleteData(
   lookup: Lookup,
 ): readonly KubeObject[] {
   if (isTerminating(object) || !isMadeFor(object, evidence.madeFor)) return [];
-  if (evidence.cause === "failed" && mayHaveFinished(object, lookup)) return [];
-  const holders = [...usersOf(object, lookup), ...(evidence.clones ?? [])].filter((holder) => !isTerminating(holder));
+  if (evidence.cause !== "retired" && mayHaveFinished(object, lookup)) return [];
+  const holders = [...usersOf(object, lookup), ...(evidence.clones ?? [])].filter(
+    (holder) => !isTerminating(holder) && (evidence.cause !== "replaced" || isScheduledPod(holder)),
+  );
   if (holders.length === 0) list.deleteUnchecked(object);
   else list.requeue(HELD_RETRY_MS);
   return holders;
+}
+
+function isScheduledPod(object: KubeObject): boolean {
+  return object.kind === "Pod" && (object as Pod).spec.nodeName !== undefined;
 }
 
 /** Labels and annotations get copied, so the object must also have the name or the owner that we would have given it. */

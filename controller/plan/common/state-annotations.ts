@@ -42,6 +42,7 @@ const STATE: ReadonlySet<string> = new Set<string>([
   ANNOTATIONS.writtenOn,
   ANNOTATIONS.takenOver,
   ANNOTATIONS.requestHash,
+  ANNOTATIONS.sizedFor,
   ...RECORDED_STATE,
 ]);
 

@@ -81,7 +81,7 @@ export function importProblem({ name, dataVolume, claim, isUnfinished }: CronImp
     const message = claimProblem(claim);
     return message && `PVC ${name}: ${message}`;
   }
-  const ordinary = [undefined, "Pending", "Completed"];
+  const ordinary = [undefined, "Pending", "Completed", "SizeDetectionPodNotReady"];
   const failed = ["Running", "Bound"]
     .map((type) => findCondition(dataVolume.status?.conditions, type))
     .find(

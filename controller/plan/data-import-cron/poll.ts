@@ -19,7 +19,7 @@ import { SHARED_DIR, sourceEnvironment } from "../common/pod/environment.ts";
 import { serveDisk, sharedVolume, withArchitecture } from "../common/pod/node-pull.ts";
 import { readPlacement } from "../common/pod/placement.ts";
 import { removeIfOutdated } from "../common/pod/pod-settings.ts";
-import { proxyCertificatesFor, proxyConfigMap } from "../common/pod/proxy-certificates.ts";
+import { proxyCertificatesFor, provideProxyCertificates } from "../common/pod/proxy-certificates.ts";
 import { runningState, workerStatus } from "../common/pod/running-state.ts";
 import { sourceMounts } from "../common/pod/source-mounts.ts";
 import { taskArgs, taskPod } from "../common/pod/task-pod.ts";
@@ -153,7 +153,7 @@ function pollPod(observed: ObservedCron, request: WorkerRequest, placement: Plac
   const pull = { ...server, name: PULL_CONTAINER, imagePullPolicy: "Always" };
   const env = [...sourceEnvironment(request, cluster), { name: "DECANT_CONTROLLER", value: "1" }];
   const parts = request.nodePull
-    ? { container: pull, mounts: [{ volume: sharedVolume, path: SHARED_DIR }] }
+    ? { container: pull, init, mounts: [{ volume: sharedVolume, path: SHARED_DIR }] }
     : { container: { env }, mounts: sourceMounts(name, request, cluster) };
   const task = {
     role: POD_ROLES.poll,
@@ -162,10 +162,7 @@ function pollPod(observed: ObservedCron, request: WorkerRequest, placement: Plac
     placement: withArchitecture(placement, request),
   };
   const pod = taskPod({ ...task, ...parts }, cluster);
-  // With the main container's security context and resources.
-  const copier = { ...pod.spec.containers[0], ...init, imagePullPolicy: cluster.settings.imagePullPolicy };
-  const initContainers = request.nodePull ? [copier] : undefined;
-  return { ...pod, spec: { ...pod.spec, ...defined({ initContainers }), restartPolicy: "Never" } };
+  return { ...pod, spec: { ...pod.spec, restartPolicy: "Never" } };
 }
 
 function pollResult(list: ActionList, observed: ObservedCron, pod: Pod): PollResult | undefined {
@@ -187,8 +184,6 @@ function pollResult(list: ActionList, observed: ObservedCron, pod: Pod): PollRes
   removeIfOutdated(list, pod, cluster);
   list.requeue(SLOW_START_MS);
   const request = requestOf(cron);
-  const certificates = request.nodePull ? undefined : proxyCertificatesFor(request, cluster);
-  const needsCopy = certificates !== undefined && !("missing" in certificates) && pod.status?.phase === "Pending";
-  if (needsCopy && observed.rejected?.kind !== "ConfigMap") list.create(proxyConfigMap(pod, certificates, cluster));
+  if (!request.nodePull) provideProxyCertificates(list, pod, request, observed);
   return undefined;
 }

@@ -21,6 +21,9 @@ import type { ObservedDataVolume } from "./observed.ts";
 import { leaveDeletedNode } from "./prime/deleted-node.ts";
 import { planPrime, reportMissingVolume } from "./prime/prime.ts";
 import { dropCopiedState, markRecordedState } from "./recorded-state.ts";
+import { planExpansion, rejectedExpansion } from "./size/expand.ts";
+import { removeMeasuringPod } from "./size/measure.ts";
+import { replaceTooSmall } from "./size/replace-too-small.ts";
 import { reportStalledObjects } from "./stalled-objects.ts";
 import { planStatus } from "./status/status.ts";
 import { planTarget } from "./target/target.ts";
@@ -52,6 +55,8 @@ const STEPS: readonly ((draft: DataVolumeDraft) => void)[] = [
   endBinding,
   releaseFromCdi,
   recordFinishedDisk,
+  removeMeasuringPod,
+  planExpansion,
 ];
 
 /** Kinds whose rejected changes the steps handle themselves. */
@@ -61,7 +66,7 @@ export function planDataVolume(observed: ObservedDataVolume): readonly Action[] 
   const draft = new DataVolumeDraft(observed);
   const refused = refusedChange(observed);
   if (refused === undefined) {
-    if (!narrowGrant(draft)) for (const step of STEPS) step(draft);
+    if (!narrowGrant(draft) && !replaceTooSmall(draft)) for (const step of STEPS) step(draft);
   } else {
     draft.problem("ErrChangeRefused", refused, { condition: "Running" });
     planStatus(draft);
@@ -105,7 +110,9 @@ function releaseFromCdi(draft: DataVolumeDraft): void {
  * Steps report rejected creates themselves. A rejected patch or delete is reported here and stops the plan, because every step
  * relies on its earlier actions.
  */
-function refusedChange({ rejected }: ObservedDataVolume): string | undefined {
+function refusedChange(observed: ObservedDataVolume): string | undefined {
+  const { rejected } = observed;
+  if (rejectedExpansion(observed) !== undefined) return undefined;
   if (rejected === undefined || rejected.do === "create" || HANDLED_KINDS.includes(rejected.kind)) return undefined;
   const change = rejected.do === "patch" ? "changed" : "deleted";
   return `${rejected.kind} ${rejected.name} cannot be ${change}: ${rejected.message}`;

@@ -1,5 +1,5 @@
 /**
- * Which updates the API server accepts: a spec is immutable, apart from equivalent encodings and new checkpoints.
+ * Which updates the API server accepts: a spec is immutable, apart from equivalent encodings, a larger size and new checkpoints.
  */
 import { describe, it } from "node:test";
 import type { Api } from "../api.ts";
@@ -21,11 +21,12 @@ interface Case {
 
 const ADVICE = {
   DataVolume:
-    "use another name, or edit the PVC to enlarge a disk. Deleting a DataVolume destroys its PVC and all data on it",
+    "only its size can be raised, so use another name. Deleting a DataVolume destroys its PVC and all data on it",
   DataImportCron:
     "delete the DataImportCron with --cascade=orphan, which keeps its imported disks, and create it again",
 };
 const refusalOf = (kind) => `the spec cannot be changed; ${ADVICE[kind] ?? "delete the object and create it anew"}`;
+const ONLY_RAISED = "storage.resources.requests.storage can only be raised";
 const STAGES = [{ previous: "", current: "one" }];
 const MORE_STAGES = [...STAGES, { previous: "one", current: "two" }];
 const SIZE = (storage: unknown): object => ({ spec: { storage: { resources: { requests: { storage } } } } });
@@ -59,23 +60,18 @@ const CASES: readonly Case[] = [
     ],
   },
   {
-    title: "treats empty resources as absent, and refuses a new size or source PVC",
+    title: "treats empty resources as absent, accepts a first size, and refuses another source PVC",
     kind: "DataVolume",
     before: {
       spec: { source: { http: null, pvc: { namespace: "golden", name: "fedora" } }, storage: { resources: null } },
     },
-    allowed: [{ spec: { storage: { resources: {} } } }],
-    refused: [
-      SIZE("1Gi"),
-      { spec: { source: { pvc: { name: "debian" } } } },
-      { spec: { source: { pvc: { namespace: "new" } } } },
-    ],
+    allowed: [{ spec: { storage: { resources: {} } } }, SIZE("1Gi")],
+    refused: [{ spec: { source: { pvc: { name: "debian" } } } }, { spec: { source: { pvc: { namespace: "new" } } } }],
   },
   {
     title: "refuses changes of the spec",
     kind: "DataVolume",
     refused: [
-      SIZE("2Gi"),
       { spec: { storage: { accessModes: ["ReadWriteOnce"] } } },
       { spec: { storage: { storageClassName: "fast" } } },
       { spec: { storage: { storageClassName: "" } } },
@@ -167,7 +163,6 @@ const CASES: readonly Case[] = [
       { spec: { managedDataSource: "debian" } },
       { spec: { template: { metadata: { labels: { os: "debian" } } } } },
       { spec: { template: { spec: { source: { registry: { url: "docker://registry.example.org/debian" } } } } } },
-      { spec: { template: SIZE("2Gi") } },
     ],
   },
   {
@@ -207,6 +202,25 @@ describe("an update of a custom resource", { skip }, () => {
         await assertInvalid(replace(object, patch), patch, refusalOf(kind));
       }
     });
+  });
+
+  for (const [kind, sized] of Object.entries({
+    DataVolume: SIZE,
+    DataImportCron: (size) => ({ spec: { template: SIZE(size) } }),
+  })) {
+    it(`${kind}: accepts a larger size, and refuses a smaller one or none`, async () => {
+      const object = await api.request("POST", apiPathOf(kind), changed(goodObject(kind), sized("10Gi")));
+      await replace(object, sized("11Gi"));
+      for (const patch of [sized("10G"), sized(null)]) await assertInvalid(replace(object, patch), patch, ONLY_RAISED);
+    });
+  }
+
+  it("DataVolume: lets a size that could not be applied go back", async () => {
+    const path = apiPathOf("DataVolume");
+    await api.request("POST", path, changed(goodObject("DataVolume"), { ...SIZE("20Ti"), metadata: { name: "typo" } }));
+    const object = await api.request("PATCH", `${path}/typo/status`, { status: { appliedSize: String(2 ** 30) } });
+    await replace(object, SIZE("1Gi"));
+    await assertInvalid(replace(object, SIZE("1G")), SIZE("1G"), ONLY_RAISED);
   });
 
   /** Writes the whole object back, as a client does that has read it. */

@@ -163,13 +163,17 @@ const claimCases: readonly RuleCase[] = [
   },
   {
     kind: "DataVolume",
-    says: "give the size in storage.resources.requests.storage; only a copy may go without",
+    says: "give the size in storage.resources.requests.storage; only a clone, or a disk image with a url in http, s3, gcs or registry, may go without",
     good: [
+      { spec: { storage: { resources: null } } },
       { spec: { storage: { resources: null }, ...spec(source(CLONE)) } },
       { spec: { storage: { resources: { requests: null } }, ...spec(source({ snapshot: CLONE.pvc })) } },
       { spec: { storage: { resources: {} }, source: null, sourceRef: { kind: "DataSource", name: "fedora" } } },
     ],
-    bad: [{ spec: { storage: { resources: null } } }, { spec: { storage: { resources: { requests: null } } } }],
+    bad: [
+      { spec: { storage: { resources: null }, contentType: "archive" } },
+      { spec: { storage: { resources: { requests: null } }, ...spec(source({ blank: {} })) } },
+    ],
   },
   {
     kind: "DataVolume",

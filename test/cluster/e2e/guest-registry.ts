@@ -18,11 +18,17 @@ export interface GuestRegistry {
   readonly push: (repository: string, tag: string, image: BuiltImage) => Promise<void>;
 }
 
-/** @param bytesPerSecond of what pods read of an image; default: as fast as can be */
+const loginDirectives = (login: string): string =>
+  `add_header WWW-Authenticate 'Basic realm="test"' always; if ($http_authorization != "Basic ${btoa(login)}") { return 401; }`;
+
+/**
+ * @param bytesPerSecond of what pods read of an image; default: as fast as can be
+ * @param login `user:password` that pods must send
+ */
 export async function withGuestRegistry(
   cluster: Cluster,
   use: (registry: GuestRegistry) => Promise<void>,
-  { bytesPerSecond = 0 }: { readonly bytesPerSecond?: number } = {},
+  { bytesPerSecond = 0, login }: { readonly bytesPerSecond?: number; readonly login?: string } = {},
 ): Promise<void> {
   await withTemporaryFolder(async (folder) => {
     const authority = makeAuthority(folder);
@@ -32,6 +38,7 @@ export async function withGuestRegistry(
       cluster.trustRegistry(plainPort);
       const directives = `
         ${tlsDirectives(folder, certificate)}
+        ${login === undefined ? "" : loginDirectives(login)}
         location / { proxy_pass http://${host}; proxy_set_header Host $http_host; limit_rate ${bytesPerSecond}; }`;
       await withNginx(folder, { directives, listen: "ssl" }, async ({ port }) => {
         await cluster.expose(plainPort, async (origin) => {

@@ -177,6 +177,7 @@ describe("a succeeded import", { skip }, () => {
       assert.deepEqual(volumesOf(worker), {
         "cdi-data-vol at /data": { persistentVolumeClaim: { claimName: prime.metadata.name } },
         "cdi-cert-vol at /certs": { configMap: { name: "authority", defaultMode: 420 } },
+        "cdi-secret-vol at /secret": { secret: { secretName: "login", defaultMode: 420 } },
         "cdi-secret-extra-headers-vol-0 at /extraheaders/0": {
           secret: { secretName: "headers", defaultMode: 420 },
         },
@@ -192,8 +193,9 @@ describe("a succeeded import", { skip }, () => {
         IMPORTER_CHECKSUM: http.checksum,
         IMPORTER_CERT_DIR: "/certs",
         IMPORTER_EXTRA_HEADER_0: "X-Plain: plain",
-        IMPORTER_ACCESS_KEY_ID: { secretKeyRef: { name: "login", key: "accessKeyId" } },
-        IMPORTER_SECRET_KEY: { secretKeyRef: { name: "login", key: "secretKey" } },
+        IMPORTER_ACCESS_KEY_ID: { secretKeyRef: { name: "login", key: "accessKeyId", optional: true } },
+        IMPORTER_SECRET_KEY: { secretKeyRef: { name: "login", key: "secretKey", optional: true } },
+        DECANT_SECRET_DIR: "/secret",
       });
 
       await imports.untilGone("pods", worker.metadata.name);

@@ -111,7 +111,8 @@ describe("an upgrade from 384050a", () => {
     const cluster = await upgraded();
     assert.deepEqual(
       cluster.writes.filter((line) => / PersistentVolumeClaim (finished|restored)$/.test(line)),
-      [],
+      // An adopted PVC gets a record of its size.
+      ["patch PersistentVolumeClaim restored"],
     );
     cluster.model.remove(cluster.find(PVC, TEAM, "finished"));
     await cluster.settle();

@@ -36,6 +36,7 @@ type Mutable = KubeObject & { readonly spec?: unknown; readonly status?: unknown
 
 const BROKEN = { exitCode: 0, reason: "Completed", message: '{"message":"damaged","terminal":true}' };
 const DONE = { exitCode: 0, reason: "Completed", message: '{"message":"Import Complete"}' };
+const TOO_SMALL = { ...DONE, message: '{"message":"[TARGET_TOO_SMALL]","code":"TARGET_TOO_SMALL","terminal":true}' };
 
 const CORDONED = {
   type: "PodScheduled",
@@ -61,6 +62,8 @@ export class ClusterModel {
   onChange: (object: KubeObject, isGone: boolean) => void = () => undefined;
   /** What an import or upload delivers; undefined: its worker keeps running, `broken`: it fails terminally, `crash`: it is restarted. */
   imageFor: (pod: Pod) => Content | undefined = () => "image";
+  /** The size of an imported disk. */
+  sizeOf = (content: Content): number => (content.includes("large") ? 2 ** 31 : 2 ** 20);
 
   /** The kubelet does nothing: its pods neither start nor end, and stay Terminating. */
   isNodeLost = false;
@@ -385,21 +388,29 @@ export class ClusterModel {
           if (workerStatus(pod)?.state?.waiting !== undefined) continue;
           return this.#patch(pod, { status: { containerStatuses: [CRASH_LOOP] } });
         }
-        if (content !== "broken") this.#write(pod, content);
+        const result = content === "broken" ? BROKEN : this.#resultOf(pod, content);
+        if (result === DONE) this.#write(pod, content);
         const sender = this.#senderOf(pod);
         if (sender?.spec.containers[0].command?.includes("--once") && !hasEnded(sender)) {
           return this.#patch(sender, { status: { phase: "Succeeded" } });
         }
-        const terminated = { ...(content === "broken" ? BROKEN : DONE), finishedAt: this.now.toISOString() };
+        const terminated = { ...result, finishedAt: this.now.toISOString() };
         return this.#patch(pod, { status: { containerStatuses: [container({ terminated })] } });
       }
     }
     return false;
   }
 
+  #resultOf(pod: Pod, content: Content) {
+    const task = pod.spec.containers[0]?.command?.[2];
+    if (task === "measure") return { ...DONE, message: `{"message":"${this.sizeOf(content)}"}` };
+    const claim = task === undefined ? this.#mounted(pod, TARGET_VOLUME) : undefined;
+    return claim !== undefined && requestedBytes(claim.spec) < this.sizeOf(content) ? TOO_SMALL : DONE;
+  }
+
   #write(pod: Pod, content: Content): void {
     const { volumeName = "" } = this.#mounted(pod, TARGET_VOLUME)?.spec ?? {};
-    this.#disks.set(volumeName, content);
+    if (volumeName !== "") this.#disks.set(volumeName, content);
   }
 
   #noteWriters(): void {

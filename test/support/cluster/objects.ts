@@ -112,6 +112,7 @@ export function settings(overrides: Partial<ControllerSettings> = {}): Controlle
     maxImports: 0,
     maxImportsPerNode: 0,
     maxClones: 0,
+    maxMeasuredSize: 1024 ** 4,
     recommendedLabels: {},
     ...overrides,
   };

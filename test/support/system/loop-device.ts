@@ -99,7 +99,7 @@ export async function withXfs<T>(body: (folder: string, device: string) => T | P
   return await withFilesystem(300 * 2 ** 20, ["mkfs.xfs", "-m", "reflink=1"], body);
 }
 
-async function withFilesystem<T>(
+export async function withFilesystem<T>(
   size: number,
   [program, ...options]: readonly [string, ...string[]],
   body: (folder: string, device: string) => T | Promise<T>,

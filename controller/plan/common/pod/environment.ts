@@ -48,6 +48,12 @@ export function targetEnvironment(
     envVar("CACHE_MODE", request.directIo ? "TRYNONE" : ""),
     envVar("DECANT_CONTROLLER", "1"),
     ...(facts.settings.restartsTerminalErrors === true ? [envVar("DECANT_RESTART_ERRORS", "1")] : []),
+    ...overrideEnvironment(request),
+  ];
+}
+
+export function overrideEnvironment(request: WorkerRequest): readonly EnvironmentVariable[] {
+  return [
     ...(request.format === undefined ? [] : [envVar("DECANT_FORMAT", request.format)]),
     ...(request.member === undefined ? [] : [envVar("DECANT_MEMBER", request.member)]),
   ];

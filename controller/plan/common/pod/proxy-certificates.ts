@@ -3,10 +3,12 @@
  */
 import { defined } from "../../../api/defined.ts";
 import { joinName } from "../../../api/join-name.ts";
-import type { ConfigMap, KubeObject } from "../../../api/kube.ts";
+import type { ConfigMap, KubeObject, Pod } from "../../../api/kube.ts";
 import { controllerReference } from "../../../api/ownership.ts";
+import type { ActionList } from "../action-list.ts";
 import type { Certificates, ClusterFacts } from "../cluster-facts.ts";
 import { temporaryLabels } from "../own-labels.ts";
+import type { Rejection } from "../rejection.ts";
 import type { WorkerRequest } from "./worker-request.ts";
 
 export const PROXY_CERT_DIR = "/proxycerts/";
@@ -40,4 +42,16 @@ export function proxyConfigMap(
     data,
     ...(Object.keys(binaryData).length === 0 ? {} : { binaryData }),
   };
+}
+
+/** For a pod that has no PVC to own the copy. */
+export function provideProxyCertificates(
+  list: ActionList,
+  pod: Pod,
+  request: WorkerRequest,
+  { cluster, rejected }: { readonly cluster: ClusterFacts; readonly rejected: Rejection | undefined },
+): void {
+  const certificates = proxyCertificatesFor(request, cluster);
+  if (certificates === undefined || "missing" in certificates || pod.status?.phase !== "Pending") return;
+  if (rejected?.kind !== "ConfigMap") list.create(proxyConfigMap(pod, certificates, cluster));
 }

@@ -1,5 +1,5 @@
 /**
- * Pods that run `decant worker`: those of clones, uploads and polls.
+ * Pods that run `decant worker`: those of clones, uploads, polls and measurements.
  */
 import type { Placement } from "../../../api/cdi.ts";
 import { defined } from "../../../api/defined.ts";
@@ -32,10 +32,13 @@ export interface TaskPod {
   readonly attachments?: readonly Attachment[];
   readonly mounts?: readonly Mount[];
   readonly container?: Partial<Container>;
+  /** The containers of a node pull. */
+  readonly init?: Container;
+  readonly server?: Container;
 }
 
 export function taskPod(task: TaskPod, cluster: ClusterFacts): Pod {
-  const { role, metadata, placement, nodeName, attachments = [], mounts = [] } = task;
+  const { role, metadata, placement, nodeName, init, server, attachments = [], mounts = [] } = task;
   const isDevice = ({ claim }: Attachment): boolean => claim.spec.volumeMode === "Block";
   const volumeDevices = attachments.filter(isDevice).map(({ volume, path }) => ({ name: volume, devicePath: path }));
   const volumeMounts = [
@@ -66,7 +69,9 @@ export function taskPod(task: TaskPod, cluster: ClusterFacts): Pod {
     ...settingsAnnotation(cluster),
     [ANNOTATIONS.podCreatedByController]: "yes",
   };
-  const spec = podSpec({ containers: [container], volumes, ...defined({ nodeName }) }, placement, annotations, cluster);
+  const containers = server === undefined ? [container] : [container, server];
+  const parts = { containers, volumes, ...defined({ nodeName, initContainers: init && [init] }) };
+  const spec = podSpec(parts, placement, annotations, cluster);
   return {
     apiVersion: "v1",
     kind: "Pod",

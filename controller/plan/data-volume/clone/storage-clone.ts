@@ -20,7 +20,7 @@ import { findClass, waitsForFirstConsumer } from "../../common/storage-class.ts"
 import { fillPath } from "../claim-to-fill.ts";
 import type { ObservedDataVolume } from "../observed.ts";
 import { isOnDeletedNode } from "../prime/deleted-node.ts";
-import { capacityOf, requestedBytes, volumeSizeOf } from "../target/claim-size.ts";
+import { capacityOf, requestedBytes, volumeSizeOf, resizeFailure } from "../target/claim-size.ts";
 import { recordState } from "../worker/record-state.ts";
 import { targetAttachment } from "../worker/transfer-pod.ts";
 import { pinnedNode, workerPlacement } from "../worker/worker-placement.ts";
@@ -136,8 +136,9 @@ export function bindAndExpand(clone: Clone<CloneSource>, claim: Claim, strategy:
   return { phase: "Rebind" };
 }
 
-function resizeError({ metadata, status }: Claim): Blocker | undefined {
-  const failed = status?.conditions?.find(({ type }) => type.endsWith("ResizeError"));
+function resizeError(claim: Claim): Blocker | undefined {
+  const { metadata } = claim;
+  const failed = resizeFailure(claim);
   return (
     failed && {
       reason: "VolumeResizeFailed",

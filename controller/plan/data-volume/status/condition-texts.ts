@@ -28,7 +28,10 @@ export function problemIn(
   const { problem, claimPhase } = view;
   if (problem === undefined || phase === "Succeeded" || phase === "Failed") return undefined;
   const shownIn = claimPhase === "Bound" ? "Running" : (problem.condition ?? "Bound");
-  return shownIn === type ? newCondition(type, "False", problem.reason, problem.message) : undefined;
+  const explainsMissingClaim = type === "Bound" && claimPhase === undefined;
+  return shownIn === type || explainsMissingClaim
+    ? newCondition(type, "False", problem.reason, problem.message)
+    : undefined;
 }
 
 /** The message of a DataVolume that waits for a consumer. */

@@ -4,6 +4,7 @@
 import type { Condition } from "../../../api/cdi.ts";
 import { conditionsWith, newCondition } from "../../common/condition-times.ts";
 import type { ConditionState } from "../../common/condition-times.ts";
+import { EXPANSION_FAILED, expansionProblem } from "../size/expand.ts";
 import { unappliedOverrides } from "../worker/current-request.ts";
 import { boundCondition } from "./bound-condition.ts";
 import { consumerText } from "./condition-texts.ts";
@@ -26,8 +27,9 @@ function readyCondition(
   const { claim } = view;
   // A DataVolume without its PVC is not ready.
   if (phase === "Succeeded" && claim !== undefined) {
+    const unexpanded = expansionProblem(view.observed);
     const names = unappliedOverrides(view.dataVolume, claim);
-    if (names.length === 0) return newCondition("Ready", "True");
+    if (names.length === 0) return newCondition("Ready", "True", unexpanded && EXPANSION_FAILED, unexpanded);
     const cause = `The PVC was finished with another value of ${names.join(" and ")}, and is not filled again`;
     return newCondition("Ready", "True", "ChangeIgnored", `${cause}. Create another DataVolume to apply it`);
   }

@@ -89,6 +89,7 @@ function boundEvent(view: StatusView, bound: Condition, hasPhaseEvent: boolean):
     return hasPhaseEvent ? undefined : normal(reason, message);
   if (reason === "" || reason === "NotFound" || reason === "ClaimLost") return undefined;
   const { problem, observed } = view;
+  if (problem?.reason === reason && problem.condition === "Running") return undefined;
   const isWarning =
     problem?.reason === reason
       ? !ROUTINE_WAITS.includes(reason)

@@ -4,6 +4,8 @@
  */
 import type { DataVolumeStatus } from "../../../api/cdi.ts";
 import type { DataVolumeDraft } from "../draft.ts";
+import { EXPANSION_FAILED } from "../size/expand.ts";
+import { sizeEditOf } from "../size/size-edit.ts";
 import { reportDueInMs } from "./bound-condition.ts";
 import { conditionsOf } from "./conditions.ts";
 import { eventsOf } from "./events.ts";
@@ -26,12 +28,14 @@ export function planStatus(draft: DataVolumeDraft): void {
   const events = eventsOf(view, phase, conditions);
   const heldMs = events.some(({ type }) => type === "Warning") ? undefined : throttleDelayMs(view, phase);
   if (heldMs !== undefined) return draft.requeue(heldMs);
+  const isRefused = conditions.some(({ reason }) => reason === EXPANSION_FAILED);
   const after: Record<keyof DataVolumeStatus, unknown> = {
     claimName: observed.name,
     // "" and 0 are stored as absent fields.
     phase: phase === "" ? null : phase,
     progress: progressOf(view, phase) ?? null,
     restartCount: restartsOf(view) ?? null,
+    appliedSize: (isRefused ? sizeEditOf(observed)?.applied.toString() : undefined) ?? null,
     conditions,
   };
   draft.patch(dataVolume, { status: after }, { status: true });

@@ -3,8 +3,9 @@
  * unless they are known to be unfinished (take-over.ts).
  */
 import type { DataVolume } from "../../../api/cdi.ts";
+import { defined } from "../../../api/defined.ts";
 import { parseGoBool } from "../../../api/go-bool.ts";
-import type { Claim, KubeObject } from "../../../api/kube.ts";
+import type { Claim, KubeObject, StringMap } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS, GATE_CLAIM_ADOPTION } from "../../../api/names.ts";
 import { controllerOf, controllerReference } from "../../../api/ownership.ts";
@@ -28,8 +29,8 @@ export function isSiblingClaim(claim: Claim, dataVolume: DataVolume, facts: Clus
 }
 
 /** Makes the DataVolume the controller of an object that has none. */
-export function adopt(list: ActionList, dataVolume: DataVolume, object: KubeObject): void {
+export function adopt(list: ActionList, dataVolume: DataVolume, object: KubeObject, annotations?: StringMap): void {
   if (controllerOf(object) !== undefined) return;
   const ownerReferences = [...(object.metadata.ownerReferences ?? []), controllerReference(dataVolume)];
-  list.patch(object, { metadata: { ownerReferences } }, { checked: true });
+  list.patch(object, { metadata: defined({ ownerReferences, annotations }) }, { checked: true });
 }

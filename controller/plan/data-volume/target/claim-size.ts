@@ -4,7 +4,7 @@
  */
 import { quantityInBytes } from "../../../../importer/contract/quantity.ts";
 import { requiredSpace } from "../../../../importer/contract/target-size.ts";
-import type { Claim, ClaimSpec, Resources } from "../../../api/kube.ts";
+import type { Claim, ClaimSpec, Resources, PodCondition } from "../../../api/kube.ts";
 import type { ClusterFacts } from "../../common/cluster-facts.ts";
 import { overheadOf } from "../../common/config-values.ts";
 
@@ -28,6 +28,15 @@ export function volumeSizeOf(claim: Claim): number {
   return Math.max(requestedBytes(claim.spec), capacityOf(claim));
 }
 
+/** The condition in which a driver reports that it cannot expand the volume. */
+export function resizeFailure(claim: Claim | undefined): PodCondition | undefined {
+  return claim?.status?.conditions?.find(({ type }) => type.endsWith("ResizeError"));
+}
+
+export function withOverhead(facts: ClusterFacts, spec: ClaimSpec, diskSize: number): number {
+  return spec.volumeMode === "Block" ? diskSize : requiredSpace(Number(overheadOf(facts, spec)), diskSize);
+}
+
 /** The storage request as text; a custom resource may hold a plain number. */
 export function storageRequest(resources: Resources | undefined): string | undefined {
   const requested: unknown = resources?.requests?.["storage"];
@@ -44,7 +53,7 @@ export function claimSize(facts: ClusterFacts, spec: ClaimSpec, minimum: string 
   const requested = quantityInBytes(text);
   if (requested === undefined) return { refused: `the storage request ${text.slice(0, 100)} is not a quantity` };
   if (requested < SMALLEST_REQUEST) return { refused: `the storage request ${text} is less than 1Mi` };
-  const needed = spec.volumeMode === "Block" ? requested : requiredSpace(Number(overheadOf(facts, spec)), requested);
+  const needed = withOverhead(facts, spec, requested);
   const smallest = (minimum === undefined ? undefined : quantityInBytes(minimum)) ?? 0;
   const bytes = Math.max(needed, smallest);
   if (!Number.isSafeInteger(bytes)) {

@@ -12,6 +12,7 @@ import { operationOf } from "../../common/claim-state.ts";
 import { deleteData, isMadeFor } from "../../common/delete-data.ts";
 import { requestedOperation } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
+import { sizeRecord } from "../size/size-edit.ts";
 import { keptBy } from "../stalled-objects.ts";
 import { adopt, isAdoptable, isSiblingClaim } from "./adoption.ts";
 import { populatorSourceOf } from "./import-source.ts";
@@ -27,7 +28,7 @@ export function planExistingTarget(draft: DataVolumeDraft, dataVolume: DataVolum
   const isOwned = isControlledBy(target, dataVolume);
   if (!isOwned && !checkAdoption(draft, dataVolume, target)) return;
   if (needsTakeOver(target, dataVolume, draft.observed.lookup)) return takeOver(draft, dataVolume, target);
-  if (!isOwned) return adopt(draft, dataVolume, target);
+  if (!isOwned) return adopt(draft, dataVolume, target, sizeRecord(dataVolume));
   if (listedVolumes(target) !== undefined) return awaitVolume(draft, dataVolume, target);
   copyFinalMetadata(draft, dataVolume, target);
   syncPopulatorSource(draft, dataVolume, target);

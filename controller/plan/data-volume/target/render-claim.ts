@@ -18,7 +18,7 @@ import { firstAvailableVolume } from "./static-volumes.ts";
 /** `refused` is a message for the user. */
 export type RenderedClaim = { readonly spec: ClaimSpec } | { readonly refused: string };
 
-/** The size of a clone's source, for a DataVolume that requests none. */
+/** The size of the source, for a DataVolume that requests none. */
 export interface SourceSize {
   readonly bytes: number;
   /** It is a filesystem's size, so it includes the overhead. */

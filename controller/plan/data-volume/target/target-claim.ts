@@ -23,6 +23,7 @@ import { inheritableLabels } from "../../common/own-labels.ts";
 import { withoutState } from "../../common/state-annotations.ts";
 import { honorsWaitForFirstConsumer } from "../../common/storage-class.ts";
 import { requestedOperation } from "../claim-to-fill.ts";
+import { sizeRecord } from "../size/size-edit.ts";
 import { contentTypeOf } from "./render-claim.ts";
 
 /**
@@ -61,7 +62,11 @@ export function targetClaim(
       name,
       ...defined({ namespace }),
       labels: labelsFor(dataVolume, spec, facts),
-      annotations: { ...annotationsFor(dataVolume, owner.uid, filling, facts), ...more },
+      annotations: {
+        ...annotationsFor(dataVolume, owner.uid, filling, facts),
+        ...sizeRecord(dataVolume, spec),
+        ...more,
+      },
       ownerReferences: [owner],
     },
     spec: filling.by === "populator" ? { ...spec, dataSourceRef } : spec,

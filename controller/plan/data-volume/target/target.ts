@@ -12,11 +12,13 @@ import { requestedOperation } from "../claim-to-fill.ts";
 import { inPlaceAnnotations, renderCloneTarget } from "../clone/clone-target.ts";
 import { SOURCE_RETRY_MS } from "../clone/source.ts";
 import type { DataVolumeDraft } from "../draft.ts";
+import { isMeasured, measureImage } from "../size/measure.ts";
 import { isAdoptable } from "./adoption.ts";
 import { planExistingTarget } from "./existing-target.ts";
 import { populatorSourceOf } from "./import-source.ts";
 import { choosePopulator, describeClass } from "./populator-choice.ts";
 import { renderClaim } from "./render-claim.ts";
+import type { SourceSize } from "./render-claim.ts";
 import { preboundVolumes } from "./static-volumes.ts";
 import { targetClaim, usesPopulator } from "./target-claim.ts";
 import type { Filling } from "./target-claim.ts";
@@ -30,6 +32,8 @@ import {
 
 /** The feature gate and the overhead are fixed when the PVC is created, so wait for CDIConfig, which is created at startup. */
 const CONFIG_WAIT_MS = 1000;
+
+const ANY_SIZE: SourceSize = { bytes: 0, isFilesystem: false };
 
 export function planTarget(draft: DataVolumeDraft): void {
   const { dataVolume, target, cluster } = draft.observed;
@@ -51,14 +55,20 @@ export function planTarget(draft: DataVolumeDraft): void {
   // A static PV already holds the data, so the source does not matter.
   if (!checksStaticVolumes(dataVolume) && reportUnsupported(draft, dataVolume)) return;
   const isClone = requestedOperation(dataVolume) === "clone";
-  const asGiven = renderClaim(dataVolume, cluster);
+  // A spec that is refused, or a static PV that holds the data, saves the measurement.
+  const asGiven = renderClaim(dataVolume, cluster, isMeasured(dataVolume) ? ANY_SIZE : undefined);
   const volumes = "spec" in asGiven ? volumesFor(dataVolume, asGiven.spec, draft) : [];
   const clone = isClone && volumes.length === 0 ? renderCloneTarget(draft, dataVolume) : undefined;
   if (clone !== undefined && "reason" in clone) {
     draft.requeue(SOURCE_RETRY_MS);
     return draft.problem(clone.reason, clone.message);
   }
-  const rendered = clone?.rendered ?? asGiven;
+  let rendered = clone?.rendered ?? asGiven;
+  if (isMeasured(dataVolume) && "spec" in asGiven && volumes.length === 0) {
+    const size = measureImage(draft, dataVolume);
+    if (size === undefined) return;
+    rendered = renderClaim(dataVolume, cluster, size);
+  }
   if ("refused" in rendered)
     return draft.problem("ErrClaimNotValid", `Cannot create the PVC: ${rendered.refused}`, { phase: "" });
   if (reportRejection(draft)) return;

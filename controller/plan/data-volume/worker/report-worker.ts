@@ -36,7 +36,7 @@ import { removeEndedWorker, removeWorker } from "./worker-removal.ts";
 const SLOW_START_MS = 10_000;
 
 /** A pod that failed earlier than that was refused by its node, and the next one would be, too. */
-const REPLACED_AFTER_MS = 10_000;
+export const REPLACED_AFTER_MS = 10_000;
 
 const SCHEDULER_REASON = "FailedScheduling";
 /** The kubelet reports this if it sees the pod before it sees that the PVC is bound. */

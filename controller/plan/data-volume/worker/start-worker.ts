@@ -62,7 +62,7 @@ export function startWorker(draft: DataVolumeDraft, claim: Claim): void {
     return reportBlocked(draft, claim, "ErrStartingPod", "imports in several stages are not supported");
   const placement = checkStart(draft, claim);
   if (placement === undefined) return;
-  const turn = waitsForTurn(claim, cluster);
+  const turn = waitsForTurn(claim.metadata.namespace ?? "", annotationsOf(claim)[ANNOTATIONS.selectedNode], cluster);
   if (turn !== undefined) return reportWait(draft, turn);
   const certificates = proxyCertificatesFor(request, cluster);
   if (certificates !== undefined && "missing" in certificates) {
@@ -140,14 +140,13 @@ function reportBlocked(draft: DataVolumeDraft, claim: Claim, reason: Reason, mes
 }
 
 /** The reason to wait, or undefined. The per-node limit applies only if the PVC has a selected node. */
-function waitsForTurn(claim: Claim, cluster: ClusterFacts): string | undefined {
+export function waitsForTurn(namespace: string, node: string | undefined, cluster: ClusterFacts): string | undefined {
   const { maxImports, maxImportsPerNode } = cluster.settings;
   if (maxImports === 0 && maxImportsPerNode === 0) return undefined;
   const { workers } = cluster;
-  if (maxImports > 0 && (workers.mustYield?.(claim.metadata.namespace ?? "") === true || workers.total >= maxImports)) {
+  if (maxImports > 0 && (workers.mustYield?.(namespace) === true || workers.total >= maxImports)) {
     return `waiting for another import to end: at most ${maxImports} run at a time`;
   }
-  const node = annotationsOf(claim)[ANNOTATIONS.selectedNode];
   if (maxImportsPerNode === 0 || node === undefined || (workers.byNode.get(node) ?? 0) < maxImportsPerNode) {
     return undefined;
   }

@@ -26,6 +26,7 @@ import {
   fromUrl,
   publish,
   recreateCron,
+  resize,
   userPod,
 } from "./objects.ts";
 import {
@@ -70,7 +71,7 @@ async function request({ cluster, invariants, name, ...world }: World, from, cla
 
 export const EVENTS: Record<string, (world: World, a: number, b: number) => unknown> = {
   async import(world, a, b) {
-    await request(world, fromUrl(pick(["good", "good", "bad"], a)), pick(CLASSES, b));
+    await request(world, fromUrl(pick(["good", "large", "bad"], a)), pick(CLASSES, b));
   },
   async upload(world, _, b) {
     await request(world, { source: { upload: {} } }, pick(CLASSES, b));
@@ -108,6 +109,14 @@ export const EVENTS: Record<string, (world: World, a: number, b: number) => unkn
     );
     const overlays = pick(["monday", "monday,tuesday", "typo", null], b);
     if (dataVolume) await cluster.annotate(dataVolume, { [ANNOTATIONS.overlays]: overlays }, TENANT);
+  },
+  async raiseSize({ cluster }, a) {
+    const dataVolume = pick(cluster.all("DataVolume", TEAM), a);
+    const gib = Number.parseInt(dataVolume?.spec.pvc.resources.requests.storage);
+    if (dataVolume) await resize(cluster, dataVolume, `${gib + 1}Gi`);
+  },
+  async allowExpansion({ cluster }, a) {
+    for (const one of cluster.all("StorageClass")) await cluster.patch(one, { allowVolumeExpansion: a % 4 > 0 });
   },
   async retry({ cluster, name }, a) {
     const dataVolume = pick(cluster.all("DataVolume", TEAM), a);

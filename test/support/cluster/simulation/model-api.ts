@@ -1,10 +1,12 @@
 /**
  * The API server of a ClusterModel: preconditions, RBAC for clones, and the real admission webhook.
  */
+import assert from "node:assert/strict";
 import { keyOf } from "../../../../controller/api/action.ts";
 import { applyPatch } from "../../../../controller/api/merge-patch.ts";
 import { ANNOTATIONS, LABELS } from "../../../../controller/api/names.ts";
 import { hasEnded } from "../../../../controller/api/pods.ts";
+import { requestedBytes } from "../../../../controller/plan/data-volume/target/claim-size.ts";
 import { ApiError } from "../../../../controller/kube/api-error.ts";
 import { review } from "../../../../controller/server/webhook.ts";
 import { Conflict } from "../cluster-model.ts";
@@ -23,6 +25,8 @@ export class ModelApi {
   readonly permissions = new Set<string>();
   /** By namespace, how many pods that have not ended it may have. */
   readonly podQuotas = new Map<string, number>();
+  /** The size up to which a PVC may be expanded. */
+  storageQuota = Infinity;
   readonly #model: ClusterModel;
   readonly #keyring: () => unknown;
 
@@ -82,6 +86,7 @@ export class ModelApi {
   async patch(user: string, key, patch, preconditions?, subresource?): Promise<any> {
     const before = this.#get(key);
     const after = applyPatch(before, patch);
+    if (key.kind === "PersistentVolumeClaim" && patch.spec?.resources) this.#checkExpansion(before, after);
     const admitted = key.kind === "DataVolume" && !subresource ? await this.#admit(user, after, before) : after;
     const { [ANNOTATIONS.cloneGrant]: grant = null, [ANNOTATIONS.cloneGrantUsed]: used = null } =
       admitted.metadata.annotations ?? {};
@@ -103,6 +108,12 @@ export class ModelApi {
     const found = this.#model.find(kind, name, namespace);
     if (found === undefined) throw new ApiError(404, "NotFound", `${kind} ${name} not found`);
     return found;
+  }
+
+  #checkExpansion(before, after): void {
+    assert.ok(requestedBytes(after.spec) >= requestedBytes(before.spec), `PVC ${before.metadata.name} is lowered`);
+    assert.equal(before.status.phase, "Bound");
+    if (requestedBytes(after.spec) > this.storageQuota) throw new ApiError(403, "Forbidden", "exceeded quota: storage");
   }
 
   #checkQuota({ namespace, name }): void {

@@ -34,7 +34,7 @@ export function dataVolumeIn(namespace: string, name: string, from, className = 
   return cdiObject("DataVolume", namespace, name, { ...from, pvc: claimSpec(className) }, metadata);
 }
 
-/** A name with `bad` fails terminally, one with `typo` crashes, and one with `endless` never ends. */
+/** A name with `bad` fails terminally, one with `typo` crashes, one with `endless` never ends, and one with `large` needs 2Gi. */
 export const fromUrl = (name: string) => ({ source: { http: { url: `http://images.example.org/${name}` } } });
 export const fromClaim = (name: string, namespace = GOLDEN) => ({ source: { pvc: { namespace, name } } });
 export const fromDataSource = (name: string, namespace = GOLDEN) => ({
@@ -60,6 +60,12 @@ export async function publish(cluster: SimulatedCluster, version): Promise<void>
 
 export async function configure(cluster: SimulatedCluster, spec): Promise<void> {
   await cluster.patch(cluster.find("CDIConfig", undefined, "config"), { spec });
+}
+
+export const sizePatch = (storage) => ({ resources: { requests: { storage } } });
+
+export async function resize(cluster: SimulatedCluster, dataVolume, size): Promise<void> {
+  await cluster.patch(dataVolume, { spec: { [dataVolume.spec.pvc ? "pvc" : "storage"]: sizePatch(size) } });
 }
 
 /** A cron's spec is immutable, so this is how its template is corrected. */

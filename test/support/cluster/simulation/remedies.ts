@@ -7,7 +7,18 @@ import { findCondition } from "../../../../controller/plan/common/condition-time
 import { CSI_CLASS } from "../objects.ts";
 import type { World } from "./events.ts";
 import { ADMIN } from "./model-api.ts";
-import { GOLDEN, PVC, TENANT, cdiObject, configure, dataVolumeIn, fromClaim, fromUrl, userPod } from "./objects.ts";
+import {
+  GOLDEN,
+  PVC,
+  TENANT,
+  cdiObject,
+  configure,
+  dataVolumeIn,
+  fromClaim,
+  fromUrl,
+  resize,
+  userPod,
+} from "./objects.ts";
 import { endPod } from "./other-programs.ts";
 
 type Remedy = readonly [RegExp, (world: World, dataVolume, ...named: string[]) => unknown];
@@ -92,6 +103,12 @@ export const REMEDIES: readonly Remedy[] = [
   [
     /^CloneWithoutSource: .* so (\w+) (\w+)\/(\S+) may hold another disk.* delete it to start again/,
     ({ cluster }, _, kind, namespace, name) => cluster.model.remove(cluster.find(kind, namespace, name)),
+  ],
+  [/^Error: .*not replaced: create another DataVolume/, deleteClaim],
+  [/^Error: \[TARGET_TOO_SMALL]$/, async ({ cluster }, dataVolume) => await resize(cluster, dataVolume, "100Gi")],
+  [
+    /^CloneValidationFailed: .* < (\d+) bytes. Request more/,
+    async ({ cluster }, dataVolume, size) => await resize(cluster, dataVolume, size),
   ],
   [/^(?:CloneUnauthorized|CloneWithoutSource): .* to "renew"/, renew],
   [

@@ -62,6 +62,7 @@ describe("the target PVC's annotations", () => {
     const made = dataVolume({
       spec: {
         source: { blank: {} },
+        pvc: dataVolume().spec.pvc,
         priorityClassName: "high",
         serviceAccountName: "robot",
         contentType: "archive",

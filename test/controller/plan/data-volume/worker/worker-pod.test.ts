@@ -132,8 +132,14 @@ describe("the worker pod", () => {
     assert.deepEqual(
       spec.containers[0]?.env?.filter(({ valueFrom }) => valueFrom !== undefined),
       [
-        { name: "IMPORTER_ACCESS_KEY_ID", valueFrom: { secretKeyRef: { name: "keys", key: "accessKeyId" } } },
-        { name: "IMPORTER_SECRET_KEY", valueFrom: { secretKeyRef: { name: "keys", key: "secretKey" } } },
+        {
+          name: "IMPORTER_ACCESS_KEY_ID",
+          valueFrom: { secretKeyRef: { name: "keys", key: "accessKeyId", optional: true } },
+        },
+        {
+          name: "IMPORTER_SECRET_KEY",
+          valueFrom: { secretKeyRef: { name: "keys", key: "secretKey", optional: true } },
+        },
       ],
     );
     assert.equal(spec.volumes?.length, 1);

@@ -1,0 +1,136 @@
+/**
+ * Finds the size of an import that requests none. A pod measures the image, and holds the result until the PVC exists.
+ */
+import { alignUp, MIB } from "../../../../formats/bytes.ts";
+import type { DataVolume } from "../../../api/cdi.ts";
+import type { Blocker } from "../../../api/clone-source.ts";
+import type { Pod } from "../../../api/kube.ts";
+import { annotationsOf, isTerminating } from "../../../api/metadata.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import { isControlledBy } from "../../../api/ownership.ts";
+import type { Reason } from "../../../api/reasons.ts";
+import { externalReason } from "../../../api/reasons.ts";
+import { ageMs } from "../../../api/time.ts";
+import { createHelper } from "../../common/helper-objects.ts";
+import { readPlacement } from "../../common/pod/placement.ts";
+import { isFailing } from "../../common/pod/pod-settings.ts";
+import { provideProxyCertificates, proxyCertificatesFor } from "../../common/pod/proxy-certificates.ts";
+import { isUnschedulable, schedulerMessage, workerStatus } from "../../common/pod/running-state.ts";
+import { parseTermination } from "../../common/pod/termination-message.ts";
+import type { WorkerRequest } from "../../common/pod/worker-request.ts";
+import type { DataVolumeDraft } from "../draft.ts";
+import { storageRequest } from "../target/claim-size.ts";
+import type { SourceSize } from "../target/render-claim.ts";
+import { endingOf } from "../worker/ending.ts";
+import { REPLACED_AFTER_MS, stateWithWarning } from "../worker/report-worker.ts";
+import { WAIT_POLL_MS, waitsForTurn } from "../worker/start-worker.ts";
+import { removeWorker } from "../worker/worker-removal.ts";
+import { findMeasuringPod, measuredRequest, measuringPod, measuringPodName } from "./measuring-pod.ts";
+
+export const SIZE_REMEDY = "Give the DataVolume a size in spec.storage.resources.requests.storage";
+
+/**
+ * The configured overhead is too little for a disk that fills its request. ext4 by default takes 7 % and its journal, XFS its log,
+ * and mkfs.xfs refuses a smaller volume.
+ */
+const FILESYSTEM = { factor: 1.1, fixed: 128 * MIB, smallest: 300 * MIB };
+
+export function isMeasured(dataVolume: DataVolume): boolean {
+  const { http, s3, gcs, registry } = dataVolume.spec.source ?? {};
+  const { storage } = dataVolume.spec;
+  return (
+    storage !== undefined &&
+    storageRequest(storage.resources) === undefined &&
+    (http ?? s3 ?? gcs ?? registry) !== undefined
+  );
+}
+
+export function sizeForDisk(diskSize: number): SourceSize {
+  const { factor, fixed, smallest } = FILESYSTEM;
+  const filesystemRequest = Math.max(alignUp(Math.ceil(diskSize * factor) + fixed, MIB), smallest);
+  return { bytes: alignUp(diskSize, MIB), isFilesystem: false, filesystemRequest };
+}
+
+/** @returns undefined if it has reported why the size is not known */
+export function measureImage(draft: DataVolumeDraft, dataVolume: DataVolume): SourceSize | undefined {
+  const found = measure(draft, dataVolume);
+  if (typeof found === "number") return sizeForDisk(found);
+  const progress = `Pod ${measuringPodName(dataVolume)} is measuring the image`;
+  const cost = "A compressed raw disk is downloaded once just for that, unless the DataVolume has a size";
+  if (found === undefined) draft.problem("SizeDetectionPodNotReady", `${progress}. ${cost}`, { phase: "Pending" });
+  else draft.problem(found.reason, found.message, { condition: "Running", phase: "Pending" });
+  return undefined;
+}
+
+export function removeMeasuringPod(draft: DataVolumeDraft): void {
+  const { dataVolume, target } = draft.observed;
+  const pod = findMeasuringPod(draft.observed);
+  if (pod === undefined || dataVolume === undefined || !isControlledBy(pod, dataVolume)) return;
+  if (target !== undefined || !isMeasured(dataVolume)) removeWorker(draft, pod);
+}
+
+/** @returns undefined while all is well */
+function measure(draft: DataVolumeDraft, dataVolume: DataVolume): number | Blocker | undefined {
+  const { observed } = draft;
+  const parsed = readPlacement(observed.cluster.cdi, annotationsOf(dataVolume));
+  if ("refused" in parsed) return { reason: "ErrPlacement", message: parsed.refused };
+  const request = measuredRequest(dataVolume);
+  const wanted = measuringPod(observed, dataVolume, parsed.placement);
+  const pod = findMeasuringPod(observed);
+  if (pod === undefined) return checkMeasuring(draft, request) ?? createHelper(draft, wanted, observed);
+  if (isTerminating(pod) || isOutdated(draft, pod, wanted)) {
+    removeWorker(draft, pod);
+    return undefined;
+  }
+  provideProxyCertificates(draft, pod, request, observed);
+  return resultOf(draft, pod);
+}
+
+function checkMeasuring(draft: DataVolumeDraft, request: WorkerRequest): Blocker | undefined {
+  const { cluster, namespace } = draft.observed;
+  const certificates = proxyCertificatesFor(request, cluster);
+  const missing = certificates !== undefined && "missing" in certificates ? certificates.missing : undefined;
+  const message = missing ?? waitsForTurn(namespace, undefined, cluster);
+  if (message === undefined) return undefined;
+  draft.requeue(WAIT_POLL_MS);
+  return { reason: missing === undefined ? "WaitingForTurn" : "ErrStartingPod", message };
+}
+
+/** As for an importer: another request replaces any pod, and a retry or another setting only one that fails. */
+function isOutdated(draft: DataVolumeDraft, pod: Pod, wanted: Pod): boolean {
+  const differs = (name: string): boolean => annotationsOf(pod)[name] !== annotationsOf(wanted)[name];
+  const { requestHash, retried, settingsHash, placementHash } = ANNOTATIONS;
+  if (differs(requestHash)) return true;
+  if (isFailing(pod, stateWithWarning(draft, pod))) return [retried, settingsHash, placementHash].some(differs);
+  return endingOf(pod) !== undefined && differs(retried);
+}
+
+function resultOf(draft: DataVolumeDraft, pod: Pod): number | Blocker | undefined {
+  const { cluster, now } = draft.observed;
+  const failed = (reason: Reason, cause: string): Blocker => ({
+    reason,
+    message: `Cannot measure the image: ${cause}`,
+  });
+  const ending = endingOf(pod);
+  if (ending?.how === "terminal") return failed("Error", ending.message);
+  if (ending?.how === "complete") {
+    const text = parseTermination(workerStatus(pod)?.state?.terminated?.message)?.message ?? "";
+    if (!/^\d{1,16}$/.test(text)) return failed("Error", `pod ${pod.metadata.name} reported no size. ${SIZE_REMEDY}`);
+    const limit = cluster.settings.maxMeasuredSize;
+    if (Number(text) <= limit) return Number(text);
+    const cause = `The disk has at least ${text} bytes, and the limit without a size is ${limit}`;
+    return {
+      reason: "Error",
+      message: `${cause}. ${SIZE_REMEDY}, or have the controller's --max-measured-size raised`,
+    };
+  }
+  if (pod.status?.phase === "Failed") {
+    const restMs = REPLACED_AFTER_MS - ageMs(pod, now);
+    if (restMs > 0) draft.requeue(restMs);
+    else draft.delete(pod);
+    return failed(externalReason(pod.status.reason ?? "Error"), pod.status.message ?? "its pod failed");
+  }
+  if (isUnschedulable(pod)) return failed("Unschedulable", schedulerMessage(pod) ?? "");
+  const state = stateWithWarning(draft, pod);
+  return state?.message ? failed(state.reason, state.message) : undefined;
+}

@@ -1,0 +1,49 @@
+/**
+ * Applies a larger size to a DataVolume whose disk did not fit, by creating its PVC again. A pending PVC cannot be expanded,
+ * and not every class can expand a bound one.
+ */
+import { annotationsOf } from "../../../api/metadata.ts";
+import { ANNOTATIONS } from "../../../api/names.ts";
+import { isFilled, operationOf } from "../../common/claim-state.ts";
+import { deleteData } from "../../common/delete-data.ts";
+import { claimToFill } from "../claim-to-fill.ts";
+import type { DataVolumeDraft } from "../draft.ts";
+import { wasProvisionedFor } from "../target/static-volumes.ts";
+import { dropVolume } from "../temporary-volume.ts";
+import { endingOf } from "../worker/ending.ts";
+import { isFilledOtherwise } from "../worker/plan-worker.ts";
+import { SIZE_REMEDY, isMeasured } from "./measure.ts";
+import { sizeEditOf } from "./size-edit.ts";
+
+const TOO_SMALL = "[TARGET_TOO_SMALL]";
+
+/** @returns whether the PVC is deleted */
+export function replaceTooSmall(draft: DataVolumeDraft): boolean {
+  const { observed } = draft;
+  const { dataVolume, volume, lookup, worker } = observed;
+  const claim = claimToFill(observed) ?? observed.target;
+  if (claim === undefined || dataVolume === undefined || isFilled(claim) || isFilledOtherwise(observed)) return false;
+  // The disk may be finished, although the PVC does not say so yet.
+  if (observed.reserved.length > 0 || (worker && endingOf(worker)?.how) === "complete") return false;
+  const cause = annotationsOf(claim)[ANNOTATIONS.runningMessage] ?? "";
+  const isTooSmall = cause.endsWith(TOO_SMALL);
+  const advise = (remedy: string): false => {
+    if (isTooSmall) draft.problem("Error", `${cause}. ${remedy}`, { condition: "Running" });
+    return false;
+  };
+  const target = sizeEditOf(observed)?.target;
+  if (target === undefined)
+    return isMeasured(dataVolume) && advise(`The image may have grown since it was measured. ${SIZE_REMEDY}`);
+  // Only an upload's client learns that the image did not fit, and a clone that does not fit never starts.
+  const isRefused = dataVolume.status?.conditions?.some(({ reason }) => reason === "CloneValidationFailed") === true;
+  if (!isTooSmall && !isRefused && operationOf(target) !== "upload") return false;
+  const isNew = wasProvisionedFor(target, volume) && annotationsOf(target)[ANNOTATIONS.takenOver] === undefined;
+  if (target.spec.volumeName && !isNew)
+    return advise("Its volume existed before, so it is not replaced: create another DataVolume on a larger one");
+  const [user] = deleteData(draft, target, { madeFor: dataVolume, cause: "replaced" }, lookup);
+  if (user !== undefined) return advise(`A larger PVC replaces this one once pod ${user.metadata.name} has ended`);
+  if (draft.observed.target !== undefined) return false;
+  dropVolume(draft, claim);
+  draft.event(dataVolume, "Normal", "ClaimReplaced", "The unfinished PVC is created again with the new size");
+  return true;
+}

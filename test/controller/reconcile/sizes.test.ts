@@ -1,0 +1,225 @@
+/**
+ * DataVolumes without a size, and with an edited one.
+ */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { ANNOTATIONS } from "../../../controller/api/names.ts";
+import { findCondition } from "../../../controller/plan/common/condition-times.ts";
+import { requestedBytes } from "../../../controller/plan/data-volume/target/claim-size.ts";
+import { CSI_CLASS, LOCAL_CLASS, WAITING_CSI_CLASS } from "../../support/cluster/objects.ts";
+import { ADMIN } from "../../support/cluster/simulation/model-api.ts";
+import {
+  GOLDEN,
+  PVC,
+  TEAM,
+  cdiObject,
+  claimIn,
+  claimSpec,
+  configure,
+  fromUrl,
+  goldenCluster,
+  importOf,
+  publish,
+  resize,
+  sizePatch,
+  stateOf,
+  userPod,
+} from "../../support/cluster/simulation/objects.ts";
+import { IMMEDIATE, messages, outcome, target, vm } from "../../support/cluster/simulation/one-disk.ts";
+import { SimulatedCluster } from "../../support/cluster/simulation/simulated-cluster.ts";
+
+const GIB = 2 ** 30;
+const NO_SIZE = { resources: {} };
+const FILESYSTEM = { volumeMode: "Filesystem" };
+const done = (name) => ["Succeeded", `${TEAM} http://images.example.org/${name}`];
+const size = (cluster) => requestedBytes(target(cluster).spec);
+const ready = (cluster) => findCondition(vm(cluster).status.conditions, "Ready");
+
+async function create(cluster, from, storage = {}, annotations = IMMEDIATE, name = "vm") {
+  const spec = { ...from, storage: claimSpec(CSI_CLASS, storage) };
+  await cluster.api.create(ADMIN, cdiObject("DataVolume", TEAM, name, spec, { annotations }));
+  await cluster.settle(3);
+  return cluster;
+}
+
+const importing = async (name, ...rest) => await create(new SimulatedCluster(), fromUrl(name), ...rest);
+
+async function allowExpansion(cluster) {
+  await cluster.patch(cluster.find("StorageClass", undefined, CSI_CLASS), { allowVolumeExpansion: true });
+  return cluster;
+}
+
+async function edit(cluster, storage) {
+  await resize(cluster, vm(cluster), storage);
+  await cluster.settle(4);
+}
+
+function restartWith(cluster, settings) {
+  cluster.settings = { ...cluster.settings, ...settings };
+  cluster.restart();
+  return cluster;
+}
+
+describe("a DataVolume without a size", () => {
+  it("gets its image's from one more pod, wherever the controller is killed", async () => {
+    for (let killAt = 0; killAt < 16; killAt++) {
+      const cluster = await create(Object.assign(new SimulatedCluster(), { killAt }), fromUrl("large"), NO_SIZE);
+      assert.deepEqual([await outcome(cluster), size(cluster), cluster.all("Pod")], [done("large"), 2 * GIB, []]);
+      assert.equal(cluster.model.created.filter((one) => one.startsWith("Pod ")).length, 2);
+    }
+  });
+
+  it("is Pending while it is measured, takes an import's turn, and stops when it is given a size", async () => {
+    const cluster = await create(restartWith(new SimulatedCluster(), { maxImports: 1 }), fromUrl("endless"), NO_SIZE);
+    assert.deepEqual([vm(cluster).status.phase, cluster.all(PVC)], ["Pending", []]);
+    assert.match(messages(cluster), /is measuring the image. A compressed raw disk/);
+    await create(cluster, fromUrl("os"), NO_SIZE, {}, "other");
+    assert.equal(stateOf(vm(cluster, "other")), "WaitingForTurn");
+    await edit(cluster, "1Gi");
+    assert.equal(size(cluster), GIB);
+    assert.equal(cluster.find("Pod", TEAM, `measure-${vm(cluster).metadata.uid}`), undefined);
+  });
+
+  for (const list of ["endless", "typo", "bad"]) {
+    it(`is measured again when the overlay "${list}" is corrected`, async () => {
+      const cluster = await importing("os", NO_SIZE, { [ANNOTATIONS.overlays]: list });
+      assert.equal(stateOf(vm(cluster)), list === "endless" ? "SizeDetectionPodNotReady" : "Error");
+      await cluster.annotate(vm(cluster), { [ANNOTATIONS.overlays]: "large" });
+      assert.deepEqual([await outcome(cluster), size(cluster)], [done("os + large"), 2 * GIB]);
+    });
+  }
+
+  it("is measured again after a terminal error only on a retry", async () => {
+    const cluster = await importing("bad", NO_SIZE);
+    cluster.model.imageFor = () => "repaired";
+    assert.deepEqual(await outcome(cluster), ["Error", undefined]);
+    await cluster.annotate(vm(cluster), { [ANNOTATIONS.retry]: "1" });
+    assert.deepEqual(await outcome(cluster), ["Succeeded", "repaired"]);
+  });
+
+  it("gets no PVC above the limit, and is measured again under a higher one", async () => {
+    const cluster = restartWith(new SimulatedCluster(), { maxMeasuredSize: GIB });
+    await create(cluster, fromUrl("large"), NO_SIZE);
+    assert.match(messages(cluster), /at least 2147483648 bytes.* Give the DataVolume a size.*--max-measured-size/);
+    assert.deepEqual(cluster.all(PVC), []);
+    cluster.model.sizeOf = () => 3 * GIB;
+    restartWith(cluster, { maxMeasuredSize: 3 * GIB });
+    assert.deepEqual([await outcome(cluster), size(cluster)], [done("large"), 3 * GIB]);
+  });
+
+  it("takes a size if the image has grown before its first consumer came", async () => {
+    const cluster = await importing("os", { ...NO_SIZE, storageClassName: WAITING_CSI_CLASS }, {});
+    cluster.model.sizeOf = () => GIB;
+    await cluster.api.create(ADMIN, userPod(TEAM, "guest", "vm"));
+    await cluster.settle();
+    assert.match(messages(cluster), /may have grown since it was measured. Give the DataVolume a size/);
+    await edit(cluster, "1Gi");
+    assert.deepEqual(await outcome(cluster), done("os"));
+  });
+});
+
+describe("a raised size", () => {
+  it("expands the PVC with the overhead, also one of 0.3.0", async () => {
+    const cluster = await allowExpansion(await importing("os", FILESYSTEM));
+    const { uid } = target(cluster).metadata;
+    await cluster.annotate(target(cluster), { [ANNOTATIONS.sizedFor]: null });
+    await edit(cluster, "10Gi");
+    assert.deepEqual([size(cluster), target(cluster).metadata.uid], [11_381_663_335, uid]);
+    await edit(cluster, "10241Mi");
+    assert.deepEqual([await outcome(cluster), size(cluster)], [done("os"), 11_382_774_825]);
+  });
+
+  it("waits for a running import", async () => {
+    const cluster = await allowExpansion(await importing("endless"));
+    const pods = cluster.all("Pod");
+    await edit(cluster, "2Gi");
+    assert.deepEqual([size(cluster), cluster.all("Pod")], [GIB, pods]);
+    cluster.model.imageFor = () => "image";
+    assert.deepEqual([await outcome(cluster), size(cluster)], [["Succeeded", "image"], 2 * GIB]);
+  });
+
+  it("does not lower a PVC that was enlarged by hand", async () => {
+    const cluster = await allowExpansion(await importing("os"));
+    await cluster.patch(target(cluster), { spec: sizePatch("5Gi") });
+    await edit(cluster, "2Gi");
+    assert.equal(size(cluster), 5 * GIB);
+  });
+
+  it("is not inferred from another overhead, an upgrade or a small adopted PVC", async () => {
+    const cluster = await allowExpansion(await importing("os", FILESYSTEM));
+    await cluster.api.create(ADMIN, claimIn(TEAM, "old"));
+    const specs = () => Object.fromEntries(cluster.all(PVC).map((one) => [one.metadata.name, one.spec.resources]));
+    const before = specs();
+    await create(cluster, fromUrl("os"), sizePatch("9Gi"), { [ANNOTATIONS.allowClaimAdoption]: "true" }, "old");
+    await configure(cluster, { filesystemOverhead: { global: "0.5" } });
+    await cluster.settle();
+    for (const claim of cluster.all(PVC)) await cluster.annotate(claim, { [ANNOTATIONS.sizedFor]: null });
+    await cluster.settle();
+    assert.deepEqual(specs(), before);
+  });
+
+  it("reports a class and a quota that prevent it, once each, and stays Ready", async () => {
+    const cluster = await importing("os");
+    cluster.api.storageQuota = 2 * GIB;
+    await edit(cluster, "20Gi");
+    assert.match(ready(cluster).message, /does not have allowVolumeExpansion/);
+    const from = cluster.writes.length;
+    await (await allowExpansion(cluster)).settle(6);
+    assert.match(ready(cluster).message, /exceeded quota/);
+    assert.equal(cluster.writes.slice(from).filter((one) => one.includes("DataVolume")).length, 1);
+    const { phase, appliedSize } = vm(cluster).status;
+    assert.deepEqual([phase, ready(cluster).status, appliedSize], ["Succeeded", "True", String(GIB)]);
+    await edit(cluster, "2Gi");
+    assert.deepEqual(
+      [size(cluster), ready(cluster).reason, vm(cluster).status.appliedSize],
+      [2 * GIB, undefined, undefined],
+    );
+  });
+
+  for (const storageClassName of [CSI_CLASS, LOCAL_CLASS]) {
+    it(`cures TARGET_TOO_SMALL on ${storageClassName}, and leaves no retained volume`, async () => {
+      const cluster = new SimulatedCluster();
+      await cluster.patch(cluster.find("StorageClass", undefined, storageClassName), { reclaimPolicy: "Retain" });
+      await create(cluster, fromUrl("large"), { storageClassName });
+      assert.match(messages(cluster), /TARGET_TOO_SMALL/);
+      await edit(cluster, "2Gi");
+      assert.deepEqual([await outcome(cluster), cluster.all("PersistentVolume").length], [done("large"), 1]);
+    });
+  }
+
+  it("does not replace a static volume", async () => {
+    const cluster = await importing("large", { storageClassName: LOCAL_CLASS });
+    await cluster.annotate(cluster.all("PersistentVolume")[0], { "pv.kubernetes.io/provisioned-by": null });
+    await edit(cluster, "2Gi");
+    assert.match(messages(cluster), /Its volume existed before/);
+    assert.deepEqual(cluster.model.destroyed, []);
+  });
+
+  it("applies at once to an upload that has not finished", async () => {
+    const cluster = new SimulatedCluster();
+    await create(cluster, { source: { upload: {} } }, {}, { [ANNOTATIONS.format]: "endless" });
+    await edit(cluster, "2Gi");
+    assert.deepEqual([stateOf(vm(cluster)), size(cluster)], ["UploadReady", 2 * GIB]);
+  });
+});
+
+describe("a DataImportCron", () => {
+  const template = (storage) => ({
+    spec: { source: { registry: { url: "docker://example.org/large" } }, storage: claimSpec(CSI_CLASS, storage) },
+  });
+  const importSize = (cluster, version) => requestedBytes(cluster.find(PVC, GOLDEN, importOf(version)).spec);
+
+  it("without a size measures each version", async () => {
+    const cluster = await goldenCluster({ template: template(NO_SIZE) }, [1]);
+    cluster.model.sizeOf = () => 3 * GIB;
+    await publish(cluster, 2);
+    await cluster.settle();
+    assert.deepEqual([importSize(cluster, 1), importSize(cluster, 2)], [2 * GIB, 3 * GIB]);
+  });
+
+  it("replaces an import that did not fit when its size is raised", async () => {
+    const cluster = await goldenCluster({ template: template({}) }, [1]);
+    await cluster.patch(cluster.all("DataImportCron")[0], { spec: { template: template(sizePatch("2Gi")) } });
+    assert.deepEqual([(await outcome(cluster, importOf(1)))[0], importSize(cluster, 1)], ["Succeeded", 2 * GIB]);
+  });
+});
