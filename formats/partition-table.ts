@@ -6,6 +6,7 @@
  */
 import { crc32 } from "node:zlib";
 import { hasMagic, isZero, viewOf } from "./bytes.ts";
+import { guidAt } from "./guid.ts";
 
 /** The logical sector sizes for which a GPT is looked for. */
 export const SECTOR_SIZES: readonly number[] = [512, 4096, 1024, 2048];
@@ -13,6 +14,10 @@ export const SECTOR_SIZES: readonly number[] = [512, 4096, 1024, 2048];
 export interface Partition {
   readonly startInSectors: number;
   readonly sizeInSectors: number;
+  /** A byte in an MBR, and a GUID in a GPT. */
+  readonly type: number | string;
+  /** Marked as bootable for a BIOS. */
+  readonly isActive: boolean;
 }
 
 export interface PartitionTable {
@@ -43,7 +48,8 @@ const ACTIVE = 0x80;
 const PROTECTIVE = 0xee;
 
 const GPT = { length: 12, crc: 16, own: 24, other: 32, entries: 72, count: 80, entry: 84, entriesCrc: 88 } as const;
-const GPT_ENTRY = { typeLength: 16, first: 32, last: 40 } as const;
+const GPT_ENTRY = { typeLength: 16, first: 32, last: 40, attributes: 48 } as const;
+const LEGACY_BIOS_BOOTABLE = 0x04;
 const MIN_GPT_HEADER_LENGTH = 92;
 const MIN_GPT_ENTRY_LENGTH = 128;
 
@@ -52,12 +58,10 @@ const FIRST_START_OF_4096 = 256;
 
 /** @param head the disk's first bytes; 64 KiB hold every usual table */
 export function readPartitionTable(head: Uint8Array): PartitionTable | undefined {
-  const entries = mbrEntries(head);
+  const entries = mbrEntries(head).filter(({ type }) => type !== 0);
   // As in Linux, a GPT behind an ordinary MBR is a leftover.
-  if (entries.length > 0 && entries.every(({ type }) => type !== PROTECTIVE)) {
-    const partitions = entries.map(({ startInSectors, sizeInSectors }) => ({ startInSectors, sizeInSectors }));
-    return tableOf(MBR.length, partitions, undefined);
-  }
+  if (entries.length > 0 && entries.every(({ type }) => type !== PROTECTIVE))
+    return tableOf(MBR.length, entries, undefined);
   for (const sectorSize of SECTOR_SIZES) {
     const header = readGptHeader(head.subarray(sectorSize, 2 * sectorSize));
     if (header?.ownSector === 1) return tableOf(sectorSize, gptPartitions(head, header, sectorSize), header);
@@ -96,7 +100,8 @@ function tableOf(sectorSize: number, partitions: readonly Partition[], gpt: GptH
   return { scheme: gpt === undefined ? "mbr" : "gpt", sectorSize, partitions, end: endInSectors * sectorSize, gpt };
 }
 
-function mbrEntries(head: Uint8Array): (Partition & { readonly type: number })[] {
+/** Includes entries of the unused type 0, with which a hybrid ISO marks itself as bootable. */
+export function mbrEntries(head: Uint8Array): Partition[] {
   if (!hasMagic(head, "\x55\xaa", MBR.signature)) return [];
   const view = viewOf(head);
   const entries = [];
@@ -107,7 +112,8 @@ function mbrEntries(head: Uint8Array): (Partition & { readonly type: number })[]
     const type = view.getUint8(at + MBR_ENTRY.type);
     const startInSectors = view.getUint32(at + MBR_ENTRY.start, true);
     const sizeInSectors = view.getUint32(at + MBR_ENTRY.size, true);
-    if (type !== 0 && sizeInSectors > 0) entries.push({ type, startInSectors, sizeInSectors });
+    const isActive = view.getUint8(at + MBR_ENTRY.status) === ACTIVE;
+    if (sizeInSectors > 0) entries.push({ type, isActive, startInSectors, sizeInSectors });
   }
   return entries;
 }
@@ -125,7 +131,8 @@ function gptPartitions(head: Uint8Array, header: GptHeader, sectorSize: number):
     if (isZero(head, at, at + GPT_ENTRY.typeLength)) continue;
     const startInSectors = sectorAt(view, at + GPT_ENTRY.first);
     const sizeInSectors = sectorAt(view, at + GPT_ENTRY.last) + 1 - startInSectors;
-    if (sizeInSectors > 0) partitions.push({ startInSectors, sizeInSectors });
+    const isActive = (view.getUint8(at + GPT_ENTRY.attributes) & LEGACY_BIOS_BOOTABLE) !== 0;
+    if (sizeInSectors > 0) partitions.push({ type: guidAt(head, at), isActive, startInSectors, sizeInSectors });
   }
   return partitions;
 }

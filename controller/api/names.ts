@@ -158,6 +158,8 @@ export const ANNOTATIONS = {
   requestHash: "decant.dev/request",
   /** On a PVC: the size in bytes that its DataVolume requested when the PVC was last sized. */
   sizedFor: "decant.dev/sized-for",
+  /** On a PVC: the firmware that its disk seemed to need when it was filled. Nothing acts on it. */
+  firmware: "decant.dev/firmware",
   /** On a pod: the node that it would be tied to, had that not been cordoned. */
   cordonedNode: "decant.dev/cordoned-node",
   /** On a DataImportCron: why the last poll failed. */

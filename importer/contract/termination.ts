@@ -6,6 +6,7 @@
  * brackets. Failures that must not be restarted are JSON with exit status 0: a checksum mismatch and, under decant's
  * controller, every terminal error.
  */
+import type { Firmware } from "../../formats/firmware.ts";
 import { failureText } from "./failure-text.ts";
 import type { FailureSite } from "./failure-text.ts";
 import { consequences, errorCode, EXIT_OK, workerExit } from "./outcome.ts";
@@ -36,6 +37,7 @@ export interface TerminationMessage extends DiskFit {
   /** Set only by the upload server. */
   readonly deadlinePassed?: boolean | undefined;
   readonly vddkInfo?: { readonly Version: string; readonly Host: string } | undefined;
+  readonly firmware?: Firmware | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly message?: string | undefined;
   readonly code?: ErrorCode | undefined;
@@ -47,6 +49,7 @@ export interface ImportResult extends DiskFit {
   /** True only if preallocation was actually done. */
   readonly preallocationApplied: boolean;
   readonly labels?: Readonly<Record<string, string>>;
+  readonly firmware?: Firmware | undefined;
   readonly vddkInfo?: TerminationMessage["vddkInfo"];
 }
 
@@ -57,15 +60,8 @@ const COMPLETE = "Import Complete";
 
 export const ELLIPSIS = "…";
 
-export function successEnding({ preallocationApplied, labels, vddkInfo, ...diskFit }: ImportResult): Ending {
-  return jsonEnding({
-    scratchSpaceRequired: false,
-    preallocationApplied,
-    vddkInfo,
-    labels,
-    ...diskFit,
-    message: COMPLETE,
-  });
+export function successEnding(result: ImportResult): Ending {
+  return jsonEnding({ scratchSpaceRequired: false, ...result, message: COMPLETE });
 }
 
 /** Requests a restart with a scratch volume. */
@@ -135,6 +131,7 @@ function serialise(fields: TerminationMessage, message: string): string {
     diskSize: fields.diskSize,
     requiredSize: fields.requiredSize,
     sharedFilesystem: fields.sharedFilesystem,
+    firmware: fields.firmware,
     labels,
     message: message === "" ? undefined : message,
     code,

@@ -47,13 +47,13 @@ export async function* readPieces(
   }
 }
 
-class ExtentReader {
-  readonly #file: RandomAccess;
+export class ExtentReader {
+  readonly #file: Pick<RandomAccess, "readAt">;
   readonly #decoder: BlockDecoder;
   #stored = new Uint8Array(PIECE_LENGTH);
   #decoded = new Uint8Array(0);
 
-  constructor(file: RandomAccess, decoder: BlockDecoder) {
+  constructor(file: Pick<RandomAccess, "readAt">, decoder: BlockDecoder) {
     this.#file = file;
     this.#decoder = decoder;
   }

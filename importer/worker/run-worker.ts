@@ -27,6 +27,7 @@ import type { Source } from "../sources/source.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 import { Resources } from "../system/resources.ts";
 import { makeBlankDisk } from "./blank-disk.ts";
+import { diskFirmware } from "./disk-firmware.ts";
 import { diskFit } from "./disk-fit.ts";
 import { fillDirectory } from "./fill-directory.ts";
 import { fetchLabels } from "./image-labels.ts";
@@ -193,7 +194,7 @@ class Attempt {
   }
 
   async #import(kind: ImageSourceKind, urls: readonly string[], volume: Volume, config: WorkerConfig): Promise<Ending> {
-    const { env, engine: decoding, log, signal } = this.#worker;
+    const { env, paths, engine: decoding, log, signal } = this.#worker;
     const { readyFile, ownController } = config;
     if (readyFile !== undefined) log.info("waiting for the node to pull and serve the image", { readyFile });
     const servedName =
@@ -210,11 +211,11 @@ class Attempt {
       this.#transfer(opened.source, { overlays, reopenBase: async () => (await open()).source }, volume, config);
     // After a correction, our controller starts a worker for another archive on the same volume.
     const fillsDirectory = ownController && unpacksArchive(config) && volume.kind === "filesystem";
-    await (fillsDirectory ? fillDirectory(this.#worker.paths.data, transfer) : transfer());
+    await (fillsDirectory ? fillDirectory(paths.data, transfer) : transfer());
     this.#sync(volume, config);
     const labels = await fetchLabels(opened.labels, log, signal);
-    const fit = diskFit(this.#worker.paths, config, "grown");
-    return successEnding({ preallocationApplied: config.preallocation && !unpacksArchive(config), labels, ...fit });
+    const disk = { ...diskFit(paths, config, "grown"), firmware: diskFirmware(paths, config) };
+    return successEnding({ preallocationApplied: config.preallocation && !unpacksArchive(config), labels, ...disk });
   }
 
   async #transfer(source: Source, chain: Chain, volume: Volume, config: WorkerConfig): Promise<void> {

@@ -9,12 +9,19 @@ import { requireTools } from "../support/tools.ts";
 
 describe("readPartitionTable", { skip: requireTools("fdisk") }, () => {
   for (const sectorSize of [512, 4096]) {
-    const partitions = [{ startInSectors: MIB / sectorSize, sizeInSectors: (4 * MIB) / sectorSize }];
+    const partitions = (type) => [
+      { type, isActive: false, startInSectors: MIB / sectorSize, sizeInSectors: (4 * MIB) / sectorSize },
+    ];
 
     it(`reads fdisk's GPT and its backup header with ${sectorSize}-byte sectors`, async () => {
       const disk = await partitionedDisk("gpt", sectorSize);
       const { gpt, ...table } = readPartitionTable(disk.subarray(0, HEAD_LENGTH)) ?? assert.fail();
-      assert.deepEqual(table, { scheme: "gpt", sectorSize, partitions, end: 5 * MIB });
+      assert.deepEqual(table, {
+        scheme: "gpt",
+        sectorSize,
+        partitions: partitions("0FC63DAF-8483-4772-8E79-3D69D8477DE4"),
+        end: 5 * MIB,
+      });
       assert.equal(gpt?.otherSector, disk.length / sectorSize - 1);
       assert.equal(readGptHeader(disk.subarray(-sectorSize))?.ownSector, gpt?.otherSector);
     });
@@ -22,7 +29,7 @@ describe("readPartitionTable", { skip: requireTools("fdisk") }, () => {
     it(`reads fdisk's MBR and infers its ${sectorSize}-byte sectors`, async () => {
       const disk = await partitionedDisk("mbr", sectorSize);
       const table = readPartitionTable(disk) ?? assert.fail();
-      assert.deepEqual([table.scheme, table.partitions], ["mbr", partitions]);
+      assert.deepEqual([table.scheme, table.partitions], ["mbr", partitions(0x83)]);
       assert.equal(likelySectorSize(table, disk.length), sectorSize);
     });
   }

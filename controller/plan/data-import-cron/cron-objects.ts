@@ -9,6 +9,7 @@ import { annotationsOf } from "../../api/metadata.ts";
 import { API_VERSION, ANNOTATIONS, LABELS } from "../../api/names.ts";
 import { controllerReference } from "../../api/ownership.ts";
 import { formatTime } from "../../api/time.ts";
+import { firmwareHint } from "../common/firmware-hint.ts";
 import { kubevirtLabels } from "../common/kubevirt-labels.ts";
 import { ownLabels, inheritableLabels } from "../common/own-labels.ts";
 import { readOverrides } from "../common/pod/worker-request.ts";
@@ -101,6 +102,7 @@ export function importSnapshot(observed: ObservedCron, { name, dataVolume, claim
   const annotations = {
     [ANNOTATIONS.lastUseTime]: formatTime(observed.now),
     [ANNOTATIONS.sourceVolumeMode]: claim?.spec.volumeMode ?? "Filesystem",
+    ...firmwareHint(claim),
     ...defined({ [ANNOTATIONS.storageClass]: claim?.spec.storageClassName }),
   };
   const metadata = { ...cronMetadata(observed, name, kubevirtLabels(dataVolume, claim)), annotations };

@@ -1,6 +1,7 @@
 /**
  * The upload worker: an HTTPS server for the proxy, which accepts uploads until one succeeds.
  */
+import { diskFirmware } from "../disk-firmware.ts";
 import type { Worker } from "../run-worker.ts";
 import type { TaskOptions } from "../task.ts";
 import type { TerminationMessage } from "../../contract/termination.ts";
@@ -59,8 +60,8 @@ export async function runUpload(pod: Worker, options: TaskOptions): Promise<Term
   ]);
   server.closeAllConnections();
   if (!slot.isComplete) throw new Interrupted();
-  const fit = diskFit(worker.paths, config, "grown");
-  return { ...fit, preallocationApplied: config.preallocation && !unpacksArchive(config), message: "Upload Complete" };
+  const disk = { ...diskFit(worker.paths, config, "grown"), firmware: diskFirmware(worker.paths, config) };
+  return { ...disk, preallocationApplied: config.preallocation && !unpacksArchive(config), message: "Upload Complete" };
 }
 
 async function serve(response: ServerResponse, slot: UploadSlot, config: WorkerConfig): Promise<void> {

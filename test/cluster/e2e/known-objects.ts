@@ -25,6 +25,7 @@ export const LABELS_OF_WORKER = {
 export const NO_MESH = { "sidecar.istio.io/inject": "false", "linkerd.io/inject": "disabled" };
 /** Annotations of a claim that is filled. */
 export const COMPLETE = {
+  [ANNOTATIONS.firmware]: "unknown",
   [ANNOTATIONS.running]: "false",
   [ANNOTATIONS.runningMessage]: "Import Complete",
   [ANNOTATIONS.runningReason]: "Completed",

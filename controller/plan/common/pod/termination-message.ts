@@ -2,10 +2,12 @@
  * Parses a worker's termination message (importer/contract/termination.ts). It is untrusted, since a user may have chosen the
  * image: each field is checked by type, and unknown fields are dropped.
  */
+import { FIRMWARES } from "../../../../formats/firmware.ts";
 import { consequences } from "../../../../importer/contract/outcome.ts";
 import type { ErrorCode } from "../../../../importer/contract/outcome.ts";
 import { MAX_MESSAGE_LENGTH } from "../../../../importer/contract/termination.ts";
 import type { TerminationMessage } from "../../../../importer/contract/termination.ts";
+import { defined } from "../../../api/defined.ts";
 import { isMap } from "../../../api/merge-patch.ts";
 import { GROUP } from "../../../api/names.ts";
 
@@ -22,6 +24,7 @@ export function parseTermination(text: string | undefined): TerminationMessage |
   if (parsed === undefined) return undefined;
   const { scratchSpaceRequired, preallocationApplied, labels, message, code, terminal, diskSize } = parsed;
   const { requiredSize, sharedFilesystem } = parsed;
+  const firmware = FIRMWARES.find((known) => known === parsed["firmware"]);
   return {
     scratchSpaceRequired: scratchSpaceRequired === true,
     preallocationApplied: preallocationApplied === true,
@@ -31,6 +34,7 @@ export function parseTermination(text: string | undefined): TerminationMessage |
     ...(isSize(diskSize) ? { diskSize } : {}),
     ...(isSize(requiredSize) ? { requiredSize } : {}),
     ...(sharedFilesystem === true ? { sharedFilesystem } : {}),
+    ...defined({ firmware }),
     ...(terminal === true ? { terminal } : {}),
   };
 }

@@ -8,6 +8,7 @@ import type { Lookup } from "../../../api/kinds.ts";
 import type { ClaimSpec, StringMap } from "../../../api/kube.ts";
 import { filterKeys } from "../../../api/metadata.ts";
 import { ANNOTATIONS, INSTANCETYPE_LABELS } from "../../../api/names.ts";
+import { firmwareHint } from "../../common/firmware-hint.ts";
 import type { DataVolumeDraft } from "../draft.ts";
 import { requestedBytes, SMALLEST_REQUEST, volumeSizeOf } from "../target/claim-size.ts";
 import { contentTypeOf, renderClaim } from "../target/render-claim.ts";
@@ -47,6 +48,7 @@ export function renderCloneTarget(draft: DataVolumeDraft, dataVolume: DataVolume
 
   const annotations = {
     [ANNOTATIONS.cloneSource]: sourceKey(source),
+    ...firmwareHint(source.object),
     ...(isPermissive ? { [ANNOTATIONS.permissiveClone]: "true" } : {}),
   };
   return { source, rendered, annotations, labels: inheritedLabels(dataVolume, source, draft.observed.lookup) };

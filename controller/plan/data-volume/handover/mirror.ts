@@ -10,6 +10,7 @@ import { annotationsOf, filterKeys } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import type { MapChange } from "../../common/action-list.ts";
 import { isFilled, operationOf } from "../../common/claim-state.ts";
+import { firmwareHint } from "../../common/firmware-hint.ts";
 import { claimEvent } from "../claim-events.ts";
 import { claimToFill } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
@@ -49,6 +50,7 @@ export function mirrorPrime(draft: DataVolumeDraft, target: Claim, prime: Claim)
     [ANNOTATIONS.prime]: operation === "upload" && isFilled(prime) ? undefined : prime.metadata.name,
     ...Object.fromEntries(MIRRORED.map((name) => [name, withinLimit(from[name])])),
     [ANNOTATIONS.populatorProgress]: operation === "upload" ? undefined : progressOf(draft.observed, from, before),
+    ...firmwareHint(prime),
     ...boundAnnotations(draft.observed, before),
   });
 

@@ -2,6 +2,7 @@
  * Records the worker pod's state in its PVC's annotations, which outlive the pod and are read by the later steps and by clients.
  * Unchanged and short-lived states are not written: a starting pod is reported only if it is slow.
  */
+import { defined } from "../../../api/defined.ts";
 import type { Claim, Pod } from "../../../api/kube.ts";
 import { annotationsOf, filterKeys, isTerminating } from "../../../api/metadata.ts";
 import { ANNOTATIONS, APP, LABELS } from "../../../api/names.ts";
@@ -154,6 +155,7 @@ function reportSuccess(draft: DataVolumeDraft, claim: Claim, pod: Pod): void {
       ...commonAnnotations(claim, pod),
       ...completeAnnotations(claim, pod.metadata.name),
       [ANNOTATIONS.podRestarts]: restartsOf(claim, pod),
+      ...defined({ [ANNOTATIONS.firmware]: result?.firmware }),
       ...(result?.preallocationApplied === true || reportsPreallocation(pod)
         ? { [ANNOTATIONS.preallocation]: "true" }
         : {}),

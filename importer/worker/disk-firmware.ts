@@ -1,0 +1,24 @@
+/**
+ * Reads the firmware hint from a finished disk.
+ */
+import fs from "node:fs";
+import type { Firmware } from "../../formats/firmware.ts";
+import { TABLE_LENGTH, firmwareOf } from "../../formats/firmware.ts";
+import { unpacksArchive } from "../contract/config.ts";
+import type { WorkerConfig } from "../contract/config.ts";
+import type { WorkerPaths } from "./paths.ts";
+import { volumeKind } from "./volume.ts";
+import { diskPath } from "./worker-target.ts";
+
+/** Undefined for an archive, and under a controller that has no use for it. */
+export function diskFirmware(paths: WorkerPaths, config: WorkerConfig): Firmware | undefined {
+  if (!config.ownController || unpacksArchive(config)) return undefined;
+  const head = new Uint8Array(TABLE_LENGTH);
+  try {
+    using cleanup = new DisposableStack();
+    fs.readSync(cleanup.adopt(fs.openSync(diskPath(volumeKind(paths), paths, config), "r"), fs.closeSync), head);
+  } catch {
+    // A hint must not fail a finished import.
+  }
+  return firmwareOf(head);
+}
