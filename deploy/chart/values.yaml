@@ -13,7 +13,7 @@ image:
 controller:
   replicas: 2
   # Flags of `decant controller` in camel case: maxImports, maxImportsPerNode, maxClones, restartTerminalErrors, workerImage,
-  # allowNodeIdentity, peerNamespaces (a list) and verbosity.
+  # allowNodeIdentity, maxMeasuredSize (a string such as 2Ti), peerNamespaces (a list) and verbosity.
   flags: {}
   # The permissions that importProxy.trustedCAProxy of CDIConfig needs.
   proxyCaRole: true

@@ -38,6 +38,7 @@ const FLAGS = {
   maxImports: 1_000_000,
   maxImportsPerNode: 2,
   maxClones: 0,
+  maxMeasuredSize: "2Ti",
   restartTerminalErrors: true,
   allowNodeIdentity: true,
   workerImage: "mirror.example.org/decant:1",
