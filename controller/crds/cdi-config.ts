@@ -1,6 +1,6 @@
 /**
  * The CRDs of CDIConfig, the cluster-wide settings, and CDI, the operator's object. A CDI object is optional here; its settings
- * are copied to CDIConfig.
+ * are copied to CDIConfig. The doctor reports a field that is set if its description begins with "Ignored".
  */
 import { podResources } from "./claim-schemas.ts";
 import { AGE, define } from "./definition.ts";
@@ -78,10 +78,10 @@ export const cdiConfigDefinition = define({
   spec: configSpec,
   status: object(
     {
-      uploadProxyURL: text("The URL of the upload proxy: the override, or the host of its Ingress.", {
+      uploadProxyURL: text("The URL of the upload proxy: the override, or the address at which it is exposed.", {
         maxLength: MAX_URL,
       }),
-      uploadProxyCA: text("Ignored.", { maxLength: 1_048_576 }),
+      uploadProxyCA: text("The CA certificates of the upload proxy, as PEM.", { maxLength: 1_048_576 }),
       importProxy,
       scratchSpaceStorageClass: nameOf("The storage class of scratch space."),
       defaultPodResourceRequirements: podResources,
@@ -129,7 +129,7 @@ export const cdiDefinition = define({
       config: configSpec,
       certConfig: object(
         { ca: certificate, server: certificate, client: certificate },
-        { description: "Certificate lifetimes." },
+        { description: "Ignored: certificate lifetimes are fixed." },
       ),
       priorityClass: nameOf("Ignored."),
     },

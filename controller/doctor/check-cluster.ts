@@ -32,6 +32,7 @@ import { CDI_LEASE_NAME, isLive } from "../kube/leader.ts";
 import { unsupportedSource } from "../plan/data-volume/target/unsupported.ts";
 import { providesDisks } from "../plan/storage-profile/capabilities.ts";
 import { checkBackups } from "./check-backups.ts";
+import { checkSettings } from "./check-settings.ts";
 import { listAll, namesOf } from "./check.ts";
 import type { Check, Client } from "./check.ts";
 
@@ -62,12 +63,13 @@ export async function checkCluster(client: Client, now: Date): Promise<readonly 
   const sections = {
     Installation: async () => await checkInstallation(client, now),
     Storage: async () => [...(await checkStorage(client)), ...(await checkBackups(client))],
+    "Ignored settings": async () => await checkSettings(client),
     "Switching from CDI": async () => await checkSwitch(client, now),
   };
   const results: CheckSection[] = [];
   for (const [title, check] of Object.entries(sections))
     results.push({ title, checks: await check().catch(notPermitted) });
-  return results;
+  return results.filter(({ checks }) => checks.length > 0);
 }
 
 function notPermitted(error: unknown): readonly Check[] {

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 4000-37bbbacf3e99
+    decant.dev/schema: 4000-7b70f2bc4d06
 spec:
   group: cdi.kubevirt.io
   scope: Cluster
@@ -164,11 +164,11 @@ spec:
               properties:
                 uploadProxyURL:
                   type: string
-                  description: "The URL of the upload proxy: the override, or the host of its Ingress."
+                  description: "The URL of the upload proxy: the override, or the address at which it is exposed."
                   maxLength: 16384
                 uploadProxyCA:
                   type: string
-                  description: Ignored.
+                  description: The CA certificates of the upload proxy, as PEM.
                   maxLength: 1048576
                 importProxy:
                   type: object

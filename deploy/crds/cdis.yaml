@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 4000-6b79f5f9391c
+    decant.dev/schema: 4000-31c1e70ee40f
 spec:
   group: cdi.kubevirt.io
   scope: Cluster
@@ -262,7 +262,7 @@ spec:
                       description: "Ignored: workers use the controller's verbosity."
                 certConfig:
                   type: object
-                  description: Certificate lifetimes.
+                  description: "Ignored: certificate lifetimes are fixed."
                   properties:
                     ca:
                       type: object
@@ -601,7 +601,7 @@ spec:
                       description: "Ignored: workers use the controller's verbosity."
                 certConfig:
                   type: object
-                  description: Certificate lifetimes.
+                  description: "Ignored: certificate lifetimes are fixed."
                   properties:
                     ca:
                       type: object
