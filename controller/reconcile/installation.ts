@@ -1,25 +1,26 @@
 /**
- * Keeps the objects of the installation in step with the keys: the CA bundle of the webhook and the APIService, and the upload
- * proxy's Secret. It also registers the populator kinds where their CRD exists.
+ * Keeps the objects of the installation in step with the keys: the CA bundle of the webhook, the APIService and a Gateway, and
+ * the upload proxy's Secret. It also registers the populator kinds where their CRD exists.
  */
-import net from "node:net";
 import { PROXY_IDENTITY } from "../../importer/contract/transfer.ts";
 import { keyOf } from "../api/action.ts";
 import {
   API_SERVICE,
+  CONFIG_MAP,
   DEPLOYMENT,
   INGRESS,
   ROUTE,
   SECRET,
+  SERVICE,
   VOLUME_POPULATOR,
   WEBHOOK_CONFIGURATION,
 } from "../api/kinds.ts";
 import type {
   ApiService,
   ClientConfig,
+  ConfigMap,
   Ingress,
   KubeObject,
-  Route,
   Secret,
   WebhookConfiguration,
 } from "../api/kube.ts";
@@ -42,8 +43,10 @@ import { storeSecret } from "../pki/keyring.ts";
 import type { Keyring } from "../pki/keyring.ts";
 import type { InstalledParts } from "../plan/cdi-config/installation-health.ts";
 import type { Installation } from "../plan/cdi-config/plan-config.ts";
+import { hostOf, proxyUrls } from "../plan/cdi-config/proxy-urls.ts";
 
 const PROXY_SECRET = "decant-upload-proxy";
+const GATEWAY_CA = "decant-upload-proxy-ca";
 
 export interface InstallationOptions {
   readonly client: ApiClient;
@@ -56,15 +59,19 @@ export interface InstallationOptions {
 export async function publishInstallation(options: InstallationOptions): Promise<Installation> {
   const { client, keyring, namespace, cache } = options;
   const caBundle = keyring.keys.bundle;
-  const ingressHost = proxyHost((await client.list(INGRESS, { namespace })).items as readonly Ingress[]);
-  const routeHost = await findRouteHost(options);
+  const urls = proxyUrls({
+    service: await client.find(SERVICE, UPLOAD_PROXY_SERVICE, namespace).catch(ignoreUnavailable),
+    ingresses: (await client.list(INGRESS, { namespace })).items as readonly Ingress[],
+    routes: (await client.list(ROUTE, { namespace }).catch(ignoreUnavailable))?.items ?? [],
+  });
   const override = cache.configs.get(undefined, CONFIG_NAME)?.spec.uploadProxyURLOverride;
   await publishProxySecret(
     options,
-    [ingressHost, routeHost, hostOf(override)].filter((host) => host !== undefined),
+    [...urls, override].flatMap((url) => hostOf(url) ?? []),
   );
   await publishBundle(options, Buffer.from(caBundle).toString("base64"));
-  return { namespace, caBundle, ingressHost, routeHost };
+  await publishGatewayCa(options, caBundle);
+  return { namespace, caBundle, proxyUrl: urls[0] };
 }
 
 /** @throws ApiError */
@@ -95,38 +102,17 @@ export async function registerPopulators(client: ApiClient): Promise<void> {
   }
 }
 
-function proxyHost(ingresses: readonly Ingress[]): string | undefined {
-  const hosts = ingresses.flatMap(({ spec: { rules = [], defaultBackend } }) =>
-    rules
-      .filter(({ http }) =>
-        (http?.paths?.map(({ backend }) => backend) ?? [defaultBackend]).some(
-          (backend) => backend?.service?.name === UPLOAD_PROXY_SERVICE,
-        ),
-      )
-      .map(({ host }) => host),
-  );
-  return hosts.find((host) => host !== undefined && !host.includes("*"));
+/** Only OpenShift has Routes, and the roles of earlier releases allow fewer reads. */
+function ignoreUnavailable(error: unknown): undefined {
+  if (error instanceof ApiError && (error.isNotFound || error.status === 403)) return undefined;
+  throw error;
 }
 
-/** The host that a router has admitted. Only OpenShift has Routes, and the roles of earlier releases do not cover them. */
-async function findRouteHost({ client, namespace }: InstallationOptions): Promise<string | undefined> {
-  try {
-    const routes: readonly Route[] = (await client.list(ROUTE, { namespace })).items;
-    const admitted = routes
-      .filter(({ spec }) => spec?.to?.name === UPLOAD_PROXY_SERVICE)
-      .flatMap(({ status }) => status?.ingress ?? [])
-      .find(({ conditions }) => conditions?.some(({ type, status }) => type === "Admitted" && status === "True"));
-    return hostOf(admitted?.host);
-  } catch (error) {
-    if (error instanceof ApiError && (error.isNotFound || error.status === 403)) return undefined;
-    throw error;
-  }
-}
-
-/** virtctl accepts a URL without a scheme. */
-function hostOf(url = ""): string | undefined {
-  const host = URL.parse(url.includes("://") ? url : `https://${url}`)?.hostname.replaceAll(/^\[|\]$/g, "") ?? "";
-  return net.isIP(host) !== 0 || /^[a-z0-9][a-z0-9.-]*$/.test(host) ? host : undefined;
+/** A BackendTLSPolicy takes its CA from a ConfigMap, which the chart creates empty. */
+async function publishGatewayCa({ client, namespace }: InstallationOptions, caBundle: string): Promise<void> {
+  const found = await client.find(CONFIG_MAP, GATEWAY_CA, namespace).catch(ignoreUnavailable);
+  if (found === undefined || (found as ConfigMap).data?.["ca.crt"] === caBundle) return;
+  await client.patch(keyOf(found), { data: { "ca.crt": caBundle } }, { uid: found.metadata.uid ?? "" });
 }
 
 async function publishProxySecret(

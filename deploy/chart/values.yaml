@@ -47,7 +47,25 @@ uploadProxy:
   affinity: {}
   priorityClassName: ""
   podDisruptionBudget: true
-  # The controller publishes the host of the Ingress or the Route in CDIConfig.
+  # The URL that CDIConfig gives to clients, as https://HOST[:PORT].
+  # Empty: the host of the gateway, Ingress, Route or load balancer, in that order.
+  url: ""
+  # A route from an existing Gateway of the Gateway API.
+  gateway:
+    enabled: false
+    host: ""
+    # As in a route's spec: [{ name: public, namespace: gateways, sectionName: https }]
+    parentRefs: []
+    # reencrypt: an HTTPRoute and a BackendTLSPolicy (Gateway API 1.4); clients see the Gateway's certificate.
+    # passthrough: a TLSRoute (Gateway API 1.5); clients see the proxy's.
+    termination: reencrypt
+  # Changes the type of the Service cdi-uploadproxy.
+  loadBalancer:
+    enabled: false
+    className: ""
+    # CIDRs of clients. Empty: anybody.
+    sourceRanges: []
+    annotations: {}
   ingress:
     enabled: false
     host: ""
@@ -68,7 +86,7 @@ uploadProxy:
     host: ""
     # With reencrypt clients see the router's certificate, with passthrough the proxy's.
     termination: reencrypt
-  # Set uploadProxyURLOverride of CDIConfig to https://NODE:PORT.
+  # Set url to https://NODE:PORT.
   nodePort:
     enabled: false
     port: 31001

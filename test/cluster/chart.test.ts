@@ -10,6 +10,7 @@ import { load, loadAll } from "js-yaml";
 import * as controller from "../../cmd/controller.ts";
 import { API_VERSION } from "../../controller/api/names.ts";
 import { manifestFiles } from "../../deploy/manifest-files.ts";
+import { PROXY_IDENTITY } from "../../importer/contract/transfer.ts";
 import { isolatedEnv } from "../support/isolation.ts";
 import { runCommand } from "../support/process/command-io.ts";
 import { ROOT } from "../support/process/run-decant.ts";
@@ -45,6 +46,7 @@ const FLAGS = {
   peerNamespaces: ["cdi", "other"],
   verbosity: 2,
 };
+const GATEWAY = { enabled: true, host: "gateway.example.org", parentRefs: [{ name: "public" }] };
 const EVERYTHING = {
   image: { repository: "example.org/decant", digest: DIGEST, pullPolicy: "Always", pullSecrets: ["registry"] },
   controller: { ...PLACEMENT, replicas: 3, flags: FLAGS, resources: { limits: { memory: "1Gi" } } },
@@ -53,6 +55,14 @@ const EVERYTHING = {
     ingress: { enabled: true, host: "upload.example.org", className: "nginx", tlsSecretName: "upload" },
     route: { enabled: true },
     nodePort: { enabled: true },
+    url: "https://upload.example.org:8443",
+    gateway: GATEWAY,
+    loadBalancer: {
+      enabled: true,
+      className: "example.org/lb",
+      sourceRanges: ["192.0.2.0/24"],
+      annotations: { a: "1" },
+    },
   },
   monitoring: {
     serviceMonitor: true,
@@ -90,10 +100,10 @@ describe("the chart", { skip }, () => {
     const objects = await render(EVERYTHING, "123");
     assert.deepEqual(new Set(JSON.stringify(objects).match(/"namespace":[^,}]+/g)), new Set(['"namespace":"123"']));
     kubectl("create", "namespace", "123");
-    const items = objects.filter(({ apiVersion }) => !/coreos|openshift/.test(apiVersion));
+    const items = objects.filter(({ apiVersion }) => !/coreos|openshift|gateway/.test(apiVersion));
     const list = JSON.stringify({ apiVersion: "v1", kind: "List", items });
     const said = runKubectl(controlPlane, ["create", "--dry-run=server", "--validate=strict", "-f", "-"], list);
-    assert.equal(said.match(/ created/g)?.length, objects.length - 3);
+    assert.equal(said.match(/ created/g)?.length, objects.length - 5);
 
     for (const name of ["decant-controller", "decant-upload-proxy"]) {
       assert.partialDeepStrictEqual(find(objects, "Deployment", name).spec.template.spec, {
@@ -104,6 +114,16 @@ describe("the chart", { skip }, () => {
       assert.deepEqual(find(objects, "NetworkPolicy", name).spec.ingress[1], { ports: [{ port: 8080 }], from: PEERS });
     }
     assert.equal(find(objects, "NetworkPolicy", "decant-controller").spec.ingress[0].from, undefined);
+    assert.partialDeepStrictEqual(find(objects, "Service", "cdi-uploadproxy"), {
+      metadata: {
+        annotations: {
+          a: "1",
+          "decant.dev/upload-proxy-url": EVERYTHING.uploadProxy.url,
+          "service.beta.openshift.io/serving-cert-secret-name": "decant-upload-proxy-tls",
+        },
+      },
+      spec: { type: "LoadBalancer", loadBalancerClass: "example.org/lb", loadBalancerSourceRanges: ["192.0.2.0/24"] },
+    });
     assert.equal(find(objects, "Route", "cdi-uploadproxy").spec.to.name, "cdi-uploadproxy");
     assert.deepEqual(
       find(objects, "ServiceMonitor", "decant").spec.selector.matchLabels,
@@ -111,6 +131,24 @@ describe("the chart", { skip }, () => {
     );
     const rules = read("deploy/chart/alerts.yaml").replaceAll("docs/monitoring.md", "https://example.org/m");
     assert.deepEqual(find(objects, "PrometheusRule", "decant").spec, load(rules));
+  });
+
+  it("routes from a Gateway with a verified backend and no timeout, or passes TLS through", async () => {
+    const objects = await render({ uploadProxy: { gateway: GATEWAY } });
+    const named = (kind: string) => find(objects, kind, "cdi-uploadproxy");
+    const { hostname, caCertificateRefs } = named("BackendTLSPolicy").spec.validation;
+    assert.equal(hostname, PROXY_IDENTITY);
+    assert.ok(find(objects, "ConfigMap", caCertificateRefs[0].name));
+    assert.deepEqual(named("HTTPRoute").spec.rules[0].timeouts, { request: "0s" });
+    assert.equal(named("Service").metadata.annotations["decant.dev/upload-proxy-url"], "https://gateway.example.org");
+
+    const passed = await render({ uploadProxy: { gateway: { ...GATEWAY, termination: "passthrough" } } });
+    const kinds = passed.filter(({ apiVersion }) => apiVersion.startsWith("gateway")).map(({ kind }) => kind);
+    assert.deepEqual(kinds, ["TLSRoute"]);
+  });
+
+  it("takes reused values that lack the gateway and the load balancer", async () => {
+    assert.deepEqual(await render({ uploadProxy: { url: null, gateway: null, loadBalancer: null } }), await render({}));
   });
 
   it("gives uploads the time that is set to finish, or ten minutes if reused values lack it", async () => {
@@ -140,6 +178,7 @@ describe("the chart", { skip }, () => {
     ["a misspelled value", { controller: { flags: { maxClone: 1 } } }, /maxClone/],
     ["a controller without replicas", { controller: { replicas: 0 } }, /replicas/],
     ["an Ingress without a host", { uploadProxy: { ingress: { enabled: true } } }, /needs uploadProxy\.ingress\.host/],
+    ["a route without a Gateway", { uploadProxy: { gateway: { ...GATEWAY, parentRefs: [] } } }, /and parentRefs/],
   ] as const) {
     it(`refuses ${what}`, async () => await assert.rejects(render(values), message));
   }

@@ -180,7 +180,7 @@ describe("deploy/", { skip }, () => {
     for (const what of DENIED) assert.equal(await isAllowed(ACCOUNT, what), false, what);
   });
 
-  it("lets the controller write only the proxy CA copies among ConfigMaps, and read no others without proxy-ca-role.yaml", async () => {
+  it("lets the controller write only its CA copies among ConfigMaps, and read no others without proxy-ca-role.yaml", async () => {
     const token = kubectl("create", "token", "decant-controller", "-n", "decant");
     const own = openApi(controlPlane.writeKubeconfig("config-maps", token));
     const [folder, change] = ["/api/v1/namespaces/kube-system/configmaps", { data: { key: "value" } }];
@@ -194,9 +194,14 @@ describe("deploy/", { skip }, () => {
         await own.request("PATCH", `${folder}/${name}`, change);
         await own.get(`${folder}/${name}`);
       }
+      const [home, name] = ["/api/v1/namespaces/decant/configmaps", "decant-upload-proxy-ca"];
+      await api.request("POST", home, { metadata: { name } });
+      await own.request("PATCH", `${home}/${name}`, change);
+      await assertForbidden(own.request("POST", folder, { metadata: { name } }));
 
       kubectl("delete", "-f", path.join(DEPLOY, "proxy-ca-role.yaml"));
       await eventually(async () => await assertForbidden(own.get(`${folder}/coredns`)));
+      await own.request("PATCH", `${home}/${name}`, change);
       // Not 403: this API server has no front proxy.
       await assert.rejects(own.get(`${folder}/extension-apiserver-authentication`), { status: 404 });
     } finally {
@@ -253,6 +258,8 @@ describe("deploy/", { skip }, () => {
     assert.equal(said.match(/^datavolume\.\S+ created/gm)?.length, 7);
     assert.match(said, /^pod\/consumer created/m);
     assert.equal(said.match(/^persistentvolumeclaim\/\S+ created/gm)?.length, 2);
+    const policy = path.join(DEPLOY, "examples/network-policy");
+    assert.match(kubectl("create", "--dry-run=server", "--validate=strict", "-f", policy), /decant-workers created/);
   });
 
   it("is reported by decant doctor as unfinished while a rollout's old pods are still ready", async () => {

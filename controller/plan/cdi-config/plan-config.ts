@@ -33,9 +33,7 @@ export interface Installation {
   readonly namespace: string;
   /** PEM. */
   readonly caBundle: string;
-  /** The hosts of the first Ingress and the first Route that lead to the proxy. */
-  readonly ingressHost: string | undefined;
-  readonly routeHost?: string | undefined;
+  readonly proxyUrl: string | undefined;
 }
 
 /** The spec of a new CDIConfig, as in CDI's releases. */
@@ -78,9 +76,7 @@ function authoritativeConfig(cdi: Cdi): CdiConfigSpec | undefined {
 function statusOf(spec: CdiConfigSpec, { storageClasses, installation }: ObservedConfig): ConfigStatus {
   const names = storageClasses.map(({ metadata }) => metadata.name).sort();
   const { scratchSpaceStorageClass: scratch = "" } = spec;
-  const { ingressHost, routeHost } = installation ?? {};
-  // A Route's host stays bare, because OpenShift's console prepends the scheme.
-  const uploadProxyURL = spec.uploadProxyURLOverride || (ingressHost && `https://${ingressHost}`) || routeHost;
+  const uploadProxyURL = spec.uploadProxyURLOverride || installation?.proxyUrl;
   return {
     ...defined({ uploadProxyURL, uploadProxyCA: installation?.caBundle }),
     importProxy: { ...NO_PROXY, ...spec.importProxy },

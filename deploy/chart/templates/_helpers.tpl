@@ -61,3 +61,17 @@ imagePullSecrets:
 {{ $flag }}={{ int $value }}
 {{- end -}}
 {{- end }}
+
+{{/* The annotations of the upload proxy's Service. Takes its values, in which --reuse-values may leave a group out. */}}
+{{- define "decant.proxyAnnotations" -}}
+{{- with .url | default (and (.gateway).enabled (printf "https://%s" (.gateway).host)) }}
+decant.dev/upload-proxy-url: {{ quote . }}
+{{- end }}
+{{- if and (.route).enabled (eq (.route).termination "reencrypt") }}
+# OpenShift issues the certificate that its router trusts.
+service.beta.openshift.io/serving-cert-secret-name: decant-upload-proxy-tls
+{{- end }}
+{{- with and (.loadBalancer).enabled (.loadBalancer).annotations }}
+{{ toYaml . }}
+{{- end }}
+{{- end }}

@@ -19,7 +19,12 @@ rules:
     resources: [secrets]
     resourceNames: [decant-ca, decant-upload-proxy]
     verbs: [get, patch]
-  # After a switch from CDI, it removes the owner reference to the CDI object.
+  # The CA that a Gateway verifies the upload proxy with.
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [decant-upload-proxy-ca]
+    verbs: [get, patch]
+  # It reads the proxy's address. After a switch from CDI, it removes the owner reference to the CDI object.
   - apiGroups: [""]
     resources: [services]
     resourceNames: [cdi-uploadproxy]

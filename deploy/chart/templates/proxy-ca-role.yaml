@@ -18,6 +18,11 @@ spec:
     # In any namespace, because an overlay may move the account.
     - name: by-the-controller
       expression: request.userInfo.?username.orValue('').matches('^system:serviceaccount:[^:]+:decant-controller$')
+    # Its Role allows this one, in its own namespace.
+    - name: not-the-upload-proxy-ca
+      expression: >-
+        object.metadata.name != 'decant-upload-proxy-ca' ||
+        !request.userInfo.?username.orValue('').startsWith('system:serviceaccount:' + request.namespace + ':')
   validations:
     - expression: object.metadata.name.startsWith('import-proxy-cm-')
       reason: Forbidden

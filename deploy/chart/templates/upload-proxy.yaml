@@ -46,14 +46,22 @@ metadata:
   labels:
     app.kubernetes.io/name: decant
     app.kubernetes.io/component: upload-proxy
-  {{- with .Values.uploadProxy.route }}
-  {{- if and .enabled (eq .termination "reencrypt") }}
+  {{- with include "decant.proxyAnnotations" .Values.uploadProxy | trim }}
   annotations:
-    # OpenShift issues the certificate that its router trusts.
-    service.beta.openshift.io/serving-cert-secret-name: decant-upload-proxy-tls
-  {{- end }}
+    {{- . | nindent 4 }}
   {{- end }}
 spec:
+  {{- with .Values.uploadProxy.loadBalancer }}
+  {{- if .enabled }}
+  type: LoadBalancer
+  {{- with .className }}
+  loadBalancerClass: {{ quote . }}
+  {{- end }}
+  {{- with .sourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
+  {{- end }}
+  {{- end }}
   selector:
     app.kubernetes.io/name: decant
     app.kubernetes.io/component: upload-proxy

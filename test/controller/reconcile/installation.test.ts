@@ -3,8 +3,9 @@
  */
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
+import { isIP } from "node:net";
 import { describe, it } from "node:test";
-import { DEPLOYMENT, INGRESS, ROUTE } from "../../../controller/api/kinds.ts";
+import { CONFIG_MAP, DEPLOYMENT, INGRESS, ROUTE, SERVICE } from "../../../controller/api/kinds.ts";
 import { isWrite, withFakeCluster } from "../../support/cluster/fake-cluster.ts";
 import { startController, until } from "../../support/cluster/run-controller.ts";
 import { manualClock } from "../../support/fakes/manual-clock.ts";
@@ -24,6 +25,12 @@ const ingress = objectOf(INGRESS, "upload", {
   spec: { defaultBackend: { service: { name: "cdi-uploadproxy" } }, rules: [{ host: "ingress.example.org" }] },
 });
 
+function balancer(address: object, { port = 443, url = "" } = {}) {
+  const rest = { spec: { ports: [{ port }] }, status: { loadBalancer: { ingress: [address] } } };
+  const service = objectOf(SERVICE, "cdi-uploadproxy", rest);
+  return { ...service, metadata: { ...service.metadata, annotations: { "decant.dev/upload-proxy-url": url } } };
+}
+
 describe("uploadProxyURL", () => {
   for (const [what, objects, url, routeStatus] of [
     ["is the bare host of an admitted Route", [route("cdi-uploadproxy", "True")], HOST],
@@ -32,6 +39,12 @@ describe("uploadProxyURL", () => {
     ["prefers an Ingress, with its scheme", [route("cdi-uploadproxy", "True"), ingress], "https://ingress.example.org"],
     ["follows an Ingress where Routes do not exist", [ingress], "https://ingress.example.org", 404],
     ["follows an Ingress where Routes are forbidden", [ingress], "https://ingress.example.org", 403],
+    ["is a load balancer's address", [balancer({ ip: "192.0.2.1" })], "https://192.0.2.1"],
+    ["is a load balancer's name", [balancer({ hostname: HOST })], `https://${HOST}`],
+    ["has an IPv6 address and a port", [balancer({ ip: "2001:db8::1" }, { port: 444 })], "https://[2001:db8::1]:444"],
+    ["prefers an Ingress to a load balancer", [balancer({ hostname: HOST }), ingress], "https://ingress.example.org"],
+    ["prefers the Service's annotation", [balancer({}, { url: `https://${HOST}` }), ingress], `https://${HOST}`],
+    ["ignores an invalid annotation", [balancer({}, { url: "not a URL" })], undefined],
   ] as const) {
     it(what, async () => {
       await withFakeCluster(async ({ server }) => {
@@ -43,10 +56,27 @@ describe("uploadProxyURL", () => {
         await controller.stop();
         assert.equal(server.find("CDIConfig", "config").status.uploadProxyURL, url);
         const pem = Buffer.from(server.find("Secret", "decant-upload-proxy", "decant").data["tls.crt"], "base64");
-        if (url === HOST) assert.equal(new X509Certificate(pem).checkHost(HOST), HOST);
+        const host = url?.replaceAll(/^https:\/\/\[?|\].*/g, "") ?? "cdi-uploadproxy";
+        assert.equal(new X509Certificate(pem)[isIP(host) ? "checkIP" : "checkHost"](host), host);
       });
     });
   }
+});
+
+describe("a Gateway's CA ConfigMap", () => {
+  it("gets the current bundle, and is written once", async () => {
+    await withFakeCluster(async ({ server }) => {
+      server.create(objectOf(CONFIG_MAP, "decant-upload-proxy-ca", { data: { "ca.crt": "outdated" } }));
+      for (let run = 0; run < 2; run++) {
+        const controller = startController(server.connect());
+        await controller.started;
+        await controller.stop();
+      }
+      const { data } = server.find("ConfigMap", "decant-upload-proxy-ca", "decant");
+      assert.deepEqual(data, { "ca.crt": server.find("CDIConfig", "config").status.uploadProxyCA });
+      assert.equal(server.calls.filter((call) => isWrite(call) && call.kind === "ConfigMap").length, 1);
+    });
+  });
 });
 
 describe("the CDI object's status", () => {
