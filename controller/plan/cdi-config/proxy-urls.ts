@@ -8,6 +8,9 @@ import { UPLOAD_PROXY_SERVICE } from "../../api/names.ts";
 /** On the proxy's Service. The chart cannot write CDIConfig, which does not exist until the controller runs. */
 const URL_ANNOTATION = "decant.dev/upload-proxy-url";
 
+/** An option, because clients that reach the proxy through the API server may not reach its load balancer. */
+const PUBLISH_ANNOTATION = "decant.dev/publish-load-balancer";
+
 interface Service extends KubeObject {
   readonly spec?: { readonly ports?: readonly { readonly port: number }[] };
   readonly status?: {
@@ -61,8 +64,9 @@ function routeHost(routes: readonly Route[]): string | undefined {
 }
 
 function loadBalancerUrls(service: Service | undefined): readonly string[] {
-  const port = service?.spec?.ports?.[0]?.port ?? "";
-  return (service?.status?.loadBalancer?.ingress ?? [])
+  if (service?.metadata.annotations?.[PUBLISH_ANNOTATION] !== "true") return [];
+  const port = service.spec?.ports?.[0]?.port ?? "";
+  return (service.status?.loadBalancer?.ingress ?? [])
     .flatMap(({ hostname = "", ip = "" }) => [hostname, net.isIPv6(ip) ? `[${ip}]` : ip])
     .flatMap((host) => URL.parse(`https://${host}:${port}`)?.origin ?? []);
 }

@@ -71,6 +71,9 @@ decant.dev/upload-proxy-url: {{ quote . }}
 # OpenShift issues the certificate that its router trusts.
 service.beta.openshift.io/serving-cert-secret-name: decant-upload-proxy-tls
 {{- end }}
+{{- if (.loadBalancer).enabled }}
+decant.dev/publish-load-balancer: "true"
+{{- end }}
 {{- with and (.loadBalancer).enabled (.loadBalancer).annotations }}
 {{ toYaml . }}
 {{- end }}

@@ -25,15 +25,22 @@ const ingress = objectOf(INGRESS, "upload", {
   spec: { defaultBackend: { service: { name: "cdi-uploadproxy" } }, rules: [{ host: "ingress.example.org" }] },
 });
 
-function balancer(address: object, { port = 443, url = "" } = {}) {
+function balancer(address: object, { port = 443, url = "", publish = "true" } = {}) {
   const rest = { spec: { ports: [{ port }] }, status: { loadBalancer: { ingress: [address] } } };
   const service = objectOf(SERVICE, "cdi-uploadproxy", rest);
-  return { ...service, metadata: { ...service.metadata, annotations: { "decant.dev/upload-proxy-url": url } } };
+  return {
+    ...service,
+    metadata: {
+      ...service.metadata,
+      annotations: { "decant.dev/upload-proxy-url": url, "decant.dev/publish-load-balancer": publish },
+    },
+  };
 }
 
 describe("uploadProxyURL", () => {
   for (const [what, objects, url, routeStatus] of [
     ["is the bare host of an admitted Route", [route("cdi-uploadproxy", "True")], HOST],
+    ["is not a load balancer's unless that is asked for", [balancer({ ip: "192.0.2.1" }, { publish: "" })], undefined],
     ["ignores a rejected Route", [route("cdi-uploadproxy", "False")], undefined],
     ["ignores another Service's Route", [route("console", "True")], undefined],
     ["prefers an Ingress, with its scheme", [route("cdi-uploadproxy", "True"), ingress], "https://ingress.example.org"],
