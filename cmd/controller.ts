@@ -119,7 +119,7 @@ async function control(options: ControllerOptions, io: CommandIo): Promise<numbe
     const namespace = options.namespace ?? connection.namespace ?? DEFAULT_NAMESPACE;
     // A replica that restarts on the same host needs a new identity.
     const identity = `${os.hostname()}_${randomBytes(4).toString("hex")}`;
-    log.info("the controller starts", { server: connection.server, namespace, identity });
+    log.info("starting controller", { server: connection.server, namespace, identity });
     const settings = { ...given, workerImage: await findImage(connection) };
     const { signal } = io;
     const end = await runController({
@@ -134,11 +134,11 @@ async function control(options: ControllerOptions, io: CommandIo): Promise<numbe
       clock: systemClock,
       signal,
     });
-    if (end === "lost") log.error("the lease was lost: another replica may work by now, so this one ends");
-    else log.info("the controller ends, as it was told to");
+    if (end === "lost") log.error("lost leader lease; exiting");
+    else log.info("shutting down");
     return end === "stopped" ? EXIT_OK : EXIT_FAILED;
   } catch (error) {
-    log.error("the controller cannot go on", { error });
+    log.error("fatal error", { error });
     return EXIT_FAILED;
   }
 }

@@ -145,7 +145,7 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
       return installed.rollouts.length + installed.outages.length > 0 ? "again soon" : undefined;
     });
     await registerPopulators(client).catch((error: unknown) => log.warn("cannot register the populators", { error }));
-    void runPeriodically("cannot ask for the lease", parts, async () => {
+    void runPeriodically("cannot acquire leader lease", parts, async () => {
       otherController = await findOtherController(leader);
       if (otherController !== undefined) ending.abort();
     });
@@ -164,7 +164,7 @@ export async function runController(options: RunOptions): Promise<RunEnd> {
     for (const key of allKeys(cache)) queue.add(key);
     void pollProgress(progress, parts);
     isReady = true;
-    log.info("the cache is filled", cache.sizes());
+    log.info("cache synced", cache.sizes());
     options.onStarted?.();
     if (!shutdown.aborted) await new Promise((resolve) => shutdown.addEventListener("abort", resolve, { once: true }));
     await Promise.all([queue.stop(), ...reflectors]);
@@ -255,7 +255,7 @@ function startQueue({ cache, log, clock, metrics }: Parts, reconciler: Reconcile
     },
     onError: (key, error) => {
       metrics.countFailure(keyType(key));
-      log.error("a plan failed", { unit: key, error });
+      log.error("reconcile failed", { unit: key, error });
     },
     onWorked: (key, waitedMs, workedMs) => {
       metrics.observePlan(keyType(key), workedMs);
@@ -290,7 +290,7 @@ async function planCluster(reconciler: Reconciler, { cache, log, signal }: Parts
       // The API server ignores the status of a new object.
       await reconciler.work(key);
     } catch (error) {
-      log.error("a plan failed", { unit: key, error });
+      log.error("reconcile failed", { unit: key, error });
     }
   }
 }

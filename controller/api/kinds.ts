@@ -147,7 +147,7 @@ export function isCachedKind(name: string): name is CachedKind {
 /** @throws Error for a kind that is not in this file */
 export function kindOf(object: Pick<KubeObject, "apiVersion" | "kind">): Kind {
   const found = KINDS.find((one) => one.kind === object.kind && one.apiVersion === object.apiVersion);
-  if (found === undefined) throw new Error(`the controller knows no kind ${object.apiVersion} ${object.kind}`);
+  if (found === undefined) throw new Error(`unknown kind ${object.apiVersion} ${object.kind}`);
   return found;
 }
 

@@ -71,12 +71,12 @@ const hasOneAccessMode: Rule = {
 /** A data source needs an API group unless it is a PVC. */
 const hasGroup: Rule = {
   rule: "self.kind == 'PersistentVolumeClaim' || (has(self.apiGroup) && self.apiGroup != '')",
-  message: "give the apiGroup of what is referred to, unless it is a PersistentVolumeClaim",
+  message: "apiGroup is required unless kind is PersistentVolumeClaim",
 };
 
 const isLocal: Rule = {
   rule: "!has(self.__namespace__) || self.__namespace__ == ''",
-  message: "leave namespace out: only what is in the same namespace can be referred to",
+  message: "namespace must be empty: cross-namespace references are not supported",
 };
 
 const reference = {

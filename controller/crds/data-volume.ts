@@ -127,13 +127,13 @@ export const dataVolumeDefinition = define({
   statusSubresource: true,
   rules: growthRules("spec", "status.appliedSize"),
   columns: [
-    { name: "Phase", type: "string", jsonPath: ".status.phase", description: "How far it is" },
-    { name: "Progress", type: "string", jsonPath: ".status.progress", description: "How much has come, or N/A" },
+    { name: "Phase", type: "string", jsonPath: ".status.phase", description: "The current phase" },
+    { name: "Progress", type: "string", jsonPath: ".status.progress", description: "Progress in percent, or N/A" },
     {
       name: "Restarts",
       type: "integer",
       jsonPath: ".status.restartCount",
-      description: "How often the worker started again",
+      description: "The worker's restart count",
     },
     AGE,
   ],

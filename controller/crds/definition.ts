@@ -76,7 +76,7 @@ export const AGE: PrinterColumn = { name: "Age", type: "date", jsonPath: ".metad
 /** A root rule: the name is used as a label value. */
 export const hasShortName: Rule = {
   rule: `size(self.metadata.name) <= ${MAX_LABEL}`,
-  message: `give it a name of at most ${MAX_LABEL} characters`,
+  message: `the name must have at most ${MAX_LABEL} characters`,
 };
 
 export function define(definition: Definition): CustomResourceDefinition {

@@ -80,7 +80,7 @@ const schedule = text("When to poll the source, as a cron schedule in UTC; empty
   rules: [
     {
       rule: `self.matches('^$|^(TZ=\\\\S+ +|CRON_TZ=\\\\S+ +)?(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|@every [0-9a-z.]+|${FIELD}( +${FIELD}){4,6})$')`,
-      message: "give a cron line of five fields, as in 0 */12 * * *, or leave it empty",
+      message: "give a cron expression of five fields, as in 0 */12 * * *, or leave it empty",
     },
   ],
 });
@@ -125,7 +125,12 @@ export const dataImportCronDefinition = define({
   shortNames: ["dic", "dics"],
   inAll: true,
   columns: [
-    { name: "Format", type: "string", jsonPath: ".status.sourceFormat", description: "What images are kept as" },
+    {
+      name: "Format",
+      type: "string",
+      jsonPath: ".status.sourceFormat",
+      description: "The format of imports: pvc or snapshot",
+    },
   ],
   rules: [hasShortName, ...growthRules("spec.template.spec")],
   spec: withChangeAdvice(

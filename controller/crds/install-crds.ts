@@ -39,9 +39,10 @@ export async function installCrds(options: InstallOptions): Promise<void> {
         log.warn("waiting for a terminating CRD", { name, remedy: "run decant doctor --cluster" });
       reported.add(name);
     }
-    if (decision.actions.length > 0) log.info("CRDs are brought up to date", { count: decision.actions.length });
+    if (decision.actions.length > 0) log.info("updated CRDs", { count: decision.actions.length });
     const execution = await execute(decision.actions, options);
-    if (execution.end === "rejected") throw new Refusal(`the API server refuses a CRD: ${execution.rejection.message}`);
+    if (execution.end === "rejected")
+      throw new Refusal(`the API server rejected a CRD: ${execution.rejection.message}`);
     if (execution.end === "failed") throw execution.error;
     await sleep(POLL_MS);
   }

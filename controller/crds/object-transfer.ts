@@ -23,22 +23,22 @@ export const objectTransferDefinition = define({
         source: immutable(
           object(
             {
-              apiVersion: text("Of what is moved."),
-              kind: oneOf(["DataVolume", "PersistentVolumeClaim"], "The kind of what is moved."),
-              namespace: nameOf("The namespace of what is moved.", { minLength: 1 }),
-              name: nameOf("The name of what is moved.", { minLength: 1 }),
+              apiVersion: text("The API version of the source."),
+              kind: oneOf(["DataVolume", "PersistentVolumeClaim"], "The kind of the source."),
+              namespace: nameOf("The namespace of the source.", { minLength: 1 }),
+              name: nameOf("The name of the source.", { minLength: 1 }),
               requiredAnnotations: map(text("A value."), "Annotations that it must have.", {
                 maxProperties: MAX_ENTRIES,
               }),
             },
-            { description: "What is moved.", required: ["kind", "namespace", "name"] },
+            { description: "The object to move.", required: ["kind", "namespace", "name"] },
           ),
         ),
         target: immutable(
           object(
             { namespace: nameOf("The new namespace."), name: nameOf("The new name.") },
             {
-              description: "Where it goes.",
+              description: "The destination.",
               rules: [
                 {
                   rule: `(${nonEmptyString("self.__namespace__")}) || (${nonEmptyString("self.name")})`,
@@ -50,7 +50,7 @@ export const objectTransferDefinition = define({
         ),
         parentName: nameOf("The transfer that this one is a part of."),
       },
-      { description: "What is moved, and where to.", required: ["source", "target"] },
+      { description: "The source and the destination.", required: ["source", "target"] },
     ),
   ),
   status: object(

@@ -10,7 +10,9 @@ const MAX_HEADERS = 64;
 /** The usual limit of HTTP servers. */
 const MAX_HEADER = 8192;
 
-const secretRef = nameOf("A Secret with accessKeyId and secretKey, in the same namespace.");
+const secretRef = nameOf(
+  "A Secret in the same namespace with accessKeyId and secretKey, or a basic-auth or image pull Secret.",
+);
 const certConfigMap = nameOf("A ConfigMap in the same namespace with CA certificates to trust.");
 const insecureSkipVerify = flag("Skip TLS certificate verification.");
 
@@ -107,7 +109,7 @@ const imageio = object(
       { rule: nonEmptyString("self.secretRef"), message: "give a secretRef with the engine's user and password" },
       {
         rule: `(${nonEmptyString("self.certConfigMap")}) || (${isTrue("self.insecureSkipVerify")})`,
-        message: "give a certConfigMap with the engine's authority, or set insecureSkipVerify",
+        message: "give a certConfigMap with the engine's CA certificate, or set insecureSkipVerify",
       },
     ],
   },
@@ -121,8 +123,8 @@ const vddk = object(
     thumbprint: text("The thumbprint of the server's certificate."),
     secretRef,
     certConfigMap,
-    initImageURL: text("A container image that holds VMware's library.", { maxLength: MAX_URL }),
-    extraArgs: nameOf("A ConfigMap with settings for VMware's library."),
+    initImageURL: text("A container image that holds VMware's VDDK.", { maxLength: MAX_URL }),
+    extraArgs: nameOf("A ConfigMap with settings for VMware's VDDK."),
   },
   {
     description: "From VMware vSphere.",

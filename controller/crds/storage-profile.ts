@@ -27,7 +27,7 @@ const claimPropertySet = object(
         maxItems: ACCESS_MODES.length,
       }),
       "x-kubernetes-validations": [
-        { rule: `self.all(mode, mode in ${modes})`, message: `give access modes out of ${ACCESS_MODES.join(", ")}` },
+        { rule: `self.all(mode, mode in ${modes})`, message: `access modes must be among ${ACCESS_MODES.join(", ")}` },
       ],
     },
     volumeMode: oneOf(VOLUME_MODES, "Filesystem or Block."),

@@ -10,7 +10,7 @@ import type { Rule, Schema } from "./schema.ts";
 /** Field names that are reserved in CEL and must be escaped with underscores. */
 const RESERVED = ["namespace"];
 
-const UNCHANGED_MESSAGE = "the spec cannot be changed; delete the object and create it anew";
+const UNCHANGED_MESSAGE = "the spec cannot be changed; delete the object and create it again";
 
 /** Replaces that advice throughout the spec of a kind whose deletion can cost data. */
 export function withChangeAdvice(spec: Schema, advice: string): Schema {

@@ -26,7 +26,7 @@ const importRules: readonly Rule[] = [
   { rule: "has(self.source)", message: "give a source" },
   {
     rule: `!(${nonEmptyList("self.checkpoints")}) || (${nonEmptyString("self.targetClaim")})`,
-    message: "give the targetClaim that an import in stages is for",
+    message: "targetClaim is required for a multi-stage import",
   },
   noArchiveRule,
   unchangedRule(importProperties),

@@ -52,7 +52,7 @@ export async function connect(options: ConnectionOptions): Promise<Connection> {
   const { cluster, user, namespace } = await findCluster(options);
   const { protocol } = new URL(cluster.server);
   if (protocol !== "https:" && protocol !== "http:")
-    throw new Refusal(`${cluster.server} is no address of an API server`);
+    throw new Refusal(`${cluster.server} is not a valid API server URL`);
   const server = cluster.server.replace(/\/+$/, "");
   const isSecure = protocol === "https:";
   let caVersion = fileVersion(cluster.caFile);
@@ -94,10 +94,12 @@ interface FoundCluster {
 async function findCluster({ kubeconfig, context, env }: ConnectionOptions): Promise<FoundCluster> {
   if (kubeconfig !== undefined && kubeconfig !== "")
     return await readKubeconfig(kubeconfig.split(path.delimiter), context);
-  if (context !== undefined) throw new Refusal(`there is no kubeconfig file to find the context ${context} in`);
+  if (context !== undefined) throw new Refusal(`cannot use the context ${context}: no kubeconfig file was found`);
   const [host, port] = [env["KUBERNETES_SERVICE_HOST"], env["KUBERNETES_SERVICE_PORT"]];
   if (host === undefined || port === undefined) {
-    throw new Refusal("there is no cluster: this is no pod, and neither --kubeconfig nor KUBECONFIG names a file");
+    throw new Refusal(
+      "no cluster is configured: not running in a pod, and neither --kubeconfig nor KUBECONFIG names a file",
+    );
   }
   const namespaceFile = `${SERVICE_ACCOUNT}/namespace`;
   return {
@@ -133,7 +135,7 @@ async function readOneKubeconfig(file: string) {
   if (fs.statSync(file).size > MAX_KUBECONFIG_BYTES) throw new Refusal(`${file} is too large for a kubeconfig file`);
   const { load } = await import("js-yaml");
   const found = load(fs.readFileSync(file, "utf8")) as Readonly<Record<string, unknown>> | null | undefined;
-  if (typeof found !== "object" || found === null) throw new Refusal(`${file} is no kubeconfig file`);
+  if (typeof found !== "object" || found === null) throw new Refusal(`${file} is not a valid kubeconfig`);
   const list = (name: string): unknown => (Array.isArray(found[name]) ? found[name] : []);
   const absolute = (name: string | undefined): string | undefined =>
     isText(name) ? path.resolve(path.dirname(file), name) : undefined;
@@ -210,7 +212,8 @@ async function newAgent(
 ): Promise<http.Agent> {
   const settings = { ...options, keepAlive: true, keepAliveMsecs: 30_000 };
   if (!isText(proxyUrl)) return isSecure ? new https.Agent(settings) : new http.Agent(settings);
-  if (!/^https?:/.test(proxyUrl)) throw new Refusal("only a proxy that speaks HTTP can stand before an API server");
+  if (!/^https?:/.test(proxyUrl))
+    throw new Refusal("unsupported proxy scheme: use an http or https proxy for the API server");
   if (!isSecure) return new (await import("http-proxy-agent")).HttpProxyAgent(proxyUrl, settings);
   return new (await import("https-proxy-agent")).HttpsProxyAgent(proxyUrl, settings);
 }

@@ -53,7 +53,7 @@ export class EventWriter {
     const { kind, metadata } = action.on;
     const { type, reason } = action;
     if (type === "Warning") {
-      log.info("a warning is told", { kind, namespace: metadata.namespace, name: metadata.name, reason, message });
+      log.info("warning event recorded", { kind, namespace: metadata.namespace, name: metadata.name, reason, message });
     }
     const key = JSON.stringify([metadata.uid ?? metadata.name, type, reason, message]);
     const before = this.#written.get(key);

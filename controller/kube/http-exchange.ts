@@ -37,8 +37,8 @@ export async function sendRequest(options: HttpRequest): Promise<HttpResponse> {
     const { request: send } = url.startsWith("https:") ? https : http;
     const length = body === undefined ? {} : { "content-length": String(Buffer.byteLength(body)) };
     const request = send(url, { method, agent, headers: { ...headers, ...length } });
-    const abort = (): void => void request.destroy(new Error("it was broken off"));
-    const timer = setTimeout(() => request.destroy(new Error(`no answer in ${timeoutMs} ms`)), timeoutMs);
+    const abort = (): void => void request.destroy(new Error("the request was aborted"));
+    const timer = setTimeout(() => request.destroy(new Error(`no response within ${timeoutMs} ms`)), timeoutMs);
     signal?.addEventListener("abort", abort);
     request.on("close", () => {
       clearTimeout(timer);
@@ -66,7 +66,7 @@ export async function readText(response: Pick<HttpResponse, "body" | "drop">, ma
     length += piece.length;
     if (length > maxBytes) {
       response.drop();
-      throw new ResponseTooLarge(`an answer is longer than ${maxBytes} bytes`);
+      throw new ResponseTooLarge(`the response exceeds ${maxBytes} bytes`);
     }
     pieces.push(piece);
   }

@@ -36,5 +36,5 @@ export async function* jsonLines(pieces: AsyncIterable<Uint8Array>, maxLineBytes
 }
 
 function tooLong(maxLineBytes: number): Error {
-  return new Error(`a line of a watch is longer than ${maxLineBytes} bytes`);
+  return new Error(`a watch event exceeds ${maxLineBytes} bytes`);
 }

@@ -73,7 +73,7 @@ class JsonText {
 
   add(part: Uint8Array): void {
     this.#length += part.length;
-    if (this.#length > this.#maxBytes) throw new Error(`an object of a list is longer than ${this.#maxBytes} bytes`);
+    if (this.#length > this.#maxBytes) throw new Error(`a list item exceeds ${this.#maxBytes} bytes`);
     // Copied if short: a view would keep its whole piece alive.
     this.#parts.push(part.length < part.buffer.byteLength / 2 ? Buffer.from(part) : part);
   }

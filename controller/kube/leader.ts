@@ -91,16 +91,16 @@ export async function becomeLeader(options: LeaderOptions): Promise<void> {
       const hasExpired = lease !== undefined && now() - seen.at > durationMs(lease.spec);
       if (isFree || hasExpired) {
         await acquire(lease, options);
-        log.info("this replica works", { identity });
+        log.info("acquired leader lease", { identity });
         return;
       }
       const { holderIdentity } = lease.spec ?? {};
-      if (holder !== holderIdentity) log.info("another replica works, and this one waits", { holder: holderIdentity });
+      if (holder !== holderIdentity) log.info("waiting for leader lease", { holder: holderIdentity });
       holder = holderIdentity ?? undefined;
     } catch (error) {
       // Another replica won, or the API server is unreachable. Both are retried.
       if (!(error instanceof ApiError && (error.isConflict || error.alreadyExists))) {
-        log.warn("cannot ask for the lease", { error });
+        log.warn("cannot acquire leader lease", { error });
       }
     }
     await sleep(RETRY_PERIOD_MS);
@@ -128,7 +128,7 @@ export async function stayLeader(options: LeaderOptions): Promise<"lost" | "stop
       if (renewal === "taken") return "lost";
     } catch (error) {
       if (signal.aborted) return "stopped";
-      log.warn("cannot renew the lease", { error });
+      log.warn("cannot renew leader lease", { error });
     }
     if (now() - renewedAt >= RENEW_DEADLINE_MS) return "lost";
   }
@@ -149,7 +149,7 @@ export async function releaseLease(options: LeaderOptions): Promise<void> {
     if (lease?.spec?.holderIdentity !== options.identity) return;
     await options.client.patch(keyOf(lease), { spec: { holderIdentity: "" } }, preconditions(lease));
   } catch (error) {
-    options.log.warn("cannot give the lease back", { error });
+    options.log.warn("cannot release leader lease", { error });
   }
 }
 

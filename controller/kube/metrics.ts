@@ -35,29 +35,29 @@ export function createMetrics({ queue, cache }: MetricsSources): Metrics {
   collectDefaultMetrics({ register: registry });
   const calls = new Counter({
     name: "decant_controller_api_calls_total",
-    help: "Calls of the Kubernetes API",
+    help: "Requests to the Kubernetes API",
     labelNames: ["verb", "kind"],
     registers,
   });
   const plans = new Histogram({
     name: "decant_controller_reconcile_seconds",
-    help: "Time from taking a key off the queue until its actions are done",
+    help: "Duration of reconciles",
     labelNames: ["of"],
     buckets: BUCKETS_SECONDS,
     registers,
   });
   const failures = new Counter({
     name: "decant_controller_reconcile_failures_total",
-    help: "Keys that have to be planned again because an action failed",
+    help: "Reconciles that failed and are retried",
     labelNames: ["of"],
     registers,
   });
-  const leading = new Gauge({ name: "decant_controller_leading", help: "1 in the replica that works", registers });
-  gauge("decant_controller_queue_depth", "Keys that wait to be planned", [], () => [[{}, queue()?.depth ?? 0]]);
-  gauge("decant_controller_queue_scheduled", "Keys that are planned again later", [], () => [
+  const leading = new Gauge({ name: "decant_controller_leading", help: "1 in the leader", registers });
+  gauge("decant_controller_queue_depth", "Keys in the work queue", [], () => [[{}, queue()?.depth ?? 0]]);
+  gauge("decant_controller_queue_scheduled", "Keys that are requeued after a delay", [], () => [
     [{}, queue()?.scheduled ?? 0],
   ]);
-  gauge("decant_controller_objects", "Objects in memory", ["kind"], () =>
+  gauge("decant_controller_objects", "Cached objects", ["kind"], () =>
     Object.entries(cache.sizes()).map(([kind, size]) => [{ kind }, size]),
   );
   const importsHelp = "DataVolumes by phase, and by the reason of their Running condition";

@@ -15,9 +15,7 @@ const CONTAINER = "controller";
 export async function ownImage(client: Pick<ApiClient, "get">, namespace: string, name: string): Promise<string> {
   const image = imageOf(await find(client, namespace, name));
   if (image !== undefined) return image;
-  throw new Refusal(
-    `pod ${namespace}/${name} has no container ${CONTAINER}: name the image of workers by --worker-image`,
-  );
+  throw new Refusal(`pod ${namespace}/${name} has no container ${CONTAINER}: set --worker-image`);
 }
 
 async function find(client: Pick<ApiClient, "get">, namespace: string, name: string): Promise<KubeObject> {
@@ -25,7 +23,7 @@ async function find(client: Pick<ApiClient, "get">, namespace: string, name: str
     return await client.get(CACHED_KINDS.Pod, name, namespace);
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    throw new Refusal(`cannot read pod ${namespace}/${name} for the image of workers: ${error.message}`, {
+    throw new Refusal(`cannot read pod ${namespace}/${name} to find the worker image: ${error.message}`, {
       cause: error,
     });
   }

@@ -42,7 +42,7 @@ export class ProxyCopies {
       if (!differs) this.#seen.set(uid, certificates);
       return copy as ConfigMap;
     } catch (error) {
-      this.#options.log.warn("cannot read the proxy's certificates beside a claim", { namespace, claim: name, error });
+      this.#options.log.warn("cannot read the copy of the proxy's CA ConfigMap", { namespace, claim: name, error });
       return undefined;
     }
   }

@@ -258,7 +258,7 @@ export class Reconciler {
     const waitMs = nextDelayMs(BACKOFF, this.#rejections.get(key)?.waitMs);
     this.#rejections.delete(key);
     this.#rejections.set(key, { rejection, waitMs, until: now() + waitMs });
-    if (rejection.reason !== NAMESPACE_TERMINATING) log.warn("the API server refused", { unit: key, ...rejection });
+    if (rejection.reason !== NAMESPACE_TERMINATING) log.warn("API request rejected", { unit: key, ...rejection });
     return { result: "done", requeueAfterMs: 0 };
   }
 
@@ -269,7 +269,7 @@ export class Reconciler {
     }
     if (execution.end === "rejected") return { result: "done", requeueAfterMs };
     if (execution.end === "failed") log.warn("an action failed", { unit: key, error: execution.error });
-    else log.detail("somebody else changed an object first", { unit: key });
+    else log.detail("update conflict", { unit: key });
     return { result: "failed" };
   }
 }

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 4000-bd37f285ce06
+    decant.dev/schema: 4000-36ce1602667b
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -28,7 +28,7 @@ spec:
         - name: Format
           type: string
           jsonPath: .status.sourceFormat
-          description: What images are kept as
+          description: "The format of imports: pvc or snapshot"
       schema:
         openAPIV3Schema:
           type: object
@@ -118,7 +118,7 @@ spec:
                                       message: give a complete URL that starts with http:// or https://
                                 secretRef:
                                   type: string
-                                  description: A Secret with accessKeyId and secretKey, in the same namespace.
+                                  description: A Secret in the same namespace with accessKeyId and secretKey, or a basic-auth or image pull Secret.
                                   maxLength: 253
                                 certConfigMap:
                                   type: string
@@ -170,7 +170,7 @@ spec:
                                       message: give a complete URL that starts with http:// or https:// or s3://
                                 secretRef:
                                   type: string
-                                  description: A Secret with accessKeyId and secretKey, in the same namespace.
+                                  description: A Secret in the same namespace with accessKeyId and secretKey, or a basic-auth or image pull Secret.
                                   maxLength: 253
                                 certConfigMap:
                                   type: string
@@ -223,7 +223,7 @@ spec:
                                     - node
                                 secretRef:
                                   type: string
-                                  description: A Secret with accessKeyId and secretKey, in the same namespace.
+                                  description: A Secret in the same namespace with accessKeyId and secretKey, or a basic-auth or image pull Secret.
                                   maxLength: 253
                                 certConfigMap:
                                   type: string
@@ -273,7 +273,7 @@ spec:
                                   minLength: 1
                                 secretRef:
                                   type: string
-                                  description: A Secret with accessKeyId and secretKey, in the same namespace.
+                                  description: A Secret in the same namespace with accessKeyId and secretKey, or a basic-auth or image pull Secret.
                                   maxLength: 253
                                 certConfigMap:
                                   type: string
@@ -286,7 +286,7 @@ spec:
                                 - rule: has(self.secretRef) && self.secretRef != ''
                                   message: give a secretRef with the engine's user and password
                                 - rule: (has(self.certConfigMap) && self.certConfigMap != '') || (has(self.insecureSkipVerify) && self.insecureSkipVerify)
-                                  message: give a certConfigMap with the engine's authority, or set insecureSkipVerify
+                                  message: give a certConfigMap with the engine's CA certificate, or set insecureSkipVerify
                                 - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.diskId) && has(oldSelf.diskId) ? self.diskId == oldSelf.diskId : (!has(self.diskId) || self.diskId == '') && (!has(oldSelf.diskId) || oldSelf.diskId == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')) && (has(self.certConfigMap) && has(oldSelf.certConfigMap) ? self.certConfigMap == oldSelf.certConfigMap : (!has(self.certConfigMap) || self.certConfigMap == '') && (!has(oldSelf.certConfigMap) || oldSelf.certConfigMap == '')) && (has(self.insecureSkipVerify) && has(oldSelf.insecureSkipVerify) ? self.insecureSkipVerify == oldSelf.insecureSkipVerify : has(self.insecureSkipVerify) == has(oldSelf.insecureSkipVerify)))"
                                   message: the spec cannot be changed; delete the DataImportCron with --cascade=orphan, which keeps its imported disks, and create it again
                             vddk:
@@ -314,7 +314,7 @@ spec:
                                   maxLength: 4096
                                 secretRef:
                                   type: string
-                                  description: A Secret with accessKeyId and secretKey, in the same namespace.
+                                  description: A Secret in the same namespace with accessKeyId and secretKey, or a basic-auth or image pull Secret.
                                   maxLength: 253
                                 certConfigMap:
                                   type: string
@@ -322,11 +322,11 @@ spec:
                                   maxLength: 253
                                 initImageURL:
                                   type: string
-                                  description: A container image that holds VMware's library.
+                                  description: A container image that holds VMware's VDDK.
                                   maxLength: 16384
                                 extraArgs:
                                   type: string
-                                  description: A ConfigMap with settings for VMware's library.
+                                  description: A ConfigMap with settings for VMware's VDDK.
                                   maxLength: 253
                               x-kubernetes-validations:
                                 - rule: has(self.url) && self.url != ''
@@ -537,7 +537,7 @@ spec:
                                   minLength: 1
                               x-kubernetes-validations:
                                 - rule: self.kind == 'PersistentVolumeClaim' || (has(self.apiGroup) && self.apiGroup != '')
-                                  message: give the apiGroup of what is referred to, unless it is a PersistentVolumeClaim
+                                  message: apiGroup is required unless kind is PersistentVolumeClaim
                             dataSourceRef:
                               type: object
                               description: A data source for another populator, or for the storage driver.
@@ -565,9 +565,9 @@ spec:
                                   maxLength: 253
                               x-kubernetes-validations:
                                 - rule: self.kind == 'PersistentVolumeClaim' || (has(self.apiGroup) && self.apiGroup != '')
-                                  message: give the apiGroup of what is referred to, unless it is a PersistentVolumeClaim
+                                  message: apiGroup is required unless kind is PersistentVolumeClaim
                                 - rule: "!has(self.__namespace__) || self.__namespace__ == ''"
-                                  message: "leave namespace out: only what is in the same namespace can be referred to"
+                                  message: "namespace must be empty: cross-namespace references are not supported"
                             volumeAttributesClassName:
                               type: string
                               description: The volume attributes class.
@@ -704,7 +704,7 @@ spec:
                                   minLength: 1
                               x-kubernetes-validations:
                                 - rule: self.kind == 'PersistentVolumeClaim' || (has(self.apiGroup) && self.apiGroup != '')
-                                  message: give the apiGroup of what is referred to, unless it is a PersistentVolumeClaim
+                                  message: apiGroup is required unless kind is PersistentVolumeClaim
                             dataSourceRef:
                               type: object
                               description: A data source for another populator, or for the storage driver.
@@ -732,9 +732,9 @@ spec:
                                   maxLength: 253
                               x-kubernetes-validations:
                                 - rule: self.kind == 'PersistentVolumeClaim' || (has(self.apiGroup) && self.apiGroup != '')
-                                  message: give the apiGroup of what is referred to, unless it is a PersistentVolumeClaim
+                                  message: apiGroup is required unless kind is PersistentVolumeClaim
                                 - rule: "!has(self.__namespace__) || self.__namespace__ == ''"
-                                  message: "leave namespace out: only what is in the same namespace can be referred to"
+                                  message: "namespace must be empty: cross-namespace references are not supported"
                           x-kubernetes-validations:
                             - rule: "!(has(self.resources) && has(self.resources.requests) && 'storage' in self.resources.requests) || (isQuantity(string(self.resources.requests['storage'])) && !quantity(string(self.resources.requests['storage'])).isLessThan(quantity('1Mi')))"
                               message: resources.requests.storage must be at least 1Mi
@@ -866,7 +866,7 @@ spec:
                   maxLength: 256
                   x-kubernetes-validations:
                     - rule: self.matches('^$|^(TZ=\\S+ +|CRON_TZ=\\S+ +)?(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|@every [0-9a-z.]+|[0-9A-Za-z*/,?#-]+( +[0-9A-Za-z*/,?#-]+){4,6})$')
-                      message: give a cron line of five fields, as in 0 */12 * * *, or leave it empty
+                      message: give a cron expression of five fields, as in 0 */12 * * *, or leave it empty
                 garbageCollect:
                   type: string
                   description: Whether old images are deleted; Outdated is the default.
@@ -1003,7 +1003,7 @@ spec:
                   x-kubernetes-list-type: atomic
           x-kubernetes-validations:
             - rule: size(self.metadata.name) <= 63
-              message: give it a name of at most 63 characters
+              message: the name must have at most 63 characters
             - rule: "!(has(oldSelf.spec) && has(oldSelf.spec.template) && has(oldSelf.spec.template.spec) && has(oldSelf.spec.template.spec.pvc) && has(oldSelf.spec.template.spec.pvc.resources) && has(oldSelf.spec.template.spec.pvc.resources.requests) && 'storage' in oldSelf.spec.template.spec.pvc.resources.requests) || (has(self.spec) && has(self.spec.template) && has(self.spec.template.spec) && has(self.spec.template.spec.pvc) && has(self.spec.template.spec.pvc.resources) && has(self.spec.template.spec.pvc.resources.requests) && 'storage' in self.spec.template.spec.pvc.resources.requests && (!quantity(string(self.spec.template.spec.pvc.resources.requests['storage'])).isLessThan(quantity(string(oldSelf.spec.template.spec.pvc.resources.requests['storage'])))))"
               message: "the spec cannot be changed to a smaller size, or to none: pvc.resources.requests.storage can only be raised"
             - rule: "!(has(oldSelf.spec) && has(oldSelf.spec.template) && has(oldSelf.spec.template.spec) && has(oldSelf.spec.template.spec.storage) && has(oldSelf.spec.template.spec.storage.resources) && has(oldSelf.spec.template.spec.storage.resources.requests) && 'storage' in oldSelf.spec.template.spec.storage.resources.requests) || (has(self.spec) && has(self.spec.template) && has(self.spec.template.spec) && has(self.spec.template.spec.storage) && has(self.spec.template.spec.storage.resources) && has(self.spec.template.spec.storage.resources.requests) && 'storage' in self.spec.template.spec.storage.resources.requests && (!quantity(string(self.spec.template.spec.storage.resources.requests['storage'])).isLessThan(quantity(string(oldSelf.spec.template.spec.storage.resources.requests['storage'])))))"

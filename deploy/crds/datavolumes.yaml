@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 4000-4be303e2b1d1
+    decant.dev/schema: 4000-1330ba4988b0
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -30,15 +30,15 @@ spec:
         - name: Phase
           type: string
           jsonPath: .status.phase
-          description: How far it is
+          description: The current phase
         - name: Progress
           type: string
           jsonPath: .status.progress
-          description: How much has come, or N/A
+          description: Progress in percent, or N/A
         - name: Restarts
           type: integer
           jsonPath: .status.restartCount
-          description: How often the worker started again
+          description: The worker's restart count
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
@@ -78,7 +78,7 @@ spec:
                               message: give a complete URL that starts with http:// or https://
                         secretRef:
                           type: string
-                          description: A Secret with accessKeyId and secretKey, in the same namespace.
+                          description: A Secret in the same namespace with accessKeyId and secretKey, or a basic-auth or image pull Secret.
                           maxLength: 253
                         certConfigMap:
                           type: string
@@ -130,7 +130,7 @@ spec:
                               message: give a complete URL that starts with http:// or https:// or s3://
                         secretRef:
                           type: string
-                          description: A Secret with accessKeyId and secretKey, in the same namespace.
+                          description: A Secret in the same namespace with accessKeyId and secretKey, or a basic-auth or image pull Secret.
                           maxLength: 253
                         certConfigMap:
                           type: string
@@ -183,7 +183,7 @@ spec:
                             - node
                         secretRef:
                           type: string
-                          description: A Secret with accessKeyId and secretKey, in the same namespace.
+                          description: A Secret in the same namespace with accessKeyId and secretKey, or a basic-auth or image pull Secret.
                           maxLength: 253
                         certConfigMap:
                           type: string
@@ -233,7 +233,7 @@ spec:
                           minLength: 1
                         secretRef:
                           type: string
-                          description: A Secret with accessKeyId and secretKey, in the same namespace.
+                          description: A Secret in the same namespace with accessKeyId and secretKey, or a basic-auth or image pull Secret.
                           maxLength: 253
                         certConfigMap:
                           type: string
@@ -246,7 +246,7 @@ spec:
                         - rule: has(self.secretRef) && self.secretRef != ''
                           message: give a secretRef with the engine's user and password
                         - rule: (has(self.certConfigMap) && self.certConfigMap != '') || (has(self.insecureSkipVerify) && self.insecureSkipVerify)
-                          message: give a certConfigMap with the engine's authority, or set insecureSkipVerify
+                          message: give a certConfigMap with the engine's CA certificate, or set insecureSkipVerify
                         - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.diskId) && has(oldSelf.diskId) ? self.diskId == oldSelf.diskId : (!has(self.diskId) || self.diskId == '') && (!has(oldSelf.diskId) || oldSelf.diskId == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')) && (has(self.certConfigMap) && has(oldSelf.certConfigMap) ? self.certConfigMap == oldSelf.certConfigMap : (!has(self.certConfigMap) || self.certConfigMap == '') && (!has(oldSelf.certConfigMap) || oldSelf.certConfigMap == '')) && (has(self.insecureSkipVerify) && has(oldSelf.insecureSkipVerify) ? self.insecureSkipVerify == oldSelf.insecureSkipVerify : has(self.insecureSkipVerify) == has(oldSelf.insecureSkipVerify)))"
                           message: the spec cannot be changed; only its size can be raised, so use another name. Deleting a DataVolume destroys its PVC and all data on it
                     vddk:
@@ -274,7 +274,7 @@ spec:
                           maxLength: 4096
                         secretRef:
                           type: string
-                          description: A Secret with accessKeyId and secretKey, in the same namespace.
+                          description: A Secret in the same namespace with accessKeyId and secretKey, or a basic-auth or image pull Secret.
                           maxLength: 253
                         certConfigMap:
                           type: string
@@ -282,11 +282,11 @@ spec:
                           maxLength: 253
                         initImageURL:
                           type: string
-                          description: A container image that holds VMware's library.
+                          description: A container image that holds VMware's VDDK.
                           maxLength: 16384
                         extraArgs:
                           type: string
-                          description: A ConfigMap with settings for VMware's library.
+                          description: A ConfigMap with settings for VMware's VDDK.
                           maxLength: 253
                       x-kubernetes-validations:
                         - rule: has(self.url) && self.url != ''
@@ -497,7 +497,7 @@ spec:
                           minLength: 1
                       x-kubernetes-validations:
                         - rule: self.kind == 'PersistentVolumeClaim' || (has(self.apiGroup) && self.apiGroup != '')
-                          message: give the apiGroup of what is referred to, unless it is a PersistentVolumeClaim
+                          message: apiGroup is required unless kind is PersistentVolumeClaim
                     dataSourceRef:
                       type: object
                       description: A data source for another populator, or for the storage driver.
@@ -525,9 +525,9 @@ spec:
                           maxLength: 253
                       x-kubernetes-validations:
                         - rule: self.kind == 'PersistentVolumeClaim' || (has(self.apiGroup) && self.apiGroup != '')
-                          message: give the apiGroup of what is referred to, unless it is a PersistentVolumeClaim
+                          message: apiGroup is required unless kind is PersistentVolumeClaim
                         - rule: "!has(self.__namespace__) || self.__namespace__ == ''"
-                          message: "leave namespace out: only what is in the same namespace can be referred to"
+                          message: "namespace must be empty: cross-namespace references are not supported"
                     volumeAttributesClassName:
                       type: string
                       description: The volume attributes class.
@@ -664,7 +664,7 @@ spec:
                           minLength: 1
                       x-kubernetes-validations:
                         - rule: self.kind == 'PersistentVolumeClaim' || (has(self.apiGroup) && self.apiGroup != '')
-                          message: give the apiGroup of what is referred to, unless it is a PersistentVolumeClaim
+                          message: apiGroup is required unless kind is PersistentVolumeClaim
                     dataSourceRef:
                       type: object
                       description: A data source for another populator, or for the storage driver.
@@ -692,9 +692,9 @@ spec:
                           maxLength: 253
                       x-kubernetes-validations:
                         - rule: self.kind == 'PersistentVolumeClaim' || (has(self.apiGroup) && self.apiGroup != '')
-                          message: give the apiGroup of what is referred to, unless it is a PersistentVolumeClaim
+                          message: apiGroup is required unless kind is PersistentVolumeClaim
                         - rule: "!has(self.__namespace__) || self.__namespace__ == ''"
-                          message: "leave namespace out: only what is in the same namespace can be referred to"
+                          message: "namespace must be empty: cross-namespace references are not supported"
                   x-kubernetes-validations:
                     - rule: "!(has(self.resources) && has(self.resources.requests) && 'storage' in self.resources.requests) || (isQuantity(string(self.resources.requests['storage'])) && !quantity(string(self.resources.requests['storage'])).isLessThan(quantity('1Mi')))"
                       message: resources.requests.storage must be at least 1Mi

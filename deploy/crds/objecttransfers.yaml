@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 4000-dee539d9b2e3
+    decant.dev/schema: 4000-27d4a2f4764b
 spec:
   group: cdi.kubevirt.io
   scope: Cluster
@@ -46,14 +46,14 @@ spec:
               type: object
             spec:
               type: object
-              description: What is moved, and where to.
+              description: The source and the destination.
               required:
                 - source
                 - target
               properties:
                 source:
                   type: object
-                  description: What is moved.
+                  description: The object to move.
                   required:
                     - kind
                     - namespace
@@ -61,22 +61,22 @@ spec:
                   properties:
                     apiVersion:
                       type: string
-                      description: Of what is moved.
+                      description: The API version of the source.
                       maxLength: 4096
                     kind:
                       type: string
-                      description: The kind of what is moved.
+                      description: The kind of the source.
                       enum:
                         - DataVolume
                         - PersistentVolumeClaim
                     namespace:
                       type: string
-                      description: The namespace of what is moved.
+                      description: The namespace of the source.
                       maxLength: 253
                       minLength: 1
                     name:
                       type: string
-                      description: The name of what is moved.
+                      description: The name of the source.
                       maxLength: 253
                       minLength: 1
                     requiredAnnotations:
@@ -89,10 +89,10 @@ spec:
                         maxLength: 4096
                   x-kubernetes-validations:
                     - rule: "self == oldSelf || ((has(self.apiVersion) && has(oldSelf.apiVersion) ? self.apiVersion == oldSelf.apiVersion : (!has(self.apiVersion) || self.apiVersion == '') && (!has(oldSelf.apiVersion) || oldSelf.apiVersion == '')) && (has(self.kind) && has(oldSelf.kind) ? self.kind == oldSelf.kind : (!has(self.kind) || self.kind == '') && (!has(oldSelf.kind) || oldSelf.kind == '')) && (has(self.__namespace__) && has(oldSelf.__namespace__) ? self.__namespace__ == oldSelf.__namespace__ : (!has(self.__namespace__) || self.__namespace__ == '') && (!has(oldSelf.__namespace__) || oldSelf.__namespace__ == '')) && (has(self.name) && has(oldSelf.name) ? self.name == oldSelf.name : (!has(self.name) || self.name == '') && (!has(oldSelf.name) || oldSelf.name == '')) && (has(self.requiredAnnotations) && has(oldSelf.requiredAnnotations) ? self.requiredAnnotations == oldSelf.requiredAnnotations : (!has(self.requiredAnnotations) || size(self.requiredAnnotations) == 0) && (!has(oldSelf.requiredAnnotations) || size(oldSelf.requiredAnnotations) == 0)))"
-                      message: the spec cannot be changed; delete the object and create it anew
+                      message: the spec cannot be changed; delete the object and create it again
                 target:
                   type: object
-                  description: Where it goes.
+                  description: The destination.
                   properties:
                     namespace:
                       type: string
@@ -106,14 +106,14 @@ spec:
                     - rule: (has(self.__namespace__) && self.__namespace__ != '') || (has(self.name) && self.name != '')
                       message: give a namespace or a name
                     - rule: "self == oldSelf || ((has(self.__namespace__) && has(oldSelf.__namespace__) ? self.__namespace__ == oldSelf.__namespace__ : (!has(self.__namespace__) || self.__namespace__ == '') && (!has(oldSelf.__namespace__) || oldSelf.__namespace__ == '')) && (has(self.name) && has(oldSelf.name) ? self.name == oldSelf.name : (!has(self.name) || self.name == '') && (!has(oldSelf.name) || oldSelf.name == '')))"
-                      message: the spec cannot be changed; delete the object and create it anew
+                      message: the spec cannot be changed; delete the object and create it again
                 parentName:
                   type: string
                   description: The transfer that this one is a part of.
                   maxLength: 253
               x-kubernetes-validations:
                 - rule: "self == oldSelf || (has(self.source) == has(oldSelf.source) && has(self.target) == has(oldSelf.target) && (has(self.parentName) && has(oldSelf.parentName) ? self.parentName == oldSelf.parentName : (!has(self.parentName) || self.parentName == '') && (!has(oldSelf.parentName) || oldSelf.parentName == '')))"
-                  message: the spec cannot be changed; delete the object and create it anew
+                  message: the spec cannot be changed; delete the object and create it again
             status:
               type: object
               description: The current phase.

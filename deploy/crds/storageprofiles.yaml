@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 4000-b704552d5e66
+    decant.dev/schema: 4000-ead0080b8063
 spec:
   group: cdi.kubevirt.io
   scope: Cluster
@@ -59,7 +59,7 @@ spec:
                         x-kubernetes-list-type: atomic
                         x-kubernetes-validations:
                           - rule: self.all(mode, mode in ['ReadWriteOnce', 'ReadOnlyMany', 'ReadWriteMany', 'ReadWriteOncePod'])
-                            message: give access modes out of ReadWriteOnce, ReadOnlyMany, ReadWriteMany, ReadWriteOncePod
+                            message: access modes must be among ReadWriteOnce, ReadOnlyMany, ReadWriteMany, ReadWriteOncePod
                       volumeMode:
                         type: string
                         description: Filesystem or Block.
@@ -117,7 +117,7 @@ spec:
                         x-kubernetes-list-type: atomic
                         x-kubernetes-validations:
                           - rule: self.all(mode, mode in ['ReadWriteOnce', 'ReadOnlyMany', 'ReadWriteMany', 'ReadWriteOncePod'])
-                            message: give access modes out of ReadWriteOnce, ReadOnlyMany, ReadWriteMany, ReadWriteOncePod
+                            message: access modes must be among ReadWriteOnce, ReadOnlyMany, ReadWriteMany, ReadWriteOncePod
                       volumeMode:
                         type: string
                         description: Filesystem or Block.

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 4000-caa45618900c
+    decant.dev/schema: 4000-a852ce74f984
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -55,7 +55,7 @@ spec:
                               message: give a complete URL that starts with http:// or https://
                         secretRef:
                           type: string
-                          description: A Secret with accessKeyId and secretKey, in the same namespace.
+                          description: A Secret in the same namespace with accessKeyId and secretKey, or a basic-auth or image pull Secret.
                           maxLength: 253
                         certConfigMap:
                           type: string
@@ -91,7 +91,7 @@ spec:
                           description: Skip TLS certificate verification.
                       x-kubernetes-validations:
                         - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')) && (has(self.certConfigMap) && has(oldSelf.certConfigMap) ? self.certConfigMap == oldSelf.certConfigMap : (!has(self.certConfigMap) || self.certConfigMap == '') && (!has(oldSelf.certConfigMap) || oldSelf.certConfigMap == '')) && (has(self.extraHeaders) && has(oldSelf.extraHeaders) ? self.extraHeaders == oldSelf.extraHeaders : (!has(self.extraHeaders) || size(self.extraHeaders) == 0) && (!has(oldSelf.extraHeaders) || size(oldSelf.extraHeaders) == 0)) && (has(self.secretExtraHeaders) && has(oldSelf.secretExtraHeaders) ? self.secretExtraHeaders == oldSelf.secretExtraHeaders : (!has(self.secretExtraHeaders) || size(self.secretExtraHeaders) == 0) && (!has(oldSelf.secretExtraHeaders) || size(oldSelf.secretExtraHeaders) == 0)) && (has(self.checksum) && has(oldSelf.checksum) ? self.checksum == oldSelf.checksum : (!has(self.checksum) || self.checksum == '') && (!has(oldSelf.checksum) || oldSelf.checksum == '')) && (has(self.insecureSkipVerify) && has(oldSelf.insecureSkipVerify) ? self.insecureSkipVerify == oldSelf.insecureSkipVerify : has(self.insecureSkipVerify) == has(oldSelf.insecureSkipVerify)))"
-                          message: the spec cannot be changed; delete the object and create it anew
+                          message: the spec cannot be changed; delete the object and create it again
                     s3:
                       type: object
                       description: From S3 or a compatible object store.
@@ -107,7 +107,7 @@ spec:
                               message: give a complete URL that starts with http:// or https:// or s3://
                         secretRef:
                           type: string
-                          description: A Secret with accessKeyId and secretKey, in the same namespace.
+                          description: A Secret in the same namespace with accessKeyId and secretKey, or a basic-auth or image pull Secret.
                           maxLength: 253
                         certConfigMap:
                           type: string
@@ -115,7 +115,7 @@ spec:
                           maxLength: 253
                       x-kubernetes-validations:
                         - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')) && (has(self.certConfigMap) && has(oldSelf.certConfigMap) ? self.certConfigMap == oldSelf.certConfigMap : (!has(self.certConfigMap) || self.certConfigMap == '') && (!has(oldSelf.certConfigMap) || oldSelf.certConfigMap == '')))"
-                          message: the spec cannot be changed; delete the object and create it anew
+                          message: the spec cannot be changed; delete the object and create it again
                     gcs:
                       type: object
                       description: From Google Cloud Storage.
@@ -135,7 +135,7 @@ spec:
                           maxLength: 253
                       x-kubernetes-validations:
                         - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')))"
-                          message: the spec cannot be changed; delete the object and create it anew
+                          message: the spec cannot be changed; delete the object and create it again
                     registry:
                       type: object
                       description: From a container image.
@@ -160,7 +160,7 @@ spec:
                             - node
                         secretRef:
                           type: string
-                          description: A Secret with accessKeyId and secretKey, in the same namespace.
+                          description: A Secret in the same namespace with accessKeyId and secretKey, or a basic-auth or image pull Secret.
                           maxLength: 253
                         certConfigMap:
                           type: string
@@ -177,14 +177,14 @@ spec:
                               maxLength: 4096
                           x-kubernetes-validations:
                             - rule: "self == oldSelf || ((has(self.architecture) && has(oldSelf.architecture) ? self.architecture == oldSelf.architecture : (!has(self.architecture) || self.architecture == '') && (!has(oldSelf.architecture) || oldSelf.architecture == '')))"
-                              message: the spec cannot be changed; delete the object and create it anew
+                              message: the spec cannot be changed; delete the object and create it again
                       x-kubernetes-validations:
                         - rule: has(self.url) != has(self.imageStream)
                           message: give exactly one of url and imageStream
                         - rule: "!has(self.imageStream) || (has(self.pullMethod) && self.pullMethod == 'node')"
                           message: set pullMethod to node for an imageStream
                         - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.imageStream) && has(oldSelf.imageStream) ? self.imageStream == oldSelf.imageStream : (!has(self.imageStream) || self.imageStream == '') && (!has(oldSelf.imageStream) || oldSelf.imageStream == '')) && (has(self.pullMethod) && has(oldSelf.pullMethod) ? self.pullMethod == oldSelf.pullMethod : (!has(self.pullMethod) || self.pullMethod == '') && (!has(oldSelf.pullMethod) || oldSelf.pullMethod == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')) && (has(self.certConfigMap) && has(oldSelf.certConfigMap) ? self.certConfigMap == oldSelf.certConfigMap : (!has(self.certConfigMap) || self.certConfigMap == '') && (!has(oldSelf.certConfigMap) || oldSelf.certConfigMap == '')) && has(self.platform) == has(oldSelf.platform))"
-                          message: the spec cannot be changed; delete the object and create it anew
+                          message: the spec cannot be changed; delete the object and create it again
                     blank:
                       type: object
                       description: An empty disk.
@@ -210,7 +210,7 @@ spec:
                           minLength: 1
                         secretRef:
                           type: string
-                          description: A Secret with accessKeyId and secretKey, in the same namespace.
+                          description: A Secret in the same namespace with accessKeyId and secretKey, or a basic-auth or image pull Secret.
                           maxLength: 253
                         certConfigMap:
                           type: string
@@ -223,9 +223,9 @@ spec:
                         - rule: has(self.secretRef) && self.secretRef != ''
                           message: give a secretRef with the engine's user and password
                         - rule: (has(self.certConfigMap) && self.certConfigMap != '') || (has(self.insecureSkipVerify) && self.insecureSkipVerify)
-                          message: give a certConfigMap with the engine's authority, or set insecureSkipVerify
+                          message: give a certConfigMap with the engine's CA certificate, or set insecureSkipVerify
                         - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.diskId) && has(oldSelf.diskId) ? self.diskId == oldSelf.diskId : (!has(self.diskId) || self.diskId == '') && (!has(oldSelf.diskId) || oldSelf.diskId == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')) && (has(self.certConfigMap) && has(oldSelf.certConfigMap) ? self.certConfigMap == oldSelf.certConfigMap : (!has(self.certConfigMap) || self.certConfigMap == '') && (!has(oldSelf.certConfigMap) || oldSelf.certConfigMap == '')) && (has(self.insecureSkipVerify) && has(oldSelf.insecureSkipVerify) ? self.insecureSkipVerify == oldSelf.insecureSkipVerify : has(self.insecureSkipVerify) == has(oldSelf.insecureSkipVerify)))"
-                          message: the spec cannot be changed; delete the object and create it anew
+                          message: the spec cannot be changed; delete the object and create it again
                     vddk:
                       type: object
                       description: From VMware vSphere.
@@ -251,7 +251,7 @@ spec:
                           maxLength: 4096
                         secretRef:
                           type: string
-                          description: A Secret with accessKeyId and secretKey, in the same namespace.
+                          description: A Secret in the same namespace with accessKeyId and secretKey, or a basic-auth or image pull Secret.
                           maxLength: 253
                         certConfigMap:
                           type: string
@@ -259,11 +259,11 @@ spec:
                           maxLength: 253
                         initImageURL:
                           type: string
-                          description: A container image that holds VMware's library.
+                          description: A container image that holds VMware's VDDK.
                           maxLength: 16384
                         extraArgs:
                           type: string
-                          description: A ConfigMap with settings for VMware's library.
+                          description: A ConfigMap with settings for VMware's VDDK.
                           maxLength: 253
                       x-kubernetes-validations:
                         - rule: has(self.url) && self.url != ''
@@ -277,12 +277,12 @@ spec:
                         - rule: has(self.thumbprint) && self.thumbprint != ''
                           message: give thumbprint
                         - rule: "self == oldSelf || ((has(self.url) && has(oldSelf.url) ? self.url == oldSelf.url : (!has(self.url) || self.url == '') && (!has(oldSelf.url) || oldSelf.url == '')) && (has(self.uuid) && has(oldSelf.uuid) ? self.uuid == oldSelf.uuid : (!has(self.uuid) || self.uuid == '') && (!has(oldSelf.uuid) || oldSelf.uuid == '')) && (has(self.backingFile) && has(oldSelf.backingFile) ? self.backingFile == oldSelf.backingFile : (!has(self.backingFile) || self.backingFile == '') && (!has(oldSelf.backingFile) || oldSelf.backingFile == '')) && (has(self.thumbprint) && has(oldSelf.thumbprint) ? self.thumbprint == oldSelf.thumbprint : (!has(self.thumbprint) || self.thumbprint == '') && (!has(oldSelf.thumbprint) || oldSelf.thumbprint == '')) && (has(self.secretRef) && has(oldSelf.secretRef) ? self.secretRef == oldSelf.secretRef : (!has(self.secretRef) || self.secretRef == '') && (!has(oldSelf.secretRef) || oldSelf.secretRef == '')) && (has(self.certConfigMap) && has(oldSelf.certConfigMap) ? self.certConfigMap == oldSelf.certConfigMap : (!has(self.certConfigMap) || self.certConfigMap == '') && (!has(oldSelf.certConfigMap) || oldSelf.certConfigMap == '')) && (has(self.initImageURL) && has(oldSelf.initImageURL) ? self.initImageURL == oldSelf.initImageURL : (!has(self.initImageURL) || self.initImageURL == '') && (!has(oldSelf.initImageURL) || oldSelf.initImageURL == '')) && (has(self.extraArgs) && has(oldSelf.extraArgs) ? self.extraArgs == oldSelf.extraArgs : (!has(self.extraArgs) || self.extraArgs == '') && (!has(oldSelf.extraArgs) || oldSelf.extraArgs == '')))"
-                          message: the spec cannot be changed; delete the object and create it anew
+                          message: the spec cannot be changed; delete the object and create it again
                   x-kubernetes-validations:
                     - rule: "[has(self.http), has(self.s3), has(self.gcs), has(self.registry), has(self.blank), has(self.imageio), has(self.vddk)].filter(given, given).size() == 1"
                       message: "give exactly one source: http, s3, gcs, registry, blank, imageio or vddk"
                     - rule: self == oldSelf || (has(self.http) == has(oldSelf.http) && has(self.s3) == has(oldSelf.s3) && has(self.gcs) == has(oldSelf.gcs) && has(self.registry) == has(oldSelf.registry) && has(self.blank) == has(oldSelf.blank) && has(self.imageio) == has(oldSelf.imageio) && has(self.vddk) == has(oldSelf.vddk))
-                      message: the spec cannot be changed; delete the object and create it anew
+                      message: the spec cannot be changed; delete the object and create it again
                 contentType:
                   type: string
                   description: kubevirt for the image of a disk, which is the default, or archive for a tar that is unpacked.
@@ -323,17 +323,17 @@ spec:
                 - rule: has(self.source)
                   message: give a source
                 - rule: "!(has(self.checkpoints) && size(self.checkpoints) > 0) || (has(self.targetClaim) && self.targetClaim != '')"
-                  message: give the targetClaim that an import in stages is for
+                  message: targetClaim is required for a multi-stage import
                 - rule: "!(has(self.contentType) && self.contentType == 'archive') || !(has(self.source) && has(self.source.blank) || has(self.source) && has(self.source.registry))"
                   message: "leave contentType out: the sources blank and registry hold a disk, not an archive"
                 - rule: "self == oldSelf || (has(self.source) == has(oldSelf.source) && (has(self.contentType) && has(oldSelf.contentType) ? self.contentType == oldSelf.contentType : (!has(self.contentType) || self.contentType == '') && (!has(oldSelf.contentType) || oldSelf.contentType == '')) && (has(self.preallocation) && has(oldSelf.preallocation) ? self.preallocation == oldSelf.preallocation : has(self.preallocation) == has(oldSelf.preallocation)) && (has(self.targetClaim) && has(oldSelf.targetClaim) ? self.targetClaim == oldSelf.targetClaim : (!has(self.targetClaim) || self.targetClaim == '') && (!has(oldSelf.targetClaim) || oldSelf.targetClaim == '')))"
-                  message: the spec cannot be changed; delete the object and create it anew
+                  message: the spec cannot be changed; delete the object and create it again
                 - rule: "self == oldSelf || (((has(self.checkpoints) && has(oldSelf.checkpoints) ? self.checkpoints == oldSelf.checkpoints : (!has(self.checkpoints) || size(self.checkpoints) == 0) && (!has(oldSelf.checkpoints) || size(oldSelf.checkpoints) == 0)) && (has(self.finalCheckpoint) && self.finalCheckpoint) == (has(oldSelf.finalCheckpoint) && oldSelf.finalCheckpoint)) || ((has(self.source) && has(self.source.vddk) || has(self.source) && has(self.source.imageio)) && has(self.checkpoints) && size(self.checkpoints) > 0))"
-                  message: the spec cannot be changed; delete the object and create it anew
+                  message: the spec cannot be changed; delete the object and create it again
             status:
               type: object
               description: Nothing.
               properties: {}
           x-kubernetes-validations:
             - rule: size(self.metadata.name) <= 63
-              message: give it a name of at most 63 characters
+              message: the name must have at most 63 characters

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 4000-b8fbbb12d66d
+    decant.dev/schema: 4000-bd15286579b0
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -48,11 +48,11 @@ spec:
                   description: Whether the disk is preallocated; the default is in CDIConfig.
               x-kubernetes-validations:
                 - rule: "self == oldSelf || ((has(self.contentType) && has(oldSelf.contentType) ? self.contentType == oldSelf.contentType : (!has(self.contentType) || self.contentType == '') && (!has(oldSelf.contentType) || oldSelf.contentType == '')) && (has(self.preallocation) && has(oldSelf.preallocation) ? self.preallocation == oldSelf.preallocation : has(self.preallocation) == has(oldSelf.preallocation)))"
-                  message: the spec cannot be changed; delete the object and create it anew
+                  message: the spec cannot be changed; delete the object and create it again
             status:
               type: object
               description: Nothing.
               properties: {}
           x-kubernetes-validations:
             - rule: size(self.metadata.name) <= 63
-              message: give it a name of at most 63 characters
+              message: the name must have at most 63 characters

@@ -118,6 +118,7 @@ describe("the chart", { skip }, () => {
       metadata: {
         annotations: {
           a: "1",
+          "decant.dev/publish-load-balancer": "true",
           "decant.dev/upload-proxy-url": EVERYTHING.uploadProxy.url,
           "service.beta.openshift.io/serving-cert-secret-name": "decant-upload-proxy-tls",
         },

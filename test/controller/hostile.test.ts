@@ -257,7 +257,7 @@ describe("a controller among malformed objects", () => {
   });
 
   it("logs each warning event with its kind, namespace and reason", () => {
-    const [warning] = lines.filter(({ msg, name }) => msg === "a warning is told" && name === "size-0");
+    const [warning] = lines.filter(({ msg, name }) => msg === "warning event recorded" && name === "size-0");
     assert.deepEqual(
       [warning?.["kind"], warning?.["namespace"], warning?.["reason"]],
       ["DataVolume", NAMESPACE, "ErrClaimNotValid"],

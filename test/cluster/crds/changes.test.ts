@@ -25,7 +25,7 @@ const ADVICE = {
   DataImportCron:
     "delete the DataImportCron with --cascade=orphan, which keeps its imported disks, and create it again",
 };
-const refusalOf = (kind) => `the spec cannot be changed; ${ADVICE[kind] ?? "delete the object and create it anew"}`;
+const refusalOf = (kind) => `the spec cannot be changed; ${ADVICE[kind] ?? "delete the object and create it again"}`;
 const ONLY_RAISED = "storage.resources.requests.storage can only be raised";
 const STAGES = [{ previous: "", current: "one" }];
 const MORE_STAGES = [...STAGES, { previous: "one", current: "two" }];

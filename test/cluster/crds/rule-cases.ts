@@ -114,7 +114,7 @@ function sourceCases(kind: string): readonly RuleCase[] {
     },
     {
       kind,
-      says: "give a certConfigMap with the engine's authority, or set insecureSkipVerify",
+      says: "give a certConfigMap with the engine's CA certificate, or set insecureSkipVerify",
       good: [source({ imageio: { ...IMAGEIO, certConfigMap: "", insecureSkipVerify: true } })],
       bad: [source({ imageio: { ...IMAGEIO, certConfigMap: "", insecureSkipVerify: false } })],
     },
@@ -242,7 +242,7 @@ const claimCases: readonly RuleCase[] = [
   },
   {
     kind: "DataVolume",
-    says: "give the apiGroup of what is referred to, unless it is a PersistentVolumeClaim",
+    says: "apiGroup is required unless kind is PersistentVolumeClaim",
     good: [{ spec: { source: null, storage: { dataSource: { kind: "PersistentVolumeClaim", name: "fedora" } } } }],
     bad: [
       { spec: { source: null, storage: { dataSource: { ...SNAPSHOT_REFERENCE, apiGroup: null } } } },
@@ -251,7 +251,7 @@ const claimCases: readonly RuleCase[] = [
   },
   {
     kind: "DataVolume",
-    says: "leave namespace out: only what is in the same namespace can be referred to",
+    says: "namespace must be empty: cross-namespace references are not supported",
     good: [{ spec: { source: null, storage: { dataSourceRef: { ...SNAPSHOT_REFERENCE, namespace: "" } } } }],
     bad: [{ spec: { source: null, storage: { dataSourceRef: { ...SNAPSHOT_REFERENCE, namespace: "golden" } } } }],
   },
@@ -262,14 +262,14 @@ const template = (patch: object): object => ({ spec: { template: { spec: patch }
 const otherCases: readonly RuleCase[] = [
   ...["VolumeImportSource", "VolumeUploadSource", "DataImportCron"].map((kind) => ({
     kind,
-    says: "give it a name of at most 63 characters",
+    says: "the name must have at most 63 characters",
     good: [{ metadata: { name: SHORT_NAME } }],
     bad: [{ metadata: { name: LONG_NAME } }],
   })),
   { kind: "VolumeImportSource", says: "give a source", good: [{}], bad: [{ spec: { source: null } }] },
   {
     kind: "VolumeImportSource",
-    says: "give the targetClaim that an import in stages is for",
+    says: "targetClaim is required for a multi-stage import",
     good: [{ spec: { ...spec(source({ vddk: VDDK })), checkpoints: CHECKPOINTS, targetClaim: "fedora" } }],
     bad: [{ spec: { ...spec(source({ vddk: VDDK })), checkpoints: CHECKPOINTS } }],
   },
@@ -281,7 +281,7 @@ const otherCases: readonly RuleCase[] = [
   },
   {
     kind: "StorageProfile",
-    says: "give access modes out of ReadWriteOnce, ReadOnlyMany, ReadWriteMany, ReadWriteOncePod",
+    says: "access modes must be among ReadWriteOnce, ReadOnlyMany, ReadWriteMany, ReadWriteOncePod",
     good: [{ spec: { claimPropertySets: [{ accessModes: ["ReadWriteMany", "ReadWriteOnce"], volumeMode: "Block" }] } }],
     bad: [{ spec: { claimPropertySets: [{ accessModes: ["ReadWriteTwice"], volumeMode: "Block" }] } }],
   },
@@ -308,7 +308,7 @@ const otherCases: readonly RuleCase[] = [
   },
   {
     kind: "DataImportCron",
-    says: "give a cron line of five fields",
+    says: "give a cron expression of five fields",
     good: ["", "*/5 0-6 1,15 * MON-FRI", "@daily", "@every 12h", "TZ=Europe/Berlin 0 6 * * *"].map(scheduled),
     bad: ["0 0 * *", "daily", "@often", "0 0 * * !"].map(scheduled),
   },

@@ -101,7 +101,7 @@ async function assertRefuses(cluster: Cluster, sentence: string, places: readonl
   const errors = lines.map((line) => JSON.parse(line) as object).filter((line) => "error" in line);
   assert.equal(errors.length, 1, stderr);
   const { time: _, ...said } = errors[0] as Readonly<Record<string, unknown>>;
-  assert.deepEqual(said, { level: "error", msg: "the controller cannot go on", error: `Error: ${sentence}` });
+  assert.deepEqual(said, { level: "error", msg: "fatal error", error: `Error: ${sentence}` });
   assert.deepEqual(await versionsOf(cluster, places), before);
 }
 

@@ -43,7 +43,7 @@ describe("connect", () => {
   });
 
   for (const [what, config, expected] of [
-    ["is not a YAML map", "- a\n- b", /no kubeconfig|missing/],
+    ["is not a YAML map", "- a\n- b", /not a valid kubeconfig|missing/],
     ["names a missing context", `{"current-context": "other", "contexts": []}`, /current context/],
   ] as const) {
     it(`refuses a file that ${what}`, async () => {
@@ -99,7 +99,7 @@ describe("connect", () => {
   });
 
   it("fails with a one-line message without a kubeconfig or in-cluster settings", async () => {
-    await assert.rejects(connect({ kubeconfig: undefined, env: {} }), /^Error: there is no cluster: [^\n]+$/);
+    await assert.rejects(connect({ kubeconfig: undefined, env: {} }), /^Error: no cluster is configured: [^\n]+$/);
   });
 });
 

@@ -155,7 +155,7 @@ describe("a controller beside another controller", () => {
       const second = startController(server.connect(), { identity: "second", clock });
       await passTime(server, clock, () => renewals(server) >= RENEWALS);
       assert.equal(holder(server), "first");
-      const waiting = second.lines.filter(({ msg }) => msg === "another replica works, and this one waits");
+      const waiting = second.lines.filter(({ msg }) => msg === "waiting for leader lease");
       assert.deepEqual(
         waiting.map(({ holder: who }) => who),
         ["first"],

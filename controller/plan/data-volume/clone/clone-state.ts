@@ -134,7 +134,7 @@ function checkClaimToFill(draft: DataVolumeDraft, target: Claim): Waiting | unde
     const { namespace, name } = prime.metadata;
     return waiting({
       reason: "ErrCreatingPVCPrime",
-      message: `PVC ${namespace}/${name} is not this clone's: delete it, which destroys all data on it`,
+      message: `PVC ${namespace}/${name} does not belong to this clone: delete it, which destroys all data on it`,
     });
   }
   if (claim === undefined || claim === target) return undefined;

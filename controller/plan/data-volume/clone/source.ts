@@ -71,7 +71,7 @@ export function findSource(source: CloneSource, observed: ObservedDataVolume): F
   const denied = checkPermission(source, observed);
   if (denied !== undefined) return denied;
   const renewal = hasMoved(source, observed)
-    ? `. To clone what the DataSource names now, a user who may do so can ${RENEWAL}`
+    ? `. To clone the DataSource's current source, a user with that permission can ${RENEWAL}`
     : "";
   const missing = withoutSource(
     `The source ${kind} ${name} doesn't exist in namespace ${namespace}: the clone starts when it does${renewal}`,

@@ -55,7 +55,7 @@ export function leaveDeletedNode(draft: DataVolumeDraft): boolean {
     // Its result would have gone with its pod, and only the user can send it again.
     if (operationOf(target) === "upload" && prime.status?.phase === "Bound") {
       draft.annotate(prime, { [ANNOTATIONS.podReady]: "false", [ANNOTATIONS.uploadAddress]: undefined });
-      const cause = `Node ${node} is gone, and PVC ${prime.metadata.name} may hold an upload that ended unseen`;
+      const cause = `Node ${node} is gone, and PVC ${prime.metadata.name} may hold an upload that finished without being reported`;
       return waitForUser(
         draft,
         target,
@@ -65,7 +65,12 @@ export function leaveDeletedNode(draft: DataVolumeDraft): boolean {
     if (!discard(draft, prime)) return true;
   }
   if (pinned.includes(target)) draft.annotate(target, { [ANNOTATIONS.selectedNode]: undefined });
-  draft.event(dataVolume ?? target, "Warning", "NodeDeleted", `Node ${node} is gone: the disk is filled on another`);
+  draft.event(
+    dataVolume ?? target,
+    "Warning",
+    "NodeDeleted",
+    `Node ${node} is gone: the disk is populated on another node`,
+  );
   return true;
 }
 

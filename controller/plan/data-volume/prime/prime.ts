@@ -45,7 +45,7 @@ export function planPrime(draft: DataVolumeDraft): void {
       draft,
       target,
       REASON,
-      `Claim ${prime.metadata.name} was created by somebody else: delete it to start the import, which destroys all data on it`,
+      `Claim ${prime.metadata.name} was not created by decant: delete it to start the import, which destroys all data on it`,
     );
     return;
   }
@@ -102,7 +102,7 @@ function reportMissingSource(draft: DataVolumeDraft, target: Claim): void {
 function reportRejection(draft: DataVolumeDraft, target: Claim, name: string): boolean {
   const rejected = rejectedCreate(draft.observed, target.kind, name);
   if (rejected === undefined) return false;
-  const message = `Claim ${name} cannot be made: ${rejectionText(rejected, NEEDS_TEMPORARY_CLAIM)}`;
+  const message = `Cannot create PVC ${name}: ${rejectionText(rejected, NEEDS_TEMPORARY_CLAIM)}`;
   warnOnce(draft, target, rejectionReason(rejected, REASON), message);
   return true;
 }

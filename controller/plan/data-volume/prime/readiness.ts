@@ -35,14 +35,14 @@ export function primeReadiness(target: Claim, cluster: ClusterFacts): Readiness 
   if (driver === undefined) {
     return {
       is: "refused",
-      why: `Storage class ${storageClassName} is of ${found.provisioner}, which is an in-tree provisioner and takes no data source`,
+      why: `Storage class ${storageClassName} uses ${found.provisioner}, which is an in-tree provisioner and takes no data source`,
     };
   }
   if (!cluster.csiDrivers.some(({ metadata }) => metadata.name === driver)) {
     return {
       is: "refused",
       why:
-        `Storage class ${storageClassName} is of ${driver}, for which there is no CSIDriver: ` +
+        `Storage class ${storageClassName} uses ${driver}, for which there is no CSIDriver: ` +
         "it would ignore the data source and bind an empty volume",
     };
   }

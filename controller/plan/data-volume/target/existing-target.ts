@@ -72,7 +72,7 @@ function awaitVolume(draft: DataVolumeDraft, dataVolume: DataVolume, target: Cla
     const cause = `PVC ${target.metadata.name} is bound to the new volume ${volumeName} instead of an expected one`;
     draft.problem("UnexpectedVolume", `${cause}, and is kept for ${user.kind} ${user.metadata.name}`);
   } else {
-    const message = `PVC ${target.metadata.name} is bound to volume ${volumeName}, which is none of those that were expected`;
+    const message = `PVC ${target.metadata.name} is bound to volume ${volumeName}, which is not an expected volume`;
     draft.problem("UnexpectedVolume", message);
   }
 }

@@ -124,7 +124,7 @@ function planScratch(draft: DataVolumeDraft, claim: Claim, worker: Pod): boolean
     const rejected = rejectedCreate(draft.observed, claim.kind, name);
     if (rejected !== undefined) {
       const reason = rejectionReason(rejected, "ErrStartingPod");
-      recordState(draft, claim, stopped(reason, `Error making scratch space '${name}': ${rejected.message}`), {
+      recordState(draft, claim, stopped(reason, `Error creating scratch space '${name}': ${rejected.message}`), {
         event: reason,
       });
       return false;

@@ -58,8 +58,7 @@ export function startWorker(draft: DataVolumeDraft, claim: Claim): void {
   }
   if (!mayFill(claim, draft.observed)) return;
   const request = currentRequest(draft.observed, claim);
-  if (isStage(request))
-    return reportBlocked(draft, claim, "ErrStartingPod", "imports in several stages are not supported");
+  if (isStage(request)) return reportBlocked(draft, claim, "ErrStartingPod", "multi-stage imports are not supported");
   const placement = checkStart(draft, claim);
   if (placement === undefined) return;
   const turn = waitsForTurn(claim.metadata.namespace ?? "", annotationsOf(claim)[ANNOTATIONS.selectedNode], cluster);

@@ -193,7 +193,7 @@ describe("starting a worker pod", () => {
     const target = inPlaceTarget({ annotations: { [ANNOTATIONS.checkpointCurrent]: "one" } });
     const { outline, annotations } = planWith({ target });
     assert.deepEqual(outline, ["patch PersistentVolumeClaim fedora", "event ErrStartingPod"]);
-    assert.equal(annotations[ANNOTATIONS.runningMessage], "imports in several stages are not supported");
+    assert.equal(annotations[ANNOTATIONS.runningMessage], "multi-stage imports are not supported");
   });
 
   for (const [reason, message] of [
