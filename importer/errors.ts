@@ -142,7 +142,7 @@ interface Translation {
   readonly remedy: string;
 }
 
-const NO_SPACE = "Free up space, or choose a target on a larger filesystem.";
+const NO_SPACE = "Free up space in its filesystem or pool, or choose another target.";
 const PERMISSION = "Run as a user with write permission, or change the owner or group.";
 
 const TRANSLATIONS: Readonly<Record<string, Translation>> = {

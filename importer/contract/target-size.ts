@@ -119,7 +119,8 @@ function claimFor(virtualSize: number, volume: Volume): number {
   if (volume.kind === "block") return Math.ceil(requiredSpace(0, virtualSize) / MIB);
   const { free, requested = 0, overhead } = volume;
   const asSeen = free > 0 && free < requested && !isShared(volume) ? virtualSize * (requested / free) : 0;
-  return Math.ceil(Math.max(requiredSpace(overhead, virtualSize), asSeen) / MIB);
+  const isFull = free === 0 && !isShared(volume);
+  return Math.ceil(Math.max(requiredSpace(overhead, virtualSize) + (isFull ? requested : 0), asSeen) / MIB);
 }
 
 /** A PVC size, in bytes, at which the guest can fill a sparse disk; undefined if it can already. */

@@ -44,6 +44,8 @@ export class ZeroRanges {
   readonly #pending: RangeSet;
   /** The part of those that jobs have found since the last checkpoint. */
   readonly #unsaved = new RangeSet();
+  /** Of an overlay on a device: its zeros over the data of lower layers, which is no sign of old content. */
+  #covering: RangeSet | undefined;
   /** The disk reads as zeros up to here, but for what was written. */
   #zeroUntil: number;
   #keptRun: Range = [0, 0];
@@ -80,9 +82,15 @@ export class ZeroRanges {
     await this.#pause();
   }
 
+  /** Called instead of `begin`. */
+  beginOverlay(): void {
+    if (this.#device !== undefined) this.#covering = new RangeSet();
+  }
+
   /** The range must read as zeros, unless `remove` follows. */
   add(offset: number, length: number): void {
-    this.#pending.add(Math.max(offset, this.#zeroUntil), offset + length);
+    if (this.#covering === undefined) this.#pending.add(Math.max(offset, this.#zeroUntil), offset + length);
+    else for (const gap of this.#pending.gaps(offset, offset + length)) this.#covering.add(...gap);
   }
 
   /** Called before data is written to the range. */
@@ -110,6 +118,7 @@ export class ZeroRanges {
 
   /** Called between batches. No `remove` may run meanwhile. */
   async settle(): Promise<void> {
+    if ((this.#covering?.size ?? 0) >= MAX_RANGES) await this.#applyCovering();
     if (this.#pending.size < MAX_RANGES) return;
     await this.#inTurn(async () => {
       const ranges = this.#pending.take().sort((a, b) => a[1] - a[0] - (b[1] - b[0]));
@@ -137,6 +146,7 @@ export class ZeroRanges {
    * @throws TargetError, Interrupted
    */
   async apply(): Promise<void> {
+    if (this.#covering !== undefined) await this.#applyCovering();
     if (this.#device !== undefined && this.#target.expectsOverlay === true) return;
     await this.#inTurn(async () => await this.#clear(this.#pending.take()));
   }
@@ -144,6 +154,15 @@ export class ZeroRanges {
   /** Cancels the zeroing in progress. */
   close(): void {
     this.#isClosed = true;
+  }
+
+  #applyCovering(): Promise<void> {
+    return this.#inTurn(async () => {
+      // Zeros must neither overtake the data below them, nor be overtaken by the next overlay's.
+      this.#target.drain?.();
+      await this.#write(this.#covering?.take() ?? []);
+      this.#target.drain?.();
+    });
   }
 
   #inTurn(work: () => Promise<void>): Promise<void> {

@@ -51,7 +51,8 @@ export async function startOutput(context: Context, state: StateOf<"stream" | "r
       fail: context.fail,
     });
   const isOverlay = options.overlay !== undefined;
-  if (!isOverlay) await zeros.begin(finalSize);
+  if (isOverlay) zeros.beginOverlay();
+  else await zeros.begin(finalSize);
   // A scan does not report holes, so all is a hole until its data is announced. Raw streams have neither holes nor a known size.
   if (!isOverlay && state.outcome === "stream") zeros.add(0, virtualSize ?? 0);
   throwIfInterrupted(signal);

@@ -20,6 +20,16 @@ export class RangeSet {
     this.#set(start, end, false);
   }
 
+  /** The parts of a range that are not in the set, ascending. */
+  *gaps(start: number, end: number): Generator<Range> {
+    const first = this.#countBelow(start + 1);
+    for (let at = first + (first % 2); ; at += 2) {
+      const from = Math.max(start, this.#bounds[at - 1] ?? (at === 0 ? start : end));
+      if (from >= end) return;
+      yield [from, Math.min(end, this.#bounds[at] ?? end)];
+    }
+  }
+
   /** Empties the set. @returns its ranges, ascending */
   take(): Range[] {
     const bounds = this.#bounds.splice(0);

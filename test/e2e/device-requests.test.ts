@@ -23,69 +23,83 @@ const THIN = ISLANDS * ISLAND + 3 * MIB;
 /** The writes that test for a pool without zeroing. */
 const PROBED = 8 * 4096;
 
-describe("an image with many holes", { skip: requireLoopDevices() || requireTools("qemu-img", "gzip") }, () => {
-  const disk = Buffer.alloc(SIZE);
-  let folder;
-  before(() => {
-    for (let island = 0; island < ISLANDS; island++) randomFillSync(disk, 4 * island * ISLAND, ISLAND);
-    folder = fs.mkdtempSync(path.join(os.tmpdir(), "decant-holes-"));
-    fs.writeFileSync(path.join(folder, "raw"), disk);
-    execFileSync("sh", ["-ec", "qemu-img convert -f raw -O qcow2 raw qcow2; gzip -1k raw qcow2"], { cwd: folder });
-  });
-  after(() => fs.rmSync(folder, { recursive: true }));
-
-  /** Checks the disk. @returns the bytes that the device has read and written */
-  async function importTo(deviceOptions, source, options = {}) {
-    return await withLoopDevice({ size: SIZE, ...deviceOptions }, async (device, backing) => {
-      const counts = () =>
-        fs
-          .readFileSync(`/sys/block/${path.basename(device)}/stat`, "latin1")
-          .trim()
-          .split(/ +/);
-      const start = counts();
-      const file = path.join(folder, source.replace("remote ", ""));
-      const run = async (name) => await convert(name, device, { threads: 1, ...options });
-      await (source.startsWith("remote")
-        ? withServer({ bytes: fs.readFileSync(file), etag: '"1"' }, ({ origin }) => run(origin))
-        : run(file));
-      const change = counts().map((count, at) => (count - start[at]) * 512);
-      assertSame(fs.readFileSync(backing), disk);
-      return { read: change[2], written: change[6] };
+describe(
+  "an image with many holes",
+  { skip: requireLoopDevices() || requireTools("qemu-img", "qemu-io", "gzip") },
+  () => {
+    const disk = Buffer.alloc(SIZE);
+    let folder;
+    before(() => {
+      for (let island = 0; island < ISLANDS; island++) randomFillSync(disk, 4 * island * ISLAND, ISLAND);
+      folder = fs.mkdtempSync(path.join(os.tmpdir(), "decant-holes-"));
+      fs.writeFileSync(path.join(folder, "raw"), disk);
+      execFileSync("sh", ["-ec", "qemu-img convert -f raw -O qcow2 raw qcow2; gzip -1k raw qcow2"], { cwd: folder });
     });
-  }
+    after(() => fs.rmSync(folder, { recursive: true }));
 
-  const withoutCommand = (fill, source, options) =>
-    withRamfs((ramfs) => importTo({ fill, folder: ramfs }, source, options));
+    /** Checks the disk. @returns the bytes that the device has read and written */
+    async function importTo(deviceOptions, source, { expected = disk, ...options } = {}) {
+      return await withLoopDevice({ size: SIZE, ...deviceOptions }, async (device, backing) => {
+        const counts = () =>
+          fs
+            .readFileSync(`/sys/block/${path.basename(device)}/stat`, "latin1")
+            .trim()
+            .split(/ +/);
+        const start = counts();
+        const file = path.join(folder, source.replace("remote ", ""));
+        const run = async (name) => await convert(name, device, { threads: 1, ...options });
+        await (source.startsWith("remote")
+          ? withServer({ bytes: fs.readFileSync(file), etag: '"1"' }, ({ origin }) => run(origin))
+          : run(file));
+        const change = counts().map((count, at) => (count - start[at]) * 512);
+        assertSame(fs.readFileSync(backing), expected);
+        return { read: change[2], written: change[6] };
+      });
+    }
 
-  for (const [source, options] of [
-    ["qcow2"],
-    ["qcow2", { direct: true }],
-    ["remote raw"],
-    ["qcow2.gz"],
-    ["raw.gz", { direct: true }],
-  ] as const) {
-    const what = `${source}${options ? " with --direct" : ""}`;
+    const withoutCommand = (fill, source, options) =>
+      withRamfs((ramfs) => importTo({ fill, folder: ramfs }, source, options));
 
-    it(`keeps a new volume thin: ${what}`, async () => {
-      const { written } = await withoutCommand("zeros", source, options);
-      assert.ok(written <= THIN, `${written} bytes written`);
+    for (const [source, options] of [
+      ["qcow2"],
+      ["qcow2", { direct: true }],
+      ["remote raw"],
+      ["qcow2.gz"],
+      ["raw.gz", { direct: true }],
+    ] as const) {
+      const what = `${source}${options ? " with --direct" : ""}`;
+
+      it(`keeps a new volume thin: ${what}`, async () => {
+        const { written } = await withoutCommand("zeros", source, options);
+        assert.ok(written <= THIN, `${written} bytes written`);
+      });
+
+      it(`writes a used device once, and hardly reads it: ${what}`, async () => {
+        const { read, written } = await withoutCommand("random", source, options);
+        assert.ok(written <= SIZE + 2 * MIB + PROBED && read <= 16 * MIB, `${written} bytes written, ${read} read`);
+      });
+
+      it(`does not send a zeroing command for each: ${what}`, async (t) => {
+        const { mock } = t.mock.method(loadKernel(), "fallocate");
+        await importTo({}, source, options);
+        // A raw stream has no size at first: 128 short holes, and the long one at its end.
+        assert.equal(mock.callCount(), source === "raw.gz" ? 129 : 1);
+      });
+    }
+
+    for (const fill of ["zeros", "random"]) {
+      it(`applies an overlay's zeros to a device of ${fill}, and does not take the base for old content`, async () => {
+        const script = "qemu-img create -qf qcow2 -b qcow2 -F qcow2 trimmed; qemu-io -c 'write -z 47M 10M' trimmed";
+        execFileSync("sh", ["-ec", script], { cwd: folder });
+        const options = { overlays: [path.join(folder, "trimmed")], expected: Buffer.from(disk).fill(0, 47 * MIB) };
+        const { written } = await withoutCommand(fill, "qcow2", options);
+        assert.equal(written <= THIN + 4 * ISLAND, fill === "zeros", `${written} bytes written`);
+      });
+    }
+
+    it("writes everything once with preallocation", async () => {
+      const { written } = await withoutCommand("zeros", "qcow2.gz", { preallocate: "full" });
+      assert.ok(written >= SIZE && written <= SIZE + 2 * MIB, `${written} bytes written`);
     });
-
-    it(`writes a used device once, and hardly reads it: ${what}`, async () => {
-      const { read, written } = await withoutCommand("random", source, options);
-      assert.ok(written <= SIZE + 2 * MIB + PROBED && read <= 16 * MIB, `${written} bytes written, ${read} read`);
-    });
-
-    it(`does not send a zeroing command for each: ${what}`, async (t) => {
-      const { mock } = t.mock.method(loadKernel(), "fallocate");
-      await importTo({}, source, options);
-      // A raw stream has no size at first: 128 short holes, and the long one at its end.
-      assert.equal(mock.callCount(), source === "raw.gz" ? 129 : 1);
-    });
-  }
-
-  it("writes everything once with preallocation", async () => {
-    const { written } = await withoutCommand("zeros", "qcow2.gz", { preallocate: "full" });
-    assert.ok(written >= SIZE && written <= SIZE + 2 * MIB, `${written} bytes written`);
-  });
-});
+  },
+);

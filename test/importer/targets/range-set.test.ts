@@ -12,6 +12,14 @@ describe("RangeSet", () => {
     const property = fc.property(changes, (list) => {
       const [set, bitmap] = [new RangeSet(), Array(40).fill("0")];
       for (const [change, start, length] of list) {
+        const gaps = bitmap
+          .join("")
+          .slice(start, start + length)
+          .matchAll(/0+/g);
+        assert.deepEqual(
+          [...set.gaps(start, start + length)],
+          Array.from(gaps, (gap) => [start + gap.index, start + gap.index + gap[0].length]),
+        );
         set[change](start, start + length);
         bitmap.fill(change === "add" ? "1" : "0", start, start + length);
       }
