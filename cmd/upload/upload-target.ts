@@ -65,7 +65,7 @@ export class UploadTarget {
   }
 
   /** @throws UsageError if it exists and does not wait for this kind of upload */
-  async exists({ archive }: StorageFlags): Promise<boolean> {
+  async exists({ archive, size }: StorageFlags): Promise<boolean> {
     const objects = await this.#read().catch((error: unknown) =>
       Promise.reject(clusterError(`read ${this.#name}`, error)),
     );
@@ -86,6 +86,10 @@ export class UploadTarget {
     if (contentType !== undefined && (contentType === "archive") !== (archive === true)) {
       throw refuse(archive ? "expects a disk image" : "expects an archive (--archive)");
     }
+    if (size !== undefined)
+      this.#waiting.notify(
+        `${this.#name} exists, so --size does not apply; to enlarge it, raise its size with kubectl edit`,
+      );
     return true;
   }
 

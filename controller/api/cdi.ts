@@ -88,7 +88,7 @@ export interface DataVolumeStatus {
   /** `N/A`, `45.31%`, `100.0%`. */
   readonly progress?: string;
   readonly restartCount?: number;
-  /** Only while an expansion is refused: the size in bytes to which the spec may go back. */
+  /** Only while a size is not applied: the size in bytes to which the spec may go back. */
   readonly appliedSize?: string;
   readonly conditions?: readonly Condition[];
 }

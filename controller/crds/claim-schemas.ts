@@ -35,23 +35,17 @@ function sizeOf(claim: string, field = "requests"): string {
   return `string(${claim}.resources.${field}['storage'])`;
 }
 
-/**
- * Root rules that let a size be added or raised.
- * @param spec the path of a DataVolume's spec
- * @param floor the path of a size down to which it may be lowered, while that field exists
- */
-export function growthRules(spec: string, floor?: string): readonly Rule[] {
-  return ["pvc", "storage"].map((field) => {
-    const [now, before] = [`self.${spec}.${field}`, `oldSelf.${spec}.${field}`];
-    const isAtLeast = (size: string): string => `!quantity(${sizeOf(now)}).isLessThan(quantity(${size}))`;
-    const isUndone = floor && `${present(`oldSelf.${floor}`)} && ${isAtLeast(`oldSelf.${floor}`)}`;
-    const isEnough = [isAtLeast(sizeOf(before)), isUndone ?? []].flat().join(" || ");
-    return {
-      rule: `!(${hasSize(before)}) || (${hasSize(now)} && (${isEnough}))`,
-      message: `the spec cannot be changed to a smaller size, or to none: ${field}.resources.requests.storage can only be raised`,
-    };
-  });
-}
+/** A DataVolume's root rules: a size may be added or raised, and taken back until it is applied. A template's may be anything. */
+export const growthRules: readonly Rule[] = ["pvc", "storage"].map((field) => {
+  const [now, before, applied] = [`self.spec.${field}`, `oldSelf.spec.${field}`, "oldSelf.status.appliedSize"];
+  const isAtLeast = (size: string): string =>
+    `${hasSize(now)} && !quantity(${sizeOf(now)}).isLessThan(quantity(${size}))`;
+  const isTakenBack = `${present(applied)} && (${applied} == '0' || ${isAtLeast(applied)})`;
+  return {
+    rule: `!(${hasSize(before)}) || (${isAtLeast(sizeOf(before))}) || (${isTakenBack})`,
+    message: `${field}.resources.requests.storage can only be raised, since a PVC cannot shrink; keep the size, or use another name`,
+  };
+});
 
 const hasMinimumSize: Rule = {
   rule: `!(${hasSize("self")}) || (isQuantity(${sizeOf("self")}) && !quantity(${sizeOf("self")}).isLessThan(quantity('1Mi')))`,

@@ -112,7 +112,9 @@ export const dataVolumeStatusSchema: Schema = object(
     phase: text("The current phase."),
     progress: text("Progress in percent, or N/A."),
     restartCount: integer("How often the worker has restarted."),
-    appliedSize: text("While an expansion is refused, the size that the spec may go back to.", { maxLength: 16 }),
+    appliedSize: text("While a size is not applied, the size in bytes that the spec may go back to.", {
+      maxLength: 16,
+    }),
     conditions: conditionsOf("Ready, Bound or Running"),
   },
   { description: "The phase, progress and conditions." },
@@ -125,7 +127,7 @@ export const dataVolumeDefinition = define({
   shortNames: ["dv", "dvs"],
   inAll: true,
   statusSubresource: true,
-  rules: growthRules("spec", "status.appliedSize"),
+  rules: growthRules,
   columns: [
     { name: "Phase", type: "string", jsonPath: ".status.phase", description: "The current phase" },
     { name: "Progress", type: "string", jsonPath: ".status.progress", description: "Progress in percent, or N/A" },

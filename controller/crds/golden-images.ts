@@ -2,7 +2,6 @@
  * DataSource, a name for a claim or snapshot to copy, and DataImportCron, which keeps one up to date.
  */
 import { countOf, present } from "./cel.ts";
-import { growthRules } from "./claim-schemas.ts";
 import { dataVolumeSpecSchema, dataVolumeStatusSchema } from "./data-volume.ts";
 import { define, hasShortName } from "./definition.ts";
 import { MAX_LABEL, list, map, timestamp, nameOf, object, oneOf, text, integer } from "./schema.ts";
@@ -132,7 +131,7 @@ export const dataImportCronDefinition = define({
       description: "The format of imports: pvc or snapshot",
     },
   ],
-  rules: [hasShortName, ...growthRules("spec.template.spec")],
+  rules: [hasShortName],
   spec: withChangeAdvice(
     object(cronProperties, {
       description: "The source and the schedule.",

@@ -13,7 +13,8 @@ import type { Check, Client } from "./check.ts";
 
 type Settings = Cdi | CdiConfig | StorageProfile;
 
-const GATES: readonly unknown[] = [GATE_HONOR_WAIT_FOR_FIRST_CONSUMER, GATE_CLAIM_ADOPTION];
+/** CDI's gate WebhookPvcRendering asks for what is on by default. */
+const GATES: readonly unknown[] = [GATE_HONOR_WAIT_FOR_FIRST_CONSUMER, GATE_CLAIM_ADOPTION, "WebhookPvcRendering"];
 
 export async function checkSettings(client: Client): Promise<readonly Check[]> {
   const cdis = await listAll<Cdi>(client, CACHED_KINDS.CDI);

@@ -6,7 +6,7 @@ metadata:
   labels:
     decant.dev/owner: decant
   annotations:
-    decant.dev/schema: 4000-36ce1602667b
+    decant.dev/schema: 4000-f6d7a4846bb1
 spec:
   group: cdi.kubevirt.io
   scope: Namespaced
@@ -821,7 +821,7 @@ spec:
                           description: How often the worker has restarted.
                         appliedSize:
                           type: string
-                          description: While an expansion is refused, the size that the spec may go back to.
+                          description: While a size is not applied, the size in bytes that the spec may go back to.
                           maxLength: 16
                         conditions:
                           type: array
@@ -1004,7 +1004,3 @@ spec:
           x-kubernetes-validations:
             - rule: size(self.metadata.name) <= 63
               message: the name must have at most 63 characters
-            - rule: "!(has(oldSelf.spec) && has(oldSelf.spec.template) && has(oldSelf.spec.template.spec) && has(oldSelf.spec.template.spec.pvc) && has(oldSelf.spec.template.spec.pvc.resources) && has(oldSelf.spec.template.spec.pvc.resources.requests) && 'storage' in oldSelf.spec.template.spec.pvc.resources.requests) || (has(self.spec) && has(self.spec.template) && has(self.spec.template.spec) && has(self.spec.template.spec.pvc) && has(self.spec.template.spec.pvc.resources) && has(self.spec.template.spec.pvc.resources.requests) && 'storage' in self.spec.template.spec.pvc.resources.requests && (!quantity(string(self.spec.template.spec.pvc.resources.requests['storage'])).isLessThan(quantity(string(oldSelf.spec.template.spec.pvc.resources.requests['storage'])))))"
-              message: "the spec cannot be changed to a smaller size, or to none: pvc.resources.requests.storage can only be raised"
-            - rule: "!(has(oldSelf.spec) && has(oldSelf.spec.template) && has(oldSelf.spec.template.spec) && has(oldSelf.spec.template.spec.storage) && has(oldSelf.spec.template.spec.storage.resources) && has(oldSelf.spec.template.spec.storage.resources.requests) && 'storage' in oldSelf.spec.template.spec.storage.resources.requests) || (has(self.spec) && has(self.spec.template) && has(self.spec.template.spec) && has(self.spec.template.spec.storage) && has(self.spec.template.spec.storage.resources) && has(self.spec.template.spec.storage.resources.requests) && 'storage' in self.spec.template.spec.storage.resources.requests && (!quantity(string(self.spec.template.spec.storage.resources.requests['storage'])).isLessThan(quantity(string(oldSelf.spec.template.spec.storage.resources.requests['storage'])))))"
-              message: "the spec cannot be changed to a smaller size, or to none: storage.resources.requests.storage can only be raised"

@@ -7,6 +7,7 @@
  * controller, every terminal error.
  */
 import type { Firmware } from "../../formats/firmware.ts";
+import { FIRMWARES } from "../../formats/firmware.ts";
 import { failureText } from "./failure-text.ts";
 import type { FailureSite } from "./failure-text.ts";
 import { consequences, errorCode, EXIT_OK, workerExit } from "./outcome.ts";
@@ -59,6 +60,10 @@ export const MAX_MESSAGE_LENGTH = 4096;
 const COMPLETE = "Import Complete";
 
 export const ELLIPSIS = "…";
+
+export function knownFirmware(value: unknown): Firmware | undefined {
+  return FIRMWARES.find((known) => known === value);
+}
 
 export function successEnding(result: ImportResult): Ending {
   return jsonEnding({ scratchSpaceRequired: false, ...result, message: COMPLETE });

@@ -8,7 +8,8 @@ import type { Environment, WorkerConfig } from "../contract/config.ts";
 import { errnoName, SourceError } from "../errors.ts";
 import { findLogin, isDockerConfig } from "../sources/oci/docker-config.ts";
 import { parseImageReference } from "../sources/oci/reference.ts";
-import type { Worker } from "./run-worker.ts";
+import type { Log } from "./log.ts";
+import type { WorkerPaths } from "./paths.ts";
 import { readSecretHeaders } from "./secret-headers.ts";
 
 type Keys = readonly [user: string, password: string, token?: string];
@@ -19,11 +20,19 @@ const AWS_KEYS: Keys = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSI
 const PULL_KEY = ".dockerconfigjson";
 
 /** The configuration with all its secrets. @throws UsageError, SourceError SOURCE_DENIED */
-export function readSourceConfig(worker: Worker): WorkerConfig {
-  return readConfig({ ...worker.env, ...credentialVariables(worker) }, readSecretHeaders(worker.paths.extraHeaders));
+export function readSourceConfig({
+  env,
+  paths,
+  log,
+}: {
+  readonly env: Environment;
+  readonly paths: WorkerPaths;
+  readonly log: Log;
+}): WorkerConfig {
+  return readConfig({ ...env, ...credentialVariables(env, log) }, readSecretHeaders(paths.extraHeaders));
 }
 
-function credentialVariables({ env, log }: Worker): Environment {
+function credentialVariables(env: Environment, log: Log): Environment {
   const { secretDir, source, endpoint } = readConfig(env);
   if (secretDir === undefined) return {};
   const read = (key: string | undefined): string | undefined => key && readKey(secretDir, key);

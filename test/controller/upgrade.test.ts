@@ -47,7 +47,7 @@ describe("an upgrade from 0.1.0", () => {
             name,
             body["status"]?.conditions[0].type ?? Object.keys(body["spec"] ?? body["metadata"].annotations).join(),
           ])
-          .sort(),
+          .sort((a, b) => String(a).localeCompare(String(b))),
         [
           ["finished", ANNOTATIONS.sizedFor],
           ["finished-in-place", "decant.dev/Populated"],

@@ -1,12 +1,12 @@
 /**
  * The firmware hint follows a disk to its clones and snapshots.
  */
-import { FIRMWARES } from "../../../formats/firmware.ts";
+import { knownFirmware } from "../../../importer/contract/termination.ts";
 import type { KubeObject, StringMap } from "../../api/kube.ts";
 import { annotationsOf } from "../../api/metadata.ts";
 import { ANNOTATIONS } from "../../api/names.ts";
 
 export function firmwareHint(holder: KubeObject | undefined): StringMap {
-  const hint = FIRMWARES.find((known) => known === annotationsOf(holder)[ANNOTATIONS.firmware]);
+  const hint = knownFirmware(annotationsOf(holder)[ANNOTATIONS.firmware]);
   return hint === undefined ? {} : { [ANNOTATIONS.firmware]: hint };
 }

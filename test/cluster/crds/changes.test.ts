@@ -155,7 +155,10 @@ const CASES: readonly Case[] = [
   {
     title: "refuses changes of the spec",
     kind: "DataImportCron",
-    allowed: [{ status: { lastImportTimestamp: "2026-08-01T00:00:00Z" } }],
+    allowed: [
+      { status: { lastImportTimestamp: "2026-08-01T00:00:00Z" } },
+      ...["1Ti", "1Mi", null].map((size) => ({ spec: { template: SIZE(size) } })),
+    ],
     refused: [
       { spec: { schedule: "" } },
       { spec: { importsToKeep: 4 } },
@@ -204,16 +207,11 @@ describe("an update of a custom resource", { skip }, () => {
     });
   });
 
-  for (const [kind, sized] of Object.entries({
-    DataVolume: SIZE,
-    DataImportCron: (size) => ({ spec: { template: SIZE(size) } }),
-  })) {
-    it(`${kind}: accepts a larger size, and refuses a smaller one or none`, async () => {
-      const object = await api.request("POST", apiPathOf(kind), changed(goodObject(kind), sized("10Gi")));
-      await replace(object, sized("11Gi"));
-      for (const patch of [sized("10G"), sized(null)]) await assertInvalid(replace(object, patch), patch, ONLY_RAISED);
-    });
-  }
+  it("DataVolume: accepts a larger size, and refuses a smaller one or none", async () => {
+    const object = await api.request("POST", apiPathOf("DataVolume"), changed(goodObject("DataVolume"), SIZE("10Gi")));
+    await replace(object, SIZE("11Gi"));
+    for (const patch of [SIZE("10G"), SIZE(null)]) await assertInvalid(replace(object, patch), patch, ONLY_RAISED);
+  });
 
   it("DataVolume: lets a size that could not be applied go back", async () => {
     const path = apiPathOf("DataVolume");
@@ -221,6 +219,7 @@ describe("an update of a custom resource", { skip }, () => {
     const object = await api.request("PATCH", `${path}/typo/status`, { status: { appliedSize: String(2 ** 30) } });
     await replace(object, SIZE("1Gi"));
     await assertInvalid(replace(object, SIZE("1G")), SIZE("1G"), ONLY_RAISED);
+    await replace(await api.request("PATCH", `${path}/typo/status`, { status: { appliedSize: "0" } }), SIZE(null));
   });
 
   /** Writes the whole object back, as a client does that has read it. */

@@ -187,6 +187,27 @@ describe("a raised size", () => {
     });
   }
 
+  it("applies at once while the PVC waits for a consumer", async () => {
+    for (const storageClassName of [LOCAL_CLASS, WAITING_CSI_CLASS]) {
+      const cluster = await importing("os", { storageClassName }, {});
+      await edit(cluster, "2Gi");
+      assert.deepEqual([size(cluster), cluster.all("PersistentVolume")], [2 * GIB, []]);
+    }
+  });
+
+  it("reports a driver's error until the volume has grown", async () => {
+    const cluster = await importing("os");
+    const error = { type: "ControllerResizeError", message: "in use" };
+    for (const [conditions, reason] of [
+      [[error], "ExpansionFailed"],
+      [[error, { type: "FileSystemResizePending" }], undefined],
+    ]) {
+      await cluster.patch(target(cluster), { status: { conditions } });
+      await cluster.settle();
+      assert.equal(ready(cluster).reason, reason);
+    }
+  });
+
   it("does not replace a static volume", async () => {
     const cluster = await importing("large", { storageClassName: LOCAL_CLASS });
     await cluster.annotate(cluster.all("PersistentVolume")[0], { "pv.kubernetes.io/provisioned-by": null });

@@ -43,6 +43,7 @@ describe("readConfig", () => {
       accessKey: nothing,
       secretKey: nothing,
       sessionToken: nothing,
+      secretDir: nothing,
       googleCredentials: nothing,
       certDir: nothing,
       proxyCertDir: "/proxycerts/",

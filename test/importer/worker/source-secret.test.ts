@@ -27,7 +27,7 @@ describe("the Secret of secretRef", () => {
     ["registry", { ".dockerconfigjson": pullSecret("example.org") }],
     ["s3", { accessKeyId: "me", secretKey: "hunter2", sessionToken: "token" }],
     ["s3", { AWS_ACCESS_KEY_ID: "me", AWS_SECRET_ACCESS_KEY: "hunter2", AWS_SESSION_TOKEN: "token" }],
-  ]) {
+  ] as const) {
     it(`may have ${Object.keys(keys).join(", ")} for ${source}`, () => {
       assert.deepEqual(
         read(source, keys),

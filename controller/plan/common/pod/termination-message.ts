@@ -2,10 +2,9 @@
  * Parses a worker's termination message (importer/contract/termination.ts). It is untrusted, since a user may have chosen the
  * image: each field is checked by type, and unknown fields are dropped.
  */
-import { FIRMWARES } from "../../../../formats/firmware.ts";
 import { consequences } from "../../../../importer/contract/outcome.ts";
 import type { ErrorCode } from "../../../../importer/contract/outcome.ts";
-import { MAX_MESSAGE_LENGTH } from "../../../../importer/contract/termination.ts";
+import { MAX_MESSAGE_LENGTH, knownFirmware } from "../../../../importer/contract/termination.ts";
 import type { TerminationMessage } from "../../../../importer/contract/termination.ts";
 import { defined } from "../../../api/defined.ts";
 import { isMap } from "../../../api/merge-patch.ts";
@@ -24,7 +23,7 @@ export function parseTermination(text: string | undefined): TerminationMessage |
   if (parsed === undefined) return undefined;
   const { scratchSpaceRequired, preallocationApplied, labels, message, code, terminal, diskSize } = parsed;
   const { requiredSize, sharedFilesystem } = parsed;
-  const firmware = FIRMWARES.find((known) => known === parsed["firmware"]);
+  const firmware = knownFirmware(parsed["firmware"]);
   return {
     scratchSpaceRequired: scratchSpaceRequired === true,
     preallocationApplied: preallocationApplied === true,

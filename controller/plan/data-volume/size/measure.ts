@@ -1,7 +1,6 @@
 /**
  * Finds the size of an import that requests none. A pod measures the image, and holds the result until the PVC exists.
  */
-import { alignUp, MIB } from "../../../../formats/bytes.ts";
 import type { DataVolume } from "../../../api/cdi.ts";
 import type { Blocker } from "../../../api/clone-source.ts";
 import type { Pod } from "../../../api/kube.ts";
@@ -27,6 +26,8 @@ import { WAIT_POLL_MS, waitsForTurn } from "../worker/start-worker.ts";
 import { removeWorker } from "../worker/worker-removal.ts";
 import { findMeasuringPod, measuredRequest, measuringPod, measuringPodName } from "./measuring-pod.ts";
 
+const MIB = 1024 * 1024;
+
 export const SIZE_REMEDY = "Give the DataVolume a size in spec.storage.resources.requests.storage";
 
 /**
@@ -46,9 +47,10 @@ export function isMeasured(dataVolume: DataVolume): boolean {
 }
 
 export function sizeForDisk(diskSize: number): SourceSize {
+  const wholeMib = (bytes: number): number => Math.ceil(bytes / MIB) * MIB;
   const { factor, fixed, smallest } = FILESYSTEM;
-  const filesystemRequest = Math.max(alignUp(Math.ceil(diskSize * factor) + fixed, MIB), smallest);
-  return { bytes: alignUp(diskSize, MIB), isFilesystem: false, filesystemRequest };
+  const filesystemRequest = Math.max(wholeMib(diskSize * factor + fixed), smallest);
+  return { bytes: wholeMib(diskSize), isFilesystem: false, filesystemRequest };
 }
 
 /** @returns undefined if it has reported why the size is not known */

@@ -1,13 +1,15 @@
 /**
- * Applies a larger size to a DataVolume whose disk did not fit, by creating its PVC again. A pending PVC cannot be expanded,
- * and not every class can expand a bound one.
+ * Applies a larger size to a DataVolume that has not started, or whose disk did not fit, by creating its PVC again. A pending PVC
+ * cannot be expanded, and not every class can expand a bound one.
  */
+import type { Claim } from "../../../api/kube.ts";
 import { annotationsOf } from "../../../api/metadata.ts";
 import { ANNOTATIONS } from "../../../api/names.ts";
 import { isFilled, operationOf } from "../../common/claim-state.ts";
 import { deleteData } from "../../common/delete-data.ts";
 import { claimToFill } from "../claim-to-fill.ts";
 import type { DataVolumeDraft } from "../draft.ts";
+import type { ObservedDataVolume } from "../observed.ts";
 import { wasProvisionedFor } from "../target/static-volumes.ts";
 import { dropVolume } from "../temporary-volume.ts";
 import { endingOf } from "../worker/ending.ts";
@@ -34,9 +36,7 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
   const target = sizeEditOf(observed)?.target;
   if (target === undefined)
     return isMeasured(dataVolume) && advise(`The image may have grown since it was measured. ${SIZE_REMEDY}`);
-  // Only an upload's client learns that the image did not fit, and a clone that does not fit never starts.
-  const isRefused = dataVolume.status?.conditions?.some(({ reason }) => reason === "CloneValidationFailed") === true;
-  if (!isTooSmall && !isRefused && operationOf(target) !== "upload") return false;
+  if (!isTooSmall && !hasNotStarted(observed, target)) return false;
   const isNew = wasProvisionedFor(target, volume) && annotationsOf(target)[ANNOTATIONS.takenOver] === undefined;
   if (target.spec.volumeName && !isNew)
     return advise("Its volume existed before, so it is not replaced: create another DataVolume on a larger one");
@@ -46,4 +46,12 @@ export function replaceTooSmall(draft: DataVolumeDraft): boolean {
   dropVolume(draft, claim);
   draft.event(dataVolume, "Normal", "ClaimReplaced", "The unfinished PVC is created again with the new size");
   return true;
+}
+
+function hasNotStarted({ dataVolume, prime, worker, cloneObjects, grant }: ObservedDataVolume, target: Claim): boolean {
+  // Only an upload's client knows whether it has started, or did not fit.
+  if (operationOf(target) === "upload") return true;
+  if (dataVolume?.status?.conditions?.some(({ reason }) => reason === "CloneValidationFailed") === true) return true;
+  // A grant does not cover another PVC.
+  return !target.spec.volumeName && (prime ?? worker ?? cloneObjects[0] ?? grant) === undefined;
 }

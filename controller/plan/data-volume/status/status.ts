@@ -4,16 +4,18 @@
  */
 import type { DataVolumeStatus } from "../../../api/cdi.ts";
 import type { DataVolumeDraft } from "../draft.ts";
-import { EXPANSION_FAILED } from "../size/expand.ts";
+import { expansionProblem } from "../size/expand.ts";
 import { sizeEditOf } from "../size/size-edit.ts";
 import { reportDueInMs } from "./bound-condition.ts";
 import { conditionsOf } from "./conditions.ts";
 import { eventsOf } from "./events.ts";
 import { handoverDelayMs } from "./handover-delay.ts";
 import { phaseOf } from "./phase.ts";
+import type { DataVolumePhase } from "./phase.ts";
 import { progressOf, restartsOf } from "./progress.ts";
 import { throttleDelayMs } from "./status-throttle.ts";
 import { viewStatus } from "./status-view.ts";
+import type { StatusView } from "./status-view.ts";
 
 export function planStatus(draft: DataVolumeDraft): void {
   const { observed } = draft;
@@ -28,18 +30,23 @@ export function planStatus(draft: DataVolumeDraft): void {
   const events = eventsOf(view, phase, conditions);
   const heldMs = events.some(({ type }) => type === "Warning") ? undefined : throttleDelayMs(view, phase);
   if (heldMs !== undefined) return draft.requeue(heldMs);
-  const isRefused = conditions.some(({ reason }) => reason === EXPANSION_FAILED);
   const after: Record<keyof DataVolumeStatus, unknown> = {
     claimName: observed.name,
     // "" and 0 are stored as absent fields.
     phase: phase === "" ? null : phase,
     progress: progressOf(view, phase) ?? null,
     restartCount: restartsOf(view) ?? null,
-    appliedSize: (isRefused ? sizeEditOf(observed)?.applied.toString() : undefined) ?? null,
+    appliedSize: appliedSizeOf(view, phase)?.toString() ?? null,
     conditions,
   };
   draft.patch(dataVolume, { status: after }, { status: true });
   for (const { type, reason, message } of events) draft.event(dataVolume, type, reason, message);
   const dueInMs = reportDueInMs(view);
   if (dueInMs !== undefined) draft.requeue(dueInMs);
+}
+
+/** The CRD lets a size go back to this. It is left out for an expansion that this pass applies, which saves two writes. */
+function appliedSizeOf({ observed }: StatusView, phase: DataVolumePhase): number | undefined {
+  if (observed.target === undefined) return observed.rejected?.kind === "PersistentVolumeClaim" ? 0 : undefined;
+  return phase === "Succeeded" && expansionProblem(observed) === undefined ? undefined : sizeEditOf(observed)?.applied;
 }

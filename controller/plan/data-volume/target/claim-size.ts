@@ -30,7 +30,9 @@ export function volumeSizeOf(claim: Claim): number {
 
 /** The condition in which a driver reports that it cannot expand the volume. */
 export function resizeFailure(claim: Claim | undefined): PodCondition | undefined {
-  return claim?.status?.conditions?.find(({ type }) => type.endsWith("ResizeError"));
+  const find = (type: string): PodCondition | undefined => claim?.status?.conditions?.find((one) => one.type === type);
+  // The resizer leaves its error behind when a retry succeeds.
+  return find("NodeResizeError") ?? (find("FileSystemResizePending") ? undefined : find("ControllerResizeError"));
 }
 
 export function withOverhead(facts: ClusterFacts, spec: ClaimSpec, diskSize: number): number {

@@ -96,7 +96,7 @@ function reportRejection(draft: DataVolumeDraft): boolean {
   if (rejected?.do !== "create") return false;
   const isClaim = rejected.kind === "PersistentVolumeClaim" && rejected.name === name;
   if (!isClaim && operationOfKind(rejected.kind) === undefined) return false;
-  draft.problem(rejectionReason(rejected, "ErrClaimNotValid"), rejected.message);
+  draft.problem(rejectionReason(rejected, "ErrClaimNotValid"), rejected.message, { phase: "Pending" });
   return true;
 }
 

@@ -142,7 +142,7 @@ describe("the worker pod", () => {
         },
       ],
     );
-    assert.equal(spec.volumes?.length, 1);
+    assert.equal(spec.volumes?.length, 2);
   });
 
   it("of a prime PVC has the target's labels and runs on the selected node", () => {
