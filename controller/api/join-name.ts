@@ -1,19 +1,20 @@
 /**
  * Derives object names that stay within the API's limit.
+ *
+ * The rule is that of `naming.GetName` in OpenShift's library-go, which CDI uses. Stored objects are found by these names, so a
+ * valid result must never change.
  */
 
 const MAX_NAME_LENGTH = 253;
 
-/** The hash's eight digits, with a dash on each side. */
-const HASH_LENGTH = 10;
-
-/** `base-suffix`. If that is too long, the base is truncated and its hash appended. */
+/** `base-suffix`. If that is too long: as much of the base as fits, a hash of the shortened parts, and the suffix if it fits. */
 export function joinName(base: string, suffix: string): string {
   const name = `${base}-${suffix}`;
   if (name.length <= MAX_NAME_LENGTH) return name;
-  const room = MAX_NAME_LENGTH - HASH_LENGTH - suffix.length;
-  if (room >= 0) return `${base.slice(0, room)}-${fnv1a(base)}-${suffix}`;
-  return `${base.slice(0, MAX_NAME_LENGTH - HASH_LENGTH + 1)}-${fnv1a(name)}`;
+  const withSuffix = `-${fnv1a(base)}-${suffix}`;
+  const ending = withSuffix.length < MAX_NAME_LENGTH ? withSuffix : `-${fnv1a(name)}`;
+  // A dash may not follow a dot.
+  return base.slice(0, MAX_NAME_LENGTH - ending.length).replace(/\.$/, "") + ending;
 }
 
 /** FNV-1a of 32 bits, as eight hexadecimal digits. */
