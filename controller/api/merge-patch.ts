@@ -1,6 +1,7 @@
 /**
  * JSON merge patches (RFC 7386).
  */
+import { isDeepStrictEqual } from "node:util";
 
 /** A null value removes its key. */
 export type MergePatch = Readonly<Record<string, unknown>>;
@@ -14,7 +15,7 @@ export function onlyChanges(current: unknown, patch: MergePatch): MergePatch | u
     if (isMap(wanted)) {
       const inner = onlyChanges(found, wanted);
       if (inner !== undefined) changes[key] = inner;
-    } else if (wanted === null ? found !== undefined : !isEqual(found, wanted)) changes[key] = wanted;
+    } else if (wanted === null ? found !== undefined : !isDeepStrictEqual(found, wanted)) changes[key] = wanted;
   }
   return Object.keys(changes).length === 0 ? undefined : changes;
 }
@@ -40,13 +41,4 @@ export function joinPatches(first: MergePatch, second: MergePatch): MergePatch {
 /** A JSON object. */
 export function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
-}
-
-function isEqual(a: unknown, b: unknown): boolean {
-  if (Array.isArray(a) && Array.isArray(b)) return a.length === b.length && a.every((one, at) => isEqual(one, b[at]));
-  if (isMap(a) && isMap(b)) {
-    const keys = Object.keys(a);
-    return keys.length === Object.keys(b).length && keys.every((key) => isEqual(a[key], b[key]));
-  }
-  return a === b;
 }
