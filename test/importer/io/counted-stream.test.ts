@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { CountedStream } from "../../../importer/io/counted-stream.ts";
 import { CountedInput, readAll } from "../../suites/codec.ts";
 import { sparseStreamOf } from "../../support/fakes/streams.ts";
@@ -29,16 +28,19 @@ describe("CountedStream", () => {
     assert.equal(await dense.readSparse(into), 4);
   });
 
-  it("measures the time spent waiting for reads", async () => {
+  it("measures the time spent waiting for reads", async (context) => {
+    let now = 1000;
+    context.mock.method(performance, "now", () => now);
     const slow = {
       async read(): Promise<number> {
-        await sleep(30);
+        await Promise.resolve();
+        now += 30;
         return 1;
       },
       close: () => undefined,
     };
     const stream = new CountedStream(slow);
     await stream.read(new Uint8Array(1));
-    assert.ok(stream.waitedMs >= 25, `${stream.waitedMs} ms`);
+    assert.equal(stream.waitedMs, 30);
   });
 });

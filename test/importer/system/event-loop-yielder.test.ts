@@ -3,28 +3,18 @@ import { describe, it } from "node:test";
 import { EventLoopYielder } from "../../../importer/system/event-loop-yielder.ts";
 
 describe("EventLoopYielder", () => {
-  it("does not yield right after it is created", () => {
-    assert.equal(new EventLoopYielder().due(), undefined);
-  });
-
-  it("lets a timer run during a busy loop", async () => {
+  it("lets the event loop run once in 50 ms", async (context) => {
+    let now = 1000;
+    context.mock.method(performance, "now", () => now);
     const turns = new EventLoopYielder();
-    const timer = { ran: false };
-    setTimeout(() => {
-      timer.ran = true;
-    }, 1);
-    const deadline = performance.now() + 10_000;
-    while (!timer.ran && performance.now() < deadline) await turns.due();
-    assert.ok(timer.ran);
-  });
-
-  it("does not yield again right after yielding", async () => {
-    const turns = new EventLoopYielder();
-    let turn: Promise<void> | undefined;
-    for (const deadline = performance.now() + 10_000; turn === undefined && performance.now() < deadline;)
-      turn = turns.due();
-    assert.notEqual(turn, undefined);
-    await turn;
-    assert.equal(turns.due(), undefined);
+    const callback = context.mock.fn();
+    for (const round of [1, 2]) {
+      setImmediate(callback);
+      now += 49;
+      assert.equal(turns.due(), undefined);
+      now += 1;
+      await turns.due();
+      assert.equal(callback.mock.callCount(), round);
+    }
   });
 });

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, it } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
+import type { TestContext } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import type { TargetError } from "../../../importer/errors.ts";
 import { openUnnamed } from "../../../importer/io/temporary-file.ts";
 import { EarlyFlush } from "../../../importer/targets/early-flush.ts";
@@ -12,53 +13,63 @@ import { memoryFolder } from "../../support/system/temporary-folder.ts";
 
 const MIB = 1024 * 1024;
 
-/** An invalid descriptor: flushing it fails, which makes a flush observable. */
-const NO_FILE = 1_000_000;
-
-function writerOf(fd?: number): { readonly spec: WriterSpec; readonly behind: WriteBehind } {
+/** Flushes stay pending until the test calls their entry in `flushes`. */
+function start(context: TestContext, overrides: Partial<WriterSpec> = {}) {
+  context.mock.timers.enable({ apis: ["setInterval"] });
   const file = openUnnamed(memoryFolder());
+  context.after(() => fs.closeSync(file));
+  const flushes: fs.NoParamCallback[] = [];
+  context.mock.method(fs, "fdatasync", (fd: number, done: fs.NoParamCallback) => {
+    assert.equal(fd, file);
+    flushes.push(done);
+  });
   const writeBehind = writeBehindSpec(file, true);
-  return { spec: { ...fileWriter(fd ?? file), writeBehind }, behind: new WriteBehind(writeBehind) };
+  const behind = new WriteBehind(writeBehind);
+  const failures: TargetError[] = [];
+  const flush = new EarlyFlush({ ...fileWriter(file), writeBehind, ...overrides }, (error) => failures.push(error));
+  /** Returns the number of flushes a second later. */
+  const write = (length: number): number => {
+    behind.wrote(length);
+    context.mock.timers.tick(1000);
+    return flushes.length;
+  };
+  return { flush, flushes, failures, write };
 }
 
 describe("EarlyFlush", () => {
-  it("flushes after 64 MiB, and reports a failure to its callback and on close", async () => {
-    const { spec, behind } = writerOf(NO_FILE);
-    const failures: TargetError[] = [];
-    const flush = new EarlyFlush(spec, (error) => failures.push(error));
-    behind.wrote(63 * MIB);
-    await sleep(200);
-    assert.equal(failures.length, 0);
-    behind.wrote(MIB);
-    while (failures.length === 0) await sleep(10);
+  it("flushes after every 64 MiB, one flush at a time", (context) => {
+    const { flushes, write } = start(context);
+    assert.deepEqual([write(63 * MIB), write(MIB)], [0, 1]);
+    flushes[0](null);
+    assert.deepEqual([write(63 * MIB), write(MIB), write(64 * MIB)], [1, 2, 2]);
+  });
+
+  it("reports a failure to its callback and on close", async (context) => {
+    const { flush, flushes, failures, write } = start(context);
+    write(64 * MIB);
+    flushes[0](Object.assign(new Error("bad file descriptor"), { code: "EBADF", errno: -9, syscall: "fdatasync" }));
+    const seen = failures.map((error) => [error.code, error.context["errno"], error.message]);
+    assert.deepEqual(seen, [["TARGET_IO", "EBADF", "cannot flush the target (EBADF)"]]);
     // The kernel reports a write-back error only once, so close must repeat it to prevent a commit.
     await assert.rejects(flush.close(), (error) => error === failures[0]);
-    const seen = failures.map(({ code, context, message }) => [code, context["errno"], message]);
-    assert.deepEqual(seen, [["TARGET_IO", "EBADF", "cannot flush the target (EBADF)"]]);
   });
 
-  it("does not flush after close", async () => {
-    const { spec, behind } = writerOf(NO_FILE);
-    const flush = new EarlyFlush(spec, () => assert.fail("a flush after close"));
+  it("does not flush after close", async (context) => {
+    const { flush, write } = start(context);
     await flush.close();
-    behind.wrote(128 * MIB);
-    await sleep(200);
+    assert.equal(write(128 * MIB), 0);
   });
 
-  it("does not use the descriptor after close resolves", async () => {
-    const { spec, behind } = writerOf();
-    const flush = new EarlyFlush(spec, assert.fail);
-    behind.wrote(64 * MIB);
-    await sleep(100);
-    await flush.close();
-    fs.closeSync(spec.fd);
-    await sleep(100);
+  it("closes only once a running flush has released the descriptor", async (context) => {
+    const { flush, flushes, write } = start(context);
+    write(64 * MIB);
+    const closed = flush.close();
+    assert.equal(await Promise.race([closed, nextTurn("pending")]), "pending");
+    flushes[0](null);
+    await closed;
   });
 
-  it("does not flush without write-behind, as with O_DIRECT", async () => {
-    const { spec } = writerOf(NO_FILE);
-    const flush = new EarlyFlush({ ...spec, writeBehind: undefined }, assert.fail);
-    await sleep(150);
-    await flush.close();
+  it("does not flush without write-behind, as with O_DIRECT", (context) => {
+    assert.equal(start(context, { writeBehind: undefined }).write(128 * MIB), 0);
   });
 });

@@ -1,24 +1,27 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { StallWatch } from "../../../../importer/http/timing/stall.ts";
 
 describe("StallWatch", () => {
-  it("aborts if no data arrives within the timeout", async () => {
+  it("aborts if no data arrives within the timeout", (context) => {
+    context.mock.timers.enable({ apis: ["setTimeout"] });
     const watch = new StallWatch(20, undefined);
     watch.start();
-    await sleep(60);
+    context.mock.timers.tick(19);
+    assert.equal(watch.signal.aborted, false);
+    context.mock.timers.tick(1);
     assert.deepEqual([watch.stalled, watch.signal.aborted], [true, true]);
   });
 
-  it("does not abort while it is restarted in time, or after stop", async () => {
+  it("does not abort while it is restarted in time, or after stop", (context) => {
+    context.mock.timers.enable({ apis: ["setTimeout"] });
     const watch = new StallWatch(60, undefined);
     for (let i = 0; i < 6; i++) {
       watch.start();
-      await sleep(20);
+      context.mock.timers.tick(59);
     }
     watch.stop();
-    await sleep(100);
+    context.mock.timers.tick(100);
     assert.deepEqual([watch.stalled, watch.signal.aborted], [false, false]);
   });
 
