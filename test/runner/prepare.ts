@@ -34,6 +34,7 @@ const UNNEEDED: Readonly<Partial<Record<Tier, readonly string[]>>> = {
     "squid",
   ],
   integration: [...CLUSTER_ONLY, ...SLOW_ONLY],
+  exhaustive: [...CLUSTER_ONLY, ...SLOW_ONLY],
   cluster: SLOW_ONLY,
   virtctl: SLOW_ONLY,
 };

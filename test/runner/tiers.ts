@@ -3,7 +3,7 @@
  */
 import path from "node:path";
 
-export const TIERS = ["fast", "integration", "cluster", "slow", "virtctl"] as const;
+export const TIERS = ["fast", "integration", "exhaustive", "cluster", "slow", "virtctl"] as const;
 
 export type Tier = (typeof TIERS)[number];
 
@@ -17,13 +17,15 @@ const PATTERNS: readonly (readonly [pattern: string, tier: Tier])[] = [
   // A sample of whole processes, so that the fast tier covers the command line and the worker.
   ["test/e2e/{urls,interrupted,threads}.test.ts", "fast"],
   ["test/worker/{formats,archive,progress,signals,transfer-sample}.test.ts", "fast"],
-  ["test/{e2e,worker,image,package,companions}/**", "integration"],
+  ["test/{e2e,worker,image,companions}/**", "integration"],
   // They need a Go program, a registry or a browser.
   ["test/{importer/sources/s3/s3,importer/sources/gcs/gcs,bench/servers,cmd/bench/result-page}.test.ts", "integration"],
-  // Exhaustive, and slow for that.
-  ["test/oracle/{convert,map,builders,snapshots}.test.ts", "integration"],
-  ["test/hostile/{bombs,prefixes,wrappers,path-and-stream,one-byte}.test.ts", "integration"],
-  ["test/regressions/{target,s3}-cases.test.ts", "integration"],
+  // Slow whole processes.
+  ["test/{hostile/bombs,regressions/{target,s3}-cases}.test.ts", "integration"],
+  // Slow, but indifferent to other load, so CI runs them while the cluster tests wait.
+  ["test/package/**", "exhaustive"],
+  ["test/oracle/{convert,map,builders,snapshots}.test.ts", "exhaustive"],
+  ["test/hostile/{prefixes,wrappers,path-and-stream,one-byte}.test.ts", "exhaustive"],
 ];
 
 export function tierOf(file: string): Tier {
