@@ -4,6 +4,7 @@
  *   npm test                                            the fast tier
  *   npm test -- --tier=fast --tier=integration          tiers, see runner/tiers.ts
  *   npm test -- test/formats --test-name-pattern=qcow2  folders or files of any tier; other options go to node
+ *   npm test -- --unit                                  only unit tests, see runner/unit.ts; builds and installs nothing
  *   npm test -- --coverage                              with a coverage table, and coverage/lcov.info
  *   npm test -- --no-build                              keeps dist/, which another run may be using
  */
@@ -15,7 +16,9 @@ import { readState } from "./cluster/state.ts";
 import { fixturesOf, installTools } from "./runner/prepare.ts";
 import { testFiles } from "./runner/test-files.ts";
 import { tierOf, TIERS } from "./runner/tiers.ts";
+import { combineTests } from "./runner/unit.ts";
 import { LOOPBACK, withNetworkGuard } from "./support/isolation.ts";
+import { withTemporaryFolder } from "./support/system/temporary-folder.ts";
 
 /** Ends a test that hangs; longer than any test takes on a slow machine. */
 const TEST_TIMEOUT_MS = 15 * 60 * 1000;
@@ -40,12 +43,19 @@ async function main(args: readonly string[]): Promise<number> {
     console.error(`no test file matches ${args.join(" ")}; the tiers are ${TIERS.join(", ")}`);
     return 2;
   }
+  if (args.includes("--unit")) {
+    return await withTemporaryFolder(async (folder) => run(combineTests(files, folder), args));
+  }
   if (!args.includes("--no-build")) execFileSync(process.execPath, ["bin/bundle.ts"], { stdio: "inherit" });
   installTools(files.map(tierOf));
   const fixtures = new Map(files.flatMap(fixturesOf));
   if (fixtures.size > 0) console.error(`preparing ${[...fixtures.keys()].join(", ")}; the first time can take minutes`);
   // Concurrently, because downloads and the image build leave a core idle.
   await Promise.all([...fixtures.values()].map(async (prepare) => await prepare()));
+  return run(files, args);
+}
+
+function run(files: readonly string[], args: readonly string[]): number {
   // Only a running cluster routes its range locally.
   const usesCluster =
     files.map(tierOf).some((tier) => tier === "cluster" || tier === "virtctl") && readState()?.running !== undefined;
@@ -75,5 +85,5 @@ function nodeOptions(args: readonly string[], concurrency: number): string[] {
     report("spec", "stdout");
     report("./test/runner/skip-reporter.ts", "stderr");
   }
-  return [...options, ...args.filter((arg) => /^-(?!-tier=|-coverage$|-no-build$)/.test(arg))];
+  return [...options, ...args.filter((arg) => /^-(?!-tier=|-unit$|-coverage$|-no-build$)/.test(arg))];
 }

@@ -1,0 +1,39 @@
+/**
+ * Which files of the fast tier are unit tests. Their place and imports decide, so there is no list to maintain.
+ */
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import path from "node:path";
+import { pathToFileURL } from "node:url";
+
+const TOOLS = new Set(["test/support/tools.ts", "node:child_process"]);
+const SOCKETS = /^node:(?:net|tls|https?|http2)$/;
+
+/** A unit test is named after a source file, needs no other program, and has no test server. */
+export function isUnitTest(file: string): boolean {
+  if (!existsSync(file.replace(/^test\/(.*)\.test\.ts$/, "$1.ts"))) return false;
+  const reached = new Set([file]);
+  for (const name of reached) {
+    for (const next of importsOf(name)) {
+      // Sources import node:net just to parse addresses.
+      if (TOOLS.has(next) || (name.startsWith("test/") && SOCKETS.test(next))) return false;
+      if (next.endsWith(".ts")) reached.add(next);
+    }
+  }
+  return true;
+}
+
+/** Writes one test file for each part of a layer into `folder`: starting a process takes longer than most unit tests. */
+export function combineTests(files: readonly string[], folder: string): string[] {
+  const parts = Map.groupBy(files, (file) => path.dirname(file).split("/").slice(0, 3).join("-"));
+  return [...parts].map(([name, members]) => {
+    const suites = members.map((file) => `await describe("${file}", () => import("${pathToFileURL(file).href}"));`);
+    const combined = path.join(folder, `${name}.mjs`);
+    writeFileSync(combined, ['import { describe } from "node:test";', ...suites].join("\n"));
+    return combined;
+  });
+}
+
+function importsOf(file: string): string[] {
+  const imports = readFileSync(file, "utf8").matchAll(/^import (?!type )[^";]*"([^"]+)"/gm);
+  return [...imports].map(([, name = ""]) => (name.startsWith(".") ? path.join(path.dirname(file), name) : name));
+}
