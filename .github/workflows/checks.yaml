@@ -1,0 +1,47 @@
+name: Checks
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: checks-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  unit:
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - run: npm ci
+      - run: npm run test:unit
+
+  all:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    # The tests need root on Debian, loop devices and cgroups, and a /tmp that is not on overlayfs.
+    container:
+      image: node:24-bookworm
+      options: --privileged --init --cgroupns=host
+      volumes: ["/dev:/dev", "/tmp:/tmp"]
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      # The checkout belongs to the runner's user, and git refuses to read another user's repository.
+      - run: chown -R 0:0 . "$HOME"
+      - run: .ci/run
