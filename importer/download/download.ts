@@ -27,8 +27,6 @@ export class Download {
   usesRanges = false;
   /** The first range requests failed, but only with a transient error. */
   mayHaveRanges = false;
-  /** Range requests failed in an earlier attempt, so the first GET is never closed in their favour. */
-  isOneStream = false;
   readonly #first: ResumingReader;
   #connections: Connections | undefined;
   #downloader: Downloader | undefined;
@@ -136,10 +134,14 @@ export class Download {
   /**
    * Random access beside the stream, for an index at the end. The caller must compare what it reads with the stream.
    * @param need if `optional`, it needs a validator; only if `required` may a read give up the first GET
+   * @param isOneStream ranges failed in an earlier attempt, so `preferred` never becomes `required`
    * @returns undefined if the server has no ranges, or refuses them for good and they are only `preferred`
    * @throws SourceError
    */
-  async openRandomAccess(need: "required" | "preferred" | "optional"): Promise<RandomAccess | undefined> {
+  async openRandomAccess(
+    need: "required" | "preferred" | "optional",
+    isOneStream = false,
+  ): Promise<RandomAccess | undefined> {
     if (this.#size === 0 || this.file.representation.ranges === "none") return undefined;
     if (need === "optional" && !this.hasRanges) return undefined;
     // An index that is needed is covered by the archive's checksums, and servers behind a balancer may differ in their validators.
@@ -158,7 +160,7 @@ export class Download {
       if (!(error instanceof SourceError)) throw error;
       if (error.context.rangeIgnored === true) return undefined;
       if (need !== "preferred") throw error;
-      if (error.context.transient !== true || this.isOneStream) return undefined;
+      if (error.context.transient !== true || isOneStream) return undefined;
       this.usesRanges = true;
       return await this.openRandomAccess("required");
     }

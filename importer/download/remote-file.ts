@@ -3,8 +3,7 @@
  *
  * A validator is trusted only at the URL that sent it. Without one,  `Continuity` compares bytes.
  */
-import { FormatError } from "../../formats/errors.ts";
-import { SourceError } from "../errors.ts";
+import type { SourceError } from "../errors.ts";
 import type { HttpResponse, GetRequest, HttpClient } from "../http/http-client.ts";
 import type { SourceLocation } from "../http/request/source-location.ts";
 import type { Representation } from "../http/response/representation.ts";
@@ -65,12 +64,6 @@ export class RemoteFile {
   /** Set once a response has shown that the file was written during the download. */
   get change(): SourceError | undefined {
     return this.#change;
-  }
-
-  /** Whether a mix of two versions would explain a failed import. */
-  mayHaveMixedVersions(error: unknown): boolean {
-    if (error instanceof FormatError) return this.wasSeenChanged || this.wasJoinedUnvalidated;
-    return error instanceof SourceError && this.wasSeenChanged;
   }
 
   /** The same version, for reading bytes that the caller checks itself. */

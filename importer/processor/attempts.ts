@@ -1,11 +1,6 @@
 /**
- * Runs an import, and restarts it from the beginning where that can help, once for each cause: the source changed, its ranges
- * prove unusable, they would avoid a spill file, a download cannot be resumed, or `keepsTar`. Each attempt gets a new source and
- * target, so nothing of a failed one remains.
- *
- * The first attempt also ends if a redirect leads to another path, or the date changes under one ETag: that may be another
- * release of the image. Later attempts go on if a sample of the bytes is the same, so that a server where these keep changing
- * can be read.
+ * Runs an import, and restarts it as `nextAttempt` decides. Each attempt gets a new source and target, so nothing of a failed
+ * one remains.
  */
 import { DataProcessor } from "./data-processor.ts";
 import { reopenWhenStable } from "./reopen-when-stable.ts";
@@ -19,6 +14,8 @@ import type { RunOptions } from "./run-options.ts";
 import { checkStrict } from "./warnings.ts";
 import type { Source } from "../sources/source.ts";
 import type { Target } from "../targets/target.ts";
+import { hasCause, nextAttempt } from "./next-attempt.ts";
+import type { AttemptFailure, Cause, Restart } from "./next-attempt.ts";
 
 export interface ImportEndpoints {
   readonly source: Source;
@@ -33,14 +30,13 @@ export class ImportAttempts {
   #processor: DataProcessor;
   #target: Target;
   #options: RunOptions;
-  #hasRestarted = false;
-  #fromZero = false;
-  #mayHaveMixed = false;
+  readonly #history: Restart[];
 
   constructor(endpoints: ImportEndpoints, options: RunOptions, signal: AbortSignal) {
     this.#endpoints = endpoints;
     this.#options = options;
     this.#signal = signal;
+    this.#history = options.asOneStream === true ? [{ cause: "ranges-unusable", isHarmless: true }] : [];
     this.#target = endpoints.target;
     this.#processor = this.#processorOf(endpoints.source, endpoints.target);
   }
@@ -61,7 +57,6 @@ export class ImportAttempts {
       try {
         return await this.#processor.run();
       } catch (error) {
-        if (!this.#shouldRestart(error)) throw error;
         await this.#startAgain(error);
       }
     }
@@ -74,67 +69,59 @@ export class ImportAttempts {
   }
 
   #processorOf(source: Source, target: Target): DataProcessor {
-    // A digest shows a mixed file by itself.
-    const isVerified = (this.#options.checksum ?? source.integrity) !== undefined;
-    const isFirst = !this.#hasRestarted;
+    const [history, { checksum, archives }] = [this.#history, this.#options];
+    const asOneStream = hasCause(history, "ranges-unusable");
+    // Later attempts compare a sample instead, so that a server whose paths or dates keep changing can be read.
+    const isFirst = history.every(({ isHarmless }) => isHarmless);
     if (source.download !== undefined) {
-      source.download.isOneStream = this.#options.asOneStream === true;
       source.download.file.policy = {
-        refusesMoves: isFirst && this.#options.checksum === undefined,
-        refusesChanges: !isVerified && source.reopen !== undefined,
+        refusesMoves: isFirst && checksum === undefined,
+        // A digest shows a mixed file by itself.
+        refusesChanges: (checksum ?? source.integrity) === undefined && source.reopen !== undefined,
         allowsOtherDates: !isFirst,
       };
     }
-    return new DataProcessor(source, target, this.#options, this.#signal);
+    const access = { asOneStream, waitsForRanges: hasCause(history, "needs-ranges") };
+    const options = { ...this.#options, ...access, archives: archives && !hasCause(history, "tar-without-disk") };
+    return new DataProcessor(source, target, options, this.#signal);
   }
 
-  #shouldRestart(error: unknown): boolean {
-    if (this.#signal.aborted || this.#endpoints.source.reopen === undefined) return false;
-    const hints = error instanceof SourceError ? error.context : {};
-    if (hints.moved === true) return true;
-    if (error instanceof RangesPreferred) {
-      this.#options = { ...this.#options, waitsForRanges: true };
-      return true;
-    }
-    const { file, usesRanges } = this.#processor.source.download ?? {};
-    // The first restart keeps using ranges; only a second failure falls back to one GET.
-    if (file?.mayHaveMixedVersions(error) === true && !this.#mayHaveMixed) return (this.#mayHaveMixed = true);
-    const readsRanges = usesRanges === true || file?.wasSeenChanged === true;
-    if (hints.ranges === "unusable" && readsRanges && this.#options.asOneStream !== true) {
-      this.#options = { ...this.#options, asOneStream: true };
-      return true;
-    }
-    if (error instanceof FormatError && error.context["holdsDisk"] === false && this.#options.keepsTar === true) {
-      this.#options = { ...this.#options, archives: false, keepsTar: false };
-      return true;
-    }
-    if (hints.restart !== "from-zero" || this.#fromZero) return false;
-    this.#fromZero = true;
-    return true;
-  }
-
+  /** @throws `error` unless another attempt can help */
   async #startAgain(error: unknown): Promise<void> {
-    // An early restart needs no warning: it repeats little, and cannot affect the disk.
-    const { source: failed, phases } = this.#processor;
-    const isEarlyChange = error === failed.download?.file.change && phases.length === 0;
-    const isHarmless = error instanceof RangesPreferred || (isEarlyChange && this.#options.asOneStream !== true);
-    if (!isHarmless) {
-      const restart = { code: "SOURCE_RESTARTED", message: `restarted from the beginning: ${errorText(error)}` };
-      checkStrict([restart], this.#options);
-      this.#options = { ...this.#options, warnings: [...(this.#options.warnings ?? []), restart] };
-      this.#hasRestarted = true;
-    }
     const reopen = this.#endpoints.source.reopen?.bind(this.#endpoints.source);
-    if (reopen === undefined) throw error;
-    const source = await reopenWhenStable(reopen, failed, this.#signal);
+    const restart = nextAttempt(this.#history, failureOf(error, this.#processor, this.#options));
+    if (restart === undefined || reopen === undefined || this.#signal.aborted) throw error;
+    this.#history.push(restart);
+    if (!restart.isHarmless) {
+      const warning = { code: "SOURCE_RESTARTED", message: `restarted from the beginning: ${errorText(error)}` };
+      checkStrict([warning], this.#options);
+      this.#options = { ...this.#options, warnings: [...(this.#options.warnings ?? []), warning] };
+    }
+    const source = await reopenWhenStable(reopen, this.#processor.source, this.#signal);
     try {
       const target = this.#endpoints.reopenTarget();
       target.takeOver?.(this.#target);
-      this.#target = target;
-      this.#processor = this.#processorOf(source, target);
+      this.replace(source, target);
     } catch (failure) {
       source.close();
       throw failure;
     }
   }
+}
+
+function failureOf(error: unknown, { source, phases }: DataProcessor, { keepsTar }: RunOptions): AttemptFailure {
+  const { file, usesRanges = false } = source.download ?? {};
+  const { wasSeenChanged = false, wasJoinedUnvalidated = false } = file ?? {};
+  const causes: Cause[] = [];
+  if (error instanceof FormatError) {
+    if (wasSeenChanged || wasJoinedUnvalidated) causes.push("mixed-versions");
+    if (error.context["holdsDisk"] === false && keepsTar === true) causes.push("tar-without-disk");
+  } else if (error instanceof SourceError) {
+    if (error.context.moved === true) causes.push("moved");
+    if (error instanceof RangesPreferred) causes.push("needs-ranges");
+    if (wasSeenChanged) causes.push("mixed-versions");
+    if (error.context.ranges === "unusable" && (usesRanges || wasSeenChanged)) causes.push("ranges-unusable");
+    if (error.context.restart === "from-zero") causes.push("not-resumable");
+  }
+  return { causes, isEarlyChange: error === file?.change && phases.length === 0 };
 }

@@ -48,7 +48,8 @@ export async function unwrapSource(source: Source, given: UnwrapSourceOptions): 
   const { asOneStream, wrapStream } = options;
   const { download } = source;
   const randomAccess: OpenIndex = async (need) =>
-    source.file ?? (asOneStream && need === "optional" ? undefined : await download?.openRandomAccess(need));
+    source.file ??
+    (asOneStream && need === "optional" ? undefined : await download?.openRandomAccess(need, asOneStream));
   const streamed = (stream: ByteStream): Promise<Unwrapped> => unwrapStream(wrapStream(stream), options, randomAccess);
 
   if (!options.inOrder && source.file !== undefined) {

@@ -1,0 +1,47 @@
+/**
+ * The restart policy: an import starts again at most once for each cause.
+ */
+
+/**
+ * - `moved`: a redirect now leads to another path, which may be another release
+ * - `needs-ranges`: range requests would avoid a spill file
+ * - `mixed-versions`: a change of the file would explain the failure
+ * - `ranges-unusable`: a single GET may work
+ * - `tar-without-disk`: the tar itself is to be the disk
+ * - `not-resumable`: the download cannot go on from where it is
+ */
+export type Cause =
+  | "moved"
+  | "needs-ranges"
+  | "mixed-versions"
+  | "ranges-unusable"
+  | "tar-without-disk"
+  | "not-resumable";
+
+export interface Restart {
+  readonly cause: Cause;
+  /** It repeats little and cannot affect the disk, so it needs no warning. */
+  readonly isHarmless: boolean;
+}
+
+export interface AttemptFailure {
+  /** All that apply, in the order in which their remedies are tried. */
+  readonly causes: readonly Cause[];
+  /** The file changed before anything was written. */
+  readonly isEarlyChange: boolean;
+}
+
+/** @returns undefined if the import fails */
+export function nextAttempt(
+  history: readonly Restart[],
+  { causes, isEarlyChange }: AttemptFailure,
+): Restart | undefined {
+  const cause = causes.find((one) => !hasCause(history, one));
+  if (cause === undefined) return undefined;
+  const keepsRanges = cause !== "ranges-unusable" && !hasCause(history, "ranges-unusable");
+  return { cause, isHarmless: cause === "needs-ranges" || (isEarlyChange && keepsRanges) };
+}
+
+export function hasCause(history: readonly Restart[], cause: Cause): boolean {
+  return history.some((restart) => restart.cause === cause);
+}
