@@ -33,11 +33,15 @@ export class HostBitmap {
 export function aliasCheck({ exclusiveBlockSize: blockSize, virtualSize = 0 }: DiskImage): (extent: Extent) => void {
   const bitmap = new HostBitmap();
   return (extent) => {
-    if (blockSize === undefined || extent.kind !== "data" || extent.stored.encoding === "inline") return;
-    const { offset, length, stored } = extent;
+    const stored = extent.kind === "data" ? extent.stored : undefined;
+    if (blockSize === undefined || stored?.encoding === "inline") return;
+    // A VHD's block may begin with unwritten sectors.
+    const hostOffset = extent.kind === "zero" ? extent.hostOffset : stored?.offset;
+    if (hostOffset === undefined) return;
+    const { offset, length } = extent;
     // The last block may be stored short and so share a cell with another; it is not checked.
     for (let at = alignUp(offset, blockSize); at < offset + length && at + blockSize <= virtualSize; at += blockSize) {
-      bitmap.claim(stored.offset + at - offset, stored.encoding === "plain" ? blockSize : SECTOR);
+      bitmap.claim(hostOffset + at - offset, (stored?.encoding ?? "plain") === "plain" ? blockSize : SECTOR);
     }
   };
 }

@@ -45,8 +45,11 @@ export type Stored =
 export const GRAIN_MARKER_LENGTH = 12;
 
 export interface EncodedStored {
-  /** `deflate` is raw, `zlib` has its two-byte header, `vmdk-grain` is a grain marker and then zlib. */
-  readonly encoding: "deflate" | "zlib" | "zstd" | "vmdk-grain";
+  /**
+   * `deflate` is raw, `zlib` has its two-byte header, `vmdk-grain` is a grain marker and then zlib, and
+   * `vhd-block` is a sector bitmap and then plain sectors.
+   */
+  readonly encoding: "deflate" | "zlib" | "zstd" | "vmdk-grain" | "vhd-block";
   /** Host offset. */
   readonly offset: number;
   /** An upper bound: the encoded data may end earlier, and so may the file. */
@@ -171,6 +174,8 @@ export interface DiskImage {
    * The range must lie inside the virtual size and not be empty.
    */
   extents(offset: number, length: number): Parsing<readonly Extent[]>;
+  /** Like `extents`, but leaves the metadata inside each block to the decoder, which saves a download one request per block. */
+  wholeBlocks?(offset: number, length: number): Parsing<readonly Extent[]>;
   /** Of a format whose tables lie between its data: lists them, so that a download can take each as it comes by. */
   tables?(): Parsing<DiskTables>;
   /**

@@ -1,6 +1,7 @@
 /**
- * The bitmap with which a differencing VHD or VHDX marks the sectors of a block that it holds. The parent has the rest.
+ * The bitmap with which a VHD or VHDX marks the sectors of a block that it holds. The rest are the parent's, or zeros.
  */
+import { alignUp, copyBytes, SECTOR } from "./bytes.ts";
 
 export interface SectorBitmap {
   readonly bytes: Uint8Array;
@@ -22,4 +23,26 @@ export function sectorRun(
   while (sector * sectorSize < inBlock + length && bitOf(sector) === bit)
     sector += bytes[sector >> 3] === bit * 0xff ? 8 - (sector & 7) : 1;
   return { isPresent: bit === 1, length: Math.min(length, sector * sectorSize - inBlock) };
+}
+
+/** The bytes before each block of a VHD: a bit per sector, in whole sectors. */
+export function vhdBitmapLength(blockSize: number): number {
+  return alignUp(Math.ceil(blockSize / SECTOR / 8), SECTOR);
+}
+
+/**
+ * @param stored a bitmap, and the block or its start
+ * @param block receives the sectors, with zeros for unwritten ones
+ * @returns the number of bytes
+ */
+export function decodeVhdBlock(stored: Uint8Array, block: Uint8Array): number {
+  const bitmap: SectorBitmap = { bytes: stored, sectorSize: SECTOR, firstBit: "highest" };
+  const data = stored.subarray(vhdBitmapLength(block.length)).subarray(0, block.length);
+  for (let at = 0; at < data.length;) {
+    const { isPresent, length } = sectorRun(bitmap, at, data.length - at);
+    if (isPresent) copyBytes(block, data.subarray(at, at + length), at);
+    else block.fill(0, at, at + length);
+    at += length;
+  }
+  return data.length;
 }

@@ -19,6 +19,7 @@ import { openLibzstd } from "./system/libzstd.ts";
 import type { ZstdContext } from "./system/libzstd.ts";
 import { checkWindow, FrameWalker, readFrameHeader } from "./zstd/frame.ts";
 import type { ZstdFrame } from "./zstd/frame.ts";
+import { decodeVhdBlock } from "../sector-bitmap.ts";
 
 /** Create one per thread. It holds native contexts until it is closed. */
 export interface BlockDecoder {
@@ -68,6 +69,11 @@ class ChosenBlockDecoder implements BlockDecoder {
       case "zstd":
         this.#zstd(input, output);
         return;
+      case "vhd-block": {
+        const length = decodeVhdBlock(input, output);
+        if (length < (needed ?? output.length)) throw tooShort(length, needed ?? output.length);
+        return;
+      }
       case "vmdk-grain":
         this.#zlib(grainData(input), output, needed ?? 0, 0);
         return;

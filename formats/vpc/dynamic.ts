@@ -1,25 +1,34 @@
 /**
  * A dynamic VHD: a block allocation table (BAT), and blocks that each have a bitmap of sectors before their data.
  *
- * Virtual Hard Disk Image Format Specification 1.0, "Block Allocation Table and Data Blocks". As in QEMU 7.2, an
- * allocated block is read whole and its bitmap is ignored. A clear bit marks a sector that was never written, which
- * holds zeros in a consistent image. Bitmaps matter only in differencing disks, where such a sector is the parent's.
+ * Virtual Hard Disk Image Format Specification 1.0, "Block Allocation Table and Data Blocks". A clear bit marks a sector
+ * that was never written: it is the parent's in a differencing disk, and otherwise zeros. QEMU ignores the bitmap, but Xen
+ * on LVM leaves the volume's old content in such sectors.
  */
-import { hex, SECTOR } from "../bytes.ts";
+import { hex, KIB, MIB, SECTOR } from "../bytes.ts";
 import type { DiskImage, Extent, Need, Parsing, Warning } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
-import { ExtentList, plainExtent } from "../extent-list.ts";
-import { announce, HostRuns } from "../host-runs.ts";
+import { ExtentList } from "../extent-list.ts";
+import { HostRuns } from "../host-runs.ts";
 import { PagedTable } from "../paged-table.ts";
-import { sectorRun } from "../sector-bitmap.ts";
+import { sectorRun, vhdBitmapLength } from "../sector-bitmap.ts";
 import type { SectorBitmap } from "../sector-bitmap.ts";
 import { sizeText } from "../size-text.ts";
 import type { DynamicHeader } from "./dynamic-header.ts";
 import { printable } from "./fixed.ts";
 import { diskSize, MAX_GEOMETRY, TYPE_DIFFERENCING } from "./footer.ts";
 import type { VhdFooter } from "./footer.ts";
+import { ask } from "../ask.ts";
+import type { Asking } from "../ask.ts";
 
 const BLOCK_FREE = 0xffff_ffff;
+
+/** The usual block size. A download holds a whole block for each connection. */
+const MAX_WHOLE_BLOCK = 2 * MIB;
+
+const SKIP_LENGTH = 64 * KIB;
+
+type Scan<T> = Generator<Need | readonly Extent[], T, Uint8Array | undefined>;
 
 export class DynamicImage implements DiskImage {
   readonly format = "vpc";
@@ -35,6 +44,7 @@ export class DynamicImage implements DiskImage {
   /** Sectors of the bitmap before each block: a bit per sector, in whole sectors. */
   readonly #bitmapSectors: number;
   readonly #hasParent: boolean;
+  readonly #firstBit: SectorBitmap["firstBit"];
   #lastBitmap: { readonly entry: number; readonly bitmap: SectorBitmap } | undefined;
 
   /** @throws FormatError FORMAT_INVALID if the table extends beyond the file or is too small for the disk */
@@ -66,43 +76,64 @@ export class DynamicImage implements DiskImage {
     this.exclusiveBlockSize = this.#hasParent ? SECTOR : blockSize;
     this.#header = header;
     this.#hostSize = hostSize;
-    this.#bitmapSectors = Math.ceil(blockSize / SECTOR / 8 / SECTOR);
+    this.#bitmapSectors = vhdBitmapLength(blockSize) / SECTOR;
+    // As in blktap's libvhd, whose version 0.1 wrote the bits in the other order.
+    this.#firstBit = footer.creatorApplication === "tap\0" && footer.creatorVersion === 1 ? "lowest" : "highest";
     this.#table = new PagedTable({ hostOffset: tableOffset, entryCount: maxTableEntries, littleEndian: false });
   }
 
-  *extents(offset: number, length: number): Parsing<readonly Extent[]> {
+  extents(offset: number, length: number): Parsing<readonly Extent[]> {
+    return this.#list(offset, length, false);
+  }
+
+  wholeBlocks(offset: number, length: number): Parsing<readonly Extent[]> {
+    const isUsual = !this.#hasParent && this.#firstBit === "highest" && this.#header.blockSize <= MAX_WHOLE_BLOCK;
+    return this.#list(offset, length, isUsual);
+  }
+
+  *#list(offset: number, length: number, asBlocks: boolean): Parsing<readonly Extent[]> {
     const { blockSize } = this.#header;
     const list = new ExtentList();
-    let at = offset;
-    while (at < offset + length && list.hasRoom()) {
-      const inBlock = at % blockSize;
-      const rest = Math.min(blockSize - inBlock, offset + length - at);
-      const entry = yield* this.#table.entry((at - inBlock) / blockSize);
-      const { isPresent, length: part } =
-        this.#hasParent && entry !== BLOCK_FREE
-          ? sectorRun(yield* this.#bitmapOf(entry), inBlock, rest)
-          : { isPresent: entry !== BLOCK_FREE, length: rest };
-      if (!isPresent) list.add("hole", at, part);
-      else list.add("data", at, part, this.#hostOffset(entry, inBlock, part));
+    for (let at = offset; at < offset + length && list.hasRoom();) {
+      const skip = at % blockSize;
+      let part = Math.min(blockSize - skip, offset + length - at);
+      const entry = yield* this.#table.entry((at - skip) / blockSize);
+      if (entry === BLOCK_FREE) list.add("hole", at, part);
+      else if (asBlocks) {
+        const stored = { offset: entry * SECTOR, length: this.#hostOffset(entry, skip, part) + part - entry * SECTOR };
+        list.addEncoded(at, part, { encoding: "vhd-block", ...stored, decodedLength: blockSize, skip });
+      } else part = this.#addRun(list, entry, yield* this.#bitmapOf(entry), at, part);
       at += part;
     }
     return list.finish();
   }
 
-  *#bitmapOf(entry: number): Parsing<SectorBitmap> {
+  /** Adds the sectors in one state from the virtual offset `at` on. @returns their length */
+  #addRun(list: ExtentList, entry: number, bitmap: SectorBitmap, at: number, maxLength: number): number {
+    const inBlock = at % this.#header.blockSize;
+    const { isPresent, length } = sectorRun(bitmap, inBlock, maxLength);
+    if (!isPresent && this.#hasParent) list.add("hole", at, length);
+    else list.add(isPresent ? "data" : "zero", at, length, this.#hostOffset(entry, inBlock, length));
+    return length;
+  }
+
+  *#bitmapOf(entry: number): Asking<SectorBitmap> {
     if (this.#lastBitmap?.entry === entry) return this.#lastBitmap.bitmap;
     const length = this.#bitmapSectors * SECTOR;
-    const bytes = Uint8Array.from(yield { offset: this.#hostOffset(entry, -length, length), length });
-    const bitmap = { bytes, sectorSize: SECTOR, firstBit: "highest" } as const;
+    const offset = this.#hostOffset(entry, -length, length);
+    const bytes = new Uint8Array(yield* ask({ offset, length, shortAtEnd: true }));
+    if (bytes.length < length) throw truncated(offset);
+    const bitmap = { bytes, sectorSize: SECTOR, firstBit: this.#firstBit };
     this.#lastBitmap = { entry, bitmap };
     return bitmap;
   }
 
-  *scan(): Generator<Need | readonly Extent[], { readonly virtualSize: number }, Uint8Array | undefined> {
+  *scan(): Scan<{ readonly virtualSize: number }> {
     if (this.#hasParent) throw new Error("a snapshot is never a stream");
     const { blockSize } = this.#header;
     const used = Math.ceil(this.virtualSize / blockSize);
-    const runs = new HostRuns(this.#bitmapSectors + blockSize / SECTOR);
+    const stride = this.#bitmapSectors + blockSize / SECTOR;
+    const runs = new HostRuns(stride);
     for (let block = 0; block < used;) {
       const { first, entries } = yield* this.#table.pageOf(block);
       for (; block < used && block < first + entries.length; block++) {
@@ -110,19 +141,26 @@ export class DynamicImage implements DiskImage {
         if (entry !== BLOCK_FREE) runs.add(block, entry);
       }
     }
-    yield* announce(this.#runExtents(runs));
+    let passed = this.#tableEnd;
+    for (const { block, host, count } of runs.inHostOrder()) {
+      yield* discard(passed, host * SECTOR);
+      for (let i = 0; i < count; i++) yield* this.#scanBlock((block + i) * blockSize, host + i * stride);
+      passed = Math.max(passed, (host + count * stride) * SECTOR);
+    }
     return { virtualSize: this.virtualSize };
   }
 
-  /** Yields one extent per block, because bitmaps separate the blocks in the file. */
-  *#runExtents(runs: HostRuns): Generator<Extent, void, undefined> {
-    const { blockSize } = this.#header;
-    const stride = this.#bitmapSectors + blockSize / SECTOR;
-    for (const { block, host, count } of runs.inHostOrder()) {
-      for (let i = 0; i < count; i++) {
-        const offset = (block + i) * blockSize;
-        const length = Math.min(blockSize, this.virtualSize - offset);
-        yield plainExtent(offset, length, this.#hostOffset(host + i * stride, 0, length));
+  *#scanBlock(offset: number, entry: number): Scan<void> {
+    const end = Math.min(offset + this.#header.blockSize, this.virtualSize);
+    const bitmap = yield* this.#bitmapOf(entry);
+    for (let at = offset; at < end;) {
+      const list = new ExtentList();
+      while (at < end && list.hasRoom()) at += this.#addRun(list, entry, bitmap, at, end - at);
+      const extents = list.finish();
+      yield extents;
+      for (const extent of extents) {
+        if (extent.kind === "zero" && extent.hostOffset !== undefined)
+          yield* discard(extent.hostOffset, extent.hostOffset + extent.length);
       }
     }
   }
@@ -144,6 +182,20 @@ export class DynamicImage implements DiskImage {
     }
     return hostOffset;
   }
+}
+
+/** Reads unused bytes of a stream, since the driver keeps skipped ones in case they are announced later. */
+function* discard(start: number, end: number): Asking<void> {
+  for (let offset = start; offset < end; offset += SKIP_LENGTH) {
+    const length = Math.min(SKIP_LENGTH, end - offset);
+    if ((yield* ask({ offset, length, shortAtEnd: true })).length < length) throw truncated(end);
+  }
+}
+
+function truncated(hostOffset: number): FormatError {
+  return new FormatError("FORMAT_CORRUPT", `the VHD's block table refers to ${hex(hostOffset)}, outside the file`, {
+    remedy: REMEDY.truncatedOrCorrupt,
+  });
 }
 
 function sizeNotes({ currentSize, geometrySize }: VhdFooter, virtualSize: number): readonly Warning[] {

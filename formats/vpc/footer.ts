@@ -15,6 +15,7 @@ export const TYPE_DIFFERENCING = 4;
 
 const DATA_OFFSET_AT = 16;
 const CREATOR_APPLICATION_AT = 28;
+const CREATOR_VERSION_AT = 32;
 const CURRENT_SIZE_AT = 48;
 const GEOMETRY_AT = 56; // cylinders (2 bytes), heads, sectors per track
 const DISK_TYPE_AT = 60;
@@ -32,6 +33,7 @@ export interface VhdFooter {
   readonly type: number;
   /** Four characters, padded with spaces or zeros. */
   readonly creatorApplication: string;
+  readonly creatorVersion: number;
   /** The "current size" field in bytes, rounded down to whole sectors as in QEMU. */
   readonly currentSize: number;
   /** The size in bytes according to the "disk geometry" field. */
@@ -46,6 +48,7 @@ export function decodeFooter(footer: Uint8Array): VhdFooter {
   return {
     type: view.getUint32(DISK_TYPE_AT),
     creatorApplication: ascii(footer, CREATOR_APPLICATION_AT, CREATOR_APPLICATION_AT + 4),
+    creatorVersion: view.getUint32(CREATOR_VERSION_AT),
     currentSize: alignDown(u64be(view, CURRENT_SIZE_AT, "VHD current size"), SECTOR),
     geometrySize: view.getUint16(GEOMETRY_AT) * heads * sectorsPerTrack * SECTOR,
   };

@@ -8,7 +8,7 @@ import type { BlockDecoder } from "../../formats/codecs/block-decoder.ts";
 import type { DecoderChoice } from "../../formats/codecs/codec.ts";
 import type { DiskImage, Extent, Stored } from "../../formats/disk-format.ts";
 import { dataRanges } from "../io/data-ranges.ts";
-import { driveParser } from "../io/drive-parser.ts";
+import { extentsToRead } from "../io/extents-ahead.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { beyondEnd, decodingFailed } from "./extent-errors.ts";
 
@@ -36,7 +36,7 @@ export async function* readPieces(
   try {
     let offset = 0;
     while (offset < size) {
-      for (const extent of await driveParser(image.extents(offset, size - offset), file)) {
+      for (const extent of await extentsToRead(image, file, offset, size - offset)) {
         checkAliases(extent);
         for (const part of ranges.split(extent)) yield* reader.pieces(part);
         offset = extent.offset + extent.length;

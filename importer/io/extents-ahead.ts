@@ -38,7 +38,7 @@ export async function* extentsAhead(
   const size = image.virtualSize ?? 0;
   const isRemote = file.spec.remote !== undefined;
   const parse = (offset: number, end: number): Promise<readonly Extent[]> =>
-    driveParser(image.extents(offset, end - offset), file);
+    extentsToRead(image, file, offset, end - offset);
   const checkAliases = aliasCheck(image);
   const windows: Window[] = [];
   let length = isRemote ? firstLength : size;
@@ -66,6 +66,17 @@ export async function* extentsAhead(
     }
     if (isRemote) length = nextLength(length, count, Math.min(firstLength, MIN_LENGTH));
   }
+}
+
+/** Like `image.extents`, for a caller that goes on to read the data. */
+export function extentsToRead(
+  image: DiskImage,
+  file: Pick<RandomAccess, "spec" | "readAt">,
+  offset: number,
+  length: number,
+): Promise<readonly Extent[]> {
+  const blocks = file.spec.remote === undefined ? undefined : image.wholeBlocks?.(offset, length);
+  return driveParser(blocks ?? image.extents(offset, length), file);
 }
 
 /** The extents of one range, in the batches that the parser returns. */

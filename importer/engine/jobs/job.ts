@@ -30,6 +30,7 @@ export const ENCODINGS: readonly ("plain" | EncodedStored["encoding"])[] = [
   "zlib",
   "zstd",
   "vmdk-grain",
+  "vhd-block",
 ];
 
 export type JobInput =
