@@ -16,6 +16,8 @@ const NO_PARENT = "ffffffff";
 /** The content ID that VMware gives every new disk. */
 const NEW_DISK_CID = "fffffffe";
 const READABLE_TYPES = ["monolithicSparse", "streamOptimized"];
+/** Of vSphere, and of Workstation and Fusion. */
+const KEY_FIELDS = ["encryptionkeys", "encryption.keysafe", "encryption.data"];
 const MAX_NAMES_SHOWN = 8;
 const MAX_NAME_LENGTH = 100;
 
@@ -51,13 +53,14 @@ export function isDescriptorFile(head: Uint8Array): boolean {
   const text = decodeText(head.subarray(0, 512)).trimStart();
   return (
     /^# ?Disk Descriptor ?File/i.test(text) ||
-    (/^version ?= ?[123]\s*$/m.test(text) && /^(?:#|version)/.test(text) && /^CID ?=/m.test(text))
+    (/^version ?= ?\d\s*$/m.test(text) && /^(?:#|version)/.test(text) && /^CID ?=/m.test(text))
   );
 }
 
 /**
  * Reads a descriptor. A NUL ends it.
  * @param isStrict an unknown line is an error, since it may be a mistyped extent; else it is skipped
+ * @throws FormatError FORMAT_UNSUPPORTED if the disk is encrypted
  */
 export function parseDescriptor(stored: Uint8Array, isStrict = false): Descriptor {
   const bytes = toUtf8(stored);
@@ -85,6 +88,7 @@ export function parseDescriptor(stored: Uint8Array, isStrict = false): Descripto
     const value = VALUE_LINE.exec(line);
     if (value !== null) values.set((value[1] ?? "").toLowerCase(), (value[2] ?? "").replace(/^"(.*)"$/, "$1"));
   }
+  refuseEncrypted(values);
   const spellingsOf = (written: string): [string, string] => {
     const name = Buffer.from(written, lossless);
     const plain = lossless === "utf8" ? written : ascii(name);
@@ -100,6 +104,19 @@ export function parseDescriptor(stored: Uint8Array, isStrict = false): Descripto
       return { ...extent, fileName, ...(declaredName !== fileName && { declaredName }) };
     }),
   };
+}
+
+/** Only the descriptor tells: the extents look like those of any disk. */
+function refuseEncrypted(values: ReadonlyMap<string, string>): void {
+  const hasKeys = KEY_FIELDS.some((field) => (values.get(field) ?? "") !== "");
+  // An export is read through the filters, whatever settings it has kept.
+  const hasFilter =
+    /vmwarevmcrypt/i.test(values.get("ddb.iofilters") ?? "") && values.get("createtype") !== "streamOptimized";
+  if (!hasKeys && !hasFilter) return;
+  throw new FormatError("FORMAT_UNSUPPORTED", "this VMDK is encrypted", {
+    remedy: "Decrypt the VM, or a clone of it, in VMware, and copy its files again.",
+    context: { format: "vmdk", encrypted: true },
+  });
 }
 
 function parentOf(

@@ -26,6 +26,7 @@ import { defaultThreads } from "./defaults.ts";
 import { parseQuantity } from "./size.ts";
 import { stagesOf } from "./stages.ts";
 import type { ConvertOptions, ConvertResult, ImageSource } from "./types.ts";
+import { refuseEncryptedExtent } from "../unwrap/encrypted-extent.ts";
 
 const PROGRESS_INTERVAL_MS = 100;
 const JOIN_PIECES = "If the numbered files beside it are its other pieces, use --follow to join them.";
@@ -62,6 +63,7 @@ export async function convert(
   // With a checksum, a redirect from https to http is safe.
   const open = (): Promise<Source> => call.open(pending, { allowsDowngrade: runOptions.checksum !== undefined });
   const opened = await open();
+  if (opened.path !== undefined && options.format === undefined) await refuseEncryptedExtent(opened.path);
   const isPiece = options.follow !== true && opened.path !== undefined && (await mayBePiece(opened.path));
   if (isPiece)
     call.warnings.push({ code: "SOURCE_MAY_BE_PIECE", message: `only ${opened.name} was read. ${JOIN_PIECES}` });

@@ -1,0 +1,27 @@
+/**
+ * The flat extent of an encrypted VMDK looks like a raw disk. Only the descriptor beside it tells.
+ */
+import fs from "node:fs";
+import { FormatError } from "../../formats/errors.ts";
+import { SourceError } from "../errors.ts";
+import { Resources } from "../system/resources.ts";
+import { detectInFile, readHead } from "./detect-image.ts";
+import { identify } from "./find-parent.ts";
+import { ImageDirectory } from "./image-directory.ts";
+
+/** @throws FormatError FORMAT_UNSUPPORTED */
+export async function refuseEncryptedExtent(image: string): Promise<void> {
+  const descriptor = image.replace(/-flat\.vmdk$/, ".vmdk");
+  if (descriptor === image || !fs.existsSync(descriptor)) return;
+  await using resources = new Resources();
+  try {
+    await new ImageDirectory(descriptor, { resources }).peek(
+      descriptor,
+      async (file) => await identify(file, await detectInFile(file, await readHead(file), { format: undefined })),
+    );
+  } catch (error) {
+    // Whatever else is wrong with the descriptor does not concern the extent.
+    if (error instanceof FormatError ? error.context["encrypted"] === true : !(error instanceof SourceError))
+      throw error;
+  }
+}
