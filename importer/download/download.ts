@@ -19,10 +19,9 @@ import { mayExpire } from "./signed-url.ts";
 /** A shorter file arrives on its first GET before range requests would pay off. */
 const MIN_LENGTH_FOR_RANGES = 4 * MIB;
 
-const FRESH_MS = 10_000;
-
 export class Download {
   readonly file: RemoteFile;
+  readonly openedMs: number;
   /** Whether the image depends on range requests, so that a single GET may succeed where they fail. */
   usesRanges = false;
   /** The first range requests failed, but only with a transient error. */
@@ -35,6 +34,7 @@ export class Download {
   constructor(first: ResumingReader) {
     this.#first = first;
     this.file = first.file;
+    this.openedMs = first.file.client.clock.now();
   }
 
   /** The size is known, there is a validator, and the server does not deny ranges. No range has been tried yet. */
@@ -55,10 +55,10 @@ export class Download {
     return this.isPartial || !mayExpire(location.first, this.#size, client.clock.now());
   }
 
-  /** Last-Modified is so recent that the file may still be being written. */
-  get isFresh(): boolean {
-    const { representation, startedMs } = this.file;
-    return startedMs - Date.parse(representation.lastModified ?? "") < FRESH_MS;
+  /** The file's age at the first response; undefined without a date. */
+  get ageMs(): number | undefined {
+    const ageMs = this.file.startedMs - Date.parse(this.file.representation.lastModified ?? "");
+    return Number.isNaN(ageMs) ? undefined : ageMs;
   }
 
   /** Time spent waiting for data that is read by random access. */

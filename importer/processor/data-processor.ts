@@ -22,6 +22,7 @@ import { info } from "./steps/info.ts";
 import { resize } from "./steps/resize.ts";
 import { transfer } from "./steps/transfer.ts";
 import type { Target } from "../targets/target.ts";
+import { confirmDamaged } from "./still-written.ts";
 
 /** How long a step may take to notice that its resources are closed. */
 const STOP_GRACE_MS = 1000;
@@ -68,7 +69,10 @@ export class DataProcessor {
     await using inputs = this.#context.inputs;
     await using activities = this.#context.activities;
     inputs.use(source);
-    const work = this.#runPhases();
+    const work = this.#runPhases().catch(async (error: unknown) => {
+      await confirmDamaged(this.#context, error);
+      throw error;
+    });
     try {
       const completion = await orInterrupted(Promise.race([work, this.#backgroundFailure.promise]), signal);
       await source.finish?.(true);

@@ -6,8 +6,11 @@ import type { Source } from "../sources/source.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
 
 /** How long a changed file must stay the same. Polling ends after five minutes. */
-const STABLE_MS = 5000;
+export const STABLE_MS = 5000;
 const MAX_POLLS = 60;
+
+/** A new ETag on an older file is not a sign of writing. */
+const FRESH_MS = 10_000;
 
 /** @param failed the source of the last attempt @throws SourceError, Interrupted */
 export async function reopenWhenStable(
@@ -25,7 +28,8 @@ export async function reopenWhenStable(
       const { download, size } = source;
       // A date alone proves nothing: scripts send the time of the request.
       const isAlike = (other: Source): boolean =>
-        size === other.size && (!comparesEtags || download?.isFresh !== true || etagOf(source) === etagOf(other));
+        size === other.size &&
+        (!comparesEtags || (download?.ageMs ?? Infinity) >= FRESH_MS || etagOf(source) === etagOf(other));
       if (download === undefined || seen.some(isAlike)) return source;
       seen.push(source);
       source.close();

@@ -44,6 +44,8 @@ interface LocalCapability {
 interface HttpCapability {
   /** The other ways to read the file whose first GET is the stream. */
   readonly download?: Download;
+  /** The service shows a file only once it is complete, as object stores do. */
+  readonly isAtomic?: boolean;
   /** The Content-Type of an HTTP response. */
   readonly contentType?: string | undefined;
   /** Changes when the server's content does; undefined if the server does not tell. */

@@ -11,8 +11,10 @@ import { sectorSizeWarnings } from "../sector-size.ts";
 import type { Before, Context, StateOf } from "../state.ts";
 import { verifyTarget } from "../verify.ts";
 import { checkWarnings, imageWarnings, notesOf, reflinkWarnings, uncertainEndWarnings } from "../warnings.ts";
+import { confirmComplete } from "../still-written.ts";
 
 export async function complete(context: Context, state: Before<"Complete">): Promise<Completion> {
+  await confirmComplete(context, state.input);
   if (state.outcome === "unpacked") return unpackedCompletion(state);
   const { options, target, signal } = context;
   const { input, output, virtualSize, finalSize, spilledBytes } = state;

@@ -63,7 +63,7 @@ async function openAs(token: GoogleToken | undefined, object: GcsObject, options
     service: token && { kind: "google", ...token },
     signal,
   });
-  const named = { ...source, name: object.name, reopen: () => openAs(token, object, options) };
+  const named = { ...source, name: object.name, isAtomic: true, reopen: () => openAs(token, object, options) };
   const expected = storedCrc32c(source.headers);
   if (expected === undefined) return named;
   const checked = (bytes: ByteStream): ByteStream => new Crc32cStream(bytes, expected, object.name);

@@ -71,7 +71,7 @@ export async function openS3(name: string, options: OpenS3Options): Promise<Http
     const access = { ...options, http: { ...options.http, auth: undefined }, service };
     try {
       const source = await openUrl(url, access);
-      return { ...source, name: object.name, reopen: () => openS3(name, options) };
+      return { ...source, name: object.name, isAtomic: true, reopen: () => openS3(name, options) };
     } catch (error) {
       const client = clientFor(access);
       const response = await closeOnFailure(client, options.signal, () => fetchErrorResponse(client, url, error));
