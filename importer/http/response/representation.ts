@@ -13,6 +13,8 @@ export interface Representation {
   readonly validator: string | undefined;
   readonly etag: string | undefined;
   readonly lastModified: string | undefined;
+  /** Last-Modified is the time of the response, as scripts send it, so a strong ETag alone tells versions apart. */
+  readonly isDatedNow?: true;
   /** From Accept-Ranges. With `unstated`, ranges are still tried. */
   readonly ranges: "bytes" | "none" | "unstated";
   /** Informational only. */
@@ -27,6 +29,9 @@ export interface ResponseHeaders {
 /** The minimum age of a Last-Modified date that serves as a validator. */
 const SETTLED_MS = 60_000;
 
+/** Two dates of one response may be rounded differently. */
+const NOW_MS = 2000;
+
 const STRONG_ETAG = /^"[\x21\x23-\x7e\x80-\xff]*"$/;
 
 /** @param nowMs used if the response has no Date header */
@@ -35,12 +40,14 @@ export function representationOf(headers: ResponseHeaders, nowMs: number): Repre
   const lastModified = headers.get("last-modified") ?? undefined;
   const strong = etag !== undefined && STRONG_ETAG.test(etag) ? etag : undefined;
   const served = Date.parse(headers.get("date") ?? "");
-  const settled = isSettled(lastModified, Number.isNaN(served) ? nowMs : served) ? lastModified : undefined;
+  const ageMs = (Number.isNaN(served) ? nowMs : served) - Date.parse(lastModified ?? "");
+  const settled = ageMs >= SETTLED_MS ? lastModified : undefined;
   return {
     size: contentLength(headers),
     validator: strong ?? settled,
     etag,
     lastModified,
+    ...(strong !== undefined && ageMs <= NOW_MS && { isDatedNow: true }),
     ranges: rangesOf(headers),
     contentType: headers.get("content-type") ?? undefined,
   };
@@ -58,6 +65,7 @@ export function isChunked(headers: ResponseHeaders): boolean {
 
 /** Whether `later` may be the same version as `first`. A header that either lacks is ignored. */
 export function isSame(first: Representation, later: Representation): boolean {
+  if (first.isDatedNow === true && first.etag === later.etag) return true;
   const differ = (a: string | undefined, b: string | undefined) => a !== undefined && b !== undefined && a !== b;
   return !differ(first.etag, later.etag) && !differ(first.lastModified, later.lastModified);
 }
@@ -65,11 +73,6 @@ export function isSame(first: Representation, later: Representation): boolean {
 /** For noticing a new image: a strong ETag, else the date and length, else a weak ETag. */
 export function versionOf({ etag, lastModified, size }: Representation): string | undefined {
   return STRONG_ETAG.test(etag ?? "") || lastModified === undefined ? etag : `${lastModified} ${size}`;
-}
-
-function isSettled(lastModified: string | undefined, servedMs: number): boolean {
-  const modified = Date.parse(lastModified ?? "");
-  return !Number.isNaN(modified) && servedMs - modified >= SETTLED_MS;
 }
 
 function rangesOf(headers: ResponseHeaders): Representation["ranges"] {
