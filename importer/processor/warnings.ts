@@ -7,6 +7,18 @@ import type { Totals } from "../engine/threads/counters.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { Context, ImageInput } from "./state.ts";
 
+/** These say nothing against the disk, so they do not fail strict mode. */
+const ABOUT_OPTIONS: ReadonlySet<string> = new Set([
+  "SIZE_IS_DECIMAL",
+  "TARGET_IS_RAW",
+  "TARGET_NOTE",
+  "NO_CHECKPOINT",
+  "NETRC_OPEN",
+  "NETRC_DAMAGED",
+  "CERTIFICATES_LEFT_OUT",
+  "CREDENTIALS_UNAVAILABLE",
+]);
+
 /**
  * Every warning so far. The report and strict mode both use this list, so that neither can miss one.
  * @param found those of the image and the disk, which the steps find
@@ -28,12 +40,17 @@ export function checkWarnings(context: Context, found: readonly Warning[]): void
 
 /** @throws FormatError FORMAT_INVALID in strict mode, if there is one */
 export function checkStrict(warnings: readonly Warning[], { strict }: RunOptions): void {
-  const [first] = warnings;
+  const first = warnings.find((warning) => !isAboutOptions(warning));
   if (first === undefined || !strict) return;
   throw new FormatError("FORMAT_INVALID", `${first.message} [${first.code}]`, {
     remedy: "Without --strict this is a warning.",
     context: { warnings: warnings.map((warning) => warning.code) },
   });
+}
+
+function isAboutOptions({ code, message }: Warning): boolean {
+  // A lock on the target shares its code with the options that a target cannot honour.
+  return ABOUT_OPTIONS.has(code) && !message.includes("another process");
 }
 
 export function imageWarnings({ unwrapped, image }: ImageInput): Warning[] {
