@@ -26,6 +26,7 @@ const MAX_RESERVE_MS = 15_000;
 
 /** How much the main connection skips before an extra connection may be tried again. */
 const SKIP_LENGTH = 4 * MIB;
+const MAX_GAP_IF_REFUSED = 32 * MIB;
 
 /** @param nextOffset where the next piece begins, if that is known */
 export type Fill = (into: Uint8Array, offset: number, nextOffset?: number) => Promise<void>;
@@ -148,7 +149,7 @@ export class Connections {
         await this.#renewMain(offset);
       else if (run.extra !== undefined || this.#takesExtra(run, offset)) {
         if (await this.#onExtra(run, fill)) return;
-      } else if (isOldest && this.#extras.size === 0) await this.#onMain(() => this.#moveMain(piece, run.end));
+      } else if (isOldest && this.#extras.size === 0) await this.#onMain(() => this.#moveMain(piece));
       else await this.#changed.next();
     }
   }
@@ -222,15 +223,16 @@ export class Connections {
     this.#main = renewed;
   }
 
-  async #moveMain(piece: Span, end: number): Promise<void> {
+  /** The server refuses further requests, so a new response runs to the end of the file. */
+  async #moveMain(piece: Span): Promise<void> {
     const { reader, cursor } = this.#main;
     // A server that allows one connection has already accepted a replacement for the first GET.
     const isReplaceable = this.#hasClosedFirstGet && this.#refusal?.error.context.transient === true;
-    if (!isReplaceable && reader.isConnected && cursor.reaches(piece))
+    if (reader.isConnected && cursor.covers(piece, isReplaceable ? MAX_GAP_IF_REFUSED : Infinity))
       return await cursor.skip(piece.offset, SKIP_LENGTH);
     this.#hasClosedFirstGet = true;
     reader.close();
-    this.#main = this.#open(piece.offset, end);
+    this.#main = this.#open(piece.offset, this.#size);
   }
 
   /** The server may allow only one connection, so the main one is paused. */

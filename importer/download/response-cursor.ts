@@ -27,13 +27,10 @@ export class ResponseCursor {
     this.#meter = meter;
   }
 
-  reaches(span: Span): boolean {
-    return span.offset >= this.#position - this.#kept.length && endOf(span) <= this.#end;
-  }
-
   /** Whether it reaches the span over a gap that is not worth a new request. */
-  covers(span: Span): boolean {
-    return this.reaches(span) && span.offset - this.#position <= MAX_GAP;
+  covers(span: Span, maxGap = MAX_GAP): boolean {
+    const gap = span.offset - this.#position;
+    return gap >= -this.#kept.length && gap <= maxGap && endOf(span) <= this.#end;
   }
 
   /** Drops the bytes before `offset`, but at most `maxLength`. */
