@@ -24,7 +24,7 @@ export async function* mapRows({ image, file }: ImageFile): AsyncGenerator<MapRo
   const ranges = dataRanges(file);
   const hostHoles = await showsHostHoles(image, file);
   let last: MapRow | undefined;
-  for await (const extents of extentsAhead(image, file)) {
+  for await (const extents of extentsAhead(image, file, undefined, "map")) {
     for (const extent of extents) {
       const parts = hostHoles ? ranges.split(extent) : [extent];
       for (const part of parts) {

@@ -34,11 +34,14 @@ export async function* extentsAhead(
   image: DiskImage,
   file: Pick<RandomAccess, "spec" | "readAt">,
   firstLength = FIRST_LENGTH,
+  purpose: "read" | "map" = "read",
 ): AsyncGenerator<readonly Extent[]> {
   const size = image.virtualSize ?? 0;
   const isRemote = file.spec.remote !== undefined;
   const parse = (offset: number, end: number): Promise<readonly Extent[]> =>
-    extentsToRead(image, file, offset, end - offset);
+    purpose === "read"
+      ? extentsToRead(image, file, offset, end - offset)
+      : driveParser(image.extents(offset, end - offset), file);
   const checkAliases = aliasCheck(image);
   const windows: Window[] = [];
   let length = isRemote ? firstLength : size;
