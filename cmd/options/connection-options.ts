@@ -35,6 +35,8 @@ export function addConnectionOptions(command: Command): Command {
     new Option("--cacert <path>", "file or directory of additional CA certificates; may be repeated").argParser(
       (place, places: readonly string[] | undefined) => [...(places ?? []), place],
     ),
+    new Option("--cert <file>", "client certificate in PEM format"),
+    new Option("--key <file>", "its private key; default: the file of --cert"),
     new Option("--thumbprint <digest>", "trust the vi:// server whose certificate has this SHA-1 or SHA-256"),
     new Option("--insecure", "skip TLS certificate verification"),
     new Option("--header-file <file>", "extra HTTP headers, one `Name: value` per line").argParser(readHeaders),

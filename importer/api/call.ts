@@ -79,6 +79,10 @@ export class Call {
     this.decoding = { decoders: decoderChoice(this.env), memoryLimit: options.memoryLimit ?? memoryLimit() };
   }
 
+  get clientCertificate(): HttpOptions["clientCertificate"] {
+    return this.#http.clientCertificate;
+  }
+
   get isReconnecting(): boolean {
     return isReconnecting(this.#http.outage);
   }

@@ -29,6 +29,8 @@ const COMMON_RULES: Rules<CommonOptions> = {
   region: TEXT,
   architecture: TEXT,
   cacert: ["a path or an array of paths", (value) => [value].flat().every(isText)],
+  cert: TEXT,
+  key: TEXT,
   thumbprint: TEXT,
   insecure: FLAG,
   follow: FLAG,

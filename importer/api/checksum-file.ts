@@ -41,7 +41,9 @@ export async function readChecksumFile(
   await using resources = new Resources();
   const isElsewhere = isOtherServer(name, [source, ...overlays]);
   const options = { ...call.options, ...(isElsewhere && { headers: undefined, service: undefined }), forceShare: true };
-  const opened = await new Call(options, CONVERT_RULES, resources).open(name);
+  // The key may be a pipe too.
+  const own = new Call({ ...options, cert: undefined, key: undefined }, CONVERT_RULES, resources);
+  const opened = await own.open(name, { clientCertificate: call.clientCertificate });
   const bytes = Buffer.allocUnsafe(MAX_LIST_LENGTH + 1);
   const length = await orInterrupted(readFully(resources.use(opened.stream()), bytes), call.signal);
   if (length > MAX_LIST_LENGTH) {

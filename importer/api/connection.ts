@@ -14,6 +14,7 @@ import { RateLimit } from "../http/timing/rate-limit.ts";
 import type { TrustSettings } from "../http/connection/tls-trust.ts";
 import { findNetrc, netrcAuth } from "./netrc.ts";
 import type { CommonOptions } from "./types.ts";
+import { readClientCertificate } from "./client-certificate.ts";
 
 /** @throws UsageError for a certificate path that does not exist */
 export function httpOptionsOf(options: CommonOptions, env: Environment): HttpOptions {
@@ -21,6 +22,7 @@ export function httpOptionsOf(options: CommonOptions, env: Environment): HttpOpt
   return {
     ...defaultHttpOptions,
     trust: trustSettings(options),
+    clientCertificate: readClientCertificate(options),
     proxies: proxySettings(env),
     headers: Symbol.iterator in headers ? headers : Object.entries(headers),
     stallMs: stallTimeout === undefined ? defaultHttpOptions.stallMs : stallTimeout * 1000,

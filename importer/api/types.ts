@@ -26,6 +26,10 @@ export type CommonOptions = Optional<{
   architecture: string;
   /** Files or directories of CA certificates to trust in addition to the system's. */
   cacert: string | readonly string[];
+  /** A PEM file with a client certificate and its chain, shown only to the named host. */
+  cert: string;
+  /** A PEM file with its private key. Default: `cert`. */
+  key: string;
   /** The SHA-1 or SHA-256 thumbprint of a `vi://` server's certificate, which then needs no CA. */
   thumbprint: string;
   /** Skips TLS certificate verification. */

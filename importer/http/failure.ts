@@ -48,7 +48,8 @@ export function connectionFailure(error: unknown, location: SourceLocation, prox
   const isDamagedRecord = code.endsWith("BAD_RECORD_MAC");
   if (TLS_CODES.test(code) && !isDamagedRecord) {
     const message = `the TLS handshake with ${location.current.host} failed: ${reason}`;
-    const remedy = code === UNKNOWN_THUMBPRINT ? THUMBPRINT_REMEDY : TLS_REMEDY;
+    const remedy =
+      code === UNKNOWN_THUMBPRINT ? THUMBPRINT_REMEDY : CLIENT_REFUSED.test(code) ? CLIENT_REMEDY : TLS_REMEDY;
     return failureOf(false, "SOURCE_TLS", message, { remedy, context: { reason: code } });
   }
   const by = proxy === undefined ? "" : ` through the proxy ${proxy.host}`;
@@ -71,6 +72,10 @@ export function causeOf(error: unknown): Error {
 
 const TLS_REMEDY =
   "Pass its CA certificate with --cacert (in a cluster: certConfigMap), or disable TLS certificate verification.";
+
+/** Alerts come from the server. TLS 1.2 has none of its own for a missing certificate. */
+const CLIENT_REFUSED = /ALERT_(?:\w*CERTIFICATE|UNKNOWN_CA|HANDSHAKE_FAILURE)/;
+const CLIENT_REMEDY = "If the server requires a client certificate, pass one that it accepts with --cert and --key.";
 
 const THUMBPRINT_REMEDY =
   "If the server's console shows that thumbprint, pass it with --thumbprint; or pass the CA certificate with --cacert " +

@@ -74,6 +74,8 @@ export class HttpClient {
   readonly options: HttpOptions;
   readonly clock: Clock;
   readonly #agents: Agents;
+  /** For hosts that a redirect leads to, which get no client certificate. */
+  readonly #otherAgents: Agents;
   readonly #bulk = new BulkTransport();
   readonly #authorizer: Authorizer;
   readonly #throttle: Throttle | undefined;
@@ -87,14 +89,15 @@ export class HttpClient {
     this.options = options;
     this.clock = clock;
     this.#authorizer = authorizer;
-    this.#agents = new Agents(options);
+    this.#agents = new Agents(options, options.clientCertificate);
+    this.#otherAgents = new Agents(options);
     this.#throttle = throttleOf(options, clock);
     checkHeaders(options);
   }
 
   /** Skipped certificates. The list is complete after the first request. */
   get warnings(): readonly string[] {
-    return this.#agents.warnings;
+    return [...new Set([...this.#agents.warnings, ...this.#otherAgents.warnings])];
   }
 
   /**
@@ -136,6 +139,7 @@ export class HttpClient {
   close(): void {
     this.#closing.abort();
     this.#agents.close();
+    this.#otherAgents.close();
     this.#bulk.close();
   }
 
@@ -238,7 +242,8 @@ export class HttpClient {
     );
     watch.start();
     try {
-      const response = await this.#exchange(hop.url, request, headers, watch.signal);
+      const agents = hop.url.hostname === location.first.hostname ? this.#agents : this.#otherAgents;
+      const response = await this.#exchange(agents, hop.url, request, headers, watch.signal);
       watch.stop();
       const body = new BodyReader(response.body, watch, this.#throttle);
       return { status: response.status, headers: response.headers, body };
@@ -253,13 +258,19 @@ export class HttpClient {
     }
   }
 
-  async #exchange(url: URL, request: SendRequest, headers: [string, string][], signal: AbortSignal): Promise<Response> {
-    if (request.isBulk === true) return await this.#bulk.get({ ...this.#agents.routeTo(url), headers, signal });
+  async #exchange(
+    agents: Agents,
+    url: URL,
+    request: SendRequest,
+    headers: [string, string][],
+    signal: AbortSignal,
+  ): Promise<Response> {
+    if (request.isBulk === true) return await this.#bulk.get({ ...agents.routeTo(url), headers, signal });
     const { default: fetch } = await import("node-fetch");
     // Given a body and an aborted signal, node-fetch emits an error that nothing handles.
     signal.throwIfAborted();
     const response = await fetch(url, {
-      agent: this.#agents.for(url),
+      agent: agents.for(url),
       method: request.method,
       body: request.body ?? null,
       headers,

@@ -6,6 +6,7 @@ import type { Credentials } from "./request/authorization.ts";
 import type { OutagePolicy } from "./timing/outage.ts";
 import { noProxies } from "./connection/proxies.ts";
 import type { RateLimit } from "./timing/rate-limit.ts";
+import type { ClientCertificate } from "./connection/tls-trust.ts";
 
 /** It holds secrets. */
 export interface HttpOptions extends AgentSettings {
@@ -13,6 +14,8 @@ export interface HttpOptions extends AgentSettings {
   readonly auth: Credentials | undefined;
   /** Sent only to the origin that the user specified. */
   readonly headers: readonly (readonly [name: string, value: string])[];
+  /** Shown only to the host that the user specified. */
+  readonly clientCertificate?: ClientCertificate | undefined;
   /** The idle timeout while a read is waiting. */
   readonly stallMs: number;
   /** If undefined, a resumed request gets only as many attempts as a first one. */

@@ -15,7 +15,7 @@ import type { ProxySettings } from "./proxies.ts";
 import { prepareDial } from "./route.ts";
 import type { Route } from "./route.ts";
 import { trustedConnection } from "./tls-trust.ts";
-import type { TrustSettings } from "./tls-trust.ts";
+import type { ClientCertificate, TrustSettings } from "./tls-trust.ts";
 
 export interface AgentSettings {
   readonly trust: TrustSettings;
@@ -34,11 +34,14 @@ type Connected = (error: unknown, socket?: net.Socket) => void;
 
 export class Agents {
   readonly #settings: AgentSettings;
+  readonly #client: ClientCertificate | undefined;
   readonly #agents = new Map<string, http.Agent>();
   readonly #closing = new AbortController();
   #warnings: readonly string[] = [];
 
-  constructor(settings: AgentSettings) {
+  /** @param client shown to servers, but not to proxies */
+  constructor(settings: AgentSettings, client?: ClientCertificate) {
+    this.#client = client;
     this.#settings = settings;
   }
 
@@ -60,8 +63,17 @@ export class Agents {
   routeTo(url: URL): Route {
     const { proxies, trust, thumbprints } = this.#settings;
     const named = proxyFor(url, proxies);
-    const proxy = named && { url: withoutAuth(named), headers: this.#proxyHeaders(named, url.protocol === "https:") };
-    return { url, proxy, tlsOptions: () => this.#tlsOptions(), thumbprints: trust.insecure ? undefined : thumbprints };
+    const proxy = named && {
+      url: withoutAuth(named),
+      headers: this.#proxyHeaders(named, url.protocol === "https:"),
+      tlsOptions: () => this.#tlsOptions(),
+    };
+    return {
+      url,
+      proxy,
+      tlsOptions: () => this.#tlsOptions(this.#client),
+      thumbprints: trust.insecure ? undefined : thumbprints,
+    };
   }
 
   close(): void {
@@ -101,8 +113,8 @@ export class Agents {
     return auth === undefined ? headers : { ...headers, "Proxy-Authorization": basicHeader(auth) };
   }
 
-  #tlsOptions(): tls.ConnectionOptions {
-    const { options, warnings } = trustedConnection(this.#settings.trust);
+  #tlsOptions(client?: ClientCertificate): tls.ConnectionOptions {
+    const { options, warnings } = trustedConnection(this.#settings.trust, client);
     this.#warnings = warnings;
     return options;
   }

@@ -26,6 +26,7 @@ interface Proxy {
   readonly url: URL;
   /** They hold its credentials. */
   readonly headers: Readonly<Record<string, string>>;
+  readonly tlsOptions: Route["tlsOptions"];
 }
 
 /** Starts the connection at once, so that the caller can listen for its errors first. */
@@ -34,7 +35,7 @@ export type Dial = (onread?: net.OnReadOpts) => net.Socket;
 /** Sets up the proxy's tunnel, if one is needed. @throws SocketError */
 export async function prepareDial(route: Route, hostHeader: string, signal: AbortSignal): Promise<Dial> {
   const { url, proxy } = route;
-  if (url.protocol === "http:") return dial(proxy?.url ?? url, { ...route, thumbprints: undefined }, {});
+  if (url.protocol === "http:") return dial(proxy?.url ?? url, { ...route, ...proxy, thumbprints: undefined }, {});
   const tunnelled = proxy === undefined ? {} : { socket: await tunnel(route, proxy, signal) };
   return dial(url, route, { ...tunnelled, ...identity(route, hostHeader) });
 }
@@ -59,13 +60,13 @@ function identity({ url, tlsOptions }: Route, hostHeader: string): tls.Connectio
   };
 }
 
-function tunnel({ url, tlsOptions }: Route, proxy: Proxy, signal: AbortSignal): Promise<net.Socket> {
+function tunnel({ url }: Route, proxy: Proxy, signal: AbortSignal): Promise<net.Socket> {
   const path = `${url.hostname}:${portOf(url)}`;
   const headers = { Host: path, Connection: "keep-alive", ...proxy.headers };
   const options = { ...CONNECT_OPTIONS, method: "CONNECT", path, headers, agent: false, signal };
   const request =
     proxy.url.protocol === "https:"
-      ? https.request(proxy.url, { ...tlsOptions(), ...options, servername: serverName(bareHost(proxy.url)) })
+      ? https.request(proxy.url, { ...proxy.tlsOptions(), ...options, servername: serverName(bareHost(proxy.url)) })
       : http.request(proxy.url, options);
   return new Promise((resolve, reject) => {
     request.on("error", (error) => reject(new SocketError(error.message, codeOf(error))));

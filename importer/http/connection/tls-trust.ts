@@ -10,6 +10,12 @@ import path from "node:path";
 import tls from "node:tls";
 import { decodeText } from "../../../formats/text.ts";
 
+/** PEM. It holds a secret. */
+export interface ClientCertificate {
+  readonly cert: string;
+  readonly key: string;
+}
+
 export interface TrustSettings {
   readonly folders: readonly string[];
   /** Paths of certificate files. */
@@ -52,10 +58,19 @@ export function readOwnCertificates(places: Pick<TrustSettings, "folders" | "fil
 }
 
 /** The options for every TLS connection of a client. */
-export function tlsOptions(settings: TrustSettings, own: readonly string[]): tls.ConnectionOptions {
-  if (settings.insecure) return { rejectUnauthorized: false };
+export function tlsOptions(
+  settings: TrustSettings,
+  own: readonly string[],
+  client?: ClientCertificate,
+): tls.ConnectionOptions {
+  if (settings.insecure) return { rejectUnauthorized: false, ...client };
   // All connections share one context, because parsing the system's bundle takes 60 ms.
-  const secureContext = tls.createSecureContext({ ca: [...systemCertificates(), ...own] });
+  // As in curl and Go, a trusted certificate need not be a root.
+  const secureContext = tls.createSecureContext({
+    ca: [...systemCertificates(), ...own],
+    allowPartialTrustChain: true,
+    ...client,
+  });
   return { secureContext, checkServerIdentity };
 }
 
@@ -66,17 +81,17 @@ interface TrustedConnection {
 }
 
 /** The clients of one import share their settings, and with them the parsed certificates. */
-const connections = new WeakMap<TrustSettings, TrustedConnection>();
+const connections = new WeakMap<TrustSettings, Map<ClientCertificate | undefined, TrustedConnection>>();
 
 /** Like `tlsOptions`, but reads the certificates that the settings name, and caches the result. */
-export function trustedConnection(settings: TrustSettings): TrustedConnection {
-  const known = connections.get(settings);
+export function trustedConnection(settings: TrustSettings, client?: ClientCertificate): TrustedConnection {
+  const known = connections.get(settings)?.get(client);
   if (known !== undefined) return known;
   const { certificates, warnings } = settings.insecure
     ? { certificates: [], warnings: [] }
     : readOwnCertificates(settings);
-  const connection = { options: tlsOptions(settings, certificates), warnings };
-  connections.set(settings, connection);
+  const connection = { options: tlsOptions(settings, certificates, client), warnings };
+  connections.set(settings, new Map(connections.get(settings)).set(client, connection));
   return connection;
 }
 

@@ -7,7 +7,7 @@
  * @see distribution, "Token Authentication Specification", "OAuth2 Token Authentication"
  */
 import { SourceError } from "../../errors.ts";
-import type { AgentSettings } from "../../http/connection/agents.ts";
+import type { HttpOptions } from "../../http/http-options.ts";
 import type { Authorizer } from "../../http/request/authorization.ts";
 import { basicHeader } from "../../http/request/basic-auth.ts";
 import { readDocument } from "../../http/document.ts";
@@ -43,11 +43,11 @@ const MAX_RESPONSE_LENGTH = 256 * 1024;
 const MAX_TOKEN_LENGTH = 64 * 1024;
 
 export class TokenAuth implements Authorizer {
-  readonly #network: AgentSettings;
+  readonly #network: HttpOptions;
   #access: RegistryAccess;
   #renewal: Promise<boolean> | undefined;
 
-  constructor(access: RegistryAccess, network: AgentSettings) {
+  constructor(access: RegistryAccess, network: HttpOptions) {
     this.#access = access;
     this.#network = network;
   }
@@ -135,8 +135,9 @@ function exchange(url: URL, query: Query, identityToken: string): TokenRequest {
 }
 
 /** Copies only the network settings: the registry's headers and credentials must not reach the token endpoint. */
-function networkOf({ trust, proxies, userAgent, tunnelUserAgent }: AgentSettings): AgentSettings {
-  return { trust, proxies, userAgent, tunnelUserAgent };
+function networkOf(options: HttpOptions): Partial<HttpOptions> {
+  const { trust, proxies, userAgent, tunnelUserAgent, stallMs, clientCertificate } = options;
+  return { trust, proxies, userAgent, tunnelUserAgent, stallMs, clientCertificate };
 }
 
 function tokenIn(bytes: Uint8Array, location: SourceLocation): string {
