@@ -53,6 +53,10 @@ export type SourceErrorContext = ErrorContext & {
   readonly ranges?: "unusable";
   /** The server answered a range request with the whole file. */
   readonly rangeIgnored?: true;
+  /** The origin that failed, if a redirect led there. */
+  readonly mirror?: string;
+  /** The server's Retry-After. */
+  readonly retryAfterMs?: number;
   /** A redirect led to another path than before. */
   readonly moved?: true;
 };

@@ -91,9 +91,10 @@ const MESSAGE_RULES: readonly MessageRule[] = [
   {
     codes: REQUEST_FAILURES,
     when: (site, { status, proxy }) => isInitialRequest(site, "http") && typeof status === "number" && proxy !== true,
-    text: (_, { status }) => {
+    text: (own, { status, mirror, via }) => {
+      const who = (mirror ?? via) === undefined ? "" : `: ${own}`;
       const known = STATUS_CODES[Number(status)];
-      return `expected status code 200, got ${text(status)}. Status: ${text(status)}${known === undefined ? "" : ` ${known}`}`;
+      return `expected status code 200, got ${text(status)}. Status: ${text(status)}${known === undefined ? "" : ` ${known}`}${who}`;
     },
   },
   {

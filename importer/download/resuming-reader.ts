@@ -259,7 +259,7 @@ export class ResumingReader implements ByteStream {
   #truncated(cause: unknown): TruncatedBody {
     const { location, representation } = this.file;
     const of = representation.size === undefined ? "" : ` of ${representation.size}`;
-    const message = `the download of ${location.name} was truncated after ${this.#position}${of} bytes`;
+    const message = `the download of ${location.nameWithMirror} was truncated after ${this.#position}${of} bytes`;
     return new TruncatedBody("SOURCE_TRUNCATED", message, {
       context: { offset: this.#position, transient: true },
       cause,

@@ -12,8 +12,6 @@ import { UNKNOWN_THUMBPRINT } from "./connection/thumbprint.ts";
 
 export interface Failure {
   readonly error: SourceError;
-  /** The server's Retry-After. */
-  readonly retryAfterMs?: number | undefined;
 }
 
 /** Certificate errors of OpenSSL and Node.js, and handshake failures. */
@@ -36,27 +34,32 @@ const TRANSIENT_CODES = new Set([
 /** The prefix of this client's own error code for a refused CONNECT. The proxy's status follows it. */
 export const PROXY_STATUS = "PROXY_STATUS_";
 
+/** Precedes the reason of a failure before the tunnel exists. node-fetch passes on only an error's code and text. */
+export const PROXY_REASON = "cannot open a tunnel: ";
+
 /**
  * Describes a request that got no response, or a truncated body.
  * @param proxy named in the message, since the failure may be the proxy's
  */
 export function connectionFailure(error: unknown, location: SourceLocation, proxy?: URL): Failure {
   const code = codeOf(error) ?? "";
-  if (code.startsWith(PROXY_STATUS)) return proxyFailure(Number(code.slice(PROXY_STATUS.length)), location);
+  if (code.startsWith(PROXY_STATUS)) return proxyFailure(Number(code.slice(PROXY_STATUS.length)), location, proxy);
   // Drop Node.js's advice, which names a flag that decant does not have.
   const reason = reasonOf(error).replace(/; if the root CA is installed locally.*/, "");
   const isDamagedRecord = code.endsWith("BAD_RECORD_MAC");
   if (TLS_CODES.test(code) && !isDamagedRecord) {
-    const message = `the TLS handshake with ${location.current.host} failed: ${reason}`;
+    const isOfProxy = proxy !== undefined && (location.current.protocol === "http:" || reason.startsWith(PROXY_REASON));
+    const message = `the TLS handshake with ${isOfProxy ? `the proxy ${proxy.host}` : location.current.host} failed: ${reason}`;
     const remedy =
       code === UNKNOWN_THUMBPRINT ? THUMBPRINT_REMEDY : CLIENT_REFUSED.test(code) ? CLIENT_REMEDY : TLS_REMEDY;
-    return failureOf(false, "SOURCE_TLS", message, { remedy, context: { reason: code } });
+    return failureOf(location, false, "SOURCE_TLS", message, { remedy, context: { reason: code } });
   }
   const by = proxy === undefined ? "" : ` through the proxy ${proxy.host}`;
   return failureOf(
+    location,
     TRANSIENT_CODES.has(code) || isDamagedRecord,
     "SOURCE_UNAVAILABLE",
-    `cannot read ${location.name}${by}`,
+    `cannot read ${location.nameWithMirror}${by}`,
     {
       cause: causeOf(error),
       context: { errno: code, ...(proxy === undefined ? {} : { proxy: true }) },
@@ -81,18 +84,19 @@ const THUMBPRINT_REMEDY =
   "If the server's console shows that thumbprint, pass it with --thumbprint; or pass the CA certificate with --cacert " +
   "(in a cluster: thumbprint or certConfigMap).";
 
-export function stallFailure(location: SourceLocation, limitMs: number): Failure {
-  const message = `${location.name} timed out: no data for ${limitMs / 1000} seconds`;
+export function stallFailure(location: SourceLocation, limitMs: number, proxy?: URL): Failure {
+  const by = proxy === undefined ? "" : ` through the proxy ${proxy.host}`;
+  const message = `${location.nameWithMirror} timed out: no data for ${limitMs / 1000} seconds${by}`;
   const remedy =
     "If the server needs longer, as a proxy does that fetches the whole file first, raise --stall-timeout.";
-  return failureOf(true, "SOURCE_UNAVAILABLE", message, { remedy, context: { stalled: true } });
+  return failureOf(location, true, "SOURCE_UNAVAILABLE", message, { remedy, context: { stalled: true } });
 }
 
-function proxyFailure(status: number, location: SourceLocation): Failure {
-  const message = `the proxy refused to connect to ${location.current.host}: it returned ${statusText(status)}`;
+function proxyFailure(status: number, location: SourceLocation, proxy: URL | undefined): Failure {
+  const message = `the proxy refused to connect to ${location.current.host}: ${proxy?.host ?? "it"} returned ${statusText(status)}`;
   const context = { status, proxy: true };
-  if (status === 407) return failureOf(false, "SOURCE_DENIED", message, { remedy: PROXY_REMEDY, context });
-  return failureOf(isTransientStatus(status), "SOURCE_UNAVAILABLE", message, { context });
+  if (status === 407) return failureOf(location, false, "SOURCE_DENIED", message, { remedy: PROXY_REMEDY, context });
+  return failureOf(location, isTransientStatus(status), "SOURCE_UNAVAILABLE", message, { context });
 }
 
 const PROXY_REMEDY = "Add the user name and password to the proxy URL.";
@@ -101,20 +105,30 @@ const PROXY_REMEDY = "Add the user name and password to the proxy URL.";
  * Describes a response with an unexpected status.
  * @param nowMs used if Retry-After is a date
  * @param asRegistry see HttpOptions
+ * @param proxy without a tunnel, the response may be its own
  */
 export function statusFailure(
   { status, headers }: { readonly status: number; readonly headers: ResponseHeaders },
   location: SourceLocation,
   nowMs: number,
   asRegistry = false,
+  proxy?: URL,
 ): Failure {
   const remedy = remedyFor(status, headers, location, asRegistry);
   const isTransient = isTransientStatus(status);
-  const { error } = failureOf(isTransient, codeFor(status), `${location.name} returned ${statusText(status)}`, {
-    ...(remedy === undefined ? {} : { remedy }),
-    context: { status },
-  });
-  return { error, retryAfterMs: isTransient ? parseRetryAfter(headers.get("retry-after"), nowMs) : undefined };
+  const retryAfterMs = isTransient ? parseRetryAfter(headers.get("retry-after"), nowMs) : undefined;
+  const via = location.current.protocol === "http:" ? proxy?.host : undefined;
+  const by = via === undefined ? "" : ` through the proxy ${via}`;
+  return failureOf(
+    location,
+    isTransient,
+    codeFor(status),
+    `${location.nameWithMirror} returned ${statusText(status)}${by}`,
+    {
+      ...(remedy === undefined ? {} : { remedy }),
+      context: { status, ...(via && { via }), ...(retryAfterMs !== undefined && { retryAfterMs }) },
+    },
+  );
 }
 
 /** Uses the standard reason phrase, because the server's is untrusted. */
@@ -129,8 +143,14 @@ function codeFor(status: number): SourceErrorCode {
   return "SOURCE_UNAVAILABLE";
 }
 
-function failureOf(isTransient: boolean, code: SourceErrorCode, message: string, details: SourceErrorDetails): Failure {
-  const context = isTransient ? { ...details.context, transient: true as const } : { ...details.context };
+function failureOf(
+  { mirror }: SourceLocation,
+  isTransient: boolean,
+  code: SourceErrorCode,
+  message: string,
+  details: SourceErrorDetails,
+): Failure {
+  const context = { ...details.context, ...(isTransient && { transient: true as const }), ...(mirror && { mirror }) };
   return { error: new SourceError(code, message, { ...details, context }) };
 }
 

@@ -6,7 +6,7 @@
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { generatedStream } from "../../formats/codecs/generated-stream.ts";
-import { Interrupted, UsageError } from "../errors.ts";
+import { Interrupted, SourceError, UsageError } from "../errors.ts";
 import { Agents } from "./connection/agents.ts";
 import { authorizerFor } from "./request/authorization.ts";
 import type { Authorizer, Method } from "./request/authorization.ts";
@@ -124,7 +124,7 @@ export class HttpClient {
       const limitMs = outcome.error.context.status === 429 ? 0 : (outage?.limitMs ?? 0);
       const isExhausted = attempt >= MAX_ATTEMPTS && Number(this.clock.ticks() - started) / 1e6 >= limitMs;
       if (outcome.error.context.transient !== true || !repeats || isExhausted) throw outcome.error;
-      await this.wait(attempt, outcome.retryAfterMs, signal);
+      await this.wait(attempt, outcome.error.context.retryAfterMs, signal);
       outcome = await this.#try(location, request, signal, attempt + 1);
     }
     return outcome;
@@ -152,16 +152,32 @@ export class HttpClient {
   ): Promise<HttpResponse | Failure> {
     // Read before the request, since concurrent requests renew the same location.
     const { hop, isPinned } = location;
+    if (!isPinned) return await this.#tryMirrors(location, request, signal);
     const outcome = await this.#follow(location, hop, request, signal);
-    if (
-      !("error" in outcome) ||
-      !isPinned ||
-      (outcome.error.context.transient === true && attempt < ATTEMPTS_AT_PINNED_URL)
-    )
+    if (!("error" in outcome) || (outcome.error.context.transient === true && attempt < ATTEMPTS_AT_PINNED_URL))
       return outcome;
-    const renewed = await this.#follow(location, { url: location.first, isTrusted: true }, request, signal);
+    const renewed = await this.#tryMirrors(location, request, signal);
     // The original URL may be single-use, while its target can still recover.
     return "error" in renewed && outcome.error.context.transient === true ? outcome : renewed;
+  }
+
+  /** A redirector may pick another mirror when it is asked again. `send` retries the failures that need a pause. */
+  async #tryMirrors(
+    location: SourceLocation,
+    request: SendRequest,
+    signal: AbortSignal,
+  ): Promise<HttpResponse | Failure> {
+    let ofMirror: Failure | undefined;
+    for (let attempt = 1; ; attempt++) {
+      const outcome = await this.#follow(location, { url: location.first, isTrusted: true }, request, signal);
+      if (!("error" in outcome) || outcome.error.context.transient === true) return outcome;
+      const { mirror, status } = outcome.error.context;
+      // A single-use URL must not hide the first failure.
+      if (mirror === undefined) return ofMirror ?? outcome;
+      // Repeating a wrong password can lock an account.
+      if (attempt === MAX_ATTEMPTS || request.policy === "optional" || status === 401 || status === 407) return outcome;
+      ofMirror = outcome;
+    }
   }
 
   /** Sends one request and follows its redirects. A URL is pinned only after an accepted response. */
@@ -175,7 +191,7 @@ export class HttpClient {
     for (;;) {
       const hop = hops.at(-1);
       if (hop === undefined) throw new Error("no URL to request");
-      const outcome = await this.#requestAsSpelled(location, hop, request, signal);
+      const outcome = await this.#requestAsSpelled(location, hop, request, signal).catch(asOutage);
       if ("error" in outcome) return outcome;
       const isAnswer = !isRedirect(outcome.status) || request.statuses.includes(outcome.status);
       if (isAnswer || request.method === "POST" || location.isSecret) {
@@ -184,7 +200,8 @@ export class HttpClient {
           return outcome;
         }
         outcome.body.close();
-        return statusFailure(outcome, location, this.clock.now(), this.options.asRegistry === true);
+        const { asRegistry, proxies } = this.options;
+        return statusFailure(outcome, location.copy(hop), this.clock.now(), asRegistry, proxyFor(hop.url, proxies));
       }
       outcome.body.close();
       const cookies = location.cookies.headerFor(hop.url);
@@ -218,8 +235,9 @@ export class HttpClient {
   ): Promise<HttpResponse | Failure> {
     const outcome = await this.#requestOnce(location, hop, request, signal);
     if ("error" in outcome || outcome.status !== 401 || !hop.isTrusted || location.auth !== undefined) return outcome;
-    if ((await this.#authorizer.refused?.(outcome.headers.get("www-authenticate") ?? undefined)) !== true)
-      return outcome;
+    const renewal = this.#authorizer.refused?.(outcome.headers.get("www-authenticate") ?? undefined);
+    renewal?.catch(() => outcome.body.close());
+    if ((await renewal) !== true) return outcome;
     outcome.body.close();
     return await this.#requestOnce(location, hop, request, signal);
   }
@@ -252,9 +270,8 @@ export class HttpClient {
       watch.abort();
       if (error instanceof UsageError) throw error;
       if (signal.aborted) throw new Interrupted();
-      return stalled
-        ? stallFailure(location, limitMs)
-        : connectionFailure(error, location, proxyFor(hop.url, this.options.proxies));
+      const [failed, proxy] = [location.copy(hop), proxyFor(hop.url, this.options.proxies)];
+      return stalled ? stallFailure(failed, limitMs, proxy) : connectionFailure(error, failed, proxy);
     }
   }
 
@@ -282,6 +299,12 @@ export class HttpClient {
     const body = generatedStream(response.body as AsyncIterable<Buffer>, { close: () => undefined });
     return { status: response.status, headers: response.headers, body };
   }
+}
+
+/** A token service that is down is waited for like the server itself. */
+function asOutage(error: unknown): Failure {
+  if (error instanceof SourceError && error.context.transient === true) return { error };
+  throw error;
 }
 
 function throttleOf({ rateLimit }: HttpOptions, clock: Clock): Throttle | undefined {

@@ -5,7 +5,7 @@ import http from "node:http";
 import https from "node:https";
 import net from "node:net";
 import tls from "node:tls";
-import { PROXY_STATUS } from "../failure.ts";
+import { PROXY_REASON, PROXY_STATUS } from "../failure.ts";
 import { CONNECT_OPTIONS } from "./local-lookup.ts";
 import { codeOf, SocketError } from "../redact.ts";
 import { connectPinned } from "./thumbprint.ts";
@@ -69,7 +69,7 @@ function tunnel({ url }: Route, proxy: Proxy, signal: AbortSignal): Promise<net.
       ? https.request(proxy.url, { ...proxy.tlsOptions(), ...options, servername: serverName(bareHost(proxy.url)) })
       : http.request(proxy.url, options);
   return new Promise((resolve, reject) => {
-    request.on("error", (error) => reject(new SocketError(error.message, codeOf(error))));
+    request.on("error", (error) => reject(new SocketError(PROXY_REASON + error.message, codeOf(error))));
     request.on("connect", ({ statusCode }, socket) => {
       if (statusCode === 200) return resolve(socket);
       socket.destroy();

@@ -33,9 +33,11 @@ export async function requestHeaders(
     ["Accept-Encoding", "identity"],
   ];
   const extra = hop.isTrusted ? options.headers.map(([name, value]): [string, string] => [name, value.trim()]) : [];
+  // A registry's session cookie is a credential, and its storage may be on the same host.
+  const isPlainStorage = options.asRegistry === true && !hop.isTrusted && hop.url.protocol === "http:";
   const unsigned = withCookies(
     merged(own, merged(extra, Object.entries(request.headers ?? {}))),
-    location.cookies.headerFor(hop.url),
+    isPlainStorage ? "" : location.cookies.headerFor(hop.url),
   );
   const asking = location.auth === undefined ? authorizer : basicAuthorizer(location.auth);
   const auth = hop.isTrusted ? await asking.headers({ method: request.method, url: hop.url, headers: unsigned }) : [];

@@ -48,9 +48,9 @@ export class SourceLocation {
   }
 
   /** A location that can be pinned elsewhere without changing this one. */
-  copy(): SourceLocation {
+  copy({ url, isTrusted, auth }: Hop = this.hop): SourceLocation {
     const location = new SourceLocation(this.first, this.auth, this.isSecret ? this.name : undefined, this.cookies);
-    location.pin(this.#current, this.#isTrusted, this.#redirectAuth);
+    location.pin(url, isTrusted, auth);
     return location;
   }
 
@@ -64,6 +64,16 @@ export class SourceLocation {
   /** The URL after redirects. */
   get current(): URL {
     return this.#current;
+  }
+
+  /** The origin of `current` if that is another server. Its path may be signed. */
+  get mirror(): string | undefined {
+    return this.#current.host === this.first.host ? undefined : this.#current.origin;
+  }
+
+  /** Like `name`, for a failure that may be a mirror's. */
+  get nameWithMirror(): string {
+    return this.mirror === undefined ? this.name : `${this.name} (redirected to ${this.mirror})`;
   }
 
   /** `current` without its query, which a redirect may sign anew each time. */

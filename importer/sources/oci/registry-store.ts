@@ -42,15 +42,18 @@ const STATUSES = [200, 400, 401, 403, 404];
 export class RegistryStore implements ImageStore {
   readonly #reference: RegistryReference;
   readonly #client: HttpClient;
+  /** Blobs are verified by their digests, so they may be redirected to plain http. Manifests may not. */
+  readonly #blobClient: HttpClient;
   readonly #origin: string;
   readonly #asOneStream: boolean;
 
   private constructor(
     reference: RegistryReference,
-    { client, origin, asOneStream }: { client: HttpClient; origin: string; asOneStream: boolean },
+    { http, auth, origin, asOneStream }: { http: HttpOptions; auth: TokenAuth; origin: string; asOneStream: boolean },
   ) {
     this.#reference = reference;
-    this.#client = client;
+    this.#client = new HttpClient({ ...http, asRegistry: true }, undefined, auth);
+    this.#blobClient = new HttpClient({ ...http, asRegistry: true, allowsDowngrade: true }, undefined, auth);
     this.#origin = origin;
     this.#asOneStream = asOneStream;
   }
@@ -62,11 +65,13 @@ export class RegistryStore implements ImageStore {
     const allowsPlain = insecure || isThisMachine(reference.host);
     const access = { repository: reference.repository, login, allowsPlain, header: undefined };
     const auth = new TokenAuth(access, http);
-    const client = new HttpClient({ ...http, asRegistry: true }, undefined, auth);
-    return await closeOnFailure(client, options.signal, async () => {
-      const scheme = !allowsPlain ? "https" : reference.isPlain ? "http" : await detectScheme(client, reference.host);
-      return new RegistryStore(reference, { client, origin: `${scheme}://${reference.host}`, asOneStream });
-    });
+    // The probe asks for no token, which a public image may not need.
+    const probing = new HttpClient({ ...http, auth: undefined, asRegistry: true });
+    const scheme = await closeOnFailure(probing, options.signal, async () =>
+      !allowsPlain ? "https" : reference.isPlain ? "http" : await detectScheme(probing, reference.host),
+    );
+    probing.close();
+    return new RegistryStore(reference, { http, auth, origin: `${scheme}://${reference.host}`, asOneStream });
   }
 
   async root(): Promise<ImageIndex | ImageManifest> {
@@ -82,8 +87,8 @@ export class RegistryStore implements ImageStore {
     const what = `blob ${digest.text}`;
     if (size > maxLength)
       throw new SourceError("SOURCE_UNAVAILABLE", `${what} has ${size} bytes, more than ${maxLength}`);
-    const response = await readDocument(this.#client, this.#blobLocation(digest), { statuses: STATUSES }, maxLength);
-    if (response.status !== 200) throw this.#failure(what, response);
+    const reading = readDocument(this.#blobClient, this.#blobLocation(digest), { statuses: [200] }, maxLength);
+    const response = await reading.catch((error: unknown) => Promise.reject(this.#blobFailure(error, digest)));
     checkContent(response.bytes, digest, what);
     return response.bytes;
   }
@@ -91,7 +96,7 @@ export class RegistryStore implements ImageStore {
   async blob({ digest }: Descriptor): Promise<StoredBlob> {
     const location = this.#blobLocation(digest);
     try {
-      const first = await ResumingReader.open(this.#client, location);
+      const first = await ResumingReader.open(this.#blobClient, location);
       // The digest needs the bytes in order, even if several ranges fetch them.
       const stream = this.#asOneStream ? first : new Download(first).inOrder(first);
       return { stream, resumes: () => first.file.resumes };
@@ -102,6 +107,7 @@ export class RegistryStore implements ImageStore {
 
   close(): void {
     this.#client.close();
+    this.#blobClient.close();
   }
 
   /** The digest under which the registry serves what the reference names now. */
@@ -153,7 +159,9 @@ export class RegistryStore implements ImageStore {
 
   /** Rewords the generic HTTP error in terms of the registry. */
   #blobFailure(error: unknown, digest: ContentDigest): unknown {
-    const status = error instanceof SourceError ? error.context["status"] : undefined;
+    if (!(error instanceof SourceError)) return error;
+    const { status, mirror, proxy, via, tokenService } = error.context;
+    if ((mirror ?? proxy ?? via ?? tokenService) !== undefined) return error;
     if (status !== 401 && status !== 403 && status !== 404) return error;
     const headers = { get: () => null };
     return this.#failure(`blob ${digest.text}`, { status, headers, bytes: new Uint8Array(0) });
@@ -180,8 +188,8 @@ async function detectScheme(client: HttpClient, host: string): Promise<"https" |
     probe("https", repeats).catch(async (error: unknown) => {
       if (!(error instanceof SourceError)) throw error;
       if (NO_TLS.includes(String(error.context["reason"]))) return "http" as const;
-      // An explicit port that failed otherwise is the same port for http.
-      if (/:\d+$/.test(host) || error.code === "SOURCE_TLS") throw error;
+      // An explicit port that failed otherwise is the same port for http, unless a proxy refused the tunnel.
+      if ((/:\d+$/.test(host) && error.context["proxy"] !== true) || error.code === "SOURCE_TLS") throw error;
       return await probe("http", false).catch(() => Promise.reject(error));
     });
   // Retries come second, so that a closed port 443 costs no time.

@@ -18,6 +18,7 @@ import { SourceLocation } from "../../http/request/source-location.ts";
 import { redactUrl } from "../../http/redact.ts";
 import { parseChallenges } from "./challenge.ts";
 import { parseObject, textAt } from "./json-object.ts";
+import { FormatError } from "../../../formats/errors.ts";
 
 /** Plain data. It holds secrets. */
 export type RegistryLogin =
@@ -92,6 +93,8 @@ export class TokenAuth implements Authorizer {
       const { status, bytes } = await readDocument(client, location, request, MAX_RESPONSE_LENGTH);
       if (status !== 200) throw denied(location, status, login !== undefined);
       return tokenIn(bytes, location);
+    } catch (error) {
+      throw ofTokenService(error);
     } finally {
       client.close();
     }
@@ -121,7 +124,7 @@ interface TokenRequest {
 
 function requestToken(url: URL, query: Query): TokenRequest {
   for (const [name, value] of Object.entries(query)) if (value !== undefined) url.searchParams.set(name, value);
-  return { location: SourceLocation.parse(url.href), request: { method: "GET", statuses: STATUSES } };
+  return { location: SourceLocation.parse(url.href), request: { method: "GET", repeats: false, statuses: STATUSES } };
 }
 
 function exchange(url: URL, query: Query, identityToken: string): TokenRequest {
@@ -130,7 +133,7 @@ function exchange(url: URL, query: Query, identityToken: string): TokenRequest {
   const headers = { "Content-Type": "application/x-www-form-urlencoded" };
   return {
     location: SourceLocation.parse(url.href),
-    request: { method: "POST", headers, body: form.toString(), repeats: true, statuses: STATUSES },
+    request: { method: "POST", headers, body: form.toString(), repeats: false, statuses: STATUSES },
   };
 }
 
@@ -138,6 +141,20 @@ function exchange(url: URL, query: Query, identityToken: string): TokenRequest {
 function networkOf(options: HttpOptions): Partial<HttpOptions> {
   const { trust, proxies, userAgent, tunnelUserAgent, stallMs, clientCertificate } = options;
   return { trust, proxies, userAgent, tunnelUserAgent, stallMs, clientCertificate };
+}
+
+/** The registry's own request is retried if this is transient, as a maintenance page in place of a token is. */
+function ofTokenService(error: unknown): unknown {
+  if (!(error instanceof SourceError || error instanceof FormatError)) return error;
+  const message = `the registry's token service failed: ${error.message}`;
+  if (error instanceof FormatError)
+    return new SourceError("SOURCE_UNAVAILABLE", message, { context: { transient: true } });
+  const { code, remedy, cause, context } = error;
+  return new SourceError(code, message, {
+    ...(remedy && { remedy }),
+    cause,
+    context: { ...context, tokenService: true },
+  });
 }
 
 function tokenIn(bytes: Uint8Array, location: SourceLocation): string {
