@@ -154,6 +154,11 @@ function failureOf(
   return { error: new SourceError(code, message, { ...details, context }) };
 }
 
+/** For an error of another library's HTTP client. */
+export function isOutage(error: unknown, status: unknown): boolean {
+  return TRANSIENT_CODES.has(codeOf(error) ?? "") || isTransientStatus(Number(status));
+}
+
 function isTransientStatus(status: number): boolean {
   // 520 to 524: Cloudflare cannot reach the origin.
   return [408, 429, 500, 502, 503, 504, 520, 521, 522, 523, 524].includes(status);

@@ -15,6 +15,7 @@ import { SourceError } from "../../errors.ts";
 import type { HttpOptions } from "../../http/http-options.ts";
 import type { ResponseHeaders } from "../../http/response/representation.ts";
 import type { HttpSource } from "../http.ts";
+import { withAmbientCredentials } from "../ambient-credentials.ts";
 
 export interface OpenGcsOptions {
   /** `http.auth` is ignored. */
@@ -39,17 +40,29 @@ export interface OpenGcsOptions {
  * @throws UsageError if it does not name an object; SourceError, FormatError
  */
 export async function openGcs(name: string, options: OpenGcsOptions): Promise<HttpSource> {
-  const { env, http, isOwnFile = true, usesMachine = true, anonymousRemedy = ANONYMOUS } = options;
+  const { env, http, isOwnFile = true, usesMachine = true } = options;
   const object = parseGcsObject(name, env);
   const file = options.credentialsFile ?? (env["GOOGLE_APPLICATION_CREDENTIALS"] || undefined);
   const isOffered = file !== undefined || (usesMachine && object.service === "google");
-  const token = isOffered && object.service !== "emulator" ? await findGoogleToken(file, http, isOwnFile) : undefined;
-  const remedy = token === undefined ? anonymousRemedy : NOT_ALLOWED;
+  return await withAmbientCredentials(
+    async () => (isOffered && object.service !== "emulator" ? await findGoogleToken(file, http, isOwnFile) : undefined),
+    (token) => openExplained(token, object, options),
+    options.signal,
+  );
+}
+
+async function openExplained(
+  token: GoogleToken | undefined,
+  object: GcsObject,
+  options: OpenGcsOptions,
+): Promise<HttpSource> {
+  const remedy = token === undefined ? (options.anonymousRemedy ?? ANONYMOUS) : NOT_ALLOWED;
   try {
     return await openAs(token, object, options);
   } catch (error) {
     // A token with the wrong scope is denied even a public object, so retry anonymously.
-    if (token === undefined || file !== undefined || !isDenied(error)) throw explained(error, object, remedy);
+    if (token === undefined || token.credentialsFile !== undefined || !isDenied(error))
+      throw explained(error, object, remedy);
     return await openAs(undefined, object, options).catch(() => {
       throw explained(error, object, remedy);
     });

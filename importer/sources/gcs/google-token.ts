@@ -13,6 +13,7 @@ import { Agents } from "../../http/connection/agents.ts";
 import type { AgentSettings } from "../../http/connection/agents.ts";
 import type { Authorizer } from "../../http/request/authorization.ts";
 import { EarlyRenewal } from "../early-renewal.ts";
+import { isOutage } from "../../http/failure.ts";
 
 /** Plain data. It holds secrets. */
 export interface GoogleToken {
@@ -149,6 +150,11 @@ export class GoogleAuthorizer implements Authorizer {
 function unavailable(error: unknown, credentialsFile: string | undefined): SourceError {
   const code = error instanceof Error && "code" in error ? String(error.code) : "";
   const reason = /^\w{1,64}$/.test(code) ? ` (${code})` : "";
+  if (isOutage(error, (error as { status?: unknown } | undefined)?.status)) {
+    return new SourceError("SOURCE_UNAVAILABLE", `Google's token service is unavailable${reason}`, {
+      context: { transient: true },
+    });
+  }
   const whose = credentialsFile === undefined ? "of this machine" : `in ${credentialsFile}`;
   return new SourceError("SOURCE_DENIED", `cannot get an access token with the Google credentials ${whose}${reason}`, {
     remedy:

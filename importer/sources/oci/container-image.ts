@@ -35,6 +35,7 @@ import { storedLogin } from "./stored-login.ts";
 import type { RegistryLogin } from "./token-auth.ts";
 import { VerifiedStream } from "./verified-stream.ts";
 import type { Source } from "../source.ts";
+import { withAmbientCredentials } from "../ambient-credentials.ts";
 
 export interface ContainerImageOptions {
   /** Network settings. Basic credentials in them are used for the registry. */
@@ -72,7 +73,17 @@ const MAX_INDEXES = 4;
  */
 export async function openContainerImage(text: string, options: ContainerImageOptions): Promise<ContainerImage> {
   const reference = parseImageReference(text);
-  const store = await openStore(reference, options);
+  if (reference.kind === "archive") return await openIn(OciArchive.open(reference), text, options);
+  const given = givenLogin(reference, options);
+  return await withAmbientCredentials(
+    async () => given ?? (await storedLogin(reference, options.env)),
+    async (login) => await openIn(await openRegistry(reference, login, options), text, options),
+    options.signal,
+  );
+}
+
+async function openIn(store: ImageStore, text: string, options: ContainerImageOptions): Promise<ContainerImage> {
+  const reference = parseImageReference(text);
   return await closeOnFailure(store, options.signal, async () => {
     const { manifest, member, warnings } = await chooseManifest(store, options);
     const source = await openManifest(store, manifest, reference, { ...options, member });
@@ -87,19 +98,23 @@ export async function openContainerImage(text: string, options: ContainerImageOp
 
 /** @throws UsageError, SourceError */
 export async function manifestDigest(text: string, options: ContainerImageOptions): Promise<string> {
-  const store = await openStore(parseImageReference(text), options);
+  const reference = parseImageReference(text);
+  if (reference.kind === "archive") throw new UsageError("an image archive cannot be polled");
+  const login = givenLogin(reference, options) ?? (await storedLogin(reference, options.env));
+  const store = await openRegistry(reference, login, options);
   try {
-    if (store instanceof RegistryStore) return await store.rootDigest();
-    throw new UsageError("an image archive cannot be polled");
+    return await store.rootDigest();
   } finally {
     store.close();
   }
 }
 
-async function openStore(reference: ImageReference, options: ContainerImageOptions): Promise<ImageStore> {
-  if (reference.kind === "archive") return OciArchive.open(reference);
-  const { http, env, insecure = http.trust.insecure, asOneStream, signal } = options;
-  const login = givenLogin(reference, options) ?? (await storedLogin(reference, env));
+async function openRegistry(
+  reference: RegistryReference,
+  login: RegistryLogin | undefined,
+  options: ContainerImageOptions,
+): Promise<RegistryStore> {
+  const { http, insecure = http.trust.insecure, asOneStream, signal } = options;
   return await RegistryStore.open(reference, { http, login, insecure, asOneStream, signal });
 }
 

@@ -86,6 +86,8 @@ async function queryHelper(helper: string, server: string, env: Environment): Pr
   if (NOT_FOUND.test(output)) return undefined;
   throw new SourceError("SOURCE_DENIED", `the credential helper ${name} failed for ${server} (${failure})`, {
     remedy: "Log in with skopeo login, or set REGISTRY_AUTH_FILE to a file with the credentials.",
+    // It has run, and may have failed to reach its own service.
+    context: /^\d+$/.test(failure) ? { transient: true } : {},
   });
 }
 

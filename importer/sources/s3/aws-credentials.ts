@@ -8,6 +8,7 @@
 import { UsageError, SourceError } from "../../errors.ts";
 import { Agents } from "../../http/connection/agents.ts";
 import type { AgentSettings } from "../../http/connection/agents.ts";
+import { isOutage } from "../../http/failure.ts";
 
 /** Plain data. It holds secrets. */
 export interface AwsCredentials {
@@ -84,6 +85,11 @@ export async function queryProviderChain(
 /** Omits the cause, because a service or program may echo secrets in it. */
 function unavailable(error: unknown): SourceError {
   const reason = error instanceof Error && /^\w{1,64}$/.test(error.name) ? error.name : "unknown";
+  if (isOutage(error, (error as { $metadata?: { httpStatusCode?: number } } | undefined)?.$metadata?.httpStatusCode)) {
+    return new SourceError("SOURCE_UNAVAILABLE", `the AWS token service is unavailable (${reason})`, {
+      context: { reason, transient: true },
+    });
+  }
   return new SourceError("SOURCE_DENIED", `cannot load the configured AWS credentials (${reason})`, {
     remedy: "Check the profile, login or role; `aws sts get-caller-identity` shows details.",
     context: { reason },

@@ -20,6 +20,7 @@ import type { HttpOptions } from "../../http/http-options.ts";
 import type { Clock } from "../../http/timing/clock.ts";
 import { SourceLocation } from "../../http/request/source-location.ts";
 import type { HttpSource } from "../http.ts";
+import { withAmbientCredentials } from "../ambient-credentials.ts";
 
 export interface S3Keys {
   readonly accessKeyId: string;
@@ -63,7 +64,16 @@ const READ_STATUSES: readonly number[] = [200, 206, 301, 302, 307, 308, 400, 401
 export async function openS3(name: string, options: OpenS3Options): Promise<HttpSource> {
   const env = options.credentials === undefined ? await withProfileSettings(options.env) : options.env;
   const object = parseS3Object(name, { ...options, env });
-  let signed: SignedObject = { object, signing: await signingFor(object, options) };
+  return await withAmbientCredentials(
+    () => signingFor(object, options),
+    (signing) => openSigned(name, { object, signing }, options),
+    options.signal,
+  );
+}
+
+async function openSigned(name: string, first: SignedObject, options: OpenS3Options): Promise<HttpSource> {
+  const { object } = first;
+  let signed = first;
   for (const done: Correction["kind"][] = []; ;) {
     const { signing } = signed;
     const url = urlOf(signed.object);

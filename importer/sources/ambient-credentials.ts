@@ -1,0 +1,44 @@
+/**
+ * Credentials that a helper program or a service supplies. A public image does not need them, so their failure must not block it.
+ */
+import { SourceError } from "../errors.ts";
+import { pause, systemClock } from "../http/timing/clock.ts";
+import { retryDelayMs } from "../http/timing/retry-delay.ts";
+import { trace } from "../system/trace.ts";
+import type { Source } from "./source.ts";
+
+/** Few, since a helper may prompt the user each time. */
+const MAX_LOOKUPS = 3;
+
+/**
+ * @param open is given undefined for anonymous access
+ * @throws the failure of `find` if anonymous access is refused
+ */
+export async function withAmbientCredentials<C, S extends Source>(
+  find: () => Promise<C | undefined>,
+  open: (credentials: C | undefined) => Promise<S>,
+  signal: AbortSignal = new AbortController().signal,
+): Promise<S> {
+  for (let lookup = 1; ; lookup++) {
+    const found = await find().catch((error: unknown) => {
+      if (error instanceof SourceError) return error;
+      throw error;
+    });
+    if (!(found instanceof SourceError)) return await open(found);
+    trace(found.message);
+    const source = lookup === 1 ? await open(undefined).catch(unlessRefused) : undefined;
+    if (source !== undefined) {
+      const warning = { code: "CREDENTIALS_UNAVAILABLE", message: `${found.message}; the source was read anonymously` };
+      return { ...source, warnings: () => [warning, ...(source.warnings?.() ?? [])] };
+    }
+    if (found.context.transient !== true || lookup === MAX_LOOKUPS) throw found;
+    await pause(retryDelayMs(lookup, systemClock.random(), undefined), systemClock, signal);
+  }
+}
+
+/** Services also answer 404 for what a stranger may not see. */
+function unlessRefused(error: unknown): undefined {
+  if (error instanceof SourceError && (error.code === "SOURCE_DENIED" || error.code === "SOURCE_NOT_FOUND"))
+    return undefined;
+  throw error;
+}
