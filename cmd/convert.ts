@@ -121,7 +121,9 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     ...flags
   } = command.opts<ConvertFlags>();
   const checksums = checksumOptions(checksum);
-  const display = progressDisplay((quiet || (json && !p)) && progress === "auto" ? "none" : progress, io);
+  // A bar would be drawn over the lines of --verbose.
+  const automatic = quiet || (json && !p) ? "none" : flags.verbose === true ? "plain" : "auto";
+  const display = progressDisplay(progress === "auto" ? automatic : progress, io);
   const options = {
     ...libraryOptions(flags, io),
     ...checksums,

@@ -16,9 +16,11 @@ import type { CommandIo } from "../output/command-io.ts";
 import { MAX_HEADER_FILE_BYTES, parseHeaders } from "./header-file.ts";
 import { quantityArgument } from "./image-options.ts";
 import { readSmallFile } from "../../importer/api/small-file.ts";
+import { onTrace } from "../../importer/system/trace.ts";
 
-/** Parsed flags have the names of the library's options, except for these two. */
+/** Parsed flags have the names of the library's options, except for these. */
 export interface ConnectionFlags {
+  readonly verbose?: true;
   readonly source?: UrlKind;
   /** Its contents: the file may be a pipe, which can be read only once. */
   readonly headerFile?: readonly (readonly [name: string, value: string])[];
@@ -28,6 +30,7 @@ const GROUP = "Network options:";
 
 /** Adds the options as a separate help group, after the command's own. */
 export function addConnectionOptions(command: Command): Command {
+  command.option("-v, --verbose", "print requests, redirects, retries and decisions to standard error");
   const options = [
     new Option("--source <kind>", "the service behind an http(s) URL; default: http").choices(URL_KINDS),
     new Option("--region <name>", "the region of an S3 bucket"),
@@ -55,10 +58,12 @@ export function addConnectionOptions(command: Command): Command {
   return command;
 }
 
+/** Also turns --verbose on, for the rest of the process. */
 export function libraryOptions<Flags extends ConnectionFlags>(
-  { source, headerFile, ...others }: Flags,
-  { env }: CommandIo,
+  { source, headerFile, verbose, ...others }: Flags,
+  { env, stderr }: CommandIo,
 ): Omit<Flags, keyof ConnectionFlags> & CommonOptions {
+  if (verbose === true) onTrace((message) => stderr.write(`* ${message}\n`));
   return { ...others, service: source, headers: headerFile, env };
 }
 

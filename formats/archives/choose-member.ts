@@ -121,6 +121,13 @@ export class MemberChoice {
     return chunks;
   }
 
+  /** Why `finish` chose its member. */
+  get reason(): string {
+    if (this.#rule instanceof MemberByName) return "--member selects it";
+    if (this.#ova.hasDescriptor) return "the OVF descriptor names it";
+    return this.#count === 1 ? "it is the only file" : `of ${this.#count} files, its content looks most like a disk`;
+  }
+
   /** The archive looks like an OVF package so far. */
   get sawPackageFiles(): boolean {
     return this.#sawDescriptor || this.#ova.hasManifest || /\.vmdk$/i.test(this.#taken?.name ?? "");

@@ -17,6 +17,7 @@ import type { Requests } from "./continuity.ts";
 import { firstGet } from "./first-get.ts";
 import type { FirstGet } from "./first-get.ts";
 import { RemoteFile } from "./remote-file.ts";
+import { trace } from "../system/trace.ts";
 
 /** A server that limits connections answers 403 until it notices that an earlier one is closed. */
 const ATTEMPTS_IF_FORBIDDEN = 3;
@@ -277,6 +278,7 @@ export class ResumingReader implements ByteStream {
     const attempts = error instanceof TruncatedBody ? MAX_ATTEMPTS : isForbidden ? ATTEMPTS_IF_FORBIDDEN : 0;
     if (this.#failures >= attempts || (this.isOptional && !(wasUseful && error instanceof TruncatedBody))) throw error;
     if (error instanceof TruncatedBody) this.file.resumes += 1;
+    if (error instanceof SourceError) trace(error.message);
     await this.file.client.wait(this.#failures, undefined, this.#closing.signal);
   }
 }

@@ -28,6 +28,9 @@ import { checkHeaders, requestHeaders } from "./request/request-headers.ts";
 import { forgetSpelling, hasOwnSpelling } from "./request/request-target.ts";
 import { MAX_ATTEMPTS, retryDelayMs } from "./timing/retry-delay.ts";
 import { StallWatch } from "./timing/stall.ts";
+import { trace } from "../system/trace.ts";
+import { reasonOf } from "./redact.ts";
+import { shownUrl, traceRequest, traceResponse } from "./trace-exchange.ts";
 
 export interface GetRequest {
   /** Added to the headers of the options, and sent to every origin. */
@@ -132,7 +135,9 @@ export class HttpClient {
 
   /** Backs off after a failed attempt. `attempt` starts at 1. */
   async wait(attempt: number, retryAfterMs?: number, signal: AbortSignal = this.#closing.signal): Promise<void> {
-    await pause(retryDelayMs(attempt, this.clock.random(), retryAfterMs), this.clock, signal);
+    const delayMs = retryDelayMs(attempt, this.clock.random(), retryAfterMs);
+    trace(`retry ${attempt} in ${delayMs} ms`);
+    await pause(delayMs, this.clock, signal);
   }
 
   /** Ends all requests. */
@@ -176,6 +181,7 @@ export class HttpClient {
       if (mirror === undefined) return ofMirror ?? outcome;
       // Repeating a wrong password can lock an account.
       if (attempt === MAX_ATTEMPTS || request.policy === "optional" || status === 401 || status === 407) return outcome;
+      trace(`retry ${attempt}: the mirror ${mirror} failed, and another may be offered`);
       ofMirror = outcome;
     }
   }
@@ -207,7 +213,9 @@ export class HttpClient {
       const cookies = location.cookies.headerFor(hop.url);
       location.cookies.store(hop.url, outcome.headers.get("set-cookie"));
       const hasNewCookie = location.cookies.headerFor(hop.url) !== cookies;
-      hops.push(nextHop(hops, outcome.headers.get("location"), { ...this.options, hasNewCookie }));
+      const next = nextHop(hops, outcome.headers.get("location"), { ...this.options, hasNewCookie });
+      trace(`redirect to ${shownUrl(next.url)}${next.isTrusted ? "" : ", without credentials"}`);
+      hops.push(next);
     }
   }
 
@@ -254,6 +262,8 @@ export class HttpClient {
       hop,
       request,
     );
+    const [reached, proxy] = [location.copy(hop), proxyFor(hop.url, this.options.proxies)];
+    const number = traceRequest(request, reached, proxy);
     const watch = new StallWatch(
       Math.min(this.options.stallMs, request.policy === "optional" ? OPTIONAL_STALL_MS : Infinity),
       signal,
@@ -263,6 +273,7 @@ export class HttpClient {
       const agents = hop.url.hostname === location.first.hostname ? this.#agents : this.#otherAgents;
       const response = await this.#exchange(agents, hop.url, request, headers, watch.signal);
       watch.stop();
+      traceResponse(number, response.status, response.headers);
       const body = new BodyReader(response.body, watch, this.#throttle);
       return { status: response.status, headers: response.headers, body };
     } catch (error) {
@@ -270,8 +281,9 @@ export class HttpClient {
       watch.abort();
       if (error instanceof UsageError) throw error;
       if (signal.aborted) throw new Interrupted();
-      const [failed, proxy] = [location.copy(hop), proxyFor(hop.url, this.options.proxies)];
-      return stalled ? stallFailure(failed, limitMs, proxy) : connectionFailure(error, failed, proxy);
+      const failure = stalled ? stallFailure(reached, limitMs, proxy) : connectionFailure(error, reached, proxy);
+      trace(`#${number} failed: ${stalled ? "timed out" : reasonOf(error)}`);
+      return failure;
     }
   }
 

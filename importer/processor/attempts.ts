@@ -16,6 +16,7 @@ import type { Source } from "../sources/source.ts";
 import type { Target } from "../targets/target.ts";
 import { hasCause, nextAttempt } from "./next-attempt.ts";
 import type { AttemptFailure, Cause, Restart } from "./next-attempt.ts";
+import { trace } from "../system/trace.ts";
 
 export interface ImportEndpoints {
   readonly source: Source;
@@ -92,6 +93,7 @@ export class ImportAttempts {
     const restart = nextAttempt(this.#history, failureOf(error, this.#processor, this.#options));
     if (restart === undefined || reopen === undefined || this.#signal.aborted) throw error;
     this.#history.push(restart);
+    trace(`restarting (${restart.cause}): ${errorText(error)}`);
     if (!restart.isHarmless) {
       const warning = { code: "SOURCE_RESTARTED", message: `restarted from the beginning: ${errorText(error)}` };
       checkStrict([warning], this.#options);

@@ -4,6 +4,7 @@
 import { SourceError } from "../errors.ts";
 import type { Source } from "../sources/source.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
+import { trace } from "../system/trace.ts";
 
 /** How long a changed file must stay the same. Polling ends after five minutes. */
 export const STABLE_MS = 5000;
@@ -31,6 +32,7 @@ export async function reopenWhenStable(
         size === other.size &&
         (!comparesEtags || (download?.ageMs ?? Infinity) >= FRESH_MS || etagOf(source) === etagOf(other));
       if (download === undefined || seen.some(isAlike)) return source;
+      trace(`waiting for ${source.name} to stop changing`);
       seen.push(source);
       source.close();
       if (outage !== undefined) outage.waitingFor = "the source to stop changing";

@@ -133,7 +133,7 @@ async function untilTaken(walker: MemberWalker, isRaw: boolean): Promise<Taken> 
 /** Walks to the end of the archive, which must confirm the member that was delivered. */
 async function confirm(walker: MemberWalker, delivered: number): Promise<ChosenMember> {
   for (let entry = await walker.next(); entry !== undefined; entry = await walker.next()) await walker.consider(entry);
-  const chosen = walker.choice.finish();
+  const chosen = walker.finish();
   if (chosen.index !== delivered) throw walker.choice.tooLate(chosen);
   return chosen;
 }

@@ -19,6 +19,9 @@ import { PeekedStream } from "../io/peeked-stream.ts";
 import { EventLoopYielder } from "../system/event-loop-yielder.ts";
 import { withJoinedChunks } from "./joined-chunks.ts";
 import { hashBytes } from "./member-digests.ts";
+import { trace } from "../system/trace.ts";
+import type { ChosenMember } from "../../formats/archives/choose-member.ts";
+import { quoted } from "../../formats/archives/shown-names.ts";
 
 /** V8 ends a garbage collection in a task. Until that runs it keeps most garbage, 30 MB for a walk of 50 ms. */
 const PAUSES_PER_YIELD = 32;
@@ -85,6 +88,13 @@ export class MemberWalker {
     const { head, stream } = await PeekedStream.peekInto(entry.open(), this.#head);
     this.#current = stream;
     return head;
+  }
+
+  /** @throws as `MemberChoice.finish` */
+  finish(): ChosenMember {
+    const chosen = this.choice.finish();
+    trace(`chose the member ${quoted(chosen.name)}: ${this.choice.reason}`);
+    return chosen;
   }
 
   async close(): Promise<void> {

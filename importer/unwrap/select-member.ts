@@ -108,7 +108,7 @@ async function choose(
     splitDisks.set(entry.index, disk);
     walker.choice.addExtents(name, disk.names);
   }
-  return walker.choice.finish();
+  return walker.finish();
 }
 
 /** Of two members with one name the later counts, as in tar. */

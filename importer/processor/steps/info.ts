@@ -18,6 +18,7 @@ import type { UnwrapOptions } from "../../unwrap/unwrap.ts";
 import type { After, Context, ImageInput, Input } from "../state.ts";
 import { unwrapSource } from "../unwrap-source.ts";
 import { checkWarnings, imageWarnings } from "../warnings.ts";
+import { trace } from "../../system/trace.ts";
 
 /** A stream has 12 MiB in flight. More slots cost memory and were no faster. */
 const SLOTS = 12;
@@ -52,6 +53,9 @@ export async function info(context: Context): Promise<After<"Info">> {
     return input;
   };
   const { file, stream, format } = unwrapped;
+  trace(
+    `reading ${[...unwrapped.wrappers, format.name].join(" > ")} ${file === undefined ? "as a stream" : "with random access"}`,
+  );
   const { overlay } = options;
   const opening = overlay ? reopenOverlay(format, file?.size, overlay, context.source.name) : format.open(file?.size);
   if (file !== undefined) return { outcome: "random-access", input: inputOf(await driveParser(opening, file)), file };

@@ -1,0 +1,35 @@
+/**
+ * Requests and responses for --verbose. Any header may hold a secret, so only listed ones are shown.
+ */
+import { trace } from "../system/trace.ts";
+import { plainText, redactUrl } from "./redact.ts";
+import type { SourceLocation } from "./request/source-location.ts";
+import type { ResponseHeaders } from "./response/representation.ts";
+
+const SHOWN_HEADERS = ["Content-Length", "Content-Range", "Accept-Ranges", "ETag", "Last-Modified", "Retry-After"];
+
+let lastNumber = 0;
+
+/** @returns the number that ties the response to it, since requests overlap */
+export function traceRequest(
+  { method, headers }: { readonly method: string; readonly headers?: Readonly<Record<string, string>> },
+  { isSecret, name, current }: SourceLocation,
+  proxy: URL | undefined,
+): number {
+  const range = headers?.["Range"] === undefined ? "" : `; Range: ${headers["Range"]}`;
+  const by = proxy === undefined ? "" : ` through the proxy ${proxy.host}`;
+  trace(`#${++lastNumber} > ${method} ${isSecret ? name : shownUrl(current)}${by}${range}`);
+  return lastNumber;
+}
+
+export function traceResponse(number: number, status: number, headers: ResponseHeaders): void {
+  const shown = SHOWN_HEADERS.filter((name) => headers.get(name.toLowerCase()) !== null);
+  trace(
+    `#${number} < ${status}${shown.map((name) => `; ${name}: ${plainText(headers.get(name.toLowerCase()) ?? "")}`).join("")}`,
+  );
+}
+
+/** Also hides path parameters such as `;jsessionid=…`, and the tokens that CDNs put into a path as `name=value`. */
+export function shownUrl(url: URL): string {
+  return plainText(redactUrl(url).replaceAll(/=[^/]*/g, "=…"));
+}
