@@ -7,13 +7,19 @@
  */
 import { ask } from "../ask.ts";
 import type { Asking } from "../ask.ts";
-import { alignUp, hasMagic, hex, isAligned, KIB, SECTOR, u64le, viewOf } from "../bytes.ts";
+import { alignUp, hasMagic, hex, isAligned, isZero, KIB, SECTOR, u64le, viewOf } from "../bytes.ts";
 import { GRAIN_MARKER_LENGTH } from "../disk-format.ts";
 import type { Extent, Need } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
 import { decodeEntries } from "../paged-table.ts";
 import { GrainLedger } from "./grain-ledger.ts";
-import { decodeSparseHeader, longestStoredGrain, SPARSE_HEADER_LENGTH, SPARSE_MAGIC } from "./sparse-header.ts";
+import {
+  decodeSparseHeader,
+  grainTableLength,
+  longestStoredGrain,
+  SPARSE_HEADER_LENGTH,
+  SPARSE_MAGIC,
+} from "./sparse-header.ts";
 import type { SparseHeader } from "./sparse-header.ts";
 
 const MARKER_READ = 16; // a grain marker, and the type of a metadata marker
@@ -62,8 +68,7 @@ export function* walkMarkers(
       at += alignUp(GRAIN_MARKER_LENGTH + size, SECTOR);
     } else if (type === TYPE_END_OF_STREAM && directoryOffset === undefined) {
       // The footer is still to come, so this is padding.
-      yield* ask({ offset: at, length: SECTOR, shortAtEnd: true });
-      at += SECTOR;
+      at = yield* passPadding(at);
     } else if (type === TYPE_END_OF_STREAM) {
       if (expectedGrains !== undefined && seen.count !== expectedGrains) throw cutShort(at);
       break;
@@ -159,15 +164,39 @@ function* passMetadata(
   }
   const start = at + SECTOR;
   // Read rather than skip these bytes: a driver keeps skipped bytes in case they are announced later.
-  const end = start + sectors * SECTOR;
+  const end = start + (sectors === 0 ? yield* unstatedLength(header, type, start) : sectors * SECTOR);
+  const isAllTables = sectors === 0 && type === TYPE_GRAIN_TABLE;
+  const step = isAllTables ? grainTableLength(header) : SKIP_LENGTH;
   yield* ask({ offset: at, length: SECTOR });
-  for (let from = start; from < end; from += SKIP_LENGTH) {
-    const entries = decodeEntries(yield* ask({ offset: from, length: Math.min(SKIP_LENGTH, end - from) }), true);
+  for (let from = start; from < end; from += step) {
+    const entries = decodeEntries(yield* ask({ offset: from, length: Math.min(step, end - from) }), true);
     if (type === TYPE_GRAIN_DIRECTORY) ledger.addDirectory(start, (from - start) / 4, entries);
-    else if (from === start && entries.length >= header.entriesPerTable)
-      ledger.addTable(start / SECTOR, entries.subarray(0, header.entriesPerTable));
+    else if ((isAllTables || from === start) && entries.length >= header.entriesPerTable)
+      ledger.addTable(from / SECTOR, entries.subarray(0, header.entriesPerTable));
   }
   return end;
+}
+
+/** Xen Orchestra's markers state 0 sectors. One precedes all the tables, and one the directory. */
+function* unstatedLength(header: SparseHeader, type: number, start: number): Asking<number> {
+  if (type === TYPE_PROGRESS) return 0;
+  const next = yield* ask({ offset: start, length: SECTOR, peek: true });
+  const [size, nextType] = [viewOf(next).getUint32(8, true), viewOf(next).getUint32(12, true)];
+  // Another marker follows at once. As an entry, its type would point into the header.
+  if (size === 0 && nextType > 0 && nextType * SECTOR < header.overhead && isZero(next, MARKER_READ)) return 0;
+  const { directoryEntries } = header;
+  return type === TYPE_GRAIN_TABLE
+    ? directoryEntries * grainTableLength(header)
+    : alignUp(directoryEntries * 4, SECTOR);
+}
+
+/** Xen Orchestra pads a file to the size that it announced, by gigabytes. @returns the offset after some of that */
+function* passPadding(at: number): Asking<number> {
+  const bytes = yield* ask({ offset: at, length: SKIP_LENGTH, shortAtEnd: true, peek: true });
+  let length = SECTOR;
+  while (length < bytes.length && isZero(bytes.subarray(length, length + MARKER_READ))) length += SECTOR;
+  yield* ask({ offset: at, length, shortAtEnd: true });
+  return at + length;
 }
 
 /** Bytes that the grain takes in the file, its marker and padding included. */
