@@ -4,7 +4,7 @@
 import { compare } from "../importer/index.ts";
 import type { CompareOptions, Comparison } from "../importer/index.ts";
 import type { ConnectionFlags } from "./options/connection-options.ts";
-import { followOption, forceShareOption, memoryLimitOption } from "./options/image-options.ts";
+import { followDirOption, followOption, forceShareOption, memoryLimitOption } from "./options/image-options.ts";
 import { adviceFor } from "./options/other-tools.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
@@ -31,6 +31,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
       .argument("<a>", "an image, or - for standard input")
       .argument("<b>", "another")
       .addOption(followOption())
+      .addOption(followDirOption())
       .addOption(forceShareOption())
       .addOption(memoryLimitOption())
       .option("--strict", "treat different sizes as a difference, even if the excess is all zeros")
@@ -51,7 +52,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     }
     return result.equal ? SAME : DIFFERENT;
   } catch (error) {
-    report(error, io, false);
+    report(error, io, false, ["compare", ...args]);
     return CANNOT_TELL;
   }
 }

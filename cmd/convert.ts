@@ -13,6 +13,7 @@ import { checksumOptions } from "./options/checksum-option.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import {
   exitCodesHelp,
+  followDirOption,
   followOption,
   forceShareOption,
   formatOption,
@@ -73,6 +74,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .addOption(snapshotOption())
     .option("--no-unwrap", "keep compression and archives, for a raw disk that begins like one")
     .addOption(followOption())
+    .addOption(followDirOption())
     .option(
       "--overlay <source>",
       "apply a qcow2 overlay, such as an incremental backup; repeat it for several, oldest first",

@@ -86,6 +86,6 @@ async function main(args: readonly string[], io: CommandIo): Promise<number> {
 
 const io = processIo();
 const args = process.argv.slice(2);
-const status = await main(args, io).catch((error: unknown) => report(error, io, args.includes("--json")));
+const status = await main(args, io).catch((error: unknown) => report(error, io, args.includes("--json"), args));
 // A pending read on standard input would keep the process alive.
 io.exit(status);

@@ -11,6 +11,7 @@ import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts"
 import { addConnectionOptions, libraryOptions } from "./options/connection-options.ts";
 import {
   exitCodesHelp,
+  followDirOption,
   followOption,
   forceShareOption,
   formatOption,
@@ -36,6 +37,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .addOption(memberOption())
     .addOption(snapshotOption())
     .addOption(followOption())
+    .addOption(followDirOption())
     .addOption(forceShareOption())
     .addOption(memoryLimitOption())
     .addOption(outputOption())

@@ -14,6 +14,7 @@ import { drawMap } from "./output/draw-map.ts";
 import { checkOutputFile, writeOutputFile } from "./output/output-file.ts";
 import {
   exitCodesHelp,
+  followDirOption,
   followOption,
   forceShareOption,
   formatOption,
@@ -41,6 +42,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .addOption(memberOption())
     .addOption(snapshotOption())
     .addOption(followOption())
+    .addOption(followDirOption())
     .addOption(forceShareOption())
     .addOption(memoryLimitOption())
     .addOption(outputOption());

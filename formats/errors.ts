@@ -37,7 +37,7 @@ export const REMEDY = {
   corrupt: "The file is corrupt; download it again.",
   truncatedOrCorrupt: "The file is truncated or corrupt; download it again.",
   /** Followed by the hypervisor's way to merge a snapshot. */
-  follow: "Put the uncompressed files in one directory and run decant convert --follow",
+  follow: "With its files local and uncompressed, run decant convert --follow",
   mergeVhd: "Hyper-V's Merge-VHD overwrites the parent, which loses its earlier state and breaks its other snapshots.",
 } as const;
 

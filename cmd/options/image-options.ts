@@ -38,6 +38,13 @@ export function followOption(): Option {
   );
 }
 
+export function followDirOption(): Option {
+  return new Option(
+    "--follow-dir <dir>",
+    "like --follow, and also allow files in and below this directory; may be repeated",
+  ).argParser((folder, earlier: readonly string[] | undefined) => [...(earlier ?? []), folder]);
+}
+
 export function forceShareOption(): Option {
   return new Option(
     "-U, --force-share",

@@ -3,13 +3,18 @@
  */
 import { consequences, errorCode, errorText } from "../../importer/contract/outcome.ts";
 import type { CommandIo } from "./command-io.ts";
+import { suggestedCommand } from "./suggested-command.ts";
 
-/** @returns the exit status for the error's code */
-export function report(error: unknown, io: CommandIo, json: boolean): number {
+/**
+ * @param args the subcommand and its arguments, for a corrected command
+ * @returns the exit status for the error's code
+ */
+export function report(error: unknown, io: CommandIo, json: boolean, args?: readonly string[]): number {
   const code = errorCode(error);
   const { exit, retry } = consequences[code];
   if (!json || !tryJson({ error: { code, message: errorText(error), retry } }, io)) {
     io.stderr.write(`decant: ${errorText(error)} [${code}]\n`);
+    if (args !== undefined) io.stderr.write(suggestedCommand(error, args));
   }
   if (code === "INTERNAL" && error instanceof Error) {
     io.stderr.write(`This is a bug in decant; please report it with the lines below.\n${error.stack ?? ""}\n`);

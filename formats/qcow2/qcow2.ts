@@ -46,7 +46,7 @@ export const qcow2: DiskFormat = {
 // The caches serve walks in small steps. Each holds at least two of the largest tables.
 const L1_CACHE_LENGTH = 2 * MIB;
 const L2_CACHE_LENGTH = 4 * MIB;
-// A chain has up to 32 overlays, and is walked in ascending order.
+// A chain has up to 100 overlays, and is walked in ascending order.
 const OVERLAY_CACHE_LENGTH = MIB / 4;
 
 // Limits the L2 tables that one `extents` call reads, so the first extents do not wait for the map of the whole disk.

@@ -7,6 +7,8 @@ import { hasMagic, hex, isPowerOfTwo, MIB, u64be, viewOf } from "../bytes.ts";
 import type { SnapshotLink } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
 import { identityAt, vhdChecksum } from "./footer.ts";
+import { ask } from "../ask.ts";
+import type { Asking } from "../ask.ts";
 
 export const DYNAMIC_HEADER_LENGTH = 1024;
 export const DYNAMIC_HEADER_COOKIE = "cxsparse";
@@ -15,6 +17,16 @@ const CHECKSUM_AT = 36;
 const PARENT_ID_AT = 40;
 const PARENT_NAME_AT = 64;
 const PARENT_NAME_LENGTH = 512;
+const LOCATORS_AT = 576;
+const LOCATOR_LENGTH = 24;
+const LOCATORS_END = LOCATORS_AT + 8 * LOCATOR_LENGTH;
+/** By platform code: a relative Windows path, an absolute one, and a file URL. */
+const LOCATOR_ENCODINGS = [
+  ["W2ru", "utf-16le"],
+  ["W2ku", "utf-16le"],
+  ["MacX", "utf-8"],
+] as const;
+const MAX_PATH_LENGTH = 8192;
 const MIN_BLOCK_SIZE = 512;
 const MAX_BLOCK_SIZE = 1024 * MIB; // 2 MiB is usual, 512 KiB is seen
 const MAX_TABLE_ENTRIES = 0x1fff_ffff; // the table stays below 2 GiB, as with qemu; real ones have at most 2^22
@@ -69,11 +81,23 @@ export function decodeDynamicHeader(bytes: Uint8Array): DynamicHeader {
 }
 
 /**
- * The parent of a differencing disk. The locators only spell the same name's path for other hosts. The parent's time
- * stamp proves nothing: copying changes a file's time, and Windows 10 writes 0.
+ * The parent of a differencing disk. Its time stamp proves nothing: copying changes a file's time, and Windows 10 writes 0.
  */
-export function decodeParent(header: Uint8Array): SnapshotLink {
+export function* readParent(header: Uint8Array, hostSize: number): Asking<SnapshotLink> {
   const field = header.subarray(PARENT_NAME_AT, PARENT_NAME_AT + PARENT_NAME_LENGTH);
   const [name = ""] = new TextDecoder("utf-16be").decode(field).split("\0");
-  return { names: name === "" ? [] : [name], identity: identityAt(header, PARENT_ID_AT) };
+  const names: string[] = [];
+  for (const [code, encoding] of LOCATOR_ENCODINGS) {
+    for (let at = LOCATORS_AT; at < LOCATORS_END; at += LOCATOR_LENGTH) {
+      const [length, offset] = [viewOf(header).getUint32(at + 8), Number(viewOf(header).getBigUint64(at + 16))];
+      if (!hasMagic(header, code, at) || length === 0 || length > MAX_PATH_LENGTH || offset + length > hostSize)
+        continue;
+      const [path = ""] = new TextDecoder(encoding).decode(yield* ask({ offset, length })).split("\0");
+      names.push(path.replace(/^file:\/\//, ""));
+    }
+  }
+  return {
+    names: [...new Set([...names, name])].filter((one) => one !== ""),
+    identity: identityAt(header, PARENT_ID_AT),
+  };
 }

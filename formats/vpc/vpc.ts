@@ -14,7 +14,7 @@ import type { Asking } from "../ask.ts";
 import { hasMagic } from "../bytes.ts";
 import type { DiskFormat, Warning } from "../disk-format.ts";
 import { FormatError, REMEDY } from "../errors.ts";
-import { decodeDynamicHeader, decodeParent, DYNAMIC_HEADER_COOKIE, DYNAMIC_HEADER_LENGTH } from "./dynamic-header.ts";
+import { decodeDynamicHeader, DYNAMIC_HEADER_COOKIE, DYNAMIC_HEADER_LENGTH, readParent } from "./dynamic-header.ts";
 import { DynamicImage } from "./dynamic.ts";
 import { FixedImage } from "./fixed.ts";
 import {
@@ -60,9 +60,9 @@ export const vpc: DiskFormat = {
   *links(hostSize) {
     const { footer, warnings } = yield* findFooter(hostSize);
     if (diskType(footer) !== TYPE_DIFFERENCING) return undefined;
-    const header = yield* readDynamicHeader(footer, hostSize);
+    const header = Uint8Array.from(yield* readDynamicHeader(footer, hostSize));
     const image = new DynamicImage(decodeFooter(footer), decodeDynamicHeader(header), hostSize, warnings);
-    return { kind: "overlay", image, parent: decodeParent(header) };
+    return { kind: "overlay", image, parent: yield* readParent(header, hostSize) };
   },
   snapshots: {
     imageName: /\.a?vhd$/i,

@@ -1,6 +1,7 @@
 /**
  * What all API functions share: validated options, cancellation, and the opening and cleanup of sources.
  */
+import fs from "node:fs";
 import { fileURLToPath } from "node:url";
 import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import type { Warning } from "../../formats/disk-format.ts";
@@ -59,6 +60,9 @@ export class Call {
   readonly decoding: DecodeOptions;
   /** Warnings about the settings, such as a world-readable netrc file. */
   readonly warnings: Warning[] = [];
+  /** Whether the files that a local image names are read, and from which further directories. */
+  readonly follows: boolean;
+  readonly followDirs: readonly string[];
   readonly env: Environment;
   readonly #http: HttpOptions;
   readonly #target: string | undefined;
@@ -69,6 +73,10 @@ export class Call {
     checkOptions(options, rules);
     throwIfInterrupted(options.signal);
     this.options = options;
+    this.followDirs = [options.followDir ?? []].flat();
+    this.follows = options.follow ?? this.followDirs.length > 0;
+    const invalid = this.followDirs.find((folder) => folder === "" || !fs.existsSync(`${folder}/`));
+    if (invalid !== undefined) throw new UsageError(`--follow-dir ${invalid} is not a directory`);
     this.resources = resources;
     this.#target = target;
     // A dependent signal adds no listener to the caller's, which many calls may share.
@@ -113,7 +121,7 @@ export class Call {
     const options = { ...common, http: { ...common.http, ...http }, locks: new SourceLocks(locking) };
     const source = await orInterrupted(openSource(pending, options, type), this.signal, (late) => late.close());
     this.resources.use(source);
-    return this.options.follow === true ? await this.#withSiblings(source) : source;
+    return this.follows ? await this.#withSiblings(source) : source;
   }
 
   /** Undefined unless the source is a virtual machine. */
@@ -142,7 +150,12 @@ export class Call {
   async #withSiblings(source: Source): Promise<Source> {
     const { path, file } = source;
     if (path?.isWellFormed() !== true || file === undefined) return source;
-    const options = { resources: this.resources, target: this.#target, member: this.options.member };
+    const options = {
+      resources: this.resources,
+      target: this.#target,
+      folders: this.followDirs,
+      member: this.options.member,
+    };
     const { openOvfFiles } = await import("../sources/ovf-files.ts");
     const { joinPieces } = await import("../sources/numbered-pieces.ts");
     return (

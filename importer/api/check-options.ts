@@ -20,6 +20,7 @@ const isBetween = (value: unknown, min: number, max: number): boolean =>
   typeof value === "number" && value >= min && value <= max;
 
 const TEXT: Rule = ["a string", isText];
+const PATHS: Rule = ["a path or an array of paths", (value) => [value].flat().every(isText)];
 const FLAG: Rule = ["a boolean", (value) => typeof value === "boolean"];
 
 const COMMON_RULES: Rules<CommonOptions> = {
@@ -28,12 +29,13 @@ const COMMON_RULES: Rules<CommonOptions> = {
   service: oneOf(URL_KINDS),
   region: TEXT,
   architecture: TEXT,
-  cacert: ["a path or an array of paths", (value) => [value].flat().every(isText)],
+  cacert: PATHS,
   cert: TEXT,
   key: TEXT,
   thumbprint: TEXT,
   insecure: FLAG,
   follow: FLAG,
+  followDir: PATHS,
   forceShare: FLAG,
   memoryLimit: ["a positive number of bytes", (value) => Number.isSafeInteger(value) && Number(value) > 0],
   headers: ["an object of strings or an array of [name, value] pairs", areHeaders],

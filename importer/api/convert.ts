@@ -64,7 +64,7 @@ export async function convert(
   const open = (): Promise<Source> => call.open(pending, { allowsDowngrade: runOptions.checksum !== undefined });
   const opened = await open();
   if (opened.path !== undefined && options.format === undefined) await refuseEncryptedExtent(opened.path);
-  const isPiece = options.follow !== true && opened.path !== undefined && (await mayBePiece(opened.path));
+  const isPiece = !call.follows && opened.path !== undefined && (await mayBePiece(opened.path));
   if (isPiece)
     call.warnings.push({ code: "SOURCE_MAY_BE_PIECE", message: `only ${opened.name} was read. ${JOIN_PIECES}` });
   if (opened.path !== undefined) call.warnings.push(...(await newerSnapshotWarnings(opened.path)));
@@ -170,14 +170,18 @@ async function runWithProgress(
   return report;
 }
 
-function toRunOptions(targetName: string, options: ConvertOptions, { decoding, warnings }: Call): RunOptions {
+function toRunOptions(
+  targetName: string,
+  options: ConvertOptions,
+  { decoding, warnings, follows, followDirs }: Call,
+): RunOptions {
   if (options.reflink === true && (options.preallocate ?? "off") !== "off") {
     throw new UsageError("--reflink and --preallocate are mutually exclusive: shared blocks cannot be preallocated");
   }
   if (options.checksum !== undefined && options.checksumFile !== undefined) {
     throw new UsageError('the options "checksum" and "checksumFile" are mutually exclusive');
   }
-  if (options.follow === true && (options.checksum ?? options.checksumFile) !== undefined) {
+  if (follows && (options.checksum ?? options.checksumFile) !== undefined) {
     throw new UsageError("--follow and --checksum are mutually exclusive: one checksum cannot cover several files");
   }
   if (options.unwrap === false && options.member !== undefined) {
@@ -202,7 +206,8 @@ function toRunOptions(targetName: string, options: ConvertOptions, { decoding, w
     member: options.member,
     archives: true,
     unwrap: options.unwrap,
-    follow: options.follow === true,
+    follow: follows,
+    followDirs,
     checksum: options.checksum === undefined ? undefined : parseChecksum(withAlgorithm(options.checksum)),
     verify: options.verify === true,
     digest: options.digest === true,

@@ -26,13 +26,16 @@ export interface OpenedImage extends ImageFile {
 }
 
 /** @throws FormatError, SourceError */
-export async function unwrapImage({ options, decoding, resources }: Call, source: Source): Promise<Unwrapped> {
+export async function unwrapImage(
+  { options, decoding, resources, follows, followDirs }: Call,
+  source: Source,
+): Promise<Unwrapped> {
   const unwrapped = await unwrapSource(source, {
     ...decoding,
     format: options.format,
     ...wantedWithin(source.selectedBy, options.member),
     archives: true,
-    follow: options.follow === true ? { resources } : undefined,
+    follow: follows ? { resources, folders: followDirs } : undefined,
     resources,
     inOrder: false,
     asOneStream: false,

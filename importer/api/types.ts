@@ -42,6 +42,8 @@ export type CommonOptions = Optional<{
   limitRate: number;
   /** Reads the parents or extents of a local image, from its own directory. */
   follow: boolean;
+  /** Further directories in and below which those may lie. Implies `follow`. */
+  followDir: string | readonly string[];
   /** Reads a local image even if QEMU has it open for writing, and takes no lock on it. */
   forceShare: boolean;
   /** The largest dictionary or window that a decoder may allocate. Default: 512 MiB, or 40 % of the memory if less. */

@@ -40,6 +40,7 @@ export interface RunOptions {
   readonly reflink?: boolean;
   /** Open the files that a local image names. Never set by the worker. */
   readonly follow?: boolean;
+  readonly followDirs?: readonly string[];
   /** Read the image with one GET, because range requests have failed. */
   readonly asOneStream?: boolean;
   /** Called when a phase starts. */

@@ -1,7 +1,8 @@
 /**
  * Finds the parent of a snapshot. The recorded path is one of the hypervisor's host, so it only says where to look in
- * the image's directory; the recorded identity decides.
+ * the allowed directories; the recorded identity decides.
  */
+import fs from "node:fs";
 import path from "node:path";
 import { listed, quoted } from "../../formats/archives/shown-names.ts";
 import type { DiskFormat, Identity, SnapshotLink, Warning } from "../../formats/disk-format.ts";
@@ -10,11 +11,47 @@ import { SourceError } from "../errors.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { isSameStorage } from "../system/same-storage.ts";
-import { accessTo, nameOf } from "./image-directory.ts";
+import { accessTo, allowing, entriesOf, folderOf, nameOf, pathOf } from "./image-directory.ts";
 import type { ImageDirectory, ImageFilePart } from "./image-directory.ts";
 
 /** Bounds the files that are opened to find one parent. */
 const MAX_CANDIDATES = 1024;
+
+interface FoundParent {
+  readonly parent: ImageFilePart;
+  readonly warnings: Warning[];
+}
+
+/**
+ * Opens a parent that is known by its path alone. If nothing is there, as in a copied tree, only a directory that the user has
+ * named is searched for it.
+ * @throws FormatError, SourceError
+ */
+export function findBacking(name: string, child: ImageFilePart, directory: ImageDirectory): FoundParent {
+  const recorded = pathOf(name, child.path);
+  if (!fs.existsSync(recorded)) {
+    const isOpen = (file: string): boolean => directory.parts.some((part) => isSameStorage(part.path, file));
+    const namesakes = directory.listGiven().filter((file) => path.basename(file) === baseName(name) && !isOpen(file));
+    const found = onlyOne(closestTo([name], namesakes), child);
+    if (found !== undefined) {
+      const message = `${quoted(found)} was taken for the parent of ${nameOf(child)} by its name alone: ${quoted(name)} does not exist`;
+      return {
+        parent: directory.open(`./${path.basename(found)}`, found),
+        warnings: [{ code: "PARENT_NOT_VERIFIED", message }],
+      };
+    }
+    const moved = likelyPaths([name], child).find((file) => !isOpen(file));
+    if (moved !== undefined) {
+      const message = `the parent of ${nameOf(child)} is not at ${quoted(name)}, but may be ${quoted(path.normalize(moved))}`;
+      const details = allowing(folderOf(moved));
+      // The codes with which `open` refuses a name inside and outside the directory.
+      throw directory.covers(recorded)
+        ? new SourceError("SOURCE_NOT_FOUND", message, details)
+        : new FormatError("FORMAT_UNSUPPORTED", message, details);
+    }
+  }
+  return { parent: directory.open(name, child.path), warnings: [] };
+}
 
 /** @throws FormatError if the parent has changed or is ambiguous; SourceError if it is missing */
 export async function findParent(
@@ -22,34 +59,39 @@ export async function findParent(
   child: ImageFilePart,
   format: DiskFormat,
   directory: ImageDirectory,
-): Promise<{ readonly parent: ImageFilePart; readonly warnings: Warning[] }> {
-  const recorded = recordedPaths(link, child).filter((file) => directory.has(file) && !isSameStorage(file, child.path));
-  const candidates = recorded.length > 0 ? recorded : search(link, child, format, directory);
-  if (candidates.length > MAX_CANDIDATES) {
-    const message = `more than ${MAX_CANDIDATES} files could be the parent of ${nameOf(child)}`;
-    throw new FormatError("FORMAT_OUT_OF_BOUNDS", message, { remedy: "Give the VM's files a directory of their own." });
-  }
-  const isNamed = link.names.length > 0;
-  const matches: string[] = [];
+): Promise<FoundParent> {
+  const { names, identity } = link;
   let other: Identity | undefined;
-  for (const file of candidates) {
-    const reading = directory.peek(file, (access) => identify(access, format));
-    // A search by identity alone also meets files that have nothing to do with the image.
-    const identity = await (isNamed ? reading : unlessUnreadable(reading));
-    if (identity === undefined || !isSameImage(link.identity, identity)) other ??= identity;
-    else if (!matches.some((known) => isSameStorage(known, file))) matches.push(file);
+  const matching = async (files: readonly string[], isNamed: boolean): Promise<string[]> => {
+    const matches: string[] = [];
+    for (const file of bounded(files, child)) {
+      const reading = directory.peek(file, (access) => identify(access, format));
+      // A search by identity alone also meets files that have nothing to do with the image.
+      const actual = await (isNamed ? reading : unlessUnreadable(reading));
+      if (actual !== undefined && isSameImage(identity, actual)) matches.push(file);
+      else if (isNamed) other ??= actual;
+    }
+    return matches;
+  };
+  const isOther = (file: string): boolean => !isSameStorage(file, child.path);
+  const recorded = recordedPaths(names, child).filter((file) => directory.has(file) && isOther(file));
+  // A hypervisor tries its paths in order.
+  let [found] = await matching(recorded, true);
+  if (recorded.length === 0) {
+    const namesakes = directory.list().filter((file) => isNamedBy(names, file) && isOther(file));
+    found = onlyOne(preferred(await matching(namesakes, true), link, child), child);
   }
-  const [found, second] = matches;
-  if (second !== undefined) {
-    throw new FormatError(
-      "FORMAT_INVALID",
-      `several files could be the parent of ${nameOf(child)}: ${listed(matches)}`,
-      {
-        remedy: "Copy the image and only its own parents to a new directory, and convert it there.",
-      },
-    );
+  // VirtualBox goes by the UUID whatever the name, and Xen records the name of a device.
+  if (found === undefined && (names.length === 0 || identity.ids.some((id) => id.startsWith("UUID")))) {
+    const images = directory
+      .list()
+      .filter((file) => format.snapshots?.imageName.test(file) === true && (names.length === 0 || isOther(file)));
+    found = onlyOne(preferred(await matching(images, false), link, child), child);
   }
-  if (found === undefined) throw isNamed && other !== undefined ? changed(link, child, other) : missing(link, child);
+  if (found === undefined) {
+    const folder = likelyFolder(link, child, format, directory);
+    throw other === undefined ? missing(link, child, folder) : changed(link, child, other, folder);
+  }
   const parent = directory.open(`./${path.basename(found)}`, found);
   const { revision } = await identify(accessTo(parent), format);
   const warnings: Warning[] = [];
@@ -64,22 +106,72 @@ export async function findParent(
   return { parent, warnings };
 }
 
-function recordedPaths({ names }: SnapshotLink, child: ImageFilePart): string[] {
+function recordedPaths(names: readonly string[], child: ImageFilePart): string[] {
   return names
     .map((name) => name.replaceAll("\\", "/"))
     .map((name) => (path.isAbsolute(name) ? name : `${path.dirname(child.path)}/${name}`));
 }
 
-/** All files of the recorded name, or of the format if there is none. None is preferred, since identities may be equal. */
-function search(
+function bounded(files: readonly string[], child: ImageFilePart): readonly string[] {
+  if (files.length <= MAX_CANDIDATES) return files;
+  const message = `more than ${MAX_CANDIDATES} files could be the parent of ${nameOf(child)}`;
+  throw new FormatError("FORMAT_OUT_OF_BOUNDS", message, { remedy: "Give the VM's files a directory of their own." });
+}
+
+function onlyOne(files: readonly string[], child: ImageFilePart): string | undefined {
+  const [first] = files;
+  if (first === undefined || files.every((file) => file === first || isSameStorage(file, first))) return first;
+  throw new FormatError("FORMAT_INVALID", `several files could be the parent of ${nameOf(child)}: ${listed(files)}`, {
+    remedy: "Give --follow-dir only the parent's own directory, or copy the image and its own parents to a new one.",
+  });
+}
+
+/** Of several copies, such as a backup: the one in the recorded directory, else the one in the VM's own. */
+function preferred(
+  files: readonly string[],
+  { names, identity }: SnapshotLink,
+  child: ImageFilePart,
+): readonly string[] {
+  const closest = closestTo(names, files);
+  const own = closest.filter((file) => machineFolder(file) === machineFolder(child.path));
+  return own.length > 0 && identity.isDefault !== true ? own : closest;
+}
+
+/** Those whose directory has the recorded name, if there are any. */
+function closestTo(names: readonly string[], files: readonly string[]): readonly string[] {
+  const closest = files.filter((file) => names.some((name) => folderName(name) === path.basename(folderOf(file))));
+  return closest.length > 0 ? closest : files;
+}
+
+/** VirtualBox keeps snapshots in a subdirectory. */
+function machineFolder(file: string): string {
+  return folderOf(file).replace(/\/Snapshots$/, "");
+}
+
+/** Existing files that are probably meant: at the recorded path, in a neighbouring directory of that name, or nearby. */
+function likelyPaths(names: readonly string[], child: ImageFilePart): string[] {
+  const machine = machineFolder(child.path);
+  const moved = names.flatMap((name) =>
+    [`${machine}/../${folderName(name)}`, machine].map((folder) => `${folder}/${baseName(name)}`),
+  );
+  return [...recordedPaths(names, child), ...moved].filter((file) => fs.existsSync(file));
+}
+
+/** What to suggest for --follow-dir. It goes by names, since no file there may be opened yet. */
+function likelyFolder(
   { names }: SnapshotLink,
   child: ImageFilePart,
   { snapshots }: DiskFormat,
   directory: ImageDirectory,
-): readonly string[] {
-  const files = directory.list();
-  if (names.length === 0) return files.filter((file) => snapshots?.imageName.test(path.basename(file)));
-  return files.filter((file) => isNamedBy(names, file) && !isSameStorage(file, child.path));
+): string | undefined {
+  const folders = likelyPaths(names, child).map(folderOf);
+  const machine = machineFolder(child.path);
+  if (machine !== folderOf(child.path)) {
+    if (entriesOf(machine).some(({ name }) => snapshots?.imageName.test(name))) folders.push(machine);
+    // The base of a linked clone belongs to another VM.
+    folders.push(path.dirname(machine));
+  }
+  return folders.find((folder) => !directory.has(folder));
 }
 
 /** Windows and macOS ignore case, and macOS decomposes accents. */
@@ -91,6 +183,10 @@ export function isNamedBy(names: readonly string[], file: string): boolean {
 /** Of a POSIX or Windows path, or a datastore path such as `[datastore1] vm.vmdk`. */
 function baseName(name: string): string {
   return path.win32.basename(name.replace(/^\[[^\]]*\] /, ""));
+}
+
+function folderName(name: string): string {
+  return baseName(path.win32.dirname(name));
 }
 
 export function isSameImage(recorded: Identity, actual: Identity): boolean {
@@ -110,21 +206,31 @@ export async function unlessUnreadable<T>(reading: Promise<T>): Promise<T | unde
   }
 }
 
-function changed({ names: [name = ""], identity }: SnapshotLink, child: ImageFilePart, actual: Identity): FormatError {
+function changed(
+  { names: [name = ""], identity }: SnapshotLink,
+  child: ImageFilePart,
+  actual: Identity,
+  folder: string | undefined,
+): FormatError {
   return new FormatError(
     "FORMAT_INVALID",
     `${quoted(baseName(name))} was written after its snapshot ${nameOf(child)} was taken, or is another disk: ` +
       `it has ${idOf(actual)}, and the snapshot expects ${idOf(identity)}`,
-    { remedy: "Shut the VM down and copy all of its files again." },
+    folder === undefined ? { remedy: "Shut the VM down and copy all of its files again." } : allowing(folder),
   );
 }
 
-function missing({ names: [name], identity }: SnapshotLink, child: ImageFilePart): SourceError {
+function missing(
+  { names: [name], identity }: SnapshotLink,
+  child: ImageFilePart,
+  folder: string | undefined,
+): SourceError {
   const parent = name === undefined ? `the image with ${idOf(identity)}` : quoted(baseName(name));
-  return new SourceError("SOURCE_NOT_FOUND", `the parent of ${nameOf(child)}, ${parent}, is not in its directory`, {
-    remedy:
-      "Put the parent in or below the image's directory, or give --follow a link to the snapshot beside the parent.",
-  });
+  return new SourceError(
+    "SOURCE_NOT_FOUND",
+    `the parent of ${nameOf(child)}, ${parent}, is not in its directory`,
+    allowing(folder),
+  );
 }
 
 function idOf({ ids: [id = "no valid identifier"] }: Identity): string {

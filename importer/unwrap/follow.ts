@@ -15,12 +15,14 @@ import { driveParser } from "../io/drive-parser.ts";
 import { JoinedFiles } from "../io/joined-files.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import { detectInFile, readHead } from "./detect-image.ts";
-import { findParent } from "./find-parent.ts";
+import { findBacking, findParent } from "./find-parent.ts";
 import { accessTo, ImageDirectory, nameOf } from "./image-directory.ts";
 import type { FollowOptions, ImageFilePart } from "./image-directory.ts";
 import type { ChainLayer, Unwrapped } from "./unwrap.ts";
+import { trace } from "../system/trace.ts";
 
-const MAX_CHAIN_LENGTH = 32;
+/** A base, and as many images as a list of overlays may have. */
+const MAX_CHAIN_LENGTH = 101;
 
 /**
  * Returns `unwrapped` itself if it names no other file, or is not a plain local file.
@@ -101,12 +103,13 @@ class Chain {
   }
 
   async #openParent(link: ParentLink, child: ImageFilePart, format: DiskFormat): Promise<DiskView> {
-    if (link.identity === undefined) {
-      const backing = this.#directory.open(link.name, child.path);
-      return await this.open(backing, await backingFormat(backing, link.format));
-    }
-    const { parent, warnings } = await findParent(link, child, format, this.#directory);
+    const { parent, warnings } =
+      link.identity === undefined
+        ? findBacking(link.name, child, this.#directory)
+        : await findParent(link, child, format, this.#directory);
     this.warnings.push(...warnings);
+    trace(`the parent of ${nameOf(child)} is ${quoted(path.normalize(parent.path))}`);
+    if (link.identity === undefined) return await this.open(parent, await backingFormat(parent, link.format));
     return await this.open(this.#directory.withoutLinks(parent), format);
   }
 

@@ -1,6 +1,6 @@
 /**
  * Opens the files that an image names. The names are untrusted: after resolving links each must be a regular file in or
- * below the image's own directory.
+ * below the image's own directory, or one that the user has allowed.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -11,6 +11,7 @@ import { openLocalAccess } from "../io/random-access.ts";
 import type { FilePart, RandomAccess } from "../io/random-access.ts";
 import { Resources } from "../system/resources.ts";
 import { isSameStorage } from "../system/same-storage.ts";
+import type { ErrorDetails } from "../../formats/errors.ts";
 
 /** A split VMDK of 8 TiB. */
 const MAX_FILES = 4096;
@@ -19,9 +20,13 @@ const MAX_FILES = 4096;
 const MAX_SEARCH_DEPTH = 2;
 const MAX_SEARCHED_ENTRIES = 65_536;
 
+const MAX_SUGGESTED_LENGTH = 1024;
+
 export interface FollowOptions {
   /** Takes the descriptors. */
   readonly resources: Resources;
+  /** Further directories that may be read. */
+  readonly folders?: readonly string[] | undefined;
   /** The path of the target, which must not share storage with any of the files. */
   readonly target?: string | undefined;
 }
@@ -36,18 +41,21 @@ export class ImageDirectory {
   readonly parts: ImageFilePart[] = [];
   readonly #image: string;
   readonly #root: string;
-  /** The directory as it was given; `#root` has its links resolved. */
-  readonly #given: string;
+  readonly #folders: readonly string[];
+  /** All that may be read, with links resolved. */
+  readonly #roots: readonly string[];
   readonly #resources: Resources;
   readonly #target: string | undefined;
   readonly #byInode = new Map<string, ImageFilePart>();
   #opened = 0;
+  #givenListing: readonly string[] | undefined;
   #listing: readonly string[] | undefined;
 
-  constructor(image: string, { resources, target }: FollowOptions) {
+  constructor(image: string, { resources, target, folders = [] }: FollowOptions) {
     this.#image = image;
     this.#root = fs.realpathSync.native(path.dirname(image));
-    this.#given = path.resolve(path.dirname(image));
+    this.#folders = folders;
+    this.#roots = [this.#root, ...folders.map((folder) => fs.realpathSync.native(folder))];
     this.#resources = resources;
     this.#target = target;
   }
@@ -58,11 +66,7 @@ export class ImageDirectory {
    * @throws FormatError for a file that is not allowed; SourceError; UsageError if it is the target
    */
   open(name: string, referrer: string): ImageFilePart {
-    // Not shown: a URL may hold a password.
-    if (/^(?:[a-z][a-z0-9+.-]+:[/{]|nbd:|rbd:)|\0|^$/i.test(name))
-      throw notAllowed("the image refers to something that is not a file name");
-    // Not path.resolve, which would remove ".." before the links are resolved.
-    const named = path.isAbsolute(name) ? name : `${path.dirname(referrer)}/${name}`;
+    const named = pathOf(name, referrer);
     const { fd, stat } = this.#openInside(named, quoted(name));
     const inode = `${stat.dev}:${stat.ino}`;
     if (this.#target !== undefined && isSameStorage(`/proc/self/fd/${fd}`, this.#target))
@@ -78,41 +82,47 @@ export class ImageDirectory {
 
   /** The same file under its own path, if it was named through a symbolic link. */
   withoutLinks(part: ImageFilePart): ImageFilePart {
-    const inside = path.relative(this.#root, fs.readlinkSync(`/proc/self/fd/${part.fd}`));
-    return { ...part, path: `${path.dirname(this.#image)}/${inside}` };
+    const real = fs.readlinkSync(`/proc/self/fd/${part.fd}`);
+    const isOwn = this.#contains(real, [this.#root]);
+    return { ...part, path: isOwn ? `${path.dirname(this.#image)}/${path.relative(this.#root, real)}` : real };
   }
 
-  /** True if the path leads to something inside the directory. */
+  /** True if the path leads to something that may be read. */
   has(file: string): boolean {
     return fs.existsSync(file) && this.#contains(fs.realpathSync.native(file));
+  }
+
+  /** Like `has`, by the name alone. */
+  covers(file: string): boolean {
+    const given = [path.dirname(this.#image), ...this.#folders].map((folder) => path.resolve(folder));
+    return this.#contains(path.resolve(file), [...this.#roots, ...given]);
   }
 
   /** Reads a file without making it one of the image's. @throws as `open` */
   async peek<T>(file: string, read: (access: RandomAccess) => Promise<T>): Promise<T> {
     await using resources = new Resources();
-    return await read(accessTo(new ImageDirectory(this.#image, { resources }).open(`./${path.basename(file)}`, file)));
+    return await read(
+      accessTo(
+        new ImageDirectory(this.#image, { resources, folders: this.#folders }).open(`./${path.basename(file)}`, file),
+      ),
+    );
   }
 
-  /** The paths of all entries in and below the directory, except directories. Links to directories are not entered. */
+  /** The files in and below all directories. */
   list(): readonly string[] {
-    if (this.#listing !== undefined) return this.#listing;
-    const files: string[] = [];
-    const folders = [{ folder: path.dirname(this.#image), depth: 0 }];
-    for (const { folder, depth } of folders) {
-      if (files.length + folders.length > MAX_SEARCHED_ENTRIES) break;
-      for (const entry of entriesOf(folder)) {
-        const file = `${folder}/${entry.name}`;
-        if (!entry.isDirectory()) files.push(file);
-        else if (depth < MAX_SEARCH_DEPTH) folders.push({ folder: file, depth: depth + 1 });
-      }
-    }
-    return (this.#listing = files);
+    return (this.#listing ??= [...filesBelow(path.dirname(this.#image)), ...this.listGiven()]);
+  }
+
+  /** The files in and below the further directories. */
+  listGiven(): readonly string[] {
+    return (this.#givenListing ??= this.#folders.flatMap(filesBelow));
   }
 
   #openInside(named: string, shown: string): { fd: number; stat: fs.BigIntStats } {
     if (++this.#opened > MAX_FILES)
       throw new FormatError("FORMAT_OUT_OF_BOUNDS", `the image names more than ${MAX_FILES} files`);
-    const outside = (): Error => notAllowed(`${shown} is outside the image's directory`);
+    const outside = (): Error =>
+      new FormatError("FORMAT_UNSUPPORTED", `${shown} is outside the image's directory`, allowing(folderOf(named)));
     try {
       const real = fs.realpathSync.native(named);
       if (!this.#contains(real)) throw outside();
@@ -128,7 +138,7 @@ export class ImageDirectory {
       const errno = errnoName(error);
       if (errno === undefined) throw error;
       // Do not reveal to the image's author whether a file exists elsewhere.
-      if (![this.#root, this.#given].some((root) => this.#contains(path.resolve(named), root))) throw outside();
+      if (!this.covers(named)) throw outside();
       throw new SourceError(
         errno === "EACCES" ? "SOURCE_DENIED" : "SOURCE_NOT_FOUND",
         `cannot open ${shown}, which the image needs (${errno})`,
@@ -136,9 +146,48 @@ export class ImageDirectory {
     }
   }
 
-  #contains(file: string, root = this.#root): boolean {
-    return file.startsWith(path.join(root, "/"));
+  #contains(file: string, roots = this.#roots): boolean {
+    return roots.some((root) => `${file}/`.startsWith(path.join(root, "/")));
   }
+}
+
+/** @param referrer the path of the file that has the name @throws FormatError */
+export function pathOf(name: string, referrer: string): string {
+  // Not shown: a URL may hold a password.
+  if (/^(?:[a-z][a-z0-9+.-]+:[/{]|nbd:|rbd:)|\0|^$/i.test(name))
+    throw notAllowed("the image refers to something that is not a file name");
+  // Not path.resolve, which would remove ".." before the links are resolved.
+  return path.isAbsolute(name) ? name : `${path.dirname(referrer)}/${name}`;
+}
+
+/** The directory that has to be allowed for a file. */
+export function folderOf(file: string): string {
+  return path.dirname(fs.existsSync(file) ? fs.realpathSync.native(file) : path.resolve(file));
+}
+
+/** The remedy for a file elsewhere. The command line makes a whole command of `followDir`. */
+export function allowing(folder: string | undefined): ErrorDetails {
+  if (folder === undefined || folder.length > MAX_SUGGESTED_LENGTH || /\p{C}/u.test(folder))
+    return { remedy: "Name the directory that holds it with --follow-dir." };
+  return {
+    remedy: `If the image may read any file in ${quoted(folder)}, allow that with --follow-dir.`,
+    context: { followDir: folder },
+  };
+}
+
+/** All entries except directories. Links to directories are not entered. */
+function filesBelow(top: string): string[] {
+  const files: string[] = [];
+  const folders = [{ folder: top, depth: 0 }];
+  for (const { folder, depth } of folders) {
+    if (files.length + folders.length > MAX_SEARCHED_ENTRIES) break;
+    for (const entry of entriesOf(folder)) {
+      const file = `${folder}/${entry.name}`;
+      if (!entry.isDirectory()) files.push(file);
+      else if (depth < MAX_SEARCH_DEPTH) folders.push({ folder: file, depth: depth + 1 });
+    }
+  }
+  return files;
 }
 
 /** Empty for a directory that is missing or cannot be read. */
@@ -161,7 +210,6 @@ export function nameOf(part: ImageFilePart): string {
 
 function notAllowed(message: string): FormatError {
   return new FormatError("FORMAT_UNSUPPORTED", message, {
-    remedy:
-      "--follow reads only regular files inside the image's directory. Copy the files into one directory; qemu-img rebase -u on a copy changes its backing file's name.",
+    remedy: "--follow reads only regular files; qemu-img convert also reads devices and network storage.",
   });
 }

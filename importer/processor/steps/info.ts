@@ -82,7 +82,8 @@ async function openInput(context: Context, unwrapping: UnwrapOptions): Promise<I
     asOneStream: options.asOneStream === true,
     waitsForRanges: options.waitsForRanges === true || target.checkpoints?.exists === true,
     openSpill: options.spillFolder === undefined ? undefined : () => spillInto(options.spillFolder),
-    follow: options.follow === true ? { resources: inputs, target: target.name } : undefined,
+    follow:
+      options.follow === true ? { resources: inputs, target: target.name, folders: options.followDirs } : undefined,
     wrapStream(stream) {
       const counted = meter.countSource(activities.use(stream));
       checksummed = options.checksum && new ChecksummedStream(counted, options.checksum);
