@@ -67,7 +67,7 @@ export async function convert(
   const isPiece = !call.follows && opened.path !== undefined && (await mayBePiece(opened.path));
   if (isPiece)
     call.warnings.push({ code: "SOURCE_MAY_BE_PIECE", message: `only ${opened.name} was read. ${JOIN_PIECES}` });
-  if (opened.path !== undefined) call.warnings.push(...(await newerSnapshotWarnings(opened.path)));
+  if (opened.path !== undefined) call.warnings.push(...(await newerSnapshotWarnings(opened.path, overlays.length > 0)));
   const endpoints = openEndpoints(opened, targetName, options, call);
   if (
     options.resume === true &&

@@ -8,10 +8,11 @@ import { Resources } from "../system/resources.ts";
 import { detectInFile, readHead } from "./detect-image.ts";
 import { identify } from "./find-parent.ts";
 import { ImageDirectory } from "./image-directory.ts";
+import { descriptorOf } from "./snapshot-names.ts";
 
 /** @throws FormatError FORMAT_UNSUPPORTED */
 export async function refuseEncryptedExtent(image: string): Promise<void> {
-  const descriptor = image.replace(/-flat\.vmdk$/, ".vmdk");
+  const descriptor = descriptorOf(image);
   if (descriptor === image || !fs.existsSync(descriptor)) return;
   await using resources = new Resources();
   try {

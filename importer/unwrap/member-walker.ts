@@ -22,6 +22,7 @@ import { hashBytes } from "./member-digests.ts";
 import { trace } from "../system/trace.ts";
 import type { ChosenMember } from "../../formats/archives/choose-member.ts";
 import { quoted } from "../../formats/archives/shown-names.ts";
+import { ArchivedSnapshots } from "./archived-snapshots.ts";
 
 /** V8 ends a garbage collection in a task. Until that runs it keeps most garbage, 30 MB for a walk of 50 ms. */
 const PAUSES_PER_YIELD = 32;
@@ -41,6 +42,8 @@ export class MemberWalker {
   readonly #isNamed: boolean;
   readonly #yielder = new EventLoopYielder();
   readonly #head = new Uint8Array(HEAD_LENGTH);
+  readonly #snapshots: ArchivedSnapshots | undefined;
+  #peeked: Uint8Array | undefined;
   #current: ByteStream | undefined;
   #count = 0;
   #pauses = 0;
@@ -52,12 +55,13 @@ export class MemberWalker {
     this.#entries = withJoinedChunks(entries, this.choice);
     this.#decoding = decoding;
     this.#isNamed = member !== undefined;
+    this.#snapshots = member === undefined ? undefined : new ArchivedSnapshots(member);
   }
 
   /** Closes the previous member. The `open` of the result may be called repeatedly, and returns the same stream. */
   async next(): Promise<WalkedEntry | undefined> {
     await this.#current?.close();
-    this.#current = undefined;
+    this.#current = this.#peeked = undefined;
     for (;;) {
       const step = await this.#entries.next();
       await this.#pause();
@@ -71,7 +75,7 @@ export class MemberWalker {
   /** Passes the current entry to the choice. `head` is valid until the next entry, and empty if a member was named. */
   async consider(entry: WalkedEntry): Promise<{ verdict: Verdict; content: MemberClass; head: Uint8Array }> {
     const { member } = entry;
-    // With a name the other members stay closed: they may be encrypted, or use an unsupported method.
+    // With a name the other members are not classified: they may be encrypted, or use an unsupported method.
     const head = this.#isNamed ? new Uint8Array(0) : await this.peek(entry);
     const content: MemberClass = this.#isNamed ? { kind: "document" } : await classifyMember(head, this.#decoding);
     const verdict = this.choice.consider(member, content);
@@ -79,22 +83,28 @@ export class MemberWalker {
       // `consider` has bounded a known size; the parsers refuse what exceeds their limit.
       const bytes = new Uint8Array((member.size ?? MAX_OVF_LENGTH) + 1);
       this.choice.learn(member.name, bytes.subarray(0, await readFully(entry.open(), bytes)));
+    } else {
+      const readHead = async (): Promise<Uint8Array> => (entry.isDeep === true ? head : await this.peek(entry));
+      await (verdict === "skip"
+        ? this.#snapshots?.addOther(member, readHead)
+        : this.#snapshots?.addDisk(member, readHead));
     }
     return { verdict, content, head };
   }
 
-  /** The first bytes of the current entry, at most once. */
+  /** The first bytes of the current entry. */
   async peek(entry: WalkedEntry): Promise<Uint8Array> {
+    if (this.#peeked !== undefined) return this.#peeked;
     const { head, stream } = await PeekedStream.peekInto(entry.open(), this.#head);
     this.#current = stream;
-    return head;
+    return (this.#peeked = head);
   }
 
   /** @throws as `MemberChoice.finish` */
   finish(): ChosenMember {
     const chosen = this.choice.finish();
     trace(`chose the member ${quoted(chosen.name)}: ${this.choice.reason}`);
-    return chosen;
+    return { ...chosen, warnings: [...chosen.warnings, ...(this.#snapshots?.warningsFor(chosen.name) ?? [])] };
   }
 
   async close(): Promise<void> {

@@ -1,0 +1,91 @@
+/**
+ * Notices that an archive also holds a snapshot of the member that was named. Without a name, two disks are refused anyway.
+ */
+import path from "node:path";
+import { HEAD_LENGTH } from "../../formats/disk-format.ts";
+import type { Identity, ParentLink, Parsing, Warning } from "../../formats/disk-format.ts";
+import { FormatError } from "../../formats/errors.ts";
+import { isNamedBy, isSameImage } from "./find-parent.ts";
+import { descriptorOf, formatByName, MAX_SNAPSHOTS_READ, snapshotFormat, snapshotWarning } from "./snapshot-names.ts";
+
+interface Member {
+  readonly name: string;
+  readonly size: number | undefined;
+}
+
+/** Gives a member's first bytes; none if they are out of reach. */
+type ReadHead = () => Promise<Uint8Array>;
+
+/** What VMware and Hyper-V append to a disk's name. */
+const SNAPSHOT_SUFFIX = /(?:-\d{6}\.(vmdk)|_[\da-f-]{36}\.a(vhdx?))$/i;
+
+export class ArchivedSnapshots {
+  readonly #wanted: string;
+  /** Each is undefined where the snapshot records a name. */
+  readonly #parents = new Map<string, Identity | undefined>();
+  readonly #identities = new Map<string, Identity | undefined>();
+  #read = 0;
+
+  constructor(wanted: string) {
+    this.#wanted = descriptorOf(wanted);
+  }
+
+  /** Called for a member that may be chosen. */
+  async addDisk({ name, size }: Member, readHead: ReadHead): Promise<void> {
+    const snapshots = formatByName(name)?.snapshots;
+    if (snapshots === undefined || ++this.#read > MAX_SNAPSHOTS_READ) return;
+    const head = await readHead();
+    this.#identities.set(name, parseHead(snapshots.identify(size ?? sizeOf(head)), head));
+  }
+
+  async addOther({ name, size }: Member, readHead: ReadHead): Promise<void> {
+    const format = snapshotFormat(name, this.#wanted);
+    if (format?.links === undefined || ++this.#read > MAX_SNAPSHOTS_READ) return;
+    const head = await readHead().catch((error: unknown) => {
+      if (error instanceof FormatError && error.code === "FORMAT_UNSUPPORTED") return new Uint8Array(0);
+      throw error;
+    });
+    // A VHDX has its parent megabytes into the file, so its own name has to do.
+    const byName = { parent: { name: name.replace(SNAPSHOT_SUFFIX, ".$1$2"), format: undefined } };
+    const parent = parseHead<{ parent: ParentLink | undefined } | undefined>(
+      format.links(size ?? sizeOf(head)),
+      head,
+      byName,
+    )?.parent;
+    if (parent === undefined) return;
+    const names = parent.identity === undefined ? [parent.name] : parent.names;
+    if (names.length === 0) this.#parents.set(name, parent.identity);
+    else if (isNamedBy(names, this.#wanted)) this.#parents.set(name, undefined);
+  }
+
+  warningsFor(chosen: string): Warning[] {
+    const [folder, identity = { ids: [] }] = [path.dirname(chosen), this.#identities.get(chosen)];
+    for (const [name, parent] of this.#parents) {
+      const isNear = [folder, path.join(folder, "Snapshots")].includes(path.dirname(name));
+      if (isNear && (parent === undefined || isSameImage(parent, identity))) return [snapshotWarning(name, true)];
+    }
+    return [];
+  }
+}
+
+/** A streamed zip may state a size only after the data. */
+function sizeOf(head: Uint8Array): number {
+  return head.length < HEAD_LENGTH ? head.length : Number.MAX_SAFE_INTEGER;
+}
+
+/** @returns `unknown` if the head is too short to tell, and undefined if it is not of the format */
+function parseHead<T>(parsing: Parsing<T>, head: Uint8Array, unknown?: T): T | undefined {
+  if (head.length === 0) return unknown;
+  try {
+    let step = parsing.next();
+    while (step.done !== true) {
+      const { offset, length, shortAtEnd } = step.value;
+      if (offset + length > head.length && (shortAtEnd !== true || head.length === HEAD_LENGTH)) return unknown;
+      step = parsing.next(head.subarray(offset, offset + length));
+    }
+    return step.value;
+  } catch (error) {
+    if (error instanceof FormatError) return undefined;
+    throw error;
+  }
+}
