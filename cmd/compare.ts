@@ -4,7 +4,14 @@
 import { compare } from "../importer/index.ts";
 import type { CompareOptions, Comparison } from "../importer/index.ts";
 import type { ConnectionFlags } from "./options/connection-options.ts";
-import { followDirOption, followOption, forceShareOption, memoryLimitOption } from "./options/image-options.ts";
+import {
+  followDirOption,
+  followOption,
+  forceShareOption,
+  joinOption,
+  memoryLimitOption,
+  noJoinOption,
+} from "./options/image-options.ts";
 import { adviceFor } from "./options/other-tools.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
@@ -32,6 +39,8 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
       .argument("<b>", "another")
       .addOption(followOption())
       .addOption(followDirOption())
+      .addOption(joinOption())
+      .addOption(noJoinOption())
       .addOption(forceShareOption())
       .addOption(memoryLimitOption())
       .option("--strict", "treat different sizes as a difference, even if the excess is all zeros")

@@ -17,8 +17,10 @@ import {
   followOption,
   forceShareOption,
   formatOption,
+  joinOption,
   memberOption,
   memoryLimitOption,
+  noJoinOption,
   snapshotOption,
   threadsOption,
 } from "./options/image-options.ts";
@@ -75,6 +77,8 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .option("--no-unwrap", "keep compression and archives, for a raw disk that begins like one")
     .addOption(followOption())
     .addOption(followDirOption())
+    .addOption(joinOption())
+    .addOption(noJoinOption())
     .option(
       "--overlay <source>",
       "apply a qcow2 overlay, such as an incremental backup; repeat it for several, oldest first",

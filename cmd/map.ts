@@ -18,8 +18,10 @@ import {
   followOption,
   forceShareOption,
   formatOption,
+  joinOption,
   memberOption,
   memoryLimitOption,
+  noJoinOption,
   outputOption,
   snapshotOption,
 } from "./options/image-options.ts";
@@ -43,6 +45,8 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .addOption(snapshotOption())
     .addOption(followOption())
     .addOption(followDirOption())
+    .addOption(joinOption())
+    .addOption(noJoinOption())
     .addOption(forceShareOption())
     .addOption(memoryLimitOption())
     .addOption(outputOption());

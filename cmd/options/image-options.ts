@@ -45,6 +45,14 @@ export function followDirOption(): Option {
   ).argParser((folder, earlier: readonly string[] | undefined) => [...(earlier ?? []), folder]);
 }
 
+export function joinOption(): Option {
+  return new Option("--join", "join the source with the numbered files after it, whatever they hold");
+}
+
+export function noJoinOption(): Option {
+  return new Option("--no-join", "never take numbered files for pieces of the source");
+}
+
 export function forceShareOption(): Option {
   return new Option(
     "-U, --force-share",

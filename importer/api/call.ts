@@ -99,6 +99,11 @@ export class Call {
     return this.#http.outage?.waitingFor;
   }
 
+  /** For any image but the first, to which alone `join: true` applies. */
+  get withoutJoin(): Pick<ImageOptions, "join"> {
+    return { join: this.options.join === undefined ? undefined : false };
+  }
+
   cancel(): void {
     this.#cancel.abort();
   }
@@ -106,7 +111,7 @@ export class Call {
   /** The source is closed with the call's resources. */
   async open(
     pending: PendingSource,
-    overrides: Partial<HttpOptions> & Pick<ImageOptions, "service"> = {},
+    overrides: Partial<HttpOptions> & Pick<ImageOptions, "service" | "join"> = {},
     locking: Locking = this.options.forceShare === true ? "share" : "lock",
   ): Promise<Source> {
     if (this.options.snapshot !== undefined && !isVirtualMachine(pending)) {
@@ -114,14 +119,14 @@ export class Call {
         remedy: "decant reads only an image's current state; qemu-img convert -l extracts a snapshot.",
       });
     }
-    if (typeof pending !== "string") return pending;
-    const { service, ...http } = { service: this.options.service, ...overrides };
+    const { service, join, ...http } = { service: this.options.service, join: this.options.join, ...overrides };
+    if (typeof pending !== "string") return await this.#withSiblings(pending, join);
     const type = sourceTypeOf(pending, service);
     const common = await this.#sourceOptions(pending, type);
     const options = { ...common, http: { ...common.http, ...http }, locks: new SourceLocks(locking) };
     const source = await orInterrupted(openSource(pending, options, type), this.signal, (late) => late.close());
     this.resources.use(source);
-    return this.follows ? await this.#withSiblings(source) : source;
+    return await this.#withSiblings(source, join);
   }
 
   /** Undefined unless the source is a virtual machine. */
@@ -147,19 +152,18 @@ export class Call {
   }
 
   /** An OVF descriptor or a first piece stands for several files. */
-  async #withSiblings(source: Source): Promise<Source> {
+  async #withSiblings(source: Source, join: boolean | undefined): Promise<Source> {
     const { path, file } = source;
-    if (path?.isWellFormed() !== true || file === undefined) return source;
-    const options = {
-      resources: this.resources,
-      target: this.#target,
-      folders: this.followDirs,
-      member: this.options.member,
-    };
-    const { openOvfFiles } = await import("../sources/ovf-files.ts");
-    const { joinPieces } = await import("../sources/numbered-pieces.ts");
-    return (
-      (await openOvfFiles(source, path, file, options)) ?? (await joinPieces(source, path, file, options)) ?? source
-    );
+    if (path?.isWellFormed() !== true || file === undefined) {
+      if (join === true) throw new UsageError(`--join needs local files, which ${source.name} is not`);
+      return source;
+    }
+    const { resources, follows, followDirs: folders } = this;
+    const options = { resources, target: this.#target, folders, member: this.options.member, join };
+    const described = follows
+      ? await (await import("../sources/ovf-files.ts")).openOvfFiles(source, path, file, options)
+      : undefined;
+    if (described !== undefined || !(join ?? follows)) return described ?? source;
+    return (await (await import("../sources/numbered-pieces.ts")).joinPieces(source, path, file, options)) ?? source;
   }
 }

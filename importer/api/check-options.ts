@@ -36,6 +36,7 @@ const COMMON_RULES: Rules<CommonOptions> = {
   insecure: FLAG,
   follow: FLAG,
   followDir: PATHS,
+  join: FLAG,
   forceShare: FLAG,
   memoryLimit: ["a positive number of bytes", (value) => Number.isSafeInteger(value) && Number(value) > 0],
   headers: ["an object of strings or an array of [name, value] pairs", areHeaders],

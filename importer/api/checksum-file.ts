@@ -43,7 +43,7 @@ export async function readChecksumFile(
   const options = { ...call.options, ...(isElsewhere && { headers: undefined, service: undefined }), forceShare: true };
   // The key may be a pipe too.
   const own = new Call({ ...options, cert: undefined, key: undefined }, CONVERT_RULES, resources);
-  const opened = await own.open(name, { clientCertificate: call.clientCertificate });
+  const opened = await own.open(name, { clientCertificate: call.clientCertificate, ...call.withoutJoin });
   const bytes = Buffer.allocUnsafe(MAX_LIST_LENGTH + 1);
   const length = await orInterrupted(readFully(resources.use(opened.stream()), bytes), call.signal);
   if (length > MAX_LIST_LENGTH) {

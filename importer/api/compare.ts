@@ -33,7 +33,7 @@ async function compareImages(
   { strict = false, ignoreExcess = false }: CompareOptions,
 ): Promise<Comparison> {
   const a = await openImage(call, first);
-  const b = await openImage(call, second);
+  const b = await openImage(call, second, false);
   const sizes = [a.virtualSize, b.virtualSize] as const;
   const warnings = [...call.warnings, ...a.warnings, ...b.warnings];
   if (strict && a.virtualSize !== b.virtualSize) return { equal: false, firstDifference: null, sizes, warnings };

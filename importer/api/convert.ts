@@ -29,7 +29,7 @@ import type { ConvertOptions, ConvertResult, ImageSource } from "./types.ts";
 import { refuseEncryptedExtent } from "../unwrap/encrypted-extent.ts";
 
 const PROGRESS_INTERVAL_MS = 100;
-const JOIN_PIECES = "If the numbered files beside it are its other pieces, use --follow to join them.";
+const JOIN_PIECES = "If the numbered files beside it are its other pieces, use --join, else --no-join.";
 const NOT_RAW_SUFFIX = /\.(?:qcow2?|qed|vmdk|vdi|vhdx?|vpc|ova|gz|xz|zst|bz2|lz4|lzma|zip|7z|tar)$/i;
 
 /**
@@ -64,7 +64,8 @@ export async function convert(
   const open = (): Promise<Source> => call.open(pending, { allowsDowngrade: runOptions.checksum !== undefined });
   const opened = await open();
   if (opened.path !== undefined && options.format === undefined) await refuseEncryptedExtent(opened.path);
-  const isPiece = !call.follows && opened.path !== undefined && (await mayBePiece(opened.path));
+  const isPiece =
+    !call.follows && options.join === undefined && opened.path !== undefined && (await mayBePiece(opened.path));
   if (isPiece)
     call.warnings.push({ code: "SOURCE_MAY_BE_PIECE", message: `only ${opened.name} was read. ${JOIN_PIECES}` });
   if (opened.path !== undefined) call.warnings.push(...(await newerSnapshotWarnings(opened.path, overlays.length > 0)));

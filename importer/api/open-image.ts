@@ -49,8 +49,8 @@ export async function unwrapImage(
  * Opens it with random access: a stream is first unwrapped into a temporary file.
  * @throws FormatError, SourceError
  */
-export async function openImage(call: Call, pending: PendingSource): Promise<OpenedImage> {
-  const source = await call.open(pending);
+export async function openImage(call: Call, pending: PendingSource, isFirst = true): Promise<OpenedImage> {
+  const source = await call.open(pending, isFirst ? {} : call.withoutJoin);
   const unwrapped = await unwrapImage(call, source);
   const file = unwrapped.file === undefined ? await temporaryCopy(call, unwrapped.stream) : unwrapped.file;
   // The end of a stream may show that it is a fixed VHD.

@@ -30,7 +30,7 @@ export async function probeOverlays(
   for (const name of names) {
     const checksum = list?.checksumOf(name);
     const elsewhere = isOtherServer(name, [base, ...names]) && { headers: [], service: undefined };
-    const http = { allowsDowngrade: checksum !== undefined, ...elsewhere };
+    const http = { allowsDowngrade: checksum !== undefined, ...elsewhere, ...call.withoutJoin };
     const overlay = await probeOverlay(() => call.open(name, http), decoding, call.signal);
     overlays.push({ ...overlay, checksum });
   }

@@ -44,6 +44,8 @@ export type CommonOptions = Optional<{
   follow: boolean;
   /** Further directories in and below which those may lie. Implies `follow`. */
   followDir: string | readonly string[];
+  /** Whether the source is the first of several numbered pieces. Default: with `follow` their content decides, else no. */
+  join: boolean;
   /** Reads a local image even if QEMU has it open for writing, and takes no lock on it. */
   forceShare: boolean;
   /** The largest dictionary or window that a decoder may allocate. Default: 512 MiB, or 40 % of the memory if less. */

@@ -25,28 +25,35 @@ export async function joinPieces(
   source: Source,
   first: string,
   file: RandomAccess,
-  options: FollowOptions,
+  options: FollowOptions & { readonly join?: boolean | undefined },
 ): Promise<Source | undefined> {
   const found = piecesAround(first);
+  if (found === undefined && options.join === true)
+    throw new UsageError(`--join found no other numbered piece beside ${source.name}`);
   if (found === undefined) return undefined;
   const { names, gap } = found;
-  const verdict = await judgePieces(path.dirname(first), found);
+  const verdict = options.join === true ? "pieces" : await judgePieces(path.dirname(first), found);
   const [start = "", second = gap?.next ?? ""] = names;
   if (start !== path.basename(first)) {
     if (verdict === "whole" || verdict === "may-be-whole") return undefined;
     if (verdict !== "pieces")
       return withDoubt(
         source,
-        `only ${source.name} was read; if it continues ${quoted(start)}, give that as the source`,
+        `only ${source.name} was read; if it continues ${quoted(start)}, give that as the source with --join, else use --no-join`,
       );
-    throw new UsageError(`${source.name} is not the first piece`, { remedy: `Give ${quoted(start)} as the source.` });
+    throw new UsageError(`${source.name} is not the first piece`, {
+      remedy: `Give ${quoted(start)} as the source, or use --no-join to read this file alone.`,
+    });
   }
   if (verdict === "whole") return undefined;
   if (verdict === "may-be-whole")
-    return withDoubt(source, `only ${source.name} was read; if ${quoted(second)} continues it, join them with cat`);
+    return withDoubt(
+      source,
+      `only ${source.name} was read; if ${quoted(second)} continues it, use --join, else --no-join`,
+    );
   if (verdict === "unclear") {
     throw new UsageError(`cannot tell whether ${quoted(second)} continues ${source.name} or is another disk`, {
-      remedy: "Join the pieces with cat, or omit --follow to read this file alone.",
+      remedy: "Use --join to join them, or --no-join to read this file alone.",
     });
   }
   const directory = new ImageDirectory(first, options);
@@ -69,7 +76,7 @@ export async function joinPieces(
   const whole = { ...source, name, size, file: joined, stream: () => new FileStream(joined) };
   return verdict === "pieces"
     ? whole
-    : withDoubt(whole, `${name} were joined; if they are separate disks, omit --follow`);
+    : withDoubt(whole, `${name} were joined; use --no-join if they are separate disks, else --join`);
 }
 
 function withDoubt(source: Source, message: string): Source {
@@ -78,5 +85,7 @@ function withDoubt(source: Source, message: string): Source {
 }
 
 function incomplete(message: string): SourceError {
-  return new SourceError("SOURCE_TRUNCATED", message, { remedy: "Put every piece, whole, into the same directory." });
+  return new SourceError("SOURCE_TRUNCATED", message, {
+    remedy: "Put every piece, whole, into the same directory, or use --no-join to read one file alone.",
+  });
 }
