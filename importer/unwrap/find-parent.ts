@@ -32,7 +32,7 @@ export function findBacking(name: string, child: ImageFilePart, directory: Image
   if (!fs.existsSync(recorded)) {
     const isOpen = (file: string): boolean => directory.parts.some((part) => isSameStorage(part.path, file));
     const namesakes = directory.listGiven().filter((file) => path.basename(file) === baseName(name) && !isOpen(file));
-    const found = onlyOne(closestTo([name], namesakes), child);
+    const found = onlyOne(namesakes, child);
     if (found !== undefined) {
       const message = `${quoted(found)} was taken for the parent of ${nameOf(child)} by its name alone: ${quoted(name)} does not exist`;
       return {
@@ -79,14 +79,14 @@ export async function findParent(
   let [found] = await matching(recorded, true);
   if (recorded.length === 0) {
     const namesakes = directory.list().filter((file) => isNamedBy(names, file) && isOther(file));
-    found = onlyOne(preferred(await matching(namesakes, true), link, child), child);
+    found = onlyOne(await matching(namesakes, true), child);
   }
   // VirtualBox goes by the UUID whatever the name, and Xen records the name of a device.
   if (found === undefined && (names.length === 0 || identity.ids.some((id) => id.startsWith("UUID")))) {
     const images = directory
       .list()
       .filter((file) => format.snapshots?.imageName.test(file) === true && (names.length === 0 || isOther(file)));
-    found = onlyOne(preferred(await matching(images, false), link, child), child);
+    found = onlyOne(await matching(images, false), child);
   }
   if (found === undefined) {
     const folder = likelyFolder(link, child, format, directory);
@@ -118,29 +118,13 @@ function bounded(files: readonly string[], child: ImageFilePart): readonly strin
   throw new FormatError("FORMAT_OUT_OF_BOUNDS", message, { remedy: "Give the VM's files a directory of their own." });
 }
 
+/** None is preferred: a backup has the same name and identity, but may be older. */
 function onlyOne(files: readonly string[], child: ImageFilePart): string | undefined {
   const [first] = files;
   if (first === undefined || files.every((file) => file === first || isSameStorage(file, first))) return first;
   throw new FormatError("FORMAT_INVALID", `several files could be the parent of ${nameOf(child)}: ${listed(files)}`, {
     remedy: "Give --follow-dir only the parent's own directory, or copy the image and its own parents to a new one.",
   });
-}
-
-/** Of several copies, such as a backup: the one in the recorded directory, else the one in the VM's own. */
-function preferred(
-  files: readonly string[],
-  { names, identity }: SnapshotLink,
-  child: ImageFilePart,
-): readonly string[] {
-  const closest = closestTo(names, files);
-  const own = closest.filter((file) => machineFolder(file) === machineFolder(child.path));
-  return own.length > 0 && identity.isDefault !== true ? own : closest;
-}
-
-/** Those whose directory has the recorded name, if there are any. */
-function closestTo(names: readonly string[], files: readonly string[]): readonly string[] {
-  const closest = files.filter((file) => names.some((name) => folderName(name) === path.basename(folderOf(file))));
-  return closest.length > 0 ? closest : files;
 }
 
 /** VirtualBox keeps snapshots in a subdirectory. */
