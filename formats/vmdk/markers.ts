@@ -29,6 +29,8 @@ const TYPE_GRAIN_DIRECTORY = 2;
 const TYPE_FOOTER = 3;
 const TYPE_PROGRESS = 4; // VMware writes these periodically to report export progress
 
+const ZLIB_BEST_COMPRESSION = "\x78\xda";
+
 const MAX_METADATA_SECTORS = 16 * KIB; // a directory of 8 MiB, the largest that is read
 const SKIP_LENGTH = 64 * KIB;
 const FOOTER_SEARCH = 64 * KIB; // some writers pad the file after its end-of-stream marker
@@ -50,7 +52,7 @@ export function* walkMarkers(
 ): Generator<Need | readonly Extent[], void, Uint8Array | undefined> {
   const seen = new SeenGrains(header);
   let { directoryOffset } = header;
-  let at = Math.max(header.overhead, SPARSE_HEADER_LENGTH, header.descriptorOffset + header.descriptorLength);
+  let at = yield* firstMarker(header);
   for (;;) {
     const bytes = yield* ask({ offset: at, length: MARKER_READ, shortAtEnd: true, peek: true });
     if (bytes.length < MARKER_READ) {
@@ -83,6 +85,14 @@ export function* walkMarkers(
   if (directoryOffset === undefined) throw cutShort(at);
   yield* ledger.verify(directoryOffset);
   if (header.directoryOffset === undefined) yield* refuseSecondFooter(at);
+}
+
+/** Early versions of Xen Orchestra count the tables at the end as overhead, so their first grains lie within that. */
+function* firstMarker({ overhead, directoryOffset, descriptorOffset, descriptorLength }: SparseHeader): Asking<number> {
+  const offset = Math.max(SPARSE_HEADER_LENGTH, descriptorOffset + descriptorLength);
+  if (directoryOffset !== undefined || overhead <= offset) return Math.max(overhead, offset);
+  const bytes = yield* ask({ offset, length: MARKER_READ, shortAtEnd: true, peek: true });
+  return hasMagic(bytes, ZLIB_BEST_COMPRESSION, GRAIN_MARKER_LENGTH) ? offset : overhead;
 }
 
 /** Random access would use the last footer and could read a different disk. */
@@ -183,7 +193,14 @@ function* unstatedLength(header: SparseHeader, type: number, start: number): Ask
   const next = yield* ask({ offset: start, length: SECTOR, peek: true });
   const [size, nextType] = [viewOf(next).getUint32(8, true), viewOf(next).getUint32(12, true)];
   // Another marker follows at once. As an entry, its type would point into the header.
-  if (size === 0 && nextType > 0 && nextType * SECTOR < header.overhead && isZero(next, MARKER_READ)) return 0;
+  if (
+    size === 0 &&
+    nextType > 0 &&
+    nextType <= TYPE_PROGRESS &&
+    nextType * SECTOR < header.overhead &&
+    isZero(next, MARKER_READ)
+  )
+    return 0;
   const { directoryEntries } = header;
   return type === TYPE_GRAIN_TABLE
     ? directoryEntries * grainTableLength(header)
