@@ -143,7 +143,7 @@ export class DynamicImage implements DiskImage {
     }
     let passed = this.#tableEnd;
     for (const { block, host, count } of runs.inHostOrder()) {
-      yield* discard(passed, host * SECTOR);
+      yield* discard(passed, Math.min(host * SECTOR, this.#hostSize ?? Infinity));
       for (let i = 0; i < count; i++) yield* this.#scanBlock((block + i) * blockSize, host + i * stride);
       passed = Math.max(passed, (host + count * stride) * SECTOR);
     }

@@ -26,7 +26,7 @@ const MAX_RESERVE_MS = 15_000;
 
 /** How much the main connection skips before an extra connection may be tried again. */
 const SKIP_LENGTH = 4 * MIB;
-const MAX_GAP_IF_REFUSED = 32 * MIB;
+const MAX_GAP_IF_REFUSED = 8 * MIB;
 
 /** @param nextOffset where the next piece begins, if that is known */
 export type Fill = (into: Uint8Array, offset: number, nextOffset?: number) => Promise<void>;

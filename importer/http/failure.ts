@@ -93,7 +93,7 @@ export function stallFailure(location: SourceLocation, limitMs: number, proxy?: 
 }
 
 function proxyFailure(status: number, location: SourceLocation, proxy: URL | undefined): Failure {
-  const message = `the proxy refused to connect to ${location.current.host}: ${proxy?.host ?? "it"} returned ${statusText(status)}`;
+  const message = `the proxy refused to connect to ${location.current.host}: it returned ${statusText(status)} (proxy ${proxy?.host ?? "unknown"})`;
   const context = { status, proxy: true };
   if (status === 407) return failureOf(location, false, "SOURCE_DENIED", message, { remedy: PROXY_REMEDY, context });
   return failureOf(location, isTransientStatus(status), "SOURCE_UNAVAILABLE", message, { context });

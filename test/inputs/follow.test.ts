@@ -81,9 +81,9 @@ describe("--follow", { skip }, () => {
       /loops/,
     ],
     [
-      "a chain of more than 32 files",
-      `for i in $(seq 33); do ${overlay("$i", "$((i + 1))", "qcow2", "1M -u")}; done; mv 1 image`,
-      /more than 32/,
+      "a chain of more than 101 files",
+      `for i in $(seq 102); do ${overlay("$i", "$((i + 1))", "qcow2", "1M -u")}; done; mv 1 image`,
+      /more than 101/,
     ],
     [
       "a backing file that is not in its declared format",

@@ -134,11 +134,11 @@ describe("numbered pieces with --follow", { skip }, () => {
     await assert.rejects(convert(buildFile("o.00", line), "null:", { follow: true }), { name: "FormatError" });
   });
 
-  it("without --follow, the first piece gets a warning or an error that suggests it", async () => {
+  it("without --follow, the first piece gets a warning or an error that suggests --join", async () => {
     const { warnings } = await convert(buildFile("d.00", split), "null:");
-    assert.match(warnings.find(({ code }) => code === "SOURCE_MAY_BE_PIECE").message, /--follow/);
+    assert.match(warnings.find(({ code }) => code === "SOURCE_MAY_BE_PIECE").message, /--join/);
     const compressed = buildFile("g.aa", "gzip < disk.img | split -b 100k - g.");
-    await assert.rejects(convert(compressed, "null:"), { code: "FORMAT_CORRUPT", remedy: /--follow/ });
+    await assert.rejects(convert(compressed, "null:"), { code: "FORMAT_CORRUPT", remedy: /--join/ });
   });
 
   it("refuses a later piece", async () => {

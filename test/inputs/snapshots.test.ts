@@ -15,6 +15,8 @@ import { runCommand } from "../support/process/command-io.ts";
 import { withLoopDevice } from "../support/system/loop-device.ts";
 import { memoryFolder, withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { requireLoopDevices, requireTools } from "../support/tools.ts";
+import { MAX_OVERLAYS } from "../../importer/contract/overlay-list.ts";
+import { sealed } from "../support/builders/vhd.ts";
 
 const MIB = 1024 * 1024;
 const SIZES = [MIB + 65_536, 3 * MIB, 5 * MIB + 65_536];
@@ -128,6 +130,28 @@ for (const kind of ["vmfsSparse", "seSparse", "vhdx", "vhd", "vdi"] as const) {
         await assertRead({ ...site, top });
       }));
 
+    it("finds its base in another directory that is allowed, which cannot be the target", () =>
+      withChain(kind, async ({ folder, top, base, raw, disk }) => {
+        move(folder, BASE_FILES, "../template");
+        const followDir = path.join(folder, "../template");
+        await convert(top, raw, { followDir, strict: true });
+        assert.ok(fs.readFileSync(raw).equals(disk));
+        await assert.rejects(convert(top, path.join(followDir, path.basename(base)), { followDir, force: true }), {
+          code: "USAGE",
+        });
+      }));
+
+    it("makes its base warn inside an archive", { skip: requireTools("tar") }, () =>
+      withChain(kind, async ({ folder, base, raw }) => {
+        execFileSync("tar", ["cf", raw, "-C", folder, "."]);
+        const { warnings } = await convert(raw, "null:", { member: path.basename(base) });
+        assert.deepEqual(
+          warnings.map(({ code }) => code),
+          ["SOURCE_HAS_SNAPSHOT"],
+        );
+      }),
+    );
+
     it("is refused in a loop", () =>
       withChain(kind, async (site) => {
         site.rewrite(1, { parent: { name: path.basename(site.top), id: 3 } });
@@ -200,14 +224,14 @@ for (const kind of ["vmfsSparse", "seSparse", "vhdx", "vhd", "vdi"] as const) {
 }
 
 describe("a snapshot chain", () => {
-  it("has at most 32 images", () =>
+  it("is at most as long as a base and a list of overlays", () =>
     withChain(
       "vdi",
       async (site) => {
-        await assertRefused(site, "FORMAT_OUT_OF_BOUNDS", /more than 32/);
-        assert.equal((await inspect(site.files[31] ?? "", { follow: true })).chain?.length, 32);
+        await assertRefused(site, "FORMAT_OUT_OF_BOUNDS", /more than 101/);
+        assert.equal((await inspect(site.files[MAX_OVERLAYS] ?? "", { follow: true })).chain?.length, MAX_OVERLAYS + 1);
       },
-      Array.from({ length: 33 }, () => 131_072),
+      Array.from({ length: MAX_OVERLAYS + 2 }, () => 131_072),
     ));
 
   it("is listed by inspect, newest first", () =>
@@ -280,6 +304,27 @@ describe("a VMware snapshot", () => {
   }
 });
 
+describe("a differencing VHD", () => {
+  it("finds a renamed parent by its UUID", () =>
+    withChain("vhd", async (site) => {
+      fs.renameSync(site.base, path.join(site.folder, "renamed.vhd"));
+      await assertRead(site);
+    }));
+
+  it("follows its relative locator", () =>
+    withChain("vhd", async (site) => {
+      move(site.folder, BASE_FILES, "a/b/c");
+      const [file, locator] = [fs.readFileSync(site.files[1]), Buffer.from(".\\a\\b\\c\\vm.vhd", "utf16le")];
+      const header = file.subarray(512, 1536).fill(0, 576);
+      header.write("W2ru", 576);
+      header.writeUInt32BE(locator.length, 584);
+      header.writeBigUInt64BE(BigInt(file.length), 592);
+      sealed(header, 36);
+      fs.writeFileSync(site.files[1], Buffer.concat([file, locator]));
+      await assertRead(site);
+    }));
+});
+
 describe("a Hyper-V checkpoint", () => {
   const BITMAP_ENTRY = vhdx.BAT + 8 * 4096;
 
@@ -328,7 +373,9 @@ describe("a VirtualBox snapshot", () => {
       move(site.folder, /^\{/, "Snapshots");
       assert.deepEqual(await warningsOf(site.base), ["SOURCE_HAS_SNAPSHOT"]);
       const inSnapshots = path.join("Snapshots", path.basename(site.top));
-      await assert.rejects(convert(path.join(site.folder, inSnapshots), site.raw, follow), { remedy: /link/ });
+      await assert.rejects(convert(path.join(site.folder, inSnapshots), site.raw, follow), {
+        context: { followDir: site.folder },
+      });
       const top = path.join(site.folder, "current.vdi");
       fs.symlinkSync(inSnapshots, top);
       await assertRead({ ...site, top });

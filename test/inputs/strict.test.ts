@@ -1,12 +1,11 @@
 /**
- * Strict mode refuses a warning wherever it comes from: the settings, the source, a restart or the target.
+ * Strict mode refuses a warning about the disk, but none about the options.
  */
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 import { convert } from "../../importer/index.ts";
-import type { ConvertOptions } from "../../importer/index.ts";
 import { noise } from "../support/builders/noise.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
@@ -15,29 +14,28 @@ import { inputBuilder, partitionedDisk } from "./input-builder.ts";
 const DISK = partitionedDisk(256 << 10);
 const make = inputBuilder(DISK);
 
-async function assertOnlyStrictFails(code: string, source: string, options: ConvertOptions = {}, name = "disk.raw") {
+async function assertOnlyStrictFails(code: string, source: string) {
   await withTemporaryFolder(async (folder) => {
-    const target = path.join(folder, name);
-    const strict = convert(source, target, { ...options, strict: true });
+    const target = path.join(folder, "disk.raw");
+    const strict = convert(source, target, { strict: true });
     await assert.rejects(strict, { code: "FORMAT_INVALID", message: new RegExp(code), remedy: /Without --strict/ });
     assert.deepEqual(fs.readdirSync(folder), []);
-    assert.equal((await convert(source, target, options)).warnings[0]?.code, code);
+    assert.equal((await convert(source, target)).warnings[0]?.code, code);
   });
 }
 
 describe("--strict", () => {
-  it("refuses a warning about the settings", async () => {
-    const source = make("cp disk.img out");
-    await assertOnlyStrictFails("SIZE_IS_DECIMAL", source, { size: "1M" });
-    await assertOnlyStrictFails("TARGET_IS_RAW", source, {}, "disk.qcow2");
+  it("lets warnings about the options pass", async () => {
+    const source = make("gzip < disk.img > out");
+    const { warnings } = await convert(source, `${source}.qcow2`, { size: "1M", reflink: true, strict: true });
+    assert.deepEqual(
+      warnings.map(({ code }) => code),
+      ["TARGET_IS_RAW", "SIZE_IS_DECIMAL", "TARGET_NOTE"],
+    );
   });
 
   it("refuses a lone first piece", async () => {
     await assertOnlyStrictFails("SOURCE_MAY_BE_PIECE", `${make("split -b 100k disk.img out.")}.aa`);
-  });
-
-  it("refuses an option that the target cannot honour", async () => {
-    await assertOnlyStrictFails("TARGET_NOTE", make("gzip < disk.img > out"), { reflink: true });
   });
 
   it("refuses a restart", async () => {

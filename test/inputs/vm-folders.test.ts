@@ -11,6 +11,7 @@ import { buildTar } from "../support/builders/tar.ts";
 import type { TarEntry } from "../support/builders/tar.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
 import { partitionedDisk } from "./input-builder.ts";
+import { noise } from "../support/builders/noise.ts";
 
 const DISK = partitionedDisk(256 << 10);
 
@@ -79,4 +80,26 @@ describe("an oVirt appliance", () => {
       { name: "images/group/volume", content: DISK },
     ]);
   });
+});
+
+describe("an encrypted VMDK", () => {
+  const descriptor = (line: string) => Buffer.from(`# Disk DescriptorFile\n${line}\nRW 512 VMFS "vm-flat.vmdk"\n`);
+  const refusal = { code: "FORMAT_UNSUPPORTED", message: "this VMDK is encrypted" };
+
+  for (const line of [
+    'encryptionKeys="vmware:key"',
+    'encryption.keySafe = "vmware:key"',
+    'ddb.iofilters = "spm:vmwarevmcrypt"',
+  ]) {
+    it(`is refused for ${line}, also by its extent and in an archive`, async () => {
+      const [described, flat] = [{ "vm.vmdk": descriptor(line) }, { "vm-flat.vmdk": noise(3, DISK.length) }];
+      await assert.rejects(expectDisk({ ...described, ...flat }, true), refusal);
+      await assert.rejects(expectDisk({ ...flat, ...described }), refusal);
+      const members = Object.entries({ ...described, ...flat }).map(([name, content]) => ({ name, content }));
+      await assert.rejects(expectDiskInArchive(members), refusal);
+    });
+  }
+
+  it("is not assumed for another I/O filter", () =>
+    expectDisk({ "vm.vmdk": descriptor('ddb.iofilters = "spm"'), "vm-flat.vmdk": DISK }, true));
 });

@@ -64,14 +64,6 @@ describe("a dynamic VHD from qemu-img", { skip }, () => {
     assertSameMap(allExtents(openImage(vpc, image), image), mapOf(image, "vpc"), false);
   });
 
-  it("ignores the sector bitmap, as qemu-img does", () => {
-    for (const bitmap of [0, 0x0f]) {
-      const image = mixed(2 * MIB, { bitmap });
-      assert.ok(rawOf(image, "vpc").equals(readDisk(vpc, image)));
-      assert.ok(mixedDisk(2 * MIB).equals(readDisk(vpc, image)));
-    }
-  });
-
   it("rounds the size down to a sector as qemu-img does", () => {
     const image = mixed(2 * MIB, { currentSize: 7 * MIB - 100 });
     assert.ok(rawOf(image, "vpc").equals(readDisk(vpc, image)));

@@ -12,7 +12,7 @@ import { SourceError } from "../../../importer/errors.ts";
 import { DOWNLOAD_TOOLS, DOWNLOADS } from "../../support/builders/downloads.ts";
 import { drawCase, runCase } from "../../support/drivers/random-import.ts";
 import { ROOT } from "../../support/process/run-decant.ts";
-import { isSound, SOUND } from "../../support/servers/random-server.ts";
+import { isSound, LIMITED, SOUND } from "../../support/servers/random-server.ts";
 import { memoryFolder, withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireTools } from "../../support/tools.ts";
 
@@ -31,6 +31,8 @@ function assertOutcome(drawn, { error, report, ...outcome }) {
     return;
   }
   assert.ok(outcome.isRight, `a wrong disk: ${what}`);
+  if (drawn.behaviour.refuses === LIMITED.refuses)
+    assert.ok(outcome.requests <= 60, `${outcome.requests} requests: ${what}`);
   if (!isSound(drawn.behaviour)) return;
   const { size, sent, requests, coldRequests, wasInterrupted } = outcome;
   assert.equal(report.spilledBytes, 0, `a spill file: ${what}`);
@@ -83,6 +85,8 @@ describe("an import", { skip: requireTools(...DOWNLOAD_TOOLS) }, () => {
   for (const [kind, change] of [
     ...DOWNLOADS.map((name) => [name, { isCold: true }] as const),
     ["long raw", oneRefusal],
+    ["qcow2 with reused clusters", LIMITED],
+    ["qcow2 with freed clusters", LIMITED],
     ["qcow2 that a stream must spill", { ...oneRefusal, refuses: "two ranges" }],
     ["qcow2 with 4 KiB clusters", { refuses: "an expired link", refusal: { status: 503 }, refusesAfter: 2 }],
     ["qcow2 that a stream must spill", { refuses: "an expired link", refusal: { status: 503 }, refusesAfter: 1 }],

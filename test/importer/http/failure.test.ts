@@ -42,11 +42,11 @@ describe("statusFailure", () => {
     const headers = new Headers({ "retry-after": "9" });
     const failure = statusFailure({ status: 503, headers }, PLACE, 0);
     assert.deepEqual(
-      [failure.error.message, failure.error.context.transient === true, failure.retryAfterMs],
+      [failure.error.message, failure.error.context.transient === true, failure.error.context.retryAfterMs],
       ["http://host/disk returned 503 Service Unavailable", true, 9000],
     );
-    assert.deepEqual(failure.error.context, { status: 503, transient: true });
-    assert.equal(statusFailure({ status: 404, headers }, PLACE, 0).retryAfterMs, undefined);
+    assert.deepEqual(failure.error.context, { status: 503, transient: true, retryAfterMs: 9000 });
+    assert.equal(statusFailure({ status: 404, headers }, PLACE, 0).error.context.retryAfterMs, undefined);
     assert.equal(statusFailure({ status: 999, headers }, PLACE, 0).error.message, "http://host/disk returned 999");
   });
 });

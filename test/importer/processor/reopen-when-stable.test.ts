@@ -2,9 +2,11 @@
  * Restarts of an import whose file is rewritten, on a clock that does not wait.
  */
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
+import { gzipSync } from "node:zlib";
 import { MIB } from "../../../formats/bytes.ts";
 import { ImportAttempts } from "../../../importer/processor/attempts.ts";
 import { openHttp } from "../../../importer/sources/http.ts";
@@ -16,6 +18,7 @@ import { withClient } from "../../support/fakes/http-client.ts";
 import { withServer } from "../../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../../support/system/temporary-folder.ts";
 import { requireTools } from "../../support/tools.ts";
+import { parseChecksum } from "../../../importer/io/checksum.ts";
 
 const [OLD, NEXT] = [noise(0, 6 * MIB), noise(1, 6 * MIB)];
 
@@ -25,7 +28,7 @@ const justWritten = (bytes, etag) => ({
 });
 
 /** @param fault is given the number of plain GETs so far, and of all requests */
-function importFrom(fault) {
+function importFrom(fault, options = {}) {
   let gets = 0;
   const settings = {
     bytes: OLD,
@@ -37,7 +40,11 @@ function importFrom(fault) {
       withClient({}, async (client) => {
         const open = () => openTarget(path.join(folder, "disk.raw"), {});
         const places = { source: await openHttp(origin, client), target: open(), reopenTarget: open };
-        const { phases } = await new ImportAttempts(places, plainRun, new AbortController().signal).run();
+        const { phases } = await new ImportAttempts(
+          places,
+          { ...plainRun, ...options },
+          new AbortController().signal,
+        ).run();
         const usedRanges = phases.some(({ phase }) => phase === "Convert");
         return { disk: fs.readFileSync(path.join(folder, "disk.raw")), usedRanges, gets };
       }),
@@ -113,4 +120,40 @@ describe("a restart", () => {
       assert.deepEqual([disk.equals(disks[0]), gets], [true, 1]);
     },
   );
+});
+
+describe("a file that is still being copied to its server", () => {
+  const whole = OLD.subarray(0, MIB);
+  const checksum = parseChecksum(`sha256:${createHash("sha256").update(whole).digest("hex")}`);
+  for (const [what, file, options] of [
+    ["a raw disk", whole],
+    ["gzip", gzipSync(whole)],
+    ["a disk with a checksum", whole, { checksum }],
+  ] as const) {
+    it(`is waited for: ${what}`, async () => {
+      for (const ignoresRange of [false, true]) {
+        const growing = (_, number) => ({
+          bytes: file.subarray(0, number * 300 * 1024),
+          headers: { etag: undefined, "last-modified": new Date().toUTCString() },
+          ignoresRange,
+        });
+        assert.ok((await importFrom(growing, options)).disk.equals(whole));
+      }
+    });
+  }
+
+  it("is waited for if it had its final length from the start", async () => {
+    const half = Buffer.from(OLD).fill(0, MIB);
+    const { disk } = await importFrom((_, number) => (number <= 2 ? justWritten(half, 1) : justWritten(OLD, 2)));
+    assert.ok(disk.equals(OLD));
+  });
+
+  it("is not assumed if every date is that of the request, under one ETag", async () => {
+    const scripted = (_, number) => {
+      const date = new Date(Date.now() + 5000 * number).toUTCString();
+      return { headers: { date, "last-modified": date }, ...(number === 1 && { cutAfter: 2 * MIB }) };
+    };
+    const { disk, gets } = await importFrom(scripted, { strict: true });
+    assert.deepEqual([disk.equals(OLD), gets], [true, 1]);
+  });
 });

@@ -23,6 +23,14 @@ export const SOUND = {
   changesAfter: Infinity,
 } as const;
 
+/** As nginx's limit_req, by count instead of time: after a burst, one request in four is served. */
+export const LIMITED = {
+  ...SOUND,
+  refuses: "requests over a limit",
+  refusal: { status: 503 },
+  refusesAfter: 6,
+} as const;
+
 export function drawBehaviour(roll: Dice) {
   const drawn = {
     validator: pick(roll, ["strong", "strong", "strong", "date", "weak", "none"] as const),
@@ -78,7 +86,10 @@ export function drawBehaviour(roll: Dice) {
       { ...SOUND, changesAfter: 1, isInPlace: true },
     ]),
   ];
-  return { ...drawn, ...pick(roll, themes) };
+  const behaviour = { ...drawn, ...pick(roll, themes) };
+  return roll(8) === 0
+    ? { ...drawn, ...LIMITED, refusal: { status: pick(roll, [429, 503]) }, refusesAfter: 1 + roll(8) }
+    : behaviour;
 }
 
 export type Behaviour = ReturnType<typeof drawBehaviour>;
@@ -131,6 +142,7 @@ export function faultsOf(behaviour: Behaviour, versions: readonly [Buffer, Buffe
       "one range": isPassing(1),
       "two ranges": isPassing(2),
       nothing: false,
+      "requests over a limit": number > behaviour.refusesAfter && number % 4 !== 0,
       "some ranges": isRange && roll(3) === 0,
       "later ranges": isRange && number > behaviour.refusesAfter,
       "an expired link": number > behaviour.refusesAfter,

@@ -1,0 +1,61 @@
+/**
+ * qcow2 chains as Proxmox, OpenStack and libvirt lay them out.
+ */
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { describe, it } from "node:test";
+import { execFileSync } from "node:child_process";
+import { convert } from "../../importer/index.ts";
+import { ROOT, runDecant } from "../support/process/run-decant.ts";
+import { inputBuilder, partitionedDisk, skip } from "./input-builder.ts";
+
+const DISK = partitionedDisk(256 << 10);
+const make = inputBuilder(DISK);
+const overlay = (name: string, backing: string) => `qemu-img create -f qcow2 -u -F raw -b "${backing}" ${name} 256k`;
+const codesOf = ({ warnings }) => warnings.map(({ code }) => code);
+
+describe("a parent in another directory", { skip }, () => {
+  for (const [what, place, recorded, warnings] of [
+    ["a relative path", "it's 9000", "../it's 9000/disk.img", []],
+    ["an absolute path", "_base", "$PWD/_base/disk.img", []],
+    ["the path of a tree that has moved", "_base", "$PWD/gone/_base/disk.img", ["PARENT_NOT_VERIFIED"]],
+    ["the path of a copied folder", "vm", "$PWD/gone/disk.img", ["PARENT_NOT_VERIFIED"]],
+  ] as const) {
+    it(`with ${what} converts by the command that the refusal prints`, async () => {
+      const cwd = path.dirname(make(`mkdir -p vm "${place}"; mv disk.img "${place}"; ${overlay("vm/top", recorded)}`));
+      const { status, stderr } = await runDecant(["convert", "--follow", "vm/top", "out"], { cwd });
+      assert.equal(status, 3, stderr);
+      const command = `"$0"/bin/${stderr.trim().split("\n").at(-1).trim()} --json`;
+      assert.deepEqual(
+        codesOf(JSON.parse(execFileSync("sh", ["-c", command, ROOT], { cwd, encoding: "utf8" }))),
+        warnings,
+      );
+      assert.ok(fs.readFileSync(`${cwd}/out`).equals(DISK));
+    });
+  }
+
+  it("is refused behind a link out of the allowed directory, or if two files have its name", async () => {
+    const out = make(`mkdir -p vm out/a out/b; ln -s ../disk.img out/link; touch out/a/base out/b/base
+      ${overlay("vm/one", "../out/link")}; ${overlay("vm/two", "$PWD/gone/base")}`);
+    await assert.rejects(convert(`${out}/../vm/one`, "null:", { followDir: [out] }), /outside/);
+    await assert.rejects(convert(`${out}/../vm/two`, "null:", { followDir: [out] }), /several files/);
+    await assert.rejects(convert(`${out}/../vm/two`, "null:", { followDir: `${out}/link` }), { code: "USAGE" });
+  });
+});
+
+describe("libvirt's external snapshot", { skip }, () => {
+  for (const [name, backing, warnings] of [
+    ["disk.1700000000", "$PWD/disk.img", ["SOURCE_HAS_SNAPSHOT"]],
+    ["disk-snap1.qcow2", "$PWD/gone/disk.img", ["SOURCE_HAS_SNAPSHOT"]],
+    ["clone.qcow2", "disk.img", []],
+    ["disk.snapshot1", "other.img", []],
+  ] as const) {
+    it(`${name} on ${backing} gives [${warnings.join()}], in a folder and in archives`, async () => {
+      const out = make(`${overlay(name, backing)}; tar czf out disk.img ${name}; zip -q out.zip ${name} disk.img`);
+      assert.deepEqual(codesOf(await convert(out.replace(/out$/, "disk.img"), "null:")), warnings);
+      for (const archive of [out, `${out}.zip`])
+        assert.deepEqual(codesOf(await convert(archive, "null:", { member: "disk.img" })), warnings);
+    });
+  }
+});
