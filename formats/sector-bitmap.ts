@@ -36,13 +36,18 @@ export function vhdBitmapLength(blockSize: number): number {
  * @returns the number of bytes
  */
 export function decodeVhdBlock(stored: Uint8Array, block: Uint8Array): number {
-  const bitmap: SectorBitmap = { bytes: stored, sectorSize: SECTOR, firstBit: "highest" };
   const data = stored.subarray(vhdBitmapLength(block.length)).subarray(0, block.length);
+  copyBytes(block, data);
+  clearUnwritten(stored, block.subarray(0, data.length), 0);
+  return data.length;
+}
+
+/** Zeroes the sectors that a VHD's bitmap marks as unwritten. @param data the block from byte `inBlock` on */
+export function clearUnwritten(bytes: Uint8Array, data: Uint8Array, inBlock: number): void {
+  const bitmap: SectorBitmap = { bytes, sectorSize: SECTOR, firstBit: "highest" };
   for (let at = 0; at < data.length;) {
-    const { isPresent, length } = sectorRun(bitmap, at, data.length - at);
-    if (isPresent) copyBytes(block, data.subarray(at, at + length), at);
-    else block.fill(0, at, at + length);
+    const { isPresent, length } = sectorRun(bitmap, inBlock + at, data.length - at);
+    if (!isPresent) data.fill(0, at, at + length);
     at += length;
   }
-  return data.length;
 }

@@ -23,8 +23,8 @@ import type { Asking } from "../ask.ts";
 
 const BLOCK_FREE = 0xffff_ffff;
 
-/** The usual block size. A download holds a whole block for each connection. */
-const MAX_WHOLE_BLOCK = 2 * MIB;
+/** Bounds the memory of decoding one. 2 MiB is usual. */
+const MAX_WHOLE_BLOCK = 16 * MIB;
 
 const SKIP_LENGTH = 64 * KIB;
 

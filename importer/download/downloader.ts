@@ -125,7 +125,7 @@ export class Downloader implements PieceDownloader, TunedDownload {
         if (isAlone && this.connections > 1) return;
         this.#position = endOf(piece);
         this.#furthest = Math.max(this.#furthest, this.#position);
-        await sink.take(piece, (into) => fill(into, piece.offset, pieces[done + 1]?.offset));
+        await sink.take(piece, (into, offset = piece.offset) => fill(into, offset, pieces[done + 1]?.offset));
         done += 1;
       }
     });
@@ -170,7 +170,8 @@ function runLength(pieces: readonly Span[], maxLength: number, fetched: number):
     const gap = Math.max(0, piece.offset - endOf(previous));
     const follows = piece.offset >= previous.offset && endOf(piece) >= endOf(previous);
     if (piece.offset < fetched) allowedWaste -= gap;
-    if (index > 0 && (!follows || gap > MAX_GAP || allowedWaste < 0 || endOf(piece) - start > maxLength)) return index;
+    const isTooLong = piece.offset + piece.length / 2 - start > maxLength;
+    if (index > 0 && (!follows || gap > MAX_GAP || allowedWaste < 0 || isTooLong)) return index;
     allowedWaste += piece.length * MAX_WASTE;
     previous = piece;
   }

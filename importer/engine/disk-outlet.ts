@@ -42,7 +42,7 @@ export function routeExtent(extent: Extent, outlet: DiskOutlet): DataExtent | un
   if (extent.kind !== "data") return undefined;
   if (extent.stored.encoding === "inline") outlet.inline(extent.stored.bytes, extent.offset);
   else {
-    if (extent.stored.encoding !== "plain") outlet.pool.expectDecoding();
+    if (extent.stored.encoding !== "plain" && extent.stored.encoding !== "vhd-block") outlet.pool.expectDecoding();
     return { offset: extent.offset, length: extent.length, stored: extent.stored };
   }
   return undefined;

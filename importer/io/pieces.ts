@@ -15,6 +15,9 @@ export function endOf({ offset, length }: Span): number {
   return offset + length;
 }
 
+/** @param offset in the file; by default the piece's */
+export type FillPiece = (into: Uint8Array, offset?: number) => Promise<void>;
+
 export interface PieceSink<P extends Span> {
   /** Bytes that all connections together may have requested. */
   readonly window: number;
@@ -22,8 +25,8 @@ export interface PieceSink<P extends Span> {
   admits(piece: P): boolean;
   /** Resolves when `admits` may have changed. */
   progress(): Promise<unknown>;
-  /** Calls `fill` once, with a buffer of the piece's length. Pieces come in any order. */
-  take(piece: P, fill: (into: Uint8Array) => Promise<void>): Promise<void>;
+  /** Calls `fill` for the piece, or for ascending parts of it. Pieces come in any order. */
+  take(piece: P, fill: FillPiece): Promise<void>;
 }
 
 export interface PieceDownloader {

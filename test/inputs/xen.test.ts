@@ -9,7 +9,7 @@ import { deflateSync } from "node:zlib";
 import { MIB } from "../../formats/bytes.ts";
 import { convert, map } from "../../importer/index.ts";
 import { noise } from "../support/builders/noise.ts";
-import { buildDynamicVhd, sealed } from "../support/builders/vhd.ts";
+import { buildDynamicVhd, sealed, TABLE_AT } from "../support/builders/vhd.ts";
 import { buildDescriptor, buildHeader, entries } from "../support/builders/vmdk.ts";
 import { withServer } from "../support/servers/misbehaving-server.ts";
 import { withTemporaryFolder } from "../support/system/temporary-folder.ts";
@@ -46,6 +46,17 @@ describe("unwritten sectors of a dynamic VHD", () => {
   it("are zeros, and cost no request or spill file", async () => {
     const table = Array.from({ length: 24 }, (_, index) => index ^ 1);
     await expectDisk(vhd(table, 0x40), Buffer.alloc(48 * MIB, withSectorOfEight(1)), 12);
+  });
+
+  it("follow each part of the bitmap, at any block size", async () => {
+    for (const blockSize of [MIB / 4, 2 * MIB, 4 * MIB]) {
+      const disk = noise(2, 8 * MIB);
+      const table = Array.from({ length: disk.length / blockSize }, (_, index) => index);
+      const blocks = table.map((index) => disk.subarray(index * blockSize, (index + 1) * blockSize));
+      const image = buildDynamicVhd({ currentSize: disk.length, blockSize, table, blocks });
+      image[image.readUInt32BE(TABLE_AT) * 512 + blockSize / 4096 - 1] = 0xfe;
+      await expectDisk(image, disk.fill(0, blockSize - 512, blockSize), 12);
+    }
   });
 
   it("are counted from the lowest bit by blktap 0.1", async () => {

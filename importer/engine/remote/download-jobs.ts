@@ -2,16 +2,24 @@
  * Runs the jobs of a remote image: this thread downloads each job's bytes into shared memory, and the pool decodes and writes them.
  */
 import { alignUp, MIB } from "../../../formats/bytes.ts";
-import type { PieceDownloader, PieceSink, Span } from "../../io/pieces.ts";
+import type { FillPiece, PieceDownloader, PieceSink, Span } from "../../io/pieces.ts";
 import { PAGE, pageStart } from "../../system/page-aligned.ts";
 import type { DiskOutlet } from "../disk-outlet.ts";
 import type { LedgerEntry } from "../jobs/job-ledger.ts";
 import type { FileJob } from "../jobs/job.ts";
+import { clearUnwritten } from "../../../formats/sector-bitmap.ts";
+import { splitBlock } from "./split-block.ts";
 
 /** Jobs are written in any order, so long requests cost no memory. */
 const WINDOW = 64 * MIB;
 
+/** The jobs of a VHD block are one piece, so that one response brings them and the bitmap before them. */
 interface JobPiece extends Span {
+  readonly bitmapLength: number;
+  readonly parts: readonly Part[];
+}
+
+interface Part {
   readonly job: FileJob;
   readonly entry: LedgerEntry | undefined;
 }
@@ -47,14 +55,23 @@ export class JobDownload implements PieceSink<JobPiece> {
     yield* first;
     const { ledger } = this.#outlet;
     for (const job of jobs) {
-      const entry = ledger?.add(job);
-      if (ledger !== undefined && entry === undefined) continue;
+      const { bitmapLength, jobs: split } = splitBlock(job);
+      const parts = split
+        .map((one) => ({ job: one, entry: ledger?.add(one) }))
+        .filter(({ entry }) => ledger === undefined || entry !== undefined);
+      if (parts.length === 0) continue;
       // A job beyond the end of a truncated image is empty, and fails when it runs.
-      yield { offset: Math.min(job.input.offset, this.#downloader.size), length: job.input.length, job, entry };
+      yield {
+        offset: Math.min(job.input.offset, this.#downloader.size),
+        length: job.input.length,
+        bitmapLength,
+        parts,
+      };
     }
   }
 
-  admits({ entry }: JobPiece): boolean {
+  admits({ parts }: JobPiece): boolean {
+    const entry = parts[0]?.entry;
     return entry === undefined || this.#outlet.ledger?.admits(entry) !== false;
   }
 
@@ -65,7 +82,19 @@ export class JobDownload implements PieceSink<JobPiece> {
     await Promise.race([changed, pool.waitForJob().then((wasBusy) => (wasBusy ? undefined : changed))]);
   }
 
-  async take({ length, job, entry }: JobPiece, fill: (into: Uint8Array) => Promise<void>): Promise<void> {
+  async take({ offset, bitmapLength, parts }: JobPiece, fill: FillPiece): Promise<void> {
+    const bitmap = new Uint8Array(bitmapLength);
+    if (bitmapLength > 0) await fill(bitmap);
+    for (const part of parts) {
+      await this.#submit(part, async (bytes) => {
+        await fill(bytes, part.job.input.offset);
+        if (bitmapLength > 0) clearUnwritten(bitmap, bytes, part.job.input.offset - offset - bitmapLength);
+      });
+    }
+  }
+
+  async #submit({ job, entry }: Part, fill: (into: Uint8Array) => Promise<void>): Promise<void> {
+    const { length } = job.input;
     const spare = this.#spare.pop();
     const buffer = spare !== undefined && spare.length >= length ? spare : sharedBuffer(alignUp(length, MIB));
     const bytes = buffer.subarray(0, length);

@@ -68,6 +68,7 @@ const RECIPES: Readonly<Record<string, Recipe>> = {
   zip: [4, archived("disk.zip", "zip", "-q0")],
   "7z": [9, archived("disk.7z", "7zz", "a", "-mx0")],
   "long raw": [32, (disk) => disk],
+  "long VHD": [32, (disk) => imageIn({ name: "", format: "vpc", options: [] }, disk)],
   "long fragmented qcow2": [32, aged({ clusterBits: 12, scattered: 27 })],
   "qcow2 with 98,304 fragments": [48, aged({ clusterBits: 9, scattered: 100 })],
   "qcow2 that a stream must spill": [32, (disk) => tableLast(disk, 0)],

@@ -10,7 +10,7 @@ import { drawBehaviour, faultsOf, isSound, pick, servesPlainGets } from "../serv
 import type { Behaviour } from "../servers/random-server.ts";
 
 /** Long enough for a checkpoint, at which they are interrupted. */
-const RESUMED = ["long raw", "long fragmented qcow2"];
+const RESUMED = ["long raw", "long VHD", "long fragmented qcow2"];
 const SLOW = [...RESUMED, "qcow2 with 98,304 fragments", "qcow2 that a stream must spill"];
 const USUAL = DOWNLOADS.filter((name) => !SLOW.includes(name));
 
