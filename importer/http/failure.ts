@@ -43,7 +43,7 @@ export const PROXY_REASON = "cannot open a tunnel: ";
  */
 export function connectionFailure(error: unknown, location: SourceLocation, proxy?: URL): Failure {
   const code = codeOf(error) ?? "";
-  if (code.startsWith(PROXY_STATUS)) return proxyFailure(Number(code.slice(PROXY_STATUS.length)), location, proxy);
+  if (code.startsWith(PROXY_STATUS)) return proxyFailure(Number(code.slice(PROXY_STATUS.length)), location);
   // Drop Node.js's advice, which names a flag that decant does not have.
   const reason = reasonOf(error).replace(/; if the root CA is installed locally.*/, "");
   const isDamagedRecord = code.endsWith("BAD_RECORD_MAC");
@@ -92,8 +92,8 @@ export function stallFailure(location: SourceLocation, limitMs: number, proxy?: 
   return failureOf(location, true, "SOURCE_UNAVAILABLE", message, { remedy, context: { stalled: true } });
 }
 
-function proxyFailure(status: number, location: SourceLocation, proxy: URL | undefined): Failure {
-  const message = `the proxy refused to connect to ${location.current.host}: it returned ${statusText(status)} (proxy ${proxy?.host ?? "unknown"})`;
+function proxyFailure(status: number, location: SourceLocation): Failure {
+  const message = `the proxy refused to connect to ${location.current.host}: it returned ${statusText(status)}`;
   const context = { status, proxy: true };
   if (status === 407) return failureOf(location, false, "SOURCE_DENIED", message, { remedy: PROXY_REMEDY, context });
   return failureOf(location, isTransientStatus(status), "SOURCE_UNAVAILABLE", message, { context });
@@ -123,7 +123,7 @@ export function statusFailure(
     location,
     isTransient,
     codeFor(status),
-    `${location.nameWithMirror} returned ${statusText(status)}${by}`,
+    `${location.nameWithMirror}${by} returned ${statusText(status)}`,
     {
       ...(remedy === undefined ? {} : { remedy }),
       context: { status, ...(via && { via }), ...(retryAfterMs !== undefined && { retryAfterMs }) },

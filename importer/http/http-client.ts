@@ -157,11 +157,11 @@ export class HttpClient {
   ): Promise<HttpResponse | Failure> {
     // Read before the request, since concurrent requests renew the same location.
     const { hop, isPinned } = location;
-    if (!isPinned) return await this.#tryMirrors(location, request, signal);
+    if (!isPinned) return await this.#tryMirrors(location, hop, request, signal);
     const outcome = await this.#follow(location, hop, request, signal);
     if (!("error" in outcome) || (outcome.error.context.transient === true && attempt < ATTEMPTS_AT_PINNED_URL))
       return outcome;
-    const renewed = await this.#tryMirrors(location, request, signal);
+    const renewed = await this.#tryMirrors(location, { url: location.first, isTrusted: true }, request, signal);
     // The original URL may be single-use, while its target can still recover.
     return "error" in renewed && outcome.error.context.transient === true ? outcome : renewed;
   }
@@ -169,12 +169,13 @@ export class HttpClient {
   /** A redirector may pick another mirror when it is asked again. `send` retries the failures that need a pause. */
   async #tryMirrors(
     location: SourceLocation,
+    start: Hop,
     request: SendRequest,
     signal: AbortSignal,
   ): Promise<HttpResponse | Failure> {
     let ofMirror: Failure | undefined;
     for (let attempt = 1; ; attempt++) {
-      const outcome = await this.#follow(location, { url: location.first, isTrusted: true }, request, signal);
+      const outcome = await this.#follow(location, start, request, signal);
       if (!("error" in outcome) || outcome.error.context.transient === true) return outcome;
       const { mirror, status } = outcome.error.context;
       // A single-use URL must not hide the first failure.
