@@ -43,6 +43,8 @@ describe("network options", () => {
         "region",
         "architecture",
         "cacert",
+        "cert",
+        "key",
         "thumbprint",
         "insecure",
         "header-file",

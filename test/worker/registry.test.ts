@@ -83,7 +83,9 @@ describe("the worker with docker-registry", { skip: requireTools("docker-registr
           fs.rmSync(path.join(certs, name));
         }
         await assertImports({ ...endpoint, ...password, INSECURE_TLS: "true" });
-        fs.writeFileSync(path.join(certs, "other.pem"), settings.tls.cert);
+        fs.writeFileSync(path.join(certs, "own.pem"), settings.tls.cert);
+        await assertImports({ ...endpoint, ...password, IMPORTER_CERT_DIR: certs });
+        fs.writeFileSync(path.join(certs, "own.pem"), authority.issue("IP:127.0.0.1").cert);
         for (const given of [{}, { IMPORTER_CERT_DIR: certs }]) {
           await assertFails(
             { ...endpoint, ...password, ...given },

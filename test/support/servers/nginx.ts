@@ -28,6 +28,7 @@ export async function withNginx<T>(
   { directives = "", listen = "", zone = "" }: NginxSettings,
   use: (nginx: Nginx) => Promise<T>,
 ): Promise<T> {
+  backdate(folder);
   const state = fs.mkdtempSync(path.join(folder, ".nginx-"));
   const log = path.join(state, "access.log");
   const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(
@@ -52,6 +53,15 @@ export async function withNginx<T>(
     });
   } finally {
     fs.rmSync(state, { recursive: true, force: true });
+  }
+}
+
+/** decant waits for a file that was just written, and requests it once more. */
+function backdate(folder: string): void {
+  const earlier = new Date(Date.now() - 120_000);
+  for (const entry of fs.readdirSync(folder, { withFileTypes: true })) {
+    const file = path.join(folder, entry.name);
+    if (entry.isFile() && fs.statSync(file).mtime > earlier) fs.utimesSync(file, earlier, earlier);
   }
 }
 
