@@ -20,8 +20,8 @@ export function resumeKey({ source }: Context, state: StateOf<"stream" | "random
     image.format,
     image.virtualSize,
     ...(source.revision === undefined ? [] : [source.revision]),
-    // Up to 0.3.0 a dynamic VHD was read without its bitmaps, so the data of such a run may be wrong.
-    ...(image.wholeBlocks === undefined ? [] : ["bitmaps"]),
+    // Up to 0.3.0 a dynamic VHD was read without its bitmaps, so what such a run kept of one of Xen's may be wrong.
+    ...(image.features.includes("creator tap") ? ["bitmaps"] : []),
   ];
   return createHash("sha256").update(JSON.stringify(facts)).update(unwrapped.head).digest("hex");
 }
