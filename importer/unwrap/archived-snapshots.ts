@@ -80,8 +80,10 @@ function parseHead<T>(parsing: Parsing<T>, head: Uint8Array, unknown?: T): T | u
     let step = parsing.next();
     while (step.done !== true) {
       const { offset, length, shortAtEnd } = step.value;
-      if (offset + length > head.length && (shortAtEnd !== true || head.length === HEAD_LENGTH)) return unknown;
-      step = parsing.next(head.subarray(offset, offset + length));
+      if (offset >= head.length) return unknown;
+      // VirtualBox may reserve 100 KiB for a descriptor, and leaves the rest of that zero.
+      const bytes = head.subarray(offset, offset + length);
+      step = parsing.next(shortAtEnd === true ? bytes : Buffer.concat([bytes], length));
     }
     return step.value;
   } catch (error) {

@@ -403,6 +403,10 @@ describe("a VirtualBox snapshot", () => {
       await convert(top, raw, follow);
       assert.ok(fs.readFileSync(raw).equals(Buffer.alloc(MIB, 1).fill(2, 0, 65_536)));
       assert.deepEqual(await warningsOf(base), ["SOURCE_HAS_SNAPSHOT"]);
+      // The descriptor's size in sectors.
+      edit(top, (bytes) => bytes.writeUInt32LE(200, 36));
+      execFileSync("tar", ["cf", raw, "-C", folder, "vm.vmdk", path.basename(top)]);
+      assert.equal((await convert(raw, "null:", { member: "vm.vmdk" })).warnings[0]?.code, "SOURCE_HAS_SNAPSHOT");
     }),
   );
 });
