@@ -13,11 +13,14 @@ import { checksumOptions } from "./options/checksum-option.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
 import {
   exitCodesHelp,
+  followDirOption,
   followOption,
   forceShareOption,
   formatOption,
+  joinOption,
   memberOption,
   memoryLimitOption,
+  noJoinOption,
   snapshotOption,
   threadsOption,
 } from "./options/image-options.ts";
@@ -73,6 +76,9 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .addOption(snapshotOption())
     .option("--no-unwrap", "keep compression and archives, for a raw disk that begins like one")
     .addOption(followOption())
+    .addOption(followDirOption())
+    .addOption(joinOption())
+    .addOption(noJoinOption())
     .option(
       "--overlay <source>",
       "apply a qcow2 overlay, such as an incremental backup; repeat it for several, oldest first",
@@ -121,7 +127,9 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     ...flags
   } = command.opts<ConvertFlags>();
   const checksums = checksumOptions(checksum);
-  const display = progressDisplay((quiet || (json && !p)) && progress === "auto" ? "none" : progress, io);
+  // A bar would be drawn over the lines of --verbose.
+  const automatic = quiet || (json && !p) ? "none" : flags.verbose === true ? "plain" : "auto";
+  const display = progressDisplay(progress === "auto" ? automatic : progress, io);
   const options = {
     ...libraryOptions(flags, io),
     ...checksums,

@@ -11,11 +11,14 @@ import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts"
 import { addConnectionOptions, libraryOptions } from "./options/connection-options.ts";
 import {
   exitCodesHelp,
+  followDirOption,
   followOption,
   forceShareOption,
   formatOption,
+  joinOption,
   memberOption,
   memoryLimitOption,
+  noJoinOption,
   outputOption,
   snapshotOption,
 } from "./options/image-options.ts";
@@ -36,6 +39,9 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .addOption(memberOption())
     .addOption(snapshotOption())
     .addOption(followOption())
+    .addOption(followDirOption())
+    .addOption(joinOption())
+    .addOption(noJoinOption())
     .addOption(forceShareOption())
     .addOption(memoryLimitOption())
     .addOption(outputOption())

@@ -14,11 +14,14 @@ import { drawMap } from "./output/draw-map.ts";
 import { checkOutputFile, writeOutputFile } from "./output/output-file.ts";
 import {
   exitCodesHelp,
+  followDirOption,
   followOption,
   forceShareOption,
   formatOption,
+  joinOption,
   memberOption,
   memoryLimitOption,
+  noJoinOption,
   outputOption,
   snapshotOption,
 } from "./options/image-options.ts";
@@ -41,6 +44,9 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .addOption(memberOption())
     .addOption(snapshotOption())
     .addOption(followOption())
+    .addOption(followDirOption())
+    .addOption(joinOption())
+    .addOption(noJoinOption())
     .addOption(forceShareOption())
     .addOption(memoryLimitOption())
     .addOption(outputOption());

@@ -38,6 +38,21 @@ export function followOption(): Option {
   );
 }
 
+export function followDirOption(): Option {
+  return new Option(
+    "--follow-dir <dir>",
+    "like --follow, and also allow files in and below this directory; may be repeated",
+  ).argParser((folder, earlier: readonly string[] | undefined) => [...(earlier ?? []), folder]);
+}
+
+export function joinOption(): Option {
+  return new Option("--join", "join the source with the numbered files after it, whatever they hold");
+}
+
+export function noJoinOption(): Option {
+  return new Option("--no-join", "never take numbered files for pieces of the source");
+}
+
 export function forceShareOption(): Option {
   return new Option(
     "-U, --force-share",

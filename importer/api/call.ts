@@ -1,6 +1,7 @@
 /**
  * What all API functions share: validated options, cancellation, and the opening and cleanup of sources.
  */
+import fs from "node:fs";
 import { fileURLToPath } from "node:url";
 import type { DecodeOptions } from "../../formats/codecs/codec.ts";
 import type { Warning } from "../../formats/disk-format.ts";
@@ -59,6 +60,9 @@ export class Call {
   readonly decoding: DecodeOptions;
   /** Warnings about the settings, such as a world-readable netrc file. */
   readonly warnings: Warning[] = [];
+  /** Whether the files that a local image names are read, and from which further directories. */
+  readonly follows: boolean;
+  readonly followDirs: readonly string[];
   readonly env: Environment;
   readonly #http: HttpOptions;
   readonly #target: string | undefined;
@@ -69,6 +73,10 @@ export class Call {
     checkOptions(options, rules);
     throwIfInterrupted(options.signal);
     this.options = options;
+    this.followDirs = [options.followDir ?? []].flat();
+    this.follows = options.follow ?? this.followDirs.length > 0;
+    const invalid = this.followDirs.find((folder) => folder === "" || !fs.existsSync(`${folder}/`));
+    if (invalid !== undefined) throw new UsageError(`--follow-dir ${invalid} is not a directory`);
     this.resources = resources;
     this.#target = target;
     // A dependent signal adds no listener to the caller's, which many calls may share.
@@ -79,12 +87,21 @@ export class Call {
     this.decoding = { decoders: decoderChoice(this.env), memoryLimit: options.memoryLimit ?? memoryLimit() };
   }
 
+  get clientCertificate(): HttpOptions["clientCertificate"] {
+    return this.#http.clientCertificate;
+  }
+
   get isReconnecting(): boolean {
     return isReconnecting(this.#http.outage);
   }
 
   get waitingFor(): string | undefined {
     return this.#http.outage?.waitingFor;
+  }
+
+  /** For any image but the first, to which alone `join: true` applies. */
+  get withoutJoin(): Pick<ImageOptions, "join"> {
+    return { join: this.options.join === undefined ? undefined : false };
   }
 
   cancel(): void {
@@ -94,7 +111,7 @@ export class Call {
   /** The source is closed with the call's resources. */
   async open(
     pending: PendingSource,
-    overrides: Partial<HttpOptions> & Pick<ImageOptions, "service"> = {},
+    overrides: Partial<HttpOptions> & Pick<ImageOptions, "service" | "join"> = {},
     locking: Locking = this.options.forceShare === true ? "share" : "lock",
   ): Promise<Source> {
     if (this.options.snapshot !== undefined && !isVirtualMachine(pending)) {
@@ -102,14 +119,14 @@ export class Call {
         remedy: "decant reads only an image's current state; qemu-img convert -l extracts a snapshot.",
       });
     }
-    if (typeof pending !== "string") return pending;
-    const { service, ...http } = { service: this.options.service, ...overrides };
+    const { service, join, ...http } = { service: this.options.service, join: this.options.join, ...overrides };
+    if (typeof pending !== "string") return await this.#withSiblings(pending, join);
     const type = sourceTypeOf(pending, service);
     const common = await this.#sourceOptions(pending, type);
     const options = { ...common, http: { ...common.http, ...http }, locks: new SourceLocks(locking) };
     const source = await orInterrupted(openSource(pending, options, type), this.signal, (late) => late.close());
     this.resources.use(source);
-    return this.options.follow === true ? await this.#withSiblings(source) : source;
+    return await this.#withSiblings(source, join);
   }
 
   /** Undefined unless the source is a virtual machine. */
@@ -135,14 +152,18 @@ export class Call {
   }
 
   /** An OVF descriptor or a first piece stands for several files. */
-  async #withSiblings(source: Source): Promise<Source> {
+  async #withSiblings(source: Source, join: boolean | undefined): Promise<Source> {
     const { path, file } = source;
-    if (path?.isWellFormed() !== true || file === undefined) return source;
-    const options = { resources: this.resources, target: this.#target, member: this.options.member };
-    const { openOvfFiles } = await import("../sources/ovf-files.ts");
-    const { joinPieces } = await import("../sources/numbered-pieces.ts");
-    return (
-      (await openOvfFiles(source, path, file, options)) ?? (await joinPieces(source, path, file, options)) ?? source
-    );
+    if (path?.isWellFormed() !== true || file === undefined) {
+      if (join === true) throw new UsageError(`--join needs local files, which ${source.name} is not`);
+      return source;
+    }
+    const { resources, follows, followDirs: folders } = this;
+    const options = { resources, target: this.#target, folders, member: this.options.member, join };
+    const described = follows
+      ? await (await import("../sources/ovf-files.ts")).openOvfFiles(source, path, file, options)
+      : undefined;
+    if (described !== undefined || !(join ?? follows)) return described ?? source;
+    return (await (await import("../sources/numbered-pieces.ts")).joinPieces(source, path, file, options)) ?? source;
   }
 }

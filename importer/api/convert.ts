@@ -26,9 +26,10 @@ import { defaultThreads } from "./defaults.ts";
 import { parseQuantity } from "./size.ts";
 import { stagesOf } from "./stages.ts";
 import type { ConvertOptions, ConvertResult, ImageSource } from "./types.ts";
+import { refuseEncryptedExtent } from "../unwrap/encrypted-extent.ts";
 
 const PROGRESS_INTERVAL_MS = 100;
-const JOIN_PIECES = "If the numbered files beside it are its other pieces, use --follow to join them.";
+const JOIN_PIECES = "If the numbered files beside it are its other pieces, use --join, else --no-join.";
 const NOT_RAW_SUFFIX = /\.(?:qcow2?|qed|vmdk|vdi|vhdx?|vpc|ova|gz|xz|zst|bz2|lz4|lzma|zip|7z|tar)$/i;
 
 /**
@@ -62,10 +63,12 @@ export async function convert(
   // With a checksum, a redirect from https to http is safe.
   const open = (): Promise<Source> => call.open(pending, { allowsDowngrade: runOptions.checksum !== undefined });
   const opened = await open();
-  const isPiece = options.follow !== true && opened.path !== undefined && (await mayBePiece(opened.path));
+  if (opened.path !== undefined && options.format === undefined) await refuseEncryptedExtent(opened.path);
+  const isPiece =
+    !call.follows && options.join === undefined && opened.path !== undefined && (await mayBePiece(opened.path));
   if (isPiece)
     call.warnings.push({ code: "SOURCE_MAY_BE_PIECE", message: `only ${opened.name} was read. ${JOIN_PIECES}` });
-  if (opened.path !== undefined) call.warnings.push(...(await newerSnapshotWarnings(opened.path)));
+  if (opened.path !== undefined) call.warnings.push(...(await newerSnapshotWarnings(opened.path, overlays.length > 0)));
   const endpoints = openEndpoints(opened, targetName, options, call);
   if (
     options.resume === true &&
@@ -168,14 +171,18 @@ async function runWithProgress(
   return report;
 }
 
-function toRunOptions(targetName: string, options: ConvertOptions, { decoding, warnings }: Call): RunOptions {
+function toRunOptions(
+  targetName: string,
+  options: ConvertOptions,
+  { decoding, warnings, follows, followDirs }: Call,
+): RunOptions {
   if (options.reflink === true && (options.preallocate ?? "off") !== "off") {
     throw new UsageError("--reflink and --preallocate are mutually exclusive: shared blocks cannot be preallocated");
   }
   if (options.checksum !== undefined && options.checksumFile !== undefined) {
     throw new UsageError('the options "checksum" and "checksumFile" are mutually exclusive');
   }
-  if (options.follow === true && (options.checksum ?? options.checksumFile) !== undefined) {
+  if (follows && (options.checksum ?? options.checksumFile) !== undefined) {
     throw new UsageError("--follow and --checksum are mutually exclusive: one checksum cannot cover several files");
   }
   if (options.unwrap === false && options.member !== undefined) {
@@ -200,7 +207,8 @@ function toRunOptions(targetName: string, options: ConvertOptions, { decoding, w
     member: options.member,
     archives: true,
     unwrap: options.unwrap,
-    follow: options.follow === true,
+    follow: follows,
+    followDirs,
     checksum: options.checksum === undefined ? undefined : parseChecksum(withAlgorithm(options.checksum)),
     verify: options.verify === true,
     digest: options.digest === true,

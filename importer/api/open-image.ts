@@ -26,13 +26,16 @@ export interface OpenedImage extends ImageFile {
 }
 
 /** @throws FormatError, SourceError */
-export async function unwrapImage({ options, decoding, resources }: Call, source: Source): Promise<Unwrapped> {
+export async function unwrapImage(
+  { options, decoding, resources, follows, followDirs }: Call,
+  source: Source,
+): Promise<Unwrapped> {
   const unwrapped = await unwrapSource(source, {
     ...decoding,
     format: options.format,
     ...wantedWithin(source.selectedBy, options.member),
     archives: true,
-    follow: options.follow === true ? { resources } : undefined,
+    follow: follows ? { resources, folders: followDirs } : undefined,
     resources,
     inOrder: false,
     asOneStream: false,
@@ -46,8 +49,8 @@ export async function unwrapImage({ options, decoding, resources }: Call, source
  * Opens it with random access: a stream is first unwrapped into a temporary file.
  * @throws FormatError, SourceError
  */
-export async function openImage(call: Call, pending: PendingSource): Promise<OpenedImage> {
-  const source = await call.open(pending);
+export async function openImage(call: Call, pending: PendingSource, isFirst = true): Promise<OpenedImage> {
+  const source = await call.open(pending, isFirst ? {} : call.withoutJoin);
   const unwrapped = await unwrapImage(call, source);
   const file = unwrapped.file === undefined ? await temporaryCopy(call, unwrapped.stream) : unwrapped.file;
   // The end of a stream may show that it is a fixed VHD.

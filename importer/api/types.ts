@@ -26,6 +26,10 @@ export type CommonOptions = Optional<{
   architecture: string;
   /** Files or directories of CA certificates to trust in addition to the system's. */
   cacert: string | readonly string[];
+  /** A PEM file with a client certificate and its chain, shown only to the named host. */
+  cert: string;
+  /** A PEM file with its private key. Default: `cert`. */
+  key: string;
   /** The SHA-1 or SHA-256 thumbprint of a `vi://` server's certificate, which then needs no CA. */
   thumbprint: string;
   /** Skips TLS certificate verification. */
@@ -38,6 +42,10 @@ export type CommonOptions = Optional<{
   limitRate: number;
   /** Reads the parents or extents of a local image, from its own directory. */
   follow: boolean;
+  /** Further directories in and below which those may lie. Implies `follow`. */
+  followDir: string | readonly string[];
+  /** Whether the source is the first of several numbered pieces. Default: with `follow` their content decides, else no. */
+  join: boolean;
   /** Reads a local image even if QEMU has it open for writing, and takes no lock on it. */
   forceShare: boolean;
   /** The largest dictionary or window that a decoder may allocate. Default: 512 MiB, or 40 % of the memory if less. */

@@ -19,16 +19,13 @@ import { mayExpire } from "./signed-url.ts";
 /** A shorter file arrives on its first GET before range requests would pay off. */
 const MIN_LENGTH_FOR_RANGES = 4 * MIB;
 
-const FRESH_MS = 10_000;
-
 export class Download {
   readonly file: RemoteFile;
+  readonly openedMs: number;
   /** Whether the image depends on range requests, so that a single GET may succeed where they fail. */
   usesRanges = false;
   /** The first range requests failed, but only with a transient error. */
   mayHaveRanges = false;
-  /** Range requests failed in an earlier attempt, so the first GET is never closed in their favour. */
-  isOneStream = false;
   readonly #first: ResumingReader;
   #connections: Connections | undefined;
   #downloader: Downloader | undefined;
@@ -37,6 +34,7 @@ export class Download {
   constructor(first: ResumingReader) {
     this.#first = first;
     this.file = first.file;
+    this.openedMs = first.file.client.clock.now();
   }
 
   /** The size is known, there is a validator, and the server does not deny ranges. No range has been tried yet. */
@@ -57,10 +55,10 @@ export class Download {
     return this.isPartial || !mayExpire(location.first, this.#size, client.clock.now());
   }
 
-  /** Last-Modified is so recent that the file may still be being written. */
-  get isFresh(): boolean {
-    const { representation, startedMs } = this.file;
-    return startedMs - Date.parse(representation.lastModified ?? "") < FRESH_MS;
+  /** The file's age at the first response; undefined without a date. */
+  get ageMs(): number | undefined {
+    const ageMs = this.file.startedMs - Date.parse(this.file.representation.lastModified ?? "");
+    return Number.isNaN(ageMs) ? undefined : ageMs;
   }
 
   /** Time spent waiting for data that is read by random access. */
@@ -136,10 +134,14 @@ export class Download {
   /**
    * Random access beside the stream, for an index at the end. The caller must compare what it reads with the stream.
    * @param need if `optional`, it needs a validator; only if `required` may a read give up the first GET
+   * @param isOneStream ranges failed in an earlier attempt, so `preferred` never becomes `required`
    * @returns undefined if the server has no ranges, or refuses them for good and they are only `preferred`
    * @throws SourceError
    */
-  async openRandomAccess(need: "required" | "preferred" | "optional"): Promise<RandomAccess | undefined> {
+  async openRandomAccess(
+    need: "required" | "preferred" | "optional",
+    isOneStream = false,
+  ): Promise<RandomAccess | undefined> {
     if (this.#size === 0 || this.file.representation.ranges === "none") return undefined;
     if (need === "optional" && !this.hasRanges) return undefined;
     // An index that is needed is covered by the archive's checksums, and servers behind a balancer may differ in their validators.
@@ -158,7 +160,7 @@ export class Download {
       if (!(error instanceof SourceError)) throw error;
       if (error.context.rangeIgnored === true) return undefined;
       if (need !== "preferred") throw error;
-      if (error.context.transient !== true || this.isOneStream) return undefined;
+      if (error.context.transient !== true || isOneStream) return undefined;
       this.usesRanges = true;
       return await this.openRandomAccess("required");
     }

@@ -6,7 +6,7 @@
  */
 import type { ByteStream } from "../../formats/byte-stream.ts";
 import { generatedStream } from "../../formats/codecs/generated-stream.ts";
-import { Interrupted, UsageError } from "../errors.ts";
+import { Interrupted, SourceError, UsageError } from "../errors.ts";
 import { Agents } from "./connection/agents.ts";
 import { authorizerFor } from "./request/authorization.ts";
 import type { Authorizer, Method } from "./request/authorization.ts";
@@ -28,6 +28,9 @@ import { checkHeaders, requestHeaders } from "./request/request-headers.ts";
 import { forgetSpelling, hasOwnSpelling } from "./request/request-target.ts";
 import { MAX_ATTEMPTS, retryDelayMs } from "./timing/retry-delay.ts";
 import { StallWatch } from "./timing/stall.ts";
+import { trace } from "../system/trace.ts";
+import { reasonOf } from "./redact.ts";
+import { shownUrl, traceRequest, traceResponse } from "./trace-exchange.ts";
 
 export interface GetRequest {
   /** Added to the headers of the options, and sent to every origin. */
@@ -74,6 +77,8 @@ export class HttpClient {
   readonly options: HttpOptions;
   readonly clock: Clock;
   readonly #agents: Agents;
+  /** For hosts that a redirect leads to, which get no client certificate. */
+  readonly #otherAgents: Agents;
   readonly #bulk = new BulkTransport();
   readonly #authorizer: Authorizer;
   readonly #throttle: Throttle | undefined;
@@ -87,14 +92,15 @@ export class HttpClient {
     this.options = options;
     this.clock = clock;
     this.#authorizer = authorizer;
-    this.#agents = new Agents(options);
+    this.#agents = new Agents(options, options.clientCertificate);
+    this.#otherAgents = new Agents(options);
     this.#throttle = throttleOf(options, clock);
     checkHeaders(options);
   }
 
   /** Skipped certificates. The list is complete after the first request. */
   get warnings(): readonly string[] {
-    return this.#agents.warnings;
+    return [...new Set([...this.#agents.warnings, ...this.#otherAgents.warnings])];
   }
 
   /**
@@ -121,7 +127,7 @@ export class HttpClient {
       const limitMs = outcome.error.context.status === 429 ? 0 : (outage?.limitMs ?? 0);
       const isExhausted = attempt >= MAX_ATTEMPTS && Number(this.clock.ticks() - started) / 1e6 >= limitMs;
       if (outcome.error.context.transient !== true || !repeats || isExhausted) throw outcome.error;
-      await this.wait(attempt, outcome.retryAfterMs, signal);
+      await this.wait(attempt, outcome.error.context.retryAfterMs, signal);
       outcome = await this.#try(location, request, signal, attempt + 1);
     }
     return outcome;
@@ -129,13 +135,16 @@ export class HttpClient {
 
   /** Backs off after a failed attempt. `attempt` starts at 1. */
   async wait(attempt: number, retryAfterMs?: number, signal: AbortSignal = this.#closing.signal): Promise<void> {
-    await pause(retryDelayMs(attempt, this.clock.random(), retryAfterMs), this.clock, signal);
+    const delayMs = retryDelayMs(attempt, this.clock.random(), retryAfterMs);
+    trace(`retry ${attempt} in ${delayMs} ms`);
+    await pause(delayMs, this.clock, signal);
   }
 
   /** Ends all requests. */
   close(): void {
     this.#closing.abort();
     this.#agents.close();
+    this.#otherAgents.close();
     this.#bulk.close();
   }
 
@@ -148,16 +157,34 @@ export class HttpClient {
   ): Promise<HttpResponse | Failure> {
     // Read before the request, since concurrent requests renew the same location.
     const { hop, isPinned } = location;
+    if (!isPinned) return await this.#tryMirrors(location, hop, request, signal);
     const outcome = await this.#follow(location, hop, request, signal);
-    if (
-      !("error" in outcome) ||
-      !isPinned ||
-      (outcome.error.context.transient === true && attempt < ATTEMPTS_AT_PINNED_URL)
-    )
+    if (!("error" in outcome) || (outcome.error.context.transient === true && attempt < ATTEMPTS_AT_PINNED_URL))
       return outcome;
-    const renewed = await this.#follow(location, { url: location.first, isTrusted: true }, request, signal);
+    const renewed = await this.#tryMirrors(location, { url: location.first, isTrusted: true }, request, signal);
     // The original URL may be single-use, while its target can still recover.
     return "error" in renewed && outcome.error.context.transient === true ? outcome : renewed;
+  }
+
+  /** A redirector may pick another mirror when it is asked again. `send` retries the failures that need a pause. */
+  async #tryMirrors(
+    location: SourceLocation,
+    start: Hop,
+    request: SendRequest,
+    signal: AbortSignal,
+  ): Promise<HttpResponse | Failure> {
+    let ofMirror: Failure | undefined;
+    for (let attempt = 1; ; attempt++) {
+      const outcome = await this.#follow(location, start, request, signal);
+      if (!("error" in outcome) || outcome.error.context.transient === true) return outcome;
+      const { mirror, status } = outcome.error.context;
+      // A single-use URL must not hide the first failure.
+      if (mirror === undefined) return ofMirror ?? outcome;
+      // Repeating a wrong password can lock an account.
+      if (attempt === MAX_ATTEMPTS || request.policy === "optional" || status === 401 || status === 407) return outcome;
+      trace(`retry ${attempt}: the mirror ${mirror} failed, and another may be offered`);
+      ofMirror = outcome;
+    }
   }
 
   /** Sends one request and follows its redirects. A URL is pinned only after an accepted response. */
@@ -171,7 +198,7 @@ export class HttpClient {
     for (;;) {
       const hop = hops.at(-1);
       if (hop === undefined) throw new Error("no URL to request");
-      const outcome = await this.#requestAsSpelled(location, hop, request, signal);
+      const outcome = await this.#requestAsSpelled(location, hop, request, signal).catch(asOutage);
       if ("error" in outcome) return outcome;
       const isAnswer = !isRedirect(outcome.status) || request.statuses.includes(outcome.status);
       if (isAnswer || request.method === "POST" || location.isSecret) {
@@ -180,13 +207,16 @@ export class HttpClient {
           return outcome;
         }
         outcome.body.close();
-        return statusFailure(outcome, location, this.clock.now(), this.options.asRegistry === true);
+        const { asRegistry, proxies } = this.options;
+        return statusFailure(outcome, location.copy(hop), this.clock.now(), asRegistry, proxyFor(hop.url, proxies));
       }
       outcome.body.close();
       const cookies = location.cookies.headerFor(hop.url);
       location.cookies.store(hop.url, outcome.headers.get("set-cookie"));
       const hasNewCookie = location.cookies.headerFor(hop.url) !== cookies;
-      hops.push(nextHop(hops, outcome.headers.get("location"), { ...this.options, hasNewCookie }));
+      const next = nextHop(hops, outcome.headers.get("location"), { ...this.options, hasNewCookie });
+      trace(`redirect to ${shownUrl(next.url)}${next.isTrusted ? "" : ", without credentials"}`);
+      hops.push(next);
     }
   }
 
@@ -214,8 +244,9 @@ export class HttpClient {
   ): Promise<HttpResponse | Failure> {
     const outcome = await this.#requestOnce(location, hop, request, signal);
     if ("error" in outcome || outcome.status !== 401 || !hop.isTrusted || location.auth !== undefined) return outcome;
-    if ((await this.#authorizer.refused?.(outcome.headers.get("www-authenticate") ?? undefined)) !== true)
-      return outcome;
+    const renewal = this.#authorizer.refused?.(outcome.headers.get("www-authenticate") ?? undefined);
+    renewal?.catch(() => outcome.body.close());
+    if ((await renewal) !== true) return outcome;
     outcome.body.close();
     return await this.#requestOnce(location, hop, request, signal);
   }
@@ -232,14 +263,18 @@ export class HttpClient {
       hop,
       request,
     );
+    const [reached, proxy] = [location.copy(hop), proxyFor(hop.url, this.options.proxies)];
+    const number = traceRequest(request, reached, proxy);
     const watch = new StallWatch(
       Math.min(this.options.stallMs, request.policy === "optional" ? OPTIONAL_STALL_MS : Infinity),
       signal,
     );
     watch.start();
     try {
-      const response = await this.#exchange(hop.url, request, headers, watch.signal);
+      const agents = hop.url.hostname === location.first.hostname ? this.#agents : this.#otherAgents;
+      const response = await this.#exchange(agents, hop.url, request, headers, watch.signal);
       watch.stop();
+      traceResponse(number, response.status, response.headers);
       const body = new BodyReader(response.body, watch, this.#throttle);
       return { status: response.status, headers: response.headers, body };
     } catch (error) {
@@ -247,19 +282,25 @@ export class HttpClient {
       watch.abort();
       if (error instanceof UsageError) throw error;
       if (signal.aborted) throw new Interrupted();
-      return stalled
-        ? stallFailure(location, limitMs)
-        : connectionFailure(error, location, proxyFor(hop.url, this.options.proxies));
+      const failure = stalled ? stallFailure(reached, limitMs, proxy) : connectionFailure(error, reached, proxy);
+      trace(`#${number} failed: ${stalled ? "timed out" : reasonOf(error)}`);
+      return failure;
     }
   }
 
-  async #exchange(url: URL, request: SendRequest, headers: [string, string][], signal: AbortSignal): Promise<Response> {
-    if (request.isBulk === true) return await this.#bulk.get({ ...this.#agents.routeTo(url), headers, signal });
+  async #exchange(
+    agents: Agents,
+    url: URL,
+    request: SendRequest,
+    headers: [string, string][],
+    signal: AbortSignal,
+  ): Promise<Response> {
+    if (request.isBulk === true) return await this.#bulk.get({ ...agents.routeTo(url), headers, signal });
     const { default: fetch } = await import("node-fetch");
     // Given a body and an aborted signal, node-fetch emits an error that nothing handles.
     signal.throwIfAborted();
     const response = await fetch(url, {
-      agent: this.#agents.for(url),
+      agent: agents.for(url),
       method: request.method,
       body: request.body ?? null,
       headers,
@@ -271,6 +312,12 @@ export class HttpClient {
     const body = generatedStream(response.body as AsyncIterable<Buffer>, { close: () => undefined });
     return { status: response.status, headers: response.headers, body };
   }
+}
+
+/** A token service that is down is waited for like the server itself. */
+function asOutage(error: unknown): Failure {
+  if (error instanceof SourceError && error.context.transient === true) return { error };
+  throw error;
 }
 
 function throttleOf({ rateLimit }: HttpOptions, clock: Clock): Throttle | undefined {
