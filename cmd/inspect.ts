@@ -66,6 +66,7 @@ function text(inspection: Inspection): string {
     ["format", inspection.format ?? "unknown"],
     ["virtual size", inspection.virtualSize === null ? unknownSize(inspection) : bytes(inspection.virtualSize)],
     ["stored size", inspection.storedSize === null ? "unknown" : bytes(inspection.storedSize)],
+    ["firmware", inspection.firmware],
     ...inspection.features.map((feature, i): [string, string] => [i === 0 ? "features" : "", feature]),
     ...(inspection.chain ?? []).map(({ file, format, virtualSize }, i): [string, string] => [
       i === 0 ? "chain" : "",

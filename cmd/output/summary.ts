@@ -27,6 +27,7 @@ export function summaryText(result: ConvertResult, maxRssBytes: number): string 
       `  the connection was interrupted and resumed ${result.resumes === 1 ? "once" : `${result.resumes} times`}`,
     );
   }
+  if (result.firmware !== "unknown") lines.push(`  firmware: ${result.firmware}`);
   for (const { code, message } of result.notes) lines.push(`  note: ${message} [${code}]`);
   for (const { code, message } of result.warnings) lines.push(`  warning: ${message} [${code}]`);
   return `${lines.join("\n")}\n`;

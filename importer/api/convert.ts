@@ -98,6 +98,7 @@ export async function convert(
     format: report.format,
     virtualSize: report.virtualSize,
     size: report.size,
+    firmware: report.firmware,
     bytesRead: report.bytesRead,
     bytesWritten: report.bytesWritten,
     ...(report.totals.bytesShared === 0 ? {} : { bytesShared: report.totals.bytesShared }),

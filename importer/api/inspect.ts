@@ -3,10 +3,14 @@
  */
 import type { DiskImage, Warning } from "../../formats/disk-format.ts";
 import { FormatError } from "../../formats/errors.ts";
+import type { Firmware } from "../../formats/firmware.ts";
+import { TABLE_LENGTH, firmwareOf } from "../../formats/firmware.ts";
 import { errorText } from "../contract/outcome.ts";
+import { readDiskHead } from "../engine/disk-head.ts";
 import { StreamCopier } from "../engine/stream/copy-stream.ts";
 import { Slab } from "../engine/jobs/slab.ts";
 import { spillInto } from "../engine/stream/spill-file.ts";
+import { SourceError } from "../errors.ts";
 import { driveParser } from "../io/drive-parser.ts";
 import type { DiskList, Source } from "../sources/source.ts";
 import { orInterrupted } from "../system/or-interrupted.ts";
@@ -44,18 +48,29 @@ async function inspectSource(call: Call, source: Source): Promise<Inspection> {
   let unwrapped: Unwrapped | undefined;
   try {
     unwrapped = await unwrapImage(call, source);
-    return describe(source, unwrapped, await readHeaders(unwrapped), null, call.warnings);
+    return describe(source, unwrapped, await readHeaders(unwrapped, call), null, call.warnings);
   } catch (error) {
     if (!(error instanceof FormatError)) throw error;
-    return describe(source, unwrapped, undefined, { code: error.code, message: errorText(error) }, call.warnings);
+    return describe(source, unwrapped, {}, { code: error.code, message: errorText(error) }, call.warnings);
   }
 }
 
-async function readHeaders({ file, stream, format }: Unwrapped): Promise<DiskImage> {
-  if (file !== undefined) return await driveParser(format.open(file.size), file);
-  return await new StreamCopier(stream, new Slab(SLOTS), async () => spillInto(undefined)).drive(
-    format.open(undefined),
-  );
+interface Headers {
+  readonly image: DiskImage;
+  readonly firmware: Firmware;
+}
+
+async function readHeaders({ file, stream, format }: Unwrapped, { decoding }: Call): Promise<Headers> {
+  const from = file === undefined ? new StreamCopier(stream, new Slab(SLOTS), async () => spillInto(undefined)) : file;
+  const opening = format.open(file?.size);
+  const image = await (from instanceof StreamCopier ? from.drive(opening) : driveParser(opening, from));
+  try {
+    return { image, firmware: firmwareOf(await readDiskHead(image, from, TABLE_LENGTH, decoding.decoders)) };
+  } catch (error) {
+    // The headers alone decide whether an image is refused.
+    if (error instanceof FormatError || error instanceof SourceError) return { image, firmware: "unknown" };
+    throw error;
+  }
 }
 
 function describeMachine(
@@ -68,6 +83,7 @@ function describeMachine(
     format,
     virtualSize: disks.length === 1 ? (disks[0]?.virtualSize ?? null) : null,
     storedSize: null,
+    firmware: "unknown",
     features: [],
     disks,
     warnings: [...connectionWarnings, ...warnings],
@@ -78,7 +94,7 @@ function describeMachine(
 function describe(
   source: Source,
   unwrapped: Unwrapped | undefined,
-  image: DiskImage | undefined,
+  { image, firmware = "unknown" }: Partial<Headers>,
   refused: Inspection["refused"],
   connectionWarnings: readonly Warning[],
 ): Inspection {
@@ -88,6 +104,7 @@ function describe(
     format: unwrapped?.format.name ?? null,
     virtualSize: image?.virtualSize ?? null,
     storedSize: source.size ?? null,
+    firmware,
     features: image?.features ?? [],
     ...(unwrapped?.chain && { chain: unwrapped.chain }),
     warnings: [...connectionWarnings, ...(source.warnings?.() ?? []), ...(image?.warnings ?? [])],

@@ -3,9 +3,10 @@
  */
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import type { FormatErrorCode } from "../../formats/errors.ts";
+import type { Firmware } from "../../formats/firmware.ts";
 import type { Phase, PhaseRecord, Progress } from "../phases.ts";
 
-export type { Phase, PhaseRecord, Progress, Warning };
+export type { Firmware, Phase, PhaseRecord, Progress, Warning };
 
 /** A path or URL as on the command line, or a Node.js or web stream, which the call consumes and closes. */
 export type ImageSource = string | URL | AsyncIterable<Uint8Array>;
@@ -123,6 +124,8 @@ export interface ConvertResult {
   readonly virtualSize: number;
   /** Size of the disk that was written. */
   readonly size: number;
+  /** What the partition table suggests; `unknown` for the target `null:`. */
+  readonly firmware: Firmware;
   readonly bytesRead: number;
   readonly bytesWritten: number;
   /** The part of `bytesWritten` that was reflinked; absent if none was. */
@@ -166,6 +169,8 @@ export interface Inspection {
   readonly virtualSize: number | null;
   /** Length of the source as it is stored. */
   readonly storedSize: number | null;
+  /** What the partition table suggests. */
+  readonly firmware: Firmware;
   readonly features: readonly string[];
   /** Only with `follow`, of an image that has a parent: the image itself first, and its base last. */
   readonly chain?: readonly { readonly file: string; readonly format: string; readonly virtualSize: number }[];

@@ -2,6 +2,7 @@
  * The report of a finished run.
  */
 import type { Warning } from "../../formats/disk-format.ts";
+import type { Firmware } from "../../formats/firmware.ts";
 import type { Totals } from "../engine/threads/counters.ts";
 import type { PhaseRecord } from "../phases.ts";
 import type { Context } from "./state.ts";
@@ -16,6 +17,7 @@ export interface Report {
   readonly virtualSize: number;
   /** After growing. */
   readonly size: number;
+  readonly firmware: Firmware;
   /** Bytes taken from the source. */
   readonly bytesRead: number;
   readonly bytesWritten: number;
@@ -52,6 +54,7 @@ export type Completion = Pick<
   | "warnings"
   | "notes"
   | "size"
+  | "firmware"
   | "totals"
   | "flushMs"
   | "digest"

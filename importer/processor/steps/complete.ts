@@ -2,9 +2,12 @@
  * Complete: verifies the source's checksum, flushes the target, reads it back if requested, and commits it.
  */
 import { performance } from "node:perf_hooks";
+import type { Firmware } from "../../../formats/firmware.ts";
+import { TABLE_LENGTH, firmwareOf } from "../../../formats/firmware.ts";
 import { Counters } from "../../engine/threads/counters.ts";
 import { throwIfInterrupted } from "../../system/or-interrupted.ts";
 import { oldSignatureWarnings } from "../../targets/old-signatures.ts";
+import type { Target } from "../../targets/target.ts";
 import { digestTarget } from "../digest.ts";
 import type { Completion } from "../report.ts";
 import { sectorSizeWarnings } from "../sector-size.ts";
@@ -38,6 +41,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   const flushMs = performance.now() - started;
   if (options.verify) await verifyTarget(context, state);
   const digest = options.digest ? await digestTarget(context, finalSize, input.secondReading) : undefined;
+  const firmware = firmwareOn(target, virtualSize);
   // Flushing and verifying may have added some.
   checkWarnings(context, warnings);
   // The last point at which an interrupt leaves no disk.
@@ -49,6 +53,7 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
     format: input.image.format,
     virtualSize,
     size: finalSize,
+    firmware,
     notes: [...notesOf(input, virtualSize, finalSize), ...(target.sideEffects ?? [])],
     bytesWritten: totals.bytesWritten + output.zeros.writtenZeros,
     spilledBytes: spilledBytes + (input.unwrapped.spilledBytes ?? 0),
@@ -60,6 +65,12 @@ export async function complete(context: Context, state: Before<"Complete">): Pro
   };
 }
 
+function firmwareOn(target: Target, virtualSize: number): Firmware {
+  if (target.kind === "null") return "unknown";
+  const head = new Uint8Array(Math.min(TABLE_LENGTH, virtualSize));
+  return firmwareOf(head.subarray(0, target.readAt(head, 0)));
+}
+
 /** Transfer has already verified the checksum and synced the tree. */
 function unpackedCompletion({ input, unpacked }: StateOf<"unpacked">): Completion {
   const { bytesWritten } = unpacked;
@@ -69,6 +80,7 @@ function unpackedCompletion({ input, unpacked }: StateOf<"unpacked">): Completio
     virtualSize: unpacked.contentLength,
     bytesWritten,
     size: unpacked.contentLength,
+    firmware: "unknown",
     notes: [],
     spilledBytes: 0,
     resumedBytes: 0,
