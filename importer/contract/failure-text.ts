@@ -26,6 +26,8 @@ export interface FailureSite {
   readonly source: string;
   readonly contentType: string;
   readonly endpoint: string;
+  /** Under decant's controller the cause comes first, and CDI's text follows for programs that match on it. */
+  readonly leadsWithCause?: boolean;
 }
 
 /** For a failure outside an import's stages, which gets none of CDI's prefixes. */
@@ -48,6 +50,10 @@ const RESIZE = `${PROCESS}Unable to resize disk image to requested size: `;
 const REGISTRY = `${SCRATCH}Failed to read registry image: `;
 
 const TOO_LARGE = "is larger than the reported available";
+const RAISE_SIZE = "A DataVolume's size can be raised with kubectl edit.";
+
+const CDI_WORDS =
+  /^(?:virtual image size .*? available storage|no image found in image index .*? OS "\w*"|Failed to find VM disk image file in the container image|invalid checksum)/;
 
 const REQUEST_FAILURES: readonly ErrorCode[] = [
   "SOURCE_NOT_FOUND",
@@ -146,7 +152,13 @@ export function failureText(error: unknown, site: FailureSite): string {
     /--(format|member)\b(?: NAME)?/g,
     "the annotation decant.dev/$1",
   );
-  return PREFIXES[site.stage](code, site) + (words?.text(own, context, site) ?? own);
+  const asCdi = (cause: string): string =>
+    PREFIXES[site.stage](code, site) + (words?.text(cause, context, site) ?? cause);
+  if (site.leadsWithCause !== true) return asCdi(own);
+  // Some causes begin in CDI's words, which are matched together with their prefix.
+  const matched = asCdi(CDI_WORDS.exec(own)?.[0] ?? "").replace(/: $/, "");
+  const advice = code === "TARGET_TOO_SMALL" ? `${own.endsWith(".") ? "" : "."} ${RAISE_SIZE}` : "";
+  return own + advice + (own.includes(matched) ? "" : ` (CDI: ${matched})`);
 }
 
 /** A sentence to append if an archive has no single disk, as a volume of files that KubeVirt exported; otherwise empty. */

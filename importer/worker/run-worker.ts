@@ -253,6 +253,6 @@ class Attempt {
   #site(): FailureSite {
     const { source = "", endpoint = "" } = this.#config ?? {};
     const contentType = this.#config !== undefined && unpacksArchive(this.#config) ? "archive" : "kubevirt";
-    return { stage: this.#stage, source, contentType, endpoint };
+    return { stage: this.#stage, source, contentType, endpoint, leadsWithCause: hasOwnController(this.#worker.env) };
   }
 }

@@ -46,7 +46,7 @@ export async function runTask(task: Task, worker: Worker, options: TaskOptions):
   } catch (caught) {
     const error = signal.aborted ? new Interrupted() : caught;
     log.error("the worker failed", error);
-    ending = failureEnding(error, NO_SITE, { ownController: true, secrets });
+    ending = failureEnding(error, { ...NO_SITE, leadsWithCause: true }, { ownController: true, secrets });
   }
   writeTerminationLog(paths.terminationLog, ending.message);
   return ending.exit;

@@ -334,3 +334,30 @@ describe("failureText for an archive without a single disk", () => {
     assert.doesNotMatch(failureText(error, at("Transfer", { source: "registry" })), /contentType/);
   });
 });
+
+describe("a failure under decant's controller", () => {
+  const textOf = (error, stage, source = "http") =>
+    failureText(error, { stage, source, contentType: "kubevirt", endpoint: "", leadsWithCause: true });
+
+  it("begins with its cause, and keeps CDI's text in one piece", () => {
+    assert.equal(
+      textOf(new SourceError("SOURCE_TRUNCATED", "the download was truncated"), "Transfer"),
+      "the download was truncated (CDI: Unable to process data: Unable to transfer source data to scratch space: failed to pull image)",
+    );
+    assert.equal(
+      textOf(new SourceError("SOURCE_NOT_FOUND", "not found", { context: { status: 404 } }), "connect"),
+      "not found (CDI: Unable to connect to http data source: expected status code 200, got 404. Status: 404 Not Found)",
+    );
+    const cause = 'no image found in image index for architecture "absent", variant "", OS "linux"';
+    const text = textOf(
+      new FormatError("FORMAT_UNSUPPORTED", cause, { context: { platforms: "" } }),
+      "connect",
+      "registry",
+    );
+    assert.ok(text.startsWith(cause) && text.endsWith(`choosing image instance: ${cause})`), text);
+  });
+
+  it("is the cause alone where CDI has no text", () => {
+    assert.equal(textOf(new SourceError("SOURCE_DENIED", "no usable keys"), "start-up"), "no usable keys");
+  });
+});

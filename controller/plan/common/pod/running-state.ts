@@ -130,7 +130,9 @@ function imageOf({ spec }: Pod, { name, image }: ContainerStatus): string {
   return container?.image ?? image ?? "";
 }
 
-/** Prefixes a full volume's error with the text that programs match on. */
+/** Adds the text that programs match on to a full volume's error. It does not lead where a pool or a quota may be the cause. */
 export function markTooSmall(text: string): string {
-  return VOLUME_FULL.test(text) ? `DataVolume too small to contain image: ${text}` : text;
+  if (!VOLUME_FULL.test(text)) return text;
+  const mark = "DataVolume too small to contain image: ";
+  return /\(CDI: .*\[TARGET_NO_SPACE]$/.test(text) ? text.replace("(CDI: ", `$&${mark}`) : mark + text;
 }
