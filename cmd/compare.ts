@@ -1,6 +1,7 @@
 /**
  * decant compare: checks whether two images of any format contain the same disk.
  */
+import type { Command } from "commander";
 import { compare } from "../importer/index.ts";
 import type { CompareOptions, Comparison } from "../importer/index.ts";
 import type { ConnectionFlags } from "./options/connection-options.ts";
@@ -32,21 +33,25 @@ Exit codes:
   2    error: an image is missing, corrupt or refused, or the usage is invalid
 `;
 
+export function define(io: CommandIo): Command {
+  const command = newCommand("compare", "Compares the decoded contents of two images.", HELP, io)
+    .argument("<a>", "an image, or - for standard input")
+    .argument("<b>", "another")
+    .addOption(followOption())
+    .addOption(followDirOption())
+    .addOption(joinOption())
+    .addOption(noJoinOption())
+    .addOption(forceShareOption())
+    .addOption(memoryLimitOption())
+    .option("--strict", "treat different sizes as a difference, even if the excess is all zeros")
+    .option("--ignore-excess", "ignore what <b> holds behind the end of <a>")
+    .option("-q, --quiet", "print only warnings and errors; the exit code has the result");
+  return addConnectionOptions(command);
+}
+
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
   try {
-    const command = newCommand("compare", "Compares the decoded contents of two images.", HELP, io)
-      .argument("<a>", "an image, or - for standard input")
-      .argument("<b>", "another")
-      .addOption(followOption())
-      .addOption(followDirOption())
-      .addOption(joinOption())
-      .addOption(noJoinOption())
-      .addOption(forceShareOption())
-      .addOption(memoryLimitOption())
-      .option("--strict", "treat different sizes as a difference, even if the excess is all zeros")
-      .option("--ignore-excess", "ignore what <b> holds behind the end of <a>")
-      .option("-q, --quiet", "print only warnings and errors; the exit code has the result");
-    addConnectionOptions(command);
+    const command = define(io);
     if (parseCommand(command, args, adviceFor) === HELP_SHOWN) return SAME;
     const [a = "", b = ""] = command.args;
     const { quiet, ...flags } = command.opts<CompareOptions & ConnectionFlags & { quiet?: true }>();

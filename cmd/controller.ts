@@ -4,6 +4,7 @@
  */
 import { randomBytes } from "node:crypto";
 import os from "node:os";
+import type { Command } from "commander";
 import { ApiClient } from "../controller/kube/api-client.ts";
 import { connect } from "../controller/kube/cluster.ts";
 import type { Connection } from "../controller/kube/cluster.ts";
@@ -45,7 +46,7 @@ Exit codes:
 const EXIT_FAILED = 1;
 const DEFAULT_NAMESPACE = "decant";
 const DEFAULT_METRICS_PORT = 8080;
-const PEER_NAMESPACES = "cdi,decant,harvester-system,kubevirt,kubevirt-hyperconverged,openshift-cnv";
+const PEER_NAMESPACES = "cdi, decant, harvester-system, kubevirt, kubevirt-hyperconverged, openshift-cnv";
 const MAX_PORT = 65_535;
 const MAX_IMPORTS = 1_000_000;
 const MAX_VERBOSITY = 9;
@@ -68,35 +69,35 @@ interface ControllerOptions {
   readonly verbosity: string;
 }
 
+export function define(io: CommandIo): Command {
+  return newCommand("controller", "Runs the Kubernetes controller for DataVolumes.", HELP, io)
+    .optionsGroup("Cluster options:")
+    .option("--kubeconfig <file>", "kubeconfig file, for running outside the cluster")
+    .option("--namespace <name>", `namespace of the Lease (default: the pod's own, else ${DEFAULT_NAMESPACE})`)
+    .option("--peer-namespaces <names>", "stop if CDI or another decant holds a Lease in one of these", PEER_NAMESPACES)
+    .optionsGroup("Worker options:")
+    .option("--worker-image <name>", "image of worker pods (default: the pod's own)")
+    .option("--image-pull-policy <policy>", `pull policy of worker pods: ${PULL_POLICIES.join(", ")}`, PULL_POLICIES[0])
+    .option("--restart-terminal-errors", "restart importers after errors that a retry cannot fix, as CDI does")
+    .option("--allow-node-identity", "let every tenant's S3 and GCS imports use the node's cloud identity")
+    .optionsGroup("Limits:")
+    .option("--max-imports <n>", "maximum number of importer pods; 0 means unlimited", "0")
+    .option("--max-imports-per-node <n>", "maximum number of importer pods per node; 0 means unlimited", "0")
+    .option("--max-clones <n>", "maximum number of clones that pods copy at a time; 0 means unlimited", "0")
+    .option("--max-measured-size <size>", "largest disk that is imported without a size", "1Ti")
+    .optionsGroup("Server options:")
+    .option("--api-port <port>", "port of the admission webhook and the upload token API (default: not served)")
+    .option(
+      "--metrics-port <port>",
+      "port of /healthz, /readyz and /metrics; 0 picks a free one",
+      `${DEFAULT_METRICS_PORT}`,
+    )
+    .option("-v, --verbosity <n>", "log verbosity of the controller and its workers: 0 to 9", "1");
+}
+
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
   try {
-    const command = newCommand("controller", "Runs the Kubernetes controller for DataVolumes.", HELP, io)
-      .option("--namespace <name>", `namespace of the Lease (default: the pod's own, else ${DEFAULT_NAMESPACE})`)
-      .option("--worker-image <name>", "image of worker pods (default: the pod's own)")
-      .option(
-        "--image-pull-policy <policy>",
-        `pull policy of worker pods: ${PULL_POLICIES.join(", ")}`,
-        PULL_POLICIES[0],
-      )
-      .option("--max-imports <n>", "maximum number of importer pods; 0 means unlimited", "0")
-      .option("--max-imports-per-node <n>", "maximum number of importer pods per node; 0 means unlimited", "0")
-      .option("--max-clones <n>", "maximum number of clones that pods copy at a time; 0 means unlimited", "0")
-      .option("--max-measured-size <size>", "largest disk that is imported without a size", "1Ti")
-      .option(
-        "--metrics-port <port>",
-        "port of /healthz, /readyz and /metrics; 0 picks a free one",
-        `${DEFAULT_METRICS_PORT}`,
-      )
-      .option("--api-port <port>", "port of the admission webhook and the upload token API (default: not served)")
-      .option(
-        "--peer-namespaces <names>",
-        "stop if CDI or another decant holds a Lease in one of these",
-        PEER_NAMESPACES,
-      )
-      .option("--restart-terminal-errors", "restart importers after errors that a retry cannot fix, as CDI does")
-      .option("--allow-node-identity", "let every tenant's S3 and GCS imports use the node's cloud identity")
-      .option("--kubeconfig <file>", "kubeconfig file, for running outside the cluster")
-      .option("-v, --verbosity <n>", "log verbosity of the controller and its workers: 0 to 9", "1");
+    const command = define(io);
     if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
     return await control(command.opts<ControllerOptions>(), io);
   } catch (error) {

@@ -2,6 +2,7 @@
  * decant convert: converts an image to a raw disk.
  */
 import { InvalidArgumentError, Option } from "commander";
+import type { Command } from "commander";
 import { convert } from "../importer/index.ts";
 import type { ConvertOptions, ConvertResult } from "../importer/index.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
@@ -45,6 +46,7 @@ export interface ConvertJson extends Omit<ConvertResult, "phases" | "spilledByte
 
 const EXAMPLES = `Source: a path, - for standard input, http(s)://…, s3://BUCKET/KEY, gs://BUCKET/OBJECT, docker://HOST/NAME:TAG,
 oci-archive:FILE, vi://HOST/DATACENTER/vm/NAME for a vSphere VM, or blank:SIZE for a blank disk.
+
 Target: a new file, a block device, or null: to decode and discard.
 Compression and archives are detected by content and unpacked on the fly.
 
@@ -61,16 +63,11 @@ Examples:
 
 ${exitCodesHelp()}`;
 
-export async function run(args: readonly string[], io: CommandIo): Promise<number> {
+export function define(io: CommandIo): Command {
   const command = newCommand("convert", "Converts an image to a raw disk.", EXAMPLES, io)
     .argument("<source>", "image to read")
     .argument("<target>", "raw disk to write")
-    .option("--size <size>", "grow the disk to this size: 10Gi, 10GiB or bytes; 10G is decimal")
-    .addOption(
-      new Option("--preallocate <mode>", "allocate the whole disk instead of leaving it sparse")
-        .choices(["off", "falloc", "full"])
-        .default("off"),
-    )
+    .optionsGroup("Source options:")
     .addOption(formatOption())
     .addOption(memberOption())
     .addOption(snapshotOption())
@@ -85,23 +82,36 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
       (name: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), name],
     )
     .addOption(forceShareOption())
-    .addOption(memoryLimitOption())
+    .optionsGroup("Target options:")
+    .option("--size <size>", "grow the disk to this size: 10Gi, 10GiB or bytes; 10G is decimal")
+    .option("--force", "replace an existing file once the new one is complete; the old contents are lost")
+    .addOption(
+      new Option("--preallocate <mode>", "allocate the whole disk instead of leaving it sparse")
+        .choices(["off", "falloc", "full"])
+        .default("off"),
+    )
+    .option("--resume", "keep a checkpoint, and continue an interrupted import of the same remote image")
+    .option("--direct", "bypass the page cache (O_DIRECT)")
+    .option("--reflink", "share blocks with a local image instead of copying them, on XFS and Btrfs")
+    .option("--assume-zero", "trust that a device already reads as zeros")
+    .addOption(new Option("-O <format>", "the output format, as in qemu-img").choices(["raw"]).argParser(outputFormat))
+    .optionsGroup("Verification options:")
     .option(
-      "--checksum <[algorithm:]hex|file|url>",
-      "expected checksum of the source as stored: md5, sha1, sha256 or sha512, or a list such as SHA256SUMS; " +
+      "--checksum <sum|list>",
+      "expected checksum of the source as stored: [algorithm:]hex with md5, sha1, sha256 or sha512, or the file or URL of a list such as SHA256SUMS; " +
         "for a container image it covers the disk file, for an artifact the blob",
     )
     .option("--verify", "read the target back from its storage and compare it with the source")
     .option("--digest", "print the SHA-256 of the disk")
-    .addOption(threadsOption())
-    .option("--direct", "bypass the page cache (O_DIRECT)")
-    .option("--reflink", "share blocks with a local image instead of copying them, on XFS and Btrfs")
-    .option("--assume-zero", "trust that a device already reads as zeros")
     .option("--strict", "treat warnings as errors")
+    .optionsGroup("Resource options:")
+    .addOption(threadsOption())
+    .addOption(memoryLimitOption())
     .option(
       "--scratch <folder>",
       "directory for the spill file of a stream whose tables follow its data; default: the target's directory",
     )
+    .optionsGroup("Output options:")
     .option("--json", "print one JSON object instead of the summary")
     .addOption(
       new Option("--progress <style>", "how to show progress")
@@ -109,11 +119,12 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
         .default("auto"),
     )
     .option("-p", "show progress, as in qemu-img; it is on by default")
-    .addOption(new Option("-O <format>", "the output format, as in qemu-img").choices(["raw"]).argParser(outputFormat))
-    .option("-q, --quiet", "print no progress and no summary, only warnings and errors")
-    .option("--resume", "keep a checkpoint, and continue an interrupted import of the same remote image")
-    .option("--force", "replace an existing file once the new one is complete; the old contents are lost");
-  addConnectionOptions(command);
+    .option("-q, --quiet", "print no progress and no summary, only warnings and errors");
+  return addConnectionOptions(command);
+}
+
+export async function run(args: readonly string[], io: CommandIo): Promise<number> {
+  const command = define(io);
   if (parseCommand(command, args, adviceFor) === HELP_SHOWN) return EXIT_OK;
   const [source = "", target = ""] = command.args;
   const {

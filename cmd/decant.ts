@@ -3,15 +3,21 @@
  * The command line's entry point. Subcommands are loaded on demand, so that `decant --version` starts quickly.
  */
 import { readFileSync } from "node:fs";
+import type { Command } from "commander";
+import type { Completable } from "./completion.ts";
 import { confineHeapLimitToMainThread } from "./heap-limit.ts";
 import { exactArguments } from "./options/exact-arguments.ts";
 import { processIo } from "./output/command-io.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { report } from "./output/report-error.ts";
+import { wrapText } from "./output/wrap-text.ts";
 
 interface Subcommand {
   readonly summary: string;
-  readonly load: () => Promise<{ run(args: readonly string[], io: CommandIo): Promise<number> }>;
+  readonly load: () => Promise<{
+    define?(io: CommandIo): Command;
+    run(args: readonly string[], io: CommandIo): Promise<number>;
+  }>;
 }
 
 const subcommands: Readonly<Record<string, Subcommand>> = {
@@ -39,10 +45,22 @@ const subcommands: Readonly<Record<string, Subcommand>> = {
   },
   "upload-proxy": { summary: "run the upload proxy", load: () => import("./upload-proxy.ts") },
   doctor: { summary: "show which decoders and kernel features are in use", load: () => import("./doctor.ts") },
+  completion: {
+    summary: "print a completion script for bash, zsh or fish",
+    load: async () => (await import("./completion.ts")).completionOf(definitions),
+  },
 };
 
+async function definitions(): Promise<readonly Completable[]> {
+  return await Array.fromAsync(Object.entries(subcommands), async ([name, { summary, load }]) => ({
+    name,
+    summary,
+    command: (await load()).define?.(io),
+  }));
+}
+
 function help(): string {
-  const rows = Object.entries(subcommands).map(([name, { summary }]) => `  ${name.padEnd(12)} ${summary}`);
+  const rows = Object.entries(subcommands).map(([name, { summary }]) => `  ${name.padEnd(12)}  ${summary}`);
   return `decant converts a virtual-machine image into a raw disk: in one pass, sparsely, without scratch space.
 
 Usage: decant <command> [options]
@@ -67,7 +85,8 @@ async function main(args: readonly string[], io: CommandIo): Promise<number> {
   if (name === undefined || name === "--help" || name === "-h" || name === "help") {
     const topic = name === "help" ? rest[0] : undefined;
     if (topic !== undefined && Object.hasOwn(subcommands, topic)) return await main([topic, "--help"], io);
-    (name === undefined ? io.stderr : io.stdout).write(help());
+    const output = name === undefined ? io.stderr : io.stdout;
+    output.write(wrapText(help(), output.columns));
     return name === undefined ? 2 : 0;
   }
   if (name === "--version" || name === "-V") {

@@ -3,6 +3,7 @@
  */
 import fs from "node:fs";
 import path from "node:path";
+import type { Command } from "commander";
 import { listDecoders } from "../formats/codecs/system/inventory.ts";
 import { decoderChoice } from "../importer/api/defaults.ts";
 import { EXIT_OK } from "../importer/contract/outcome.ts";
@@ -33,12 +34,16 @@ Exit codes:
 
 type Row = readonly [name: string, value: string];
 
-export async function run(args: readonly string[], io: CommandIo): Promise<number> {
-  const command = newCommand("doctor", "Checks this machine, or a cluster.", HELP, io)
+export function define(io: CommandIo): Command {
+  return newCommand("doctor", "Checks this machine, or a cluster.", HELP, io)
     .argument("[place]", "target directory or block device to check")
     .option("--cluster", "check a cluster instead: installation, storage, and what blocks a switch from CDI")
     .option("--context <name>", "kubeconfig context; default: the current one")
     .option("--kubeconfig <file>", "kubeconfig file; default: $KUBECONFIG, else ~/.kube/config");
+}
+
+export async function run(args: readonly string[], io: CommandIo): Promise<number> {
+  const command = define(io);
   if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
   const flags = command.opts<KubectlFlags & { readonly cluster?: true }>();
   if (flags.cluster) {

@@ -8,14 +8,16 @@ import { explainPhases } from "../importer/phases.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { parseGoFlags } from "./options/go-flags.ts";
 import { processWorker } from "./options/process-worker.ts";
+import { wrapText } from "./output/wrap-text.ts";
 
 const HELP = `Usage: decant import [-v=N] [-alsologtostderr] [--explain]
 
 Imports one image into one volume, configured by environment variables. docs/worker.md lists them; these are enough to try it:
 
   mkdir -p /tmp/volume
-  IMPORTER_SOURCE=http IMPORTER_ENDPOINT=https://example.org/disk.qcow2 PREALLOCATION=false \\
-    DECANT_DATA_DIR=/tmp/volume DECANT_TERMINATION_LOG=/tmp/message decant import
+  IMPORTER_SOURCE=http IMPORTER_ENDPOINT=https://example.org/disk.qcow2 \\
+    PREALLOCATION=false DECANT_DATA_DIR=/tmp/volume \\
+    DECANT_TERMINATION_LOG=/tmp/message decant import
 
   -v=N              log verbosity, 0 to 9
   -alsologtostderr  ignored; the log always goes to standard error
@@ -31,7 +33,7 @@ Exit codes:
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
   const flags = parseGoFlags(args);
   if (flags.help) {
-    io.stdout.write(HELP);
+    io.stdout.write(wrapText(HELP, io.stdout.columns));
     return EXIT_OK;
   }
   if (flags.explain && (io.env["IMPORTER_SOURCE"] ?? "") === "") {

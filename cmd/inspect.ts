@@ -1,6 +1,7 @@
 /**
  * decant inspect: describes an image from its headers, and says why it would be refused.
  */
+import type { Command } from "commander";
 import { inspect } from "../importer/index.ts";
 import type { ImageOptions, Inspection } from "../importer/index.ts";
 import { consequences, EXIT_OK } from "../importer/contract/outcome.ts";
@@ -26,13 +27,13 @@ import { showBytes } from "./output/units.ts";
 
 const HELP = `Examples:
   decant inspect appliance.ova
-  decant inspect vi://vcenter.corp/dc1/vm/web   lists the VM's disks
+  decant inspect vi://vcenter.corp/dc1/vm/web
 
-An image that convert would refuse is described as far as possible, with the reason, and the exit code is 3.
+For a VM, it lists the disks. An image that convert would refuse is described as far as possible, with the reason, and the exit code is 3.
 
 ${exitCodesHelp()}`;
 
-export async function run(args: readonly string[], io: CommandIo): Promise<number> {
+export function define(io: CommandIo): Command {
   const command = newCommand("inspect", "Shows an image's format, size and features.", HELP, io)
     .argument("<source>", "image to read, or - for standard input")
     .addOption(formatOption())
@@ -46,7 +47,11 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .addOption(memoryLimitOption())
     .addOption(outputOption())
     .option("--json", "print one JSON object");
-  addConnectionOptions(command);
+  return addConnectionOptions(command);
+}
+
+export async function run(args: readonly string[], io: CommandIo): Promise<number> {
+  const command = define(io);
   if (parseCommand(command, args, adviceFor) === HELP_SHOWN) return EXIT_OK;
   const { json, output, ...flags } = command.opts<ImageOptions & ConnectionFlags & { json?: true; output?: string }>();
   const inspection = await inspect(command.args[0] ?? "", libraryOptions(flags, io));

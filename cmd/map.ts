@@ -1,6 +1,7 @@
 /**
  * decant map: prints a disk's allocation as `qemu-img map` does, or draws it.
  */
+import type { Command } from "commander";
 import { openMap } from "../importer/index.ts";
 import type { ImageOptions, MapRow } from "../importer/index.ts";
 import { UsageError } from "../importer/errors.ts";
@@ -35,7 +36,7 @@ Examples:
 
 ${exitCodesHelp()}`;
 
-export async function run(args: readonly string[], io: CommandIo): Promise<number> {
+export function define(io: CommandIo): Command {
   const command = newCommand("map", "Lists the disk's allocated extents.", HELP, io)
     .argument("<source>", "image to read, or - for standard input")
     .option("--json", "print what `qemu-img map --output=json` prints")
@@ -50,7 +51,11 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     .addOption(forceShareOption())
     .addOption(memoryLimitOption())
     .addOption(outputOption());
-  addConnectionOptions(command);
+  return addConnectionOptions(command);
+}
+
+export async function run(args: readonly string[], io: CommandIo): Promise<number> {
+  const command = define(io);
   if (parseCommand(command, args, adviceFor) === HELP_SHOWN) return EXIT_OK;
   const {
     output,

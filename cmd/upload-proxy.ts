@@ -1,6 +1,7 @@
 /**
  * decant upload-proxy: the server that takes uploads from clients and forwards them to workers.
  */
+import type { Command } from "commander";
 import { ApiClient } from "../controller/kube/api-client.ts";
 import { connect } from "../controller/kube/cluster.ts";
 import { openLog } from "../controller/kube/log.ts";
@@ -26,8 +27,8 @@ interface ProxyFlags {
   readonly kubeconfig?: string;
 }
 
-export async function run(args: readonly string[], io: CommandIo): Promise<number> {
-  const command = newCommand("upload-proxy", "Forwards uploads from clients to upload workers.", HELP, io)
+export function define(io: CommandIo): Command {
+  return newCommand("upload-proxy", "Forwards uploads from clients to upload workers.", HELP, io)
     .option("--port <port>", "port to listen on", Number, TRANSFER_PORT)
     .option("--probe-port <port>", "plain HTTP port of /healthz, /readyz and /metrics (default: not served)", Number)
     .option("--worker-port <port>", "port of upload workers", Number, TRANSFER_PORT)
@@ -38,6 +39,10 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
       "/etc/serving-tls",
     )
     .option("--kubeconfig <file>", "kubeconfig file, for running outside the cluster");
+}
+
+export async function run(args: readonly string[], io: CommandIo): Promise<number> {
+  const command = define(io);
   if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
 
   const { kubeconfig = io.env["KUBECONFIG"], ...flags } = command.opts<ProxyFlags>();

@@ -2,6 +2,7 @@
  * decant worker: the programs of the controller's pods other than the importer.
  */
 import { Argument, Option } from "commander";
+import type { Command } from "commander";
 import type { Task, TaskOptions } from "../importer/worker/task.ts";
 import type { CommandIo } from "./output/command-io.ts";
 import { HELP_SHOWN, newCommand, parseCommand } from "./options/command-line.ts";
@@ -30,8 +31,8 @@ const TASKS = {
   poll: async () => (await import("../importer/worker/run-poll.ts")).runPoll,
 } satisfies Record<string, () => Promise<Task>>;
 
-export async function run(args: readonly string[], io: CommandIo): Promise<number> {
-  const command = newCommand("worker", "Runs a clone, upload or poll pod.", HELP, io)
+export function define(io: CommandIo): Command {
+  return newCommand("worker", "Runs a clone, upload or poll pod.", HELP, io)
     .addArgument(new Argument("<task>").choices(Object.keys(TASKS)))
     .option("--uid <uid>", "UID of the target PVC, as used in the certificates", "")
     .option("--tls-dir <directory>", "directory with tls.key, tls.crt and ca.crt", TLS_DIRECTORY)
@@ -43,6 +44,10 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
       new Option("--content <what>", "what to copy from a filesystem volume").choices(CLONE_CONTENTS).default("all"),
     )
     .option("-v, --verbosity <n>", "log verbosity: 0 to 9", Number, 1);
+}
+
+export async function run(args: readonly string[], io: CommandIo): Promise<number> {
+  const command = define(io);
   if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
 
   const options = command.opts<TaskOptions & { readonly verbosity: number }>();

@@ -4,6 +4,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { InvalidArgumentError, Option } from "commander";
+import type { Command } from "commander";
 import { defaultThreads, MAX_THREADS_ASKED } from "../../importer/api/defaults.ts";
 import { UsageError } from "../../importer/errors.ts";
 import { EXIT_OK } from "../../importer/contract/outcome.ts";
@@ -34,9 +35,11 @@ const MAX_ROUNDS = 1000;
 
 const HELP = `Peers: ${PEER_NAMES.join(", ")}.
 Every peer that is installed and can read the source is run; the others are listed as skipped, with the reason.
+
 All write to the same target in turn. A run ends when its data is synced, and its output is compared each time.
 The target is a new file (removed at the end), a block device (its contents are lost), or null:. With null:, each
 tool also writes a temporary file once, so that the outputs can be compared.
+
 Memory is measured externally, over all processes of a command: peak RSS and, if a cgroup can be created, the
 cgroup's peak. Results are reliable only on an idle machine.
 
@@ -49,6 +52,18 @@ ${exitCodesHelp()}
 Exit code 1 also means that the outputs differ.
 `;
 
+export function define(io: CommandIo): Command {
+  return newCommand("bench", "Benchmarks decant against qemu-img and other tools.", HELP, io)
+    .argument("<source...>", "images to read: as for convert, but not -")
+    .option("--runs <n>", "measured runs", rounds(1), 5)
+    .option("--warmup <n>", "warm-up runs", rounds(0), 1)
+    .addOption(new Option("--threads <list>", "thread counts to measure decant with, e.g. 1,2,4").argParser(threads))
+    .option("--to <target>", "the target: a new file, a block device, or null:", "null:")
+    .addOption(new Option("--peers <list>", "auto, none, or a comma-separated list").default("auto").argParser(peers))
+    .option("--json <file>", "write all results as JSON")
+    .option("--html <file>", "write an HTML report with charts");
+}
+
 export async function run(args: readonly string[], io: CommandIo): Promise<number> {
   try {
     return await runBenchmark(args, io);
@@ -59,15 +74,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
 }
 
 async function runBenchmark(args: readonly string[], io: CommandIo): Promise<number> {
-  const command = newCommand("bench", "Benchmarks decant against qemu-img and other tools.", HELP, io)
-    .argument("<source...>", "images to read: as for convert, but not -")
-    .option("--runs <n>", "measured runs", rounds(1), 5)
-    .option("--warmup <n>", "warm-up runs", rounds(0), 1)
-    .addOption(new Option("--threads <list>", "thread counts to measure decant with, e.g. 1,2,4").argParser(threads))
-    .option("--to <target>", "the target: a new file, a block device, or null:", "null:")
-    .addOption(new Option("--peers <list>", "auto, none, or a comma-separated list").default("auto").argParser(peers))
-    .option("--json <file>", "write all results as JSON")
-    .option("--html <file>", "write an HTML report with charts");
+  const command = define(io);
   if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
   const options = command.opts<BenchOptions>();
   const files = [options.json, options.html].filter((file) => file !== undefined);

@@ -4,6 +4,9 @@
 import { Command, CommanderError } from "commander";
 import { UsageError } from "../../importer/errors.ts";
 import type { CommandIo } from "../output/command-io.ts";
+import { wrapText } from "../output/wrap-text.ts";
+
+const MIN_DESCRIPTION_WIDTH = 20;
 
 /** Returned when the help text was printed. */
 export const HELP_SHOWN = Symbol("help shown");
@@ -16,7 +19,8 @@ export function newCommand(name: string, description: string, example: string, i
   return new Command(`decant ${name}`)
     .description(description)
     .helpOption("-h, --help", "show this help")
-    .addHelpText("after", `\n${example}`)
+    .addHelpText("after", () => `\n${wrapText(example, io.stdout.columns)}`)
+    .configureHelp({ helpWidth: io.stdout.columns, minWidthToWrap: MIN_DESCRIPTION_WIDTH })
     .configureOutput({ writeOut: (text) => io.stdout.write(text), writeErr: () => undefined })
     .allowExcessArguments(false)
     .exitOverride();

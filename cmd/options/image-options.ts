@@ -61,9 +61,10 @@ export function forceShareOption(): Option {
 }
 
 export function memoryLimitOption(): Option {
-  return new Option("--memory-limit <size>", "the largest dictionary a decoder may allocate; default: 512Mi").argParser(
-    quantityArgument,
-  );
+  return new Option(
+    "--memory-limit <size>",
+    "the largest dictionary a decoder may allocate; default: 512Mi, or 40 % of the memory if that is less",
+  ).argParser(quantityArgument);
 }
 
 /** qemu-img's spelling of --json. */

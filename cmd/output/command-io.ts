@@ -89,7 +89,7 @@ function stopOnSignals(): AbortController {
 function output(fd: number, stream: NodeJS.WriteStream): TextOutput {
   return {
     isTTY: stream.isTTY,
-    columns: stream.columns ?? 80,
+    columns: stream.columns || Number.parseInt(process.env["COLUMNS"] ?? "") || 80,
     write(text) {
       const bytes = Buffer.from(text);
       let done = 0;

@@ -2,6 +2,7 @@
  * decant upload: sends a local image to a PVC, through the upload proxy.
  */
 import { Option } from "commander";
+import type { Command } from "commander";
 import type { Connection } from "../../controller/kube/cluster.ts";
 import { EXIT_OK } from "../../importer/contract/outcome.ts";
 import { Interrupted, UsageError } from "../../importer/errors.ts";
@@ -49,15 +50,17 @@ Examples:
 
 ${exitCodesHelp()}`;
 
-export async function run(args: readonly string[], io: CommandIo): Promise<number> {
+export function define(io: CommandIo): Command {
   const choice = (flags: string, text: string, ...values: string[]): Option => new Option(flags, text).choices(values);
-  const command = newCommand("upload", "Uploads an image to a PVC.", HELP, io)
+  return newCommand("upload", "Uploads an image to a PVC.", HELP, io)
     .usage("[options] <image> <name>\n       decant upload [options] --link <name>")
     .argument("[image]", "a file or block device, in any format that decant converts")
     .argument("[name]", "name of the DataVolume and its PVC")
+    .optionsGroup("Cluster options:")
     .option("-n, --namespace <name>", "namespace; default: the context's")
     .option("--context <name>", "kubeconfig context; default: the current one")
     .option("--kubeconfig <file>", "kubeconfig file; default: $KUBECONFIG, else ~/.kube/config")
+    .optionsGroup("Volume options:")
     .option("--size <size>", "size of a new DataVolume; default: fits the image", quantityArgument)
     .option("--storage-class <name>", "for a new DataVolume")
     .addOption(
@@ -65,24 +68,31 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     )
     .addOption(choice("--volume-mode <mode>", "for a new DataVolume", "Filesystem", "Block"))
     .option("--no-force-bind", "on WaitForFirstConsumer storage, wait for a consumer instead of binding at once")
-    .addOption(forceShareOption())
-    .option("--archive", "unpack a tar into the volume as files")
+    .optionsGroup("Source options:")
     .addOption(formatOption())
     .addOption(memberOption())
+    .option("--archive", "unpack a tar into the volume as files")
     .option(
       "--checksum <[algorithm:]hex>",
       "expected checksum of the file: md5, sha1, sha256 or sha512",
       checksumArgument,
     )
+    .addOption(forceShareOption())
+    .optionsGroup("Proxy options:")
     .option("--proxy-url <url>", "default: CDIConfig's uploadProxyURL, else through the API server")
     .option("--cacert <file>", "also trust this CA for the proxy")
     .option("--insecure", "skip TLS certificate verification of the proxy")
     .option("--wait <seconds>", "how long to wait for the volume, or for a lost connection", secondsArgument, 300)
+    .optionsGroup("Output options:")
     .option("--link", "print a link to the browser upload page instead of uploading")
     .option("--json", "print one JSON object instead of the summary")
     .addOption(
       choice("--progress <style>", "how to show progress", "auto", "bar", "plain", "json", "none").default("auto"),
     );
+}
+
+export async function run(args: readonly string[], io: CommandIo): Promise<number> {
+  const command = define(io);
   if (parseCommand(command, args) === HELP_SHOWN) return EXIT_OK;
   const flags = command.opts<UploadFlags>();
   if (command.args.length !== (flags.link ? 1 : 2)) {

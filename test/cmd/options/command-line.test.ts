@@ -75,6 +75,7 @@ describe("the command line", () => {
         assert.deepEqual([status, stderr], [0, ""]);
         assert.ok(stdout.startsWith(`Usage: decant ${name} `), stdout.slice(0, 60));
         assert.match(stdout, /Exit codes:/);
+        assert.doesNotMatch(stdout, /^.{81}/m);
         if (["compare", "controller", "doctor"].includes(name)) continue; // they have their own exit codes
         for (const [exit, meaning] of exitMeanings) assert.match(stdout, new RegExp(`^ +${exit} +${meaning}`, "m"));
       }
