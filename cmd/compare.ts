@@ -44,7 +44,7 @@ export function define(io: CommandIo): Command {
     .addOption(forceShareOption())
     .addOption(memoryLimitOption())
     .option("--strict", "treat different sizes as a difference, even if the excess is all zeros")
-    .option("--ignore-excess", "ignore what <b> holds behind the end of <a>")
+    .option("--ignore-excess", "ignore what <b> holds after the end of <a>")
     .option("-q, --quiet", "print only warnings and errors; the exit code has the result");
   return addConnectionOptions(command);
 }
@@ -61,7 +61,7 @@ export async function run(args: readonly string[], io: CommandIo): Promise<numbe
     io.stdout.write(`${describe(result, flags)}\n`);
     if (result.firstDifference !== null && result.firstDifference >= Math.min(...result.sizes)) {
       io.stderr.write(
-        "decant: note: that is behind the shorter disk's end; --ignore-excess compares up to the end of the first disk\n",
+        "decant: note: that is after the shorter disk's end; --ignore-excess compares up to the end of the first disk\n",
       );
     }
     return result.equal ? SAME : DIFFERENT;

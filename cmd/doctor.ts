@@ -25,7 +25,7 @@ const HELP = `Shows the decoders and kernel features in use. A directory is test
 bzip2, lzma, lz4 and 7z need their system libraries. The other libraries only add speed.
 
 Exit codes:
-  0    done; a missing library or kernel feature is no error
+  0    done; a missing library or kernel feature is not an error
   1    --cluster found a problem, or the target cannot be examined
   2    usage error
   5    the cluster cannot be queried

@@ -6,6 +6,7 @@
  * an array. Host offsets are positions in the image file; virtual offsets (plain `offset`) are positions on the guest's
  * disk. All are in bytes, and ranges are half open.
  */
+import type { WarningCode } from "./warning-codes.ts";
 
 /** How many bytes at the start and at the end of a file are used to detect its format. */
 export const HEAD_LENGTH = 64 * 1024;
@@ -74,8 +75,7 @@ export type Extent = {
 
 /** An irregularity that occurs in real images. It is always reported, and is an error with --strict. */
 export interface Warning {
-  /** Stable, upper case, for instance `QCOW2_DIRTY`. */
-  readonly code: string;
+  readonly code: WarningCode;
   readonly message: string;
 }
 

@@ -5,7 +5,7 @@
  */
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
-import type { Warning } from "../../formats/disk-format.ts";
+import type { Warning } from "../../importer/api/types.ts";
 import { MAX_STALL_SECONDS } from "../../importer/api/check-options.ts";
 import type { CommonOptions } from "../../importer/api/types.ts";
 import { defaultHttpOptions } from "../../importer/http/http-options.ts";

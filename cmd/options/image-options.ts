@@ -50,7 +50,7 @@ export function joinOption(): Option {
 }
 
 export function noJoinOption(): Option {
-  return new Option("--no-join", "never take numbered files for pieces of the source");
+  return new Option("--no-join", "never treat numbered files as pieces of the source");
 }
 
 export function forceShareOption(): Option {

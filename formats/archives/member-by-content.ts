@@ -76,7 +76,7 @@ export class MemberByContent implements MemberRule {
     if (doubt !== undefined) throw ambiguous(`${doubt}; it contains`, all);
     const rival = rivalOf(disk, rest) ?? misnamedOf(rest);
     if (rival === undefined) return { member: disk };
-    const message = `took ${quoted(disk.name)} for the disk, and ignored the unidentified ${quoted(rival.name)}`;
+    const message = `chose ${quoted(disk.name)} as the disk, and ignored the unidentified ${quoted(rival.name)}`;
     return { member: disk, warnings: [{ code: "ARCHIVE_MEMBER_IGNORED", message }] };
   }
 

@@ -34,7 +34,7 @@ export class MemberLinks {
     if (link === undefined || chosen.name === this.#wanted) return [];
     const what = `${quoted(link.name)} is only a link to ${quoted(link.target)}`;
     if (link.name !== this.#wanted && chosen.isCompanion !== true)
-      return [{ code: "ARCHIVE_MEMBER_IGNORED", message: `took ${quoted(chosen.name)} for the disk; ${what}` }];
+      return [{ code: "ARCHIVE_MEMBER_IGNORED", message: `chose ${quoted(chosen.name)} as the disk; ${what}` }];
     throw new FormatError("FORMAT_UNSUPPORTED", what, {
       remedy: `If the archive has that file, use --member ${listed([link.target])}; otherwise pack it with tar -h.`,
     });

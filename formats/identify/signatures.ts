@@ -54,7 +54,7 @@ const framed = (name: string, pattern: RegExp, remedy: string): Signature => ({
 
 /** The magic numbers of wrappers are short, so they count only behind text. */
 export const SHIFTED_IMAGE: Signature = framed(
-  "an image behind stray bytes",
+  "an image preceded by extra bytes",
   new RegExp(
     `^.{1,511}?(?:${IMAGE_MAGIC.source})|${STRAY_TEXT.source}?(?:${IMAGE_MAGIC.source}|${WRAPPER_MAGIC.source})`,
     "s",

@@ -93,7 +93,8 @@ function* findFooter(hostSize: number | undefined): Asking<FoundFooter> {
     const end = footerAtEnd(yield* ask({ offset: hostSize - FOOTER_LENGTH, length: FOOTER_LENGTH }));
     if (end !== undefined) {
       const message = "the copy of the footer at the start of the VHD is corrupt; the footer at the end was used";
-      const damaged = diskType(end.footer) === TYPE_FIXED ? [] : [{ code: "VPC_FOOTER_COPY_DAMAGED", message }];
+      const damaged: Warning[] =
+        diskType(end.footer) === TYPE_FIXED ? [] : [{ code: "VPC_FOOTER_COPY_DAMAGED", message }];
       return { ...end, warnings: damaged };
     }
   }

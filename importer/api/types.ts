@@ -1,12 +1,18 @@
 /**
  * Options and results of the public API. Sizes and offsets are in bytes. Consumers do not need Node.js's typings for them.
  */
-import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
+import type { DiskFormat } from "../../formats/disk-format.ts";
 import type { FormatErrorCode } from "../../formats/errors.ts";
 import type { Firmware } from "../../formats/firmware.ts";
 import type { Phase, PhaseRecord, Progress } from "../phases.ts";
 
-export type { Firmware, Phase, PhaseRecord, Progress, Warning };
+export type { Firmware, Phase, PhaseRecord, Progress };
+
+export interface Warning {
+  /** Stable, such as `QCOW2_DIRTY`. Later releases add codes. */
+  readonly code: string;
+  readonly message: string;
+}
 
 /** A path or URL as on the command line, or a Node.js or web stream, which the call consumes and closes. */
 export type ImageSource = string | URL | AsyncIterable<Uint8Array>;
@@ -109,7 +115,7 @@ export type CompareOptions = CommonOptions &
   Optional<{
     /** Different sizes are a difference even if the excess is zeros. */
     strict: boolean;
-    /** Ignores what the second disk, such as a larger device, holds behind the end of the first. */
+    /** Ignores what the second disk, such as a larger device, holds after the end of the first. */
     ignoreExcess: boolean;
   }>;
 

@@ -65,7 +65,7 @@ export class PieceQueue {
    */
   take(into: Uint8Array, at: number): number | Promise<number> {
     const [piece] = this.#pieces;
-    if (piece === undefined) throw new Error(`no piece was sent for at ${at}`);
+    if (piece === undefined) throw new Error(`no piece was requested at ${at}`);
     if (piece.bytes !== undefined) return this.#copy(piece, piece.bytes, into, at);
     return piece.coming.then((bytes) => {
       if (this.#isClosed) throw new Interrupted();

@@ -2,6 +2,7 @@
  * Runs an import, and restarts it as `nextAttempt` decides. Each attempt gets a new source and target, so nothing of a failed
  * one remains.
  */
+import type { Warning } from "../../formats/disk-format.ts";
 import { DataProcessor } from "./data-processor.ts";
 import { reopenWhenStable } from "./reopen-when-stable.ts";
 import type { Report } from "./report.ts";
@@ -95,7 +96,10 @@ export class ImportAttempts {
     this.#history.push(restart);
     trace(`restarting (${restart.cause}): ${errorText(error)}`);
     if (!restart.isHarmless) {
-      const warning = { code: "SOURCE_RESTARTED", message: `restarted from the beginning: ${errorText(error)}` };
+      const warning: Warning = {
+        code: "SOURCE_RESTARTED",
+        message: `restarted from the beginning: ${errorText(error)}`,
+      };
       checkStrict([warning], this.#options);
       this.#options = { ...this.#options, warnings: [...(this.#options.warnings ?? []), warning] };
     }

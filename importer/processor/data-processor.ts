@@ -1,7 +1,7 @@
 /**
  * Runs the phase machine for one image, from its first byte to a committed disk.
  *
- * There is no error phase. When a step throws, the processor stops everything and aborts the target.
+ * There is not an error phase. When a step throws, the processor stops everything and aborts the target.
  */
 import { performance } from "node:perf_hooks";
 import { nextPhase, transitions } from "../phases.ts";

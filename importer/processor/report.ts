@@ -63,8 +63,8 @@ export type Completion = Pick<
 export function reportOf(context: Context, completion: Completion, phases: readonly PhaseRecord[]): Report {
   const { source, meter } = context;
   const { totals, virtualSize, bytesWritten, resumedBytes, warnings, notes } = completion;
-  const resumed = { code: "RESUMED", message: `kept ${resumedBytes} bytes of the disk from an earlier run` };
-  const transport =
+  const resumed: Warning = { code: "RESUMED", message: `kept ${resumedBytes} bytes of the disk from an earlier run` };
+  const transport: Warning[] =
     source.transport === undefined ? [] : [{ code: "TRANSPORT", message: `transport: ${source.transport}` }];
   return {
     ...completion,

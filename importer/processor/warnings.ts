@@ -29,7 +29,7 @@ export function allWarnings({ options, source, target }: Context, found: readonl
     ...(source.warnings?.() ?? []),
     ...found,
     ...(target.warnings ?? []),
-    ...target.notes.map((message) => ({ code: "TARGET_NOTE", message })),
+    ...target.notes.map((message): Warning => ({ code: "TARGET_NOTE", message })),
   ];
 }
 
@@ -69,7 +69,7 @@ export function uncertainEndWarnings({ source, options }: Context, { unwrapped, 
   const isProven = (options.checksum ?? source.integrity ?? source.capacity) !== undefined;
   const isBare = image.format === "raw" && unwrapped.wrappers.length === 0;
   if (source.download?.file.mayBeCut !== true || isProven || !isBare) return [];
-  const message = `${source.name} has no length and its TLS connection ended without close_notify, so the disk may be truncated; --checksum would prove it whole`;
+  const message = `${source.name} has no length and its TLS connection ended without close_notify, so the disk may be truncated; --checksum would detect that`;
   return [{ code: "SOURCE_END_UNCONFIRMED", message }];
 }
 

@@ -5,6 +5,7 @@ import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import type { Download } from "../download/download.ts";
 import type { SourceError } from "../errors.ts";
+import type { SourceError } from "../errors.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { SourceLocks } from "./source-locks.ts";
 
@@ -99,5 +100,5 @@ export interface DiskList {
   readonly name: string;
   readonly format: DiskFormat["name"];
   readonly disks: readonly { readonly label: string; readonly file: string; readonly virtualSize: number }[];
-  readonly warnings: readonly Warning[];
+  readonly warnings: readonly (Warning | Pick<SourceError, "code" | "message">)[];
 }

@@ -60,6 +60,6 @@ export function oldSignatureWarnings(target: Target, diskSize: number): Warning[
     offsets(capacity).some((at) => at >= start && magics.some((magic) => hasMagic(tail, magic, at - start))),
   ).map(([signature]) => ({
     code: "OLD_SIGNATURE_KEPT",
-    message: `${name} has an old ${signature} signature behind the disk, which may hide the disk's partitions; wipefs ${name} lists it, and wipefs --offset erases it, after which its array or pool no longer recognises the device or any data left on it`,
+    message: `${name} has an old ${signature} signature after the disk, which may hide the disk's partitions; wipefs ${name} lists it, and wipefs --offset erases it, after which its array or pool no longer recognises the device or any data left on it`,
   }));
 }

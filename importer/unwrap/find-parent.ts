@@ -34,7 +34,7 @@ export function findBacking(name: string, child: ImageFilePart, directory: Image
     const namesakes = directory.listGiven().filter((file) => path.basename(file) === baseName(name) && !isOpen(file));
     const found = onlyOne(namesakes, child);
     if (found !== undefined) {
-      const message = `${quoted(found)} was taken for the parent of ${nameOf(child)} by its name alone: ${quoted(name)} does not exist`;
+      const message = `${quoted(found)} was chosen as the parent of ${nameOf(child)} by its name alone: ${quoted(name)} does not exist`;
       return {
         parent: directory.open(`./${path.basename(found)}`, found),
         warnings: [{ code: "PARENT_NOT_VERIFIED", message }],
@@ -100,7 +100,7 @@ export async function findParent(
     warnings.push({ code: "PARENT_MODIFIED", message });
   }
   if (link.identity.isDefault === true && recorded.length === 0) {
-    const message = `${quoted(found)} was taken for the parent of ${nameOf(child)} by its name alone: it is not at the recorded path, and any new disk has ${idOf(link.identity)}`;
+    const message = `${quoted(found)} was chosen as the parent of ${nameOf(child)} by its name alone: it is not at the recorded path, and any new disk has ${idOf(link.identity)}`;
     warnings.push({ code: "PARENT_NOT_VERIFIED", message });
   }
   return { parent, warnings };

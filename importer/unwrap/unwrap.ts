@@ -228,7 +228,7 @@ function innermost(
   if (member !== undefined && outerMember !== undefined)
     throw new FormatError(
       "FORMAT_UNRECOGNISED",
-      `the archive has no file ${quoted(member)}, and ${quoted(outerMember)} is no archive`,
+      `the archive has no file ${quoted(member)}, and ${quoted(outerMember)} is not an archive`,
     );
   return {
     format: verbatim === true || isTree === true ? "raw" : format,

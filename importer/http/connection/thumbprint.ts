@@ -44,7 +44,7 @@ export function connectPinned(
         .digest("hex") === digits;
     if (socket.authorized || thumbprints.some(matches)) return;
     const message =
-      `no trusted CA vouches for the certificate (${String(socket.authorizationError)}), and its thumbprint ` +
+      `the certificate is not signed by a trusted CA (${String(socket.authorizationError)}), and its thumbprint ` +
       `${certificate?.fingerprint256 ?? "(none)"} is ${thumbprints.length === 0 ? "unknown" : "not the expected one"}`;
     socket.destroy(Object.assign(new Error(message), { code: UNKNOWN_THUMBPRINT }));
   });

@@ -12,7 +12,7 @@ export function addOverlayReport(below: Report, overlay: Report, name: string): 
   const totals = { ...below.totals };
   for (const counter of Object.keys(totals) as Counter[]) totals[counter] += overlay.totals[counter];
   const bytesWritten = below.bytesWritten + overlay.bytesWritten;
-  const applied = { code: "OVERLAY_APPLIED", message: `applied the overlay ${name}` };
+  const applied: Warning = { code: "OVERLAY_APPLIED", message: `applied the overlay ${name}` };
   // Each layer reports how much larger the target is than itself.
   const notes = below.notes.filter(({ code }) => code !== "DISK_GROWN");
   return {

@@ -253,7 +253,7 @@ async function lowerLayerWarnings(disk: FoundDisk): Promise<Warning[]> {
   try {
     const others = await disk.disksBelow();
     if (others.length === 0) return [];
-    const message = `took ${quoted(disk.path)} for the disk, and ignored ${listed(others)} in lower layers, which --member selects`;
+    const message = `chose ${quoted(disk.path)} as the disk, and ignored ${listed(others)} in lower layers, which --member selects`;
     return [{ code: "IMAGE_DISK_IGNORED", message }];
   } catch (error) {
     if (!(error instanceof FormatError || error instanceof SourceError)) throw error;

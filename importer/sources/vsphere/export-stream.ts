@@ -1,7 +1,7 @@
 /**
  * The download of an export from an ESXi host: one response without ranges, and usually without a length.
  *
- * A host sends nothing while it reads zeros, so silence is no error while the lease is held. Neither is the end of the
+ * A host sends nothing while it reads zeros, so silence is not an error while the lease is held. Neither is the end of the
  * response a success: a host that gives up may end it as if it were complete.
  */
 import { FormatError } from "../../../formats/errors.ts";

@@ -52,7 +52,7 @@ export async function openFlatFile(
   signal: AbortSignal,
 ): Promise<Transport> {
   const path = /^\[.*?\] (.+)$/s.exec(disk.file)?.[1]?.split("/");
-  if (path === undefined || disk.datastore === undefined) throw unusable(disk, "is on no datastore");
+  if (path === undefined || disk.datastore === undefined) throw unusable(disk, "is not on a datastore");
   const { name: dsName, datacenter: dcPath } = await inventory.locateDatastore(disk.datastore);
   const locationOf = (names: readonly string[], query: string): SourceLocation =>
     SourceLocation.parse(`${session.url.origin}/folder/${names.map(encodeURIComponent).join("/")}?${query}`);

@@ -33,7 +33,7 @@ export async function openVddk(options: VddkOptions): Promise<Source> {
   }
   if (socket !== undefined) return await openNbdkit(socket, options);
   if (checkpoint.current !== undefined && (checkpoint.previous !== undefined || checkpoint.final !== "true")) {
-    throw new UsageError("imports in several stages (warm migration) are not supported: they need VDDK", {
+    throw new UsageError("multi-stage imports (warm migration) are not supported: they need VDDK", {
       remedy: "Import the whole disk, without checkpoints or with a single final one.",
     });
   }

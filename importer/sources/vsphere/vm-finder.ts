@@ -99,7 +99,7 @@ export class VmFinder {
 
   async #describeFolder(folder: Reference): Promise<string> {
     const entries = referencesIn(await this.#property(folder, "childEntity"), "ManagedObjectReference");
-    if (entries.length === 0) return "It is a folder in which the user sees nothing.";
+    if (entries.length === 0) return "It is a folder with nothing that this user may see.";
     const names: string[] = [];
     for (const entry of entries.slice(0, MAX_LISTED_ENTRIES)) {
       const name = shownName(textOf(await this.#property(entry, "name")) ?? "");

@@ -46,7 +46,7 @@ describe("partition tables on a block device", { skip: requireLoopDevices() || r
     });
   }
 
-  it("warns of an old RAID signature behind the disk, and keeps it", async () => {
+  it("warns of an old RAID signature after the disk, and keeps it", async () => {
     await withLoopDevice({ size: SIZE, fill: "zeros" }, async (device) => {
       for (const [back, magic] of [
         [8192, "\xfc\x4e\x2b\xa9"],

@@ -46,8 +46,8 @@ describe("source: vddk", () => {
       { checkpoint: { ...OPTIONS.checkpoint, previous: "52 de" } },
       /^previous checkpoint set without current$/,
     );
-    await refused({ checkpoint: { ...single, previous: "52 de" } }, /^imports in several stages .* need VDDK/);
-    await refused({ checkpoint: { ...single, final: "false" } }, /^imports in several stages .* need VDDK/);
+    await refused({ checkpoint: { ...single, previous: "52 de" } }, /^multi-stage imports .* need VDDK/);
+    await refused({ checkpoint: { ...single, final: "false" } }, /^multi-stage imports .* need VDDK/);
     await refused(
       { socket: "/nowhere", checkpoint: single },
       /^checkpoints are not supported with DECANT_NBDKIT_SOCKET/,
