@@ -5,7 +5,6 @@ import type { ByteStream } from "../../formats/byte-stream.ts";
 import type { DiskFormat, Warning } from "../../formats/disk-format.ts";
 import type { Download } from "../download/download.ts";
 import type { SourceError } from "../errors.ts";
-import type { SourceError } from "../errors.ts";
 import type { RandomAccess } from "../io/random-access.ts";
 import type { SourceLocks } from "./source-locks.ts";
 
