@@ -76,6 +76,7 @@ function sizeOf(head: Uint8Array): number {
 /** @returns `unknown` if the head is too short to tell, and undefined if it is not of the format */
 function parseHead<T>(parsing: Parsing<T>, head: Uint8Array, unknown?: T): T | undefined {
   if (head.length === 0) return unknown;
+  let isPadded = false;
   try {
     let step = parsing.next();
     while (step.done !== true) {
@@ -83,11 +84,12 @@ function parseHead<T>(parsing: Parsing<T>, head: Uint8Array, unknown?: T): T | u
       if (offset >= head.length) return unknown;
       // VirtualBox may reserve 100 KiB for a descriptor, and leaves the rest of that zero.
       const bytes = head.subarray(offset, offset + length);
+      isPadded ||= offset + length > HEAD_LENGTH && head.length === HEAD_LENGTH;
       step = parsing.next(shortAtEnd === true ? bytes : Buffer.concat([bytes], length));
     }
     return step.value;
   } catch (error) {
-    if (error instanceof FormatError) return undefined;
+    if (error instanceof FormatError) return isPadded ? unknown : undefined;
     throw error;
   }
 }
