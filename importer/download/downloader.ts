@@ -13,6 +13,7 @@ import type { PieceDownloader, PieceSink, Span } from "../io/pieces.ts";
 import { tuneConnections } from "./connection-tuner.ts";
 import type { RateSample, TunedDownload } from "./connection-tuner.ts";
 import type { Connections } from "./connections.ts";
+import { ChangeSignal } from "../system/change-signal.ts";
 
 /** Pieces that are planned at once. */
 const MAX_PLANNED = 1024;
@@ -29,6 +30,7 @@ export class Downloader implements PieceDownloader, TunedDownload {
   readonly size: number;
   connections = 1;
   readonly #server: Connections;
+  readonly #tuned = new ChangeSignal();
   readonly #closing = new AbortController();
   /** The ends of the last piece that was begun, and of the furthest. */
   #position = 0;
@@ -55,7 +57,7 @@ export class Downloader implements PieceDownloader, TunedDownload {
       if (failure !== undefined || this.#closing.signal.aborted) throw failure ?? new Interrupted();
       const maxLength = this.connections === 1 ? Infinity : this.#segmentLength(queue, sink);
       const count = runLength(queue, maxLength, this.#furthest);
-      if (active.size >= this.connections) await wait();
+      if (active.size >= this.connections) await wait(this.#tuned.next());
       else if (this.connections === 1) queue.splice(0, await this.#fetch(queue, count, sink, true));
       else if (!sink.admits(queue[count - 1] as P)) await wait(sink.progress());
       else {
@@ -80,6 +82,8 @@ export class Downloader implements PieceDownloader, TunedDownload {
   }
 
   sample(ms: number): Promise<RateSample> {
+    // Added connections must start now, not when a segment ends, or the sample misses them.
+    this.#tuned.notify();
     return this.#server.meter.during(this.#sleep(ms));
   }
 
